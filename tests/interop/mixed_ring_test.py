@@ -24,6 +24,12 @@ else:
     SOME_RINGS = RINGS[:2]  # for deaths and leaves, which the storm has on rings of three
 
 
+def wait_expected(cluster, nodes, votes):
+    harness.wait_for("%s to expect %d votes" % (nodes, votes), lambda: all(
+        re.search(r"^Expected votes:\s+%d$" % votes, cluster.tool(n, "corosync-quorumtool", "-s"), re.M)
+        for n in nodes), 5)
+
+
 class MixedRing(harness.LabTest):
     def each_ring(self, rings):
         for transport, shape in rings:
@@ -128,11 +134,26 @@ class MixedRing(harness.LabTest):
         for left in ((1, 2, 3, 4), (1, 2, 3), (1, 2)):
             cluster.kill(left[-1] + 1)
             cluster.wait_members(left, 10)
-            harness.wait_for("expected votes of %s" % (left,), lambda: all(
-                re.search(r"^Expected votes:\s+%d$" % len(left), cluster.tool(
-                    n, "corosync-quorumtool", "-s"), re.M) for n in left), 5)
+            wait_expected(cluster, left, len(left))
         cluster.kill(2)
         cluster.wait_members((1,), 10, quorate=False)
+
+    def test_allow_downscale(self):
+        """Each kind follows the leave of the other; ours not below the configured votes."""
+        cluster = self.cluster([harness.OURS] + [harness.OURS, harness.PEERS] * 2,
+                               totem="token_coefficient: 0",
+                               quorum="allow_downscale: 1\nexpected_votes: 3\nwait_for_all: 1")
+        cluster.start()
+        cluster.wait_members(cluster.nodes(), 10)
+        self.assertIn("AllowDownscale", cluster.tool(1, "corosync-quorumtool", "-s"))
+        for left in ((1, 2, 3, 4), (1, 2, 3), (1, 2)):
+            cluster.stop(left[-1] + 1)
+            cluster.wait_members(left, 10)
+            wait_expected(cluster, left, max(len(left), 3))
+        self.assertIn("allow_downscale: 3 votes are expected from now on", cluster.log(1))
+        cluster.stop(2)
+        cluster.wait_members((1,), 10, quorate=False)
+        wait_expected(cluster, (1,), 5)
 
 
 if __name__ == "__main__":

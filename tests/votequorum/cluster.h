@@ -102,6 +102,13 @@ class Cluster {
         }
     }
     void crash(NodeId node) { nodes.erase(node); }
+    // It is about to stop, and all on its ring hear what it has to say.
+    void say_farewell(NodeId node) {
+        TestNode& leaver = *nodes.at(node);
+        leaver.votes.leave(leaver.out);
+        settle({leaver.votes.members().begin(), leaver.votes.members().end()});
+        EXPECT_FALSE(leaver.votes.taking_leave());
+    }
     [[nodiscard]] TestNode& at(std::uint32_t node) { return *nodes.at(NodeId{node}); }
 
     // The nodes (ascending) form a ring, synchronise, and everything sent is delivered.

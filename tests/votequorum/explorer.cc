@@ -64,7 +64,9 @@ class World {
   private:
     void start(NodeId node) {
         cluster_.start(options(node));
-        if (setup_.tracks_votes) {
+        if (setup_.options.allow_downscale) {
+            cluster_.nodes.at(node)->votes.track(setup_.nodes);
+        } else if (setup_.tracks_votes) {
             cluster_.nodes.at(node)->votes.track(kept_[node]);
         }
         cluster_.form({node});
@@ -127,6 +129,9 @@ void World::take(const Step& step) {
             cluster_.form(members(step.nodes));
             leave_behind(before, step.nodes);
             break;
+        case Step::Kind::kLeave:
+            cluster_.say_farewell(members(step.nodes).front());
+            [[fallthrough]];
         case Step::Kind::kRestart:
             cluster_.crash(members(step.nodes).front());
             leave_behind(before, step.nodes);
@@ -266,6 +271,9 @@ std::vector<Step> World::steps() const {
             }
             then.erase(0);
             add({Step::Kind::kRestart, bit(node)}, then);
+            if (setup_.options.allow_downscale && then != same) {
+                add({Step::Kind::kLeave, bit(node)}, then);
+            }
         }
     }
     return steps;
@@ -323,6 +331,7 @@ std::string tell(const Setup& setup, const Way& way) {
             const Step::Kind kind = std::prev(end)->kind;
             text += ", then ";
             text += kind == Step::Kind::kWait ? "after a while " : "";
+            text += kind == Step::Kind::kLeave ? "after a leave " : "";
             text += kind == Step::Kind::kReload ? "after a reload " : "";
         }
         std::string rings;

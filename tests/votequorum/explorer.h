@@ -1,5 +1,5 @@
 // Every state that a small cluster of real votequorum services can reach by partitions, merges,
-// crashes, restarts, reloads and the passing of time (properties.md Q15).
+// crashes, leaves, restarts, reloads and the passing of time (properties.md Q15).
 //
 // With a quorum device every node has its client, and it votes for one ring at a time, or for none:
 // that much is the arbiter's promise. For which one is any of its choices.
@@ -26,6 +26,7 @@ struct Step {
     enum class Kind : std::uint8_t {
         kRing,     // `nodes` find each other, and whom they leave behind notices
         kRestart,  // one node, which is alone then; down it would be the same to the others
+        kLeave,    // the same, after it has left in order
         kWait,     // longer than last_man_standing_window
         kReload,   // of the same file, on all nodes
         kDevice,   // the quorum device changes its mind
@@ -49,7 +50,7 @@ struct Found {
 };
 
 // All nodes are started, and each is alone. `options` are those of every node but for
-// Options::self.
+// Options::self. With allow_downscale they have all met before, and remember their number.
 struct Setup {
     std::uint32_t nodes = 0;
     votequorum::Options options;

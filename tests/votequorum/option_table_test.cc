@@ -4,6 +4,7 @@
 // state that its votequorum can reach with them. When a change moves the page, run with
 // QUORATE_REWRITE=1, read the difference as an administrator would, and commit it with the change
 // that caused it.
+#include <algorithm>
 #include <array>
 #include <cstdlib>
 #include <fstream>
@@ -27,8 +28,12 @@ constexpr const char* kPage = "docs/quorum-options.md";
 constexpr std::uint32_t kNodesMin = 2;
 constexpr std::uint32_t kNodesMax = 6;
 
-constexpr std::array<const char*, 4> kOptions{"two_node", "wait_for_all", "last_man_standing",
-                                              "auto_tie_breaker"};
+// As in the example of votequorum(5), the cluster may shrink to three votes.
+constexpr const char* kDownscale = "allow_downscale";
+constexpr std::uint32_t kDownscaledVotes = 3;
+
+constexpr std::array<const char*, 5> kOptions{"two_node", "wait_for_all", "last_man_standing",
+                                              "auto_tie_breaker", kDownscale};
 using OptionSet = std::vector<std::string>;
 
 // A device goes with no other option than wait_for_all; the daemon refuses the rest.
@@ -57,6 +62,9 @@ Reading read(const OptionSet& set, std::uint32_t nodes) {
             file << device->second;
         } else {
             file << option << (option.find(':') == std::string::npos ? ": 1\n" : "\n");
+        }
+        if (option == kDownscale) {
+            file << "expected_votes: " << std::min(nodes, kDownscaledVotes) << '\n';
         }
     }
     file << "}\n";
@@ -90,7 +98,7 @@ class Page {
     void add_row(const OptionSet& set);
     Cell look(const OptionSet& set, std::uint32_t nodes);
 
-    std::map<std::tuple<std::uint32_t, bool, bool, bool, bool, std::uint32_t>, Found> found_;
+    std::map<std::tuple<std::uint32_t, bool, bool, bool, bool, bool, std::uint32_t>, Found> found_;
     std::ostringstream sides_;
     std::ostringstream numbers_;
     std::ostringstream examples_;
@@ -105,14 +113,15 @@ Cell Page::look(const OptionSet& set, std::uint32_t nodes) {
     // one named node breaks ties there, and the others are alike.
     constexpr std::uint32_t kOrderedMax = 4;
     auto& options = cell.reading.options;
-    if (options.tie_breaker.on() && options.last_man_standing && nodes > kOrderedMax) {
+    const bool shrinks = options.last_man_standing || options.allow_downscale;
+    if (options.tie_breaker.on() && shrinks && nodes > kOrderedMax) {
         options.tie_breaker = {votequorum::TieBreaker::Kind::kList, {totem::NodeId{1}}};
     }
     // Many sets come to the same.
     const auto [known, is_new] =
         found_.try_emplace({nodes, options.waits_for_all(), options.either_of_two(),
                             options.last_man_standing.has_value(), options.tie_breaker.on(),
-                            options.device ? options.device->votes : 0});
+                            options.allow_downscale, options.device ? options.device->votes : 0});
     if (is_new) {
         known->second = explore({nodes, options});
     }
@@ -210,7 +219,8 @@ TEST(OptionTable, IsThePage) {
 TEST(OptionTable, ADeviceGoesWithNoOtherWayOfBreakingTies) {
     for (const char* device : {kDevice, kStrongDevice}) {
         EXPECT_FALSE(read({device}, 2).refused);
-        for (const char* option : {"two_node", "last_man_standing", "auto_tie_breaker"}) {
+        for (const char* option :
+             {"two_node", "last_man_standing", "auto_tie_breaker", kDownscale}) {
             EXPECT_TRUE(read({device, option}, 2).refused) << option;
         }
     }

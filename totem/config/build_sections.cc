@@ -156,7 +156,8 @@ QuorumConfig build_quorum(const FlatConfig& flat) {
     quorum.auto_tie_breaker = is_on(flat, "quorum.auto_tie_breaker");
     quorum.auto_tie_breaker_node = flat.text("quorum.auto_tie_breaker_node", "lowest");
     quorum.allow_downscale = is_on(flat, "quorum.allow_downscale");
-    quorum.expected_votes_tracking = is_on(flat, "quorum.expected_votes_tracking");
+    quorum.expected_votes_tracking =
+        quorum.allow_downscale || is_on(flat, "quorum.expected_votes_tracking");
     quorum.device.model = flat.text("quorum.device.model");
     quorum.device.votes = optional32(flat, "quorum.device.votes");
     quorum.device.timeout = optional32(flat, "quorum.device.timeout").value_or(10000);

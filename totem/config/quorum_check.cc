@@ -83,13 +83,13 @@ class Checker {
     void check(bool local_listed);
 
   private:
-    void refuse_unsupported();
     void check_votes();
     void check_expected_votes();
     void check_two_node();
     void check_device();
     void check_tie_breaker();
     void check_last_man_standing();
+    void check_downscale();
     void wrong(std::string_view key, std::string text) {
         report_.problem(Stage::kService, config_.line_of("quorum." + std::string{key}),
                         std::move(text));
@@ -247,10 +247,17 @@ void Checker::check_last_man_standing() {
     }
 }
 
-void Checker::refuse_unsupported() {
-    if (quorum_.allow_downscale) {
-        wrong("allow_downscale",
-              "quorum.allow_downscale is not supported: nodes that left in order could start again "
+void Checker::check_downscale() {
+    if (!quorum_.allow_downscale) {
+        return;
+    }
+    if (!quorum_.expected_votes) {
+        doubt("allow_downscale",
+              "allow_downscale never goes below the votes of the nodelist: set "
+              "quorum.expected_votes to the fewest that the cluster may shrink to");
+    } else if (!effective_wait_for_all(quorum_)) {
+        doubt("allow_downscale",
+              "allow_downscale without wait_for_all: nodes that left in order can start again "
               "on their own and be quorate beside those that stayed");
     }
 }
@@ -273,7 +280,7 @@ void Checker::check(bool local_listed) {
     check_device();
     check_tie_breaker();
     check_last_man_standing();
-    refuse_unsupported();
+    check_downscale();
 }
 
 }  // namespace

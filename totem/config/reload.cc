@@ -12,7 +12,7 @@ namespace {
 
 // In the order in which corosync names them; behind those what without kronosnet cannot change
 // either.
-constexpr std::array<std::string_view, 27> kFixed{
+constexpr std::array<std::string_view, 28> kFixed{
     "totem.version",
     "totem.threads",
     "totem.ip_version",
@@ -39,6 +39,7 @@ constexpr std::array<std::string_view, 27> kFixed{
     "quorum.auto_tie_breaker_node",
     "quorum.last_man_standing",
     "quorum.last_man_standing_window",
+    "quorum.allow_downscale",
     "quorum.expected_votes_tracking",
 };
 
@@ -93,6 +94,7 @@ void put_back_values(const ClusterConfig& running, ClusterConfig& next) {
     next.quorum.auto_tie_breaker_node = running.quorum.auto_tie_breaker_node;
     next.quorum.last_man_standing = running.quorum.last_man_standing;
     next.quorum.last_man_standing_window = running.quorum.last_man_standing_window;
+    next.quorum.allow_downscale = running.quorum.allow_downscale;
     next.quorum.expected_votes_tracking = running.quorum.expected_votes_tracking;
     next.system = running.system;
 }

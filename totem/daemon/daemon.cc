@@ -468,7 +468,10 @@ void Daemon::leave() {
             "The connections of clients do not close: leaving all the same");
     }
     driver_.take_last_requests();
-    run_until(kLeaveGroups, [this] { return services_.groups_left(); });
+    services_.give_up_votes();
+    reply(0, 0);
+    run_until(kLeaveGroups,
+              [this] { return services_.groups_left() && services_.votes_given_up(); });
     driver_.input(Input(Leave{}));
     driver_.perform();
     link_.close();

@@ -169,8 +169,8 @@ LogLine quorum_line(const Notice& notice) {
 LogLine expected_line(const Notice& notice) {
     if (notice.kind == Notice::Kind::kExpectedFollowed) {
         return {Severity::kNotice, "VOTEQ",
-                fmt::format("last_man_standing: {} votes are expected from now on, not {}",
-                            notice.a, notice.b)};
+                fmt::format("{}: {} votes are expected from now on, not {}", notice.text, notice.a,
+                            notice.b)};
     }
     const std::string who =
         notice.nodes.empty() ? "" : fmt::format(" (so say nodes {})", to_string(notice.nodes));

@@ -89,6 +89,7 @@ votequorum::Options vote_options(const Configuration& configuration) {
     if (quorum.last_man_standing) {
         options.last_man_standing = std::chrono::milliseconds{quorum.last_man_standing_window};
     }
+    options.allow_downscale = quorum.allow_downscale;
     std::uint32_t sum = 0;
     for (const config::ResolvedNode& node : configuration.resolved.nodes) {
         sum += node.votes;
@@ -178,6 +179,9 @@ class Services::HostDoor final : public group::Door {
         if (s.voting_ && s.watcher_->cancel_wait_for_all) {
             s.watcher_->cancel_wait_for_all =
                 s.voting_->service.cancel_wait_for_all(out) == votequorum::Outcome::kNoRoom;
+        }
+        if (std::exchange(s.leave_due_, false)) {
+            s.voting_->service.leave(out);
         }
         if (s.new_key_) {
             s.cfg_.change_key(*std::exchange(s.new_key_, std::nullopt), out);

@@ -78,6 +78,11 @@ class Services {
 
     // Nobody of this node is in a group any more, as everybody has been told.
     [[nodiscard]] bool groups_left() const;
+    // This node is about to stop: see VoteQuorum::leave(). Takes a HostReply step.
+    void give_up_votes() { leave_due_ = votes(); }
+    [[nodiscard]] bool votes_given_up() const {
+        return !leave_due_ && !(voting_ && voting_->service.taking_leave());
+    }
 
   private:
     class KeyWatcher;
@@ -110,6 +115,7 @@ class Services {
     std::optional<votequorum::Options> new_options_;  // for the next HostReply step
     std::optional<group::KeyName> new_key_;           // likewise
     bool counters_due_ = false;                       // likewise
+    bool leave_due_ = false;                          // likewise
 };
 
 }  // namespace totem::daemon

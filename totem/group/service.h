@@ -59,7 +59,7 @@ struct Notice {
         kWaitForAllCleared,
         kWaitForAllCancelled,  // by an administrator on `node`
         kMoreExpected,  // than configured: a = votes, b = configured, nodes = the others who say so
-        kExpectedFollowed,     // by last_man_standing: a = votes expected from now on, b = before
+        kExpectedFollowed,     // text = the option, a = votes expected from now on, b = before
         kDeviceAwaited,        // text = its name, a = milliseconds at most
         kDeviceLost,           // text = its name: it has said nothing for too long
         kAdrift,               // not quorate because of Service::on_adrift()

@@ -135,6 +135,20 @@ void Ballot::cancel_wait_for_all() { waiting_ = false; }
 
 void Ballot::expect_only_present() { set_expected(clamped(tally().total)); }
 
+void Ballot::scale_down() {
+    const auto leaves = [this](const auto& entry) {
+        return entry.second.state == VoterState::kLeaving && listed(entry.first);
+    };
+    if (!options_.allow_downscale || !quorate_ || std::ranges::none_of(voters_, leaves)) {
+        return;
+    }
+    const Tally now = tally();
+    const std::uint32_t fewer = std::max(clamped(now.total), options_.expected_votes);
+    if (fewer < now.highest_expected) {
+        set_expected(fewer);
+    }
+}
+
 void Ballot::reconfigure(const Options& options) {
     const bool waited = options_.waits_for_all();
     options_.listed = options.listed;
@@ -221,8 +235,8 @@ bool Ballot::wins_by_device() const {
            });
 }
 
-// What an administrator or last_man_standing lowered was true of those who were here. They may go
-// on without this node, and with anybody else it could be a second quorate side.
+// What an administrator or an option lowered was true of those who were here. They may go on
+// without this node, and with anybody else it could be a second quorate side.
 void Ballot::expect_everybody() {
     expect_of_members(std::max(self().expected_votes, all_votes()));
     threshold_ = votequorum::threshold(tally(), {options_.either_of_two(), false, threshold_});
@@ -289,7 +303,9 @@ void Ballot::expect_of_members(std::uint32_t expected) {
 }
 
 bool Ballot::may_expect(std::uint32_t expected) const {
-    return expected >= tracked_.value_or(0) && votequorum::may_expect(expected, tally(), quorate_);
+    // What is left of a cluster that was scaled down has no other way back to quorum.
+    const std::uint32_t least = options_.allow_downscale ? 0 : tracked_.value_or(0);
+    return expected >= least && votequorum::may_expect(expected, tally(), quorate_);
 }
 
 bool Ballot::may_set_votes(NodeId node, std::uint32_t votes) const {
@@ -321,7 +337,7 @@ void Ballot::hash(totem::group::StateHash& hasher) const {
     hasher.add(device_votes_).add(threshold_).add(quorate_ ? 1U : 0U).add(waiting_ ? 1U : 0U);
     hasher.add(allow_decrease_ ? 1U : 0U).add(heard_quorate_ ? 1U : 0U);
     hasher.add(static_cast<std::uint64_t>(options_.tie_breaker.kind));
-    hasher.add(options_.last_man_standing ? 1U : 0U);
+    hasher.add(options_.last_man_standing ? 1U : 0U).add(options_.allow_downscale ? 1U : 0U);
     hasher.add(std::span(options_.tie_breaker.list)).add(std::span(quorate_members_));
 }
 

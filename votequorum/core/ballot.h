@@ -2,9 +2,9 @@
 // votequorum decides, without how it hears of it.
 //
 // Source: ipc.md 10 (threshold, spreading of expected votes), wire.md 6.3 (effect of a record),
-// properties.md Q1, Q7, Q8, Q10, Q14. Three differences from the incumbent, each towards safety:
-// quorum is gained only when the caller says that the ring is synchronised (Q16), a quorate peer
-// ends wait_for_all only together with enough votes on this ring, and a member outside of the
+// properties.md Q1, Q7, Q8, Q10, Q13, Q14. Three differences from the incumbent, each towards
+// safety: quorum is gained only when the caller says that the ring is synchronised (Q16), a quorate
+// peer ends wait_for_all only together with enough votes on this ring, and a member outside of the
 // configured node list is not heeded.
 #pragma once
 
@@ -65,6 +65,9 @@ class Ballot {
     void cancel_wait_for_all();
     // last_man_standing: the votes present are all that are expected, as long as they are quorate.
     void expect_only_present();
+    // allow_downscale, on a quorate ring where somebody has said that it leaves: likewise, but not
+    // fewer than configured (Q13).
+    void scale_down();
     // Configuration read again: the node list and two_node. Does not arm wait_for_all again (Q10);
     // but two_node that is new brings it along, so that it makes no lone node quorate on the spot.
     void reconfigure(const Options& options);

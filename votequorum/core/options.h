@@ -33,6 +33,9 @@ struct Options {
     // last_man_standing: so long after the last change, the votes that are left are all that are
     // expected. Absent: off.
     std::optional<std::chrono::milliseconds> last_man_standing{};
+    // When a node leaves in order, the votes that stay are all that are expected, but not fewer
+    // than `expected_votes`.
+    bool allow_downscale = false;
     // Absent: none is configured. One that registers all the same has no vote.
     std::optional<DeviceOptions> device{};
 

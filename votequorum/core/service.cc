@@ -111,6 +111,7 @@ void VoteQuorum::on_sync_complete(Outbox& out) {
     tell_of_more_votes(out);
     decide(Report::kAlways, out);
     tell_of_waiting(out);
+    record_due_ = record_due_ || taking_leave();  // only now do the others follow it
     send_due(out);
     open_window(out);
 }
@@ -132,7 +133,8 @@ void VoteQuorum::on_adrift(Outbox& out) {
 void VoteQuorum::decide(Report report, Outbox& out) {
     const bool settled = phase_ == Phase::kSettled && !adrift_;
     const bool was_waiting = ballot_.waiting_for_all();
-    const auto verdict = ballot_.decide(adrift_   ? Ballot::Gain::kLost
+    const bool lost = adrift_ || presence_ != Presence::kStaying;
+    const auto verdict = ballot_.decide(lost      ? Ballot::Gain::kLost
                                         : settled ? Ballot::Gain::kAllowed
                                                   : Ballot::Gain::kForbidden);
     if (was_waiting && !ballot_.waiting_for_all()) {
@@ -220,6 +222,10 @@ void VoteQuorum::on_nodeinfo(NodeId sender, const FrameRef& message, Outbox& out
         return;
     }
     ballot_.learn(*record);
+    if (taking_leave() && sender == ballot_.options().self && (record->flags & kFlagLeaving) != 0) {
+        presence_ = Presence::kLeft;
+    }
+    scale_down(out);
     decide(Report::kChanges, out);
 }
 
@@ -311,6 +317,7 @@ Nodeinfo VoteQuorum::own_record() const {
     record.flags |= ballot_.quorate() ? kFlagQuorate : 0;
     record.flags |= ballot_.waiting_for_all() ? kFlagWaitingForAll : 0;
     record.flags |= rings_ <= 1 ? kFlagFirst : 0;
+    record.flags |= presence_ != Presence::kStaying ? kFlagLeaving : 0;
     record.flags |= device_.flags();
     return record;
 }
@@ -409,9 +416,9 @@ Outcome VoteQuorum::cancel_wait_for_all(Outbox& out) {
 }
 
 void VoteQuorum::reconfigure(const Options& options, Outbox& out) {
-    // A reload for another reason does not call for the votes that last_man_standing has given up.
-    const bool stands =
-        ballot_.last_man_standing() && options.expected_votes == ballot_.options().expected_votes;
+    // A reload for another reason does not call for the votes that an option has given up.
+    const bool stands = (ballot_.last_man_standing() || ballot_.options().allow_downscale) &&
+                        options.expected_votes == ballot_.options().expected_votes;
     const std::uint32_t device_votes = ballot_.device_votes();
     const bool waited = ballot_.waiting_for_all();
     ballot_.reconfigure(options);
@@ -476,6 +483,7 @@ std::uint64_t VoteQuorum::state_hash() const {
     }
     hasher.add(own_votes_).add(told_expected_).add(more_told_).add(std::uint64_t{rings_});
     hasher.add(adrift_ ? 1U : 0U).add(somebody_went_ ? 1U : 0U);
+    hasher.add(static_cast<std::uint64_t>(presence_));
     hasher.add(window_ends_ ? static_cast<std::uint64_t>(window_ends_->time_since_epoch().count())
                             : 0);
     hasher.add(record_due_ ? 1U : 0U).add(sent_flags_).add(expected_due_.value_or(0));

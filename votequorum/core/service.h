@@ -103,6 +103,10 @@ class VoteQuorum final : public totem::group::Service {
     // that count only at start (wait_for_all) are left as they are.
     void reconfigure(const Options& options, totem::group::Outbox& out);
 
+    // This node is about to stop. With allow_downscale it gives up its votes and its quorum for
+    // good, and says so; without, nothing happens.
+    void leave(totem::group::Outbox& out);
+
     // ---- the quorum device's client on this node ----------------------------------------------
     [[nodiscard]] DeviceAnswer register_device(const std::string& name, totem::group::Outbox& out);
     [[nodiscard]] DeviceAnswer unregister_device(const std::string& name,
@@ -120,6 +124,8 @@ class VoteQuorum final : public totem::group::Service {
     // Ascending; during a configuration change those that came along.
     [[nodiscard]] std::span<const totem::NodeId> members() const noexcept { return members_; }
     [[nodiscard]] RuntimeKeys runtime_keys() const;
+    // After leave(): what it has to say has not come back yet on a settled ring.
+    [[nodiscard]] bool taking_leave() const noexcept { return presence_ == Presence::kLeaving; }
 
     // ---- service ------------------------------------------------------------------------------
     [[nodiscard]] totem::group::ServiceId id() const override {
@@ -141,6 +147,7 @@ class VoteQuorum final : public totem::group::Service {
   private:
     // kChanging: between the transitional configuration and the regular one; also before the first.
     enum class Phase : std::uint8_t { kChanging, kSynchronising, kSettled };
+    enum class Presence : std::uint8_t { kStaying, kLeaving, kLeft };
 
     void on_nodeinfo(totem::NodeId sender, const totem::FrameRef& message,
                      totem::group::Outbox& out);
@@ -180,6 +187,9 @@ class VoteQuorum final : public totem::group::Service {
     void plan_wake(totem::group::Outbox& out) const;
     void open_window(totem::group::Outbox& out);
     void close_window(totem::group::Outbox& out);
+    void scale_down(totem::group::Outbox& out);
+    void tell_of_fewer_votes(std::string_view option, std::uint32_t before,
+                             totem::group::Outbox& out) const;
     void tell_of_more_votes(totem::group::Outbox& out);
     void tell_of_waiting(totem::group::Outbox& out) const;
 
@@ -188,6 +198,7 @@ class VoteQuorum final : public totem::group::Service {
     QuorumService& quorum_;
     VoteListener* listener_ = nullptr;
     Phase phase_ = Phase::kChanging;
+    Presence presence_ = Presence::kStaying;
     bool adrift_ = false;
     totem::RingId ring_;
     std::vector<totem::NodeId> members_;

@@ -34,6 +34,16 @@ void VoteQuorum::tell_of_more_votes(Outbox& out) {
     out.notice(std::move(notice));
 }
 
+void VoteQuorum::tell_of_fewer_votes(std::string_view option, std::uint32_t before,
+                                     Outbox& out) const {
+    Notice notice;
+    notice.kind = Notice::Kind::kExpectedFollowed;
+    notice.a = ballot_.self().expected_votes;
+    notice.b = before;
+    notice.text = option;
+    out.notice(std::move(notice));
+}
+
 void VoteQuorum::tell_of_waiting(Outbox& out) const {
     if (ballot_.waiting_for_all()) {
         Notice notice;

@@ -49,6 +49,7 @@ constexpr std::uint32_t kInfoQuorate = 2;
 constexpr std::uint32_t kInfoWaitForAll = 4;
 constexpr std::uint32_t kInfoLastManStanding = 8;
 constexpr std::uint32_t kInfoTieBreaker = 16;
+constexpr std::uint32_t kInfoAllowDownscale = 32;
 // Those of the device are in the order of a record's, two bits higher.
 constexpr std::uint32_t kInfoDeviceShift = 2;
 static_assert(kFlagDeviceRegistered << kInfoDeviceShift == 64);
@@ -217,6 +218,7 @@ void VotequorumDoor::get_info(ConnectionId connection, NodeId node, Outbox& out)
     flags |= ballot.options().waits_for_all() ? kInfoWaitForAll : 0;
     flags |= ballot.last_man_standing() ? kInfoLastManStanding : 0;
     flags |= ballot.options().tie_breaker.on() ? kInfoTieBreaker : 0;
+    flags |= ballot.options().allow_downscale ? kInfoAllowDownscale : 0;
     MessageBuilder reply(connection, ClientMessage::Kind::kReply, kReplyGetInfo, kBytes,
                          out.pool());
     reply.u32(24, raw(asked))

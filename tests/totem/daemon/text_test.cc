@@ -82,6 +82,7 @@ TEST(NoticeText, quorum) {
     notice.nodes = nodes({1, 2, 3});
     EXPECT_EQ(lines_of(notice), Lines{"notice  [QUORUM] Members[3]: 1 2 3"});
     notice.kind = Notice::Kind::kExpectedFollowed;
+    notice.text = "last_man_standing";
     notice.a = 3;
     notice.b = 5;
     EXPECT_EQ(lines_of(notice),

@@ -1,11 +1,9 @@
-// VoteQuorum: last_man_standing. Some time after a loss only those that are here are expected.
-#include <utility>
-
+// VoteQuorum: the options by which only those that are here are expected. last_man_standing: some
+// time after a loss; allow_downscale: as soon as a node says that it leaves.
 #include "votequorum/core/service.h"
 
 namespace votequorum {
 
-using totem::group::Notice;
 using totem::group::Outbox;
 
 // Only after a loss: those that have not come yet are still expected.
@@ -29,11 +27,26 @@ void VoteQuorum::close_window(Outbox& out) {
     if (ballot_.self().expected_votes != before) {
         record_due_ = true;
         send_due(out);
-        Notice notice;
-        notice.kind = Notice::Kind::kExpectedFollowed;
-        notice.a = ballot_.self().expected_votes;
-        notice.b = before;
-        out.notice(std::move(notice));
+        tell_of_fewer_votes("last_man_standing", before, out);
+    }
+}
+
+// Its quorum goes before anybody hears of it: a cut may leave it with those who did not.
+void VoteQuorum::leave(Outbox& out) {
+    if (!ballot_.options().allow_downscale || presence_ != Presence::kStaying) {
+        return;
+    }
+    presence_ = Presence::kLeaving;
+    record_due_ = true;
+    decide(Report::kChanges, out);
+    send_due(out);
+}
+
+void VoteQuorum::scale_down(Outbox& out) {
+    const std::uint32_t before = ballot_.self().expected_votes;
+    ballot_.scale_down();
+    if (ballot_.self().expected_votes != before) {
+        tell_of_fewer_votes("allow_downscale", before, out);
     }
 }
 
