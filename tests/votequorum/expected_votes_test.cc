@@ -103,12 +103,12 @@ TEST_F(ExpectedVotes, OneThatRemembersMoreVotesIsHeededWithoutQuorum) {
     cluster.form(ids({1}));
     EXPECT_TRUE(cluster.at(1).quorate());
 
-    cluster.crash(NodeId{2});
-    cluster.start({.self = NodeId{2}, .expected_votes = 3});
-    cluster.form(ids({2}));
-    cluster.form(ids({2, 3}));
-    EXPECT_FALSE(cluster.at(2).quorate());
-    EXPECT_FALSE(cluster.at(3).quorate());
+    for (const std::uint32_t again : {2, 3}) {
+        cluster.crash(NodeId{again});
+        cluster.start({.self = NodeId{again}, .expected_votes = 3});
+        cluster.form(ids({again}));
+        EXPECT_FALSE(cluster.quorate({2, 3})) << "after the restart of node " << again;
+    }
 }
 
 // ...and hands them on when the one that remembered is gone.
@@ -157,6 +157,18 @@ TEST_F(ExpectedVotes, OneThatMakesAllExpectMoreIsNamed) {
     cluster.form(ids({1, 2}));
     EXPECT_EQ(numbers(cluster.at(1)), (Numbers{false, 5, 5, 2, 3}));
     EXPECT_TRUE(told().empty());
+}
+
+// The remedy that the log names, where the old file's votes were too many for any quorum.
+TEST_F(ExpectedVotes, AReloadEndsWhatAnOldFileMadeAllExpect) {
+    cluster.start_all(3);
+    cluster.start({.self = NodeId{3}, .expected_votes = 7});
+    EXPECT_FALSE(cluster.quorate({1, 2, 3}));
+    EXPECT_FALSE(cluster.quorate({1, 2}));
+    auto& node = cluster.at(1);
+    node.votes.reconfigure(node.votes.ballot().options(), node.out);
+    cluster.settle(ids({1, 2}));
+    EXPECT_EQ(numbers(node), (Numbers{true, 3, 3, 2, 2}));
 }
 
 }  // namespace

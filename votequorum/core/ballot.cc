@@ -236,9 +236,10 @@ bool Ballot::wins_by_device() const {
 }
 
 // What an administrator or an option lowered was true of those who were here. They may go on
-// without this node, and with anybody else it could be a second quorate side.
+// without this node, and with anybody else it could be a second quorate side. What a member
+// remembered is kept for when that one is gone.
 void Ballot::expect_everybody() {
-    expect_of_members(std::max(self().expected_votes, all_votes()));
+    expect_of_members(std::max(clamped(tally().highest_expected), all_votes()));
     threshold_ = votequorum::threshold(tally(), {options_.either_of_two(), false, threshold_});
 }
 
