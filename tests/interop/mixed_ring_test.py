@@ -54,6 +54,14 @@ class MixedRing(harness.LabTest):
                 cluster.daemons.values())), "%d in %.1f s" % (MESSAGES * count,
                                                               harness.now() - started))
 
+    def test_longest_messages(self):
+        """Of 1 MiB, which libcpg sends in two parts."""
+        for cluster in self.each_ring(SOME_RINGS):
+            count = len(cluster.nodes())
+            loads = [cluster.load(n, count, 3, 3 * count, sizes=(1024 * 1024,) * 2)
+                     for n in cluster.nodes()]
+            self.assertEqual(len(harness.orders(harness.finish(loads, 70))), 1)
+
     @unittest.skipUnless(harness.FULL, "takes minutes")
     def test_a_million(self):
         """Of small messages, checked one by one by every member: on our daemons alone and on mixed
