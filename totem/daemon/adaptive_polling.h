@@ -5,7 +5,8 @@
 // hypervisors do for their guests (halt polling, Documentation/virt/kvm/halt-polling.rst). Not for
 // several: they keep it awake anyway, and need the processors. Each look in vain must be outweighed
 // by twice the experience of the one before: a client that needs this very processor cannot ask
-// while it is used for looking. A decision, without a clock.
+// while it is used for looking. And only half of the time: Linux stops a real-time thread that
+// never sleeps for 50 ms of each second (sched(7)). A decision, without a clock.
 #pragma once
 
 #include <algorithm>
@@ -31,6 +32,10 @@ class AdaptivePolling {
     [[nodiscard]] bool hopeful() const noexcept { return soon_ >= wanted_; }
     // Before the next sleep, when hopeful(). True: look again instead.
     [[nodiscard]] bool worth_looking(Instant at) {
+        if (at.time_since_epoch() % (2 * kAwakeMost) >= kAwakeMost) {
+            looking_ = false;
+            return false;
+        }
         looking_ = at - asked_ < kLookMost;
         if (!looking_) {
             soon_ = 0;
@@ -43,6 +48,7 @@ class AdaptivePolling {
     // Some times as long as it takes to wake a process.
     static constexpr std::chrono::microseconds kSoon{250};
     static constexpr std::chrono::microseconds kLookMost{75};
+    static constexpr std::chrono::milliseconds kAwakeMost{10};
     static constexpr std::uint32_t kWantedLeast = 8;
     static constexpr std::uint32_t kWantedMost = 4096;
 

@@ -52,6 +52,17 @@ TEST(AdaptivePolling, NeverForOneThatTakesItsTimeNorForSeveral) {
     EXPECT_EQ(clients.look(), microseconds{0});
 }
 
+TEST(AdaptivePolling, NoClientKeepsItFromSleeping) {
+    Clients clients;
+    int looks = 0;
+    for (int i = 0; i < 2000; ++i) {
+        clients.ask(7, 1);
+        looks += clients.polling.hopeful() && clients.polling.worth_looking(clients.at) ? 1 : 0;
+    }
+    EXPECT_GT(looks, 900);
+    EXPECT_LE(looks, 1000);
+}
+
 TEST(AdaptivePolling, EachLookInVainNeedsTwiceTheExperience) {
     Clients clients;
     clients.ask(7, 9);
