@@ -1,5 +1,6 @@
 // The clients' thread: what clients ask for goes to the protocol thread.
 #include <algorithm>
+#include <utility>
 
 #include "totem/ipc/clients_thread.h"
 #include "totem/ipc/lost_memory.h"
@@ -33,18 +34,36 @@ void ClientsThread::request(qb_ipcs_connection_t* handle, std::span<const std::b
 
 // False: the memory that is shared with the client is gone.
 bool ClientsThread::post_request(Connection& connection, std::span<const std::byte> bytes) {
-    RecordHead head;
-    head.service = connection.door->id;
-    head.connection = connection.id;
-    if (head.service == group::ServiceId::kCpg && SharedBuffers::may_concern(bytes.size())) {
-        std::vector<std::byte> request(bytes.size());
-        if (!survives([&] { std::ranges::copy(bytes, request.begin()); })) {
-            return false;
-        }
-        const auto told = connection.buffers.serve(request, connection.uid);
-        return post(connection.door->lane, head, told.empty() ? request : told);
+    bool about_buffer = false;
+    if (connection.door->id == group::ServiceId::kCpg &&
+        !survives([&] { about_buffer = SharedBuffers::concerns(bytes); })) {
+        return false;
     }
-    return post(connection.door->lane, head, bytes);
+    if (!about_buffer) {
+        return post(connection.door->lane, connection.request_head(), bytes);
+    }
+    std::vector<std::byte> request(bytes.size());
+    if (!survives([&] { std::ranges::copy(bytes, request.begin()); })) {
+        return false;
+    }
+    // The file is the client's, who can make any call on it take long: nothing for the protocol
+    // thread. That one reads no more of a client that is barred, so nothing overtakes the request.
+    connection.manners.bar();
+    buffer_requests_.emplace_back(static_cast<std::uint32_t>(connection.id), std::move(request));
+    if (answer_ == nullptr) {
+        serve_buffers();
+    }
+    return true;
+}
+
+void ClientsThread::serve_buffers() {
+    for (const auto& [id, request] : std::exchange(buffer_requests_, {})) {
+        if (const auto found = connections_.find(id); found != connections_.end()) {
+            Connection& connection = *found->second;
+            const auto told = connection.buffers.serve(request, connection.uid);
+            post(connection.door->lane, connection.request_head(), told.empty() ? request : told);
+        }
+    }
 }
 
 // `bytes` may lie in memory that is shared with a client. False: it is gone, and nothing is posted.
@@ -61,7 +80,7 @@ bool ClientsThread::post(Lane lane, const RecordHead& head, std::span<const std:
         return true;
     }
     // libqb has consumed the request whatever we say, so it is kept; the lane's gate closes, and
-    // what one wake-up of each connection still brings is all that can follow.
+    // one more request of each connection is all that can follow.
     std::vector<std::byte> record(head_bytes.size() + bytes.size());
     const auto body = std::ranges::copy(head_bytes, record.begin()).out;
     if (!survives([&] { std::ranges::copy(bytes, body); })) {

@@ -38,7 +38,7 @@ std::int32_t on_request(qb_ipcs_connection_t* handle, void* data, std::size_t si
     ClientsThread& clients = of(handle);
     clients.request(handle, {static_cast<const std::byte*>(data), size});
     clients.answer_lent();
-    return clients.loop().next_is_announced() ? 0 : -1;  // -1: taken, but no more for now
+    return clients.takes_more() ? 0 : -1;  // -1: taken, but no more for now
 }
 std::int32_t on_closed(qb_ipcs_connection_t* handle) {
     const OwnCode own;
@@ -169,6 +169,7 @@ void ClientsThread::round() {
     retry_backlogs();
     watch_readers();
     disconnect_doomed();
+    serve_buffers();
     post_overflow();
     apply_gates();
     channel_.clients_bell.arm();

@@ -70,6 +70,8 @@ class ClientsThread {
     void created(qb_ipcs_connection_t* handle);
     void request(qb_ipcs_connection_t* handle, std::span<const std::byte> bytes);
     void answer_lent();
+    // After request(): whether libqb is to bring the same client's next one at once.
+    [[nodiscard]] bool takes_more() { return loop_.next_is_announced() && !overflows(); }
     void closed(qb_ipcs_connection_t* handle);
     // libqb has bytes for the client's socket that it did not take.
     static void set_bytes_left(qb_ipcs_connection_t* handle, bool left);
@@ -125,6 +127,12 @@ class ClientsThread {
         bool doomed = false;         // to be disconnected; takes and gives nothing any more
 
         [[nodiscard]] std::size_t kept() const noexcept { return replies.bytes() + events.bytes(); }
+        [[nodiscard]] RecordHead request_head() const noexcept {
+            RecordHead head;
+            head.service = door->id;
+            head.connection = id;
+            return head;
+        }
     };
     enum class Sent : std::uint8_t { kDone, kFull, kGone };
 
@@ -177,6 +185,7 @@ class ClientsThread {
     [[nodiscard]] bool overflows() const;
     [[nodiscard]] bool post_request(Connection& connection, std::span<const std::byte> bytes);
     bool post(Lane lane, const RecordHead& head, std::span<const std::byte> bytes);
+    void serve_buffers();
     void post_overflow();
     [[nodiscard]] int timeout() const;
 
@@ -221,6 +230,8 @@ class ClientsThread {
     std::vector<std::uint32_t> behind_;  // connections with a backlog
     std::vector<std::uint32_t> doomed_;
     std::vector<std::uint32_t> lendable_;
+    // About zero-copy buffers, by connection: taken, and left to the clients' thread.
+    std::vector<std::pair<std::uint32_t, std::vector<std::byte>>> buffer_requests_;
     int barred_ = 0;
     std::uint64_t wakes_ = 0;                        // of the clients' thread
     std::uint64_t wakes_seen_ = 0;                   // when the protocol thread last served

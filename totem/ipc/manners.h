@@ -24,7 +24,7 @@ class Manners {
         calm_ = 0;
     }
     [[nodiscard]] bool one_at_a_time() const { return !barred_ && calm_ >= wanted_; }
-    // It made somebody wait for it. Never again.
+    // It made somebody wait for it, or could. Never again.
     void bar() { barred_ = true; }
 
   private:

@@ -202,7 +202,10 @@ void PollLoop::lend(const void* data) {
     for (Entry& entry : entries_) {
         const bool writes = (entry.watch.events & POLLOUT) != 0;
         if (entry.generation != 0 && entry.watch.data == data && !writes && !entry.lent) {
-            entry.lent = hand_over(entry);
+            entry.lent = true;
+            if (!hand_over(entry)) {
+                take_back(entry);
+            }
             modified_ = true;
         }
     }

@@ -65,6 +65,11 @@ SharedBuffers::File::~File() {
     }
 }
 
+bool SharedBuffers::concerns(std::span<const std::byte> request) {
+    const std::uint32_t id = StructReader(request).u32(0);
+    return id == kAllocate || id == kFree || id == kSend;
+}
+
 std::vector<std::byte> SharedBuffers::serve(std::span<const std::byte> request, std::uint32_t uid) {
     const StructReader reader(request);
     const std::uint32_t id = reader.u32(0);

@@ -20,11 +20,8 @@ class SharedBuffers {
   public:
     static constexpr std::size_t kMost = 64;  // of one client
 
-    // Whether a request to the door of cpg that is so long may be about a buffer.
-    [[nodiscard]] static constexpr bool may_concern(std::size_t request_bytes) noexcept {
-        return request_bytes == kAllocateBytes || request_bytes == kFreeBytes ||
-               request_bytes == kSendBytes;
-    }
+    // Whether a request to the door of cpg, of a header's length at least, is about a buffer.
+    [[nodiscard]] static bool concerns(std::span<const std::byte> request);
     // Does what a client of user `uid` asks for, and gives what the door is told in place of the
     // request; empty: it is about no buffer. The bytes are a header {id@0:4, size@8:4, error@16:4}
     // that says what came of it; that of a message goes on as a multicast does, {guarantee@24:4,

@@ -10,6 +10,7 @@
 
 #include <gtest/gtest.h>
 
+#include "tests/totem/ipc/watched_daemon.h"
 #include "totem/group/struct_io.h"
 
 namespace {
@@ -42,7 +43,7 @@ std::vector<std::byte> sending(std::uint64_t number) {
     return bytes;
 }
 
-class SharedBuffersTest : public ::testing::Test {
+class BufferFile {
   protected:
     // A file with room for `size` bytes of message, still open here when its name is gone.
     std::string make(std::size_t size) {
@@ -62,6 +63,12 @@ class SharedBuffersTest : public ::testing::Test {
         EXPECT_EQ(::pread(fd_, &number, sizeof number, 8), 8);
         return number;
     }
+
+    int fd_ = -1;
+};
+
+class SharedBuffersTest : public ::testing::Test, protected BufferFile {
+  protected:
     std::uint32_t error_of(const std::vector<std::byte>& asked, std::uint32_t uid = ::getuid()) {
         const auto told = buffers_.serve(asked, uid);
         EXPECT_EQ(StructReader(told).u32(0), StructReader(asked).u32(0));
@@ -70,7 +77,6 @@ class SharedBuffersTest : public ::testing::Test {
     }
 
     SharedBuffers buffers_;
-    int fd_ = -1;
 };
 
 TEST_F(SharedBuffersTest, MessageIsReadUntilTheBufferIsFreed) {
@@ -131,6 +137,57 @@ TEST_F(SharedBuffersTest, OtherRequestsAreLeftAlone) {
     EXPECT_TRUE(buffers_.serve(request(3, 152), 0).empty());
     EXPECT_TRUE(buffers_.serve(request(6, 24), 0).empty());
     EXPECT_TRUE(buffers_.serve(request(11, 32), 0).empty());
+}
+
+// A client that was lent to the protocol thread when it named a buffer with a long message.
+class SharedBuffersServed : public toy::WatchedDaemon, protected BufferFile {
+  protected:
+    static constexpr std::uint32_t kMessageBytes = 1'000'000;
+
+    SharedBuffersServed() : WatchedDaemon(true) {}
+    void name_buffer(toy::Client& client) {
+        ask_calmly(client);
+        ASSERT_TRUE(send(client, allocation(make(kMessageBytes))));
+        ASSERT_TRUE(toy::eventually([this] { return daemon_.odd == 1; }));
+        write(kMessageBytes, "");
+    }
+    void ask_calmly(toy::Client& client) {
+        for (int i = 0; i < 100; ++i) {
+            ASSERT_TRUE(client.echo(100) && toy::eventually([this] { return asleep(); }));
+        }
+    }
+    static bool send(toy::Client& client, const std::vector<std::byte>& bytes) {
+        return qb_ipcc_send(client.handle(), bytes.data(), bytes.size()) > 0;
+    }
+};
+
+TEST_F(SharedBuffersServed, NotByTheProtocolThread) {
+    toy::Client client(cpg());
+    name_buffer(client);
+    ask_calmly(client);
+    ASSERT_TRUE(send(client, sending(number())));
+    ASSERT_TRUE(toy::eventually([this] { return daemon_.odd == 2; }));
+    EXPECT_GE(bytes_read(), kMessageBytes);
+}
+
+TEST_F(SharedBuffersServed, NoFurtherThanThereIsRoom) {
+    toy::Client client(cpg());
+    name_buffer(client);
+    daemon_.take_ordered = false;
+    const auto again = sending(number());
+    // All lie there before the first is read: sent to a closed gate, which this client ignores.
+    daemon_.server().set_ordered_stopped(true);
+    ASSERT_TRUE(toy::eventually([&] { return client.send(toy::kCount, 100) < 0; }));
+    qb_ipcc_fc_enable_max_set(client.handle(), 0);
+    constexpr int kSent = 50;
+    for (int i = 0; i < kSent; ++i) {
+        ASSERT_TRUE(send(client, again));
+    }
+    daemon_.server().set_ordered_stopped(false);
+    ASSERT_TRUE(toy::eventually([this] { return bytes_read() >= kMessageBytes && asleep(); }));
+    EXPECT_LT(bytes_read(), 12 * kMessageBytes);
+    daemon_.take_ordered = true;
+    EXPECT_TRUE(toy::eventually([&] { return daemon_.odd == 1 + kSent; }));
 }
 
 }  // namespace

@@ -26,6 +26,8 @@ class WatchedDaemon : public ::testing::Test {
     [[nodiscard]] bool asleep() const { return status("State").starts_with('S'); }
     // How often it has gone to sleep.
     [[nodiscard]] std::string sleeps() const { return status("voluntary_ctxt_switches"); }
+    // From files and descriptors, not from sockets.
+    [[nodiscard]] std::size_t bytes_read() const { return std::stoul(status("rchar", "io")); }
 
     std::string suffix_;
     std::atomic<pid_t> thread_{0};
@@ -33,10 +35,10 @@ class WatchedDaemon : public ::testing::Test {
 
   private:
     // A line of what the kernel tells of the thread.
-    [[nodiscard]] std::string status(const std::string& what) const {
-        std::ifstream status("/proc/self/task/" + std::to_string(thread_) + "/status");
+    [[nodiscard]] std::string status(const std::string& what, const char* file = "status") const {
+        std::ifstream status("/proc/self/task/" + std::to_string(thread_) + '/' + file);
         for (std::string line; std::getline(status, line);) {
-            if (line.starts_with(what + ":\t")) {
+            if (line.starts_with(what + ':')) {
                 return line.substr(what.size() + 2);
             }
         }
