@@ -39,8 +39,7 @@ void ClientsThread::take_outgoing() {
 bool ClientsThread::send_meanwhile() {
     std::unique_lock awake(awake_, std::defer_lock);
     const bool asleep = answer_ != nullptr || take_over(awake);
-    const std::size_t most = answer_ != nullptr ? kAnswersMax : kMeanwhileMessages;
-    if (!asleep || channel_.outgoing.size() > most) {
+    if (!asleep || channel_.outgoing.size() > kMeanwhileMessages) {
         return false;
     }
     while (Outgoing* outgoing = channel_.outgoing.front()) {

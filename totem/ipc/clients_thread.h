@@ -193,10 +193,8 @@ class ClientsThread {
     static constexpr std::size_t kOutgoingPerRound = 2048;
     // More than this the protocol thread leaves to the clients' thread, which can do it while the
     // token is elsewhere.
-    static constexpr std::size_t kMeanwhileMessages = 4;
+    static constexpr std::size_t kMeanwhileMessages = 32;
     static constexpr std::size_t kMeanwhileBytes = 4096;
-    // The same when it has just asked for them itself.
-    static constexpr std::size_t kAnswersMax = 32;
     // So many clients in the life of the daemon that made the protocol thread wait, then nothing is
     // left to it any more.
     static constexpr int kBarredMax = 8;
