@@ -11,6 +11,7 @@ import glob
 import os
 import random
 import re
+import select
 import shutil
 import signal
 import subprocess
@@ -297,12 +298,23 @@ class Cluster:
 
 def finish(children, seconds):
     """Waits for load programs; gives their outputs, fails as soon as one of them does."""
+    said = {child: b"" for child in children}
+
+    def listen(child):
+        """Or it would wait at a full pipe: libcpg prints a line whenever it tries a part again."""
+        while select.select([child.stdout], [], [], 0)[0] and (
+                more := os.read(child.stdout.fileno(), 65536)):
+            said[child] += more
+
     def over():
         codes = [child.poll() for child in children]
+        for child in children:
+            listen(child)
         return all(code is not None for code in codes) or any(codes)
     wait_for("end of the load programs", over, seconds)
     # Those that still run when one failed end with their machine.
-    outputs = [child.communicate()[0] for child in children if child.poll() is not None]
+    outputs = [child.communicate()[0] + said[child].decode()
+               for child in children if child.returncode is not None]
     failed = [child.returncode for child in children if child.returncode]
     if failed:
         raise AssertionError("load programs: exit %s\n%s" % (failed, "\n".join(outputs)))

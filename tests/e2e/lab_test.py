@@ -62,6 +62,10 @@ class Lab(unittest.TestCase):
         self.assertEqual(status, 0)
         self.assertGreater(step, 10)
 
+    def test_a_program_may_say_more_than_a_pipe_holds(self):
+        with subprocess.Popen(["seq", "100000"], text=True, stdout=subprocess.PIPE) as child:
+            self.assertEqual(harness.finish([child], 10)[0].split(), list(map(str, range(1, 100001))))
+
 
 if __name__ == "__main__":
     unittest.main()
