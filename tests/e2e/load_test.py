@@ -6,6 +6,7 @@ of messages. QUORATE_DAEMON=corosync: on Debian's, which has no secauth on these
 """
 
 import os
+import signal
 import time
 import unittest
 
@@ -70,6 +71,24 @@ class Load(harness.LabTest):
     def test_order(self):
         self.each_ring(lambda name, cluster: harness.record(
             "order", name, self.all_sizes(cluster, MESSAGES, EXACT + PARTS)), CELLS)
+
+    def test_no_part_is_sent_in_vain(self):
+        """libcpg gives a message up, to begin it anew, when one of its parts is turned away for a
+        second. A ring that is so slow would carry first parts for ever."""
+        cluster = self.cluster([DAEMON] * 2, token=10000)
+        cluster.start()
+        cluster.wait_members(cluster.nodes(), 15)
+
+        def parts():
+            text = cluster.tool(1, "corosync-cmapctl", "-g", "runtime.services.cpg.6.tx")
+            return int(text.split()[-1])
+        load = cluster.load(1, 1, 8, 8, (3 * PIECE,) * 2, rate=4)
+        harness.wait_for("the first part", parts, 10)
+        cluster.signal(2, signal.SIGSTOP)
+        time.sleep(3)  # the fault
+        cluster.signal(2, signal.SIGCONT)
+        harness.finish([load], 60)
+        self.assertEqual(parts(), 8 * 3)
 
     def lossy(self, percent):
         def body(name, cluster):

@@ -73,6 +73,7 @@ class Daemon final : private DriverListener {
     void on_link_change(bool up) override;
     void on_seal_event(const net::SealEvent& event) override;
     void on_stranger(NodeId node, const net::IpAddress& source) override;
+    [[nodiscard]] bool awaits_parts() const override { return services_.cpg_door().awaits_parts(); }
     void on_overload(group::ConnectionId client) override {
         statistics_.clients().count_overload(client);
     }

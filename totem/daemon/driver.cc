@@ -460,8 +460,10 @@ bool Driver::token_is_coming() {
 
 void Driver::publish() {
     const group::Stack& stack = parts_.stack;
-    parts_.server.set_ordered_stopped(ordered_refused_ || stack.synchronising() ||
-                                      stack.send_level() == SendLevel::kCritical);
+    // libcpg gives up a whole message when a part is turned away for a second, but waits for the
+    // answer to one that was let in.
+    const bool full = stack.send_level() == SendLevel::kCritical && !parts_.listener.awaits_parts();
+    parts_.server.set_ordered_stopped(ordered_refused_ || stack.synchronising() || full);
     parts_.server.set_coming(token_is_coming());
     if (!ready_ && stack.ready()) {
         ready_ = true;

@@ -52,6 +52,8 @@ class DriverListener {
     virtual void on_stranger(NodeId node, const net::IpAddress& source) = 0;
     // A request of this client waits for room in the ring's queue.
     virtual void on_overload(group::ConnectionId client) = 0;
+    // Whether a client has sent some parts of a message, and not yet the last.
+    [[nodiscard]] virtual bool awaits_parts() const = 0;
     // Before anything of a step is performed: what clients may rely on once they have its answers
     // must be in force. `news`: something happened that keys show. More input is welcome here.
     virtual void before_effects(bool news) = 0;

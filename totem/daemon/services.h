@@ -51,6 +51,7 @@ class Services {
 
     [[nodiscard]] group::CmapStore& map() noexcept { return map_; }
     [[nodiscard]] ipc::CmapDoor& cmap_door() noexcept { return cmap_door_; }
+    [[nodiscard]] const ipc::CpgDoor& cpg_door() const noexcept { return cpg_door_; }
 
     // Brings the keys that show the state of services up to date.
     void refresh_keys();

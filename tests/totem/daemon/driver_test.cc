@@ -170,6 +170,7 @@ class DriverTest : public ::testing::Test, public DriverListener {
     void on_link_change(bool /*up*/) override {}
     void on_seal_event(const net::SealEvent& /*event*/) override {}
     void on_stranger(NodeId /*node*/, const net::IpAddress& /*source*/) override {}
+    [[nodiscard]] bool awaits_parts() const override { return false; }
     void on_overload(totem::group::ConnectionId /*client*/) override {}
     void before_effects(bool /*news*/) override {
         if (meanwhile_ && stack_.node().stats().mcast_rx > mcast_rx_) {

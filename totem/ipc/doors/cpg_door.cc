@@ -290,6 +290,11 @@ CsError CpgDoor::try_partial_mcast(Client& client, const StructReader& request, 
     return CsError::kOk;
 }
 
+bool CpgDoor::awaits_parts() const {
+    return std::ranges::any_of(clients_,
+                               [](const auto& entry) { return entry.second.part_total != 0; });
+}
+
 void CpgDoor::on_group_message(const CpgMessage& message, Outbox& out) {
     const auto at = listeners_.find(message.group);
     if (at == listeners_.end()) {

@@ -27,6 +27,9 @@ class CpgDoor final : public group::Door, private group::CpgObserver {
     [[nodiscard]] bool on_request(ConnectionId connection, std::span<const std::byte> bytes,
                                   Outbox& out) override;
 
+    // Whether a client has sent some parts of a message, and not yet the last.
+    [[nodiscard]] bool awaits_parts() const;
+
   private:
     enum class State { kUnjoined, kJoinStarted, kJoinCompleted, kLeaveStarted };
 
