@@ -212,12 +212,13 @@ class Storm:
     def crashed(self):
         """Nodes whose daemon has ended by itself since the last call. Only one fault is excused: a
         real corosync on udp that holds the token in RECOVERY and reads a join of another member,
-        which has gone on to GATHER, ends with an assertion. Ours sends no such join, so the sender,
-        which the log names, must be real too."""
+        which has gone on to GATHER, goes on with that token on its old ring and ends with one of two
+        assertions. Ours sends no such join, so the sender, which the log names, must be real too."""
         found = [n for n in sorted(self.running()) if self.pid(n) is None]
         for node in found:
             last = re.search(r"(?:.*Discarding \w+ message during flush, nodeid=(\d+)\s*\n)+"
-                             r"corosync: .* orf_token_rtr: Assertion", self.lab.log(node))
+                             r"corosync: .* (?:orf_token_rtr|sq_item_add): Assertion",
+                             self.lab.log(node))
             first = last and re.search(r"nodeid=(\d+)", last.group())
             self.test.assertTrue(first and self.lab.daemons[int(first.group(1))] == harness.PEERS,
                                  "%s of node %d died by itself" % (self.lab.daemons[node], node))
