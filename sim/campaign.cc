@@ -207,8 +207,9 @@ int run_campaign(const Request& request) {
     }
     Totals totals;
     const std::clock_t begin = std::clock();
-    for (std::uint64_t i = 0; i < request.seeds; ++i) {
-        const std::uint64_t seed = request.first_seed + i;
+    const std::uint64_t spare = request.enforce ? request.seeds / kSeedsPerSpare : 0;
+    while (totals.counted < request.seeds && totals.seeds < request.seeds + spare) {
+        const std::uint64_t seed = request.first_seed + totals.seeds;
         name_run_for_checks(replay_command(request, seed));
         const Outcome outcome = run_scenario(draw_scenario(request, seed), request.log);
         add(totals, outcome, request);
@@ -224,9 +225,9 @@ int run_campaign(const Request& request) {
     for (const std::string& row : missing) {
         print("never happened: " + row);
     }
-    const bool too_little = request.enforce && totals.counted < totals.seeds;
+    const bool too_little = request.enforce && totals.counted < request.seeds;
     if (too_little) {
-        print("not every seed did enough to count");
+        print("too few seeds did enough to count");
     }
     const bool holes = request.enforce && !missing.empty();
     return totals.violations != 0 || too_little || holes ? 1 : 0;

@@ -15,6 +15,9 @@ inline constexpr std::uint64_t kRingsLeast = 2;
 inline constexpr std::uint64_t kDeliveriesLeast = 1000;
 // With files: so many writes must have been acknowledged.
 inline constexpr std::uint64_t kAcknowledgedLeast = 50;
+// Faults are drawn, and now and then hit nothing: of so many seeds one may be made up for by the
+// next.
+inline constexpr std::uint64_t kSeedsPerSpare = 100;
 // A campaign of so many seeds with every fault goes through every row of the transition table.
 inline constexpr std::uint64_t kCoverageSeeds = 300;
 
@@ -25,7 +28,7 @@ struct Request {
     std::int64_t seconds = 60;
     std::string profile = "full";
     Layer layer = Layer::kStack;
-    bool enforce = false;     // seeds that do not count make the campaign fail
+    bool enforce = false;     // the campaign fails unless so many seeds count
     bool keep_going = false;  // after a violation
     bool log = false;         // print the trace of every run
     bool hashes = false;      // print the trace hash of every seed

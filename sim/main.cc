@@ -61,7 +61,7 @@ int main(int argc, char** argv) {
     add_run_options(run, request, layer);
     run.add_option("--seeds", request.seeds, "how many seeds")
         ->check(CLI::Range(std::uint64_t{1}, std::uint64_t{1} << 32U));
-    run.add_flag("--enforce", request.enforce, "fail when a seed did too little to count");
+    run.add_flag("--enforce", request.enforce, "fail unless --seeds seeds did enough to count");
     run.add_flag("--keep-going", request.keep_going, "go on after a violation");
     run.add_flag("--log", request.log, "print the trace");
     run.add_flag("--hashes", request.hashes, "print the trace hash of every seed");

@@ -24,3 +24,7 @@ set_tests_properties(sim_fault_schedule_test PROPERTIES ENVIRONMENT "RC_PARAMS=s
 add_test(NAME sim_compare_compilers
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/compare_compilers ${CMAKE_BINARY_DIR}/compilers)
 set_tests_properties(sim_compare_compilers PROPERTIES LABELS slow TIMEOUT 3600)
+
+# Few seeds count in so short and calm a world: one more is tried, and the campaign fails.
+add_test(NAME sim_enforce COMMAND totem-sim run --faults calm --nodes 2 --seconds 10 --seeds 100 --enforce)
+set_tests_properties(sim_enforce PROPERTIES PASS_REGULAR_EXPRESSION "seeds 101, .*too few seeds")
