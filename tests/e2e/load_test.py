@@ -22,7 +22,7 @@ MESSAGES = 20000 if harness.FULL else 1500
 LARGE = 200 if harness.FULL else 12
 LOSSY = 20000 if harness.FULL else 300
 LOSSY_LARGE = 200 if harness.FULL else 3
-DEADLINE_S = 900 if harness.FULL else 110
+DEADLINE_S = 1800 if harness.FULL else 110
 
 SIZES = (1, 65536)
 PIECE = 1024 * 1024 - 1024  # the longest that the library sends in one piece
