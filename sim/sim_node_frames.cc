@@ -63,10 +63,10 @@ void SimNode::publish_recovered(const totem::DataHeader& outer, totem::Bytes fra
 void SimNode::publish_held(totem::Bytes frame) {
     const totem::Node& node = machine_->node();
     const auto header = totem::decode_data_header(frame);
-    // In GATHER a node still takes what belongs to the ring that it has left.
-    const bool old_ring = node.state() == totem::State::kGather && configuration_ && header &&
-                          header->ring == configuration_->ring;
-    if (header && (header->ring == node.ring() || old_ring)) {
+    // In GATHER a node still takes what belongs to the ring that it has left, and nothing of one
+    // whose recovery it has given up.
+    const bool gathers = node.state() == totem::State::kGather && configuration_;
+    if (header && header->ring == (gathers ? configuration_->ring : node.ring())) {
         world_.recorder.publish(Held{where(), header->ring, header->seq});
         publish_recovered(*header, frame);
     }
