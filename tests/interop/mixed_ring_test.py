@@ -162,6 +162,9 @@ class MixedRing(harness.LabTest):
         cluster.stop(2)
         cluster.wait_members((1,), 10, quorate=False)
         wait_expected(cluster, (1,), 5)
+        cluster.start(2)
+        cluster.wait_members((1, 2), 10, quorate=False)
+        self.assertIn("5 votes were expected once", cluster.log(2))
 
 
 if __name__ == "__main__":

@@ -104,9 +104,12 @@ TEST_F(Downscale, WhoReturnsIsExpectedAgain) {
 TEST_F(Downscale, AReloadCallsNobodyBack) {
     shrink_to_three();
     auto& node = cluster.at(1);
-    node.votes.reconfigure(node.votes.ballot().options(), node.out);
-    cluster.settle(ids({1, 2, 3}));
-    EXPECT_EQ(expected(), 3U);
+    for (const std::uint32_t fewest : {3, 2, 4}) {
+        options.expected_votes = fewest;
+        node.votes.reconfigure(options, node.out);
+        cluster.settle(ids({1, 2, 3}));
+        EXPECT_EQ(expected(), std::max(fewest, 3U));
+    }
 }
 
 TEST_F(Downscale, WithoutQuorumAllAreExpectedUntilAnAdministratorSaysOtherwise) {

@@ -186,6 +186,7 @@ void Page::fill(std::string& page) {
             add_row({"two_node", "wait_for_all: 0"});
         }
     }
+    add_row({kDownscale, "wait_for_all: 0"});
     for (const char* device : {kDevice, kStrongDevice}) {
         add_row({device});
         add_row({device, "wait_for_all"});

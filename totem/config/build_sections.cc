@@ -156,6 +156,9 @@ QuorumConfig build_quorum(const FlatConfig& flat) {
     quorum.auto_tie_breaker = is_on(flat, "quorum.auto_tie_breaker");
     quorum.auto_tie_breaker_node = flat.text("quorum.auto_tie_breaker_node", "lowest");
     quorum.allow_downscale = is_on(flat, "quorum.allow_downscale");
+    if (quorum.allow_downscale && !quorum.wait_for_all) {
+        quorum.wait_for_all = true;  // or those who left could be quorate on their own (Q13)
+    }
     quorum.expected_votes_tracking =
         quorum.allow_downscale || is_on(flat, "quorum.expected_votes_tracking");
     quorum.device.model = flat.text("quorum.device.model");

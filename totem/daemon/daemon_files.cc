@@ -116,6 +116,13 @@ std::optional<Failure> Daemon::open_votes() {
             "'Unable to load ev_tracking file!'",
             kExitQuorum};
     }
+    if (*stored > vote_options(configuration_).expected_votes) {
+        say(Severity::kNotice, "VOTEQ",
+            fmt::format(
+                "{} votes were expected once, and are again. If nodes are gone for good, "
+                "delete ev_tracking in the state directory of each node while it is stopped",
+                *stored));
+    }
     services_.start_with_votes(static_cast<std::uint32_t>(*stored));
     votes_ = std::make_unique<NumberStore>(file, [this](std::uint64_t, const std::string& problem) {
         if (!problem.empty()) {

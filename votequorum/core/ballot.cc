@@ -39,6 +39,12 @@ std::uint32_t Ballot::all_votes() const noexcept {
     return std::max(options_.expected_votes, tracked_.value_or(0));
 }
 
+std::uint32_t Ballot::expected_by_file() const {
+    return options_.allow_downscale && quorate_
+               ? std::max(self().expected_votes, options_.expected_votes)
+               : all_votes();
+}
+
 void Ballot::keep_only(std::span<const NodeId> nodes) {
     if (!quorate_) {
         expect_everybody();

@@ -99,6 +99,9 @@ class Ballot {
     [[nodiscard]] std::uint32_t device_flags(totem::NodeId node) const;
     // Expected where no quorate node says otherwise: as configured, or the most ever when tracked.
     [[nodiscard]] std::uint32_t all_votes() const noexcept;
+    // Expected after a reload: the same; but to a quorate ring with allow_downscale the file only
+    // says how few they may be.
+    [[nodiscard]] std::uint32_t expected_by_file() const;
     [[nodiscard]] std::optional<std::uint32_t> most_expected() const noexcept { return tracked_; }
     [[nodiscard]] const Options& options() const noexcept { return options_; }
     // Every node ever heard of, ascending; the own one always.

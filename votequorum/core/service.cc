@@ -416,9 +416,9 @@ Outcome VoteQuorum::cancel_wait_for_all(Outbox& out) {
 }
 
 void VoteQuorum::reconfigure(const Options& options, Outbox& out) {
-    // A reload for another reason does not call for the votes that an option has given up.
-    const bool stands = (ballot_.last_man_standing() || ballot_.options().allow_downscale) &&
-                        options.expected_votes == ballot_.options().expected_votes;
+    // A reload for another reason does not call for the votes that last_man_standing has given up.
+    const bool stands =
+        ballot_.last_man_standing() && options.expected_votes == ballot_.options().expected_votes;
     const std::uint32_t device_votes = ballot_.device_votes();
     const bool waited = ballot_.waiting_for_all();
     ballot_.reconfigure(options);
@@ -432,8 +432,8 @@ void VoteQuorum::reconfigure(const Options& options, Outbox& out) {
         own_votes_ = options.votes;
         record_due_ = true;
     }
-    if (!stands && ballot_.all_votes() != ballot_.self().expected_votes) {
-        expected_due_ = ballot_.all_votes();
+    if (!stands && ballot_.expected_by_file() != ballot_.self().expected_votes) {
+        expected_due_ = ballot_.expected_by_file();
     }
     decide(Report::kChanges, out);
     send_due(out);
