@@ -11,7 +11,8 @@ Three things are excused where a real corosync does them, and never in ours:
   one too, the next frame likewise, and so on until the sender has nothing more to send. Ours sends the
   whole again.
 - Of rings whose synchronisation was not completed it tells its clients some changes, a ring early or
-  late, and not others: a node may have been away unnoticed. Ours says that such a node left and returned.
+  late, and not others: a node may have been away unnoticed, and its processes are said to have ended by
+  themselves. Ours says that such a node left and returned.
 - With a new ring it tells of a process that was there before and has ended meanwhile; when another one of
   that name joins, as each first process of a machine started anew may, its clients hear nothing.
 """
@@ -215,6 +216,12 @@ def without_nodes(events):
     return [e for e in events if e[0] == "m" or e[-1] not in (NODE_DOWN, NODE_UP)]
 
 
+def with_true_reasons(events, member, unnoticed):
+    """`events`, with the end of a process taken for that of its node where `member` missed that."""
+    return [e[:-1] + NODE_DOWN if e[0] == "-" and e[-1] == PROCESS_DOWN and
+            (node_of(member), node_of(e[2:])) in unnoticed else e for e in events]
+
+
 def same_events(a, b, real, unnoticed):
     """Of two members that went on together; who joined later is compared from there."""
     one, other = a.events, b.events
@@ -226,7 +233,8 @@ def same_events(a, b, real, unnoticed):
                   without_cut(other, b, a, real, unnoticed))
     one, other = without_joins(one, returned(b, real)), without_joins(other, returned(a, real))
     if {node_of(a.member), node_of(b.member)} & real:
-        one, other = without_nodes(one), without_nodes(other)
+        for member in a.member, b.member:
+            one, other = (without_nodes(with_true_reasons(e, member, unnoticed)) for e in (one, other))
     return one == other
 
 

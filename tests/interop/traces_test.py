@@ -91,6 +91,12 @@ class Judge(unittest.TestCase):
         self.wrong("not the same", *two)
         self.assertEqual(judged(*two, real=[3]), [])
 
+    def test_who_died_with_a_node_that_was_away_unnoticed(self):
+        end = "ring 1.8 1,2,3 200"
+        ours, real = trace(ONE, "- 2.7 3", end), trace(THREE, "- 2.7 5", end)
+        self.wrong("not the same", ours, real, real=[3])
+        self.assertEqual(traces.compare(ours.over + real.over, [3], {("3", "2")}), [])
+
     def test_absences_of_a_real_corosync(self):
         """They end behind the time in which its client is told of the node again."""
         both = "(1.c) was formed. Members joined: 2 3 left: 2 3"
