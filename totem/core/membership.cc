@@ -29,6 +29,7 @@ Membership::Verdict Membership::judge(const Join& join) {
     }
     // It may have agreed before: a ring formed on that would lack it.
     consensus_.erase(sender);
+    ahead_.erase(sender);
     if (proc_.contains_all(join.proc) && failed_.contains_all(join.failed)) {
         return Verdict::kBehind;
     }
@@ -59,8 +60,21 @@ Membership::Verdict Membership::judge(const Join& join) {
             }
         }
     }
+    if (!fresh.empty() || failed_.size() != failed_before) {
+        return Verdict::kChanged;
+    }
     // A fail set that is not believed brings nothing new, however often it is heard.
-    return fresh.empty() && failed_.size() == failed_before ? Verdict::kBehind : Verdict::kChanged;
+    note_if_ahead(join);
+    return Verdict::kBehind;
+}
+
+void Membership::note_if_ahead(const Join& join) {
+    // Subsets of proc_ always fit.
+    const bool known = proc_.contains(join.system_from) && proc_.contains_all(join.failed);
+    if (known && join.proc == proc_ && join.failed.contains_all(failed_)) {
+        ahead_.insert(join.system_from);
+        suspects_.insert_all(join.failed.minus(failed_));
+    }
 }
 
 Membership::Verdict Membership::judge_leave(const Join& join) {
@@ -96,10 +110,13 @@ void Membership::begin_round() {
     consensus_.clear();
     consensus_.insert(self_);
     responsive_ = consensus_;
+    ahead_.clear();
+    suspects_.clear();
 }
 
 NodeList Membership::fail_the_silent() {
-    const NodeList silent = proc_.minus(failed_).minus(responsive_);
+    const NodeList differing = proc_.minus(failed_).minus(responsive_);
+    const NodeList silent = differing.minus(ahead_) == suspects_ ? suspects_ : differing;
     fail_all(silent);
     return silent;
 }
@@ -181,6 +198,8 @@ void Membership::hash(Hasher& hasher) const {
     hasher.add(members_);
     hasher.add(companions_);
     hasher.add(accusers_);
+    hasher.add(ahead_);
+    hasher.add(suspects_);
     hasher.add(std::uint64_t{cannot_receive_ ? 1U : 0U});
     for (const RingId& ring : left_rings_) {
         hasher.add(ring);

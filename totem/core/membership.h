@@ -44,6 +44,7 @@ class Membership {
     // A new round of joins: nobody but this node agrees yet.
     void begin_round();
     // Every candidate that never agreed in this round is put into the fail set; returns those.
+    // Strangers that differ only in having excluded just those already are spared: they agree now.
     NodeList fail_the_silent();
     void fail(NodeId node);
     // This node cannot receive: it will stay alone once the others agree on that.
@@ -72,6 +73,7 @@ class Membership {
 
   private:
     Verdict judge_leave(const Join& join);
+    void note_if_ahead(const Join& join);
     void fail_all(const NodeList& nodes);
 
     NodeId self_;
@@ -82,6 +84,8 @@ class Membership {
     NodeList members_;     // of the installed ring; before the first one, this node alone
     NodeList companions_;  // the members that are not known to have left that ring
     NodeList accusers_;    // strangers that gather without us
+    NodeList ahead_;       // strangers whose last join had our sets, but excluded more
+    NodeList suspects_;    // whom those excluded beyond us in this round
     bool cannot_receive_ = false;
 
     // A late frame is at most a few ring changes old.

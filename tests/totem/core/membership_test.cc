@@ -234,6 +234,35 @@ TEST(Membership, StrangeNamesDoNotFillTheFailSet) {
     EXPECT_TRUE(membership.failed().contains(node(3)));
 }
 
+// Node 2 gathers with its ring and the stranger 4, which has excluded node 3 already.
+Membership behind_a_stranger() {
+    Membership membership = installed();
+    membership.consider(node(4));
+    EXPECT_EQ(membership.judge(join(4, {1, 2, 3, 4}, {3})), Verdict::kBehind);
+    return membership;
+}
+
+TEST(Membership, AStrangerThatExcludedTheSilentEarlierIsNotExcludedWithThem) {
+    Membership membership = behind_a_stranger();
+    membership.judge(join(1, {1, 2, 3, 4}));
+    EXPECT_EQ(membership.fail_the_silent(), nodes({3}));
+    membership.begin_round();
+    EXPECT_EQ(membership.fail_the_silent(), nodes({1, 4}));  // that held for one round
+}
+
+TEST(Membership, AStrangerThatExcludedOthersThanTheSilentIsExcluded) {
+    Membership membership = behind_a_stranger();
+    membership.judge(join(3, {1, 2, 3, 4}));
+    EXPECT_EQ(membership.fail_the_silent(), nodes({1, 4}));
+}
+
+TEST(Membership, AStrangerThatWentOnToExcludeUsIsExcluded) {
+    Membership membership = behind_a_stranger();
+    membership.judge(join(1, {1, 2, 3, 4}));
+    membership.judge(join(4, {1, 2, 3, 4}, {2, 3}));
+    EXPECT_EQ(membership.fail_the_silent(), nodes({3, 4}));
+}
+
 TEST(Membership, OneThatCannotReceiveStaysAlone) {
     Membership membership = installed();
     membership.fail_self();
