@@ -122,6 +122,7 @@ void Wire::transmit_to(Instant now, std::uint32_t from, std::uint32_t to, const 
                 continue;  // an unsealed ring cannot tell; the checksum of UDP would
             }
         }
+        packet.sent_at = now;
         packet.from = static_cast<std::uint8_t>(from);
         packet.token = out.kind == totem::FrameType::kOrfToken;
         std::uint32_t receiver = to;
@@ -151,7 +152,8 @@ void Wire::transmit(Instant now, std::uint32_t from, totem::FrameType kind,
 }
 
 void Wire::loop_back(Instant now, std::uint32_t node, const totem::Datagram& datagram) {
-    Packet packet{.frame = flatten(pool_, datagram), .from = static_cast<std::uint8_t>(node)};
+    Packet packet{
+        .frame = flatten(pool_, datagram), .sent_at = now, .from = static_cast<std::uint8_t>(node)};
     schedule(now + std::chrono::microseconds{1}, node, std::move(packet));
 }
 

@@ -13,6 +13,7 @@ namespace sim {
 
 struct Packet {
     totem::FrameRef frame;
+    Instant sent_at{};
     std::uint8_t from = 0;
     bool ignorable = false;  // damaged, or sealed for another node: must be rejected without effect
     bool replayed = false;

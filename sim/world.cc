@@ -87,7 +87,7 @@ void World::dispatch(const Event& event) {
     SimNode& node = *nodes_[event.node];
     switch (event.kind) {
         case EventKind::kArrive:
-            arrive(node, wire_.take(event.a));
+            arrive(event.node, wire_.take(event.a));
             return;
         case EventKind::kWake:
             node.on_wake(now_, event.life);
@@ -124,10 +124,13 @@ void World::dispatch(const Event& event) {
 
 // After a heal nothing of before may disturb the ring, and only a seal can turn all of it away:
 // what that lets pass, because the receiver had missed it, is lost then.
-void World::arrive(SimNode& node, Packet packet) {
+void World::arrive(std::uint32_t node, Packet packet) {
     packet.sealed_only = packet.replayed && healed_;
+    if (packet.sent_at < healed_at_ && !packet.sealed_only) {
+        undisturbed_since_[node] = now_;
+    }
     if (!packet.sealed_only || options_.sealed) {
-        node.arrive(now_, std::move(packet));
+        nodes_[node]->arrive(now_, std::move(packet));
     }
 }
 

@@ -63,7 +63,7 @@ class World {
     enum class Phase : std::uint8_t { kHeal, kWhole, kEnd, kCut, kProbe };
 
     void dispatch(const Event& event);
-    void arrive(SimNode& node, Packet packet);
+    void arrive(std::uint32_t node, Packet packet);
     void begin_fault(const Fault& fault);
     void end_fault(const Fault& fault);
     void begin_node_fault(const Fault& fault, SimNode& node, std::uint32_t index);
@@ -111,7 +111,9 @@ class World {
     std::uint64_t rings_after_heal_ = 0;
     std::array<std::uint64_t, 11> formed_{};
     Instant healed_at_{};
-    std::vector<std::uint64_t> installs_;    // of each node, before the last heal
+    std::vector<Instant>
+        undisturbed_since_;                // of each node: the heal, or the last frame from before
+    std::vector<std::uint64_t> installs_;  // of each node, before the last heal
     std::vector<std::uint64_t> open_sends_;  // of each node, when the end was last looked at
     bool healed_ = false;
     bool ended_ = false;

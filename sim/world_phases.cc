@@ -68,6 +68,7 @@ bool World::messages_move() {
 void World::heal(NodeMask core) {
     core_ = core;
     healed_at_ = now_;
+    undisturbed_since_.assign(options_.nodes, now_);
     wire_.network().heal(core);
     watch_graph();
     installs_.clear();
@@ -97,15 +98,19 @@ void World::check_churn() {
     }
 }
 
-// L1: the last of the set installed its ring in time.
+// L1: the last of the set installed its ring in time. L1 assumes that nobody outside the set is
+// heard and no frame is late, which holds once the queues from before the heal have run empty.
 void World::check_speed(std::uint32_t node, NodeMask members) {
-    Duration took{};
+    Instant stable = healed_at_;
+    Instant formed = healed_at_;
     for (std::uint32_t member = 0; member < options_.nodes; ++member) {
         if (const auto& ring = nodes_[member]->configuration();
             ring && (members & mask_of(member)) != 0) {
-            took = std::max(took, ring->where.at - healed_at_);
+            stable = std::max(stable, undisturbed_since_[member]);
+            formed = std::max(formed, ring->where.at);
         }
     }
+    const Duration took = std::max(formed, stable) - stable;
     const Duration bound = formation_bound(options_);
     const auto tenths = static_cast<std::size_t>(10 * took / bound);
     ++formed_.at(std::min(tenths, formed_.size() - 1));
