@@ -245,7 +245,8 @@ TEST_F(TwoHosts, AnAddressThatMovesToAnotherInterface) {
         run("ip addr del 10.80.0.1/24 dev cable1 && ip link set cable1 master bridge1 && "
             "ip link set bridge1 up && ip addr add 10.80.0.1/24 dev bridge1"));
     exchange();
-    EXPECT_TRUE(one_.link.up());
+    // The watch joins the group first and tells of it then, so frames may pass before it has.
+    EXPECT_TRUE(run_until(io_, [&] { return one_.link.up(); }));
     ASSERT_TRUE(run("ip link del bridge1 && ip addr add 10.80.0.1/24 dev cable1"));
     exchange();
 }
