@@ -23,7 +23,8 @@ void ClientsThread::note_manners(Connection& connection, std::size_t bytes) {
     // Nor while another sends without a pause: that one keeps this thread awake.
     const bool calm = connection.unanswered == 1 && bytes <= kMeanwhileBytes && !resting_;
     connection.manners.asked(calm);
-    if (connection.manners.one_at_a_time()) {
+    const bool lent = answer_ != nullptr;
+    if (!lent && connection.manners.one_at_a_time()) {
         lendable_.push_back(static_cast<std::uint32_t>(connection.id));
     }
 }
@@ -80,6 +81,7 @@ void ClientsThread::serve_lent(std::span<const epoll_event> ready,
     }
     current_ = this;
     channel_.local_requests.rewind();
+    channel_.returns.rewind();
     answer_ = &answer;
     // What was ready when the wait ended may have been served since. libqb would wait for more.
     const bool certain = std::exchange(wakes_seen_, wakes_) == wakes_;

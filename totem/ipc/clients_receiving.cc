@@ -40,7 +40,7 @@ bool ClientsThread::post_request(Connection& connection, std::span<const std::by
         return false;
     }
     if (!about_buffer) {
-        return post(connection.door->lane, connection.request_head(), bytes);
+        return post(connection.door->lane, connection.head_of(RecordHead::Kind::kRequest), bytes);
     }
     std::vector<std::byte> request(bytes.size());
     if (!survives([&] { std::ranges::copy(bytes, request.begin()); })) {
@@ -61,7 +61,8 @@ void ClientsThread::serve_buffers() {
         if (const auto found = connections_.find(id); found != connections_.end()) {
             Connection& connection = *found->second;
             const auto told = connection.buffers.serve(request, connection.uid);
-            post(connection.door->lane, connection.request_head(), told.empty() ? request : told);
+            post(connection.door->lane, connection.head_of(RecordHead::Kind::kRequest),
+                 told.empty() ? request : told);
         }
     }
 }

@@ -43,13 +43,13 @@ bool ClientsThread::send_meanwhile() {
         return false;
     }
     while (Outgoing* outgoing = channel_.outgoing.front()) {
-        if (must_wait_for(*outgoing)) {
+        const auto found =
+            connections_.find(static_cast<std::uint32_t>(outgoing->message.connection));
+        if (found == connections_.end() || must_wait_for(*found->second, *outgoing)) {
             return false;
         }
-        group::ClientMessage message = std::move(outgoing->message);
+        deliver(*found->second, std::move(outgoing->message));
         channel_.outgoing.pop();
-        Connection& connection = *connections_.at(static_cast<std::uint32_t>(message.connection));
-        deliver(connection, std::move(message));
     }
     channel_.outgoing.rewind();
     return behind_.empty() && doomed_.empty() && unreturned_.empty() && !loop_.changed();
@@ -57,9 +57,8 @@ bool ClientsThread::send_meanwhile() {
 
 // libqb sends an event's byte at once or not at all, but those that it still owes until the client
 // has taken them.
-bool ClientsThread::must_wait_for(const Outgoing& outgoing) const {
-    const auto found = connections_.find(static_cast<std::uint32_t>(outgoing.message.connection));
-    return found == connections_.end() || outgoing.disconnect || found->second->bytes_left ||
+bool ClientsThread::must_wait_for(const Connection& connection, const Outgoing& outgoing) {
+    return outgoing.disconnect || connection.bytes_left ||
            outgoing.message.body.bytes().size() > kMeanwhileBytes;
 }
 
@@ -71,7 +70,7 @@ void ClientsThread::set_bytes_left(qb_ipcs_connection_t* handle, bool left) {
     }
 }
 
-void ClientsThread::deliver(Connection& connection, group::ClientMessage message) {
+void ClientsThread::deliver(Connection& connection, group::ClientMessage&& message) {
     if (connection.doomed) {
         give_back(std::move(message.body));
         return;

@@ -330,13 +330,8 @@ void ClientsThread::created(qb_ipcs_connection_t* handle) {
     connection->uid = accepted_uid_;
     connection->process = process_name(connection->pid);
     qb_ipcs_context_set(handle, connection.get());
-    RecordHead head;
-    head.kind = RecordHead::Kind::kOpened;
-    head.service = id;
-    head.connection = connection->id;
-    head.pid = connection->pid;
     tell_counters(*connection, false);
-    post((*door)->lane, head, {});
+    post((*door)->lane, connection->head_of(RecordHead::Kind::kOpened), {});
     const auto lane = static_cast<std::size_t>((*door)->lane);
     // The flag that clients read was set only on the connections of that moment.
     rate_due_.at(lane) = rate_due_.at(lane) || gate_closed_.at(lane);
@@ -353,11 +348,7 @@ void ClientsThread::closed(qb_ipcs_connection_t* handle) {
     tell_why(*connection);
     tell_counters(*connection, true);
     forget_unread(*connection);
-    RecordHead head;
-    head.kind = RecordHead::Kind::kClosed;
-    head.service = connection->door->id;
-    head.connection = connection->id;
-    post(connection->door->lane, head, {});
+    post(connection->door->lane, connection->head_of(RecordHead::Kind::kClosed), {});
     connections_.erase(static_cast<std::uint32_t>(connection->id));
 }
 

@@ -127,10 +127,12 @@ class ClientsThread {
         bool doomed = false;         // to be disconnected; takes and gives nothing any more
 
         [[nodiscard]] std::size_t kept() const noexcept { return replies.bytes() + events.bytes(); }
-        [[nodiscard]] RecordHead request_head() const noexcept {
+        [[nodiscard]] RecordHead head_of(RecordHead::Kind kind) const noexcept {
             RecordHead head;
+            head.kind = kind;
             head.service = door->id;
             head.connection = id;
+            head.pid = pid;
             return head;
         }
     };
@@ -147,8 +149,8 @@ class ClientsThread {
                                   std::uint32_t gid);
     void round();
     void take_outgoing();
-    void deliver(Connection& connection, group::ClientMessage message);
-    [[nodiscard]] bool must_wait_for(const Outgoing& outgoing) const;
+    void deliver(Connection& connection, group::ClientMessage&& message);
+    [[nodiscard]] static bool must_wait_for(const Connection& connection, const Outgoing& outgoing);
     [[nodiscard]] Sent send_now(Connection& connection, group::ClientMessage& message,
                                 std::span<const std::byte> body);
     void retry_backlogs();

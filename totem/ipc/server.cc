@@ -147,7 +147,7 @@ void Server::lose(group::ConnectionId connection) {
     disconnect(connection);
 }
 
-void Server::queue(group::ClientMessage message, bool disconnect) {
+void Server::queue(group::ClientMessage&& message, bool disconnect) {
     queued_any_ = true;
     if (message.body.empty()) {
         message.body =

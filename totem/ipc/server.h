@@ -155,7 +155,7 @@ class Server {
     static constexpr std::size_t kUnsentBytesMax = std::size_t{256} * 1024 * 1024;
 
     void take_counters(std::span<const std::byte> record);
-    void queue(group::ClientMessage message, bool disconnect);
+    void queue(group::ClientMessage&& message, bool disconnect);
     void move_unsent();
 
     ServerOptions options_;

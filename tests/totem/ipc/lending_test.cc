@@ -3,6 +3,7 @@
 // when they are taken back.
 #include <algorithm>
 #include <linux/sockios.h>
+#include <malloc.h>
 #include <string>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
@@ -66,6 +67,19 @@ TEST_F(LendingTest, so_does_one_that_asks_for_what_is_answered_on_the_spot) {
     ASSERT_TRUE(client.echo(100));
     ASSERT_TRUE(client.echo(100'000));
     EXPECT_TRUE(lend(client));
+}
+
+// Whatever was noted of each would have to be gone through by the clients' thread when it wakes.
+TEST_F(LendingTest, requests_leave_nothing_behind) {
+    constexpr std::size_t kRequests = 10'000;
+    const auto allocated = [] { return ::mallinfo2().uordblks + ::mallinfo2().hblkhd; };
+    Client client(cmap());
+    ASSERT_TRUE(lend(client));
+    const std::size_t before = allocated();
+    for (std::size_t i = 0; i < kRequests; ++i) {
+        ASSERT_TRUE(client.echo(100));
+    }
+    EXPECT_LT(allocated(), before + 2 * kRequests);
 }
 
 // Others, who ask at the same time, do not keep one from being lent: each is answered at once.
