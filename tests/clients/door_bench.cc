@@ -220,16 +220,30 @@ bool put(const Pipe& results, double rate) {
     return ::write(results.write, &rate, sizeof rate) == sizeof rate;
 }
 
-// Says that it is ready, waits until all are, and gives its rate.
-void be_client(const std::string& what, double seconds, const Pipe& gate, const Pipe& results) {
-    ::close(gate.write);
+// The clients pass both gates together, when the end for writing is closed.
+struct Race {
+    Pipe start;
+    Pipe finish;
+    Pipe results;
+};
+
+bool pass(const Pipe& gate) {
+    char none = 0;
+    return ::read(gate.read, &none, 1) == 0;
+}
+
+// Says that it is ready, waits until all are, and gives its rate. It stays until all have: to end a
+// process and its connection takes milliseconds, which would count as the last trip of the others.
+void be_client(const std::string& what, double seconds, const Race& race) {
+    ::close(race.start.write);
+    ::close(race.finish.write);
     const Trip trip = trip_of(what);
     const bool ready = trip && trip();
-    char none = 0;
-    // The gate is closed for all at once.
-    if (put(results, ready ? 0 : -1) && ::read(gate.read, &none, 1) == 0) {
-        put(results, ready ? measure(trip, seconds) : -1);
+    if (put(race.results, ready ? 0 : -1) && pass(race.start)) {
+        put(race.results, ready ? measure(trip, seconds) : -1);
     }
+    ::close(race.results.write);
+    pass(race.finish);
 }
 
 // Of what `count` clients give; negative when one could not.
@@ -245,18 +259,18 @@ double sum_of(const Pipe& results, int count) {
 }
 
 int run(const std::string& what, int clients, double seconds) {
-    const Pipe gate;
-    const Pipe results;
+    const Race race;
     for (int i = 0; i < clients; ++i) {
         if (::fork() == 0) {
-            be_client(what, seconds, gate, results);
+            be_client(what, seconds, race);
             ::_exit(0);
         }
     }
-    ::close(results.write);
-    const bool ready = sum_of(results, clients) >= 0;
-    ::close(gate.write);
-    const double rate = sum_of(results, clients);
+    ::close(race.results.write);
+    const bool ready = sum_of(race.results, clients) >= 0;
+    ::close(race.start.write);
+    const double rate = sum_of(race.results, clients);
+    ::close(race.finish.write);
     while (::wait(nullptr) > 0) {
     }
     std::cout << what << " " << rate << std::endl;
