@@ -71,10 +71,14 @@ Membership::Verdict Membership::judge(const Join& join) {
 void Membership::note_if_ahead(const Join& join) {
     // Subsets of proc_ always fit.
     const bool known = proc_.contains(join.system_from) && proc_.contains_all(join.failed);
-    if (known && join.proc == proc_ && join.failed.contains_all(failed_)) {
-        ahead_.insert(join.system_from);
-        suspects_.insert_all(join.failed.minus(failed_));
+    if (!known || join.proc != proc_ || !join.failed.contains_all(failed_)) {
+        return;
     }
+    if (const NodeList more = join.failed.minus(failed_); more != suspects_) {
+        suspects_ = more;
+        ahead_.clear();
+    }
+    ahead_.insert(join.system_from);
 }
 
 Membership::Verdict Membership::judge_leave(const Join& join) {

@@ -85,7 +85,7 @@ class Membership {
     NodeList companions_;  // the members that are not known to have left that ring
     NodeList accusers_;    // strangers that gather without us
     NodeList ahead_;       // strangers whose last join had our sets, but excluded more
-    NodeList suspects_;    // whom those excluded beyond us in this round
+    NodeList suspects_;    // whom each of those excluded beyond us
     bool cannot_receive_ = false;
 
     // A late frame is at most a few ring changes old.

@@ -256,6 +256,14 @@ TEST(Membership, AStrangerThatExcludedOthersThanTheSilentIsExcluded) {
     EXPECT_EQ(membership.fail_the_silent(), nodes({1, 4}));
 }
 
+TEST(Membership, StrangersThatEachExcludedSomeOfTheSilentAreExcluded) {
+    Membership membership = installed();
+    membership.judge(join(4, {1, 2, 3, 4, 5}));
+    membership.judge(join(4, {1, 2, 3, 4, 5}, {1}));
+    membership.judge(join(5, {1, 2, 3, 4, 5}, {3}));
+    EXPECT_EQ(membership.fail_the_silent(), nodes({1, 3, 4, 5}));
+}
+
 TEST(Membership, AStrangerThatWentOnToExcludeUsIsExcluded) {
     Membership membership = behind_a_stranger();
     membership.judge(join(1, {1, 2, 3, 4}));
