@@ -126,8 +126,8 @@ void World::dispatch(const Event& event) {
 // what that lets pass, because the receiver had missed it, is lost then.
 void World::arrive(std::uint32_t node, Packet packet) {
     packet.sealed_only = packet.replayed && healed_;
-    if (packet.sent_at < healed_at_ && !packet.sealed_only) {
-        undisturbed_since_[node] = now_;
+    if (packet.sent_at < healed_at_ && !packet.sealed_only && !packet.ignorable) {
+        stragglers_.push_back({now_, node, nodes_[node]->life()});
     }
     if (!packet.sealed_only || options_.sealed) {
         nodes_[node]->arrive(now_, std::move(packet));

@@ -111,9 +111,8 @@ class World {
     std::uint64_t rings_after_heal_ = 0;
     std::array<std::uint64_t, 11> formed_{};
     Instant healed_at_{};
-    std::vector<Instant>
-        undisturbed_since_;                // of each node: the heal, or the last frame from before
-    std::vector<std::uint64_t> installs_;  // of each node, before the last heal
+    std::vector<Where> stragglers_;          // arrivals of frames from before the last heal
+    std::vector<std::uint64_t> installs_;    // of each node, before the last heal
     std::vector<std::uint64_t> open_sends_;  // of each node, when the end was last looked at
     bool healed_ = false;
     bool ended_ = false;

@@ -68,7 +68,7 @@ bool World::messages_move() {
 void World::heal(NodeMask core) {
     core_ = core;
     healed_at_ = now_;
-    undisturbed_since_.assign(options_.nodes, now_);
+    stragglers_.clear();
     wire_.network().heal(core);
     watch_graph();
     installs_.clear();
@@ -101,16 +101,20 @@ void World::check_churn() {
 // L1: the last of the set installed its ring in time. L1 assumes that nobody outside the set is
 // heard and no frame is late, which holds once the queues from before the heal have run empty.
 void World::check_speed(std::uint32_t node, NodeMask members) {
-    Instant stable = healed_at_;
     Instant formed = healed_at_;
     for (std::uint32_t member = 0; member < options_.nodes; ++member) {
         if (const auto& ring = nodes_[member]->configuration();
             ring && (members & mask_of(member)) != 0) {
-            stable = std::max(stable, undisturbed_since_[member]);
             formed = std::max(formed, ring->where.at);
         }
     }
-    const Duration took = std::max(formed, stable) - stable;
+    Instant stable = healed_at_;
+    for (const Where& arrival : stragglers_) {
+        if (arrival.at <= formed && (members & mask_of(arrival.node)) != 0) {
+            stable = arrival.at;
+        }
+    }
+    const Duration took = formed - stable;
     const Duration bound = formation_bound(options_);
     const auto tenths = static_cast<std::size_t>(10 * took / bound);
     ++formed_.at(std::min(tenths, formed_.size() - 1));
@@ -119,7 +123,8 @@ void World::check_speed(std::uint32_t node, NodeMask members) {
         recorder_.report({"liveness",
                           "L1",
                           "the ring of " + members_text(members) + " formed only " +
-                              std::to_string(took / milliseconds{1}) + " ms after the heal",
+                              std::to_string(took / milliseconds{1}) +
+                              " ms after the last fault reached it",
                           {now_, node, nodes_[node]->life()}});
     }
 }
