@@ -243,19 +243,29 @@ bool Server::await_request(std::chrono::nanoseconds at_most) {
     }
     const bool was_coming = channel_->coming.load(std::memory_order_relaxed);
     set_coming(false);
+    // The bell may be rung late, for a request that has been taken without it.
+    const auto until = std::chrono::steady_clock::now() + at_most;
+    while (at_most.count() > 0 && !woken_by_client(at_most)) {
+        at_most = until - std::chrono::steady_clock::now();
+    }
+    set_coming(was_coming);
+    return next(Lane::kOrdered).has_value();
+}
+
+bool Server::woken_by_client(std::chrono::nanoseconds at_most) {
     arm();
     std::array<pollfd, 2> bells{{{wake_fd(), POLLIN, 0}, {lent_fd(), POLLIN, 0}}};
     constexpr std::int64_t kSecond = 1'000'000'000;
     const timespec limit{at_most.count() / kSecond, at_most.count() % kSecond};
     if (!next(Lane::kOrdered)) {
         ::ppoll(bells.data(), bells.size(), &limit, nullptr);
-        if (bells.at(1).revents != 0) {
-            serve_lent();
-        }
+    }
+    const bool lent = bells.at(1).revents != 0;
+    if (lent) {
+        serve_lent();
     }
     disarm();
-    set_coming(was_coming);
-    return next(Lane::kOrdered).has_value();
+    return lent || next(Lane::kOrdered) || next(Lane::kLocal);
 }
 
 void Server::set_access(const AccessRules& rules) {

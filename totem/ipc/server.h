@@ -155,6 +155,8 @@ class Server {
     static constexpr std::size_t kUnsentBytesMax = std::size_t{256} * 1024 * 1024;
 
     void take_counters(std::span<const std::byte> record);
+    // Sleeps once, at most so long.
+    [[nodiscard]] bool woken_by_client(std::chrono::nanoseconds at_most);
     void queue(group::ClientMessage&& message, bool disconnect);
     void move_unsent();
 

@@ -1,6 +1,8 @@
 // The short wait of the protocol thread for a client's next request: it hears of the request
 // however little clients are woken otherwise, and it ends.
 #include <chrono>
+#include <csignal>
+#include <pthread.h>
 #include <string>
 #include <thread>
 #include <unistd.h>
@@ -46,6 +48,20 @@ TEST_F(AwaitTest, ends_when_nothing_comes) {
     const auto before = std::chrono::steady_clock::now();
     EXPECT_FALSE(server_.await_request(20ms));
     EXPECT_GE(std::chrono::steady_clock::now() - before, 20ms);
+}
+
+// As by a bell that is rung late, for a request that has been taken already.
+TEST_F(AwaitTest, goes_on_when_it_is_woken_for_nothing) {
+    std::signal(SIGUSR1, [](int) {});
+    const std::jthread waker([sleeper = ::pthread_self()](const std::stop_token& stop) {
+        while (!stop.stop_requested()) {
+            ::pthread_kill(sleeper, SIGUSR1);
+            std::this_thread::sleep_for(1ms);
+        }
+    });
+    const auto before = std::chrono::steady_clock::now();
+    EXPECT_FALSE(server_.await_request(100ms));
+    EXPECT_GE(std::chrono::steady_clock::now() - before, 100ms);
 }
 
 TEST_F(AwaitTest, hears_of_each_request_although_nobody_is_woken_otherwise) {
