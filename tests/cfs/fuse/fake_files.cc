@@ -68,14 +68,13 @@ bool FakeFiles::accepting() const {
 
 void FakeFiles::exchange() {
     hold();
-    Mount* mount = nullptr;
     {
         const std::lock_guard lock(mutex_);
         accepting_ = true;
-        mount = mount_;
     }
-    if (mount != nullptr) {
-        mount->status_changed();
+    const std::lock_guard lock(attached_);
+    if (mount_ != nullptr) {
+        mount_->status_changed();
     }
 }
 
@@ -122,7 +121,7 @@ void FakeFiles::set_debug(bool on) {
 }
 
 void FakeFiles::attach(Mount* mount) {
-    const std::lock_guard lock(mutex_);
+    const std::lock_guard lock(attached_);
     mount_ = mount;
 }
 
@@ -156,16 +155,15 @@ std::string FakeFiles::content(const std::string& path) const {
 }
 
 void FakeFiles::set_writable(bool writable) {
-    Mount* mount = nullptr;
     {
         const std::lock_guard lock(mutex_);
         writable_ = writable;
         accepting_ = writable;
         asked_left_.reset();
-        mount = mount_;
     }
-    if (mount != nullptr) {
-        mount->status_changed();
+    const std::lock_guard lock(attached_);
+    if (mount_ != nullptr) {
+        mount_->status_changed();
     }
 }
 
@@ -211,15 +209,14 @@ Done FakeFiles::apply(const Asked& asked) {
     const Applied applied = state_.apply(1, {id, asked.wish.time, asked.wish.change});
     const std::vector<Changed> changed = changed_of(state_.take_batch());
     auto view = std::make_shared<const TreeView>(state_.snapshot());
-    Mount* mount = nullptr;
     {
         const std::lock_guard lock(mutex_);
         view_ = view;
-        mount = mount_;
         parts_bytes_ = state_.parts().bytes();
     }
-    if (mount != nullptr) {
-        mount->published(view, changed);
+    const std::lock_guard lock(attached_);
+    if (mount_ != nullptr) {
+        mount_->published(view, changed);
     }
     return {Refusal::kNone, applied.outcome};
 }

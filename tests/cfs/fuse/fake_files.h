@@ -97,6 +97,7 @@ class FakeFiles : public Files {
     std::chrono::microseconds delay_{0};
     std::vector<std::size_t> kinds_;
     std::shared_ptr<const TreeView> view_;
+    std::mutex attached_;  // guards mount_ and its use: who detaches it may destroy it next
     Mount* mount_ = nullptr;
 
     State state_;  // the thread's alone

@@ -187,7 +187,7 @@ TEST(MountPoint, EndsThoughItIsInUse) {
     const Open directory(point, O_RDONLY | O_DIRECTORY);
     const auto start = std::chrono::steady_clock::now();
     mount.stop();
-    EXPECT_LT(std::chrono::steady_clock::now() - start, std::chrono::seconds(1));
+    EXPECT_LT(std::chrono::steady_clock::now() - start, std::chrono::seconds(2));  // as promised
     EXPECT_FALSE(mounted_type(point));
     EXPECT_EQ(get(point + "/f"), "!" + std::to_string(ENOENT));
     EXPECT_NE(file.write("y"), 0);

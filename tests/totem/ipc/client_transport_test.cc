@@ -187,7 +187,7 @@ TEST_F(ClientTransportTest, ADoorThatDoesNotAnswerFailsInTime) {
     listen_silently();
     const Instant before = now();
     connect(Door::kCpg);
-    EXPECT_LT(now() - before, std::chrono::milliseconds(100)) << "connecting waited";
+    EXPECT_LT(now() - before, kConnectWait) << "connecting waited";
     ASSERT_TRUE(came("failed 6"));
     EXPECT_GE(now() - before, kConnectWait);
     // Again and again: nothing is left of the tries.

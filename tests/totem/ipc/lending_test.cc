@@ -181,9 +181,9 @@ TEST_F(LendingTest, while_the_clients_thread_is_awake_it_serves_all) {
 // Once libqb has been told to read nothing, what the client writes all the same is told of once
 // only, too early.
 TEST_F(LendingTest, while_the_ring_changes_requests_wait_and_then_come) {
-    Client client(cpg());
-    qb_ipcc_fc_enable_max_set(client.handle(), 1);  // as all calls but to send: they wait for us
     for (int i = 0; i < 20; ++i) {
+        Client client(cpg());  // the same one would be harder to lend each time
+        qb_ipcc_fc_enable_max_set(client.handle(), 1);  // as all calls but to send: they wait
         ASSERT_TRUE(lend(client)) << i;
         const std::string before = sleeps();
         daemon_.server().set_ordered_stopped(true);

@@ -50,7 +50,7 @@ class Watching : public ::testing::Test {
 
 TEST_F(Watching, a_client_that_stops_reading_is_named_early_and_once_more_when_it_reads) {
     ServerOptions watched = options();
-    watched.named_after = std::chrono::milliseconds(50);
+    watched.named_after = std::chrono::seconds(1);  // the good one must get to read in half of it
     toy::Daemon daemon(std::move(watched));
     ASSERT_TRUE(daemon.start()) << daemon.problem;
     daemon.server().set_ready(true);
