@@ -32,9 +32,6 @@ class Admin(harness.LabTest):
     def reload(self, cluster, node):
         return cluster.tool(node, "corosync-cfgtool", "-R")
 
-    def wait_log(self, cluster, node, text, seconds=5):
-        wait_for("%r in the log of node %d" % (text, node), lambda: text in cluster.log(node), seconds)
-
 
 class Reload(Admin):
     def test_what_takes_effect(self):
@@ -58,7 +55,7 @@ class Reload(Admin):
         for change, line in (("nodelist {", more), "adding new"), ((more, "nodelist {"), "removing"):
             self.edit(cluster, [1], change)
             self.reload(cluster, 1)
-            self.wait_log(cluster, 1, line + " UDPU member {10.99.0.9}")
+            cluster.wait_log(1, line + " UDPU member {10.99.0.9}")
 
     def test_what_is_put_back(self):
         """Each entry that cannot change is named, stays in the map, and the rest takes effect."""
@@ -70,7 +67,7 @@ class Reload(Admin):
         self.assertIn("Done", self.reload(cluster, 1))
         for key in ("totem.transport", "totem.cluster_name", "quorum.provider", "system.sched_rr",
                     "totem.interface.0.mcastport"):
-            self.wait_log(cluster, 1, PUT_BACK % key)
+            cluster.wait_log(1, PUT_BACK % key)
         keys = cluster.tool(1, "corosync-cmapctl")
         for line in ("totem.transport (str) = udpu", "totem.cluster_name (str) = lab",
                      "quorum.provider (str) = corosync_votequorum", "totem.token (u32) = 2000"):
@@ -78,7 +75,7 @@ class Reload(Admin):
         self.assertNotIn("mcastport", keys)
         log = len(cluster.log(1))
         self.assertIn("Done", self.reload(cluster, 1))
-        self.wait_log(cluster, 1, "Config reload requested by node 1")
+        cluster.wait_log(1, "Config reload requested by node 1")
         wait_for("the notices again", lambda: cluster.log(1)[log:].count("Modified entry") == 5, 5)
 
     def test_what_is_refused(self):
@@ -95,8 +92,7 @@ class Reload(Admin):
             cluster.write_files(node)
             self.edit(cluster, [node], change)
             self.assertIn("CS_ERR_INVALID_PARAM", self.reload(cluster, node))
-            self.assertTrue(re.search(r"Unable to reload config file: .*" + re.escape(text),
-                                      cluster.log(node)), text)
+            cluster.wait_log(node, re.compile(r"Unable to reload config file: .*" + re.escape(text)))
             self.assertIn("config.reload_status (i32) = 7",
                           cluster.tool(node, "corosync-cmapctl", "config."))
         cluster.wait_members((1, 2), 5)
@@ -109,7 +105,7 @@ class Reload(Admin):
             cluster.run(node, "mkdir", "/etc/corosync/corosync.conf")
         self.assertIn("CS_ERR_INVALID_PARAM", self.reload(cluster, 1))
         for node in cluster.nodes():
-            self.wait_log(cluster, node, "Can't read file /etc/corosync/corosync.conf: Is a directory")
+            cluster.wait_log(node, "Can't read file /etc/corosync/corosync.conf: Is a directory")
         cluster.wait_members((1, 2), 5)
 
 
@@ -173,13 +169,13 @@ class KeyChange(Admin):
         ring = cluster.members(1)
         self.put_key(cluster, (1, 2), "second")
         self.reload(cluster, 1)
-        self.wait_log(cluster, 1, "The change of the key waits for nodes 3", 15)
+        cluster.wait_log(1, "The change of the key waits for nodes 3", 15)
         self.assertNotIn(SWITCHED, cluster.log(1))
         self.assertEqual(cluster.members(3), ring)
         self.put_key(cluster, [3], "second")
         self.reload(cluster, 3)
         for node in cluster.nodes():
-            self.wait_log(cluster, node, OVER)
+            cluster.wait_log(node, OVER)
         self.assertEqual(cluster.members(2), ring)
 
     def test_a_member_that_restarts_while_the_change_is_held_up(self):
@@ -187,11 +183,11 @@ class KeyChange(Admin):
         cluster = self.ring(3, secauth=True)
         self.put_key(cluster, (1, 2), "second")
         self.reload(cluster, 1)
-        self.wait_log(cluster, 1, ACCEPTED)
+        cluster.wait_log(1, ACCEPTED)
         cluster.kill(2)
         cluster.wait_members((1, 3), 10)
         cluster.start(2)
-        self.wait_log(cluster, 2, "from the address of node 1 are sealed with a key", 10)
+        cluster.wait_log(2, "from the address of node 1 are sealed with a key", 10)
         self.assertNotIn("A new membership", cluster.log(1).split("Members left: 2")[1])
         self.put_key(cluster, (3,), "second")
         self.reload(cluster, 3)
@@ -201,7 +197,7 @@ class KeyChange(Admin):
         cluster = self.ring(1, secauth=True)
         cluster.run(1, "chmod", "644", "/etc/corosync/authkey")
         self.assertIn("CS_ERR_INVALID_PARAM", self.reload(cluster, 1))
-        self.wait_log(cluster, 1, "Unable to reload config file: ")
+        cluster.wait_log(1, "Unable to reload config file: ")
         self.assertNotIn(ACCEPTED, cluster.log(1))
 
 
@@ -211,7 +207,7 @@ class Telling(Admin):
     def test_a_late_token_and_lost_messages(self):
         cluster = self.ring(2, token=4000)
         cluster.signal(2, signal.SIGSTOP)
-        self.wait_log(cluster, 1, "Token has not been received in 3", 6)  # 75 % of 4000 ms
+        cluster.wait_log(1, "Token has not been received in 3", 6)  # 75 % of 4000 ms
         cluster.signal(2, signal.SIGCONT)
         cluster.wait_members((1, 2), 20)
         self.assertEqual(cluster.log(1).count("Token has not been received"), 1)
@@ -240,7 +236,7 @@ class Telling(Admin):
         cluster = self.ring(1)
         cluster.tool(1, "corosync-cmapctl", "-s", "runtime.blackbox.dump_state", "str", "now",
                      check=True)
-        self.wait_log(cluster, 1, "state 0 ring 1.")
+        cluster.wait_log(1, "state 0 ring 1.")
 
 
 # Holds one thread of a process by ptrace as long as it lives.
@@ -328,11 +324,11 @@ class DuplicateId(Admin):
         cluster.write(3, "/etc/corosync/corosync.conf", swapped)
         cluster.start(3)
         said = "Another node (10.99.0.3) uses the id of this node, %d" % first
-        self.wait_log(cluster, first, said, 3)
+        cluster.wait_log(first, said, 3)
         if first == 1:  # node 1 says who it is now and then, as the ring's representative
-            self.wait_log(cluster, 3, "Another node (10.99.0.1) uses the id of this node, 1", 5)
-        self.wait_log(cluster, 3 - first, "Frames from 10.99.0.3 name node %d, which has another "
-                      "address in the nodelist: dropped" % first, 3)
+            cluster.wait_log(3, "Another node (10.99.0.1) uses the id of this node, 1", 5)
+        cluster.wait_log(3 - first, "Frames from 10.99.0.3 name node %d, which has another "
+                         "address in the nodelist: dropped" % first, 3)
         load = cluster.load(2, 1, 200, 200, deadline=30)
         harness.finish([load], 40)
         for node in (1, 2):

@@ -156,8 +156,7 @@ class LocalMode(files.FilesTest):
         self.written_alone()
         self.start(3)
         self.wait_writable([1, 2, 3])
-        self.assertRegex(self.log(3), r"\d+ operations of this node are not part of the cluster's "
-                                      r"history and were put aside")
+        self.wait_log(3, "operations of this node are not part of the cluster's history and were put aside")
         self.assertEqual(self.read(3, "shared"), "of the cluster")
         self.assertEqual(self.read(3, "unwanted"), "of all")
         self.assertEqual(self.listing(3), self.listing(1))

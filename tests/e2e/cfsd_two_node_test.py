@@ -63,12 +63,12 @@ class TwoNodes(chaos.ChaosTest):
         both = [(1, k) for k in chaos.KINDS]
         self.kill_at_once(both)
         self.wait_status([2], writable=False, obstacle="insufficient")
-        self.assertIn("too few members take part", self.log(2))
+        self.wait_log(2, "too few members take part")
         self.assertIn("Permission denied", self.cannot_write(2))
         self.expected_1(2)
         self.wait_status([2], writable=True)
         self.assertTrue(self.status(2)["override"])
-        self.assertIn("(votes in force were lowered), with node2; without node1\n", self.log(2))
+        self.wait_log(2, "(votes in force were lowered), with node2; without node1\n")
         self.goes_on_writing(2)
         # The tie-break node may write as soon as it is there, alone if it has not met the other
         # yet; after an administrator's word that would be two histories (test_both_wrote).

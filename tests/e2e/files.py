@@ -99,6 +99,9 @@ class FilesTest(harness.LabTest):
             self.start(node)
         self.wait_writable(self.lab.nodes())
 
+    def wait_log(self, node, wanted):
+        harness.wait_text("the log of cfsd %d" % node, lambda: self.log(node), wanted)
+
     def show_cfsd_logs(self, cluster):
         if not cluster.closed and harness.failed(self):
             for node in cluster.nodes():

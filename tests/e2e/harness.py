@@ -79,6 +79,13 @@ def wait_for(what, condition, seconds):
         time.sleep(0.02)
 
 
+def wait_text(where, read, wanted, seconds=15):
+    """Until `read()` holds `wanted`, a text or a compiled pattern. Daemons log from a thread of its own,
+    so a line may come later than what it tells of."""
+    pattern = re.escape(wanted) if isinstance(wanted, str) else wanted
+    wait_for("%r in %s" % (wanted, where), lambda: re.search(pattern, read()), seconds)
+
+
 def unpack_peer():
     subprocess.run([os.path.join(SOURCE, "packaging", "unpack-peer"), PEER], check=True)
 
@@ -245,6 +252,9 @@ class Cluster:
         return self.log_of("daemon%d" % node)
 
     # ---- what clients see ------------------------------------------------------------------------
+
+    def wait_log(self, node, wanted, seconds=15):
+        wait_text("the log of node %d" % node, lambda: self.log(node), wanted, seconds)
 
     def tool(self, node, name, *words, check=False):
         """Output of one of Debian's unmodified tools on machine `node`."""

@@ -112,8 +112,8 @@ class ExitStatus(Process):
             holder = self.hold(cluster, *what)
             self.refused(cluster, status, text)
             cluster.run(1, "kill", "-9", holder)
-            wait_for("the end of the holder", lambda h=holder: not cluster.run(
-                1, "ls", "/proc/" + h, check=False).startswith("attr"), 5)
+            wait_for("the end of the holder", lambda h=holder: h not in cluster.run(
+                1, "ls", "/proc").split(), 5)
         cluster.run(1, "mkdir", "/run/corosync.pid")
         self.refused(cluster, 17, "couldn't open lock file")
         cluster.run(1, "rmdir", "/run/corosync.pid")
@@ -317,9 +317,10 @@ class OneHost(Process):
             self.assertIn("server name: cmap@:run:n%d" % node, log(node))
             cluster.run(1, "test", "-s", "/run/n%d/var/lib/corosync/ringid_%d" % (node, node))
         pid = cluster.run(1, "cat", "/run/n2/run/corosync.pid").strip()
+        before = len(log(1))
         cluster.run(1, "kill", pid)
-        wait_for("the leave of node 2", lambda: "Members[2]: 1 3" in log(1), 5)
-        cluster.run(1, "test", "!", "-e", "/run/n2/run/corosync.pid")
+        wait_for("the leave of node 2", lambda: "Members[2]: 1 3" in log(1)[before:], 5)
+        wait_for("its end", lambda: "corosync.pid" not in cluster.run(1, "ls", "/run/n2/run"), 5)
 
 
 class IpVersion6(Process):

@@ -91,10 +91,6 @@ class Stall(harness.LabTest):
         self.assertEqual(cluster.members(nodes[0]), ring)
         self.assertLess(own, GAP_MS, excused)
 
-    def wait_log(self, cluster, node, pattern, seconds=15):
-        harness.wait_for("%r in the log of node %d" % (pattern, node),
-                         lambda: re.search(pattern, cluster.log(node)), seconds)
-
     # ---- disks -----------------------------------------------------------------------------
 
     def hang(self, cluster, seconds=HANG_S):
@@ -115,8 +111,8 @@ class Stall(harness.LabTest):
             self.hang(cluster)
             cluster.signal(1, signal.SIGHUP)
         self.undisturbed("log disk hangs", cluster, fault, (1, 2, 3), HANG_S + 2)
-        self.wait_log(cluster, 1, "is the disk stuck\\? Still opening the log files")
-        self.wait_log(cluster, 1, "Done after .* s: opening the log files")
+        cluster.wait_log(1, "is the disk stuck? Still opening the log files")
+        cluster.wait_log(1, re.compile("Done after .* s: opening the log files"))
 
     def test_disk_hangs_while_the_configuration_is_read_anew(self):
         cluster = self.ring(slow="/etc/corosync", reads=True)
@@ -126,7 +122,7 @@ class Stall(harness.LabTest):
             cluster.popen(1, *harness.PEER_ENV,
                           os.path.join(harness.PEER, "usr/sbin/corosync-cfgtool"), "-R")
         self.undisturbed("configuration hangs", cluster, fault, (1, 2, 3), HANG_S + 2)
-        self.wait_log(cluster, 1, "Still reading /etc/corosync/corosync.conf")
+        cluster.wait_log(1, "Still reading /etc/corosync/corosync.conf")
 
     def test_disk_hangs_at_a_membership_change(self):
         """Node 3 dies and comes back while node 1 cannot write: nobody waits for the disk."""
@@ -148,7 +144,7 @@ class Stall(harness.LabTest):
         cluster.start(3)
         cluster.wait_members((2, 3), 10)
         self.assertFalse(cluster.members(1)[0])
-        self.wait_log(cluster, 1, "The ring id file is not written")
+        cluster.wait_log(1, "The ring id file is not written")
         self.let_go(cluster)
         cluster.wait_members((1, 2, 3), 10)
 
@@ -159,10 +155,11 @@ class Stall(harness.LabTest):
         cluster.wait_members((2, 3), 10)
 
         def fault():
-            self.hang(cluster)
+            self.hang_on(cluster)
             cluster.start(1)
-            self.wait_log(cluster, 1, "Still storing the ring id in %s/ringid_1" % DISK, 5)
-        self.undisturbed("ring id takes %d s" % HANG_S, cluster, fault, (2, 3), HANG_S - 1)
+            cluster.wait_log(1, "Still storing the ring id in %s/ringid_1" % DISK, 5)
+        self.undisturbed("ring id takes %d s" % HANG_S, cluster, fault, (2, 3), HANG_S)
+        self.let_go(cluster)
         cluster.wait_members((1, 2, 3), 15)
 
     def fill(self, cluster, node, directory):
@@ -202,7 +199,7 @@ class Stall(harness.LabTest):
         cluster.stop(1)
         cluster.wait_members((2, 3), 5)
         self.undisturbed("state disk full", cluster, lambda: cluster.start(1), (2, 3), 3)
-        self.wait_log(cluster, 1, r"ringid_1\S*: No space left on device")
+        cluster.wait_log(1, re.compile(r"ringid_1\S*: No space left on device"))
 
     # ---- the daemon ------------------------------------------------------------------------
 
@@ -234,7 +231,7 @@ class Stall(harness.LabTest):
         harness.wait_for("start of bad_client " + name, lambda: "ready" in cluster.log_of(name), 20)
 
     def culprit(self, cluster, node, what):
-        self.wait_log(cluster, node, r"client bad_client \(pid \d+\) .*" + what)
+        cluster.wait_log(node, re.compile(r"client bad_client \(pid \d+\) .*" + what))
 
     def works(self, cluster, node):
         """Other clients of that node are served, and it obeys."""

@@ -91,16 +91,19 @@ class Units(unittest.TestCase):
         wait_for("a written file", lambda: self.machine.shell(
             "echo %s >%s && cat %s" % (text, FILE, FILE), check=False) == text, 10)
 
+    def wait_journal(self, text, *which):
+        harness.wait_text("the journal",
+                          lambda: "\n" + self.machine.run("journalctl", "-o", "cat", *which), text)
+
     def test_service(self):
         """From the start to the stop, by the names that people and scripts know."""
         run = self.machine.run
         self.wait_written("first")
         self.assertEqual(run("systemctl", "is-active", "totemd", "corosync", "cfsd").split(), ["active"] * 3)
-        self.assertIn("[QUORUM] Members[1]: 1", run("journalctl", "-t", "corosync", "-o", "cat"))
+        self.wait_journal("[QUORUM] Members[1]: 1", "-t", "corosync")
         # With severities that the journal knows, and no second time of day.
-        self.assertIn("[MAIN  ] /etc/pve is mounted", run(
-            "journalctl", "-u", "cfsd", "-p", "notice", "-o", "cat").splitlines())
-        self.assertIn("writable", self.property("cfsd", "StatusText"))
+        self.wait_journal("\n[MAIN  ] /etc/pve is mounted\n", "-u", "cfsd", "-p", "notice")
+        wait_for("its status", lambda: "writable" in self.property("cfsd", "StatusText"), 10)
 
         # A ring daemon that fails stays away until somebody has looked; the files can be read.
         run("systemctl", "kill", "-s", "KILL", "totemd")
@@ -133,7 +136,7 @@ class Units(unittest.TestCase):
         self.machine.run("systemctl", "kill", "-s", "STOP", "cfsd")
         wait_for("a restart", lambda: self.property("cfsd", "NRestarts") == "1", 15)
         self.wait_state("cfsd", "active")
-        self.assertIn("Watchdog timeout", self.machine.run("journalctl", "-u", "cfsd"))
+        self.wait_journal("Watchdog timeout", "-u", "cfsd")
         self.wait_written("after")
 
 

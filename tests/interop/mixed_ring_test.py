@@ -20,7 +20,8 @@ MESSAGES = 7000 if harness.FULL else 1000
 if harness.FULL:
     RINGS = SOME_RINGS = [(transport, shape) for transport in ("udpu", "udp") for shape in SHAPES]
 else:
-    RINGS = list(zip(("udpu", "udp") * 2, SHAPES))
+    # Over udp one corosync can end another (docs/mixed-rings.md).
+    RINGS = list(zip(("udpu", "udp", "udpu", "udpu"), SHAPES))
     SOME_RINGS = RINGS[:2]  # for deaths and leaves, which the storm has on rings of three
 
 
@@ -158,13 +159,13 @@ class MixedRing(harness.LabTest):
             cluster.stop(left[-1] + 1)
             cluster.wait_members(left, 10)
             wait_expected(cluster, left, max(len(left), 3))
-        self.assertIn("allow_downscale: 3 votes are expected from now on", cluster.log(1))
+        cluster.wait_log(1, "allow_downscale: 3 votes are expected from now on")
         cluster.stop(2)
         cluster.wait_members((1,), 10, quorate=False)
         wait_expected(cluster, (1,), 5)
         cluster.start(2)
         cluster.wait_members((1, 2), 10, quorate=False)
-        self.assertIn("5 votes were expected once", cluster.log(2))
+        cluster.wait_log(2, "5 votes were expected once")
 
 
 if __name__ == "__main__":

@@ -283,7 +283,10 @@ class Situations(Tools):
         cluster.wait_members([1, 2, 3], 30)
 
         def compare():
-            self.assert_all_same(cluster, "corosync-cfgtool", "\n-s\n-s -b\n-n\n-a 2")
+            self.assert_all_same(cluster, "corosync-cfgtool", "\n-s\n-s -b\n-a 2")
+            # The MTU of a link is found out some time after it has come up, maybe between two calls.
+            wait_for("the same of cfgtool -n", lambda: (0, cluster.tool(1, "corosync-cfgtool", "-n"), "") ==
+                     self.call(cluster, 1, TOTEMCTL, "corosync-cfgtool", ["-n"]), 20)
             self.assert_all_same(cluster, "corosync-quorumtool", "\n-s\n-l\n-l -a\n-l -ai")
 
         def wait_links(status):
@@ -312,7 +315,7 @@ class Situations(Tools):
         # Unregistered by one tool, then by the other.
         for vote, program in ("1", os.path.join(harness.PEER, "usr/sbin/corosync-quorumtool")), ("0", TOTEMCTL):
             self.client(cluster, 1, "qdevice", "Qdevice", vote)
-            state = "A,V,NMW" if vote == "1" else "A,NV,NMW"
+            state = " A,V,NMW" if vote == "1" else " A,NV,NMW"
             wait_for("its vote", lambda: state in cluster.tool(2, "corosync-quorumtool", "-l"), 10)
             compare()
             answer = self.call(cluster, 1, program, "corosync-quorumtool", ["-f"])
@@ -391,7 +394,7 @@ class Following(Tools):
         """The tools print what is when they are told of a change: the next change waits for them."""
         for index, child in enumerate(followers):
             line = ""
-            while not line.startswith("Flags:"):
+            while "(local)" not in line:  # the table is printed when all of it has been asked for
                 line = child.stdout.readline()
                 self.assertTrue(line, heard[index])
                 heard[index] += line
