@@ -150,8 +150,8 @@ class Storm:
         self.dead.discard(node)
         self.starts[node] += 1
 
-    def pause(self):
-        node = self.some(self.running(), 1)[0]
+    def pause(self, node=None):
+        node = node or self.some(self.running(), 1)[0]
         self.tell("pause %d" % node)
         self.signal(node, signal.SIGSTOP)
         self.paused.add(node)

@@ -34,6 +34,21 @@ class StormTest(harness.LabTest):
                 daemons = [harness.OURS] * ours + [harness.PEERS] * peers
                 self.one_ring(daemons, transport, value + place)
 
+    @unittest.skipUnless(harness.FULL, "takes a minute")
+    def test_two_peers_that_exclude_each_other(self):
+        """One reads old accusations after a pause while the other starts. That happens in some of the
+        tries, and they go on with it for as long as a third gathers with both."""
+        weather = storm.Storm(self, [harness.PEERS, harness.PEERS, harness.OURS], "udpu", 1, mixed=False)
+        weather.mend()
+        for _ in range(12):
+            weather.pause(2)
+            weather.sleep(1.7, 1.8)  # into the gather of the others
+            weather.cut([3])
+            weather.settle()
+            weather.leave(1)
+            weather.mend()
+        self.assertLess(max(weather.slow_returns), 10)
+
     def one_ring(self, daemons, transport, value):
         if "QUORATE_DAEMON" in os.environ:
             daemons = [os.environ["QUORATE_DAEMON"]] * len(daemons)

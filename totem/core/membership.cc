@@ -119,10 +119,15 @@ void Membership::begin_round() {
 }
 
 NodeList Membership::fail_the_silent() {
-    const NodeList differing = proc_.minus(failed_).minus(responsive_);
-    const NodeList silent = differing.minus(ahead_) == suspects_ ? suspects_ : differing;
-    fail_all(silent);
-    return silent;
+    const NodeList silent = proc_.minus(failed_).minus(responsive_);
+    const NodeList excluded = follows_those_ahead(silent) ? suspects_ : silent;
+    fail_all(excluded);
+    return excluded;
+}
+
+bool Membership::follows_those_ahead(const NodeList& silent) const {
+    return !ahead_.empty() && suspects_.contains_all(silent.minus(ahead_)) &&
+           !suspects_.contains_any(consensus_) && !suspects_.contains_any(ahead_);
 }
 
 void Membership::fail(NodeId node) {

@@ -44,7 +44,8 @@ class Membership {
     // A new round of joins: nobody but this node agrees yet.
     void begin_round();
     // Every candidate that never agreed in this round is put into the fail set; returns those.
-    // Strangers that differ only in having excluded just those already are spared: they agree now.
+    // But of strangers that have excluded all other silent ones already, and nobody who agrees, the
+    // fail set is taken over instead: they agree then.
     NodeList fail_the_silent();
     void fail(NodeId node);
     // This node cannot receive: it will stay alone once the others agree on that.
@@ -74,6 +75,7 @@ class Membership {
   private:
     Verdict judge_leave(const Join& join);
     void note_if_ahead(const Join& join);
+    [[nodiscard]] bool follows_those_ahead(const NodeList& silent) const;
     void fail_all(const NodeList& nodes);
 
     NodeId self_;

@@ -264,6 +264,24 @@ TEST(Membership, StrangersThatEachExcludedSomeOfTheSilentAreExcluded) {
     EXPECT_EQ(membership.fail_the_silent(), nodes({1, 3, 4, 5}));
 }
 
+// As corosyncs do: each begins by agreeing, hears the other's accusation and returns it.
+TEST(Membership, OfTwoStrangersThatExcludeEachOtherOneIsFollowed) {
+    Membership membership(node(3));
+    membership.judge(join(1, {1, 2, 3}));
+    EXPECT_EQ(membership.judge(join(1, {1, 2, 3})), Verdict::kSame);
+    membership.judge(join(1, {1, 2, 3}, {2}));
+    EXPECT_EQ(membership.judge(join(2, {1, 2, 3})), Verdict::kSame);
+    membership.judge(join(2, {1, 2, 3}, {1}));
+    EXPECT_EQ(membership.fail_the_silent(), nodes({1}));
+}
+
+TEST(Membership, NoStrangerIsFollowedAgainstOneThatAgrees) {
+    Membership membership = behind_a_stranger();
+    membership.judge(join(1, {1, 2, 3, 4}));
+    membership.judge(join(3, {1, 2, 3, 4}));
+    EXPECT_EQ(membership.fail_the_silent(), nodes({4}));
+}
+
 TEST(Membership, AStrangerThatWentOnToExcludeUsIsExcluded) {
     Membership membership = behind_a_stranger();
     membership.judge(join(1, {1, 2, 3, 4}));
