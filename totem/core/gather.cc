@@ -124,7 +124,7 @@ void Machine::on_join(const FrameRef& frame) {
     numbers_.hear(join->ring_seq);
     request_persist();
     if (ignores(*join)) {
-        return;
+        return membership_.do_not_follow(join->system_from);
     }
     if (join->proc.contains(self())) {
         deaf_.hears(join->system_from);

@@ -38,6 +38,8 @@ class Membership {
     // now and can hear us there, so what it said on the way says nothing about the next ring. A
     // companion's is different: it is the quickest way to learn that it hears nobody.
     [[nodiscard]] bool goes_alone(const Join& join) const;
+    // A join of `node` was not judged: its sets are no longer those of the last one that was.
+    void do_not_follow(NodeId node) { ahead_.erase(node); }
 
     // A sign of life from a node outside the proc set. False when it is known or there is no room.
     bool consider(NodeId node);
