@@ -4,7 +4,6 @@ sends."""
 import glob
 import os
 import random
-import re
 import shutil
 import signal
 import subprocess
@@ -216,13 +215,10 @@ class Storm:
         assertions. Ours sends no such join, so the sender, which the log names, must be real too."""
         found = [n for n in sorted(self.running()) if self.pid(n) is None]
         for node in found:
-            last = re.search(r"(?:.*Discarding \w+ message during flush, nodeid=(\d+)\s*\n)+"
-                             r"corosync: .* (?:orf_token_rtr|sq_item_add): Assertion",
-                             self.lab.log(node))
-            first = last and re.search(r"nodeid=(\d+)", last.group())
-            self.test.assertTrue(first and self.lab.daemons[int(first.group(1))] == harness.PEERS,
+            sender = traces.fatal_join(self.lab.log(node))
+            self.test.assertTrue(sender and self.lab.daemons[sender] == harness.PEERS,
                                  "%s of node %d died by itself" % (self.lab.daemons[node], node))
-            self.tell("corosync of node %d ends by a join of node %s" % (node, first.group(1)))
+            self.tell("corosync of node %d ends by a join of node %s" % (node, sender))
             self.dead.add(node)
             self.crashes += 1
         return found

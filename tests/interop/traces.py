@@ -23,6 +23,7 @@ import os
 import re
 
 CUT_MAX = 1 + 2 * 8  # a tail, and two bursts of cpg_trace
+FLUSH_S = 0.1  # more than a corosync takes to empty its socket
 # Reasons of leaves and joins that come with a change of the ring, not by a message.
 NODE_DOWN, NODE_UP, PROCESS_DOWN = "3", "4", "5"
 
@@ -209,6 +210,18 @@ def returned(one, real):
 
 def without_joins(events, members):
     return [e for e in events if e[0] != "+" or e.split(" ")[1] not in members]
+
+
+def fatal_join(log):
+    """Sender of the first join of the flush that a corosync has not survived; None if it ended otherwise.
+    Lines of earlier flushes may stand right before, and are told apart by their time."""
+    found = re.search(r"(?:.*Discarding \w+ message during flush, nodeid=\d+\s*\n)+"
+                      r"corosync: .* (?:orf_token_rtr|sq_item_add): Assertion", log)
+    if not found:
+        return None
+    lines = re.findall(r":(\d\d\.\d+) .*nodeid=(\d+)", found.group())
+    end = float(lines[-1][0])
+    return next(int(sender) for second, sender in lines if (end - float(second)) % 60 < FLUSH_S)
 
 
 def without_nodes(events):

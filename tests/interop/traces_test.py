@@ -119,5 +119,19 @@ class Judge(unittest.TestCase):
         self.assertEqual(trace(ONE, "BAD bytes").bad, ["BAD bytes"])
 
 
+class FatalJoin(unittest.TestCase):
+    def sender(self, *joins, function="orf_token_rtr"):
+        line = "Dec 25 05:%s warning [TOTEM ] Discarding JOIN message during flush, nodeid=%d\n"
+        return traces.fatal_join("".join(line % join for join in joins) +
+                                 "corosync: totemsrp.c:2880: %s: Assertion" % function)
+
+    def test_the_first_of_the_last_flush(self):
+        self.assertEqual(self.sender(("00:59.791", 1), ("00:59.999", 5), ("01:00.003", 4)), 5)
+
+    def test_other_ends(self):
+        self.assertIsNone(self.sender())
+        self.assertIsNone(self.sender(("00:01.000", 1), function="messages_free"))
+
+
 if __name__ == "__main__":
     unittest.main()
