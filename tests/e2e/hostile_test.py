@@ -30,6 +30,14 @@ TRANSPORTS = ("udpu", "udp") if harness.FULL else ("udp",)
 PAIRS = 15 if harness.FULL else 5
 
 
+def grows(resident):
+    """Pools grow by a step whenever more is needed at once than ever before; only a leak goes on."""
+    if SANITIZED:  # that keeps what has been freed, and says in the end what was not
+        return False
+    third = VISITS // 3
+    return max(resident[-third:]) - max(resident[-2 * third:-third]) >= GROWTH_KB
+
+
 class Hostile(harness.LabTest):
     def ring(self, **options):
         cluster = self.cluster([harness.OURS] * 3, **options)
@@ -87,15 +95,13 @@ class Hostile(harness.LabTest):
         cluster = self.ring(token=5000)  # so many busy clients may keep a daemon from its processor
         before = cluster.members(1), [cluster.pid(n) for n in cluster.nodes()]
         held, resident, sent = self.held(cluster), [], 0
-        for seed in range(SEED, SEED + VISITS):
-            sent += self.visit(cluster, seed)
+        while len(resident) < VISITS or (grows(resident) and len(resident) < 2 * VISITS):
+            sent += self.visit(cluster, SEED + len(resident))
             self.assertEqual(self.left(cluster, held), [], "clients left this behind")
             resident.append(cluster.memory_kb(2)[0])
         self.assertEqual((cluster.members(1), [cluster.pid(n) for n in cluster.nodes()]), before)
         harness.record("hostile", "requests", "%d, resident %s KB" % (sent, resident))
-        if not SANITIZED:  # that keeps what has been freed, and says in the end what was not
-            third = VISITS // 3
-            self.assertLess(max(resident[-third:]) - max(resident[third:-third]), GROWTH_KB)
+        self.assertFalse(grows(resident), resident)
         for node in cluster.nodes():
             cluster.stop(node)
 
