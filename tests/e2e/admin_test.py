@@ -55,7 +55,7 @@ class Reload(Admin):
         for change, line in (("nodelist {", more), "adding new"), ((more, "nodelist {"), "removing"):
             self.edit(cluster, [1], change)
             self.reload(cluster, 1)
-            cluster.wait_log(1, line + " UDPU member {10.99.0.9}")
+            cluster.wait_log(1, line + " UDPU member {10.99.0.9}", 5)
 
     def test_what_is_put_back(self):
         """Each entry that cannot change is named, stays in the map, and the rest takes effect."""
@@ -67,7 +67,7 @@ class Reload(Admin):
         self.assertIn("Done", self.reload(cluster, 1))
         for key in ("totem.transport", "totem.cluster_name", "quorum.provider", "system.sched_rr",
                     "totem.interface.0.mcastport"):
-            cluster.wait_log(1, PUT_BACK % key)
+            cluster.wait_log(1, PUT_BACK % key, 5)
         keys = cluster.tool(1, "corosync-cmapctl")
         for line in ("totem.transport (str) = udpu", "totem.cluster_name (str) = lab",
                      "quorum.provider (str) = corosync_votequorum", "totem.token (u32) = 2000"):
@@ -75,7 +75,7 @@ class Reload(Admin):
         self.assertNotIn("mcastport", keys)
         log = len(cluster.log(1))
         self.assertIn("Done", self.reload(cluster, 1))
-        cluster.wait_log(1, "Config reload requested by node 1")
+        cluster.wait_log(1, "Config reload requested by node 1", 5)
         wait_for("the notices again", lambda: cluster.log(1)[log:].count("Modified entry") == 5, 5)
 
     def test_what_is_refused(self):
@@ -92,7 +92,7 @@ class Reload(Admin):
             cluster.write_files(node)
             self.edit(cluster, [node], change)
             self.assertIn("CS_ERR_INVALID_PARAM", self.reload(cluster, node))
-            cluster.wait_log(node, re.compile(r"Unable to reload config file: .*" + re.escape(text)))
+            cluster.wait_log(node, re.compile(r"Unable to reload config file: .*" + re.escape(text)), 5)
             self.assertIn("config.reload_status (i32) = 7",
                           cluster.tool(node, "corosync-cmapctl", "config."))
         cluster.wait_members((1, 2), 5)
@@ -105,7 +105,7 @@ class Reload(Admin):
             cluster.run(node, "mkdir", "/etc/corosync/corosync.conf")
         self.assertIn("CS_ERR_INVALID_PARAM", self.reload(cluster, 1))
         for node in cluster.nodes():
-            cluster.wait_log(node, "Can't read file /etc/corosync/corosync.conf: Is a directory")
+            cluster.wait_log(node, "Can't read file /etc/corosync/corosync.conf: Is a directory", 5)
         cluster.wait_members((1, 2), 5)
 
 
@@ -175,7 +175,7 @@ class KeyChange(Admin):
         self.put_key(cluster, [3], "second")
         self.reload(cluster, 3)
         for node in cluster.nodes():
-            cluster.wait_log(node, OVER)
+            cluster.wait_log(node, OVER, 5)
         self.assertEqual(cluster.members(2), ring)
 
     def test_a_member_that_restarts_while_the_change_is_held_up(self):
@@ -183,7 +183,7 @@ class KeyChange(Admin):
         cluster = self.ring(3, secauth=True)
         self.put_key(cluster, (1, 2), "second")
         self.reload(cluster, 1)
-        cluster.wait_log(1, ACCEPTED)
+        cluster.wait_log(1, ACCEPTED, 5)
         cluster.kill(2)
         cluster.wait_members((1, 3), 10)
         cluster.start(2)
@@ -197,7 +197,7 @@ class KeyChange(Admin):
         cluster = self.ring(1, secauth=True)
         cluster.run(1, "chmod", "644", "/etc/corosync/authkey")
         self.assertIn("CS_ERR_INVALID_PARAM", self.reload(cluster, 1))
-        cluster.wait_log(1, "Unable to reload config file: ")
+        cluster.wait_log(1, "Unable to reload config file: ", 5)
         self.assertNotIn(ACCEPTED, cluster.log(1))
 
 
@@ -236,7 +236,7 @@ class Telling(Admin):
         cluster = self.ring(1)
         cluster.tool(1, "corosync-cmapctl", "-s", "runtime.blackbox.dump_state", "str", "now",
                      check=True)
-        cluster.wait_log(1, "state 0 ring 1.")
+        cluster.wait_log(1, "state 0 ring 1.", 5)
 
 
 # Holds one thread of a process by ptrace as long as it lives.

@@ -156,7 +156,8 @@ class LocalMode(files.FilesTest):
         self.written_alone()
         self.start(3)
         self.wait_writable([1, 2, 3])
-        self.wait_log(3, "operations of this node are not part of the cluster's history and were put aside")
+        self.wait_log(3, re.compile(r"\d+ operations of this node are not part of the cluster's "
+                                    r"history and were put aside"))
         self.assertEqual(self.read(3, "shared"), "of the cluster")
         self.assertEqual(self.read(3, "unwanted"), "of all")
         self.assertEqual(self.listing(3), self.listing(1))

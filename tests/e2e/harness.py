@@ -251,10 +251,10 @@ class Cluster:
     def log(self, node):
         return self.log_of("daemon%d" % node)
 
-    # ---- what clients see ------------------------------------------------------------------------
-
     def wait_log(self, node, wanted, seconds=15):
         wait_text("the log of node %d" % node, lambda: self.log(node), wanted, seconds)
+
+    # ---- what clients see ------------------------------------------------------------------------
 
     def tool(self, node, name, *words, check=False):
         """Output of one of Debian's unmodified tools on machine `node`."""
