@@ -1,8 +1,9 @@
 // door_bench: round trips a second through the doors of a daemon, by the unmodified libraries.
 //
-//   door_bench WHAT --clients N --seconds S
+//   door_bench WHAT CLIENTS
 //
-// N processes, each with a connection of its own, begin together and do WHAT again and again:
+// So many processes connect. For each number of seconds on the standard input, a slice, they begin
+// together and do WHAT again and again:
 //
 //   send      cpg_mcast_joined of 64 bytes until it returns CS_OK, tries again included; what is
 //             delivered meanwhile is read, in a group of its own for each client
@@ -14,7 +15,8 @@
 //   local     corosync_cfg_local_get
 //   status    corosync_cfg_node_status_get of the own node
 //
-// Prints "WHAT ROUND_TRIPS_PER_S", of all clients together. Any answer but the right one ends it
+// Prints the round trips a second of each slice, of all clients together. A slice lasts until all
+// that was sent in it is delivered: a long queue is not speed. Any answer but the right one ends it
 // with status 1.
 #include <array>
 #include <chrono>
@@ -27,7 +29,9 @@
 #include <functional>
 #include <iostream>
 #include <map>
+#include <optional>
 #include <poll.h>
+#include <span>
 #include <string>
 #include <string_view>
 #include <sys/uio.h>
@@ -47,65 +51,68 @@ using Trip = std::function<bool()>;
 
 // ---- cpg ----------------------------------------------------------------------------------------
 
-std::uint64_t delivered = 0;  // NOLINT: libcpg's callbacks have no other way in a process of one
+struct Member {
+    cpg_handle_t handle = 0;
+    std::uint64_t sent = 0;
+    std::uint64_t delivered = 0;
+};
+Member member;  // NOLINT: libcpg's callbacks have no other way in a process of one
 
-void dispatch_messages(cpg_handle_t handle, int timeout_ms) {
+void dispatch_messages(int timeout_ms) {
     int fd = -1;
-    cpg_fd_get(handle, &fd);
+    cpg_fd_get(member.handle, &fd);
     pollfd ready{fd, POLLIN, 0};
     if (::poll(&ready, 1, timeout_ms) > 0) {
-        cpg_dispatch(handle, CS_DISPATCH_ALL);
+        cpg_dispatch(member.handle, CS_DISPATCH_ALL);
     }
 }
 
-cpg_handle_t join() {
+bool join() {
     cpg_callbacks_t callbacks{};
     callbacks.cpg_deliver_fn = [](cpg_handle_t, const cpg_name*, std::uint32_t, std::uint32_t,
-                                  void*, std::size_t) { ++delivered; };
+                                  void*, std::size_t) { ++member.delivered; };
     callbacks.cpg_confchg_fn = [](cpg_handle_t, const cpg_name*, const cpg_address*, std::size_t,
                                   const cpg_address*, std::size_t, const cpg_address*,
                                   std::size_t) {};
-    cpg_handle_t handle = 0;
     const std::string group = "quorate-doors-" + std::to_string(::getpid());
     const cpg_name name = clients::group_named(group);
-    const bool good = done([&] { return cpg_initialize(&handle, &callbacks); }) &&
-                      done([&] { return cpg_join(handle, &name); });
-    return good ? handle : 0;
+    return done([&] { return cpg_initialize(&member.handle, &callbacks); }) &&
+           done([&] { return cpg_join(member.handle, &name); });
 }
 
-bool send(cpg_handle_t handle) {
+bool send() {
     std::array<char, 64> content{};
     const iovec part{content.data(), content.size()};
-    cs_error_t result = cpg_mcast_joined(handle, CPG_TYPE_AGREED, &part, 1);
+    cs_error_t result = cpg_mcast_joined(member.handle, CPG_TYPE_AGREED, &part, 1);
     while (result == CS_ERR_TRY_AGAIN) {
-        dispatch_messages(handle, 1);
-        result = cpg_mcast_joined(handle, CPG_TYPE_AGREED, &part, 1);
+        dispatch_messages(1);
+        result = cpg_mcast_joined(member.handle, CPG_TYPE_AGREED, &part, 1);
     }
+    ++member.sent;
     return result == CS_OK;
 }
 
+// False: not all that was sent has come back, or more.
+bool await_deliveries() {
+    const auto deadline = Clock::now() + std::chrono::seconds(5);
+    while (member.delivered < member.sent && Clock::now() < deadline) {
+        dispatch_messages(100);
+    }
+    return member.delivered == member.sent;
+}
+
 Trip sending() {
-    const cpg_handle_t handle = join();
-    return handle == 0 ? Trip() : [handle, sent = std::uint64_t{0}]() mutable {
+    return !join() ? Trip() : [] {
         constexpr std::uint64_t kBetweenLooks = 16;
-        if (++sent % kBetweenLooks == 0) {
-            dispatch_messages(handle, 0);
+        if (member.sent % kBetweenLooks == 0) {
+            dispatch_messages(0);
         }
-        return send(handle);
+        return send();
     };
 }
 
 Trip echoing() {
-    const cpg_handle_t handle = join();
-    return handle == 0 ? Trip() : [handle] {
-        const std::uint64_t before = delivered;
-        const bool sent = send(handle);
-        const auto deadline = Clock::now() + std::chrono::seconds(5);
-        while (sent && delivered == before && Clock::now() < deadline) {
-            dispatch_messages(handle, 100);
-        }
-        return delivered == before + 1;
-    };
+    return !join() ? Trip() : [] { return send() && await_deliveries(); };
 }
 
 // ---- cmap ---------------------------------------------------------------------------------------
@@ -202,97 +209,101 @@ struct Pipe {
     }
 };
 
-// Round trips a second; negative: an answer was wrong.
-double measure(const Trip& trip, double seconds) {
+template <typename Value>
+bool put(const Pipe& pipe, const Value& value, std::size_t times = 1) {
+    const std::vector<Value> values(times, value);
+    const auto bytes = std::as_bytes(std::span(values));
+    return ::write(pipe.write, bytes.data(), bytes.size()) == std::ssize(bytes);
+}
+
+template <typename Value>
+bool get(const Pipe& pipe, Value& value) {
+    return ::read(pipe.read, &value, sizeof value) == sizeof value;
+}
+
+// None: an answer was wrong.
+using Count = std::optional<std::uint64_t>;
+
+Count trips_until(const Trip& trip, Clock::time_point end) {
     std::uint64_t trips = 0;
-    const auto start = Clock::now();
-    const auto end = start + std::chrono::duration<double>(seconds);
-    while (Clock::now() < end) {
+    for (; Clock::now() < end; ++trips) {
         if (!trip()) {
-            return -1;
+            return std::nullopt;
         }
-        ++trips;
     }
-    return static_cast<double>(trips) / std::chrono::duration<double>(Clock::now() - start).count();
+    return await_deliveries() ? Count(trips) : std::nullopt;
 }
 
-bool put(const Pipe& results, double rate) {
-    return ::write(results.write, &rate, sizeof rate) == sizeof rate;
-}
-
-// The clients pass both gates together, when the end for writing is closed.
 struct Race {
-    Pipe start;
-    Pipe finish;
-    Pipe results;
+    Pipe ends;    // when a slice is over, once for each client
+    Pipe counts;  // of each client when it is ready, and for each end that it has read
 };
 
-bool pass(const Pipe& gate) {
-    char none = 0;
-    return ::read(gate.read, &none, 1) == 0;
-}
-
-// Says that it is ready, waits until all are, and gives its rate. It stays until all have: to end a
-// process and its connection takes milliseconds, which would count as the last trip of the others.
-void be_client(const std::string& what, double seconds, const Race& race) {
-    ::close(race.start.write);
-    ::close(race.finish.write);
+void be_client(const std::string& what, const Race& race) {
+    ::close(race.ends.write);
     const Trip trip = trip_of(what);
-    const bool ready = trip && trip();
-    if (put(race.results, ready ? 0 : -1) && pass(race.start)) {
-        put(race.results, ready ? measure(trip, seconds) : -1);
+    Count count = trip && trip() && await_deliveries() ? Count(1) : std::nullopt;
+    Clock::time_point end;
+    while (put(race.counts, count) && count && get(race.ends, end)) {
+        count = trips_until(trip, end);
     }
-    ::close(race.results.write);
-    pass(race.finish);
 }
 
-// Of what `count` clients give; negative when one could not.
-double sum_of(const Pipe& results, int count) {
-    double sum = 0;
-    bool good = true;
-    for (int i = 0; i < count; ++i) {
-        double each = -1;
-        good = ::read(results.read, &each, sizeof each) == sizeof each && each >= 0 && good;
-        sum += each;
+Count sum_of(const Pipe& counts, std::size_t clients) {
+    std::uint64_t sum = 0;
+    for (std::size_t i = 0; i < clients; ++i) {
+        Count each;
+        if (!get(counts, each) || !each) {
+            return std::nullopt;
+        }
+        sum += *each;
     }
-    return good ? sum : -1;
+    return sum;
 }
 
-int run(const std::string& what, int clients, double seconds) {
+// One clock times all: rates of clients that got a processor one after the other, each timed by
+// itself, would add up to many times what the daemon has done.
+bool measure_slice(const Race& race, std::size_t clients, std::chrono::duration<double> length) {
+    const Clock::time_point start = Clock::now();
+    const Clock::time_point end = start + std::chrono::duration_cast<Clock::duration>(length);
+    const Count trips = put(race.ends, end, clients) ? sum_of(race.counts, clients) : std::nullopt;
+    const std::chrono::duration<double> taken = Clock::now() - start;
+    if (trips) {
+        std::cout << static_cast<double>(*trips) / taken.count() << std::endl;
+    }
+    return trips.has_value();
+}
+
+bool run(const std::string& what, std::size_t clients) {
     const Race race;
-    for (int i = 0; i < clients; ++i) {
+    for (std::size_t i = 0; i < clients; ++i) {
         if (::fork() == 0) {
-            be_client(what, seconds, race);
+            be_client(what, race);
             ::_exit(0);
         }
     }
-    ::close(race.results.write);
-    const bool ready = sum_of(race.results, clients) >= 0;
-    ::close(race.start.write);
-    const double rate = sum_of(race.results, clients);
-    ::close(race.finish.write);
+    ::close(race.counts.write);
+    bool good = sum_of(race.counts, clients).has_value();
+    for (double seconds = 0; good && std::cin >> seconds;) {
+        good = measure_slice(race, clients, std::chrono::duration<double>(seconds));
+    }
+    ::close(race.ends.write);
     while (::wait(nullptr) > 0) {
     }
-    std::cout << what << " " << rate << std::endl;
-    return ready && rate > 0 ? 0 : 1;
+    return good;
 }
 
 }  // namespace
 
 int main(int argc, char** argv) {
     const std::vector<std::string> words(argv + 1, argv + argc);
-    int clients = 1;
-    double seconds = 1;
-    for (std::size_t i = 1; i + 1 < words.size(); i += 2) {
-        if (words[i] == "--clients") {
-            clients = std::stoi(words[i + 1]);
-        } else if (words[i] == "--seconds") {
-            seconds = std::stod(words[i + 1]);
-        }
-    }
-    if (words.empty()) {
-        std::cerr << "door_bench WHAT --clients N --seconds S\n";
+    if (words.size() != 2) {
+        std::cerr << "door_bench WHAT CLIENTS\n";
         return 2;
     }
-    return run(words[0], clients, seconds);
+    if (!run(words[0], std::stoul(words[1]))) {
+        std::cerr << "door_bench: " << words[0] << " got no answer, or a wrong one\n";
+        return 1;
+    }
+    return 0;
 }

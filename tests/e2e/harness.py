@@ -129,8 +129,8 @@ class Cluster:
                                  (command, node, done.returncode, done.stdout))
         return done.stdout
 
-    def popen(self, node, *command):
-        child = subprocess.Popen([LAB, "run", str(node), *command], text=True,
+    def popen(self, node, *command, stdin=None):
+        child = subprocess.Popen([LAB, "run", str(node), *command], text=True, stdin=stdin,
                                  env=dict(os.environ, QUORATE_LAB=self.state),
                                  stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         self.children.append(child)
