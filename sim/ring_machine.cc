@@ -5,6 +5,7 @@
 
 #include "sim/machine.h"
 #include "totem/core/codec.h"
+#include "totem/core/copy_bytes.h"
 
 namespace sim {
 
@@ -41,7 +42,7 @@ class Ring : public RingMachine {
     bool submit(std::span<const std::byte> payload, totem::Guarantee guarantee) override {
         const bool first = queue_.backlog() == 0;
         totem::FrameRef frame = pool_->allocate(totem::kDataHeaderBytes + payload.size());
-        std::ranges::copy(payload, frame.writable().begin() + totem::kDataHeaderBytes);
+        totem::copy_bytes(payload, frame.writable().subspan(totem::kDataHeaderBytes));
         queue_.push({std::move(frame), guarantee});
         return first;
     }

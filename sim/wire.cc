@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "sim/random.h"
+#include "totem/core/copy_bytes.h"
 
 namespace sim {
 
@@ -43,7 +44,7 @@ totem::FrameRef flatten(totem::FramePool& pool, const totem::Datagram& datagram)
     totem::FrameRef frame = pool.allocate(datagram.head_size + body.size());
     const auto out = frame.writable();
     std::copy_n(datagram.head.begin(), datagram.head_size, out.begin());
-    std::ranges::copy(body, out.begin() + datagram.head_size);
+    totem::copy_bytes(body, out.subspan(datagram.head_size));
     return frame;
 }
 

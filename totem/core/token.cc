@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "totem/core/copy_bytes.h"
 #include "totem/core/delivery.h"
 #include "totem/core/machine.h"
 #include "totem/core/mutant.h"
@@ -205,7 +206,7 @@ FrameRef Machine::next_frame(Seq seq, ReceiveWindow::Entry& entry) {
         const Seq old = recovery_.take(installed_);
         const Bytes inner = installed_.find(old)->frame.bytes();
         frame = context_.pool->allocate(kDataHeaderBytes + inner.size());
-        std::ranges::copy(inner, frame.writable().subspan(kDataHeaderBytes).begin());
+        copy_bytes(inner, frame.writable().subspan(kDataHeaderBytes));
         header.encapsulated = true;
         // Says that a member may have delivered this message already (docs/protocol.md).
         header.guarantee = recovery_.obliged(old) ? Guarantee::kSafe : Guarantee::kAgreed;

@@ -1,12 +1,11 @@
 #include "totem/daemon/driver.h"
 
-#include <algorithm>
-#include <cstring>
 #include <utility>
 
 #include <boost/system/error_code.hpp>
 
 #include "totem/core/codec.h"
+#include "totem/core/copy_bytes.h"
 #include "totem/core/stats.h"
 #include "totem/group/perform.h"
 
@@ -236,9 +235,8 @@ void Driver::loop_back(const Datagram& datagram) {
     }
     const auto body = datagram.body.bytes();
     FrameRef whole = parts_.pool.allocate(datagram.head_size + body.size());
-    const auto bytes = whole.writable();
-    std::memcpy(bytes.data(), datagram.head.data(), datagram.head_size);
-    std::ranges::copy(body, bytes.begin() + datagram.head_size);
+    copy_bytes(body,
+               copy_bytes(std::span(datagram.head).first(datagram.head_size), whole.writable()));
     loopback_.push_back(std::move(whole));
 }
 

@@ -4,6 +4,7 @@
 #include <cstring>
 #include <utility>
 
+#include "totem/core/copy_bytes.h"
 #include "totem/group/messages.h"
 
 namespace totem::group {
@@ -81,7 +82,7 @@ bool Reassembly::append(Assembly& assembly, std::span<const std::byte> part) {
             announced >= needed ? announced
                                 : std::max({needed, 2 * assembly.buffer.size(), kFirstBufferBytes});
         FrameRef larger = pool_->allocate(std::min(room, kReassemblyBytesMax));
-        std::ranges::copy(assembly.buffer.bytes().first(assembly.used), larger.writable().begin());
+        copy_bytes(assembly.buffer.bytes().first(assembly.used), larger.writable());
         assembly.buffer = std::move(larger);
     }
     if (!part.empty()) {

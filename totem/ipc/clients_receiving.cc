@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "totem/core/copy_bytes.h"
 #include "totem/ipc/clients_thread.h"
 #include "totem/ipc/lost_memory.h"
 
@@ -43,7 +44,7 @@ bool ClientsThread::post_request(Connection& connection, std::span<const std::by
         return post(connection.door->lane, connection.head_of(RecordHead::Kind::kRequest), bytes);
     }
     std::vector<std::byte> request(bytes.size());
-    if (!survives([&] { std::ranges::copy(bytes, request.begin()); })) {
+    if (!survives([&] { copy_bytes(bytes, request); })) {
         return false;
     }
     // The file is the client's, who can make any call on it take long: nothing for the protocol
@@ -83,8 +84,8 @@ bool ClientsThread::post(Lane lane, const RecordHead& head, std::span<const std:
     // libqb has consumed the request whatever we say, so it is kept; the lane's gate closes, and
     // one more request of each connection is all that can follow.
     std::vector<std::byte> record(head_bytes.size() + bytes.size());
-    const auto body = std::ranges::copy(head_bytes, record.begin()).out;
-    if (!survives([&] { std::ranges::copy(bytes, body); })) {
+    const auto body = copy_bytes(head_bytes, record);
+    if (!survives([&] { copy_bytes(bytes, body); })) {
         return false;
     }
     overflow.push_back(std::move(record));

@@ -8,6 +8,7 @@
 #include <sodium.h>
 
 #include "totem/core/check.h"
+#include "totem/core/copy_bytes.h"
 #include "totem/core/mutant.h"
 
 namespace totem::net {
@@ -221,8 +222,7 @@ FrameRef PacketSeal::seal_with(const Header& header, LinkId link, NodeId to,
     const std::span<std::byte> bytes = frame.writable();
     full.write(bytes);
     const std::span<std::byte> text = bytes.subspan(kSealHeaderBytes);
-    std::ranges::copy(head, text.begin());
-    std::ranges::copy(body, text.subspan(head.size()).begin());
+    copy_bytes(body, copy_bytes(head, text));
     const auto associated = associated_data(bytes, to, link);
     own_key_.encrypt({full.suite, full.counter, associated}, text);
     return frame;

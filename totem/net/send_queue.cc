@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "totem/core/check.h"
+#include "totem/core/copy_bytes.h"
 
 namespace totem::net {
 
@@ -22,7 +23,7 @@ void SendQueue::add(std::span<const std::byte> head, FrameRef body,
     }
     Item& item = items_.emplace_back();
     TOTEM_CHECK(head.size() <= item.head.size());
-    std::ranges::copy(head, item.head.begin());
+    copy_bytes(head, item.head);
     item.head_size = head.size();
     item.body = std::move(body);
     for (const SocketAddress& address : targets) {
