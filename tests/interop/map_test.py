@@ -189,6 +189,17 @@ class Changes(Maps):
         same("three members again", "highest_node_id", 3)
         same("what was told last", "ev_barrier", 2)
 
+    def test_votes_change_while_nobody_asks(self):
+        """By an order on another node, which changes neither members nor quorum."""
+        cluster = self.ring(harness.OURS)
+        command = "timeout", "20", os.path.join(harness.PEER, "usr/sbin/corosync-cmapctl"), "-T", "runtime.vote"
+        trackers = [self.follow(cluster, node, *command) for node in (OURS, THEIRS)]
+        for tracker in trackers:
+            self.hear(tracker, "to finish")
+        cluster.tool(3, "corosync-quorumtool", "-e", "4")
+        for tracker in trackers:
+            self.hear(tracker, "ev_barrier (u32) = 4")
+
     def test_notifyd(self):
         """corosync-notifyd tells the same of clients, nodes and quorum, whichever daemon it asks."""
         cluster = self.ring(harness.OURS)

@@ -327,11 +327,9 @@ void Daemon::on_stranger(NodeId node, const net::IpAddress& source) {
     }
 }
 
-void Daemon::before_effects(bool news) {
+void Daemon::before_effects() {
     memo_->use(stack_.node().ring_number_used());
-    if (news) {
-        services_.refresh_keys();
-    }
+    services_.refresh_keys();
     if (const auto access = services_.changed_access()) {
         server_.set_access(*access);
     }

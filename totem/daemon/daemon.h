@@ -77,7 +77,7 @@ class Daemon final : private DriverListener {
     void on_overload(group::ConnectionId client) override {
         statistics_.clients().count_overload(client);
     }
-    void before_effects(bool news) override;
+    void before_effects() override;
     void on_ready() override;
 
     [[nodiscard]] std::optional<Failure> open_seal();

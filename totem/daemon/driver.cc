@@ -327,7 +327,6 @@ bool Driver::take_local() {
     if (!incoming || parts_.server.backed_up()) {
         return false;
     }
-    local_request_ = true;
     const auto waiting = parked_.find(incoming->connection);
     if (incoming->kind != ipc::Incoming::Kind::kRequest) {
         if (incoming->kind == ipc::Incoming::Kind::kClosed && waiting != parked_.end()) {
@@ -434,8 +433,7 @@ void Driver::perform() {
     if (!dirty_) {
         return;
     }
-    const bool news = std::exchange(local_request_, false) || !effects_.notices.empty();
-    parts_.listener.before_effects(news);
+    parts_.listener.before_effects();
     dirty_ = false;
     Performer performer{*this};
     group::perform(effects_, performer);

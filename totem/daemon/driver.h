@@ -55,8 +55,8 @@ class DriverListener {
     // Whether a client has sent some parts of a message, and not yet the last.
     [[nodiscard]] virtual bool awaits_parts() const = 0;
     // Before anything of a step is performed: what clients may rely on once they have its answers
-    // must be in force. `news`: something happened that keys show. More input is welcome here.
-    virtual void before_effects(bool news) = 0;
+    // must be in force. More input is welcome here.
+    virtual void before_effects() = 0;
     // The first synchronisation is complete.
     virtual void on_ready() = 0;
 };
@@ -213,7 +213,6 @@ class Driver final : private net::LinkListener, private net::Readable {
     std::uint64_t messages_seen_ = 0;  // sent and received until then
     bool dirty_ = false;               // effects_ holds something
     bool ordered_refused_ = false;     // the first request of the ordered lane waits
-    bool local_request_ = false;       // since effects were last performed
     bool ready_ = false;
     bool quit_ = false;
 };
