@@ -113,6 +113,9 @@ ipc::ServerOptions Daemon::server_options() {
         ready_.remove_guest(fd);
         return true;
     };
+    options.query = [this](group::ConnectionId connection, std::span<const std::byte> request) {
+        return driver_.query({connection, request});
+    };
     options.named_after = kNameClientsAfter;
     options.on_counters = [this](const ipc::ClientCounters& counters) {
         statistics_.clients().on_counters(counters);

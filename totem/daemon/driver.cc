@@ -293,6 +293,14 @@ void Driver::arm_timer(Instant when) {
 
 void Driver::on_readable() { parts_.server.disarm(); }
 
+// It must not overtake what its client has asked before, nor show what is not yet performed.
+std::optional<group::ClientMessage> Driver::query(const group::ClientRequest& request) const {
+    if (dirty_ || parked_.contains(request.connection) || !parts_.server.caught_up()) {
+        return std::nullopt;
+    }
+    return parts_.stack.query(request, parts_.pool);
+}
+
 // A client that waits for its answer. What is for the ring goes with a token of the same wait.
 void Driver::answer_guest() {
     if (parts_.server.next(ipc::Lane::kLocal)) {

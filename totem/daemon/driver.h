@@ -91,6 +91,9 @@ class Driver final : private net::LinkListener, private net::Readable {
 
     // From the loop or before it; what it brings about is performed soon.
     void input(const group::StackInput& input);
+    // For ServerOptions::query.
+    [[nodiscard]] std::optional<group::ClientMessage> query(
+        const group::ClientRequest& request) const;
     // Runs the loop until quit() or, when given, until `until` passes.
     void run(std::optional<Instant> until = std::nullopt);
     void quit() noexcept { quit_ = true; }

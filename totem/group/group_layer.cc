@@ -108,6 +108,15 @@ bool GroupLayer::request(const ClientRequest& request) {
     return true;
 }
 
+std::optional<ClientMessage> GroupLayer::query(const ClientRequest& request,
+                                               FramePool& pool) const {
+    const auto place = find(request.connection);
+    if (place == connections_.end()) {
+        return std::nullopt;
+    }
+    return place->door->query(request.connection, request.bytes, pool);
+}
+
 void GroupLayer::host_reply(const HostReply& reply) {
     const auto door = std::ranges::find(doors_, ServiceId::kCfg, &Door::id);
     if (door != doors_.end()) {
@@ -129,7 +138,7 @@ void GroupLayer::hash(StateHash& into) const {
     into.add(std::uint64_t{joined_since_sync_});
 }
 
-std::vector<GroupLayer::Connection>::iterator GroupLayer::find(ConnectionId id) {
+std::vector<GroupLayer::Connection>::const_iterator GroupLayer::find(ConnectionId id) const {
     const auto place = std::ranges::lower_bound(connections_, id, {}, &Connection::id);
     return place != connections_.end() && place->id == id ? place : connections_.end();
 }

@@ -44,6 +44,8 @@ class GroupLayer {
     void close(ConnectionId connection);
     // False: offer it again once room_available().
     [[nodiscard]] bool request(const ClientRequest& request);
+    [[nodiscard]] std::optional<ClientMessage> query(const ClientRequest& request,
+                                                     FramePool& pool) const;
     void host_reply(const HostReply& reply);
 
     [[nodiscard]] MessageSource& source() noexcept { return packer_; }
@@ -70,7 +72,7 @@ class GroupLayer {
     void on_configuration(const Configuration& change);
     void on_message(const DeliveredMessage& message);
     void end_synchronisation();
-    [[nodiscard]] std::vector<Connection>::iterator find(ConnectionId id);
+    [[nodiscard]] std::vector<Connection>::const_iterator find(ConnectionId id) const;
 
     Packer packer_;
     Reassembly reassembly_;

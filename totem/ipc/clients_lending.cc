@@ -6,7 +6,9 @@
 #include <thread>
 #include <utility>
 
+#include "totem/core/copy_bytes.h"
 #include "totem/ipc/clients_thread.h"
+#include "totem/ipc/lost_memory.h"
 
 namespace totem::ipc {
 
@@ -81,7 +83,6 @@ void ClientsThread::serve_lent(std::span<const epoll_event> ready,
     }
     current_ = this;
     channel_.local_requests.rewind();
-    channel_.returns.rewind();
     answer_ = &answer;
     // What was ready when the wait ended may have been served since. libqb would wait for more.
     const bool certain = std::exchange(wakes_seen_, wakes_) == wakes_;
@@ -117,15 +118,12 @@ void ClientsThread::serve(int fd, std::uint32_t events) {
         loop_.take_back(handle);
         return;
     }
-    const auto* known =
-        static_cast<Connection*>(qb_ipcs_context_get(static_cast<qb_ipcs_connection_t*>(handle)));
-    const auto id = static_cast<std::uint32_t>(known->id);
     const PollLoop::Served served = loop_.serve_lent(fd);
-    const auto found = connections_.find(id);
-    if (found == connections_.end()) {
+    if (served == PollLoop::Served::kGone) {
         return;
     }
-    Connection& connection = *found->second;
+    auto& connection =
+        *static_cast<Connection*>(qb_ipcs_context_get(static_cast<qb_ipcs_connection_t*>(handle)));
     if (served == PollLoop::Served::kNothing) {
         connection.manners.bar();
         ++barred_;
@@ -133,6 +131,23 @@ void ClientsThread::serve(int fd, std::uint32_t events) {
     if (served == PollLoop::Served::kNothing || !connection.manners.one_at_a_time()) {
         loop_.take_back(handle);
     }
+}
+
+bool ClientsThread::answer_query(Connection& connection, std::span<const std::byte> bytes) {
+    if (connection.door->lane != Lane::kLocal || bytes.size() > query_.size() || overflows() ||
+        !survives([&] { copy_bytes(bytes, query_); })) {
+        return false;
+    }
+    auto reply = options_.query(connection.id, std::span(query_).first(bytes.size()));
+    if (!reply) {
+        return false;
+    }
+    note_manners(connection, reply->body.size());
+    deliver(connection, *std::move(reply));
+    if (!connection.replies.empty()) {
+        channel_.clients_bell.ring();  // it tries again
+    }
+    return true;
 }
 
 bool ClientsThread::owes_round() const {

@@ -23,6 +23,9 @@ void ClientsThread::request(qb_ipcs_connection_t* handle, std::span<const std::b
         doom(*connection, "sent a request of impossible size");
         return;
     }
+    if (answer_ != nullptr && answer_query(*connection, bytes)) {
+        return;
+    }
     if (connection->door->id == group::ServiceId::kCmap) {
         tell_all_counters();
     }

@@ -246,8 +246,8 @@ void ClientsThread::disconnect_doomed() {
 }
 
 void ClientsThread::give_back(FrameRef frame) {
-    if (frame.empty()) {
-        return;
+    if (frame.empty() || answer_ != nullptr) {
+        return;  // on the protocol thread it is at home
     }
     if (!unreturned_.empty() || !channel_.returns.push(std::move(frame))) {
         // NOLINTNEXTLINE(bugprone-use-after-move): refused, so untouched

@@ -183,6 +183,8 @@ class ClientsThread {
     // By the protocol thread. False: it is awake.
     [[nodiscard]] bool take_over(std::unique_lock<std::mutex>& awake);
     void serve(int fd, std::uint32_t events);
+    // False: the request has to be posted.
+    [[nodiscard]] bool answer_query(Connection& connection, std::span<const std::byte> bytes);
     [[nodiscard]] bool owes_round() const;
     [[nodiscard]] bool overflows() const;
     [[nodiscard]] bool post_request(Connection& connection, std::span<const std::byte> bytes);
@@ -232,6 +234,8 @@ class ClientsThread {
     std::vector<std::uint32_t> lendable_;
     // About zero-copy buffers, by connection: taken, and left to the clients' thread.
     std::vector<std::pair<std::uint32_t, std::vector<std::byte>>> buffer_requests_;
+    // A request where its client cannot change it.
+    std::vector<std::byte> query_ = std::vector<std::byte>(kMeanwhileBytes);
     int barred_ = 0;
     std::uint64_t wakes_ = 0;                        // of the clients' thread
     std::uint64_t wakes_seen_ = 0;                   // when the protocol thread last served

@@ -169,28 +169,29 @@ void PollLoop::call(std::size_t index, short revents) {
 
 bool PollLoop::dispatch_one(std::size_t index, short revents) {
     // A copy: the callback may add descriptors, which moves the entries.
-    const Entry called = entries_[index];
+    const Watch called = entries_[index].watch;
+    const std::uint64_t generation = entries_[index].generation;
     progress_ = false;
-    served_ = called.watch.fd;
+    served_ = called.fd;
     announced_ = -1;
-    accepting_ = called.listens;
+    accepting_ = entries_[index].listens;
     int result = 0;
-    const bool survived = survives(
-        [&] { result = called.watch.dispatch(called.watch.fd, revents, called.watch.data); });
+    const bool survived =
+        survives([&] { result = called.dispatch(called.fd, revents, called.data); });
     accepting_ = false;
     if (!survived) {
-        lost_.push_back(called.watch.data);
+        lost_.push_back(called.data);
         return false;
     }
     if (removed_any_) {
         watch_again_for_lost_memory();  // libqb removes what it closes
     }
-    if (entries_[index].generation != called.generation) {
+    if (entries_[index].generation != generation) {
         return false;
     }
     entries_[index].fruitless = progress_ ? 0 : entries_[index].fruitless;
     if (result < 0) {
-        remove(called.watch.fd);
+        remove(called.fd);
     }
     return result >= 0;
 }
@@ -260,8 +261,12 @@ bool PollLoop::has_input(int fd) noexcept {
 
 PollLoop::Served PollLoop::serve_lent(int fd) {
     one_only_ = true;
-    const bool goes_on = dispatch_one(find(fd), POLLIN);
+    const std::size_t index = find(fd);
+    const bool goes_on = dispatch_one(index, POLLIN);
     one_only_ = false;
+    if (entries_[index].generation == 0) {
+        return Served::kGone;
+    }
     return goes_on && announced_ >= 0 ? Served::kOne : Served::kNothing;
 }
 

@@ -87,7 +87,7 @@ class PollLoop {
     void stop_waiting(int fd);
     [[nodiscard]] void* data_of_lent(int fd) const;  // null: it is not lent
     [[nodiscard]] static bool has_input(int fd) noexcept;
-    enum class Served : std::uint8_t { kOne, kNothing };
+    enum class Served : std::uint8_t { kOne, kNothing, kGone };
     // Calls its callback, which gets to take one request only.
     [[nodiscard]] Served serve_lent(int fd);
 

@@ -200,6 +200,10 @@ bool Server::backed_up() {
     return !unsent_.empty();
 }
 
+bool Server::caught_up() {
+    return unsent_.empty() && channel_->outgoing.size() == 0 && !channel_->local_requests.front();
+}
+
 void Server::flush() {
     move_unsent();
     if (queued_any_) {

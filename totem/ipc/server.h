@@ -57,6 +57,11 @@ struct ServerOptions {
     // ...) when that can be read. Gives whether it could be done. lent_fd() is then for
     // await_request() only.
     std::function<bool(int fd, bool wait)> lend_to;
+    // Called from serve_lent() with a copy of a small request of the local lane. A reply is sent at
+    // once, past all queues (see caught_up()); without one the request comes out of next().
+    std::function<std::optional<group::ClientMessage>(group::ConnectionId,
+                                                      std::span<const std::byte>)>
+        query = [](group::ConnectionId, std::span<const std::byte>) { return std::nullopt; };
     // Called by the clients' thread when it starts (its priority, its name).
     std::function<void()> on_thread_start = [] {};
     // Called from next(): a client came, went, or did more.
@@ -129,6 +134,8 @@ class Server {
     // Messages wait for the clients' thread; wake_fd() tells when there may be room. Meanwhile
     // nothing should be taken that brings more of them.
     [[nodiscard]] bool backed_up();
+    // No request of the local lane waits here, and no message for a client.
+    [[nodiscard]] bool caught_up();
     // Connections that lost a message because the clients' thread took none for too long: they are
     // being disconnected. Cleared by the call.
     [[nodiscard]] std::vector<group::ConnectionId> take_lost();

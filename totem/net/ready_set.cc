@@ -1,6 +1,5 @@
 #include "totem/net/ready_set.h"
 
-#include <array>
 #include <ctime>
 
 #include <boost/system/error_code.hpp>
@@ -91,12 +90,11 @@ void ReadySet::rest() {
 }
 
 bool ReadySet::take(Duration at_most) {
-    std::array<epoll_event, kEventsMax> events{};
-    const int count = collect(events, at_most);
+    const int count = collect(events_, at_most);
     busy_ = count > 0;
     ++round_;
-    const auto ready = std::span(events).first(busy_ ? static_cast<unsigned>(count) : 0);
-    if (!tell_host(ready)) {
+    const auto ready = std::span(events_).first(busy_ ? static_cast<unsigned>(count) : 0);
+    if (!tell_host(ready) || !found_others_) {
         return busy_;
     }
     using Rank = Readable::Rank;
@@ -109,19 +107,18 @@ bool ReadySet::take(Duration at_most) {
 }
 
 bool ReadySet::tell_host(std::span<const epoll_event> ready) {
-    std::array<epoll_event, kEventsMax> guests{};
     std::size_t count = 0;
     for (const epoll_event& event : ready) {
         if (is_guest(event)) {
-            guests.at(count).events = event.events;
-            guests.at(count).data.fd = static_cast<int>(event.data.u64 >> 1U);
+            guests_.at(count).events = event.events;
+            guests_.at(count).data.fd = static_cast<int>(event.data.u64 >> 1U);
             ++count;
         }
     }
     found_others_ = count < ready.size();
     const std::uint64_t removals = removals_;
     if (count > 0) {
-        host_->on_guests(std::span(guests).first(count));
+        host_->on_guests(std::span(guests_).first(count));
     }
     return removals_ == removals;
 }

@@ -6,6 +6,7 @@
 // them too and so carries the loop whenever they are quiet. Source: epoll(7), epoll_wait(2).
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <span>
 #include <sys/epoll.h>
@@ -99,6 +100,8 @@ class ReadySet {
     FileDescriptor epoll_;
     boost::asio::posix::stream_descriptor outer_;  // epoll_, which the io_context does not own
     bool nanoseconds_ = false;  // the kernel waits as exactly; else in milliseconds
+    std::array<epoll_event, kEventsMax> events_{};  // of the last wait
+    std::array<epoll_event, kEventsMax> guests_{};  // those of them that the host is told
     Guests* host_ = nullptr;
     std::uint64_t removals_ = 0;
     std::uint64_t round_ = 1;

@@ -103,7 +103,7 @@ void VotequorumDoor::on_close(ConnectionId connection, Outbox& out) {
 bool VotequorumDoor::on_request(ConnectionId connection, std::span<const std::byte> request,
                                 Outbox& out) {
     const auto header = totem::ipc::read_request_header(request);
-    if (header.id >= kRequestBytes.size() || header.size < kRequestBytes[header.id]) {
+    if (totem::ipc::whole_request_id(request, kRequestBytes) == totem::ipc::kNoRequest) {
         totem::ipc::refuse_malformed(connection, header.id, "votequorum: unknown or short request",
                                      out);
         return true;
@@ -111,7 +111,7 @@ bool VotequorumDoor::on_request(ConnectionId connection, std::span<const std::by
     const StructReader reader(request);
     switch (static_cast<Request>(header.id)) {
         case Request::kGetInfo:
-            get_info(connection, NodeId{reader.u32(16)}, out);
+            out.send(get_info(connection, NodeId{reader.u32(16)}, out.pool()));
             return true;
         case Request::kSetExpected:
             return answer(connection, service_.set_expected(reader.u32(16), out), out);
@@ -133,6 +133,16 @@ bool VotequorumDoor::on_request(ConnectionId connection, std::span<const std::by
             return device_request(connection, header.id, request, out);
     }
     return true;
+}
+
+std::optional<ClientMessage> VotequorumDoor::query(ConnectionId connection,
+                                                   std::span<const std::byte> request,
+                                                   totem::FramePool& pool) const {
+    if (totem::ipc::whole_request_id(request, kRequestBytes) !=
+        static_cast<std::uint32_t>(Request::kGetInfo)) {
+        return std::nullopt;
+    }
+    return get_info(connection, NodeId{StructReader(request).u32(16)}, pool);
 }
 
 bool VotequorumDoor::device_request(ConnectionId connection, std::uint32_t id,
@@ -200,16 +210,16 @@ bool VotequorumDoor::answer(ConnectionId connection, Outcome outcome, Outbox& ou
     return true;
 }
 
-void VotequorumDoor::get_info(ConnectionId connection, NodeId node, Outbox& out) const {
+ClientMessage VotequorumDoor::get_info(ConnectionId connection, NodeId node,
+                                       totem::FramePool& pool) const {
     constexpr std::size_t kBytes = 320;
     const Ballot& ballot = service_.ballot();
     const NodeId asked = node == totem::kNoNode ? ballot.options().self : node;
     const auto voter = ballot.voters().find(asked);
     if (voter == ballot.voters().end()) {
-        MessageBuilder reply(connection, ClientMessage::Kind::kReply, kReplyGetInfo, kBytes,
-                             out.pool(), CsError::kNotExist);
-        out.send(reply.take());
-        return;
+        MessageBuilder reply(connection, ClientMessage::Kind::kReply, kReplyGetInfo, kBytes, pool,
+                             CsError::kNotExist);
+        return reply.take();
     }
     const Tally tally = ballot.tally(asked);
     std::uint32_t flags = ballot.device_flags(asked) << kInfoDeviceShift;
@@ -219,8 +229,7 @@ void VotequorumDoor::get_info(ConnectionId connection, NodeId node, Outbox& out)
     flags |= ballot.last_man_standing() ? kInfoLastManStanding : 0;
     flags |= ballot.options().tie_breaker.on() ? kInfoTieBreaker : 0;
     flags |= ballot.options().allow_downscale ? kInfoAllowDownscale : 0;
-    MessageBuilder reply(connection, ClientMessage::Kind::kReply, kReplyGetInfo, kBytes,
-                         out.pool());
+    MessageBuilder reply(connection, ClientMessage::Kind::kReply, kReplyGetInfo, kBytes, pool);
     reply.u32(24, raw(asked))
         .u32(28, static_cast<std::uint32_t>(voter->second.state))
         .u32(32, voter->second.votes)
@@ -231,7 +240,7 @@ void VotequorumDoor::get_info(ConnectionId connection, NodeId node, Outbox& out)
         .u32(52, flags)
         .u32(56, ballot.device_votes())
         .text(60, service_.device().name());
-    out.send(reply.take());
+    return reply.take();
 }
 
 void VotequorumDoor::track_start(ConnectionId connection, std::span<const std::byte> request,

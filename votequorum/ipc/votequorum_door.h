@@ -36,6 +36,9 @@ class VotequorumDoor final : public totem::group::Door, private VoteListener {
     [[nodiscard]] bool on_request(totem::group::ConnectionId connection,
                                   std::span<const std::byte> request,
                                   totem::group::Outbox& out) override;
+    [[nodiscard]] std::optional<totem::group::ClientMessage> query(
+        totem::group::ConnectionId connection, std::span<const std::byte> request,
+        totem::FramePool& pool) const override;
 
   private:
     struct Client {
@@ -51,8 +54,9 @@ class VotequorumDoor final : public totem::group::Door, private VoteListener {
     void on_expected(std::uint32_t expected, totem::group::Outbox& out) override;
     void on_device_registered(bool accepted, totem::group::Outbox& out) override;
 
-    void get_info(totem::group::ConnectionId connection, totem::NodeId node,
-                  totem::group::Outbox& out) const;
+    [[nodiscard]] totem::group::ClientMessage get_info(totem::group::ConnectionId connection,
+                                                       totem::NodeId node,
+                                                       totem::FramePool& pool) const;
     void track_start(totem::group::ConnectionId connection, std::span<const std::byte> request,
                      totem::group::Outbox& out);
     void track_stop(totem::group::ConnectionId connection, totem::group::Outbox& out);

@@ -43,6 +43,20 @@ class LendingTest : public toy::WatchedDaemon {
     [[nodiscard]] bool lend(Client& client) {
         return eventually([&] { return is_lent(client); });
     }
+    // Sends, and waits until the daemon has read the request; not for its answer.
+    [[nodiscard]] static bool hand_in(Client& client, toy::Request id, std::size_t size) {
+        return client.send(id, size) > 0 && heard(client);
+    }
+    [[nodiscard]] static int socket_of(Client& client) {
+        int fd = -1;
+        qb_ipcc_fd_get(client.handle(), &fd);
+        return fd;
+    }
+    [[nodiscard]] static bool heard(Client& client) {
+        int unread = 1;
+        return eventually(
+            [&] { return ::ioctl(socket_of(client), SIOCOUTQ, &unread) == 0 && unread == 0; });
+    }
     // Sends without waiting for anything.
     [[nodiscard]] bool burst(Client& client, int count) {
         const int before = daemon_.counted;
@@ -107,6 +121,38 @@ TEST_F(LendingTest, all_who_wait_for_an_answer_are_lent_together) {
     EXPECT_EQ(sleeps(), before);
 }
 
+TEST_F(LendingTest, a_query_does_not_overtake_what_was_asked_before) {
+    Client client(cmap());
+    ASSERT_TRUE(lend(client));
+    daemon_.take_local = false;
+    ASSERT_TRUE(hand_in(client, toy::kEcho, 16));
+    ASSERT_TRUE(hand_in(client, toy::kQuery, 16));
+    daemon_.take_local = true;
+    EXPECT_EQ(client.reply(), toy::kEcho);
+    EXPECT_EQ(client.reply(), toy::kQuery);
+}
+
+TEST_F(LendingTest, a_query_with_a_large_reply_is_taken_back) {
+    Client client(cmap());
+    ASSERT_TRUE(lend(client));
+    ASSERT_TRUE(hand_in(client, toy::kQuery, 1000));
+    ASSERT_EQ(client.reply(), toy::kQuery);
+    EXPECT_FALSE(is_lent(client));
+}
+
+TEST_F(LendingTest, replies_to_queries_that_find_no_room_come_later) {
+    constexpr int kQueries = 40;  // twice what its buffer holds
+    Client client(cmap(), 64 * 1024);
+    ASSERT_TRUE(lend(client));
+    for (int i = 0; i < kQueries; ++i) {
+        ASSERT_TRUE(hand_in(client, toy::kQuery, 32));
+    }
+    EXPECT_GT(daemon_.queried, 0);
+    for (int i = 0; i < kQueries; ++i) {
+        ASSERT_EQ(client.reply(), toy::kQuery) << i;
+    }
+}
+
 TEST_F(LendingTest, a_burst_is_taken_back_and_loses_nothing) {
     Client client(cpg());
     for (int i = 0; i < 5; ++i) {
@@ -139,12 +185,9 @@ TEST_F(LendingTest, who_announces_a_request_and_sends_none_is_never_lent_again) 
     for (int i = 0; i < 8; ++i) {
         Client liar(cpg());
         ASSERT_TRUE(lend(liar)) << i;
-        int fd = -1;
-        qb_ipcc_fd_get(liar.handle(), &fd);
         const char byte = 0;
-        ASSERT_EQ(::send(fd, &byte, 1, MSG_NOSIGNAL), 1);
-        int unread = 1;
-        ASSERT_TRUE(eventually([&] { return ::ioctl(fd, SIOCOUTQ, &unread) == 0 && unread == 0; }));
+        ASSERT_EQ(::send(socket_of(liar), &byte, 1, MSG_NOSIGNAL), 1);
+        ASSERT_TRUE(heard(liar));
         // Is served once the clients' thread can go on, which then is done with the liar.
         Client other(cpg());
         ASSERT_TRUE(other.echo(100));

@@ -97,21 +97,39 @@ bool CfgDoor::on_request(ConnectionId connection, std::span<const std::byte> byt
     if (!clients_.contains(connection)) {
         return true;  // closed meanwhile
     }
-    const RequestHeader header = read_request_header(bytes);
-    const StructReader request(bytes);
-    if (header.id >= kRequestBytes.size() || !request.has(0, kRequestBytes.at(header.id))) {
-        refuse_malformed(connection, header.id, "unknown request or wrong size", out);
-        return true;
+    const std::uint32_t id = whole_request_id(bytes, kRequestBytes);
+    if (id == kNoRequest) {
+        refuse_malformed(connection, read_request_header(bytes).id, "unknown request or wrong size",
+                         out);
+    } else if (auto reply = query(connection, bytes, out.pool())) {
+        out.send(*std::move(reply));
+    } else {
+        answer(connection, id, StructReader(bytes), out);
     }
-    answer(connection, header.id, request, out);
     return true;
+}
+
+std::optional<ClientMessage> CfgDoor::query(ConnectionId connection,
+                                            std::span<const std::byte> bytes,
+                                            FramePool& pool) const {
+    const StructReader request(bytes);
+    switch (whole_request_id(bytes, kRequestBytes)) {
+        case kRingStatusGet:
+            return ringstatus(connection, pool);
+        case kGetNodeAddrs:
+            return get_node_addrs(connection, NodeId{request.u32(16)}, pool);
+        case kLocalGet:
+            return local_get(connection, pool);
+        case kNodeStatusGet:
+            return node_status(connection, request, pool);
+        default:
+            return std::nullopt;
+    }
 }
 
 void CfgDoor::answer(ConnectionId connection, std::uint32_t id, const StructReader& request,
                      Outbox& out) {
     switch (id) {
-        case kRingStatusGet:
-            return ringstatus(connection, out);
         case kRingReenable:
             return out.send(bare_reply(connection, kRingReenableReply, CsError::kNotSupported));
         case kKillNode:
@@ -120,16 +138,10 @@ void CfgDoor::answer(ConnectionId connection, std::uint32_t id, const StructRead
             return try_shutdown(connection, request.u32(16), out);
         case kReplyToShutdown:
             return reply_to_shutdown(connection, request.u32(16), out);
-        case kGetNodeAddrs:
-            return get_node_addrs(connection, NodeId{request.u32(16)}, out);
-        case kLocalGet:
-            return local_get(connection, out);
         case kReload:
             return reload(connection, out);
         case kReopenLogs:
             return reopen_logs(connection, out);
-        case kNodeStatusGet:
-            return node_status(connection, request, out);
         case kTrackStart:
             return track_start(connection, out);
         default:
@@ -140,17 +152,17 @@ void CfgDoor::answer(ConnectionId connection, std::uint32_t id, const StructRead
 // ---- facts
 // ------------------------------------------------------------------------------------------
 
-void CfgDoor::local_get(ConnectionId connection, Outbox& out) {
-    MessageBuilder reply(connection, ClientMessage::Kind::kReply, kLocalGetReply, 32, out.pool());
-    out.send(reply.u32(24, raw(service_.facts().self)).take());
+ClientMessage CfgDoor::local_get(ConnectionId connection, FramePool& pool) const {
+    MessageBuilder reply(connection, ClientMessage::Kind::kReply, kLocalGetReply, 32, pool);
+    return reply.u32(24, raw(service_.facts().self)).take();
 }
 
-void CfgDoor::get_node_addrs(ConnectionId connection, NodeId node, Outbox& out) {
+ClientMessage CfgDoor::get_node_addrs(ConnectionId connection, NodeId node, FramePool& pool) const {
     const group::ClusterFacts& facts = service_.facts();
     const group::NodeFacts* known = facts.find(node == kNoNode ? facts.self : node);
     const std::size_t count = known == nullptr ? 0 : known->addresses.size();
     MessageBuilder reply(connection, ClientMessage::Kind::kReply, kGetNodeAddrsReply,
-                         32 + count * kAddressBytes, out.pool(),
+                         32 + count * kAddressBytes, pool,
                          known == nullptr ? CsError::kNotExist : CsError::kOk);
     if (count != 0) {
         reply.u32(24, known->addresses.front().ipv6 ? kFamilyIpv6 : kFamilyIpv4);
@@ -159,14 +171,14 @@ void CfgDoor::get_node_addrs(ConnectionId connection, NodeId node, Outbox& out) 
     for (std::size_t i = 0; i < count; ++i) {
         reply.bytes(32 + i * kAddressBytes, known->addresses[i].bytes);
     }
-    out.send(reply.take());
+    return reply.take();
 }
 
-void CfgDoor::ringstatus(ConnectionId connection, Outbox& out) {
+ClientMessage CfgDoor::ringstatus(ConnectionId connection, FramePool& pool) const {
     const group::ClusterFacts& facts = service_.facts();
     const group::NodeFacts* self = facts.find(facts.self);
     MessageBuilder reply(connection, ClientMessage::Kind::kReply, kRingStatusReply,
-                         kRingStatusBytes, out.pool());
+                         kRingStatusBytes, pool);
     const std::size_t count =
         self == nullptr ? 0 : std::min(self->addresses.size(), kInterfacesMax);
     reply.u32(24, static_cast<std::uint32_t>(count));
@@ -177,21 +189,22 @@ void CfgDoor::ringstatus(ConnectionId connection, Outbox& out) {
         reply.text(32 + i * kInterfaceNameBytes, cut(name, kInterfaceNameBytes));
         reply.text(kInterfaceStatusOffset + i * kInterfaceStatusBytes, "OK");
     }
-    out.send(reply.take());
+    return reply.take();
 }
 
 // As with udp and udpu: a link is connected when its node is a member, the first address is that of
 // the node asked about, and the second is empty.
-void CfgDoor::node_status(ConnectionId connection, const StructReader& request, Outbox& out) {
+ClientMessage CfgDoor::node_status(ConnectionId connection, const StructReader& request,
+                                   FramePool& pool) const {
     const NodeId node{request.u32(16)};
     if (request.u32(24) != 1) {
-        MessageBuilder refusal(connection, ClientMessage::Kind::kReply, kNodeStatusReply, 32,
-                               out.pool(), CsError::kNotSupported);
-        return out.send(refusal.take());
+        MessageBuilder refusal(connection, ClientMessage::Kind::kReply, kNodeStatusReply, 32, pool,
+                               CsError::kNotSupported);
+        return refusal.take();
     }
     const bool member = service_.is_member(node);
     MessageBuilder reply(connection, ClientMessage::Kind::kReply, kNodeStatusReply,
-                         kNodeStatusBytes, out.pool());
+                         kNodeStatusBytes, pool);
     reply.u32(24, 1).u32(28, raw(node)).u8(32, member ? 1 : 0);
     if (const group::NodeFacts* known = service_.facts().find(node); known != nullptr) {
         for (const group::NodeAddress& address : known->addresses) {
@@ -204,7 +217,7 @@ void CfgDoor::node_status(ConnectionId connection, const StructReader& request, 
             reply.text(at + 8, cut(address.text, kAddressTextBytes));
         }
     }
-    out.send(reply.take());
+    return reply.take();
 }
 
 // ---- other nodes

@@ -29,6 +29,9 @@ class CfgDoor final : public group::Door, private group::CfgObserver {
     void on_close(ConnectionId connection, Outbox& out) override;
     [[nodiscard]] bool on_request(ConnectionId connection, std::span<const std::byte> bytes,
                                   Outbox& out) override;
+    [[nodiscard]] std::optional<ClientMessage> query(ConnectionId connection,
+                                                     std::span<const std::byte> bytes,
+                                                     FramePool& pool) const override;
     void on_host_reply(std::uint32_t token, std::uint32_t error, Outbox& out) override;
 
   private:
@@ -51,13 +54,15 @@ class CfgDoor final : public group::Door, private group::CfgObserver {
     // Requests; each has been checked to be as long as its fixed part.
     void answer(ConnectionId connection, std::uint32_t id, const StructReader& request,
                 Outbox& out);
-    void ringstatus(ConnectionId connection, Outbox& out);
+    [[nodiscard]] ClientMessage ringstatus(ConnectionId connection, FramePool& pool) const;
     void kill_node(ConnectionId connection, const StructReader& request, Outbox& out);
     void try_shutdown(ConnectionId connection, std::uint32_t flags, Outbox& out);
     void reply_to_shutdown(ConnectionId connection, std::uint32_t response, Outbox& out);
-    void get_node_addrs(ConnectionId connection, NodeId node, Outbox& out);
-    void local_get(ConnectionId connection, Outbox& out);
-    void node_status(ConnectionId connection, const StructReader& request, Outbox& out);
+    [[nodiscard]] ClientMessage get_node_addrs(ConnectionId connection, NodeId node,
+                                               FramePool& pool) const;
+    [[nodiscard]] ClientMessage local_get(ConnectionId connection, FramePool& pool) const;
+    [[nodiscard]] ClientMessage node_status(ConnectionId connection, const StructReader& request,
+                                            FramePool& pool) const;
     void track_start(ConnectionId connection, Outbox& out);
     void track_stop(ConnectionId connection, Outbox& out);
     void reload(ConnectionId connection, Outbox& out);

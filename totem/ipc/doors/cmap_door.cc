@@ -93,15 +93,29 @@ bool CmapDoor::on_request(ConnectionId connection, std::span<const std::byte> by
     if (at == clients_.end()) {
         return true;  // closed meanwhile
     }
-    const RequestHeader header = read_request_header(bytes);
-    const StructReader request(bytes);
-    if (header.id >= kRequestBytes.size() || !request.has(0, kRequestBytes.at(header.id))) {
-        refuse_malformed(connection, header.id, "unknown request or wrong size", out);
+    const std::uint32_t id = whole_request_id(bytes, kRequestBytes);
+    if (id == kNoRequest) {
+        refuse_malformed(connection, read_request_header(bytes).id, "unknown request or wrong size",
+                         out);
         return true;
     }
     icmap_.flush(out);
-    answer(at->second, header.id, request, out);
+    answer(at->second, id, StructReader(bytes), out);
     return true;
+}
+
+// Not of what counts, which is filled in when somebody looks.
+std::optional<ClientMessage> CmapDoor::query(ConnectionId connection,
+                                             std::span<const std::byte> bytes,
+                                             FramePool& pool) const {
+    const auto at = clients_.find(connection);
+    const StructReader request(bytes);
+    if (at == clients_.end() || whole_request_id(bytes, kRequestBytes) != kGet ||
+        icmap_.owes_events() || at->second.map == &stats_ ||
+        concerns(read_name(request, kNameOffset), kCountedPrefix)) {
+        return std::nullopt;
+    }
+    return get(at->second, request, pool);
 }
 
 void CmapDoor::answer(Client& client, std::uint32_t id, const StructReader& request, Outbox& out) {
@@ -111,7 +125,8 @@ void CmapDoor::answer(Client& client, std::uint32_t id, const StructReader& requ
         case kDelete:
             return erase(client, request, out);
         case kGet:
-            return get(client, request, out);
+            refresh(client, read_name(request, kNameOffset), out);
+            return out.send(get(client, request, out.pool()));
         case kAdjustInt:
             return adjust(client, request, out);
         case kIterInit:
@@ -191,9 +206,8 @@ void CmapDoor::adjust(Client& client, const StructReader& request, Outbox& out) 
 }
 
 // The reply is as long as the client's buffer. A length of 0 asks for size and type only.
-void CmapDoor::get(Client& client, const StructReader& request, Outbox& out) {
+ClientMessage CmapDoor::get(const Client& client, const StructReader& request, FramePool& pool) {
     const std::string_view key = read_name(request, kNameOffset);
-    refresh(client, key, out);
     const std::uint64_t room = request.u64(280);
     const CmapValue* value = client.map->find(key);
     CsError error = CsError::kOk;
@@ -207,14 +221,14 @@ void CmapDoor::get(Client& client, const StructReader& request, Outbox& out) {
     const std::size_t tail =
         with_value ? std::max(std::min<std::uint64_t>(room, kValueMax), value->bytes.size()) : 0;
     MessageBuilder reply(client.connection, ClientMessage::Kind::kReply, kGet, kGetHeadBytes + tail,
-                         out.pool(), error);
+                         pool, error);
     if (error == CsError::kOk) {
         reply.u64(24, value->bytes.size()).u8(32, static_cast<std::uint8_t>(value->type));
     }
     if (with_value) {
         reply.text(kGetHeadBytes, value->bytes);
     }
-    out.send(reply.take());
+    return reply.take();
 }
 
 // ---- iterations

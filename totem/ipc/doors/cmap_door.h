@@ -82,6 +82,9 @@ class CmapDoor final : public group::Door, private group::CmapTracker {
     void on_close(ConnectionId connection, Outbox& out) override;
     [[nodiscard]] bool on_request(ConnectionId connection, std::span<const std::byte> bytes,
                                   Outbox& out) override;
+    [[nodiscard]] std::optional<ClientMessage> query(ConnectionId connection,
+                                                     std::span<const std::byte> bytes,
+                                                     FramePool& pool) const override;
 
   private:
     struct Iteration {
@@ -118,7 +121,8 @@ class CmapDoor final : public group::Door, private group::CmapTracker {
     [[nodiscard]] CsError try_set(Client& client, const StructReader& request, Outbox& out);
     [[nodiscard]] CsError try_set_stats(std::string_view key);
     void erase(Client& client, const StructReader& request, Outbox& out);
-    void get(Client& client, const StructReader& request, Outbox& out);
+    [[nodiscard]] static ClientMessage get(const Client& client, const StructReader& request,
+                                           FramePool& pool);
     void adjust(Client& client, const StructReader& request, Outbox& out);
     void iter_init(Client& client, const StructReader& request, Outbox& out);
     void iter_next(Client& client, const StructReader& request, Outbox& out);

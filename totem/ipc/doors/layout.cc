@@ -31,6 +31,12 @@ RequestHeader read_request_header(std::span<const std::byte> request) noexcept {
     return header;
 }
 
+std::uint32_t whole_request_id(std::span<const std::byte> request,
+                               std::span<const std::size_t> sizes) noexcept {
+    const RequestHeader header = read_request_header(request);
+    return header.id < sizes.size() && header.size >= sizes[header.id] ? header.id : kNoRequest;
+}
+
 std::string_view read_name(const StructReader& request, std::size_t offset) {
     const std::size_t length = std::min<std::size_t>(request.u16(offset), kNameTextMax);
     return group::as_text(request.bytes(offset + 8, length));

@@ -74,6 +74,9 @@ struct RequestHeader {
 // field lies in the client's memory and is checked by nobody before). Otherwise id is kNoRequest.
 inline constexpr std::uint32_t kNoRequest = 0xFFFFFFFFU;
 [[nodiscard]] RequestHeader read_request_header(std::span<const std::byte> request) noexcept;
+// Its id when it is as long as `sizes`, by id, says that its fixed part is; else kNoRequest.
+[[nodiscard]] std::uint32_t whole_request_id(std::span<const std::byte> request,
+                                             std::span<const std::size_t> sizes) noexcept;
 
 // The bytes of a mar_name at `offset`. Its length field is cut to what a name can hold.
 [[nodiscard]] std::string_view read_name(const StructReader& request, std::size_t offset);
