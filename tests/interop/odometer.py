@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""Turns forward the message numbers in the memory of a stopped daemon.
+"""Turns forward sequence numbers in the memory of a stopped daemon.
 
-    odometer.py PID NUMBER STEP     adds STEP to every 32 bits that are NUMBER, or one beside it
+    odometer.py PID LOW HIGH STEP     adds STEP to every 32 bits that are LOW, HIGH or between them
 
-On a ring that has been quiet, whatever a member knows of message numbers is the last one or its
-neighbour, in counters and in copies of the token alike. So no layout has to be known, and the daemon
-is the packaged one. NUMBER must be large enough to be nothing else.
+On a ring that has been quiet, whatever a member knows of such numbers is the last one or
+near it, in counters and in copies of the token alike. So no layout has to be known, and the daemon
+is the packaged one. The numbers must be large enough to be nothing else.
 """
 
 import re
@@ -20,12 +20,12 @@ def own_memory(pid):
                 for line in maps if line.split()[1] == "rw-p"]
 
 
-def turn(pid, number, step):
+def turn(pid, low, high, step):
     with open("/proc/%d/mem" % pid, "r+b", buffering=0) as memory:
         for start, end in own_memory(pid):
             memory.seek(start)
             content = memory.read(end - start)
-            for value in (number - 1, number, number + 1):
+            for value in range(low, high + 1):
                 for found in re.finditer(re.escape(struct.pack("=I", value)), content):
                     memory.seek(start + found.start())
                     memory.write(struct.pack("=I", value + step))

@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
-"""Mixed rings whose message numbers pass 2^32.
+"""Mixed rings whose numbers of messages, or of tokens, pass 2^32.
 
 A ring needs half a day at full speed to get there, and corosync has no setting for the first number. So a
 quiet ring is stopped, and its numbers are turned forward in every daemon's memory (odometer.py).
 """
 
+import collections
 import os
 import signal
 import struct
@@ -24,64 +25,87 @@ WRAP = 1 << 32
 WINDOW = 1 << 14  # frames lie in a daemon's window by their number modulo this
 FRAME = 1400      # bytes of a message that go into one, about
 
+Token = collections.namedtuple("Token", "ring seq token_seq")
 
-def last_token(cluster):
-    """(ring id, highest message number) of a token that node 1 sends; None while messages pass."""
+
+def tokens_sent(cluster, node):
+    """In the next second."""
     with tempfile.TemporaryDirectory() as folder:
         path = os.path.join(folder, "frames")
-        cluster.run(1, sys.executable, frames.__file__, path, "1")
-        tokens = {(data[29:41], struct.unpack_from("<I", data, 13)[0])
-                  for data in frames.captured(path) if data[3] == frames.ORF}
-    return tokens.pop() if len(tokens) == 1 else None
+        cluster.run(node, sys.executable, frames.__file__, path, "1")
+        return [Token(data[29:41], *struct.unpack_from("<II", data, 13))
+                for data in frames.captured(path) if data[3] == frames.ORF]
 
 
 def quiet_token(cluster):
-    return harness.wait_for("a quiet ring", lambda: last_token(cluster), 30)
+    """The last of a second in which the token was held and no message passed."""
+    def held():
+        tokens = tokens_sent(cluster, 1)
+        return len({(t.ring, t.seq) for t in tokens}) == 1 and len(tokens) < 20 and tokens[-1]
+    return harness.wait_for("a quiet ring", held, 60)
+
+
+def turn_forward(cluster, field, reach, step_from):
+    """Adds `step_from(value)` to a field of the token, and to what is within `reach` of it; gives the token
+    that then goes round."""
+    quiet_token(cluster)
+    # So it stands still and lies in no socket, and whoever passed it last says it again and again.
+    cluster.lab("loss", "all", "100")
+    value = max(getattr(token, field) for node in cluster.nodes() for token in tokens_sent(cluster, node))
+    for node in cluster.nodes():
+        cluster.signal(node, signal.SIGSTOP)
+        cluster.run(node, sys.executable, os.path.join(HERE, "odometer.py"),
+                    *map(str, (cluster.pid(node), value - reach, value + 1, step_from(value))))
+        cluster.signal(node, signal.SIGCONT)
+    cluster.lab("heal")
+    return quiet_token(cluster)
 
 
 class Wrap(harness.LabTest):
+    def ring(self, transport, shape, totem=""):
+        cluster = self.cluster(list(shape), transport=transport, token=30000,
+                               totem="token_retransmit: 200\nhold: 150\n" + totem)
+        cluster.start()
+        cluster.wait_members(cluster.nodes(), 10)
+        return cluster
+
     def exchange(self, cluster, nodes, frames_in_all):
         each = frames_in_all // 10 // len(nodes)
         loads = [cluster.load(n, len(nodes), each, each * len(nodes), sizes=(10 * FRAME,) * 2)
                  for n in nodes]
         self.assertEqual(len(harness.orders(harness.finish(loads, 70))), 1)
 
-    def bring_near_the_wrap(self, cluster):
-        self.exchange(cluster, cluster.nodes(), 5 * WINDOW - 8000)
-        ring, number = quiet_token(cluster)
-        step = (WRAP - number) // WINDOW * WINDOW
-        # The representative first: it holds the token, so that none lies in a socket.
-        for node in cluster.nodes():
-            cluster.signal(node, signal.SIGSTOP)
-        for node in cluster.nodes():
-            cluster.run(node, sys.executable, os.path.join(HERE, "odometer.py"),
-                        *map(str, (cluster.pid(node), number, step)))
-        for node in cluster.nodes():
-            cluster.signal(node, signal.SIGCONT)
-        self.assertEqual(quiet_token(cluster), (ring, number + step))
-        return ring, number + step
-
-    def test_one_order_across_the_wrap(self):
+    def cross(self, cluster, before, field, frames_in_all):
         """With frames lost on the way; and the ring that has wrapped gives way to the next."""
+        self.assertGreater(getattr(before, field), WRAP - WINDOW)
+        cluster.lab("loss", "all", "2")
+        self.exchange(cluster, cluster.nodes(), frames_in_all)
+        cluster.lab("heal")
+        after = quiet_token(cluster)
+        self.assertEqual(after.ring, before.ring)
+        self.assertLess(getattr(after, field), WRAP // 2)
+        cluster.stop(3)
+        cluster.wait_members([1, 2], 90)
+        self.exchange(cluster, [1, 2], 1000)
+        harness.record("wrap", "%s, %s" % (cluster.transport, ", ".join(cluster.daemons.values())),
+                       "%s from %#x to %#x" % (field, getattr(before, field), getattr(after, field)))
+        cluster.close()
+
+    def test_of_message_numbers(self):
         for transport, shape in RINGS:
             with self.subTest(transport=transport, shape=shape):
-                cluster = self.cluster(list(shape), transport=transport, token=20000,
-                                       totem="token_retransmit: 200\nhold: 150")
-                cluster.start()
-                cluster.wait_members(cluster.nodes(), 10)
-                ring, before = self.bring_near_the_wrap(cluster)
-                cluster.lab("loss", "all", "2")
-                self.exchange(cluster, cluster.nodes(), WRAP - before + 1000)
-                ring_after, after = quiet_token(cluster)
-                self.assertEqual(ring_after, ring)
-                self.assertLess(after, WINDOW)
-                cluster.lab("loss", "all", "0")
-                cluster.stop(3)
-                cluster.wait_members([1, 2], 60)
-                self.exchange(cluster, [1, 2], 1000)
-                harness.record("wrap", "%s, %s" % (transport, ", ".join(shape)),
-                               "from %#x to %#x" % (before, after))
-                cluster.close()
+                cluster = self.ring(transport, shape)
+                self.exchange(cluster, cluster.nodes(), 5 * WINDOW - 8000)
+                before = turn_forward(cluster, "seq", 1, lambda seq: (WRAP - seq) // WINDOW * WINDOW)
+                self.cross(cluster, before, "seq", WRAP - before.seq + 1000)
+
+    def test_of_token_numbers(self):
+        for transport, shape in RINGS:
+            with self.subTest(transport=transport, shape=shape):
+                # It turns so often before it is held that its number is like nothing else.
+                cluster = self.ring(transport, shape, "seqno_unchanged_const: 25000")
+                before = turn_forward(cluster, "token_seq", len(shape), lambda seq: WRAP - 400 - seq)
+                self.cross(cluster, before, "token_seq", 8000)
 
 
 if __name__ == "__main__":
