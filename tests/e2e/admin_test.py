@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """What administrators do to nodes that run: reload, in the words that corosync's tools and logs use."""
 
+import os
 import re
 import signal
 import sys
@@ -312,16 +313,20 @@ class Ending(Admin):
 
 
 class DuplicateId(Admin):
+    PROBATION = 3.63  # seconds: token and consensus of three nodes
+
+    def misnumber(self, cluster, first):
+        """In its own file node 3 changes ids with `first`."""
+        self.edit(cluster, [3], ("nodeid: 3", "nodeid: X"), ("nodeid: %d" % first, "nodeid: 3"),
+                  ("nodeid: X", "nodeid: %d" % first))
+
     def check(self, first, **options):
         """Node 3 starts with a file that calls it `first`, while that node lives."""
         cluster = self.cluster([harness.OURS] * 3, token=1000, **options)
         cluster.start(1, 2)
         cluster.wait_members((1, 2), 10)
         ring, formed = cluster.members(1), cluster.log(2).count("A new membership")
-        text = cluster.run(3, "cat", "/etc/corosync/corosync.conf")
-        swapped = text.replace("nodeid: 3", "nodeid: X").replace(
-            "nodeid: %d" % first, "nodeid: 3").replace("nodeid: X", "nodeid: %d" % first)
-        cluster.write(3, "/etc/corosync/corosync.conf", swapped)
+        self.misnumber(cluster, first)
         cluster.start(3)
         said = "Another node (10.99.0.3) uses the id of this node, %d" % first
         cluster.wait_log(first, said, 3)
@@ -346,6 +351,29 @@ class DuplicateId(Admin):
 
     def test_sealed(self):
         self.check(1, secauth=True)
+
+    def test_among_corosyncs_the_newcomer_gives_way(self):
+        """They would form one ring after the other."""
+        for first in (1, 2):
+            with self.subTest(first=first):
+                cluster = self.cluster([harness.PEERS, harness.PEERS, harness.OURS])
+                cluster.start(1, 2)
+                cluster.wait_members((1, 2), 10)
+                self.misnumber(cluster, first)
+                newcomer = cluster.popen(3, os.path.join(harness.BIN, "totemd"), "-f")
+                self.assertIn("Nodeid %d is in use by %s" % (first, cluster.address(first)),
+                              newcomer.communicate(timeout=20)[0])
+                self.assertEqual(newcomer.returncode, 8)
+                cluster.wait_members((1, 2), 15)
+
+    def test_a_newcomer_that_is_let_in_stays(self):
+        cluster = self.cluster([harness.OURS, harness.OURS, harness.PEERS])
+        self.misnumber(cluster, 2)
+        cluster.start(1, 3, 2)
+        cluster.wait_log(2, "uses the id of this node")
+        cluster.wait_members((1, 2), 10)
+        time.sleep(self.PROBATION + 1)  # in which nothing must happen
+        cluster.wait_members((1, 2), 10)
 
 
 if __name__ == "__main__":

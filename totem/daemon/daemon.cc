@@ -79,6 +79,8 @@ Daemon::Daemon(const CommandLine& command_line, Configuration configuration, Log
                   [this](const std::string& text) { say(Severity::kNotice, "TOTEM", text); }),
       link_watch_(io_, link_,
                   [this](const std::string& text) { say(Severity::kWarning, "TOTEM", text); }),
+      id_watch_(io_, configuration_.resolved.self,
+                [this](const std::string& why) { give_up_id(why); }),
       signals_(io_),
       counters_timer_(io_),
       slow_work_(io_, [this](const std::string& text) { say(Severity::kWarning, "MAIN", text); }),
@@ -221,6 +223,10 @@ int Daemon::run() {
         process::set_scheduling(scheduling_of(configuration_.cluster.system)));
     ring_watch_.configure(configuration_.resolved.timers);
     link_watch_.start();
+    if (!seal_) {  // a sealed ring keeps its members, and no replayed frame may end a start (C3)
+        id_watch_.start(configuration_.resolved.ring.token +
+                        configuration_.resolved.ring.consensus);
+    }
     watch_counters();
     driver_.input(Input(Start{stored_ring_seq_}));
     if (!stopping_) {
@@ -242,6 +248,7 @@ void Daemon::on_notice(const group::Notice& notice) {
             group::ConnectionId{static_cast<std::uint32_t>(notice.a)});
     }
     if (notice.kind == group::Notice::Kind::kMembershipFormed) {
+        id_watch_.on_membership(notice);
         std::vector<NodeId> failed = notice.others;
         std::erase_if(failed, [this](NodeId node) { return announced_leave_.contains(node); });
         announced_leave_.clear();
@@ -288,35 +295,14 @@ void Daemon::on_link_change(bool up) {
 }
 
 void Daemon::on_seal_event(const net::SealEvent& event) {
-    const unsigned node = raw(event.node);
-    switch (event.kind) {
-        case net::SealEvent::Kind::kSessionStarted:
-            say(Severity::kDebug, "TOTEM", fmt::format("sealed session with node {} begins", node));
-            break;
-        case net::SealEvent::Kind::kDuplicateId:
-            say(Severity::kError, "TOTEM",
-                fmt::format("Two live nodes use node id {}: frames of the earlier one are refused",
-                            node));
-            break;
-        case net::SealEvent::Kind::kOtherKey:
-            say(Severity::kWarning, "TOTEM",
-                fmt::format("Frames from the address of node {} are sealed with a key that this "
-                            "node has not got: dropped. Another key file, or a change of the key "
-                            "that is not done",
-                            node));
-            break;
-        case net::SealEvent::Kind::kNotSealed:
-            say(Severity::kWarning, "TOTEM",
-                fmt::format("Frames from the address of node {} are not sealed: dropped. secauth "
-                            "is on here and must be on there, too",
-                            node));
-            break;
-    }
+    const LogLine line = to_line(event);
+    say(line.severity, line.subsystem, line.text);
 }
 
 void Daemon::on_stranger(NodeId node, const net::IpAddress& source) {
     const std::string who = source.to_string();
     if (node == configuration_.resolved.ring.self) {
+        id_watch_.on_claim(source);
         say(Severity::kError, "TOTEM",
             fmt::format("Another node ({}) uses the id of this node, {}: give each its own nodeid",
                         who, raw(node)));
@@ -427,6 +413,12 @@ void Daemon::dump_state() {
 
 // ---- end
 // --------------------------------------------------------------------------------------------
+
+void Daemon::give_up_id(const std::string& why) {
+    say(Severity::kError, "MAIN", why);
+    link_.close();  // a leave message would be taken for the other one's
+    stop(kExitConfiguration);
+}
 
 void Daemon::stop(int exit_status) {
     if (!stopping_) {

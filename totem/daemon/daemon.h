@@ -21,6 +21,7 @@
 #include "totem/core/frame.h"
 #include "totem/daemon/configuration.h"
 #include "totem/daemon/driver.h"
+#include "totem/daemon/duplicate_id_watch.h"
 #include "totem/daemon/flight_recorder.h"
 #include "totem/daemon/forming_report.h"
 #include "totem/daemon/key_ring.h"
@@ -93,6 +94,7 @@ class Daemon final : private DriverListener {
     void watch_counters();
     void on_signal(int signal);
     void on_persisted(std::uint64_t seq, const std::string& problem);
+    void give_up_id(const std::string& why);
     void stop(int exit_status);
     void leave();
     void run_until(std::chrono::milliseconds limit, const std::function<bool()>& done);
@@ -133,6 +135,7 @@ class Daemon final : private DriverListener {
     Driver driver_;
     RingWatch ring_watch_;
     LinkWatch link_watch_;
+    DuplicateIdWatch id_watch_;
     FlightRecorder flight_recorder_;
     FormingReport forming_report_;
     PauseReport pause_report_;

@@ -343,6 +343,34 @@ std::vector<LogLine> NoticeLimit::lines(ipc::LineLimit::Time now, const Notice& 
     return lines;
 }
 
+LogLine to_line(const net::SealEvent& event) {
+    const unsigned node = raw(event.node);
+    switch (event.kind) {
+        case net::SealEvent::Kind::kSessionStarted:
+            return {Severity::kDebug, "TOTEM",
+                    fmt::format("sealed session with node {} begins", node)};
+        case net::SealEvent::Kind::kDuplicateId:
+            return {
+                Severity::kError, "TOTEM",
+                fmt::format("Two live nodes use node id {}: frames of the earlier one are refused",
+                            node)};
+        case net::SealEvent::Kind::kOtherKey:
+            return {
+                Severity::kWarning, "TOTEM",
+                fmt::format("Frames from the address of node {} are sealed with a key that this "
+                            "node has not got: dropped. Another key file, or a change of the key "
+                            "that is not done",
+                            node)};
+        case net::SealEvent::Kind::kNotSealed:
+            return {
+                Severity::kWarning, "TOTEM",
+                fmt::format("Frames from the address of node {} are not sealed: dropped. secauth "
+                            "is on here and must be on there, too",
+                            node)};
+    }
+    return {};
+}
+
 std::vector<LogLine> service_lines(std::string_view what, bool votequorum, bool numbers) {
     std::vector<LogLine> lines;
     for (const Engine& engine : kEngines) {

@@ -12,6 +12,7 @@
 #include "totem/core/trace.h"
 #include "totem/group/service.h"
 #include "totem/ipc/line_limit.h"
+#include "totem/net/packet_seal.h"
 #include "totem/process/log.h"
 
 namespace totem::daemon {
@@ -25,6 +26,7 @@ struct LogLine {
 };
 
 [[nodiscard]] std::vector<LogLine> to_lines(const group::Notice& notice);
+[[nodiscard]] LogLine to_line(const net::SealEvent& event);
 
 // The same for a daemon's whole life: what senders of nonsense provoke is limited.
 class NoticeLimit {
