@@ -40,6 +40,9 @@ constexpr std::size_t kIterNextBytes = 304;
 constexpr std::size_t kNotifyHeadBytes = 336;
 constexpr std::size_t kInstanceOffset = 24;  // in an event; all else is the same for all trackers
 
+// A larger reply is for the host to ration.
+constexpr std::uint64_t kQueryRoomMax = 4096;
+
 // A client that opens iterations and never ends them is stopped here.
 constexpr std::size_t kIterationsMax = 1024;
 
@@ -111,7 +114,7 @@ std::optional<ClientMessage> CmapDoor::query(ConnectionId connection,
     const auto at = clients_.find(connection);
     const StructReader request(bytes);
     if (at == clients_.end() || whole_request_id(bytes, kRequestBytes) != kGet ||
-        icmap_.owes_events() || at->second.map == &stats_ ||
+        request.u64(280) > kQueryRoomMax || icmap_.owes_events() || at->second.map == &stats_ ||
         concerns(read_name(request, kNameOffset), kCountedPrefix)) {
         return std::nullopt;
     }

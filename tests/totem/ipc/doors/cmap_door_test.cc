@@ -118,7 +118,8 @@ class CmapDoorTest : public ::testing::Test {
     CmapDoor door{store};
 };
 
-TEST_F(CmapDoorTest, AGetIsAQueryUnlessItsKeyCounts) {
+TEST_F(CmapDoorTest, AGetIsAQueryUnlessItIsLargeOrItsKeyCounts) {
+    EXPECT_FALSE(door.query(kA, get("totem.version", 100'000).bytes(), pool));
     EXPECT_TRUE(door.query(kA, get("totem.version", 4).bytes(), pool));
     EXPECT_FALSE(door.query(kA, get("runtime.services.cpg.0.rx", 8).bytes(), pool));
 }
