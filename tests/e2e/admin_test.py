@@ -366,13 +366,13 @@ class DuplicateId(Admin):
                 self.assertEqual(newcomer.returncode, 8)
                 cluster.wait_members((1, 2), 15)
 
-    def test_a_newcomer_that_is_let_in_stays(self):
+    def test_the_rightful_one_waits_for_the_others(self):
         cluster = self.cluster([harness.OURS, harness.OURS, harness.PEERS])
         self.misnumber(cluster, 2)
-        cluster.start(1, 3, 2)
+        cluster.start(3, 2)
         cluster.wait_log(2, "uses the id of this node")
-        cluster.wait_members((1, 2), 10)
         time.sleep(self.PROBATION + 1)  # in which nothing must happen
+        cluster.start(1)
         cluster.wait_members((1, 2), 10)
 
 

@@ -247,8 +247,10 @@ void Daemon::on_notice(const group::Notice& notice) {
         statistics_.clients().count_invalid(
             group::ConnectionId{static_cast<std::uint32_t>(notice.a)});
     }
+    if (notice.kind == group::Notice::Kind::kQuorumGained) {
+        id_watch_.on_quorum();
+    }
     if (notice.kind == group::Notice::Kind::kMembershipFormed) {
-        id_watch_.on_membership(notice);
         std::vector<NodeId> failed = notice.others;
         std::erase_if(failed, [this](NodeId node) { return announced_leave_.contains(node); });
         announced_leave_.clear();
@@ -261,6 +263,7 @@ void Daemon::on_notice(const group::Notice& notice) {
 
 void Daemon::on_trace(const Trace& trace) {
     flight_recorder_.add(now(), trace);
+    id_watch_.on_trace(trace);
     if (trace.kind == TraceKind::kLeft) {
         announced_leave_.insert(trace.peer);
     } else if (trace.kind == TraceKind::kRequested) {

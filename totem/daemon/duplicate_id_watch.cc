@@ -1,6 +1,5 @@
 #include "totem/daemon/duplicate_id_watch.h"
 
-#include <algorithm>
 #include <utility>
 
 namespace totem::daemon {
@@ -9,21 +8,34 @@ DuplicateIdWatch::DuplicateIdWatch(boost::asio::io_context& io, NodeId self,
                                    std::function<void(const std::string&)> refuse)
     : timer_(io), self_(self), refuse_(std::move(refuse)) {}
 
-void DuplicateIdWatch::start(Duration probation) {
-    timer_.expires_after(probation);
+void DuplicateIdWatch::on_claim(const net::IpAddress& source) {
+    rival_ = source;
+    begin_probation();
+}
+
+void DuplicateIdWatch::on_trace(const Trace& trace) {
+    if (trace.kind == TraceKind::kCommitReceived && trace.peer != self_) {
+        established_ = true;
+    } else if (trace.kind == TraceKind::kJoinReceived && trace.peer != self_) {
+        third_heard_ = true;
+        begin_probation();
+    }
+}
+
+void DuplicateIdWatch::begin_probation() {
+    if (!probation_ || !rival_ || !third_heard_) {
+        return;
+    }
+    timer_.expires_after(*probation_);
+    probation_.reset();
     timer_.async_wait([this](const boost::system::error_code& error) {
-        if (!error && rival_ && !admitted_) {
+        if (!error && !established_) {
             refuse_("Nodeid " + std::to_string(raw(self_)) + " is in use by " +
                     rival_->to_string() +
                     " and no ring has let this node in: exiting. The nodelist in corosync.conf "
                     "must be the same on all nodes");
         }
     });
-}
-
-void DuplicateIdWatch::on_membership(const group::Notice& formed) {
-    admitted_ = admitted_ ||
-                std::ranges::any_of(formed.nodes, [this](NodeId node) { return node != self_; });
 }
 
 }  // namespace totem::daemon

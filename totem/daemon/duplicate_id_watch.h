@@ -1,9 +1,10 @@
 // Refuses the start of a node whose id another machine has (properties.md X6).
 //
 // Corosync takes the joins of both for those of one node, and forms new rings for as long as both
-// run. As with addresses (RFC 5227, 2.1) the newcomer gives way, but only if nobody lets it in: the
-// commit token goes to the address that the members' own lists have for the id, so that is their
-// verdict. Once the start is over nothing that is heard ends the daemon.
+// run. As with addresses (RFC 5227, 2.1) the newcomer gives way, but only if a third node gathers
+// with it and does not let it in: the commit token goes to the address that the members' own lists
+// have for the id, so that is their verdict. Nothing ends a daemon that has been let in, or
+// quorate.
 #pragma once
 
 #include <functional>
@@ -13,8 +14,8 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
 
+#include "totem/core/trace.h"
 #include "totem/core/types.h"
-#include "totem/group/service.h"
 #include "totem/net/address.h"
 
 namespace totem::daemon {
@@ -25,19 +26,24 @@ class DuplicateIdWatch {
     DuplicateIdWatch(boost::asio::io_context& io, NodeId self,
                      std::function<void(const std::string&)> refuse);
 
-    // With the first join; `probation` is the longest that members take to let a node in.
-    void start(Duration probation);
+    // Before the first join. `probation`: the time to be let in, once both others have been heard.
+    void start(Duration probation) { probation_ = probation; }
     // A frame from `source` has this node's id.
-    void on_claim(const net::IpAddress& source) { rival_ = source; }
-    // Of Notice::Kind::kMembershipFormed.
-    void on_membership(const group::Notice& formed);
+    void on_claim(const net::IpAddress& source);
+    // Needs those of TraceKind::kJoinReceived and kCommitReceived.
+    void on_trace(const Trace& trace);
+    void on_quorum() noexcept { established_ = true; }
 
   private:
+    void begin_probation();
+
     boost::asio::steady_timer timer_;
     NodeId self_;
     std::function<void(const std::string&)> refuse_;
     std::optional<net::IpAddress> rival_;
-    bool admitted_ = false;
+    std::optional<Duration> probation_;  // until it begins
+    bool third_heard_ = false;
+    bool established_ = false;
 };
 
 }  // namespace totem::daemon
