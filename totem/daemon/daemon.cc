@@ -58,8 +58,8 @@ Severity severity_of(ipc::LogLevel level) {
 
 }  // namespace
 
-Daemon::Daemon(const CommandLine& command_line, Configuration configuration, Log& log)
-    : command_line_(command_line),
+Daemon::Daemon(CommandLine command_line, Configuration configuration, Log& log)
+    : command_line_(std::move(command_line)),
       configuration_(std::move(configuration)),
       log_(log),
       services_(configuration_),

@@ -53,7 +53,7 @@ using process::Severity;
 class Daemon final : private DriverListener {
   public:
     // `log` must outlive it.
-    Daemon(const CommandLine& command_line, Configuration configuration, Log& log);
+    Daemon(CommandLine command_line, Configuration configuration, Log& log);
     ~Daemon() override;
     Daemon(const Daemon&) = delete;
     Daemon& operator=(const Daemon&) = delete;

@@ -15,7 +15,6 @@
 
 namespace totem::daemon {
 
-using group::CmapEvent;
 using group::CmapStore;
 using group::CmapValue;
 using group::ServiceId;
@@ -47,14 +46,26 @@ std::optional<std::uint32_t> id_behind(std::string_view key, std::string_view wo
         const std::string start = std::string(prefix) + std::string(word) + '.';
         std::uint32_t id = 0;
         const char* end = key.data() + key.size();
-        if (key.starts_with(start)) {
-            const auto [stop, error] = std::from_chars(key.data() + start.size(), end, id);
-            if (error == std::errc() && stop == end) {
-                return id;
-            }
+        if (!key.starts_with(start)) {
+            continue;
+        }
+        const auto [stop, error] = std::from_chars(key.data() + start.size(), end, id);
+        if (error == std::errc() && stop == end) {
+            return id;
         }
     }
     return std::nullopt;
+}
+
+void erase_others(group::CmapStore& map, std::string_view prefix,
+                  const std::set<std::string_view>& kept) {
+    std::optional<std::string> at;
+    while (const auto item = map.next(prefix, at)) {
+        at = item->key;
+        if (!kept.contains(*at)) {
+            map.erase_internal(*at);
+        }
+    }
 }
 
 }  // namespace
@@ -280,15 +291,10 @@ void Services::replace_keys(const Configuration& configuration) {
     for (const config::Key& key : keys) {
         present.insert(key.name);
     }
+    present.erase("nodelist.local_node_pos");  // goes and comes at each reload (ipc.md 12)
     for (const std::string_view prefix :
          {"logging.", "totem.", "nodelist.", "quorum.", "uidgid.config."}) {
-        std::optional<std::string> at;
-        while (const auto item = map_.next(prefix, at)) {
-            at = item->key;
-            if (!present.contains(*at) || *at == "nodelist.local_node_pos") {
-                map_.erase_internal(*at);
-            }
-        }
+        erase_others(map_, prefix, present);
     }
     for (const config::Key& key : keys) {
         map_.set_internal(key.name, to_value(key));

@@ -217,6 +217,16 @@ void ClientsThread::doom(Connection& connection, const std::string& why) {
     doomed_.push_back(static_cast<std::uint32_t>(connection.id));
 }
 
+void ClientsThread::doom_all(const std::vector<void*>& handles, const char* why) {
+    for (const void* handle : handles) {
+        const auto found = std::ranges::find(
+            connections_, handle, [](const auto& entry) { return entry.second->handle; });
+        if (found != connections_.end()) {
+            doom(*found->second, why);
+        }
+    }
+}
+
 // Not where it was doomed, which may be on the protocol thread.
 void ClientsThread::tell_why(Connection& connection) {
     const std::string why = std::exchange(connection.why, {});
@@ -226,14 +236,9 @@ void ClientsThread::tell_why(Connection& connection) {
 }
 
 void ClientsThread::disconnect_doomed() {
-    name_announcers();
-    for (void* lost : loop_.take_lost()) {
-        for (const auto& [id, connection] : connections_) {
-            if (connection->handle == lost) {
-                doom(*connection, kTookMemory);
-            }
-        }
-    }
+    // They keep this thread busy, and libqb may wait for each of them.
+    doom_all(loop_.take_fruitless(), "announces requests that do not come: disconnected");
+    doom_all(loop_.take_lost(), kTookMemory);
     const std::vector<std::uint32_t> doomed = std::exchange(doomed_, {});
     for (const std::uint32_t id : doomed) {
         const auto found = connections_.find(id);

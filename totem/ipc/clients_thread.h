@@ -156,6 +156,7 @@ class ClientsThread {
     void retry_backlogs();
     [[nodiscard]] bool drain(Connection& connection, Backlog& backlog);
     void doom(Connection& connection, const std::string& why);
+    void doom_all(const std::vector<void*>& handles, const char* why);
     void doom_furthest_behind();
     void forget_unread(Connection& connection);
     void tell_why(Connection& connection);
@@ -163,7 +164,6 @@ class ClientsThread {
     void watch_readers();
     void watch_reader(Connection& connection, Clock::time_point now);
     [[nodiscard]] bool falls_behind(const Connection& connection, Clock::time_point now) const;
-    void name_announcers();
     void tell_counters(const Connection& connection, bool gone);
     void tell_all_counters();
     // False: `limit` had it counted only.

@@ -1,5 +1,5 @@
-// ClientsThread, what it looks at once in a while: who leaves events unread, and who announces
-// requests that do not come. The log names them before anybody else has to suffer for it.
+// ClientsThread, what it looks at once in a while: who leaves events unread. The log names
+// them before anybody else has to suffer for it.
 #include <algorithm>
 #include <cstdlib>
 #include <memory>
@@ -96,17 +96,6 @@ bool ClientsThread::falls_behind(const Connection& connection, Clock::time_point
     return (messages && now - connection.reader.since >= options_.named_after) ||
            now - connection.reader.kept_since >= options_.named_after ||
            connection.events.bytes() > options_.named_bytes;
-}
-
-// They keep this thread busy, and libqb may wait for each of them.
-void ClientsThread::name_announcers() {
-    for (const void* data : loop_.take_fruitless()) {
-        for (const auto& [id, connection] : connections_) {
-            if (connection->handle == data) {
-                doom(*connection, "announces requests that do not come: disconnected");
-            }
-        }
-    }
 }
 
 }  // namespace totem::ipc

@@ -123,13 +123,11 @@ int PollLoop::prepare(int timeout) {
 void PollLoop::wait(int prepared) { ready_ = ::poll(polled_.data(), polled_.size(), prepared); }
 
 void PollLoop::dispatch() {
-    if (resting_writers_) {
-        resting_writers_ = false;
-        for (std::size_t i = 0; i < entries_.size(); ++i) {
-            if (entries_[i].resting && (entries_[i].watch.events & POLLOUT) != 0) {
-                entries_[i].resting = false;
-                refresh(i);
-            }
+    const bool rested = std::exchange(resting_writers_, false);
+    for (std::size_t i = 0; rested && i < entries_.size(); ++i) {
+        if (entries_[i].resting && (entries_[i].watch.events & POLLOUT) != 0) {
+            entries_[i].resting = false;
+            refresh(i);
         }
     }
     run_jobs();
@@ -202,13 +200,14 @@ bool PollLoop::dispatch_one(std::size_t index, short revents) {
 void PollLoop::lend(const void* data) {
     for (Entry& entry : entries_) {
         const bool writes = (entry.watch.events & POLLOUT) != 0;
-        if (entry.generation != 0 && entry.watch.data == data && !writes && !entry.lent) {
-            entry.lent = true;
-            if (!hand_over(entry)) {
-                take_back(entry);
-            }
-            modified_ = true;
+        if (entry.generation == 0 || entry.watch.data != data || writes || entry.lent) {
+            continue;
         }
+        entry.lent = true;
+        if (!hand_over(entry)) {
+            take_back(entry);
+        }
+        modified_ = true;
     }
 }
 

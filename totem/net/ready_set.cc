@@ -32,9 +32,10 @@ bool is_guest(const epoll_event& event) { return (event.data.u64 & kGuest) != 0;
 }  // namespace
 
 ReadySet::ReadySet(boost::asio::io_context& io)
-    : epoll_(::epoll_create1(EPOLL_CLOEXEC)), outer_(io) {
+    : epoll_(::epoll_create1(EPOLL_CLOEXEC)),
+      outer_(io),
+      nanoseconds_(can_wait_in_nanoseconds(epoll_.get())) {
     TOTEM_CHECK(epoll_.valid());
-    nanoseconds_ = can_wait_in_nanoseconds(epoll_.get());
     wait_in_io_context();
 }
 

@@ -206,16 +206,18 @@ ClientMessage CfgDoor::node_status(ConnectionId connection, const StructReader& 
     MessageBuilder reply(connection, ClientMessage::Kind::kReply, kNodeStatusReply,
                          kNodeStatusBytes, pool);
     reply.u32(24, 1).u32(28, raw(node)).u8(32, member ? 1 : 0);
-    if (const group::NodeFacts* known = service_.facts().find(node); known != nullptr) {
-        for (const group::NodeAddress& address : known->addresses) {
-            const auto link = static_cast<std::size_t>(address.link);
-            if (link >= kNodeStatusLinks) {
-                continue;
-            }
-            const std::size_t at = 40 + link * kNodeStatusLinkBytes;
-            reply.u8(at, 1).u8(at + 1, member ? 1 : 0).u32(at + 4, service_.facts().mtu);
-            reply.text(at + 8, cut(address.text, kAddressTextBytes));
+    const group::NodeFacts* known = service_.facts().find(node);
+    if (known == nullptr) {
+        return reply.take();
+    }
+    for (const group::NodeAddress& address : known->addresses) {
+        const auto link = static_cast<std::size_t>(address.link);
+        if (link >= kNodeStatusLinks) {
+            continue;
         }
+        const std::size_t at = 40 + link * kNodeStatusLinkBytes;
+        reply.u8(at, 1).u8(at + 1, member ? 1 : 0).u32(at + 4, service_.facts().mtu);
+        reply.text(at + 8, cut(address.text, kAddressTextBytes));
     }
     return reply.take();
 }
