@@ -42,13 +42,13 @@ def quiet_token(cluster):
     def held():
         tokens = tokens_sent(cluster, 1)
         return len({(t.ring, t.seq) for t in tokens}) == 1 and len(tokens) < 20 and tokens[-1]
-    return harness.wait_for("a quiet ring", held, 60)
+    return harness.wait_for("a quiet ring", held, 30)
 
 
 def turn_forward(cluster, field, reach, step_from):
     """Adds `step_from(value)` to a field of the token, and to what is within `reach` of it; gives the token
-    that then goes round."""
-    quiet_token(cluster)
+    as it was turned."""
+    quiet = quiet_token(cluster)
     # So it stands still and lies in no socket, and whoever passed it last says it again and again.
     cluster.lab("loss", "all", "100")
     value = max(getattr(token, field) for node in cluster.nodes() for token in tokens_sent(cluster, node))
@@ -58,12 +58,12 @@ def turn_forward(cluster, field, reach, step_from):
                     *map(str, (cluster.pid(node), value - reach, value + 1, step_from(value))))
         cluster.signal(node, signal.SIGCONT)
     cluster.lab("heal")
-    return quiet_token(cluster)
+    return quiet._replace(**{field: value + step_from(value)})
 
 
 class Wrap(harness.LabTest):
     def ring(self, transport, shape, totem=""):
-        cluster = self.cluster(list(shape), transport=transport, token=30000,
+        cluster = self.cluster(list(shape), transport=transport, token=20000,
                                totem="token_retransmit: 200\nhold: 150\n" + totem)
         cluster.start()
         cluster.wait_members(cluster.nodes(), 10)
@@ -75,17 +75,19 @@ class Wrap(harness.LabTest):
                  for n in nodes]
         self.assertEqual(len(harness.orders(harness.finish(loads, 70))), 1)
 
-    def cross(self, cluster, before, field, frames_in_all):
+    def cross(self, cluster, turned, field, frames_in_all, below):
         """With frames lost on the way; and the ring that has wrapped gives way to the next."""
+        before = quiet_token(cluster)
+        self.assertEqual((before.ring, before.seq), (turned.ring, turned.seq))
         self.assertGreater(getattr(before, field), WRAP - WINDOW)
         cluster.lab("loss", "all", "2")
         self.exchange(cluster, cluster.nodes(), frames_in_all)
         cluster.lab("heal")
         after = quiet_token(cluster)
         self.assertEqual(after.ring, before.ring)
-        self.assertLess(getattr(after, field), WRAP // 2)
+        self.assertLess(getattr(after, field), below)
         cluster.stop(3)
-        cluster.wait_members([1, 2], 90)
+        cluster.wait_members([1, 2], 60)
         self.exchange(cluster, [1, 2], 1000)
         harness.record("wrap", "%s, %s" % (cluster.transport, ", ".join(cluster.daemons.values())),
                        "%s from %#x to %#x" % (field, getattr(before, field), getattr(after, field)))
@@ -96,16 +98,16 @@ class Wrap(harness.LabTest):
             with self.subTest(transport=transport, shape=shape):
                 cluster = self.ring(transport, shape)
                 self.exchange(cluster, cluster.nodes(), 5 * WINDOW - 8000)
-                before = turn_forward(cluster, "seq", 1, lambda seq: (WRAP - seq) // WINDOW * WINDOW)
-                self.cross(cluster, before, "seq", WRAP - before.seq + 1000)
+                turned = turn_forward(cluster, "seq", 1, lambda seq: (WRAP - seq) // WINDOW * WINDOW)
+                self.cross(cluster, turned, "seq", WRAP - turned.seq + 1000, below=WINDOW)
 
     def test_of_token_numbers(self):
         for transport, shape in RINGS:
             with self.subTest(transport=transport, shape=shape):
                 # It turns so often before it is held that its number is like nothing else.
                 cluster = self.ring(transport, shape, "seqno_unchanged_const: 25000")
-                before = turn_forward(cluster, "token_seq", len(shape), lambda seq: WRAP - 400 - seq)
-                self.cross(cluster, before, "token_seq", 8000)
+                turned = turn_forward(cluster, "token_seq", len(shape), lambda seq: WRAP - 400 - seq)
+                self.cross(cluster, turned, "token_seq", 8000, below=1 << 20)
 
 
 if __name__ == "__main__":
