@@ -120,7 +120,9 @@ struct Row {
     std::size_t writers = 1;
 };
 
-void print(const Row& row, double seconds, Samples samples) {
+// The rate is that from `start` until now: the last operations end after their deadline.
+void print(const Row& row, Clock::time_point start, Samples samples) {
+    const double seconds = std::chrono::duration<double>(Clock::now() - start).count();
     if (samples.empty()) {
         return;
     }
@@ -142,12 +144,14 @@ struct Failure {
     }
 };
 
-// Runs `once(writer, number)` in as many threads as the row says, for so long; gives all times.
-Samples run(const Row& row, double seconds,
-            const std::function<void(std::size_t, std::uint64_t)>& once) {
+// Runs `once(writer, number)` in as many threads as the row says, for so long, and prints the row;
+// gives the number of calls.
+std::size_t run(const Row& row, double seconds,
+                const std::function<void(std::size_t, std::uint64_t)>& once) {
     std::vector<Samples> of_writer(row.writers);
     Failure failure;
-    const auto end = Clock::now() + std::chrono::duration<double>(seconds);
+    const auto begin = Clock::now();
+    const auto end = begin + std::chrono::duration<double>(seconds);
     const auto repeat = [&](std::size_t writer) {
         for (std::uint64_t number = 0; Clock::now() < end && !failure.happened; ++number) {
             const auto start = Clock::now();
@@ -177,7 +181,8 @@ Samples run(const Row& row, double seconds,
     for (const Samples& samples : of_writer) {
         all.insert(all.end(), samples.begin(), samples.end());
     }
-    return all;
+    print(row, begin, all);
+    return all.size();
 }
 
 std::uint64_t bytes_written(const std::vector<int>& pids) {
@@ -196,9 +201,9 @@ std::uint64_t bytes_written(const std::vector<int>& pids) {
 void one_caller(const Options& options, const std::string& place, std::size_t bytes) {
     const std::string path = place + "/one";
     Row row{"create", bytes, 1};
-    print(row, options.seconds, run(row, options.seconds, [&](std::size_t, std::uint64_t number) {
-              create(path + std::to_string(number), content(bytes, number));
-          }));
+    run(row, options.seconds, [&](std::size_t, std::uint64_t number) {
+        create(path + std::to_string(number), content(bytes, number));
+    });
     row.what = "unlink";
     std::uint64_t files = 0;
     while (fs::exists(path + std::to_string(files))) {
@@ -211,17 +216,16 @@ void one_caller(const Options& options, const std::string& place, std::size_t by
         fs::remove(path + std::to_string(number));
         samples.push_back(Microseconds(Clock::now() - before).count());
     }
-    print(row, std::chrono::duration<double>(Clock::now() - start).count(), samples);
+    print(row, start, samples);
     row.what = "replace";
-    print(row, options.seconds, run(row, options.seconds, [&](std::size_t, std::uint64_t number) {
-              replace(path, content(bytes, number));
-          }));
+    run(row, options.seconds,
+        [&](std::size_t, std::uint64_t number) { replace(path, content(bytes, number)); });
     row.what = "read";
-    print(row, options.seconds, run(row, options.seconds, [&](std::size_t, std::uint64_t) {
-              if (File(path, O_RDONLY).read(bytes + 1).size() != bytes) {
-                  fail("short read");
-              }
-          }));
+    run(row, options.seconds, [&](std::size_t, std::uint64_t) {
+        if (File(path, O_RDONLY).read(bytes + 1).size() != bytes) {
+            fail("short read");
+        }
+    });
 }
 
 // In one directory, and in one each: a kernel lets one change of a directory happen at a time.
@@ -236,15 +240,14 @@ void many_writers(const Options& options, const std::string& place, bool own_dir
         }
         const Row row{own_directories ? "own dir" : "one dir", 4096, writers};
         const std::uint64_t before = bytes_written(options.pids);
-        const Samples samples =
+        const std::size_t files =
             run(row, options.seconds, [&](std::size_t writer, std::uint64_t number) {
                 replace(path(writer), content(4096, number));
             });
-        print(row, options.seconds, samples);
-        if (!options.pids.empty() && !samples.empty()) {
+        if (!options.pids.empty() && files > 0) {
             std::printf("          %.1f KB written for each, by each of %zu processes\n",
                         static_cast<double>(bytes_written(options.pids) - before) / 1000 /
-                            static_cast<double>(samples.size() * options.pids.size()),
+                            static_cast<double>(files * options.pids.size()),
                         options.pids.size());
         }
     }
@@ -254,7 +257,8 @@ void visibility(const Options& options, const std::string& place, const std::str
     const std::string here = place + "/seen";
     const std::string there = options.peer + "/" + name + "/seen";
     Samples samples;
-    const auto end = Clock::now() + std::chrono::duration<double>(options.seconds);
+    const auto start = Clock::now();
+    const auto end = start + std::chrono::duration<double>(options.seconds);
     for (std::uint64_t number = 0; Clock::now() < end; ++number) {
         const std::string data = content(200, number);
         replace(here, data);
@@ -263,7 +267,7 @@ void visibility(const Options& options, const std::string& place, const std::str
         }
         samples.push_back(Microseconds(Clock::now() - returned).count());
     }
-    print({"visible", 200, 1}, options.seconds, samples);
+    print({"visible", 200, 1}, start, samples);
 }
 
 void measure(const Options& options) {
@@ -280,10 +284,10 @@ void measure(const Options& options) {
         one_caller(options, place, bytes);
     }
     const Row lock{"lock", 0, 1};
-    print(lock, options.seconds, run(lock, options.seconds, [&](std::size_t, std::uint64_t) {
-              fs::create_directory(place + "/lock");
-              fs::remove(place + "/lock");
-          }));
+    run(lock, options.seconds, [&](std::size_t, std::uint64_t) {
+        fs::create_directory(place + "/lock");
+        fs::remove(place + "/lock");
+    });
     many_writers(options, place, false);
     many_writers(options, place, true);
     if (!options.peer.empty()) {

@@ -16,6 +16,7 @@
 #include <cstring>
 #include <iostream>
 #include <map>
+#include <optional>
 #include <poll.h>
 #include <string>
 #include <sys/uio.h>
@@ -67,11 +68,10 @@ class Bench {
         bad_ += number == next ? 0U : 1U;
         next = number + 1;
         own_ += node == self_ ? 1U : 0U;
-        const auto now = Clock::now();
-        if (count_ == 0) {
-            first_ = now;
+        if (!first_) {
+            first_ = Clock::now();  // it only starts the clock
+            return;
         }
-        last_ = now;
         ++count_;
         bytes_ += size;
     }
@@ -145,14 +145,16 @@ class Bench {
     void rate() {
         const auto window = std::chrono::duration<double>(options_.seconds);
         const auto until = Clock::now() + window + std::chrono::seconds(1);
-        while (Clock::now() < until && (count_ == 0 || Clock::now() - first_ < window)) {
+        while (Clock::now() < until && (!first_ || Clock::now() - *first_ < window)) {
             bool progress = false;
             for (int burst = 0; burst < 8 && !options_.silent && send(); ++burst) {
                 progress = true;
             }
             dispatch(progress ? 0 : 1);
         }
-        const double took = std::chrono::duration<double>(last_ - first_).count();
+        // Until now, not until the last delivery: a stall at the end is part of the rate.
+        const double took =
+            first_ ? std::chrono::duration<double>(Clock::now() - *first_).count() : 0;
         const double per_s = took > 0 ? static_cast<double>(count_) / took : 0;
         const double bytes_per_s = took > 0 ? static_cast<double>(bytes_) / took : 0;
         std::cout << "rate " << per_s << " " << bytes_per_s << " bad " << bad_ << std::endl;
@@ -200,8 +202,7 @@ class Bench {
     std::uint64_t bad_ = 0;
     std::uint32_t members_ = 0;
     bool left_ = false;
-    Clock::time_point first_;
-    Clock::time_point last_;
+    std::optional<Clock::time_point> first_;
 };
 
 }  // namespace
