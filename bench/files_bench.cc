@@ -120,9 +120,8 @@ struct Row {
     std::size_t writers = 1;
 };
 
-// The rate is that from `start` until now: the last operations end after their deadline.
-void print(const Row& row, Clock::time_point start, Samples samples) {
-    const double seconds = std::chrono::duration<double>(Clock::now() - start).count();
+void print(const Row& row, Clock::duration took, Samples samples) {
+    const double seconds = std::chrono::duration<double>(took).count();
     if (samples.empty()) {
         return;
     }
@@ -174,6 +173,7 @@ std::size_t run(const Row& row, double seconds,
     for (std::thread& thread : threads) {
         thread.join();
     }
+    const auto took = Clock::now() - begin;  // the last operations end after their deadline
     if (failure.happened) {
         throw std::runtime_error(std::string(row.what) + ": " + failure.why);
     }
@@ -181,7 +181,7 @@ std::size_t run(const Row& row, double seconds,
     for (const Samples& samples : of_writer) {
         all.insert(all.end(), samples.begin(), samples.end());
     }
-    print(row, begin, all);
+    print(row, took, all);
     return all.size();
 }
 
@@ -216,7 +216,7 @@ void one_caller(const Options& options, const std::string& place, std::size_t by
         fs::remove(path + std::to_string(number));
         samples.push_back(Microseconds(Clock::now() - before).count());
     }
-    print(row, start, samples);
+    print(row, Clock::now() - start, std::move(samples));
     row.what = "replace";
     run(row, options.seconds,
         [&](std::size_t, std::uint64_t number) { replace(path, content(bytes, number)); });
@@ -267,7 +267,7 @@ void visibility(const Options& options, const std::string& place, const std::str
         }
         samples.push_back(Microseconds(Clock::now() - returned).count());
     }
-    print({"visible", 200, 1}, start, samples);
+    print({"visible", 200, 1}, Clock::now() - start, std::move(samples));
 }
 
 void measure(const Options& options) {
