@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "sim/random.h"
-#include "totem/core/copy_bytes.h"
 
 namespace sim {
 
@@ -38,15 +37,6 @@ bool decodes(totem::Bytes frame) {
 }
 
 }  // namespace
-
-totem::FrameRef flatten(totem::FramePool& pool, const totem::Datagram& datagram) {
-    const auto body = datagram.body.bytes();
-    totem::FrameRef frame = pool.allocate(datagram.head_size + body.size());
-    const auto out = frame.writable();
-    std::copy_n(datagram.head.begin(), datagram.head_size, out.begin());
-    totem::copy_bytes(body, out.subspan(datagram.head_size));
-    return frame;
-}
 
 std::uint64_t hash_bytes(totem::Bytes bytes) {
     std::uint64_t h = bytes.size();
@@ -119,9 +109,9 @@ void Wire::transmit_to(Instant now, std::uint32_t from, std::uint32_t to, const 
         Packet packet{.frame = out.frame, .replayed = copy.replayed};
         if (copy.corrupt) {
             packet = damage(out.frame, copy.noise);
-            if (!sealed_ && decodes(packet.frame.bytes())) {
-                continue;  // an unsealed ring cannot tell; the checksum of UDP would
-            }
+        }
+        if (copy.corrupt && !sealed_ && decodes(packet.frame.bytes())) {
+            continue;  // an unsealed ring cannot tell; the checksum of UDP would
         }
         packet.sent_at = now;
         packet.from = static_cast<std::uint8_t>(from);

@@ -59,8 +59,6 @@ class Wire {
     std::uint64_t sent_ = 0;
 };
 
-// The bytes of a datagram in one frame.
-[[nodiscard]] totem::FrameRef flatten(totem::FramePool& pool, const totem::Datagram& datagram);
 // A number for bytes, the same in every build.
 [[nodiscard]] std::uint64_t hash_bytes(totem::Bytes bytes);
 

@@ -59,19 +59,23 @@ void check_link_count(const ClusterConfig& config, Report& report) {
     }
 }
 
+void check_link_numbers(const NodeConfig& node, Report& report) {
+    for (const auto& address : node.addresses) {
+        if (address.link > kLinkMax) {
+            wrong(report, address.line,
+                  "interface ring number " + std::to_string(address.link) +
+                      " is bigger than allowed maximum " + std::to_string(kLinkMax));
+        }
+    }
+    if (node.addresses.empty() || node.addresses.front().link != 0) {
+        wrong(report, node.line, "No ring0_addr specified for node");
+    }
+}
+
 void check_nodes(const ClusterConfig& config, Report& report) {
     std::set<std::uint32_t> ids;
     for (const auto& node : config.nodes) {
-        for (const auto& address : node.addresses) {
-            if (address.link > kLinkMax) {
-                wrong(report, address.line,
-                      "interface ring number " + std::to_string(address.link) +
-                          " is bigger than allowed maximum " + std::to_string(kLinkMax));
-            }
-        }
-        if (node.addresses.empty() || node.addresses.front().link != 0) {
-            wrong(report, node.line, "No ring0_addr specified for node");
-        }
+        check_link_numbers(node, report);
         if (node.addresses.size() != config.nodes.front().addresses.size()) {
             wrong(report, node.line, "Not all nodes have the same number of links");
         }

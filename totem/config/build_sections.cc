@@ -112,6 +112,20 @@ void check_subsystem(const FlatConfig& flat, const std::string& name, Report& re
     }
 }
 
+// Of the node whose keys begin with `path`, by link.
+std::vector<RingAddress> ring_addresses(const FlatConfig& flat, const std::string& path) {
+    std::vector<RingAddress> addresses;
+    const auto& keys = flat.keys();
+    for (auto at = keys.lower_bound(path); at != keys.end() && at->first.starts_with(path); ++at) {
+        if (const auto link = ring_address_link(at->first.substr(path.size()))) {
+            addresses.push_back({*link, at->second.text, at->second.line});
+        }
+    }
+    std::sort(addresses.begin(), addresses.end(),
+              [](const auto& a, const auto& b) { return a.link < b.link; });
+    return addresses;
+}
+
 }  // namespace
 
 std::vector<NodeConfig> build_nodes(const FlatConfig& flat) {
@@ -124,15 +138,7 @@ std::vector<NodeConfig> build_nodes(const FlatConfig& flat) {
         node.nodeid = optional32(flat, path + "nodeid").value_or(0);
         node.name = flat.text(path + "name");
         node.quorum_votes = optional32(flat, path + "quorum_votes").value_or(1);
-        const auto& keys = flat.keys();
-        for (auto at = keys.lower_bound(path); at != keys.end() && at->first.starts_with(path);
-             ++at) {
-            if (const auto link = ring_address_link(at->first.substr(path.size()))) {
-                node.addresses.push_back({*link, at->second.text, at->second.line});
-            }
-        }
-        std::sort(node.addresses.begin(), node.addresses.end(),
-                  [](const auto& a, const auto& b) { return a.link < b.link; });
+        node.addresses = ring_addresses(flat, path);
         nodes.push_back(std::move(node));
     }
     return nodes;

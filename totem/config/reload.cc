@@ -102,17 +102,15 @@ void put_back_values(const ClusterConfig& running, ClusterConfig& next) {
 ClusterConfig put_back(const ClusterConfig& running, const ClusterConfig& wanted,
                        std::vector<std::string>& notices) {
     auto next = wanted;
-    const auto fix = [&](std::span<const std::string_view> names) {
-        for (const auto name : names) {
-            if (!same_value(running.find(name), wanted.find(name))) {
-                notices.push_back(notice(name));
-                put_back_key(running, name, next);
-            }
+    const auto fix = [&](std::string_view name) {
+        if (!same_value(running.find(name), wanted.find(name))) {
+            notices.push_back(notice(name));
+            put_back_key(running, name, next);
         }
     };
-    fix(kFixed);
+    std::ranges::for_each(kFixed, fix);
     if (running.totem.secauth != wanted.totem.secauth) {
-        fix(kSealing);
+        std::ranges::for_each(kSealing, fix);
     }
     put_back_values(running, next);
     return next;

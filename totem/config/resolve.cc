@@ -297,16 +297,20 @@ void add_once(std::vector<std::string>& list, const std::string& text) {
     }
 }
 
+void add_host_names(const NodeConfig& node, Lookups& wanted) {
+    for (const auto& address : node.addresses) {
+        if (!IpAddress::parse(address.text)) {
+            add_once(wanted.names, address.text);
+        }
+    }
+}
+
 }  // namespace
 
 Lookups lookups(const ClusterConfig& config) {
     Lookups wanted;
     for (const auto& node : config.nodes) {
-        for (const auto& address : node.addresses) {
-            if (!IpAddress::parse(address.text)) {
-                add_once(wanted.names, address.text);
-            }
-        }
+        add_host_names(node, wanted);
     }
     for (const auto& entry : config.uidgid) {
         if (!parse_number(entry.text, KeyType::kU32)) {

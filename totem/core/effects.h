@@ -15,10 +15,12 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <variant>
 #include <vector>
 
 #include "totem/core/config.h"
+#include "totem/core/copy_bytes.h"
 #include "totem/core/frame.h"
 #include "totem/core/trace.h"
 #include "totem/core/types.h"
@@ -77,6 +79,14 @@ struct Datagram {
     std::array<std::byte, 45> head{};
     FrameRef body;
 };
+
+// The bytes of a datagram in one new frame.
+[[nodiscard]] inline FrameRef flatten(FramePool& pool, const Datagram& datagram) {
+    const auto head = std::span(datagram.head).first(datagram.head_size);
+    FrameRef whole = pool.allocate(head.size() + datagram.body.size());
+    copy_bytes(datagram.body.bytes(), copy_bytes(head, whole.writable()));
+    return whole;
+}
 
 // A message in its place in the total order. `payload` is the frame without its 45-byte header.
 struct DeliveredMessage {

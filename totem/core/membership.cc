@@ -36,29 +36,29 @@ Membership::Verdict Membership::judge(const Join& join) {
     if (failed_.contains(sender)) {
         return Verdict::kExcluded;
     }
-    const bool accuses = join.failed.contains(self_);
-    if (accuses && !companions_.contains(sender)) {
+    if (join.failed.contains(self_) && !companions_.contains(sender)) {
         if (proc_.contains(sender)) {  // a subset of proc_ always fits
             accusers_.insert(sender);
         }
         return Verdict::kSplits;
     }
     accusers_.erase(sender);
+    return merge(join);
+}
+
+// Takes the nodes of a join that knows more, and those of its failures that are believed.
+Membership::Verdict Membership::merge(const Join& join) {
+    const NodeId sender = join.system_from;
     const NodeList fresh = join.proc.minus(proc_);
     if (proc_.size() + fresh.size() + (proc_.contains(sender) ? 0 : 1) > kProcessorsMax) {
         return Verdict::kTooMany;
     }
     const std::size_t failed_before = failed_.size();
     proc_.insert_all(fresh);
-    const bool companion = companions_.contains(sender);
-    if (accuses) {
+    if (join.failed.contains(self_)) {
         fail(sender);
     } else {
-        for (const NodeId node : join.failed) {
-            if (companion || accusers_.contains(node)) {
-                fail(node);
-            }
-        }
+        believe_failures(join);
     }
     if (!fresh.empty() || failed_.size() != failed_before) {
         return Verdict::kChanged;
@@ -66,6 +66,15 @@ Membership::Verdict Membership::judge(const Join& join) {
     // A fail set that is not believed brings nothing new, however often it is heard.
     note_if_ahead(join);
     return Verdict::kBehind;
+}
+
+void Membership::believe_failures(const Join& join) {
+    const bool companion = companions_.contains(join.system_from);
+    for (const NodeId node : join.failed) {
+        if (companion || accusers_.contains(node)) {
+            fail(node);
+        }
+    }
 }
 
 void Membership::note_if_ahead(const Join& join) {

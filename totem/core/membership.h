@@ -75,6 +75,8 @@ class Membership {
     void hash(Hasher& hasher) const;
 
   private:
+    Verdict merge(const Join& join);
+    void believe_failures(const Join& join);
     Verdict judge_leave(const Join& join);
     void note_if_ahead(const Join& join);
     [[nodiscard]] bool follows_those_ahead(const NodeList& silent) const;

@@ -4,10 +4,12 @@
 // Source: totem.md sections 1 and 1.1; wire.md section 2.3.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 
 namespace totem {
 
@@ -35,6 +37,12 @@ struct MonotonicClock {
 };
 using Duration = std::chrono::nanoseconds;
 using Instant = MonotonicClock::time_point;
+
+// The first of two deadlines, either of which may be absent.
+[[nodiscard]] constexpr std::optional<Instant> earlier(std::optional<Instant> a,
+                                                       std::optional<Instant> b) {
+    return a && b ? std::min(*a, *b) : (a ? a : b);
+}
 
 // The number of a message on a ring: 32 bits that wrap.
 //

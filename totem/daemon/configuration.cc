@@ -26,6 +26,15 @@ std::string cannot_read(const std::string& file, int code) {
     return "Can't read file " + file + ": " + process::read_file_problem(code);
 }
 
+void add_uidgid(config::UidGidResult parsed, config::LoadResult& loaded) {
+    std::ranges::move(parsed.problems, std::back_inserter(loaded.problems));
+    for (auto* config : {&loaded.config, &loaded.draft}) {
+        if (*config) {
+            std::ranges::copy(parsed.uidgid, std::back_inserter((*config)->uidgid));
+        }
+    }
+}
+
 // Returns what could not be read, one line each: whom it would allow is not allowed.
 std::vector<std::string> add_uidgid_files(const std::string& path, config::LoadResult& loaded) {
     const std::filesystem::path directory = std::filesystem::path(path).parent_path() / "uidgid.d";
@@ -49,13 +58,7 @@ std::vector<std::string> add_uidgid_files(const std::string& path, config::LoadR
             unread.push_back(cannot_read(file.string(), text.error()));
             continue;
         }
-        auto parsed = config::parse_uidgid(*text, file.string());
-        std::ranges::move(parsed.problems, std::back_inserter(loaded.problems));
-        for (auto* config : {&loaded.config, &loaded.draft}) {
-            if (*config) {
-                std::ranges::copy(parsed.uidgid, std::back_inserter((*config)->uidgid));
-            }
-        }
+        add_uidgid(config::parse_uidgid(*text, file.string()), loaded);
     }
     return unread;
 }

@@ -435,18 +435,16 @@ void Daemon::run_until(std::chrono::milliseconds limit, const std::function<bool
     if (done()) {
         return;
     }
-    boost::asio::steady_timer timer(io_);
-    const std::function<void()> look = [&] {
-        timer.expires_after(kLookAgain);
-        timer.async_wait([&](const boost::system::error_code& error) {
-            if (!error && done()) {
-                driver_.quit();
-            } else if (!error) {
-                look();
-            }
-        });
+    boost::asio::steady_timer timer(io_, kLookAgain);
+    const std::function<void(const boost::system::error_code&)> look = [&](const auto& error) {
+        if (!error && done()) {
+            driver_.quit();
+        } else if (!error) {
+            timer.expires_after(kLookAgain);
+            timer.async_wait(look);
+        }
     };
-    look();
+    timer.async_wait(look);
     driver_.run(now() + limit);
     timer.cancel();
     io_.poll();

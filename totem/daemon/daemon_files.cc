@@ -125,9 +125,10 @@ std::optional<Failure> Daemon::open_votes() {
     }
     services_.start_with_votes(static_cast<std::uint32_t>(*stored));
     votes_ = std::make_unique<NumberStore>(file, [this](std::uint64_t, const std::string& problem) {
-        if (!problem.empty()) {
-            boost::asio::post(io_, [this, problem] { say(Severity::kError, "VOTEQ", problem); });
+        if (problem.empty()) {
+            return;
         }
+        boost::asio::post(io_, [this, problem] { say(Severity::kError, "VOTEQ", problem); });
     });
     return std::nullopt;
 }

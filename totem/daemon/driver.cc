@@ -5,7 +5,6 @@
 #include <boost/system/error_code.hpp>
 
 #include "totem/core/codec.h"
-#include "totem/core/copy_bytes.h"
 #include "totem/core/stats.h"
 #include "totem/group/perform.h"
 
@@ -229,15 +228,7 @@ void Driver::on_stranger(NodeId node, const net::IpAddress& source) {
 }
 
 void Driver::loop_back(const Datagram& datagram) {
-    if (datagram.head_size == 0) {
-        loopback_.push_back(datagram.body);
-        return;
-    }
-    const auto body = datagram.body.bytes();
-    FrameRef whole = parts_.pool.allocate(datagram.head_size + body.size());
-    copy_bytes(body,
-               copy_bytes(std::span(datagram.head).first(datagram.head_size), whole.writable()));
-    loopback_.push_back(std::move(whole));
+    loopback_.push_back(datagram.head_size == 0 ? datagram.body : flatten(parts_.pool, datagram));
 }
 
 void Driver::take_loopback() {

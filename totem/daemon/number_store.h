@@ -34,10 +34,10 @@ struct NumberFile {
 
 // The number in the file, whatever it is; 0: there is no file, or only a part of one. The error is
 // one line for the log.
-[[nodiscard]] Result<std::uint64_t, std::string> read_number(const NumberFile& file);
+[[nodiscard]] Result<std::uint64_t, std::string> read_number(const NumberFile& where);
 
 // Writes it, durable on return. Empty, or one line for the log.
-[[nodiscard]] std::string write_number(const NumberFile& file, std::uint64_t number);
+[[nodiscard]] std::string write_number(const NumberFile& where, std::uint64_t number);
 
 class NumberStore {
   public:

@@ -42,20 +42,24 @@ void RingWatch::look() {
     });
 }
 
+void RingWatch::tell_requests_soon() {
+    request_timer_.expires_after(kGather);
+    request_timer_.async_wait([this](const boost::system::error_code& error) {
+        if (error) {
+            return;
+        }
+        std::string text = "Retransmit List:";
+        for (const std::uint64_t listed : std::exchange(requested_, {})) {
+            text += fmt::format(" {:x}", listed);
+        }
+        const std::size_t more = std::exchange(unlisted_, 0);
+        tell_(text + (more > 0 ? fmt::format(" and {} more", more) : ""));
+    });
+}
+
 void RingWatch::on_requested(std::uint64_t seq) {
     if (requested_.empty()) {
-        request_timer_.expires_after(kGather);
-        request_timer_.async_wait([this](const boost::system::error_code& error) {
-            if (error) {
-                return;
-            }
-            std::string text = "Retransmit List:";
-            for (const std::uint64_t listed : std::exchange(requested_, {})) {
-                text += fmt::format(" {:x}", listed);
-            }
-            const std::size_t more = std::exchange(unlisted_, 0);
-            tell_(text + (more > 0 ? fmt::format(" and {} more", more) : ""));
-        });
+        tell_requests_soon();
     }
     if (std::ranges::find(requested_, seq) != requested_.end()) {
         return;

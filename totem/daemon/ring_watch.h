@@ -35,6 +35,7 @@ class RingWatch {
     static constexpr std::size_t kListedMax = 30;
 
     void look();
+    void tell_requests_soon();
 
     const Node& node_;
     const Tell tell_;

@@ -215,6 +215,16 @@ void CfgService::on_sync_complete(Outbox& out) {
     }
 }
 
+void CfgService::on_shutdown(NodeId sender, Outbox& out) {
+    Notice notice;
+    notice.kind = Notice::Kind::kNodeShutDown;
+    notice.node = sender;
+    out.notice(std::move(notice));
+    if (sender == facts_.self && shutting_down_) {
+        out.request_host({HostRequest::Kind::kStop, 0, 0});
+    }
+}
+
 void CfgService::on_message(NodeId sender, std::uint16_t function, const FrameRef& message,
                             Outbox& out) {
     const StructReader reader(message.bytes());
@@ -223,16 +233,8 @@ void CfgService::on_message(NodeId sender, std::uint16_t function, const FrameRe
             return on_kill(sender, reader, out);
         case kReloadConfig:
             return on_reload(sender, reader, out);
-        case kShutdown: {
-            Notice notice;
-            notice.kind = Notice::Kind::kNodeShutDown;
-            notice.node = sender;
-            out.notice(std::move(notice));
-            if (sender == facts_.self && shutting_down_) {
-                out.request_host({HostRequest::Kind::kStop, 0, 0});
-            }
-            return;
-        }
+        case kShutdown:
+            return on_shutdown(sender, out);
         case kKeys:
             return on_keys(sender, reader, out);
         case kRingReenable:

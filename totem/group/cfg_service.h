@@ -76,6 +76,7 @@ class CfgService final : public Service {
 
   private:
     [[nodiscard]] bool send_shutdown(Outbox& out);
+    void on_shutdown(NodeId sender, Outbox& out);
     void on_kill(NodeId sender, const StructReader& message, Outbox& out);
     void on_reload(NodeId sender, const StructReader& message, Outbox& out);
     void on_keys(NodeId sender, const StructReader& message, Outbox& out);

@@ -306,16 +306,20 @@ void CmapStore::notify(CmapChange change) {
     }
 }
 
+std::vector<CmapTracker*> CmapStore::distinct_trackers() const {
+    std::vector<CmapTracker*> trackers;
+    for (const Listener& listener : listeners_) {
+        if (std::ranges::find(trackers, listener.tracker) == trackers.end()) {
+            trackers.push_back(listener.tracker);
+        }
+    }
+    return trackers;
+}
+
 void CmapStore::flush(Outbox& out) {
     // A tracker may change the store while it is flushed, which owes events again.
     while (std::exchange(owes_events_, false)) {
-        std::vector<CmapTracker*> trackers;
-        for (const Listener& listener : listeners_) {
-            if (std::ranges::find(trackers, listener.tracker) == trackers.end()) {
-                trackers.push_back(listener.tracker);
-            }
-        }
-        for (CmapTracker* tracker : trackers) {
+        for (CmapTracker* tracker : distinct_trackers()) {
             tracker->flush(out);
         }
     }

@@ -166,6 +166,7 @@ class CmapStore {
     };
 
     void erase_at(Values::iterator at);
+    [[nodiscard]] std::vector<CmapTracker*> distinct_trackers() const;
     void notify(CmapChange change);
     // What a key with its value counts.
     [[nodiscard]] static std::size_t cost(std::string_view key, const CmapValue& value) noexcept;

@@ -78,6 +78,18 @@ bool contains(std::span<const NodeId> nodes, NodeId node) {
     return std::ranges::find(nodes, node) != nodes.end();
 }
 
+// Every process of another node than `self`: by group, and ascending in each.
+std::vector<CpgTable::Entry> remote_processes(const CpgTable& table, NodeId self) {
+    std::vector<CpgTable::Entry> entries;
+    for (const auto& [name, group] : table.groups()) {
+        for (const CpgProcess process : group.members) {
+            entries.push_back({name, process});
+        }
+    }
+    std::erase_if(entries, [self](const auto& entry) { return entry.process.node == self; });
+    return entries;
+}
+
 }  // namespace
 
 // ---- local processes
@@ -222,12 +234,9 @@ void CpgService::on_wake(Outbox& out) { send_waiting_leaves(out); }
 
 CpgService::Changes CpgService::lost_with_their_nodes() const {
     Changes changes;
-    for (const auto& [name, group] : table_.groups()) {
-        for (const CpgProcess process : group.members) {
-            if (process.node != self_ && !contains(came_along_, process.node) &&
-                !TOTEM_MUTANT(ghosts_in_groups)) {
-                changes[name].push_back({process, CpgReason::kNodeDown});
-            }
+    for (const auto& [name, process] : remote_processes(table_, self_)) {
+        if (!contains(came_along_, process.node) && !TOTEM_MUTANT(ghosts_in_groups)) {
+            changes[name].push_back({process, CpgReason::kNodeDown});
         }
     }
     return changes;
@@ -235,11 +244,14 @@ CpgService::Changes CpgService::lost_with_their_nodes() const {
 
 CpgService::Changes CpgService::found_in_joinlists() const {
     Changes changes;
+    const auto add_if_new = [&](const GroupName& name, CpgProcess process) {
+        if (process.node != self_ && !table_.contains(name, process)) {
+            changes[name].push_back({process, CpgReason::kNodeUp});
+        }
+    };
     for (const auto& [node, claims] : joinlists_) {
         for (const auto& [name, pid] : claims) {
-            if (node != self_ && !table_.contains(name, {node, pid})) {
-                changes[name].push_back({{node, pid}, CpgReason::kNodeUp});
-            }
+            add_if_new(name, {node, pid});
         }
     }
     return changes;
@@ -247,14 +259,10 @@ CpgService::Changes CpgService::found_in_joinlists() const {
 
 CpgService::Changes CpgService::no_longer_claimed() const {
     Changes changes;
-    for (const auto& [name, group] : table_.groups()) {
-        for (const CpgProcess process : group.members) {
-            const auto list = joinlists_.find(process.node);
-            const bool claimed =
-                list != joinlists_.end() && list->second.contains({name, process.pid});
-            if (process.node != self_ && !claimed) {
-                changes[name].push_back({process, CpgReason::kProcDown});
-            }
+    for (const auto& [name, process] : remote_processes(table_, self_)) {
+        const auto list = joinlists_.find(process.node);
+        if (list == joinlists_.end() || !list->second.contains({name, process.pid})) {
+            changes[name].push_back({process, CpgReason::kProcDown});
         }
     }
     return changes;

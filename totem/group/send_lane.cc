@@ -7,6 +7,7 @@
 #include "totem/core/byte_io.h"
 #include "totem/core/check.h"
 #include "totem/core/codec.h"
+#include "totem/core/copy_bytes.h"
 #include "totem/group/messages.h"
 
 namespace totem::group {
@@ -236,8 +237,7 @@ SendLane::Ready SendLane::beginning_alone(const Ready& sent) const {
     const auto out = alone.frame.writable().subspan(kDataHeaderBytes);
     encode_packed_head({sent.fragmented, 0, 1}, out);
     ByteWriter(out.subspan(kPackedHeadBytes)).u16(static_cast<std::uint16_t>(length));
-    std::ranges::copy(packed.last(length),
-                      out.subspan(kPackedHeadBytes + kPackedLengthBytes).begin());
+    copy_bytes(packed.last(length), out.subspan(kPackedHeadBytes + kPackedLengthBytes));
     return alone;
 }
 

@@ -1,6 +1,5 @@
 #include "totem/group/stack.h"
 
-#include <algorithm>
 #include <cstddef>
 #include <variant>
 
@@ -8,13 +7,6 @@
 #include "totem/group/state_hash.h"
 
 namespace totem::group {
-namespace {
-
-std::optional<Instant> earlier(std::optional<Instant> a, std::optional<Instant> b) {
-    return a && b ? std::min(*a, *b) : (a ? a : b);
-}
-
-}  // namespace
 
 struct Stack::Parts {
     Parts(const RingConfig& config, FramePool& pool, TraceMask mask)

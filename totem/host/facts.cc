@@ -21,6 +21,14 @@ namespace totem::host {
 
 namespace {
 
+unsigned prefix_length(const config::IpAddress& mask) {
+    unsigned bits = 0;
+    for (const std::uint8_t byte : mask.bytes) {
+        bits += static_cast<unsigned>(std::popcount(byte));
+    }
+    return bits;
+}
+
 std::vector<config::HostInterface> local_interfaces() {
     std::vector<config::HostInterface> found;
     ifaddrs* list = nullptr;
@@ -37,9 +45,7 @@ std::vector<config::HostInterface> local_interfaces() {
         interface.address = *address;
         interface.up = (entry->ifa_flags & IFF_UP) != 0;
         if (const auto mask = to_address(entry->ifa_netmask)) {
-            for (const std::uint8_t byte : mask->bytes) {
-                interface.prefix += static_cast<unsigned>(std::popcount(byte));
-            }
+            interface.prefix = prefix_length(*mask);
         }
         found.push_back(std::move(interface));
     }

@@ -55,6 +55,18 @@ bool can_write(int fd) {
     return ::poll(&socket, 1, 0) == 1 && (socket.revents & (POLLERR | POLLHUP)) == 0;
 }
 
+bool is_about(const client::Input& answer, Door door) {
+    return std::visit(
+        [door](const auto& input) {
+            if constexpr (requires { input.door; }) {
+                return input.door == door;
+            } else {
+                return false;
+            }
+        },
+        answer);
+}
+
 }  // namespace
 
 struct ClientTransport::Connection {
@@ -167,17 +179,7 @@ void ClientTransport::disconnect(Door door) {
     Connection& connection = this->connection(door);
     close(connection);
     // What it was still to be told is of a connection that it has given up.
-    std::erase_if(answers_, [door](const client::Input& answer) {
-        return std::visit(
-            [door](const auto& input) {
-                if constexpr (requires { input.door; }) {
-                    return input.door == door;
-                } else {
-                    return false;
-                }
-            },
-            answer);
-    });
+    std::erase_if(answers_, [door](const client::Input& answer) { return is_about(answer, door); });
 }
 
 void ClientTransport::close(Connection& connection) {
@@ -244,11 +246,7 @@ std::optional<Instant> ClientTransport::wake_at() const {
     }
     std::optional<Instant> first;
     for (const auto& each : connections_) {
-        for (const std::optional<Instant>& at : {each->deadline, each->look_at}) {
-            if (at && (!first || *at < *first)) {
-                first = at;
-            }
-        }
+        first = earlier(first, earlier(each->deadline, each->look_at));
     }
     return first;
 }

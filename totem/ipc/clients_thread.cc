@@ -354,17 +354,22 @@ void ClientsThread::closed(qb_ipcs_connection_t* handle) {
 
 // ---- flow control ---------------------------------------------------------------------------
 
+void ClientsThread::set_gate(Lane lane, bool close) {
+    const auto i = static_cast<std::size_t>(lane);
+    gate_closed_.at(i) = close;
+    rate_due_.at(i) = true;
+    if (close) {
+        loop_.take_back_all();  // libqb reads nothing of them, and would not say so again
+    }
+    loop_.set_gate(lane, close);
+}
+
 void ClientsThread::apply_gates() {
     for (std::size_t i = 0; i < kLanes; ++i) {
         const auto lane = static_cast<Lane>(i);
         const bool close = must_close(lane);
         if (close != gate_closed_.at(i)) {
-            gate_closed_.at(i) = close;
-            rate_due_.at(i) = true;
-            if (close) {
-                loop_.take_back_all();  // libqb reads nothing of them, and would not say so again
-            }
-            loop_.set_gate(lane, close);
+            set_gate(lane, close);
         }
         rate_due_.at(i) =
             rate_due_.at(i) && !set_rate(lane, close ? QB_IPCS_RATE_OFF_2 : QB_IPCS_RATE_FAST);

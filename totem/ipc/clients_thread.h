@@ -171,6 +171,7 @@ class ClientsThread {
                  const std::string& what);
     void give_back(FrameRef frame);
     void apply_gates();
+    void set_gate(Lane lane, bool close);
     [[nodiscard]] bool must_close(Lane lane);
     // False: a client's memory was gone; it is doomed, and those after it are still to be told.
     [[nodiscard]] bool set_rate(Lane lane, qb_ipcs_rate_limit rate);
@@ -219,6 +220,7 @@ class ClientsThread {
     static constexpr std::chrono::milliseconds kRetryFirst{1};
     static constexpr std::chrono::milliseconds kRetryMax{32};
 
+    // NOLINTNEXTLINE(*-non-const-global-variables,*-identifier-naming): private, and of its thread
     static thread_local ClientsThread* current_;
 
     std::mutex awake_;  // held by the clients' thread but when it sleeps; guards all below

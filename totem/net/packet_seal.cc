@@ -273,11 +273,13 @@ void PacketSeal::examine(const Arrival& at, FrameRef& frame, Opened& opened) {
         return;
     }
     const std::optional<std::size_t> key = key_index(header->key);
-    if (!key || (header->suite == Suite::kAes256Gcm && !config_.aes)) {
+    if (!key) {
         opened.verdict = Verdict::kUnknownKey;
-        if (!key) {
-            report_foreign(at, *peer, SealEvent::Kind::kOtherKey, opened);
-        }
+        report_foreign(at, *peer, SealEvent::Kind::kOtherKey, opened);
+        return;
+    }
+    if (header->suite == Suite::kAes256Gcm && !config_.aes) {
+        opened.verdict = Verdict::kUnknownKey;
         return;
     }
     const bool proven = peer->proven && peer->salt == header->salt;

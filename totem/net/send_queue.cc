@@ -4,7 +4,6 @@
 #include <cerrno>
 #include <utility>
 
-#include "totem/core/check.h"
 #include "totem/core/copy_bytes.h"
 
 namespace totem::net {
@@ -22,7 +21,6 @@ void SendQueue::add(std::span<const std::byte> head, FrameRef body,
         return;
     }
     Item& item = items_.emplace_back();
-    TOTEM_CHECK(head.size() <= item.head.size());
     copy_bytes(head, item.head);
     item.head_size = head.size();
     item.body = std::move(body);

@@ -130,11 +130,9 @@ Result<FileDescriptor, SocketError> open_socket(const IpAddress& address, std::u
         return Unexpected{SocketError{failed, errno}};
     }
     const SocketAddress target = to_socket_address(address, port);
-    sockaddr_storage storage = target.storage;
-    if (::bind(socket.get(),
-               reinterpret_cast<const sockaddr*>(
-                   &storage),  // NOLINT(cppcoreguidelines-pro-type-reinterpret-cast)
-               target.size) != 0) {
+    // NOLINTNEXTLINE(cppcoreguidelines-pro-type-reinterpret-cast): as sockets have it
+    const auto* name = reinterpret_cast<const sockaddr*>(&target.storage);
+    if (::bind(socket.get(), name, target.size) != 0) {
         return Unexpected{SocketError{"bind", errno}};
     }
     return socket;

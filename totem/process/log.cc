@@ -59,6 +59,7 @@ std::string time_text(std::chrono::system_clock::time_point when, config::LogTim
 
 // Whether stderr goes to systemd's journal, which knows the time and takes the severity from "<3>".
 bool stderr_is_journal() {
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): never set by us
     const char* stream = std::getenv("JOURNAL_STREAM");
     struct stat status {};
     return stream != nullptr && ::fstat(STDERR_FILENO, &status) == 0 &&

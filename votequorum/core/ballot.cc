@@ -170,8 +170,8 @@ void Ballot::reconfigure(const Options& options) {
     waiting_ = options_.waits_for_all() && (waiting_ || begins);
 }
 
-Ballot::Verdict Ballot::decide(Gain gain) {
-    Verdict verdict;
+// At least the votes that are there are expected, and the most ever expected are tracked.
+void Ballot::raise_expected(Verdict& verdict) {
     if (const Votes total = votes_if_device_votes(); total > self().expected_votes) {
         verdict.expected_raised = clamped(total);
         expect_of_members(*verdict.expected_raised);
@@ -180,6 +180,11 @@ Ballot::Verdict Ballot::decide(Gain gain) {
         tracked_ = self().expected_votes;
         verdict.most_expected = tracked_;
     }
+}
+
+Ballot::Verdict Ballot::decide(Gain gain) {
+    Verdict verdict;
+    raise_expected(verdict);
     const Tally now = tally();
     threshold_ =
         votequorum::threshold(now, {options_.either_of_two(), allow_decrease_, threshold_});

@@ -123,6 +123,7 @@ class Ballot {
     void heed_quorate(std::uint32_t expected);
     void expect_of_members(std::uint32_t expected);
     void expect_everybody();
+    void raise_expected(Verdict& verdict);
     [[nodiscard]] bool wins_tie(const Tally& now) const;
     [[nodiscard]] bool wins_by_device() const;
     [[nodiscard]] Votes votes_if_device_votes() const;

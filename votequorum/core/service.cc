@@ -134,9 +134,8 @@ void VoteQuorum::decide(Report report, Outbox& out) {
     const bool settled = phase_ == Phase::kSettled && !adrift_;
     const bool was_waiting = ballot_.waiting_for_all();
     const bool lost = adrift_ || presence_ != Presence::kStaying;
-    const auto verdict = ballot_.decide(lost      ? Ballot::Gain::kLost
-                                        : settled ? Ballot::Gain::kAllowed
-                                                  : Ballot::Gain::kForbidden);
+    const auto gain = settled ? Ballot::Gain::kAllowed : Ballot::Gain::kForbidden;
+    const auto verdict = ballot_.decide(lost ? Ballot::Gain::kLost : gain);
     if (was_waiting && !ballot_.waiting_for_all()) {
         Notice notice;
         notice.kind = Notice::Kind::kWaitForAllCleared;
@@ -157,9 +156,9 @@ void VoteQuorum::decide(Report report, Outbox& out) {
         quorum_.provide({ballot_.quorate(), ring_, members_},
                         settled ? QuorumService::Phase::kSettled : QuorumService::Phase::kChanging,
                         out);
-        if (listener_ != nullptr && report != Report::kAlways) {
-            listener_->on_quorum_between_rings(out);
-        }
+    }
+    if (listener_ != nullptr && news && report != Report::kAlways) {
+        listener_->on_quorum_between_rings(out);
     }
     if (listener_ != nullptr && (news || report == Report::kVotes)) {
         listener_->on_votes(out);

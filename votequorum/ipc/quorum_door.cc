@@ -132,7 +132,8 @@ void QuorumDoor::choose_model(ConnectionId connection, std::uint32_t model, Outb
         clients_[connection].model = model;
     }
     MessageBuilder reply(connection, ClientMessage::Kind::kReply, kReplyModelGetType, kBytes,
-                         out.pool(), known ? CsError::kOk : CsError::kInvalidParam);
+                         out.pool());
+    reply.error(known ? CsError::kOk : CsError::kInvalidParam);
     out.send(reply.u32(24, static_cast<std::uint32_t>(service_.model())).take());
 }
 

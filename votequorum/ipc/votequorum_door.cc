@@ -217,8 +217,8 @@ ClientMessage VotequorumDoor::get_info(ConnectionId connection, NodeId node,
     const NodeId asked = node == totem::kNoNode ? ballot.options().self : node;
     const auto voter = ballot.voters().find(asked);
     if (voter == ballot.voters().end()) {
-        MessageBuilder reply(connection, ClientMessage::Kind::kReply, kReplyGetInfo, kBytes, pool,
-                             CsError::kNotExist);
+        MessageBuilder reply(connection, ClientMessage::Kind::kReply, kReplyGetInfo, kBytes, pool);
+        reply.error(CsError::kNotExist);
         return reply.take();
     }
     const Tally tally = ballot.tally(asked);

@@ -162,8 +162,8 @@ ClientMessage CfgDoor::get_node_addrs(ConnectionId connection, NodeId node, Fram
     const group::NodeFacts* known = facts.find(node == kNoNode ? facts.self : node);
     const std::size_t count = known == nullptr ? 0 : known->addresses.size();
     MessageBuilder reply(connection, ClientMessage::Kind::kReply, kGetNodeAddrsReply,
-                         32 + count * kAddressBytes, pool,
-                         known == nullptr ? CsError::kNotExist : CsError::kOk);
+                         32 + count * kAddressBytes, pool);
+    reply.error(known == nullptr ? CsError::kNotExist : CsError::kOk);
     if (count != 0) {
         reply.u32(24, known->addresses.front().ipv6 ? kFamilyIpv6 : kFamilyIpv4);
         reply.u32(28, static_cast<std::uint32_t>(count));
@@ -198,8 +198,8 @@ ClientMessage CfgDoor::node_status(ConnectionId connection, const StructReader& 
                                    FramePool& pool) const {
     const NodeId node{request.u32(16)};
     if (request.u32(24) != 1) {
-        MessageBuilder refusal(connection, ClientMessage::Kind::kReply, kNodeStatusReply, 32, pool,
-                               CsError::kNotSupported);
+        MessageBuilder refusal(connection, ClientMessage::Kind::kReply, kNodeStatusReply, 32, pool);
+        refusal.error(CsError::kNotSupported);
         return refusal.take();
     }
     const bool member = service_.is_member(node);

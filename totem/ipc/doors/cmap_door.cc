@@ -224,7 +224,8 @@ ClientMessage CmapDoor::get(const Client& client, const StructReader& request, F
     const std::size_t tail =
         with_value ? std::max(std::min<std::uint64_t>(room, kValueMax), value->bytes.size()) : 0;
     MessageBuilder reply(client.connection, ClientMessage::Kind::kReply, kGet, kGetHeadBytes + tail,
-                         pool, error);
+                         pool);
+    reply.error(error);
     if (error == CsError::kOk) {
         reply.u64(24, value->bytes.size()).u8(32, static_cast<std::uint8_t>(value->type));
     }
@@ -247,8 +248,8 @@ void CmapDoor::iter_init(Client& client, const StructReader& request, Outbox& ou
         handle = ++client.last_iteration;
         client.iterations[handle].prefix = prefix;
     }
-    MessageBuilder reply(client.connection, ClientMessage::Kind::kReply, kIterInit, 32, out.pool(),
-                         error);
+    MessageBuilder reply(client.connection, ClientMessage::Kind::kReply, kIterInit, 32, out.pool());
+    reply.error(error);
     out.send(reply.u64(24, handle).take());
 }
 
@@ -261,7 +262,8 @@ void CmapDoor::iter_next(Client& client, const StructReader& request, Outbox& ou
         error = item ? CsError::kOk : CsError::kNoSections;
     }
     MessageBuilder reply(client.connection, ClientMessage::Kind::kReply, kIterNext, kIterNextBytes,
-                         out.pool(), error);
+                         out.pool());
+    reply.error(error);
     if (item) {
         reply.name(24, item->key).u64(288, item->value->bytes.size());
         reply.u8(296, static_cast<std::uint8_t>(item->value->type));
@@ -294,8 +296,8 @@ void CmapDoor::track_add(Client& client, const StructReader& request, Outbox& ou
         client.trackers.push_back(id);
         trackers_[id] = {client.connection, client.map, request.u64(288)};
     }
-    MessageBuilder reply(client.connection, ClientMessage::Kind::kReply, kTrackAdd, 32, out.pool(),
-                         error);
+    MessageBuilder reply(client.connection, ClientMessage::Kind::kReply, kTrackAdd, 32, out.pool());
+    reply.error(error);
     out.send(reply.u64(24, id).take());
 }
 
@@ -324,7 +326,8 @@ void CmapDoor::track_delete(Client& client, const StructReader& request, Outbox&
         trackers_.erase(id);
     }
     MessageBuilder reply(client.connection, ClientMessage::Kind::kReply, kTrackDelete, 32,
-                         out.pool(), own ? CsError::kOk : CsError::kBadHandle);
+                         out.pool());
+    reply.error(own ? CsError::kOk : CsError::kBadHandle);
     out.send(reply.u64(24, instance).take());
 }
 

@@ -69,6 +69,20 @@ Guarantee guarantee_of(std::uint32_t asked) {
     return asked == kGuaranteeSafe ? Guarantee::kSafe : Guarantee::kAgreed;
 }
 
+// What an iteration of this type shows; `group` is there for kOneGroup.
+std::vector<group::CpgTable::Entry> select_entries(std::vector<group::CpgTable::Entry> entries,
+                                                   std::uint32_t type,
+                                                   const std::optional<GroupName>& group) {
+    if (type == kOneGroup) {
+        std::erase_if(entries, [&](const auto& entry) { return entry.group != *group; });
+    } else if (type == kNamesOnly) {
+        const auto same = [](const auto& a, const auto& b) { return a.group == b.group; };
+        entries.erase(std::unique(entries.begin(), entries.end(), same), entries.end());
+        std::ranges::for_each(entries, [](auto& entry) { entry.process = {}; });
+    }
+    return entries;
+}
+
 }  // namespace
 
 CpgDoor::CpgDoor(CpgService& service) : service_(service) { service_.observe(*this); }
@@ -316,11 +330,11 @@ void CpgDoor::on_group_change(const CpgChange& change, Outbox& out) {
         Client* client = address.process.node == service_.self()
                              ? find_local(change.group, address.process.pid)
                              : nullptr;
-        if (client != nullptr && client->state == State::kJoinStarted) {
-            client->state = State::kJoinCompleted;
-            if (client->finalized) {
-                continue;
-            }
+        if (client == nullptr || client->state != State::kJoinStarted) {
+            continue;
+        }
+        client->state = State::kJoinCompleted;
+        if (!client->finalized) {
             auto& listening = listeners_[change.group];
             listening.insert(std::ranges::lower_bound(listening, client->connection),
                              client->connection);
@@ -408,18 +422,11 @@ void CpgDoor::iteration_initialize(Client& client, const StructReader& request, 
         error = CsError::kNoResources;
     } else {
         handle = ++client.last_iteration;
-        auto& entries = client.iterations[handle].entries;
-        entries = service_.table().listing();
-        if (type == kOneGroup) {
-            std::erase_if(entries, [&](const auto& entry) { return entry.group != *group; });
-        } else if (type == kNamesOnly) {
-            const auto same = [](const auto& a, const auto& b) { return a.group == b.group; };
-            entries.erase(std::unique(entries.begin(), entries.end(), same), entries.end());
-            std::ranges::for_each(entries, [](auto& entry) { entry.process = {}; });
-        }
+        client.iterations[handle].entries = select_entries(service_.table().listing(), type, group);
     }
     MessageBuilder reply(client.connection, ClientMessage::Kind::kReply, kIterationInitializeReply,
-                         32, out.pool(), error);
+                         32, out.pool());
+    reply.error(error);
     out.send(reply.u64(24, handle).take());
 }
 
@@ -431,7 +438,8 @@ void CpgDoor::iteration_next(Client& client, const StructReader& request, Outbox
         error = more ? CsError::kOk : CsError::kNoSections;
     }
     MessageBuilder reply(client.connection, ClientMessage::Kind::kReply, kIterationNextReply,
-                         kIterationReplyBytes, out.pool(), error);
+                         kIterationReplyBytes, out.pool());
+    reply.error(error);
     if (error == CsError::kOk) {
         const auto& entry = at->second.entries[at->second.next++];
         put_group(reply, 24, entry.group);

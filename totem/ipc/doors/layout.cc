@@ -9,12 +9,14 @@ namespace totem::ipc {
 
 namespace {
 
+constexpr std::size_t kErrorOffset = 16;
+
 void write_response_header(std::span<std::byte> head, std::uint32_t id, std::size_t size,
                            CsError error) {
     group::StructWriter writer(head);
     writer.u32(0, id);
     writer.u32(8, static_cast<std::uint32_t>(size));
-    writer.u32(16, static_cast<std::uint32_t>(error));
+    writer.u32(kErrorOffset, static_cast<std::uint32_t>(error));
 }
 
 }  // namespace
@@ -47,7 +49,7 @@ std::uint16_t read_name_length(const StructReader& request, std::size_t offset) 
 }
 
 MessageBuilder::MessageBuilder(ConnectionId connection, ClientMessage::Kind kind, std::uint32_t id,
-                               std::size_t size, FramePool& pool, CsError error) {
+                               std::size_t size, FramePool& pool) {
     TOTEM_CHECK(size >= kResponseHeaderBytes);
     const std::size_t in_head = std::min(size, message_.head.size());
     message_.connection = connection;
@@ -57,11 +59,15 @@ MessageBuilder::MessageBuilder(ConnectionId connection, ClientMessage::Kind kind
         message_.body = pool.allocate(size - in_head);
         std::ranges::fill(message_.body.writable(), std::byte{0});
     }
-    write_response_header(message_.head, id, size, error);
+    write_response_header(message_.head, id, size, CsError::kOk);
 }
 
 MessageBuilder& MessageBuilder::ring(std::size_t offset, const RingId& value) {
     return u32(offset, raw(value.representative)).u64(offset + 8, value.seq);
+}
+
+MessageBuilder& MessageBuilder::error(CsError value) {
+    return u32(kErrorOffset, static_cast<std::uint32_t>(value));
 }
 
 MessageBuilder& MessageBuilder::bytes(std::size_t offset, std::span<const std::byte> value) {

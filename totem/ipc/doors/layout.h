@@ -90,8 +90,10 @@ inline constexpr std::uint32_t kNoRequest = 0xFFFFFFFFU;
 class MessageBuilder {
   public:
     MessageBuilder(ConnectionId connection, ClientMessage::Kind kind, std::uint32_t id,
-                   std::size_t size, FramePool& pool, CsError error = CsError::kOk);
+                   std::size_t size, FramePool& pool);
 
+    // The outcome in the header, which is kOk until then.
+    MessageBuilder& error(CsError value);
     template <std::unsigned_integral Number>
     MessageBuilder& put(std::size_t offset, Number value) {
         return bytes(offset, std::as_bytes(std::span(&value, 1)));
