@@ -358,19 +358,24 @@ void Replica::Machine::handle(NodeId sender, const Propose& proposal) {
 
 // ---- promises -----------------------------------------------------------------------------------
 
+// Tells of a promise once it is durable, and catches up meanwhile.
+void Replica::Machine::follow_up_promise(Epoch& epoch) {
+    const bool durable = epoch.promise_stored || TOTEM_MUTANT(promise_before_stored);
+    if (durable && due(epoch.promised)) {
+        say(Promised{epoch.name});
+    }
+    if (!epoch.following) {
+        catch_up();
+    }
+}
+
 void Replica::Machine::promise() {
     if (!epoch_ || !gate() || stage_->conflict.contains(options_.node)) {
         return;
     }
     Epoch& epoch = *epoch_;
     if (epoch.promise_given) {
-        const bool durable = epoch.promise_stored || TOTEM_MUTANT(promise_before_stored);
-        if (durable && due(epoch.promised)) {
-            say(Promised{epoch.name});
-        }
-        if (!epoch.following) {
-            catch_up();
-        }
+        follow_up_promise(epoch);
         return;
     }
     if (!same_votes() || !listed(options_.node)) {

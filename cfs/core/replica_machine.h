@@ -160,6 +160,7 @@ class Replica::Machine {
     [[nodiscard]] bool may_open(const std::vector<NodeId>& nodes) const;
     [[nodiscard]] std::vector<NodeId> missing_founders() const;
     void promise();
+    void follow_up_promise(Epoch& epoch);
     void look_for_another_round();
     void begin_again();
     void open_if_sufficient();

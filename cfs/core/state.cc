@@ -97,13 +97,13 @@ Outcome State::perform(const Operation& operation) {
             } else if constexpr (std::is_same_v<Kind, DiscardChunks>) {
                 parts_.discard(change.node, change.kept);
                 return {Errno::kOk, {}, tree().version()};
-            } else {
+            } else if constexpr (std::is_same_v<Kind, SetLimits>) {
                 const Outcome outcome = tree_.apply(change, author);
-                if constexpr (std::is_same_v<Kind, SetLimits>) {
-                    limits_digest_ = digest_of(tree().limits());
-                    limits_changed_ = true;
-                }
+                limits_digest_ = digest_of(tree().limits());
+                limits_changed_ = true;
                 return outcome;
+            } else {
+                return tree_.apply(change, author);
             }
         },
         operation.change);

@@ -67,28 +67,34 @@ TreeComparison::Problem TreeComparison::take(const TreeView& own, const AskRange
     return std::nullopt;
 }
 
+TreeComparison::Problem TreeComparison::take_shares(const TreeView& own, const Open& open,
+                                                    const RangeIs& is) {
+    const std::vector<InodeRange> shares = shares_of(open.range);
+    if (is.shares.size() != shares.size()) {
+        return bad(open.range);
+    }
+    Summary sum;
+    for (std::size_t i = 0; i < shares.size(); ++i) {
+        if (!possible(shares[i], is.shares[i])) {
+            return bad(open.range);
+        }
+        sum += is.shares[i];
+    }
+    if (sum != open.theirs) {
+        return bad(open.range);
+    }
+    for (std::size_t i = 0; i < shares.size(); ++i) {
+        classify(own, shares[i], is.shares[i]);
+    }
+    return std::nullopt;
+}
+
 TreeComparison::Problem TreeComparison::take(const TreeView& own, const Open& open,
                                              const RangeIs& is) {
-    Summary sum;
     if (open.theirs.inodes > kListedMax) {
-        const std::vector<InodeRange> shares = shares_of(open.range);
-        if (is.shares.size() != shares.size()) {
-            return bad(open.range);
-        }
-        for (std::size_t i = 0; i < shares.size(); ++i) {
-            if (!possible(shares[i], is.shares[i])) {
-                return bad(open.range);
-            }
-            sum += is.shares[i];
-        }
-        if (sum != open.theirs) {
-            return bad(open.range);
-        }
-        for (std::size_t i = 0; i < shares.size(); ++i) {
-            classify(own, shares[i], is.shares[i]);
-        }
-        return std::nullopt;
+        return take_shares(own, open, is);
     }
+    Summary sum;
     for (const Listed& listed : is.listed) {
         if (listed.inode < open.range.from || !(listed.inode < open.range.to) ||
             listed.size > kFileBytesCeiling) {

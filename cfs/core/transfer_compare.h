@@ -45,6 +45,7 @@ class TreeComparison {
 
     void classify(const TreeView& own, const InodeRange& range, const Summary& theirs);
     [[nodiscard]] Problem take(const TreeView& own, const Open& open, const RangeIs& is);
+    [[nodiscard]] Problem take_shares(const TreeView& own, const Open& open, const RangeIs& is);
     void compare(const TreeView& own, const InodeRange& range, const std::vector<Listed>& listed);
 
     std::map<Inode, Open> waiting_;  // by the first inode

@@ -157,8 +157,9 @@ Image TransferReceiver::image() const {
     TOTEM_CHECK(done());
     Image image;
     image.entries = entries_.entries();
-    if (!TOTEM_MUTANT(old_files_kept_in_transfer)) {
-        image.gone = comparison_.gone();
+    image.gone = comparison_.gone();
+    if (TOTEM_MUTANT(old_files_kept_in_transfer)) {
+        image.gone.clear();
     }
     image.limits = limits_;
     rest_.put_into(image);

@@ -4,6 +4,26 @@
 
 namespace cfs {
 
+namespace {
+
+// Those in one directory of a node, if it is that of a type of guests.
+void add_guests(const TreeView& view, const EntryRef& node, const EntryRef& directory,
+                std::vector<Guest>& found) {
+    const auto type = guest_type(directory->name);
+    if (!type || !directory->is_directory()) {
+        return;
+    }
+    view.visit_children(directory->inode, {}, [&](const EntryRef& file) {
+        const auto id = guest_id(file->name);
+        if (id && !file->is_directory()) {
+            found.push_back({*id, *type, node->name, file});
+        }
+        return true;
+    });
+}
+
+}  // namespace
+
 EntryRef TreeView::find(Inode inode) const {
     const EntryRef* found = by_inode_.find(inode);
     return found != nullptr ? *found : nullptr;
@@ -78,26 +98,14 @@ std::vector<Guest> TreeView::guests() const {
     if (!nodes) {
         return found;
     }
-    const auto in_type = [&](const EntryRef& node, const EntryRef& directory) {
-        const auto type = guest_type(directory->name);
-        if (!type || !directory->is_directory()) {
-            return;
+    visit_children(nodes->inode, {}, [&](const EntryRef& node) {
+        if (!is_node_name(node->name)) {
+            return true;
         }
-        visit_children(directory->inode, {}, [&](const EntryRef& file) {
-            const auto id = guest_id(file->name);
-            if (id && !file->is_directory()) {
-                found.push_back({*id, *type, node->name, file});
-            }
+        visit_children(node->inode, {}, [&](const EntryRef& directory) {
+            add_guests(*this, node, directory, found);
             return true;
         });
-    };
-    visit_children(nodes->inode, {}, [&](const EntryRef& node) {
-        if (is_node_name(node->name)) {
-            visit_children(node->inode, {}, [&](const EntryRef& directory) {
-                in_type(node, directory);
-                return true;
-            });
-        }
         return true;
     });
     std::sort(found.begin(), found.end(),

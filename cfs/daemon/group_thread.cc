@@ -47,13 +47,6 @@ Voting voting_of(const client::Cluster& cluster) {
     return voting;
 }
 
-template <typename Time>
-void sooner(std::optional<Time>& first, const std::optional<Time>& other) {
-    if (other && (!first || *other < *first)) {
-        first = other;
-    }
-}
-
 }  // namespace
 
 GroupThread::GroupThread(Options options, Around around)
@@ -142,11 +135,10 @@ void GroupThread::run() {
 void GroupThread::wait() {
     const Instant now = clock_now();
     std::optional<Instant> wake = now + kRoundAtLeast;
-    sooner(wake, member_wake_);
-    sooner(wake, watch_wake_);
-    sooner(wake, transport_.wake_at());
-    sooner(wake, host_config_.wake_at());
-    sooner(wake, status_log_.wake_at());
+    for (const auto& at : {member_wake_, watch_wake_, transport_.wake_at(), host_config_.wake_at(),
+                           status_log_.wake_at()}) {
+        wake = totem::earlier(wake, at);
+    }
     const auto left = std::max(*wake - now, totem::Duration{0});
     timespec time{};
     time.tv_sec = std::chrono::duration_cast<std::chrono::seconds>(left).count();

@@ -73,8 +73,9 @@ void on_symlink(fuse_req_t request, const char* /*target*/, fuse_ino_t /*parent*
     fuse_reply_err(request, EPERM);
 }
 
+// NOLINTNEXTLINE(readability-function-size): the parameters are libfuse's
 void on_rename(fuse_req_t request, fuse_ino_t parent, const char* name, fuse_ino_t new_parent,
-               const char* new_name, unsigned flags) {  // NOLINT(readability-function-size)
+               const char* new_name, unsigned flags) {
     server_of(request).rename(request, {KernelInode{parent}, name},
                               {KernelInode{new_parent}, new_name}, flags);
 }
@@ -98,8 +99,9 @@ void on_read(fuse_req_t request, fuse_ino_t /*inode*/, std::size_t size, off_t o
     server_of(request).read(request, handle_of(info), size, static_cast<std::uint64_t>(offset));
 }
 
+// NOLINTNEXTLINE(readability-function-size): the parameters are libfuse's
 void on_write(fuse_req_t request, fuse_ino_t /*inode*/, const char* data, std::size_t size,
-              off_t offset, fuse_file_info* info) {  // NOLINT(readability-function-size)
+              off_t offset, fuse_file_info* info) {
     server_of(request).write(request, handle_of(info), std::as_bytes(std::span(data, size)),
                              static_cast<std::uint64_t>(offset));
 }

@@ -55,10 +55,8 @@ void PathVersions::on_published(const TreeView& before, const TreeView& after,
         if (was && (!is || is->parent != was->parent || is->name != was->name)) {
             on_entry(before, *was);
         }
-        if (was && !is) {
-            if (const auto guest = guest_of(before, *was)) {
-                guest_.erase(*guest);
-            }
+        if (const auto gone = was && !is ? guest_of(before, *was) : std::nullopt) {
+            guest_.erase(*gone);
         }
     }
 }

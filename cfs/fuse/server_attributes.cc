@@ -1,4 +1,5 @@
 // Requests about attributes: lookup, stat, chmod, chown, truncate, utimens, statfs.
+#include <algorithm>
 #include <cerrno>
 
 #include "cfs/fuse/refusal.h"
@@ -205,11 +206,10 @@ void Server::set_attributes(fuse_req_t request, KernelInode inode, const struct 
 
 void Server::change_attributes(Ticket ticket, const EntryRef& entry, std::vector<Wish> wishes) {
     const auto decided = [this, ticket, inode = entry->inode](const std::vector<Done>& all) {
-        for (const Done& done : all) {
-            if (const int error = errno_of(done); error != 0) {
-                pending_.answer_error(ticket, error);
-                return;
-            }
+        const auto failed = std::ranges::find_if(all, errno_of);
+        if (failed != all.end()) {
+            pending_.answer_error(ticket, errno_of(*failed));
+            return;
         }
         pending_.answer(
             ticket, [&](fuse_req_t request) { answer_attributes(request, to_kernel(inode), {}); });

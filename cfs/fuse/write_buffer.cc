@@ -126,17 +126,20 @@ void WriteBuffer::finished(bool keep) {
 std::vector<Ranges> WriteBuffer::parts(const WrittenRanges& ranges) {
     std::vector<Ranges> parts(1);
     std::size_t room = kOperationDataMax;
+    // Gives how many of the bytes had room in one part.
+    const auto add = [&](std::uint64_t offset, std::span<const std::byte> bytes) {
+        if (room == 0 || parts.back().size() == kRangesPerPart) {
+            parts.emplace_back();
+            room = kOperationDataMax;
+        }
+        const std::size_t now = std::min(room, bytes.size());
+        parts.back().push_back({offset, bytes.first(now)});
+        room -= now;
+        return now;
+    };
     for (const auto& [offset, bytes] : ranges) {
-        std::size_t done = 0;
-        while (done < bytes.size()) {
-            if (room == 0 || parts.back().size() == kRangesPerPart) {
-                parts.emplace_back();
-                room = kOperationDataMax;
-            }
-            const std::size_t now = std::min(room, bytes.size() - done);
-            parts.back().push_back({offset + done, std::span(bytes).subspan(done, now)});
-            done += now;
-            room -= now;
+        for (std::size_t done = 0; done < bytes.size();) {
+            done += add(offset + done, std::span(bytes).subspan(done));
         }
     }
     return parts;

@@ -127,18 +127,20 @@ bool read_aside(Database& database, std::uint64_t id, Aside& aside, std::string&
     while (file.step()) {
         const std::uint64_t row = file.number();
         AsideEntry kept{file.text(), nullptr};
-        if (!file.is_null()) {
-            Entry entry;
-            std::uint64_t size = 0;
-            std::vector<BlockRef> blocks;
-            const bool good = read_entry(file, entry, size) && read_content(database, row, blocks);
-            if (!good || !Content::well_formed(size, blocks)) {
-                problem = "what was put aside of " + kept.path + " is damaged";
-                return false;
-            }
-            entry.content = Content(size, std::move(blocks));
-            kept.entry = sealed(std::move(entry));
+        if (file.is_null()) {
+            aside.entries.push_back(std::move(kept));
+            continue;
         }
+        Entry entry;
+        std::uint64_t size = 0;
+        std::vector<BlockRef> blocks;
+        const bool good = read_entry(file, entry, size) && read_content(database, row, blocks);
+        if (!good || !Content::well_formed(size, blocks)) {
+            problem = "what was put aside of " + kept.path + " is damaged";
+            return false;
+        }
+        entry.content = Content(size, std::move(blocks));
+        kept.entry = sealed(std::move(entry));
         aside.entries.push_back(std::move(kept));
     }
     return !record.failed() && !file.failed();
