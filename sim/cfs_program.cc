@@ -273,22 +273,27 @@ void CfsProgram::watch_adoption(const Where& where, std::uint64_t epoch) {
 
 // ---- callers ------------------------------------------------------------------------------------
 
+// The kernel must be told of all that differs between the readers' tree and the next.
+void CfsProgram::check_forgotten() {
+    std::vector<cfs::Changed> changes;
+    cfs::compare_trees(*readers_tree_, member_->replica().snapshot(), changes);
+    for (const cfs::Changed& change : changes) {
+        if (!forgotten(change, effects_.replica.changed)) {
+            recorder_->report(
+                {"file-order", "S4",
+                 "the kernel keeps what it had of inode " + std::to_string(raw(change.inode)),
+                 where_});
+        }
+    }
+}
+
 // Readers have the tree that was handed to them last, as in cfsd, whatever the state is by now. How
 // far that brings them is read off the tree itself: refusals change none, so these are seen as soon
 // as they are there. A state from the disk may be older than what readers keep.
 void CfsProgram::show(bool published) {
     const cfs::Replica& replica = member_->replica();
     if (published) {
-        std::vector<cfs::Changed> changes;
-        cfs::compare_trees(*readers_tree_, replica.snapshot(), changes);
-        for (const cfs::Changed& change : changes) {
-            if (!forgotten(change, effects_.replica.changed)) {
-                recorder_->report(
-                    {"file-order", "S4",
-                     "the kernel keeps what it had of inode " + std::to_string(raw(change.inode)),
-                     where_});
-            }
-        }
+        check_forgotten();
         readers_tree_ = replica.shared_snapshot();
     }
     const FilePlace now = last_of(replica.state());

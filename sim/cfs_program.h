@@ -66,6 +66,7 @@ class CfsProgram final : public Program {
     void watch_state(const Where& where);
     void watch_adoption(const Where& where, std::uint64_t epoch);
     void answer(const Where& where, const cfs::Answer& answer);
+    void check_forgotten();
     void show(bool published);
     void look_around(const Where& where, std::uint32_t caller);
     void let_callers_act(const Where& where);

@@ -40,6 +40,31 @@ bool possible(std::size_t state, std::size_t kind, std::size_t fate) {
     return row.find("itm"[fate]) != std::string::npos;
 }
 
+std::string transitions_from(const Coverage& coverage, std::size_t state) {
+    std::string out;
+    for (std::size_t j = 0; j < Coverage::kStates; ++j) {
+        if (const auto count = coverage.transitions.at(state).at(j); count != 0) {
+            out += std::string(" ") + kStateNames.at(state) + ">" + kStateNames.at(j) + "=" +
+                   std::to_string(count);
+        }
+    }
+    return out;
+}
+
+std::string inputs_in(const Coverage& coverage, std::size_t state) {
+    std::string out;
+    for (std::size_t j = 0; j < Coverage::kInputs; ++j) {
+        out += std::string(" ") + kInputNames.at(j) + "=" +
+               std::to_string(coverage.inputs.at(state).at(j));
+        if (j < Coverage::kKinds) {
+            const auto& fate = coverage.fates.at(state).at(j);
+            out += "(" + std::to_string(fate[0]) + "/" + std::to_string(fate[1]) + "/" +
+                   std::to_string(fate[2]) + ")";
+        }
+    }
+    return out;
+}
+
 }  // namespace
 
 void Coverage::add(const Coverage& other) {
@@ -63,12 +88,7 @@ void Coverage::add(const Coverage& other) {
 std::string Coverage::text() const {
     std::string out = "transitions:";
     for (std::size_t i = 0; i < kStates; ++i) {
-        for (std::size_t j = 0; j < kStates; ++j) {
-            if (const auto count = transitions.at(i).at(j); count != 0) {
-                out += std::string(" ") + kStateNames.at(i) + ">" + kStateNames.at(j) + "=" +
-                       std::to_string(count);
-            }
-        }
+        out += transitions_from(*this, i);
     }
     out += "\ngather reasons:";
     for (std::size_t i = 0; i < kReasons; ++i) {
@@ -76,14 +96,7 @@ std::string Coverage::text() const {
     }
     for (std::size_t i = 0; i < kStates; ++i) {
         out += std::string("\ninputs in ") + kStateNames.at(i) + ":";
-        for (std::size_t j = 0; j < kInputs; ++j) {
-            out += std::string(" ") + kInputNames.at(j) + "=" + std::to_string(inputs.at(i).at(j));
-            if (j < kKinds) {
-                const auto& fate = fates.at(i).at(j);
-                out += "(" + std::to_string(fate[0]) + "/" + std::to_string(fate[1]) + "/" +
-                       std::to_string(fate[2]) + ")";
-            }
-        }
+        out += inputs_in(*this, i);
     }
     return out;
 }

@@ -162,19 +162,22 @@ void PacketNetwork::change_pair(const Fault& fault, std::int32_t sign, Pair& lin
 
 void PacketNetwork::change(const Fault& fault, std::int32_t sign) {
     for (std::uint32_t from = 0; from < nodes_; ++from) {
-        if (fault.kind == FaultKind::kBandwidth && (fault.from & mask_of(from)) != 0) {
-            interfaces_[from] = sign > 0 ? Interface{fault.value, fault.extra, {}} : Interface{};
-        }
+        change_from(fault, sign, from);
     }
-    every_pair([&](std::uint32_t from, std::uint32_t to) {
+}
+
+void PacketNetwork::change_from(const Fault& fault, std::int32_t sign, std::uint32_t from) {
+    if (fault.kind == FaultKind::kBandwidth && (fault.from & mask_of(from)) != 0) {
+        interfaces_[from] = sign > 0 ? Interface{fault.value, fault.extra, {}} : Interface{};
+    }
+    for (std::uint32_t to = 0; to < nodes_; ++to) {
         const bool forth = (fault.from & mask_of(from)) != 0 && (fault.to & mask_of(to)) != 0;
         const bool back = fault.kind == FaultKind::kCut && fault.value == 1 &&
                           (fault.from & mask_of(to)) != 0 && (fault.to & mask_of(from)) != 0;
         if (from != to && (forth || back)) {
             change_pair(fault, sign, pair(from, to));
         }
-        return true;
-    });
+    }
 }
 
 void PacketNetwork::begin(const Fault& fault) { change(fault, 1); }

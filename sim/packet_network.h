@@ -82,7 +82,7 @@ class PacketNetwork {
     }
     // Whether `holds` is true of each (from, to); ends with the first of which it is not.
     template <typename Holds>
-    bool every_pair(const Holds& holds) const {
+    [[nodiscard]] bool every_pair(const Holds& holds) const {
         for (std::uint32_t place = 0; place < nodes_ * nodes_; ++place) {
             if (!holds(place / nodes_, place % nodes_)) {
                 return false;
@@ -91,6 +91,7 @@ class PacketNetwork {
         return true;
     }
     void change(const Fault& fault, std::int32_t sign);
+    void change_from(const Fault& fault, std::int32_t sign, std::uint32_t from);
     void change_pair(const Fault& fault, std::int32_t sign, Pair& link) const;
     // False: the interface's queue is full and the frame is gone.
     bool queue(Instant now, std::uint32_t from, std::size_t bytes, Duration& delay);

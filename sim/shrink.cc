@@ -60,18 +60,7 @@ class Shrinker {
     // Leaves out ever smaller parts of the list until no single fault can go.
     void drop_faults() {
         for (std::size_t part = std::max<std::size_t>(best_.schedule.size() / 2, 1);;) {
-            bool smaller = false;
-            for (std::size_t at = 0; at < best_.schedule.size();) {
-                Scenario next = best_;
-                const auto begin = next.schedule.begin() + static_cast<std::ptrdiff_t>(at);
-                const auto count = std::min(part, best_.schedule.size() - at);
-                next.schedule.erase(begin, begin + static_cast<std::ptrdiff_t>(count));
-                if (accept(std::move(next))) {
-                    smaller = true;
-                } else {
-                    at += part;
-                }
-            }
+            const bool smaller = drop_parts(part);
             if (part == 1 && !smaller) {
                 return;
             }
@@ -81,26 +70,48 @@ class Shrinker {
 
     // Rounder times, shorter faults, fewer nodes, smaller values.
     void simplify_faults() {
-        const auto change = [this](std::size_t at, const std::function<void(Fault&)>& edit) {
-            Scenario next = best_;
-            edit(next.schedule[at]);
-            if (next.schedule[at] != best_.schedule[at]) {
-                accept(std::move(next));
-            }
-        };
         for (std::size_t i = 0; i < best_.schedule.size(); ++i) {
             change(i, [](Fault& f) { f.extra = 0; });
             change(i, [](Fault& f) { f.lasts /= 2; });
-            for (std::uint32_t node = 0; node < best_.options.nodes; ++node) {
-                change(i, [node](Fault& f) { f.from &= ~mask_of(node); });
-                change(i, [node](Fault& f) { f.to &= ~mask_of(node); });
-            }
+            spare_nodes(i);
         }
     }
 
     [[nodiscard]] const Scenario& best() const { return best_; }
 
   private:
+    void change(std::size_t at, const std::function<void(Fault&)>& edit) {
+        Scenario next = best_;
+        edit(next.schedule[at]);
+        if (next.schedule[at] != best_.schedule[at]) {
+            accept(std::move(next));
+        }
+    }
+
+    void spare_nodes(std::size_t at) {
+        for (std::uint32_t node = 0; node < best_.options.nodes; ++node) {
+            change(at, [node](Fault& f) { f.from &= ~mask_of(node); });
+            change(at, [node](Fault& f) { f.to &= ~mask_of(node); });
+        }
+    }
+
+    // Tries to do without each run of `part` faults; whether one could go.
+    bool drop_parts(std::size_t part) {
+        bool smaller = false;
+        for (std::size_t at = 0; at < best_.schedule.size();) {
+            Scenario next = best_;
+            const auto begin = next.schedule.begin() + static_cast<std::ptrdiff_t>(at);
+            const auto count = std::min(part, best_.schedule.size() - at);
+            next.schedule.erase(begin, begin + static_cast<std::ptrdiff_t>(count));
+            if (accept(std::move(next))) {
+                smaller = true;
+            } else {
+                at += part;
+            }
+        }
+        return smaller;
+    }
+
     bool accept(Scenario next) {
         if (verdict(next) != target_) {
             return false;

@@ -18,6 +18,16 @@ using totem::group::ServiceId;
 
 ServiceId service_of(client::Door door) { return static_cast<ServiceId>(door); }
 
+// Nobody listens: connecting fails at once, and nothing else can be under way.
+void turn_away(Instant now, ClientProcess& process) {
+    while (const ClientProcess::Item* item = process.for_daemon(now)) {
+        if (item->what == ClientProcess::Asks::kOpen) {
+            process.opened(now, item->door, false);
+        }
+        process.taken(now);
+    }
+}
+
 }  // namespace
 
 DaemonState SimNode::daemon_state() const {
@@ -56,13 +66,7 @@ void SimNode::on_client(Instant now, std::uint32_t client) {
 void SimNode::serve(Instant now, std::uint32_t client) {
     ClientProcess& process = *clients_.at(client);
     if (!alive()) {
-        // Nobody listens: connecting fails at once, and nothing else can be under way.
-        while (const ClientProcess::Item* item = process.for_daemon(now)) {
-            if (item->what == ClientProcess::Asks::kOpen) {
-                process.opened(now, item->door, false);
-            }
-            process.taken(now);
-        }
+        turn_away(now, process);
         return;
     }
     while (alive() && !paused()) {

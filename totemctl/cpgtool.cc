@@ -84,6 +84,7 @@ std::string text_of(const std::vector<GroupProcess>& processes, const NodeAddres
                          : processes_text(processes, addresses, wish.format);
     }
     std::vector<std::string> names;
+    names.reserve(processes.size());
     for (const GroupProcess& process : processes) {
         names.push_back(wish.json ? escaped(process.group) : process.group);
     }

@@ -16,9 +16,9 @@ std::string name_text(const std::string& group, const GroupFormat& format) {
 }
 
 const std::vector<std::string>& addresses_of(const NodeAddresses& addresses, totem::NodeId node) {
-    static const std::vector<std::string> kNone;
+    static const std::vector<std::string> none;
     const auto found = addresses.find(node);
-    return found == addresses.end() ? kNone : found->second;
+    return found == addresses.end() ? none : found->second;
 }
 
 std::string process_row(const GroupProcess& process, const NodeAddresses& addresses) {
@@ -47,8 +47,9 @@ std::string processes_text(const std::vector<GroupProcess>& processes,
     const std::string* group = nullptr;
     for (const GroupProcess& process : processes) {
         if (!table) {
-            text += name_text(process.group, format) + between + std::to_string(process.pid) +
-                    between + std::to_string(totem::raw(process.node)) + '\n';
+            text += name_text(process.group, format) + format.delimiter +
+                    std::to_string(process.pid) + format.delimiter +
+                    std::to_string(totem::raw(process.node)) + '\n';
             continue;
         }
         if (group == nullptr || *group != process.group) {

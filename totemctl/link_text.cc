@@ -61,6 +61,37 @@ std::string lines(const Links& links, std::size_t link) {
     return text;
 }
 
+std::string node_links_text(const Links& links, const corosync_cfg_node_status_v1& node) {
+    const std::string arrow = is_knet(links) ? "->" : "";
+    std::string text;
+    for (std::size_t link = 0; link < CFG_MAX_LINKS; ++link) {
+        const auto& status = node.link_status[link];
+        if (status.enabled != 0) {
+            text += "   LINK: " + std::to_string(link) + ' ' + transport_of(links, link) + " (" +
+                    status.src_ipaddr + arrow + status.dst_ipaddr + ") enabled" +
+                    (status.connected != 0 ? " connected" : "") +
+                    (status.dynconnected != 0 ? " dynconnected" : "") +
+                    " mtu: " + std::to_string(status.mtu) + '\n';
+        }
+    }
+    return text;
+}
+
+nlohmann::ordered_json node_links_json(const corosync_cfg_node_status_v1& node) {
+    nlohmann::ordered_json links = nlohmann::ordered_json::array();
+    for (std::size_t link = 0; link < CFG_MAX_LINKS; ++link) {
+        const auto& status = node.link_status[link];
+        if (status.enabled != 0) {
+            links.push_back({{"link", link},
+                             {"from", status.src_ipaddr},
+                             {"to", status.dst_ipaddr},
+                             {"connected", status.connected != 0},
+                             {"mtu", status.mtu}});
+        }
+    }
+    return links;
+}
+
 }  // namespace
 
 std::string links_text(const Links& links, bool brief) {
@@ -79,7 +110,6 @@ std::string links_text(const Links& links, bool brief) {
 }
 
 std::string nodes_text(const Links& links) {
-    const std::string arrow = is_knet(links) ? "->" : "";
     std::string text = heading(links);
     for (const auto& node : links.nodes) {
         if (node.reachable == 0 || is_self(links, node)) {
@@ -88,17 +118,7 @@ std::string nodes_text(const Links& links) {
         text += "nodeid: " + std::to_string(node.nodeid) + " reachable" +
                 (node.remote != 0 ? " remote" : "") + (node.external != 0 ? " external" : "") +
                 '\n';
-        for (std::size_t link = 0; link < CFG_MAX_LINKS; ++link) {
-            const auto& status = node.link_status[link];
-            if (status.enabled != 0) {
-                text += "   LINK: " + std::to_string(link) + ' ' + transport_of(links, link) +
-                        " (" + status.src_ipaddr + arrow + status.dst_ipaddr + ") enabled" +
-                        (status.connected != 0 ? " connected" : "") +
-                        (status.dynconnected != 0 ? " dynconnected" : "") +
-                        " mtu: " + std::to_string(status.mtu) + '\n';
-            }
-        }
-        text += '\n';
+        text += node_links_text(links, node) + '\n';
     }
     return text;
 }
@@ -106,21 +126,10 @@ std::string nodes_text(const Links& links) {
 nlohmann::ordered_json links_json(const Links& links) {
     nlohmann::ordered_json nodes = nlohmann::ordered_json::array();
     for (const auto& node : links.nodes) {
-        nlohmann::ordered_json its_links = nlohmann::ordered_json::array();
-        for (std::size_t link = 0; link < CFG_MAX_LINKS; ++link) {
-            const auto& status = node.link_status[link];
-            if (status.enabled != 0) {
-                its_links.push_back({{"link", link},
-                                     {"from", status.src_ipaddr},
-                                     {"to", status.dst_ipaddr},
-                                     {"connected", status.connected != 0},
-                                     {"mtu", status.mtu}});
-            }
-        }
         nodes.push_back({{"node_id", node.nodeid},
                          {"local", is_self(links, node)},
                          {"reachable", node.reachable != 0},
-                         {"links", its_links}});
+                         {"links", node_links_json(node)}});
     }
     return {{"node_id", totem::raw(links.self)}, {"transport", links.transport}, {"nodes", nodes}};
 }

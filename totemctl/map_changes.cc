@@ -10,6 +10,7 @@ namespace totemctl {
 
 namespace {
 
+// NOLINTNEXTLINE(readability-function-size): the parameters are libcmap's
 void on_change(cmap_handle_t /*map*/, cmap_track_handle_t /*track*/, std::int32_t event,
                const char* key, cmap_notify_value now, cmap_notify_value before, void* see) {
     const bool deleted = event == CMAP_TRACK_DELETE;

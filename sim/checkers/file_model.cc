@@ -5,6 +5,7 @@
 #include <iterator>
 #include <regex>
 #include <span>
+#include <string_view>
 #include <variant>
 
 namespace sim {
@@ -14,11 +15,11 @@ namespace {
 using cfs::Errno;
 using Path = FileModel::Path;
 
-const Path kLocks = "/priv/lock";
+constexpr std::string_view kLocks = "/priv/lock";
 
 Path directory_of(const Path& path) { return path.substr(0, path.rfind('/')); }
 bool is_lock(const Path& path) { return path != kLocks && directory_of(path) == kLocks; }
-bool among_locks(const Path& path) { return path.starts_with(kLocks + "/"); }
+bool among_locks(const Path& path) { return path.starts_with(Path(kLocks) + "/"); }
 
 // Shown in the root and never stored (cfs.md section 5; docs/mount.md).
 bool is_view(const Path& path) {
@@ -30,12 +31,12 @@ bool is_view(const Path& path) {
 
 // The number of the guest whose configuration this is; empty: of none (cfs.md section 4.1).
 std::string guest_of(const Path& path) {
-    static const std::regex kGuest(
+    static const std::regex guest(
         "/nodes/[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?/(qemu-server|lxc|openvz)/"
         "([1-9][0-9]*)\\.conf");
     std::smatch match;
-    return path.starts_with("/nodes/") && std::regex_match(path, match, kGuest) ? match[3].str()
-                                                                                : std::string();
+    return path.starts_with("/nodes/") && std::regex_match(path, match, guest) ? match[3].str()
+                                                                               : std::string();
 }
 
 // Null when there is none.

@@ -209,18 +209,17 @@ void Groups::on(const GroupRing& event) {
 
 void Groups::on(const Settled& event) {
     for (std::uint32_t group = 0; group < 2; ++group) {
-        std::vector<GroupMember> expected;
-        for (const auto& [name, client] : clients_) {
-            if (client.alive && name.client % 2 == group &&
-                (event.members & mask_of(name.node)) != 0) {
-                expected.push_back(client.self);
-            }
-        }
-        check_settled(event, expected);
+        check_settled(event, group);
     }
 }
 
-void Groups::check_settled(const Settled& event, const std::vector<GroupMember>& expected) {
+void Groups::check_settled(const Settled& event, std::uint32_t group) {
+    std::vector<GroupMember> expected;
+    for (const auto& [name, client] : clients_) {
+        if (client.alive && name.client % 2 == group && (event.members & mask_of(name.node)) != 0) {
+            expected.push_back(client.self);
+        }
+    }
     for (const auto& [name, client] : clients_) {
         if (!client.alive || !contains(expected, client.self) || client.view == expected) {
             continue;

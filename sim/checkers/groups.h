@@ -75,7 +75,7 @@ class Groups : public Checker {
     };
     void check_number(const GroupHeard& event, const Said& said, std::uint64_t& last);
     void follow(const GroupWhere& at, Client& client, std::uint64_t item, bool message);
-    void check_settled(const Settled& event, const std::vector<GroupMember>& expected);
+    void check_settled(const Settled& event, std::uint32_t group);
     // `place` is a message, or the beginning of the ring.
     void compare_view(const GroupWhere& at, const Client& client, std::uint64_t place);
 
