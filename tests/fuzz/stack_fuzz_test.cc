@@ -16,7 +16,7 @@
 
 #include "tests/fuzz/stack_pair.h"
 #include "tests/support/frames.h"
-#include "tests/totem/ipc/doors/fake_outbox.h"
+#include "tests/totem/api/fake_outbox.h"
 #include "totem/group/messages.h"
 
 namespace {

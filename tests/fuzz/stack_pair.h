@@ -16,19 +16,19 @@
 #include <vector>
 
 #include "tests/support/frames.h"
+#include "totem/api/cfg_door.h"
+#include "totem/api/cmap_door.h"
+#include "totem/api/cpg_door.h"
 #include "totem/core/codec.h"
 #include "totem/group/cfg_service.h"
 #include "totem/group/cmap_service.h"
 #include "totem/group/cmap_store.h"
 #include "totem/group/cpg_service.h"
 #include "totem/group/stack.h"
-#include "totem/ipc/doors/cfg_door.h"
-#include "totem/ipc/doors/cmap_door.h"
-#include "totem/ipc/doors/cpg_door.h"
+#include "votequorum/api/quorum_door.h"
+#include "votequorum/api/votequorum_door.h"
 #include "votequorum/core/quorum_service.h"
 #include "votequorum/core/service.h"
-#include "votequorum/ipc/quorum_door.h"
-#include "votequorum/ipc/votequorum_door.h"
 
 namespace fuzz {
 

@@ -37,11 +37,9 @@ const std::vector<Room>& rooms() {
         {"totem/config", {"totem/core"}, true},
         {"totem/group", {"totem/core"}, true},
         {"votequorum/core", {"totem/core", "totem/group"}, true},
-        {"totem/client", {"totem/core", "totem/group", "totem/ipc/doors", "votequorum/ipc"}, true},
-        {"totem/ipc/doors", {"totem/core", "totem/group"}, true},
-        {"votequorum/ipc",
-         {"totem/core", "totem/group", "votequorum/core", "totem/ipc/doors"},
-         true},
+        {"totem/client", {"totem/core", "totem/group", "totem/api", "votequorum/api"}, true},
+        {"totem/api", {"totem/core", "totem/group"}, true},
+        {"votequorum/api", {"totem/core", "totem/group", "votequorum/core", "totem/api"}, true},
         {"totem/host", {"totem/config"}},
         {"totem/process", {"totem/core", "totem/config"}},
         {"cfs/core", {"totem/core", "totem/client"}, true},
@@ -51,18 +49,18 @@ const std::vector<Room>& rooms() {
          {"totem/core", "totem/config", "totem/process", "totem/client", "totem/ipc", "cfs/core",
           "cfs/store", "cfs/fuse"}},
         {"totem/net", {"totem/core"}},
-        {"totem/ipc", {"totem/core", "totem/group", "totem/client", "totem/ipc/doors"}},
+        {"totem/ipc", {"totem/core", "totem/group", "totem/client", "totem/api"}},
         {"totem/daemon",
          {"totem/core", "totem/group", "totem/config", "totem/host", "totem/process", "totem/net",
-          "totem/ipc", "totem/ipc/doors", "totem/client", "votequorum/core", "votequorum/ipc"}},
+          "totem/ipc", "totem/api", "totem/client", "votequorum/core", "votequorum/api"}},
         {"totemctl/engine", {"totem/core", "totem/host"}},
         {"totemctl", {"totem/core", "totem/net", "totemctl/engine"}},
         {"pvecm", {"totem/core", "totem/config", "totem/host", "totem/net", "totemctl/engine"}},
         // The simulator runs cores only; sealing is the one shell it borrows, for its sealed
         // profile.
         {"sim",
-         {"totem/core", "totem/group", "totem/client", "totem/config", "totem/ipc/doors",
-          "totem/net", "votequorum/core", "votequorum/ipc", "cfs/core"}},
+         {"totem/core", "totem/group", "totem/client", "totem/config", "totem/api", "totem/net",
+          "votequorum/core", "votequorum/api", "cfs/core"}},
     };
     return kRooms;
 }

@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-#include "tests/totem/ipc/doors/fake_outbox.h"
+#include "tests/totem/api/fake_outbox.h"
 #include "votequorum/core/service.h"
 
 namespace votequorum_test {

@@ -3,8 +3,8 @@
 #include <gtest/gtest.h>
 
 #include "tests/votequorum/cluster.h"
-#include "votequorum/ipc/quorum_door.h"
-#include "votequorum/ipc/votequorum_door.h"
+#include "votequorum/api/quorum_door.h"
+#include "votequorum/api/votequorum_door.h"
 
 namespace {
 

@@ -6,7 +6,7 @@
 
 #include <fmt/format.h>
 
-#include "totem/ipc/doors/cmap_door.h"
+#include "totem/api/cmap_door.h"
 
 namespace totem::daemon {
 

@@ -14,11 +14,11 @@
 #include <string_view>
 #include <vector>
 
+#include "totem/api/cmap_door.h"
 #include "totem/core/stats.h"
 #include "totem/daemon/client_statistics.h"
 #include "totem/group/cmap_store.h"
 #include "totem/group/stack.h"
-#include "totem/ipc/doors/cmap_door.h"
 #include "totem/net/udp_link.h"
 
 namespace totem::daemon {

@@ -1,7 +1,4 @@
-# The doors of local clients: pure translators below doors/, and libqb's server that carries their bytes.
-if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/doors/CMakeLists.txt)
-    add_subdirectory(doors)
-endif()
+# libqb's server and client transport: they carry the bytes of local clients.
 quorate_shell(totem_ipc
     byte_ring.cc client_transport.cc clients_counting.cc clients_lending.cc clients_receiving.cc clients_sending.cc clients_thread.cc
     clients_watching.cc doorbell.cc lent_set.cc lost_memory.cc poll_loop.cc server.cc

@@ -8,10 +8,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "totem/api/layout.h"
 #include "totem/group/cpg_types.h"
 #include "totem/group/struct_io.h"
 #include "totem/ipc/descriptors.h"
-#include "totem/ipc/doors/layout.h"
 
 namespace totem::ipc {
 

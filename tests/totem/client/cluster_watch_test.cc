@@ -7,8 +7,8 @@
 #include <gtest/gtest.h>
 
 #include "tests/totem/client/daemons.h"
-#include "totem/ipc/doors/cmap_door.h"
-#include "votequorum/ipc/votequorum_door.h"
+#include "totem/api/cmap_door.h"
+#include "votequorum/api/votequorum_door.h"
 
 namespace {
 

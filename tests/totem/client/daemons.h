@@ -8,12 +8,12 @@
 #include <utility>
 #include <vector>
 
-#include "tests/totem/ipc/doors/fake_outbox.h"
+#include "tests/totem/api/fake_outbox.h"
+#include "totem/api/cpg_door.h"
 #include "totem/client/group_client.h"
 #include "totem/group/cpg_service.h"
-#include "totem/ipc/doors/cpg_door.h"
+#include "votequorum/api/quorum_door.h"
 #include "votequorum/core/service.h"
-#include "votequorum/ipc/quorum_door.h"
 
 namespace client_test {
 

@@ -1,7 +1,7 @@
 // runtime.members.* and the comparison of configuration versions (wire.md 6.4, config.md 14).
 #include "totem/group/cmap_service.h"
 
-#include "tests/totem/ipc/doors/fake_outbox.h"
+#include "tests/totem/api/fake_outbox.h"
 
 namespace totem::group {
 namespace cmap_service_test {

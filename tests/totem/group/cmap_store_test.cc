@@ -3,7 +3,7 @@
 
 #include <map>
 
-#include "tests/totem/ipc/doors/fake_outbox.h"
+#include "tests/totem/api/fake_outbox.h"
 
 namespace totem::group {
 namespace {

@@ -9,7 +9,7 @@
 #include <memory>
 #include <set>
 
-#include "tests/totem/ipc/doors/fake_outbox.h"
+#include "tests/totem/api/fake_outbox.h"
 #include "totem/group/cpg_service.h"
 
 namespace totem::group {

@@ -2,7 +2,7 @@
 // what others send, also of members that are not ours.
 #include "totem/group/cpg_service.h"
 
-#include "tests/totem/ipc/doors/fake_outbox.h"
+#include "tests/totem/api/fake_outbox.h"
 
 namespace totem::group {
 namespace {

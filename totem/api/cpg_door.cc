@@ -1,11 +1,11 @@
-#include "totem/ipc/doors/cpg_door.h"
+#include "totem/api/cpg_door.h"
 
 #include <algorithm>
 #include <array>
 #include <utility>
 
+#include "totem/api/cpg_events.h"
 #include "totem/core/check.h"
-#include "totem/ipc/doors/cpg_events.h"
 
 namespace totem::ipc {
 

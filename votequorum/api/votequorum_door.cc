@@ -1,11 +1,11 @@
-#include "votequorum/ipc/votequorum_door.h"
+#include "votequorum/api/votequorum_door.h"
 
 #include <algorithm>
 #include <array>
 #include <limits>
 
-#include "totem/ipc/doors/layout.h"
-#include "votequorum/ipc/tracking.h"
+#include "totem/api/layout.h"
+#include "votequorum/api/tracking.h"
 
 namespace votequorum {
 

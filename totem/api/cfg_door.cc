@@ -1,4 +1,4 @@
-#include "totem/ipc/doors/cfg_door.h"
+#include "totem/api/cfg_door.h"
 
 #include <algorithm>
 #include <array>

@@ -12,9 +12,9 @@
 #include <span>
 #include <vector>
 
+#include "totem/api/layout.h"
 #include "totem/group/cfg_service.h"
 #include "totem/group/cmap_store.h"
-#include "totem/ipc/doors/layout.h"
 
 namespace totem::ipc {
 

@@ -1,4 +1,4 @@
-#include "totem/ipc/doors/cmap_door.h"
+#include "totem/api/cmap_door.h"
 
 #include <algorithm>
 #include <array>

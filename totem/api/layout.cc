@@ -1,4 +1,4 @@
-#include "totem/ipc/doors/layout.h"
+#include "totem/api/layout.h"
 
 #include <algorithm>
 #include <utility>

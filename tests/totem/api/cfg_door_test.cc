@@ -1,8 +1,8 @@
 // The bytes of every cfg request, reply and event (ipc.md 8), the question of a shutdown, and what
 // a hostile client sends.
-#include "totem/ipc/doors/cfg_door.h"
+#include "totem/api/cfg_door.h"
 
-#include "tests/totem/ipc/doors/fake_outbox.h"
+#include "tests/totem/api/fake_outbox.h"
 
 namespace cfg_door_test {
 

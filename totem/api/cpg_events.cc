@@ -1,4 +1,4 @@
-#include "totem/ipc/doors/cpg_events.h"
+#include "totem/api/cpg_events.h"
 
 #include <array>
 

@@ -11,8 +11,8 @@
 #include <span>
 #include <vector>
 
+#include "totem/api/layout.h"
 #include "totem/group/cpg_service.h"
-#include "totem/ipc/doors/layout.h"
 
 namespace totem::ipc {
 

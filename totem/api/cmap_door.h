@@ -15,8 +15,8 @@
 #include <string_view>
 #include <vector>
 
+#include "totem/api/layout.h"
 #include "totem/group/cmap_store.h"
-#include "totem/ipc/doors/layout.h"
 
 namespace totem::ipc {
 

@@ -2,9 +2,9 @@
 // sends.
 //
 // Expected codes are those that corosync 3.1.7 gave to the same requests.
-#include "totem/ipc/doors/cmap_door.h"
+#include "totem/api/cmap_door.h"
 
-#include "tests/totem/ipc/doors/fake_outbox.h"
+#include "tests/totem/api/fake_outbox.h"
 
 namespace cmap_door_test {
 

@@ -9,9 +9,9 @@
 #include <gtest/gtest.h>
 
 #include "tests/support/allocations.h"
-#include "tests/totem/ipc/doors/fake_outbox.h"
+#include "tests/totem/api/fake_outbox.h"
+#include "totem/api/cpg_door.h"
 #include "totem/group/stack.h"
-#include "totem/ipc/doors/cpg_door.h"
 
 namespace {
 

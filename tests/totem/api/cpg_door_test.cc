@@ -1,7 +1,7 @@
 // The bytes of every cpg request, reply and event (ipc.md 7), and what a hostile client can send.
-#include "totem/ipc/doors/cpg_door.h"
+#include "totem/api/cpg_door.h"
 
-#include "tests/totem/ipc/doors/fake_outbox.h"
+#include "tests/totem/api/fake_outbox.h"
 
 namespace cpg_door_test {
 

@@ -7,8 +7,8 @@
 #include <cstdint>
 #include <span>
 
+#include "totem/api/layout.h"
 #include "totem/group/cpg_types.h"
-#include "totem/ipc/doors/layout.h"
 
 namespace totem::ipc {
 

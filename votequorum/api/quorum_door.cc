@@ -1,11 +1,11 @@
-#include "votequorum/ipc/quorum_door.h"
+#include "votequorum/api/quorum_door.h"
 
 #include <string>
 #include <vector>
 
+#include "totem/api/layout.h"
 #include "totem/core/mutant.h"
-#include "totem/ipc/doors/layout.h"
-#include "votequorum/ipc/tracking.h"
+#include "votequorum/api/tracking.h"
 
 namespace votequorum {
 
