@@ -50,7 +50,7 @@ const std::vector<Room>& rooms() {
           "cfs/store", "cfs/fuse"}},
         {"totem/net", {"totem/core"}},
         {"totem/ipc", {"totem/core", "totem/group", "totem/client", "totem/api"}},
-        {"totem/daemon",
+        {"totemd",
          {"totem/core", "totem/group", "totem/config", "totem/host", "totem/process", "totem/net",
           "totem/ipc", "totem/api", "totem/client", "votequorum/core", "votequorum/api"}},
         {"totemctl/engine", {"totem/core", "totem/host"}},
@@ -80,7 +80,7 @@ std::vector<Source> sources() {
     std::vector<Source> found;
     const fs::path root = QUORATE_SOURCE_DIR;
     for (const std::string folder :
-         {"totem", "votequorum", "cfs", "totemctl", "pvecm", "sim", "tests", "bench"}) {
+         {"totem", "totemd", "votequorum", "cfs", "totemctl", "pvecm", "sim", "tests", "bench"}) {
         if (!fs::exists(root / folder)) {
             continue;
         }

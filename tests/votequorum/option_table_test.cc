@@ -17,7 +17,7 @@
 
 #include "tests/votequorum/explorer.h"
 #include "totem/config/examine.h"
-#include "totem/daemon/services.h"
+#include "totemd/services.h"
 
 namespace {
 

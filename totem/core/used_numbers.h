@@ -3,7 +3,7 @@
 // Three things know of them, and any of them may be wrong. The ring id file may be lost, of another
 // node, or an earlier state of itself. What one life notes for the next one of the same boot is
 // gone with the power: the daemon keeps it in memory that outlives the process
-// (totem/daemon/ring_number_memo.h), the simulator in its node. The wall clock may be set back.
+// (totemd/state/ring_number_memo.h), the simulator in its node. The wall clock may be set back.
 // What is believed is decided here, for both.
 //
 // Source: properties.md M1, M2, E2.7; docs/protocol.md, "Start, and ring numbers".

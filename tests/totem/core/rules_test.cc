@@ -246,7 +246,7 @@ TEST(RingNumbers, ADamagedFileIsStartedOverAboveWhatWasUsed) {
 
 // ---- timers -------------------------------------------------------------------------------------
 
-// The daemon and the simulator ask the same rule (tests/totem/daemon/ring_number_memo_test.cc has
+// The daemon and the simulator ask the same rule (tests/totemd/ring_number_memo_test.cc has
 // the daemon's memory around it).
 TEST(UsedNumbers, WithinABootALifeBeginsRightAboveTheLastOne) {
     constexpr std::uint64_t kClock = 1'700'000'000'000;

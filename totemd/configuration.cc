@@ -1,0 +1,165 @@
+#include "totemd/configuration.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <filesystem>
+#include <iterator>
+#include <optional>
+#include <span>
+#include <sys/stat.h>
+#include <system_error>
+#include <utility>
+
+#include "totem/config/examine.h"
+#include "totem/config/load.h"
+#include "totem/config/reload.h"
+#include "totem/host/facts.h"
+#include "totem/net/packet_seal.h"
+#include "totem/process/read_file.h"
+#include "totemd/exit_codes.h"
+
+namespace totem::daemon {
+
+namespace {
+
+std::string cannot_read(const std::string& file, int code) {
+    return "Can't read file " + file + ": " + process::read_file_problem(code);
+}
+
+void add_uidgid(config::UidGidResult parsed, config::LoadResult& loaded) {
+    std::ranges::move(parsed.problems, std::back_inserter(loaded.problems));
+    for (auto* config : {&loaded.config, &loaded.draft}) {
+        if (*config) {
+            std::ranges::copy(parsed.uidgid, std::back_inserter((*config)->uidgid));
+        }
+    }
+}
+
+// Returns what could not be read, one line each: whom it would allow is not allowed.
+std::vector<std::string> add_uidgid_files(const std::string& path, config::LoadResult& loaded) {
+    const std::filesystem::path directory = std::filesystem::path(path).parent_path() / "uidgid.d";
+    std::error_code problem;
+    std::error_code ignored;
+    std::vector<std::filesystem::path> files;
+    for (std::filesystem::directory_iterator at(directory, problem), end; at != end;
+         at.increment(problem)) {
+        if (!at->is_directory(ignored)) {
+            files.push_back(at->path());
+        }
+    }
+    std::vector<std::string> unread;
+    if (problem && problem != std::errc::no_such_file_or_directory) {
+        unread.push_back("Can't read directory " + directory.string() + ": " + problem.message());
+    }
+    std::ranges::sort(files);
+    for (const auto& file : files) {
+        const auto text = process::read_file(file.string());
+        if (!text) {
+            unread.push_back(cannot_read(file.string(), text.error()));
+            continue;
+        }
+        add_uidgid(config::parse_uidgid(*text, file.string()), loaded);
+    }
+    return unread;
+}
+
+// Several daemons on one host may have the same file.
+void move_below(const std::string& root, config::ClusterConfig& cluster) {
+    const auto move = [&root](std::string& path) {
+        if (!path.empty() && !root.empty()) {
+            path.insert(0, path.front() == '/' ? root : root + '/');
+        }
+    };
+    move(cluster.totem.keyfile);
+    move(cluster.system.state_dir);
+    const auto move_log = [&move](config::LogTarget& target) {
+        if (target.logfile) {
+            move(*target.logfile);
+        }
+    };
+    move_log(cluster.logging.target);
+    for (config::LogSubsystem& subsystem : cluster.logging.subsystems) {
+        move_log(subsystem.target);
+    }
+}
+
+}  // namespace
+
+Result<Configuration, ConfigurationErrors> load_configuration(const ConfigurationSource& source) {
+    const auto text = process::read_file(source.path);
+    if (!text) {
+        return Unexpected{
+            ConfigurationErrors{{cannot_read(source.path, text.error())}, {}, kExitConfiguration}};
+    }
+    config::LoadResult loaded = config::parse(*text, source.path);
+    std::vector<std::string> unread = add_uidgid_files(source.path, loaded);
+    const auto& readable = loaded.config ? loaded.config : loaded.draft;
+    config::HostFacts facts = readable ? host::facts_for(*readable) : config::HostFacts{};
+
+    config::ResolveOptions options;
+    options.seal_bytes = net::kSealBytes;
+    options.local_node = source.local_node;
+    config::Verdict verdict = config::examine(std::move(loaded), facts, options);
+    std::vector<std::string> warnings = std::move(unread);
+    std::ranges::transform(
+        verdict.warnings, std::back_inserter(warnings),
+        [](const config::Warning& warning) { return config::to_string(warning); });
+    if (!verdict.config || !verdict.resolved) {
+        ConfigurationErrors errors;
+        errors.exit_code = config::exit_code(verdict.problems);
+        errors.warnings = std::move(warnings);
+        for (const config::Problem& problem : verdict.problems) {
+            errors.lines.push_back(config::to_string(problem));
+        }
+        return Unexpected{std::move(errors)};
+    }
+    move_below(source.root, *verdict.config);
+    return Configuration{std::move(*verdict.config), std::move(*verdict.resolved), std::move(facts),
+                         options, std::move(warnings)};
+}
+
+Result<net::ClusterKey, std::string> cluster_key(const config::ClusterConfig& cluster,
+                                                 const std::string& default_file) {
+    const config::TotemConfig& totem = cluster.totem;
+    if (totem.keyfile.empty() && !totem.key.empty()) {
+        struct stat status {};
+        if (::stat(cluster.file.c_str(), &status) != 0) {
+            return Unexpected{cannot_read(cluster.file, errno)};
+        }
+        if (const std::string exposed = net::exposure(cluster.file, status); !exposed.empty()) {
+            return Unexpected{"File " + cluster.file + " holds totem.key and " + exposed};
+        }
+        return net::ClusterKey(std::as_bytes(std::span(totem.key)), totem.cluster_name);
+    }
+    auto material = net::load_key_file(totem.keyfile.empty() ? default_file : totem.keyfile);
+    if (!material) {
+        return Unexpected{material.error().text};
+    }
+    return net::ClusterKey(std::as_const(*material).bytes(), totem.cluster_name);
+}
+
+Result<Reloaded, ConfigurationErrors> reload_configuration(const Configuration& running,
+                                                           const ConfigurationSource& source) {
+    auto wanted = load_configuration(source);
+    if (!wanted) {
+        return Unexpected{wanted.error()};
+    }
+    config::ReloadPlan plan = config::plan_reload({running.cluster, running.resolved},
+                                                  wanted->cluster, wanted->facts, wanted->options);
+    if (!plan.errors.empty()) {
+        return Unexpected{ConfigurationErrors{std::move(plan.errors), {}, kExitConfiguration}};
+    }
+    Reloaded reloaded{std::move(*wanted), std::nullopt, std::move(plan.notices)};
+    reloaded.configuration.cluster = std::move(plan.next.cluster);
+    reloaded.configuration.resolved = std::move(plan.next.resolved);
+    if (reloaded.configuration.resolved.secauth) {
+        auto key = cluster_key(reloaded.configuration.cluster, source.key_path);
+        if (!key) {
+            return Unexpected{ConfigurationErrors{{key.error()}, {}, kExitConfiguration}};
+        }
+        reloaded.key = std::move(*key);
+    }
+    return reloaded;
+}
+
+}  // namespace totem::daemon

@@ -1,0 +1,477 @@
+#include "totemd/daemon.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <csignal>
+#include <sys/random.h>
+#include <system_error>
+#include <unistd.h>
+#include <utility>
+
+#include <boost/asio/post.hpp>
+#include <fmt/format.h>
+
+#include "totem/core/stats.h"
+#include "totem/process/last_words.h"
+#include "totem/process/read_file.h"
+#include "totemd/exit_codes.h"
+#include "totemd/link_config.h"
+#include "totemd/preflight.h"
+#include "totemd/report/notice_text.h"
+
+namespace totem::daemon {
+
+namespace {
+
+// How long a stop waits for the clients' connections to close, and then for others to hear that
+// this node's processes left their groups. Meanwhile this node is a member that does its part.
+constexpr std::chrono::milliseconds kCloseClients{2000};
+constexpr std::chrono::milliseconds kLeaveGroups{1000};
+constexpr std::chrono::milliseconds kLookAgain{5};
+// A client that reads nothing for so long is named in the log.
+constexpr std::chrono::milliseconds kNameClientsAfter{1000};
+// How often those who follow counters are told, as corosync does.
+constexpr std::chrono::milliseconds kCountersEvery{1500};
+// However long threads, disks or the resolver take.
+constexpr std::chrono::seconds kEndAtMost{10};
+
+RingConfig with_seed(RingConfig ring) {
+    static_cast<void>(!::getrandom(&ring.seed, sizeof ring.seed, 0));
+    return ring;
+}
+
+Severity severity_of(ipc::LogLevel level) {
+    switch (level) {
+        case ipc::LogLevel::kError:
+            return Severity::kError;
+        case ipc::LogLevel::kWarning:
+            return Severity::kWarning;
+        case ipc::LogLevel::kNotice:
+            return Severity::kNotice;
+        case ipc::LogLevel::kInfo:
+            return Severity::kInfo;
+        case ipc::LogLevel::kDebug:
+            break;
+    }
+    return Severity::kDebug;
+}
+
+}  // namespace
+
+Daemon::Daemon(CommandLine command_line, Configuration configuration, Log& log)
+    : command_line_(std::move(command_line)),
+      configuration_(std::move(configuration)),
+      log_(log),
+      services_(configuration_),
+      stack_(with_seed(configuration_.resolved.ring), pool_, traces_for_log() | traces_to_record()),
+      statistics_(stack_, link_),
+      resources_(
+          services_.map(),
+          [](const std::string& path) {
+              const auto text = process::read_file(path);
+              return text ? *text : std::string();
+          },
+          [this](const std::string& text) { say(Severity::kWarning, "MON", text); }),
+      server_(server_options()),
+      link_(io_, ready_, pool_),
+      driver_({io_, ready_, pool_, stack_, link_, server_, *this}, configuration_.resolved.self),
+      ring_watch_(io_, stack_.node(),
+                  [this](const std::string& text) { say(Severity::kNotice, "TOTEM", text); }),
+      link_watch_(io_, link_,
+                  [this](const std::string& text) { say(Severity::kWarning, "TOTEM", text); }),
+      id_watch_(io_, configuration_.resolved.self,
+                [this](const std::string& why) { give_up_id(why); }),
+      signals_(io_),
+      counters_timer_(io_),
+      slow_work_(io_, [this](const std::string& text) { say(Severity::kWarning, "MAIN", text); }),
+      reloader_(io_, configuration_, source_of(command_line_),
+                [this](std::uint32_t token, Reloader::Outcome& outcome) {
+                    finish_reload(token, outcome);
+                }) {
+    entrance_->io = &io_;
+    services_.add_to(stack_);
+    services_.cmap_door().set_stats(statistics_);
+    process::LastWords::set_evidence([this] { return flight_recorder_.lines(now()); });
+}
+
+Daemon::~Daemon() {
+    process::LastWords::set_evidence({});
+    {
+        const std::lock_guard lock(entrance_->mutex);
+        entrance_->io = nullptr;
+    }
+    link_.close();
+}
+
+ipc::ServerOptions Daemon::server_options() {
+    ipc::ServerOptions options;
+    options.services = services_.doors();
+    options.name_suffix = command_line_.door_suffix();
+    options.lend = true;
+    options.lend_to = [this](int fd, bool wait) {
+        if (wait) {
+            return ready_.add_guest(fd);
+        }
+        ready_.remove_guest(fd);
+        return true;
+    };
+    options.query = [this](group::ConnectionId connection, std::span<const std::byte> request) {
+        return driver_.query({connection, request});
+    };
+    options.named_after = kNameClientsAfter;
+    options.on_counters = [this](const ipc::ClientCounters& counters) {
+        statistics_.clients().on_counters(counters);
+    };
+    options.log = [this](ipc::LogLevel level, std::string_view subsystem, const std::string& text) {
+        log_.write(severity_of(level), subsystem, text);
+    };
+    process::Scheduling wish = scheduling_of(configuration_.cluster.system);
+    wish.below = 1;
+    options.on_thread_start = [wish] {
+        process::become_helper("totemd-clients");
+        static_cast<void>(process::set_scheduling(wish));
+    };
+    return options;
+}
+
+std::string Daemon::state_directory() const {
+    return daemon::state_directory(command_line_, configuration_);
+}
+
+void Daemon::say(Severity severity, std::string_view subsystem, std::string_view text) {
+    log_.write(severity, subsystem, text);
+}
+
+// ---- start
+// ------------------------------------------------------------------------------------------
+
+std::optional<Failure> Daemon::open() {
+    for (const auto step : {&Daemon::open_seal, &Daemon::open_ring_id, &Daemon::open_votes,
+                            &Daemon::open_link, &Daemon::open_doors}) {
+        if (auto failure = (this->*step)()) {
+            return failure;
+        }
+    }
+    return std::nullopt;
+}
+
+std::optional<Failure> Daemon::open_seal() {
+    if (!configuration_.resolved.secauth) {
+        return std::nullopt;
+    }
+    auto key = cluster_key(configuration_.cluster, command_line_.key_path());
+    if (!key) {
+        return Failure{key.error(), kExitConfiguration};
+    }
+    keys_.add(std::move(*key));
+    services_.start_with_key(keys_.newest());
+    seal_ = std::make_unique<net::PacketSeal>(
+        net::PacketSeal::Config{configuration_.resolved.self, true}, keys_.copies(services_.keys()),
+        pool_, net::system_random());
+    seal_->set_nodes(node_ids(configuration_.resolved));
+    return std::nullopt;
+}
+
+std::optional<Failure> Daemon::open_link() {
+    const config::ResolvedConfig& resolved = configuration_.resolved;
+    say(Severity::kNotice, "TOTEM",
+        resolved.transport == config::Transport::kUdp ? "Initializing transport (UDP/IP Multicast)."
+                                                      : "Initializing transport (UDP/IP Unicast).");
+    if (seal_) {
+        say(Severity::kNotice, "TOTEM", "secauth: on: every frame is sealed (libsodium AEAD)");
+    }
+    const auto opened =
+        link_.open(link_config(configuration_), driver_.link_listener(), seal_.get());
+    if (!opened) {
+        return Failure{opened.error().text, kExitTotem};
+    }
+    on_link_change(link_.up());
+    return std::nullopt;
+}
+
+std::optional<Failure> Daemon::open_doors() {
+    const auto started = server_.start();
+    if (!started) {
+        return Failure{started.error(), kExitServices};
+    }
+    if (services_.votes()) {
+        say(Severity::kNotice, "QUORUM", "Using quorum provider corosync_votequorum");
+    }
+    tell_of_services("loaded", true);
+    say(Severity::kInfo, "TOTEM",
+        fmt::format("Configured link number {}: local addr: {}, port={}",
+                    static_cast<unsigned>(configuration_.resolved.link.number),
+                    configuration_.resolved.link.local.to_string(),
+                    configuration_.resolved.link.port));
+    tell_of_peers({});
+    return std::nullopt;
+}
+
+void Daemon::tell_of_services(std::string_view what, bool numbers) {
+    for (const LogLine& line : service_lines(what, services_.votes(), numbers)) {
+        say(line.severity, line.subsystem, line.text);
+    }
+}
+
+int Daemon::run() {
+    for (const int signal : {SIGTERM, SIGINT, SIGQUIT, SIGHUP, SIGUSR2}) {
+        signals_.add(signal);
+    }
+    wait_for_signal();
+    // Last, so that the threads that have been started do not inherit it.
+    say(Severity::kInfo, "MAIN",
+        process::set_scheduling(scheduling_of(configuration_.cluster.system)));
+    ring_watch_.configure(configuration_.resolved.timers);
+    link_watch_.start();
+    if (!seal_) {  // a sealed ring keeps its members, and no replayed frame may end a start (C3)
+        id_watch_.start(configuration_.resolved.ring.token +
+                        configuration_.resolved.ring.consensus);
+    }
+    watch_counters();
+    driver_.input(Input(Start{stored_ring_seq_}));
+    if (!stopping_) {
+        driver_.run();
+    }
+    leave();
+    return exit_status_;
+}
+
+// ---- what the driver tells
+// --------------------------------------------------------------------------
+
+void Daemon::on_notice(const group::Notice& notice) {
+    for (const LogLine& line : notice_limit_.lines(std::chrono::steady_clock::now(), notice)) {
+        say(line.severity, line.subsystem, line.text);
+    }
+    if (notice.kind == group::Notice::Kind::kMalformedRequest) {
+        statistics_.clients().count_invalid(
+            group::ConnectionId{static_cast<std::uint32_t>(notice.a)});
+    }
+    if (notice.kind == group::Notice::Kind::kQuorumGained) {
+        id_watch_.on_quorum();
+    }
+    if (notice.kind == group::Notice::Kind::kMembershipFormed) {
+        std::vector<NodeId> failed = notice.others;
+        std::erase_if(failed, [this](NodeId node) { return announced_leave_.contains(node); });
+        announced_leave_.clear();
+        if (!failed.empty()) {
+            say(Severity::kNotice, "TOTEM",
+                "Failed to receive the leave message. failed: " + to_string(failed));
+        }
+    }
+}
+
+void Daemon::on_trace(const Trace& trace) {
+    flight_recorder_.add(now(), trace);
+    id_watch_.on_trace(trace);
+    if (trace.kind == TraceKind::kLeft) {
+        announced_leave_.insert(trace.peer);
+    } else if (trace.kind == TraceKind::kRequested) {
+        ring_watch_.on_requested(trace.a);
+    } else if (trace.kind == TraceKind::kPaused) {
+        const Duration late{static_cast<Duration::rep>(trace.a)};
+        const auto end = std::chrono::system_clock::now();
+        const auto deadline = end - late;
+        statistics_.on_pause(end, late);
+        const std::string text = pause_report_.on_pause(
+            {now(), late, Duration{static_cast<Duration::rep>(trace.b)}, deadline});
+        if (!text.empty()) {
+            say(Severity::kWarning, "MAIN", text);
+        }
+    } else if (trace.kind == TraceKind::kState && static_cast<State>(trace.b) == State::kGather) {
+        const std::string text = forming_report_.on_gather(
+            now(), static_cast<GatherReason>(trace.c), stack_.node().stats());
+        if (!text.empty()) {
+            say(Severity::kWarning, "MAIN", text);
+        }
+    }
+    if (const auto line = notice_limit_.line(std::chrono::steady_clock::now(), trace,
+                                             configuration_.resolved.ring)) {
+        say(line->severity, line->subsystem, line->text);
+    }
+}
+
+void Daemon::on_link_change(bool up) {
+    say(up ? Severity::kNotice : Severity::kWarning, "TOTEM",
+        fmt::format("The network interface [{}] is now {}.",
+                    configuration_.resolved.link.local.to_string(), up ? "up" : "down"));
+}
+
+void Daemon::on_seal_event(const net::SealEvent& event) {
+    const LogLine line = to_line(event);
+    say(line.severity, line.subsystem, line.text);
+}
+
+void Daemon::on_stranger(NodeId node, const net::IpAddress& source) {
+    const std::string who = source.to_string();
+    if (node == configuration_.resolved.ring.self) {
+        id_watch_.on_claim(source);
+        say(Severity::kError, "TOTEM",
+            fmt::format("Another node ({}) uses the id of this node, {}: give each its own nodeid",
+                        who, raw(node)));
+    } else {
+        const auto& nodes = configuration_.resolved.nodes;
+        const bool listed =
+            std::ranges::find(nodes, node, &config::ResolvedNode::id) != nodes.end();
+        say(Severity::kWarning, "TOTEM",
+            fmt::format("Frames from {} name node {}, which {} in the nodelist: dropped", who,
+                        raw(node), listed ? "has another address" : "is not"));
+    }
+}
+
+void Daemon::before_effects() {
+    memo_->use(stack_.node().ring_number_used());
+    services_.refresh_keys();
+    if (const auto access = services_.changed_access()) {
+        server_.set_access(*access);
+    }
+    if (statistics_.clients().take_news()) {
+        services_.counters_changed();
+    }
+    if (services_.owes_step()) {
+        reply(0, 0);
+    }
+    if (services_.state_asked_for()) {
+        dump_state();
+    }
+    for (const group::ConnectionId connection : services_.cmap_door().take_overwhelmed()) {
+        server_.lose(connection);
+    }
+}
+
+void Daemon::watch_counters() {
+    counters_timer_.expires_after(kCountersEvery);
+    counters_timer_.async_wait([this](const boost::system::error_code& error) {
+        if (error) {
+            return;
+        }
+        services_.counters_changed();
+        resources_.look(std::chrono::system_clock::now());
+        if (services_.owes_step()) {
+            reply(0, 0);
+        }
+        watch_counters();
+    });
+}
+
+void Daemon::on_ready() { process::notify_systemd("READY=1\n"); }
+
+void Daemon::on_host_request(const group::HostRequest& request) {
+    switch (request.kind) {
+        case group::HostRequest::Kind::kStop:
+            stop(request.exit_status);
+            break;
+        case group::HostRequest::Kind::kReload:
+            start_reload(request.token);
+            break;
+        case group::HostRequest::Kind::kReopenLogs:
+            reopen_logs(request.token);
+            break;
+        case group::HostRequest::Kind::kForceGather:
+            driver_.input(Input(ForceGather{}));
+            break;
+        case group::HostRequest::Kind::kUseKeys:
+            say(Severity::kNotice, "TOTEM", keys_.use(services_.keys(), *seal_));
+            break;
+        case group::HostRequest::Kind::kKeepVotes:
+            votes_->persist(request.votes);
+            break;
+    }
+}
+
+void Daemon::reply(std::uint32_t token, std::uint32_t error) {
+    driver_.input(group::HostReply{token, error});
+}
+
+// ---- signals
+// ----------------------------------------------------------------------------------------
+
+void Daemon::wait_for_signal() {
+    signals_.async_wait([this](const boost::system::error_code& error, int signal) {
+        if (!error) {
+            on_signal(signal);
+            wait_for_signal();
+        }
+    });
+}
+
+void Daemon::on_signal(int signal) {
+    if (signal == SIGHUP) {
+        reopen_logs(std::nullopt);
+    } else if (signal == SIGUSR2) {
+        dump_state();
+    } else if (!stopping_) {
+        say(Severity::kNotice, "MAIN", "Node was shut down by a signal");
+        stop(0);
+    }
+}
+
+void Daemon::dump_state() {
+    for (const auto& lines : {state_text(stack_, link_, pool_), flight_recorder_.lines(now())}) {
+        for (const std::string& line : lines) {
+            say(Severity::kNotice, "MAIN", line);
+        }
+    }
+}
+
+// ---- end
+// --------------------------------------------------------------------------------------------
+
+void Daemon::give_up_id(const std::string& why) {
+    say(Severity::kError, "MAIN", why);
+    link_.close();  // a leave message would be taken for the other one's
+    stop(kExitConfiguration);
+}
+
+void Daemon::stop(int exit_status) {
+    if (!stopping_) {
+        stopping_ = true;
+        exit_status_ = exit_status;
+        driver_.quit();
+    }
+}
+
+void Daemon::run_until(std::chrono::milliseconds limit, const std::function<bool()>& done) {
+    if (done()) {
+        return;
+    }
+    boost::asio::steady_timer timer(io_, kLookAgain);
+    const std::function<void(const boost::system::error_code&)> look = [&](const auto& error) {
+        if (!error && done()) {
+            driver_.quit();
+        } else if (!error) {
+            timer.expires_after(kLookAgain);
+            timer.async_wait(look);
+        }
+    };
+    timer.async_wait(look);
+    driver_.run(now() + limit);
+    timer.cancel();
+    io_.poll();
+}
+
+void Daemon::leave() {
+    stopping_ = true;
+    process::end_within(kEndAtMost, exit_status_);
+    process::notify_systemd("STOPPING=1\n");
+    say(Severity::kNotice, "SERV", "Unloading all Corosync service engines.");
+    server_.withdraw();
+    run_until(kCloseClients, [this] { return server_.ended() && services_.groups_left(); });
+    if (!server_.ended()) {
+        say(Severity::kError, "MAIN",
+            "The connections of clients do not close: leaving all the same");
+    }
+    driver_.take_last_requests();
+    services_.give_up_votes();
+    reply(0, 0);
+    run_until(kLeaveGroups,
+              [this] { return services_.groups_left() && services_.votes_given_up(); });
+    driver_.input(Input(Leave{}));
+    driver_.perform();
+    link_.close();
+    tell_of_services("unloaded", false);
+    ring_ids_.reset();
+    votes_.reset();
+}
+
+}  // namespace totem::daemon

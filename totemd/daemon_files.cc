@@ -1,0 +1,244 @@
+// Daemon, the half that has to do with files while the ring turns: the ring id, the configuration
+// anew, log files. Other threads touch them; what hangs is named in the log.
+#include <algorithm>
+#include <chrono>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <boost/asio/post.hpp>
+#include <fmt/format.h>
+
+#include "totem/config/reload.h"
+#include "totemd/daemon.h"
+#include "totemd/exit_codes.h"
+#include "totemd/link_config.h"
+#include "totemd/preflight.h"
+
+namespace totem::daemon {
+
+namespace {
+
+constexpr const char* kOpeningLogs = "opening the log files";
+
+std::vector<std::string> addresses_only_in(const std::vector<config::ResolvedNode>& nodes,
+                                           const std::vector<config::ResolvedNode>& others) {
+    std::vector<std::string> addresses;
+    for (const config::ResolvedNode& node : nodes) {
+        if (std::ranges::find(others, node.address, &config::ResolvedNode::address) ==
+            others.end()) {
+            addresses.push_back(node.address.to_string());
+        }
+    }
+    return addresses;
+}
+
+}  // namespace
+
+// ---- ring id
+// ----------------------------------------------------------------------------------------
+
+std::optional<Failure> Daemon::open_ring_id() {
+    const std::string directory = state_directory();
+    if (std::string problem = state_directory_problem(directory); !problem.empty()) {
+        return Failure{std::move(problem), kExitStateDirectory};
+    }
+    const NodeId self = configuration_.resolved.self;
+    const NumberFile file = ring_id_file(directory, self);
+    const auto stored = read_number(file);
+    if (!stored) {
+        return Failure{stored.error(), kExitRingId};
+    }
+    memo_ = std::make_unique<RingNumberMemo>(command_line_.ring_number_path(self));
+    const auto clock = std::chrono::duration_cast<std::chrono::milliseconds>(
+        std::chrono::system_clock::now().time_since_epoch());
+    stored_ring_seq_ = memo_->numbers().begin(*stored, static_cast<std::uint64_t>(clock.count()));
+    if (*stored == 0) {
+        say(Severity::kInfo, "TOTEM",
+            fmt::format("No ring id file in {}: starting from {:x}", directory, stored_ring_seq_));
+    }
+    if (!RingNumbers::plausible(*stored)) {
+        say(Severity::kWarning, "TOTEM",
+            fmt::format("{} is damaged: it holds ring number {:x}, which no cluster reaches. "
+                        "Starting from {:x}",
+                        file.path(), *stored, stored_ring_seq_));
+    }
+    ring_ids_ =
+        std::make_unique<NumberStore>(file, [this](std::uint64_t seq, const std::string& problem) {
+            boost::asio::post(io_, [this, seq, problem] { on_persisted(seq, problem); });
+        });
+    return std::nullopt;
+}
+
+std::string Daemon::storing() const {
+    return "storing the ring id in " +
+           ring_id_file(state_directory(), configuration_.resolved.self).path();
+}
+
+void Daemon::on_persist(std::uint64_t ring_seq) {
+    asked_ring_seq_ = ring_seq;
+    memo_->bound_asked(ring_seq);
+    slow_work_.begin(storing());
+    ring_ids_->persist(ring_seq);
+}
+
+void Daemon::on_persisted(std::uint64_t seq, const std::string& problem) {
+    if (!problem.empty() || seq == asked_ring_seq_) {
+        slow_work_.end(storing());
+    }
+    if (problem.empty()) {
+        ring_id_stored_ = true;
+        memo_->bound_durable(seq);
+        driver_.input(Input(Persisted{seq}));
+        return;
+    }
+    // A number that may be forgotten is never sent: without one this node cannot begin. Later there
+    // is a reserve, and the store tries again, so that a full disk does not end a healthy member.
+    say(Severity::kCrit, "TOTEM", problem);
+    if (!ring_id_stored_) {
+        stop(kExitRingId);
+    }
+}
+
+// ---- votes ever expected
+// ----------------------------------------------------------------------------------------
+
+std::optional<Failure> Daemon::open_votes() {
+    if (!services_.votes() || !configuration_.cluster.quorum.expected_votes_tracking) {
+        return std::nullopt;
+    }
+    const NumberFile file{state_directory(), "ev_tracking", sizeof(std::uint32_t)};
+    const auto stored = read_number(file);
+    if (!stored) {
+        say(Severity::kError, "VOTEQ", stored.error());
+        return Failure{
+            "Service engine 'corosync_quorum' failed to load for reason "
+            "'Unable to load ev_tracking file!'",
+            kExitQuorum};
+    }
+    if (*stored > vote_options(configuration_).expected_votes) {
+        say(Severity::kNotice, "VOTEQ",
+            fmt::format(
+                "{} votes were expected once, and are again. If nodes are gone for good, "
+                "delete ev_tracking in the state directory of each node while it is stopped",
+                *stored));
+    }
+    services_.start_with_votes(static_cast<std::uint32_t>(*stored));
+    votes_ = std::make_unique<NumberStore>(file, [this](std::uint64_t, const std::string& problem) {
+        if (problem.empty()) {
+            return;
+        }
+        boost::asio::post(io_, [this, problem] { say(Severity::kError, "VOTEQ", problem); });
+    });
+    return std::nullopt;
+}
+
+// ---- log files
+// --------------------------------------------------------------------------------------
+
+// What is done in the loop once the log's thread has opened the files, which may be held up by a
+// disk for as long as it likes.
+Log::Done Daemon::when_logs_are_open(Log::Done done) {
+    slow_work_.begin(kOpeningLogs);
+    return [this, entrance = entrance_, done = std::move(done)](const std::string& problem) {
+        const std::lock_guard lock(entrance->mutex);
+        if (entrance->io == nullptr) {
+            return;
+        }
+        boost::asio::post(*entrance->io, [this, done, problem] {
+            slow_work_.end(kOpeningLogs);
+            done(problem);
+        });
+    };
+}
+
+// By a signal, or with a token by a client who wants to know.
+void Daemon::reopen_logs(std::optional<std::uint32_t> token) {
+    constexpr std::uint32_t kDone = 1;
+    constexpr std::uint32_t kFailed = 2;
+    log_.reopen(when_logs_are_open([this, token](const std::string& problem) {
+        if (token) {
+            reply(*token, problem.empty() ? kDone : kFailed);
+            return;
+        }
+        say(problem.empty() ? Severity::kNotice : Severity::kError, "MAIN",
+            problem.empty() ? "Log files opened anew" : problem);
+    }));
+}
+
+// ---- reload
+// -----------------------------------------------------------------------------------------
+
+std::string Daemon::reading() const { return "reading " + command_line_.config_path(); }
+
+void Daemon::start_reload(std::uint32_t token) {
+    slow_work_.begin(reading(), "disk or the name server");  // names of nodes are resolved
+    reloader_.start(token);
+}
+
+void Daemon::finish_reload(std::uint32_t token, Reloader::Outcome& outcome) {
+    constexpr std::uint32_t kDone = 1;
+    constexpr std::uint32_t kInvalid = 7;
+    slow_work_.end(reading());
+    if (outcome) {
+        auto renumbered = config::renumbered_members(
+            configuration_.resolved, outcome->configuration.resolved, services_.members());
+        if (!renumbered.empty()) {
+            outcome = Unexpected{ConfigurationErrors{std::move(renumbered), {}}};
+        }
+    }
+    if (outcome) {
+        apply(std::move(*outcome));
+        services_.reload(&configuration_, kDone);
+    } else {
+        for (const std::string& warning : outcome.error().warnings) {
+            say(Severity::kWarning, "MAIN", warning);
+        }
+        for (const std::string& problem : outcome.error().lines) {
+            say(Severity::kError, "CFG", "Unable to reload config file: " + problem);
+        }
+        services_.reload(nullptr, kInvalid);
+    }
+    reply(token, outcome ? kDone : kInvalid);
+}
+
+void Daemon::tell_of_peers(const std::vector<config::ResolvedNode>& before) {
+    if (configuration_.resolved.transport != config::Transport::kUdpu) {
+        return;
+    }
+    const auto& now = configuration_.resolved.nodes;
+    for (const std::string& address : addresses_only_in(now, before)) {
+        say(Severity::kNotice, "TOTEM", fmt::format("adding new UDPU member {{{}}}", address));
+    }
+    for (const std::string& address : addresses_only_in(before, now)) {
+        say(Severity::kNotice, "TOTEM", fmt::format("removing UDPU member {{{}}}", address));
+    }
+}
+
+void Daemon::apply(Reloaded fresh) {
+    for (const std::string& warning : fresh.configuration.warnings) {
+        say(Severity::kWarning, "MAIN", warning);
+    }
+    for (const std::string& notice : fresh.notices) {
+        say(Severity::kNotice, "CFG", notice);
+    }
+    const auto before =
+        std::exchange(configuration_, std::move(fresh.configuration)).resolved.nodes;
+    tell_of_peers(before);
+    log_.configure(configuration_.cluster.logging,
+                   when_logs_are_open([this](const std::string& problem) {
+                       if (!problem.empty()) {
+                           say(Severity::kError, "MAIN", problem);
+                       }
+                   }));
+    link_.reconfigure(link_config(configuration_));
+    if (seal_ && fresh.key) {
+        seal_->set_nodes(node_ids(configuration_.resolved));
+        keys_.add(std::move(*fresh.key));
+        services_.change_key(keys_.newest());
+    }
+    ring_watch_.configure(configuration_.resolved.timers);
+    driver_.input(Input(Reconfigure{configuration_.resolved.ring}));
+}
+
+}  // namespace totem::daemon

@@ -1,0 +1,41 @@
+#include "totemd/duplicate_id_watch.h"
+
+#include <utility>
+
+namespace totem::daemon {
+
+DuplicateIdWatch::DuplicateIdWatch(boost::asio::io_context& io, NodeId self,
+                                   std::function<void(const std::string&)> refuse)
+    : timer_(io), self_(self), refuse_(std::move(refuse)) {}
+
+void DuplicateIdWatch::on_claim(const net::IpAddress& source) {
+    rival_ = source;
+    begin_probation();
+}
+
+void DuplicateIdWatch::on_trace(const Trace& trace) {
+    if (trace.kind == TraceKind::kCommitReceived && trace.peer != self_) {
+        established_ = true;
+    } else if (trace.kind == TraceKind::kJoinReceived && trace.peer != self_) {
+        third_heard_ = true;
+        begin_probation();
+    }
+}
+
+void DuplicateIdWatch::begin_probation() {
+    if (!probation_ || !rival_ || !third_heard_) {
+        return;
+    }
+    timer_.expires_after(*probation_);
+    probation_.reset();
+    timer_.async_wait([this](const boost::system::error_code& error) {
+        if (!error && !established_) {
+            refuse_("Nodeid " + std::to_string(raw(self_)) + " is in use by " +
+                    rival_->to_string() +
+                    " and no ring has let this node in: exiting. The nodelist in corosync.conf "
+                    "must be the same on all nodes");
+        }
+    });
+}
+
+}  // namespace totem::daemon

@@ -1,0 +1,55 @@
+#include "totemd/report/link_watch.h"
+
+#include <string_view>
+#include <system_error>
+#include <utility>
+
+#include <fmt/format.h>
+
+namespace totem::daemon {
+
+LinkWatch::LinkWatch(boost::asio::io_context& io, const net::UdpLink& link, Tell tell)
+    : link_(link), tell_(std::move(tell)), timer_(io) {}
+
+void LinkWatch::start() {
+    timer_.expires_after(kEvery);
+    timer_.async_wait([this](const boost::system::error_code& error) {
+        if (!error) {
+            look(std::chrono::steady_clock::now(), link_.stats());
+            start();
+        }
+    });
+}
+
+void LinkWatch::look(std::chrono::steady_clock::time_point now, const net::LinkStats& stats) {
+    const auto tell = [&](ipc::LineLimit& limit, std::uint64_t who, const std::string& what) {
+        if (const std::string line = limit.line(now, who, what); !line.empty()) {
+            tell_(line);
+        }
+    };
+    if (std::exchange(unlisted_, stats.unlisted_source) != stats.unlisted_source) {
+        const std::string source = stats.last_unlisted.to_string();
+        tell(strangers_, std::hash<std::string_view>{}(source),
+             fmt::format("Frames from {} are dropped: the nodelist has no such address", source));
+    }
+    if (std::exchange(errors_, stats.send_errors) != stats.send_errors) {
+        const int code = stats.last_send_error;
+        tell(failures_, static_cast<std::uint64_t>(code),
+             fmt::format("Frames cannot be sent: {} ({} so far)",
+                         std::generic_category().message(code), stats.send_errors));
+    }
+    if (std::exchange(full_, stats.send_full) != stats.send_full) {
+        constexpr std::uint64_t kNoErrno = 0;
+        tell(failures_, kNoErrno,
+             fmt::format("Frames are lost before they leave: the socket or the interface has no "
+                         "room ({} so far)",
+                         stats.send_full));
+    }
+    if (const int code = stats.multicast_error; code != 0) {
+        tell(multicast_, static_cast<std::uint64_t>(code),
+             fmt::format("Multicast cannot be set up on the network interface: {} ({})",
+                         std::generic_category().message(code), code));
+    }
+}
+
+}  // namespace totem::daemon

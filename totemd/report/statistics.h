@@ -1,0 +1,61 @@
+// The statistics that clients read (cmapctl -m stats, and runtime.services.* in the other map),
+// from the counters of the ring, of its services and of clients. They are put there when somebody
+// looks: counting costs additions only.
+//
+// Source: ipc.md 12 and 13; samples/cmapctl-stats-3node.txt; meaning as in cmap_keys(7) of corosync
+// 3.1.7.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "totem/api/cmap_door.h"
+#include "totem/core/stats.h"
+#include "totem/group/cmap_store.h"
+#include "totem/group/stack.h"
+#include "totem/net/udp_link.h"
+#include "totemd/report/client_statistics.h"
+
+namespace totem::daemon {
+
+// What an administrator asks for when something hangs: lines for the log.
+[[nodiscard]] std::vector<std::string> state_text(const group::Stack& stack,
+                                                  const net::UdpLink& link, const FramePool& pool);
+
+class Statistics final : public ipc::StatsSource {
+  public:
+    // Both must outlive it.
+    Statistics(const group::Stack& stack, const net::UdpLink& link) : stack_(stack), link_(link) {}
+
+    void fill(group::CmapStore& stats, std::string_view about) override;
+    void fill_services(group::CmapStore& icmap) override;
+    void clear(std::string_view what) override;
+
+    [[nodiscard]] ClientStatistics& clients() noexcept { return clients_; }
+    // The daemon did not run when it should have.
+    void on_pause(std::chrono::system_clock::time_point end, Duration late);
+
+  private:
+    struct Pause {
+        std::uint64_t timestamp = 0;  // milliseconds since 1970
+        float delay = 0;              // milliseconds
+    };
+    static constexpr std::size_t kPausesMax = 10;
+
+    void fill_ring(group::CmapStore& stats) const;
+    void fill_queue(group::CmapStore& stats) const;
+    void fill_pauses(group::CmapStore& stats) const;
+
+    ClientStatistics clients_;
+    std::deque<Pause> pauses_;  // the last one first
+    const group::Stack& stack_;
+    const net::UdpLink& link_;
+    NodeStats zero_;  // what the counters were when they were last cleared
+};
+
+}  // namespace totem::daemon

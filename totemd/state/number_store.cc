@@ -1,0 +1,146 @@
+#include "totemd/state/number_store.h"
+
+#include <array>
+#include <bit>
+#include <cerrno>
+#include <cstdio>
+#include <cstring>
+#include <fcntl.h>
+#include <system_error>
+#include <unistd.h>
+#include <utility>
+
+#include "totem/process/process.h"
+
+namespace totem::daemon {
+
+namespace {
+
+// So that the first bytes of a number are that number in fewer bytes.
+static_assert(std::endian::native == std::endian::little);
+
+// A descriptor that is closed when it is left.
+class File {
+  public:
+    File(const std::string& path, int flags, unsigned mode = 0)
+        : fd_(::open(path.c_str(), flags | O_CLOEXEC, mode)) {}
+    ~File() {
+        if (fd_ >= 0) {
+            ::close(fd_);
+        }
+    }
+    File(const File&) = delete;
+    File& operator=(const File&) = delete;
+    File(File&&) = delete;
+    File& operator=(File&&) = delete;
+    [[nodiscard]] int fd() const { return fd_; }
+    [[nodiscard]] bool is_open() const { return fd_ >= 0; }
+
+  private:
+    int fd_;
+};
+
+std::string problem(const std::string& doing, const std::string& path) {
+    return "Couldn't " + doing + ' ' + path + ": " + std::generic_category().message(errno) + " (" +
+           std::to_string(errno) + ")";
+}
+
+}  // namespace
+
+NumberFile ring_id_file(const std::string& directory, NodeId self) {
+    return {directory, "ringid_" + std::to_string(raw(self))};
+}
+
+Result<std::uint64_t, std::string> read_number(const NumberFile& where) {
+    const std::string path = where.path();
+    const File file(path, O_RDONLY);
+    std::array<std::byte, 9> bytes{};  // one more than there should be
+    ssize_t size = -1;
+    if (file.is_open()) {
+        size = ::read(file.fd(), bytes.data(), bytes.size());
+    }
+    if (size < 0 && (file.is_open() || errno != ENOENT)) {
+        return Unexpected{problem("read", path)};
+    }
+    // Anything else is torn, or what a real peer leaves behind when it dies between truncating and
+    // writing.
+    if (size != static_cast<ssize_t>(where.bytes)) {
+        return std::uint64_t{0};
+    }
+    std::uint64_t number = 0;
+    std::memcpy(&number, bytes.data(), where.bytes);
+    return number;
+}
+
+std::string write_number(const NumberFile& where, std::uint64_t number) {
+    const std::string path = where.path();
+    const std::string fresh = path + ".new";
+    {
+        const File file(fresh, O_WRONLY | O_CREAT | O_TRUNC, 0700);
+        if (!file.is_open()) {
+            return problem("create", fresh);
+        }
+        if (::write(file.fd(), &number, where.bytes) != static_cast<ssize_t>(where.bytes) ||
+            ::fsync(file.fd()) != 0) {
+            return problem("write", fresh);
+        }
+    }
+    if (std::rename(fresh.c_str(), path.c_str()) != 0) {
+        return problem("replace", path);
+    }
+    const File parent(where.directory, O_RDONLY | O_DIRECTORY);
+    if (!parent.is_open() || ::fsync(parent.fd()) != 0) {
+        return problem("sync", where.directory);
+    }
+    return {};
+}
+
+NumberStore::NumberStore(NumberFile file, Done done)
+    : file_(std::move(file)), done_(std::move(done)), thread_([this] { run(); }) {}
+
+NumberStore::~NumberStore() {
+    {
+        const std::lock_guard lock(mutex_);
+        stop_ = true;
+    }
+    changed_.notify_one();
+    thread_.join();
+}
+
+void NumberStore::persist(std::uint64_t number) {
+    {
+        const std::lock_guard lock(mutex_);
+        wanted_ = number;
+    }
+    changed_.notify_one();
+}
+
+void NumberStore::run() {
+    process::become_helper("totemd-ringid");
+    std::string last_problem;
+    std::unique_lock lock(mutex_);
+    for (;;) {
+        changed_.wait(lock, [this] { return wanted_.has_value() || stop_; });
+        if (!wanted_) {
+            return;
+        }
+        const std::uint64_t number = *std::exchange(wanted_, std::nullopt);
+        lock.unlock();
+        const std::string went_wrong = write_number(file_, number);
+        // The same trouble is told once, not at every attempt.
+        if (went_wrong.empty() || went_wrong != last_problem) {
+            done_(number, went_wrong);
+        }
+        last_problem = went_wrong;
+        lock.lock();
+        if (went_wrong.empty()) {
+            continue;
+        }
+        wanted_ = wanted_.value_or(number);
+        if (changed_.wait_for(lock, kRetry, [this] { return stop_; })) {
+            return;
+        }
+    }
+}
+
+}  // namespace totem::daemon
