@@ -16,8 +16,8 @@
 #include <utility>
 #include <vector>
 
-#include "cfs/core/operation_codec.h"
-#include "cfs/core/state.h"
+#include "cfs/core/tree/operation_codec.h"
+#include "cfs/core/tree/state.h"
 #include "cfs/store/sqlite_store.h"
 
 namespace {

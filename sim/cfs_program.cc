@@ -7,7 +7,7 @@
 #include <utility>
 #include <variant>
 
-#include "cfs/core/replica_changes.h"
+#include "cfs/core/replica/replica_changes.h"
 #include "sim/random.h"
 #include "totem/core/check.h"
 

@@ -11,7 +11,7 @@
 #include <optional>
 #include <string>
 
-#include "cfs/core/member.h"
+#include "cfs/core/replica/member.h"
 #include "sim/file_callers.h"
 #include "sim/file_record.h"
 #include "sim/node_clock.h"

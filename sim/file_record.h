@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "cfs/core/replica.h"
+#include "cfs/core/replica/replica.h"
 #include "sim/record.h"
 
 namespace sim {

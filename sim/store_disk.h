@@ -1,4 +1,4 @@
-// The stable storage of a simulated cfsd: the contract of cfs/core/store.h in virtual time.
+// The stable storage of a simulated cfsd: the contract of cfs/core/tree/store.h in virtual time.
 //
 // A commit is written, then synced; both take the disk's time. What was written outlives the
 // process, what was synced outlives a power cut too. A full disk refuses a batch whole; a failed
@@ -11,7 +11,7 @@
 #include <variant>
 #include <vector>
 
-#include "cfs/core/replica.h"
+#include "cfs/core/replica/replica.h"
 #include "sim/schedule.h"
 #include "sim/store_log.h"
 

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "cfs/core/store.h"
+#include "cfs/core/tree/store.h"
 
 namespace sim {
 

@@ -6,7 +6,7 @@
 
 #include <ostream>
 
-#include "cfs/core/store.h"
+#include "cfs/core/tree/store.h"
 #include "cfs/daemon/options.h"
 
 namespace cfs {

@@ -14,7 +14,7 @@
 #include <string>
 #include <string_view>
 
-#include "cfs/core/entry.h"
+#include "cfs/core/tree/entry.h"
 
 namespace cfs {
 

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <utility>
 
-#include "cfs/core/operation.h"
+#include "cfs/core/tree/operation.h"
 #include "cfs/daemon/config_copy.h"
 
 namespace cfs {

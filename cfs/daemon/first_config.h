@@ -12,8 +12,8 @@
 #include <optional>
 #include <string>
 
-#include "cfs/core/tree_view.h"
-#include "cfs/core/types.h"
+#include "cfs/core/tree/tree_view.h"
+#include "cfs/core/tree/types.h"
 #include "cfs/fuse/files.h"
 
 namespace cfs {

@@ -18,7 +18,7 @@
 #include <variant>
 #include <vector>
 
-#include "cfs/core/member.h"
+#include "cfs/core/replica/member.h"
 #include "cfs/daemon/first_config.h"
 #include "cfs/daemon/host_config.h"
 #include "cfs/daemon/inbox.h"

@@ -20,7 +20,7 @@
 #include <thread>
 #include <vector>
 
-#include "cfs/core/tree_view.h"
+#include "cfs/core/tree/tree_view.h"
 #include "cfs/daemon/config_copy.h"
 #include "totem/client/group_client.h"
 

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "cfs/core/replica.h"
+#include "cfs/core/replica/replica.h"
 
 namespace cfs {
 

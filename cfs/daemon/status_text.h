@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "cfs/core/replica.h"
+#include "cfs/core/replica/replica.h"
 #include "totem/process/log.h"
 
 namespace cfs {

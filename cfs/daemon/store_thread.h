@@ -10,8 +10,8 @@
 #include <thread>
 #include <variant>
 
-#include "cfs/core/replica.h"
-#include "cfs/core/store.h"
+#include "cfs/core/replica/replica.h"
+#include "cfs/core/tree/store.h"
 
 namespace cfs {
 

@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
-#include "cfs/core/tree_view.h"
+#include "cfs/core/tree/tree_view.h"
 
 namespace cfs {
 

@@ -15,9 +15,9 @@
 #include <string>
 #include <vector>
 
-#include "cfs/core/operation.h"
-#include "cfs/core/replica.h"
-#include "cfs/core/tree_view.h"
+#include "cfs/core/replica/replica.h"
+#include "cfs/core/tree/operation.h"
+#include "cfs/core/tree/tree_view.h"
 
 namespace cfs {
 

@@ -17,7 +17,7 @@
 #include <variant>
 #include <vector>
 
-#include "cfs/core/entry.h"
+#include "cfs/core/tree/entry.h"
 #include "cfs/fuse/views.h"
 #include "cfs/fuse/write_buffer.h"
 

@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-#include "cfs/core/name.h"
+#include "cfs/core/tree/name.h"
 
 namespace cfs {
 

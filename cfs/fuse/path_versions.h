@@ -12,8 +12,8 @@
 #include <string_view>
 #include <vector>
 
-#include "cfs/core/replica.h"
-#include "cfs/core/tree_view.h"
+#include "cfs/core/replica/replica.h"
+#include "cfs/core/tree/tree_view.h"
 
 namespace cfs {
 

@@ -10,7 +10,7 @@
 #include <cstdint>
 #include <deque>
 
-#include "cfs/core/entry.h"
+#include "cfs/core/tree/entry.h"
 
 namespace cfs {
 

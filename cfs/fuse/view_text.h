@@ -7,7 +7,7 @@
 #include <functional>
 #include <string>
 
-#include "cfs/core/tree_view.h"
+#include "cfs/core/tree/tree_view.h"
 #include "cfs/fuse/files.h"
 #include "cfs/fuse/path_versions.h"
 

@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <vector>
 
-#include "cfs/core/types.h"
+#include "cfs/core/tree/types.h"
 #include "cfs/fuse/attributes.h"
 
 namespace cfs {

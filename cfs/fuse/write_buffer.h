@@ -15,7 +15,7 @@
 #include <span>
 #include <vector>
 
-#include "cfs/core/content.h"
+#include "cfs/core/tree/content.h"
 
 namespace cfs {
 

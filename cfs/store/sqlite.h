@@ -12,7 +12,7 @@
 
 #include <sqlite3.h>
 
-#include "cfs/core/store.h"
+#include "cfs/core/tree/store.h"
 #include "totem/core/result.h"
 
 namespace cfs::sqlite {

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "cfs/core/store.h"
+#include "cfs/core/tree/store.h"
 #include "cfs/store/sqlite.h"
 
 namespace cfs::sqlite {

@@ -12,7 +12,7 @@
 #include <unistd.h>
 #include <utility>
 
-#include "cfs/core/state.h"
+#include "cfs/core/tree/state.h"
 #include "cfs/store/backups.h"
 #include "cfs/store/sqlite_rows.h"
 #include "totem/core/mutant.h"

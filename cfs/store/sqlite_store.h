@@ -18,7 +18,7 @@
 #include <string>
 #include <vector>
 
-#include "cfs/core/store.h"
+#include "cfs/core/tree/store.h"
 #include "cfs/store/sqlite.h"
 #include "totem/core/result.h"
 

@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-#include "cfs/core/tree.h"
+#include "cfs/core/tree/tree.h"
 
 namespace sim {
 

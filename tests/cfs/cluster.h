@@ -16,7 +16,7 @@
 #include <string>
 #include <vector>
 
-#include "cfs/core/replica.h"
+#include "cfs/core/replica/replica.h"
 #include "tests/cfs/store/memory_store.h"
 
 namespace cfs::testing {

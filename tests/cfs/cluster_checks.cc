@@ -1,6 +1,6 @@
 #include <algorithm>
 
-#include "cfs/core/messages.h"
+#include "cfs/core/replica/messages.h"
 #include "tests/cfs/cluster.h"
 
 namespace cfs::testing {

@@ -1,5 +1,5 @@
 // Content: what reads back, what is shared, and that equal bytes have equal blocks.
-#include "cfs/core/content.h"
+#include "cfs/core/tree/content.h"
 
 #include <string>
 

@@ -1,5 +1,5 @@
 // BLAKE2b-256 against known values; sums.
-#include "cfs/core/digest.h"
+#include "cfs/core/tree/digest.h"
 
 #include <string>
 

@@ -1,5 +1,5 @@
 // Which sets may open an epoch while votes change.
-#include "cfs/core/earlier_votes.h"
+#include "cfs/core/replica/earlier_votes.h"
 
 #include <gtest/gtest.h>
 

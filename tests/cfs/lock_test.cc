@@ -1,7 +1,7 @@
 // Locks: directories in priv/lock (cfs.md 4.2; section 11 row 15).
 #include <gtest/gtest.h>
 
-#include "cfs/core/lock_timers.h"
+#include "cfs/core/replica/lock_timers.h"
 #include "tests/cfs/replica.h"
 
 namespace cfs {

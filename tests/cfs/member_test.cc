@@ -1,6 +1,6 @@
 // Members on the real doors of real services: what becomes of views, quorum and messages on their
 // way between the ring daemon and the replica.
-#include "cfs/core/member.h"
+#include "cfs/core/replica/member.h"
 
 #include <gtest/gtest.h>
 

@@ -1,10 +1,10 @@
 // What replicas say to each other, as bytes; who may decide; which turns are ordered and durable.
-#include "cfs/core/messages.h"
+#include "cfs/core/replica/messages.h"
 
 #include <gtest/gtest.h>
 
-#include "cfs/core/fields.h"
-#include "cfs/core/replica_turns.h"
+#include "cfs/core/replica/replica_turns.h"
+#include "cfs/core/tree/fields.h"
 #include "tests/cfs/cluster.h"
 #include "tests/cfs/replica.h"
 

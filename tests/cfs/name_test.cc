@@ -1,5 +1,5 @@
 // Names, special places (cfs.md 1, 4.1, 5).
-#include "cfs/core/name.h"
+#include "cfs/core/tree/name.h"
 
 #include <string>
 

@@ -2,7 +2,7 @@
 //
 // tests/data/operations is the seed corpus: one operation of each kind, written from the table and
 // not by the encoder.
-#include "cfs/core/operation_codec.h"
+#include "cfs/core/tree/operation_codec.h"
 
 #include <string>
 #include <variant>

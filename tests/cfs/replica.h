@@ -9,7 +9,7 @@
 
 #include <gtest/gtest.h>
 
-#include "cfs/core/state.h"
+#include "cfs/core/tree/state.h"
 
 namespace cfs::testing {
 

@@ -2,7 +2,7 @@
 // replica. What it makes of the content of forged messages is not judged; that it goes on is.
 #include <gtest/gtest.h>
 
-#include "cfs/core/messages.h"
+#include "cfs/core/replica/messages.h"
 #include "tests/cfs/cluster.h"
 #include "tests/cfs/draws.h"
 

@@ -1,4 +1,4 @@
-#include "cfs/core/replica_gathering.h"
+#include "cfs/core/replica/replica_gathering.h"
 
 #include <gtest/gtest.h>
 

@@ -4,8 +4,8 @@
 
 #include <gtest/gtest.h>
 
-#include "cfs/core/messages.h"
-#include "cfs/core/replica_wishes.h"
+#include "cfs/core/replica/messages.h"
+#include "cfs/core/replica/replica_wishes.h"
 #include "tests/cfs/running_cluster.h"
 
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <variant>
 
-#include "cfs/core/messages.h"
+#include "cfs/core/replica/messages.h"
 #include "tests/cfs/cluster.h"
 #include "tests/cfs/draws.h"
 

@@ -1,7 +1,7 @@
 // The replication protocol rule by rule (docs/replication.md), on a ring in memory.
 #include <gtest/gtest.h>
 
-#include "cfs/core/messages.h"
+#include "cfs/core/replica/messages.h"
 #include "tests/cfs/running_cluster.h"
 
 namespace {

@@ -2,7 +2,7 @@
 //
 // tests/data/transfer is the seed corpus: one message of each kind, written from the table and not
 // by the encoder.
-#include "cfs/core/transfer_codec.h"
+#include "cfs/core/transfer/transfer_codec.h"
 
 #include <optional>
 #include <string>

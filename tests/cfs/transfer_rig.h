@@ -14,8 +14,8 @@
 
 #include <gtest/gtest.h>
 
-#include "cfs/core/transfer_donor.h"
-#include "cfs/core/transfer_receiver.h"
+#include "cfs/core/transfer/transfer_donor.h"
+#include "cfs/core/transfer/transfer_receiver.h"
 #include "tests/cfs/replica.h"
 
 namespace cfs::testing {

@@ -11,7 +11,7 @@
 
 #include <gtest/gtest.h>
 
-#include "cfs/core/state.h"
+#include "cfs/core/tree/state.h"
 #include "totem/process/read_file.h"
 
 namespace {

@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-#include "cfs/core/state.h"
+#include "cfs/core/tree/state.h"
 
 namespace {
 

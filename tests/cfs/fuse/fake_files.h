@@ -15,7 +15,7 @@
 #include <thread>
 #include <vector>
 
-#include "cfs/core/state.h"
+#include "cfs/core/tree/state.h"
 #include "cfs/fuse/files.h"
 #include "cfs/fuse/mount.h"
 

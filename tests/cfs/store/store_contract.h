@@ -12,8 +12,8 @@
 
 #include <gtest/gtest.h>
 
-#include "cfs/core/state.h"
-#include "cfs/core/store.h"
+#include "cfs/core/tree/state.h"
+#include "cfs/core/tree/store.h"
 
 namespace cfs::testing {
 
