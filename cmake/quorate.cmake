@@ -11,9 +11,10 @@ endif()
 
 find_program(QUORATE_CCACHE ccache)
 if(QUORATE_CCACHE)
-    # With the sloppiness ccache needs to keep objects built from a precompiled header.
+    # With the sloppiness ccache needs to keep objects built from a precompiled header, and with
+    # relative paths, so that all clones of the tree share one cache.
     set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_SLOPPINESS=pch_defines,time_macros
-        ${QUORATE_CCACHE})
+        CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 ${QUORATE_CCACHE})
 endif()
 
 # Files of a room are compiled some at a time as one, which takes less than half as long when all is new.
@@ -25,6 +26,8 @@ add_library(quorate_options INTERFACE)
 target_compile_options(quorate_options INTERFACE
     -g1 -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror)
 target_include_directories(quorate_options INTERFACE ${CMAKE_SOURCE_DIR})
+# Unity builds include sources by absolute path. In __FILE__ that would make every clone miss the cache.
+target_compile_options(quorate_options INTERFACE -ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
 if(QUORATE_SANITIZE)
     target_compile_options(quorate_options INTERFACE
         -fsanitize=${QUORATE_SANITIZE} -fno-sanitize-recover=all -fno-omit-frame-pointer
