@@ -45,5 +45,9 @@ foreach(judge traces frames)
         COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/interop/${judge}_test.py -v)
 endforeach()
 add_test(NAME unpack_peer COMMAND ${CMAKE_SOURCE_DIR}/packaging/unpack_peer_test)
+add_test(NAME planted_lint COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/.ci/lint_test.py -v)
+# These need nothing built.
+set_tests_properties(e2e_write_history interop_traces interop_frames unpack_peer planted_lint
+    PROPERTIES LABELS standalone)
 # What is installed, not a lab: it needs no namespaces.
 add_test(NAME install COMMAND ${CMAKE_SOURCE_DIR}/packaging/install_test ${CMAKE_BINARY_DIR})

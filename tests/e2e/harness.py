@@ -33,6 +33,8 @@ PEERS = "corosync"
 
 # The full sizes of every test, as ./check --long wants them.
 FULL = os.environ.get("QUORATE_FULL") == "1"
+# Decorator for a case or a class that ./check leaves to ./check --long.
+long_only = unittest.skipUnless(FULL, "only in ./check --long")
 # (transport, secauth) of all rings that there are.
 CELLS = [("udpu", False), ("udp", False), ("udpu", True), ("udp", True)]
 

@@ -63,7 +63,7 @@ class MixedRing(harness.LabTest):
                      for n in cluster.nodes()]
             self.assertEqual(len(harness.orders(harness.finish(loads, 70))), 1)
 
-    @unittest.skipUnless(harness.FULL, "takes minutes")
+    @harness.long_only
     def test_a_million(self):
         """Of small messages, checked one by one by every member: on our daemons alone and on mixed
         rings."""

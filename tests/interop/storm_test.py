@@ -34,7 +34,7 @@ class StormTest(harness.LabTest):
                 daemons = [harness.OURS] * ours + [harness.PEERS] * peers
                 self.one_ring(daemons, transport, value + place)
 
-    @unittest.skipUnless(harness.FULL, "takes a minute")
+    @harness.long_only
     def test_two_peers_that_exclude_each_other(self):
         """One reads old accusations after a pause while the other starts. That happens in some of the
         tries, and they go on with it for as long as a third gathers with both."""
