@@ -107,17 +107,6 @@ ipc::ServerOptions Daemon::server_options() {
     ipc::ServerOptions options;
     options.services = services_.doors();
     options.name_suffix = command_line_.door_suffix();
-    options.lend = true;
-    options.lend_to = [this](int fd, bool wait) {
-        if (wait) {
-            return ready_.add_guest(fd);
-        }
-        ready_.remove_guest(fd);
-        return true;
-    };
-    options.query = [this](group::ConnectionId connection, std::span<const std::byte> request) {
-        return driver_.query({connection, request});
-    };
     options.named_after = kNameClientsAfter;
     options.on_counters = [this](const ipc::ClientCounters& counters) {
         statistics_.clients().on_counters(counters);

@@ -38,10 +38,8 @@ struct Driver::Performer {
     }
 };
 
-Driver::Driver(const Parts& parts, NodeId self)
-    : parts_(parts), guests_(*this), self_(self), timer_(parts.io) {
+Driver::Driver(const Parts& parts, NodeId self) : parts_(parts), self_(self), timer_(parts.io) {
     parts_.ready.add(parts_.server.wake_fd(), *this);
-    parts_.ready.set_host(guests_);
 }
 
 Driver::~Driver() { parts_.ready.remove(parts_.server.wake_fd()); }
@@ -65,11 +63,7 @@ void Driver::run(std::optional<Instant> until) {
             parts_.server.arm();
             more = requests_wait() || quit_;
         }
-        const auto look = [this] { return polling_.hopeful() && polling_.worth_looking(woken_); };
-        bool only_guests = false;
-        do {
-            only_guests = wait(more || look());
-        } while (only_guests && !more && !something_due());
+        wait(more);
         parts_.server.disarm();
     }
     pass_kept_token();
@@ -77,7 +71,7 @@ void Driver::run(std::optional<Instant> until) {
     poll_io();
 }
 
-bool Driver::wait(bool more) {
+void Driver::wait(bool more) {
     const bool quiet = !more && !parts_.ready.busy();
     if (quiet) {
         // The token does not turn without pause after all: who asks something rings from now on.
@@ -89,29 +83,18 @@ bool Driver::wait(bool more) {
     } else {
         parts_.ready.wait(more ? Duration::zero() : kBusyWait);
     }
-    woken_ = now();
-    if (asked_by_) {
-        polling_.asked(*std::exchange(asked_by_, std::nullopt), woken_);
+    if (const Instant at = now(); quiet || at - io_polled_ >= kBusyWait) {
+        io_polled_ = at;
+        poll_io();
     }
-    bool others = quiet || parts_.ready.found_others();
-    if (quiet || woken_ - io_polled_ >= kBusyWait) {
-        io_polled_ = woken_;
-        others = poll_io() || others;
-    }
-    return !others;
-}
-
-bool Driver::something_due() {
-    return quit_ || kept_ || work_waits() || (deadline_ && *deadline_ <= woken_);
 }
 
 // Not io.poll(), which goes on while anything is ready: the network may always be.
-bool Driver::poll_io() {
+void Driver::poll_io() {
     std::size_t handlers = 0;
     while (handlers < kHandlersPerTurn && parts_.io.poll_one() > 0) {
         ++handlers;
     }
-    return handlers > 0;
 }
 
 bool Driver::turn() {
@@ -120,10 +103,8 @@ bool Driver::turn() {
     take_loopback();
     wake_when_due();
     perform();
-    return work_waits();
+    return dirty_ || !loopback_.empty() || requests_wait();
 }
-
-bool Driver::work_waits() { return dirty_ || !loopback_.empty() || requests_wait(); }
 
 bool Driver::requests_wait() {
     return (parts_.server.next(ipc::Lane::kLocal) && !parts_.server.backed_up()) ||
@@ -283,22 +264,6 @@ void Driver::arm_timer(Instant when) {
 // ----------------------------------------------------------------------------------------
 
 void Driver::on_readable() { parts_.server.disarm(); }
-
-// It must not overtake what its client has asked before, nor show what is not yet performed.
-std::optional<group::ClientMessage> Driver::query(const group::ClientRequest& request) const {
-    if (dirty_ || parked_.contains(request.connection) || !parts_.server.caught_up()) {
-        return std::nullopt;
-    }
-    return parts_.stack.query(request, parts_.pool);
-}
-
-// A client that waits for its answer. What is for the ring goes with a token of the same wait.
-void Driver::answer_guest() {
-    if (parts_.server.next(ipc::Lane::kLocal)) {
-        take_requests();
-        perform();
-    }
-}
 
 void Driver::take_requests() {
     if (!parked_.empty() && parts_.stack.room_available()) {

@@ -28,7 +28,6 @@
 #include "totem/group/stack.h"
 #include "totem/ipc/server.h"
 #include "totem/net/udp_link.h"
-#include "totemd/adaptive_polling.h"
 #include "totemd/anticipation.h"
 
 namespace totem::daemon {
@@ -91,9 +90,6 @@ class Driver final : private net::LinkListener, private net::Readable {
 
     // From the loop or before it; what it brings about is performed soon.
     void input(const group::StackInput& input);
-    // For ServerOptions::query.
-    [[nodiscard]] std::optional<group::ClientMessage> query(
-        const group::ClientRequest& request) const;
     // Runs the loop until quit() or, when given, until `until` passes.
     void run(std::optional<Instant> until = std::nullopt);
     void quit() noexcept { quit_ = true; }
@@ -114,23 +110,6 @@ class Driver final : private net::LinkListener, private net::Readable {
 
     // Host of group::perform().
     struct Performer;
-    // Clients that ask this thread itself. What they ask may go with a token of the same wait.
-    class Guests final : public net::Guests {
-      public:
-        explicit Guests(Driver& driver)
-            : driver_(driver), answer_([&driver] { driver.answer_guest(); }) {}
-        void on_guests(std::span<const epoll_event> ready) override {
-            driver_.asked_by_ = ready.size() == 1 ? ready.front().data.fd : kSeveral;
-            driver_.parts_.server.serve_lent(ready, answer_);
-        }
-
-        static constexpr int kSeveral = -1;
-
-      private:
-        Driver& driver_;
-        std::function<void()> answer_;
-    };
-    void answer_guest();
 
     // How long a token waits for clients; zero: it does not.
     struct Wait {
@@ -166,14 +145,9 @@ class Driver final : private net::LinkListener, private net::Readable {
     void wake_when_due();
     void wake_at(std::optional<Instant> when);
     void arm_timer(Instant when);
-    // For the next event, or with `more` only whether there is one already. True: nobody came but
-    // guests, who have had their answers.
-    bool wait(bool more);
-    // False: nothing was ready.
-    bool poll_io();
-    [[nodiscard]] bool work_waits();
-    // Work, or anything else for which the loop has to come round.
-    [[nodiscard]] bool something_due();
+    // For the next event, or with `more` only whether there is one already.
+    void wait(bool more);
+    void poll_io();
     void publish();
     // The token turns without pause and will be here soon.
     [[nodiscard]] bool token_is_coming();
@@ -197,7 +171,6 @@ class Driver final : private net::LinkListener, private net::Readable {
     static constexpr std::uint64_t kIdleTurns = 8;
 
     Parts parts_;
-    Guests guests_;
     const NodeId self_;
     boost::asio::steady_timer timer_;
     group::StackEffects effects_;
@@ -205,11 +178,8 @@ class Driver final : private net::LinkListener, private net::Readable {
     std::map<group::ConnectionId, std::deque<std::vector<std::byte>>> parked_;  // not taken yet
     std::set<group::ConnectionId> closed_early_;  // their record of closing is still to come
     std::optional<Instant> deadline_;             // the stack's
-    Instant woken_{};                             // when the last wait ended
     Instant io_polled_{};                         // when the io_context last had its turn
     Anticipation anticipation_;
-    AdaptivePolling polling_;      // of guests
-    std::optional<int> asked_by_;  // in this wait; of several kSeveral
     std::optional<KeptToken> kept_;
     std::optional<Instant> armed_;   // when the timer fires: never after deadline_
     std::uint64_t tokens_seen_ = 0;  // NodeStats::orf_token_rx when messages were last seen to move

@@ -181,11 +181,6 @@ class Services::HostDoor final : public group::Door {
                                   std::span<const std::byte> request, group::Outbox& out) override {
         return services_.cfg_door_.on_request(connection, request, out);
     }
-    [[nodiscard]] std::optional<group::ClientMessage> query(group::ConnectionId connection,
-                                                            std::span<const std::byte> request,
-                                                            FramePool& pool) const override {
-        return services_.cfg_door_.query(connection, request, pool);
-    }
     void on_host_reply(std::uint32_t token, std::uint32_t error, group::Outbox& out) override {
         Services& s = services_;
         if (s.voting_ && s.new_options_) {

@@ -113,21 +113,6 @@ class Peer {
     std::optional<Instant> wake_at_;
 };
 
-// Whatever it is asked is a query.
-class ReadOnlyDoor final : public group::Door {
-  public:
-    [[nodiscard]] group::ServiceId id() const override { return group::ServiceId::kCmap; }
-    void on_open(group::ConnectionId, std::uint32_t, group::Outbox&) override {}
-    void on_close(group::ConnectionId, group::Outbox&) override {}
-    bool on_request(group::ConnectionId, std::span<const std::byte>, group::Outbox&) override {
-        return true;
-    }
-    std::optional<group::ClientMessage> query(group::ConnectionId, std::span<const std::byte>,
-                                              FramePool&) const override {
-        return group::ClientMessage{};
-    }
-};
-
 class DriverTest : public ::testing::Test, public DriverListener {
   protected:
     DriverTest()
@@ -145,7 +130,6 @@ class DriverTest : public ::testing::Test, public DriverListener {
     DriverTest& operator=(DriverTest&&) = delete;
 
     void SetUp() override {
-        stack_.add(door_);
         net::LinkConfig config;
         config.self = kSelf;
         config.local = ip("127.0.0.1");
@@ -221,7 +205,6 @@ class DriverTest : public ::testing::Test, public DriverListener {
     boost::asio::io_context io_;
     net::ReadySet ready_{io_};
     FramePool pool_;
-    ReadOnlyDoor door_;
     group::Stack stack_;
     ipc::Server server_;
     net::UdpLink link_;
@@ -240,16 +223,6 @@ class DriverTest : public ::testing::Test, public DriverListener {
         return options;
     }
 };
-
-TEST_F(DriverTest, AnswersNoQueryWhileSomethingWaitsThatItCouldOvertake) {
-    const group::ClientRequest request{group::ConnectionId{77}, {}};
-    driver_.input(group::ClientOpened{door_.id(), request.connection, 1});
-    EXPECT_FALSE(driver_.query(request));
-    driver_.perform();
-    EXPECT_TRUE(driver_.query(request));
-    const toy::Client other("cpg" + suffix_);  // its counters travel in the local lane
-    EXPECT_TRUE(toy::eventually([&] { return !driver_.query(request); }));
-}
 
 // While the token is kept for a client, what arrives is read before it is stepped: the token that
 // goes on does not ask others to keep what this node has already. Only a token that is kept does

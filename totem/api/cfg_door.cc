@@ -101,35 +101,23 @@ bool CfgDoor::on_request(ConnectionId connection, std::span<const std::byte> byt
     if (id == kNoRequest) {
         refuse_malformed(connection, read_request_header(bytes).id, "unknown request or wrong size",
                          out);
-    } else if (auto reply = query(connection, bytes, out.pool())) {
-        out.send(*std::move(reply));
     } else {
         answer(connection, id, StructReader(bytes), out);
     }
     return true;
 }
 
-std::optional<ClientMessage> CfgDoor::query(ConnectionId connection,
-                                            std::span<const std::byte> bytes,
-                                            FramePool& pool) const {
-    const StructReader request(bytes);
-    switch (whole_request_id(bytes, kRequestBytes)) {
-        case kRingStatusGet:
-            return ringstatus(connection, pool);
-        case kGetNodeAddrs:
-            return get_node_addrs(connection, NodeId{request.u32(16)}, pool);
-        case kLocalGet:
-            return local_get(connection, pool);
-        case kNodeStatusGet:
-            return node_status(connection, request, pool);
-        default:
-            return std::nullopt;
-    }
-}
-
 void CfgDoor::answer(ConnectionId connection, std::uint32_t id, const StructReader& request,
                      Outbox& out) {
     switch (id) {
+        case kRingStatusGet:
+            return out.send(ringstatus(connection, out.pool()));
+        case kGetNodeAddrs:
+            return out.send(get_node_addrs(connection, NodeId{request.u32(16)}, out.pool()));
+        case kLocalGet:
+            return out.send(local_get(connection, out.pool()));
+        case kNodeStatusGet:
+            return out.send(node_status(connection, request, out.pool()));
         case kRingReenable:
             return out.send(bare_reply(connection, kRingReenableReply, CsError::kNotSupported));
         case kKillNode:

@@ -29,9 +29,6 @@ class CfgDoor final : public group::Door, private group::CfgObserver {
     void on_close(ConnectionId connection, Outbox& out) override;
     [[nodiscard]] bool on_request(ConnectionId connection, std::span<const std::byte> bytes,
                                   Outbox& out) override;
-    [[nodiscard]] std::optional<ClientMessage> query(ConnectionId connection,
-                                                     std::span<const std::byte> bytes,
-                                                     FramePool& pool) const override;
     void on_host_reply(std::uint32_t token, std::uint32_t error, Outbox& out) override;
 
   private:

@@ -40,9 +40,6 @@ constexpr std::size_t kIterNextBytes = 304;
 constexpr std::size_t kNotifyHeadBytes = 336;
 constexpr std::size_t kInstanceOffset = 24;  // in an event; all else is the same for all trackers
 
-// A larger reply is for the host to ration.
-constexpr std::uint64_t kQueryRoomMax = 4096;
-
 // A client that opens iterations and never ends them is stopped here.
 constexpr std::size_t kIterationsMax = 1024;
 
@@ -105,20 +102,6 @@ bool CmapDoor::on_request(ConnectionId connection, std::span<const std::byte> by
     icmap_.flush(out);
     answer(at->second, id, StructReader(bytes), out);
     return true;
-}
-
-// Not of what counts, which is filled in when somebody looks.
-std::optional<ClientMessage> CmapDoor::query(ConnectionId connection,
-                                             std::span<const std::byte> bytes,
-                                             FramePool& pool) const {
-    const auto at = clients_.find(connection);
-    const StructReader request(bytes);
-    if (at == clients_.end() || whole_request_id(bytes, kRequestBytes) != kGet ||
-        request.u64(280) > kQueryRoomMax || icmap_.owes_events() || at->second.map == &stats_ ||
-        concerns(read_name(request, kNameOffset), kCountedPrefix)) {
-        return std::nullopt;
-    }
-    return get(at->second, request, pool);
 }
 
 void CmapDoor::answer(Client& client, std::uint32_t id, const StructReader& request, Outbox& out) {

@@ -82,9 +82,6 @@ class CmapDoor final : public group::Door, private group::CmapTracker {
     void on_close(ConnectionId connection, Outbox& out) override;
     [[nodiscard]] bool on_request(ConnectionId connection, std::span<const std::byte> bytes,
                                   Outbox& out) override;
-    [[nodiscard]] std::optional<ClientMessage> query(ConnectionId connection,
-                                                     std::span<const std::byte> bytes,
-                                                     FramePool& pool) const override;
 
   private:
     struct Iteration {

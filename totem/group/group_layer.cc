@@ -108,15 +108,6 @@ bool GroupLayer::request(const ClientRequest& request) {
     return true;
 }
 
-std::optional<ClientMessage> GroupLayer::query(const ClientRequest& request,
-                                               FramePool& pool) const {
-    const auto place = find(request.connection);
-    if (place == connections_.end()) {
-        return std::nullopt;
-    }
-    return place->door->query(request.connection, request.bytes, pool);
-}
-
 void GroupLayer::host_reply(const HostReply& reply) {
     const auto door = std::ranges::find(doors_, ServiceId::kCfg, &Door::id);
     if (door != doors_.end()) {

@@ -44,8 +44,6 @@ class GroupLayer {
     void close(ConnectionId connection);
     // False: offer it again once room_available().
     [[nodiscard]] bool request(const ClientRequest& request);
-    [[nodiscard]] std::optional<ClientMessage> query(const ClientRequest& request,
-                                                     FramePool& pool) const;
     void host_reply(const HostReply& reply);
 
     [[nodiscard]] MessageSource& source() noexcept { return packer_; }

@@ -195,14 +195,6 @@ class Door {
     // nothing else of this connection before it.
     [[nodiscard]] virtual bool on_request(ConnectionId connection,
                                           std::span<const std::byte> request, Outbox& out) = 0;
-    // A shortcut that a host may take: the reply to a request of an open connection that only
-    // reads, the same that on_request() would send, and all that it would do. Nothing: use
-    // on_request().
-    [[nodiscard]] virtual std::optional<ClientMessage> query(ConnectionId /*connection*/,
-                                                             std::span<const std::byte> /*request*/,
-                                                             FramePool& /*pool*/) const {
-        return std::nullopt;
-    }
     // The host's answer to the HostRequest of `token`; `error` is a cs_error_t (ipc.md 5). Only the
     // door of cfg asks for any.
     virtual void on_host_reply(std::uint32_t token, std::uint32_t error, Outbox& out) {

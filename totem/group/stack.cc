@@ -94,10 +94,6 @@ void Stack::step(Instant now, const StackInput& input, StackEffects& out) {
     out.ring.wake_at = earlier(parts_->ring_wake, layer.wake_at());
 }
 
-std::optional<ClientMessage> Stack::query(const ClientRequest& request, FramePool& pool) const {
-    return parts_->layer.query(request, pool);
-}
-
 bool Stack::request_taken() const noexcept { return parts_->taken; }
 
 bool Stack::sends_next() const noexcept { return parts_->layer.source().backlog() > 0; }

@@ -79,9 +79,6 @@ class Stack {
     void add(Door& door);
 
     void step(Instant now, const StackInput& input, StackEffects& out);
-    // The reply to a request that needs no step (Door::query()); nothing for any other.
-    [[nodiscard]] std::optional<ClientMessage> query(const ClientRequest& request,
-                                                     FramePool& pool) const;
 
     // Of the last ClientRequest step: false means offer it again after room_available().
     [[nodiscard]] bool request_taken() const noexcept;

@@ -94,12 +94,4 @@ void ByteRing::pop() {
     head_.store(head + kPrefixBytes + padded(size), std::memory_order_release);
 }
 
-void ByteRing::rewind() noexcept {
-    if (tail_.load(std::memory_order_relaxed) == head_.load(std::memory_order_relaxed)) {
-        tail_.store(0, std::memory_order_relaxed);
-        head_.store(0, std::memory_order_relaxed);
-        head_seen_ = tail_seen_ = 0;
-    }
-}
-
 }  // namespace totem::ipc

@@ -38,10 +38,6 @@ class ByteRing {
     [[nodiscard]] std::optional<std::span<const std::byte>> front();
     void pop();
 
-    // By a thread that is both sides for the moment: an empty ring starts at its beginning again,
-    // so that what follows lies in memory that was used just now.
-    void rewind() noexcept;
-
   private:
     static constexpr std::size_t kCacheLine = 64;
     static constexpr std::size_t kPrefixBytes = 8;

@@ -69,8 +69,6 @@ struct Channel {
     // A client sends ordered requests one after the other without waiting for what they bring
     // about.
     std::atomic<bool> streaming{false};
-    // The protocol thread met what is lent to it while the clients' thread was awake.
-    std::atomic<bool> lent_missed{false};
     // The clients' thread stopped the ordered lane for its ring's sake and is to be told.
     std::atomic<bool> ring_awaited{false};
     // The protocol thread could not queue all that it has for clients.

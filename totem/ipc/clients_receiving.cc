@@ -23,9 +23,6 @@ void ClientsThread::request(qb_ipcs_connection_t* handle, std::span<const std::b
         doom(*connection, "sent a request of impossible size");
         return;
     }
-    if (answer_ != nullptr && answer_query(*connection, bytes)) {
-        return;
-    }
     if (connection->door->id == group::ServiceId::kCmap) {
         tell_all_counters();
     }
@@ -33,7 +30,18 @@ void ClientsThread::request(qb_ipcs_connection_t* handle, std::span<const std::b
         doom(*connection, kTookMemory);
         return;
     }
-    note_manners(*connection, bytes.size());
+    count_unanswered(*connection);
+}
+
+// Input for Streaming: how many ordered requests one client has sent since its last answer.
+void ClientsThread::count_unanswered(Connection& connection) {
+    if (std::exchange(connection.rests, rests_) != rests_) {
+        connection.unanswered = 0;
+    }
+    ++connection.unanswered;
+    if (connection.door->lane == Lane::kOrdered) {
+        unanswered_ = std::max(unanswered_, connection.unanswered);
+    }
 }
 
 // False: the memory that is shared with the client is gone.
@@ -50,25 +58,9 @@ bool ClientsThread::post_request(Connection& connection, std::span<const std::by
     if (!survives([&] { copy_bytes(bytes, request); })) {
         return false;
     }
-    // The file is the client's, who can make any call on it take long: nothing for the protocol
-    // thread. That one reads no more of a client that is barred, so nothing overtakes the request.
-    connection.manners.bar();
-    buffer_requests_.emplace_back(static_cast<std::uint32_t>(connection.id), std::move(request));
-    if (answer_ == nullptr) {
-        serve_buffers();
-    }
-    return true;
-}
-
-void ClientsThread::serve_buffers() {
-    for (const auto& [id, request] : std::exchange(buffer_requests_, {})) {
-        if (const auto found = connections_.find(id); found != connections_.end()) {
-            Connection& connection = *found->second;
-            const auto told = connection.buffers.serve(request, connection.uid);
-            post(connection.door->lane, connection.head_of(RecordHead::Kind::kRequest),
-                 told.empty() ? request : told);
-        }
-    }
+    const auto told = connection.buffers.serve(request, connection.uid);
+    return post(connection.door->lane, connection.head_of(RecordHead::Kind::kRequest),
+                told.empty() ? request : told);
 }
 
 // `bytes` may lie in memory that is shared with a client. False: it is gone, and nothing is posted.

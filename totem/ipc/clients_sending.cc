@@ -37,9 +37,8 @@ void ClientsThread::take_outgoing() {
 }
 
 bool ClientsThread::send_meanwhile() {
-    std::unique_lock awake(awake_, std::defer_lock);
-    const bool asleep = answer_ != nullptr || take_over(awake);
-    if (!asleep || channel_.outgoing.size() > kMeanwhileMessages) {
+    const std::unique_lock awake(awake_, std::try_to_lock);
+    if (!awake.owns_lock() || channel_.outgoing.size() > kMeanwhileMessages) {
         return false;
     }
     while (Outgoing* outgoing = channel_.outgoing.front()) {
@@ -51,7 +50,6 @@ bool ClientsThread::send_meanwhile() {
         deliver(*found->second, std::move(outgoing->message));
         channel_.outgoing.pop();
     }
-    channel_.outgoing.rewind();
     return behind_.empty() && doomed_.empty() && unreturned_.empty() && !loop_.changed();
 }
 
@@ -251,8 +249,8 @@ void ClientsThread::disconnect_doomed() {
 }
 
 void ClientsThread::give_back(FrameRef frame) {
-    if (frame.empty() || answer_ != nullptr) {
-        return;  // on the protocol thread it is at home
+    if (frame.empty()) {
+        return;
     }
     if (!unreturned_.empty() || !channel_.returns.push(std::move(frame))) {
         // NOLINTNEXTLINE(bugprone-use-after-move): refused, so untouched

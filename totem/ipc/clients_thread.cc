@@ -37,7 +37,6 @@ std::int32_t on_request(qb_ipcs_connection_t* handle, void* data, std::size_t si
     const OwnCode own;
     ClientsThread& clients = of(handle);
     clients.request(handle, {static_cast<const std::byte*>(data), size});
-    clients.answer_lent();
     return clients.takes_more() ? 0 : -1;  // -1: taken, but no more for now
 }
 std::int32_t on_closed(qb_ipcs_connection_t* handle) {
@@ -107,7 +106,7 @@ std::string process_name(std::uint32_t pid) {
 }  // namespace
 
 ClientsThread::ClientsThread(const ServerOptions& options, Channel& channel)
-    : options_(options), channel_(channel), loop_(options.lend_to) {}
+    : options_(options), channel_(channel) {}
 
 ClientsThread::~ClientsThread() = default;
 
@@ -162,14 +161,10 @@ void ClientsThread::run() {
 }
 
 void ClientsThread::round() {
-    if (channel_.lent_missed.exchange(false, std::memory_order_seq_cst)) {
-        loop_.take_back_all();
-    }
     take_outgoing();
     retry_backlogs();
     watch_readers();
     disconnect_doomed();
-    serve_buffers();
     post_overflow();
     apply_gates();
     channel_.clients_bell.arm();
@@ -177,7 +172,6 @@ void ClientsThread::round() {
     const bool busy =
         !doomed_.empty() || channel_.outgoing.front() != nullptr ||
         channel_.stop.load(std::memory_order_acquire) ||
-        channel_.lent_missed.load(std::memory_order_seq_cst) ||
         must_close(Lane::kOrdered) != gate_closed_.at(static_cast<std::size_t>(Lane::kOrdered));
     ring_protocol();  // what was posted above does not wait for a client
     wait_for_work(busy || resting_ ? 0 : timeout());
@@ -192,14 +186,10 @@ void ClientsThread::wait_for_work(int timeout) {
         loop_.wait(loop_.prepare(0));
         return;
     }
-    lending_.store(true, std::memory_order_relaxed);
-    lend();
     const int prepared = loop_.prepare(timeout);
     awake_.unlock();
-    lending_.store(false, std::memory_order_relaxed);
     loop_.wait(prepared);
     awake_.lock();
-    ++wakes_;
 }
 
 // Waking up for each message of a client that sends one after the other would cost more than the
@@ -358,9 +348,6 @@ void ClientsThread::set_gate(Lane lane, bool close) {
     const auto i = static_cast<std::size_t>(lane);
     gate_closed_.at(i) = close;
     rate_due_.at(i) = true;
-    if (close) {
-        loop_.take_back_all();  // libqb reads nothing of them, and would not say so again
-    }
     loop_.set_gate(lane, close);
 }
 

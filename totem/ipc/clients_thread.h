@@ -1,8 +1,6 @@
 // The thread of the clients: everything that touches libqb (ipc.md 1 to 4).
 //
-// While it sleeps the protocol thread may send in its place what cannot wait on a client, and take
-// the requests of clients that ask for one small thing at a time, which saves these the way through
-// another thread (decision 4).
+// While it sleeps, the protocol thread may send small messages in its place (send_meanwhile()).
 //
 // It only moves bytes: requests out of shared memory into the rings towards the protocol, answers
 // and events the other way. What a request means is decided behind the doors, on the protocol
@@ -10,12 +8,10 @@
 #pragma once
 
 #include <array>
-#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
-#include <functional>
 #include <memory>
 #include <mutex>
 #include <span>
@@ -31,7 +27,6 @@
 #include "totem/ipc/channel.h"
 #include "totem/ipc/client_counters.h"
 #include "totem/ipc/line_limit.h"
-#include "totem/ipc/manners.h"
 #include "totem/ipc/poll_loop.h"
 #include "totem/ipc/server.h"
 #include "totem/ipc/shared_buffers.h"
@@ -56,20 +51,12 @@ class ClientsThread {
     // By the protocol thread: sends what is queued for clients, if that is little, nobody it is for
     // is behind, and the clients' thread sleeps. Never waits. False: the clients' thread has to.
     [[nodiscard]] bool send_meanwhile();
-    // By the protocol thread, when lent_fd() is readable: takes the requests of connections that
-    // were left to it, one of each at most, and calls `answer` after the last. Never waits but as
-    // long as libqb does for a client that announces a request and sends none (10 ms), which few
-    // get to do.
-    void serve_lent(const std::function<void()>& answer);
-    void serve_lent(std::span<const epoll_event> ready, const std::function<void()>& answer);
-    [[nodiscard]] int lent_fd() noexcept { return loop_.lent().fd(); }
 
     // libqb's callbacks arrive here.
     [[nodiscard]] std::int32_t accept(qb_ipcs_connection_t* handle, std::uint32_t uid,
                                       std::uint32_t gid);
     void created(qb_ipcs_connection_t* handle);
     void request(qb_ipcs_connection_t* handle, std::span<const std::byte> bytes);
-    void answer_lent();
     // After request(): whether libqb is to bring the same client's next one at once.
     [[nodiscard]] bool takes_more() { return loop_.next_is_announced() && !overflows(); }
     void closed(qb_ipcs_connection_t* handle);
@@ -115,7 +102,6 @@ class ClientsThread {
         std::size_t message_bytes_max = 0;  // as agreed at the connect, either way
         Backlog replies;
         Backlog events;
-        Manners manners{};
         SharedBuffers buffers{};
         std::string why{};               // it is doomed; empty: nothing to tell
         std::uint64_t events_given = 0;  // to the ring that it shares
@@ -179,18 +165,10 @@ class ClientsThread {
     void wait_for_work(int timeout);
     void ring_protocol();
     void rest();
-    void note_manners(Connection& connection, std::size_t bytes);
-    void lend();
-    // By the protocol thread. False: it is awake.
-    [[nodiscard]] bool take_over(std::unique_lock<std::mutex>& awake);
-    void serve(int fd, std::uint32_t events);
-    // False: the request has to be posted.
-    [[nodiscard]] bool answer_query(Connection& connection, std::span<const std::byte> bytes);
-    [[nodiscard]] bool owes_round() const;
+    void count_unanswered(Connection& connection);
     [[nodiscard]] bool overflows() const;
     [[nodiscard]] bool post_request(Connection& connection, std::span<const std::byte> bytes);
     bool post(Lane lane, const RecordHead& head, std::span<const std::byte> bytes);
-    void serve_buffers();
     void post_overflow();
     [[nodiscard]] int timeout() const;
 
@@ -200,9 +178,6 @@ class ClientsThread {
     // token is elsewhere.
     static constexpr std::size_t kMeanwhileMessages = 32;
     static constexpr std::size_t kMeanwhileBytes = 4096;
-    // So many clients in the life of the daemon that made the protocol thread wait, then nothing is
-    // left to it any more.
-    static constexpr int kBarredMax = 8;
     // Where strangers have taken all that they may, the daemon's files need some, and accept() has
     // to succeed for the oldest of them to go.
     static constexpr int kDescriptorReserve = PollLoop::kStrangersMax + 32;
@@ -215,7 +190,6 @@ class ClientsThread {
     static constexpr std::size_t kBytesOwedMax = 16384;
     // A turn of the token or two on a fast network: what clients ask for meanwhile leaves together.
     static constexpr long kRestNs = 300'000;
-    static constexpr std::chrono::microseconds kLendingMax{100};
     static constexpr std::chrono::milliseconds kCountersEvery{1};
     static constexpr std::chrono::milliseconds kRetryFirst{1};
     static constexpr std::chrono::milliseconds kRetryMax{32};
@@ -224,7 +198,6 @@ class ClientsThread {
     static thread_local ClientsThread* current_;
 
     std::mutex awake_;  // held by the clients' thread but when it sleeps; guards all below
-    std::atomic<bool> lending_{false};  // it is about to sleep, and calls nobody else's code
     const ServerOptions& options_;
     Channel& channel_;
     PollLoop loop_;
@@ -233,17 +206,7 @@ class ClientsThread {
     std::unordered_map<std::uint32_t, std::unique_ptr<Connection>> connections_;
     std::vector<std::uint32_t> behind_;  // connections with a backlog
     std::vector<std::uint32_t> doomed_;
-    std::vector<std::uint32_t> lendable_;
-    // About zero-copy buffers, by connection: taken, and left to the clients' thread.
-    std::vector<std::pair<std::uint32_t, std::vector<std::byte>>> buffer_requests_;
-    // A request where its client cannot change it.
-    std::vector<std::byte> query_ = std::vector<std::byte>(kMeanwhileBytes);
-    int barred_ = 0;
-    std::uint64_t wakes_ = 0;                        // of the clients' thread
-    std::uint64_t wakes_seen_ = 0;                   // when the protocol thread last served
-    const std::function<void()>* answer_ = nullptr;  // while the protocol thread serves; only its
-    bool last_of_wait_ = false;                      // nobody else is served before the next wait
-    std::vector<FrameRef> unreturned_;               // found the queue home full
+    std::vector<FrameRef> unreturned_;  // found the queue home full
     std::array<std::deque<std::vector<std::byte>>, kLanes> overflow_;
     std::array<bool, kLanes> gate_closed_{};
     std::array<bool, kLanes> rate_due_{};  // clients are to be told of the gate

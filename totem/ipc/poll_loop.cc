@@ -19,9 +19,7 @@ namespace {
 
 }  // namespace
 
-PollLoop::PollLoop(std::function<bool(int fd, bool wait)> lend_to) : lend_to_(std::move(lend_to)) {
-    watch_for_lost_memory();
-}
+PollLoop::PollLoop() { watch_for_lost_memory(); }
 
 std::vector<void*> PollLoop::take_lost() { return std::exchange(lost_, {}); }
 
@@ -67,9 +65,6 @@ bool PollLoop::modify(const Watch& watch) {
     progress_ = progress_ || entries_[index].watch.events != watch.events;
     entries_[index].watch = watch;
     modified_ = true;
-    if ((watch.events & POLLOUT) != 0) {
-        take_back(entries_[index]);
-    }
     return true;
 }
 
@@ -78,9 +73,8 @@ bool PollLoop::remove(int fd) {
     if (index == entries_.size()) {
         return false;
     }
-    take_back(entries_[index]);
     entries_[index].generation = 0;
-    modified_ = true;  // polled_ may be in use by the thread that waits
+    modified_ = true;
     removed_any_ = true;
     progress_ = true;
     return true;
@@ -100,7 +94,7 @@ void PollLoop::set_gate(Lane lane, bool closed) {
 
 void PollLoop::refresh(std::size_t index) {
     const Entry& entry = entries_[index];
-    const bool left_out = entry.resting || entry.lent || entry.generation == 0;
+    const bool left_out = entry.resting || entry.generation == 0;
     const short events = left_out ? static_cast<short>(0) : entry.watch.events;
     polled_[index] = {left_out ? -1 : entry.watch.fd, events, 0};
     resting_writers_ = resting_writers_ || (entry.resting && (entry.watch.events & POLLOUT) != 0);
@@ -194,86 +188,7 @@ bool PollLoop::dispatch_one(std::size_t index, short revents) {
     return result >= 0;
 }
 
-// ---- what is lent
-// ---------------------------------------------------------------------------------
-
-void PollLoop::lend(const void* data) {
-    for (Entry& entry : entries_) {
-        const bool writes = (entry.watch.events & POLLOUT) != 0;
-        if (entry.generation == 0 || entry.watch.data != data || writes || entry.lent) {
-            continue;
-        }
-        entry.lent = true;
-        if (!hand_over(entry)) {
-            take_back(entry);
-        }
-        modified_ = true;
-    }
-}
-
-bool PollLoop::hand_over(const Entry& entry) {
-    const int fd = entry.watch.fd;
-    if (!lend_to_) {
-        return lent_.add(fd);
-    }
-    // Only for what goes to the ring is anybody waited.
-    return lend_to_(fd, true) && (entry.watch.lane != Lane::kOrdered || lent_.add(fd));
-}
-
-void PollLoop::stop_waiting(int fd) {
-    lent_.remove(fd);
-    if (lend_to_) {
-        lend_to_(fd, false);
-    }
-}
-
-void PollLoop::take_back(Entry& entry) {
-    if (std::exchange(entry.lent, false)) {
-        stop_waiting(entry.watch.fd);
-        modified_ = true;
-    }
-}
-
-void PollLoop::take_back(const void* data) {
-    for (Entry& entry : entries_) {
-        if (entry.watch.data == data) {
-            take_back(entry);
-        }
-    }
-}
-
-void PollLoop::take_back_all() {
-    for (Entry& entry : entries_) {
-        take_back(entry);
-    }
-}
-
-void* PollLoop::data_of_lent(int fd) const {
-    const std::size_t index = find(fd);
-    return index != entries_.size() && entries_[index].lent ? entries_[index].watch.data : nullptr;
-}
-
-bool PollLoop::has_input(int fd) noexcept {
-    int bytes = 0;
-    return ::ioctl(fd, FIONREAD, &bytes) == 0 && bytes > 0;
-}
-
-PollLoop::Served PollLoop::serve_lent(int fd) {
-    one_only_ = true;
-    const std::size_t index = find(fd);
-    const bool goes_on = dispatch_one(index, POLLIN);
-    one_only_ = false;
-    if (entries_[index].generation == 0) {
-        return Served::kGone;
-    }
-    return goes_on && announced_ >= 0 ? Served::kOne : Served::kNothing;
-}
-
 bool PollLoop::next_is_announced() noexcept {
-    if (one_only_) {
-        announced_ = 0;  // its byte lies there; of others the lent set tells again
-        return false;
-    }
     if (announced_ < 0 && ::ioctl(served_, FIONREAD, &announced_) != 0) {
         announced_ = 0;
     }

@@ -15,14 +15,12 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <poll.h>
 #include <vector>
 
 #include <qb/qbipcs.h>
 
 #include "totem/ipc/lane.h"
-#include "totem/ipc/lent_set.h"
 
 namespace totem::ipc {
 
@@ -31,8 +29,7 @@ class PollLoop {
     // So many may be silent at a time.
     static constexpr int kStrangersMax = 64;
 
-    // `lend_to`: see ServerOptions.
-    explicit PollLoop(std::function<bool(int fd, bool wait)> lend_to);
+    PollLoop();
 
     struct Watch {
         int fd = -1;
@@ -66,8 +63,8 @@ class PollLoop {
     [[nodiscard]] std::vector<void*> take_fruitless();
 
     // One round: prepares to wait up to `timeout` milliseconds (-1: for ever), waits for anything
-    // as long as that says, then calls what is due. During the wait alone another thread may serve
-    // what is lent and call modify() and take_back(), which the next round regards.
+    // as long as that says, then calls what is due. During the wait alone another thread may call
+    // modify(), which the next round regards.
     [[nodiscard]] int prepare(int timeout);
     void wait(int prepared);
     void dispatch();
@@ -76,30 +73,14 @@ class PollLoop {
         return modified_ || removed_any_ || !jobs_.empty() || !lost_.empty();
     }
 
-    // A descriptor that is lent is waited for by another thread, which serves it when it can; here
-    // nobody looks at it until it is taken back. Both name it by the data of its callback. One that
-    // has something to write is not lent, and is taken back by itself.
-    void lend(const void* data);
-    void take_back(const void* data);
-    void take_back_all();
-    [[nodiscard]] LentSet& lent() noexcept { return lent_; }
-    // By the other thread, which cannot serve it now and must not be woken for it again.
-    void stop_waiting(int fd);
-    [[nodiscard]] void* data_of_lent(int fd) const;  // null: it is not lent
-    [[nodiscard]] static bool has_input(int fd) noexcept;
-    enum class Served : std::uint8_t { kOne, kNothing, kGone };
-    // Calls its callback, which gets to take one request only.
-    [[nodiscard]] Served serve_lent(int fd);
-
   private:
     struct Entry {
         Watch watch;
         std::uint64_t generation = 0;  // 0: removed, to be swept
         int fruitless = 0;             // calls since it last got something done
         bool resting = false;          // got nothing done behind a closed gate
-        bool lent = false;
-        bool listens = false;   // whoever connects is added while its callback runs
-        bool stranger = false;  // connected, and has not said who it is
+        bool listens = false;          // whoever connects is added while its callback runs
+        bool stranger = false;         // connected, and has not said who it is
     };
     struct Job {
         qb_loop_job_dispatch_fn run;
@@ -112,8 +93,6 @@ class PollLoop {
     void call(std::size_t index, short revents);
     // False: it gave up its descriptor, or is gone.
     bool dispatch_one(std::size_t index, short revents);
-    [[nodiscard]] bool hand_over(const Entry& entry);
-    void take_back(Entry& entry);
     void refresh(std::size_t index);
     void sweep();
     [[nodiscard]] std::size_t find(int fd) const;
@@ -124,8 +103,6 @@ class PollLoop {
     static constexpr int kRestMs =
         2;  // how long a resting descriptor that must write is left alone
 
-    std::function<bool(int fd, bool wait)> lend_to_;
-    LentSet lent_;
     std::vector<Entry> entries_;
     std::vector<pollfd> polled_;  // parallel to entries_
     std::vector<Job> jobs_;
@@ -134,7 +111,6 @@ class PollLoop {
     std::array<bool, kLanes> closed_{};
     std::uint64_t next_generation_ = 1;
     bool progress_ = false;
-    bool one_only_ = false;   // the callback that runs is to take one request only
     bool accepting_ = false;  // the callback that runs is that of a socket that listens
     int served_ = -1;         // the descriptor whose callback runs
     int announced_ = -1;  // bytes that lie there for requests not yet taken; -1: not counted yet

@@ -1,6 +1,5 @@
 #include "totem/ipc/server.h"
 
-#include <array>
 #include <cstring>
 #include <future>
 #include <poll.h>
@@ -126,14 +125,6 @@ void Server::disarm() { channel_->protocol_bell.disarm(); }
 
 int Server::wake_fd() const { return channel_->protocol_bell.fd(); }
 
-int Server::lent_fd() const { return clients_->lent_fd(); }
-
-void Server::serve_lent(const std::function<void()>& answer) { clients_->serve_lent(answer); }
-
-void Server::serve_lent(std::span<const epoll_event> ready, const std::function<void()>& answer) {
-    clients_->serve_lent(ready, answer);
-}
-
 void Server::send(group::ClientMessage message) { queue(std::move(message), false); }
 
 void Server::disconnect(group::ConnectionId connection) {
@@ -200,10 +191,6 @@ bool Server::backed_up() {
     return !unsent_.empty();
 }
 
-bool Server::caught_up() {
-    return unsent_.empty() && channel_->outgoing.size() == 0 && !channel_->local_requests.front();
-}
-
 void Server::flush() {
     move_unsent();
     if (queued_any_) {
@@ -258,18 +245,14 @@ bool Server::await_request(std::chrono::nanoseconds at_most) {
 
 bool Server::woken_by_client(std::chrono::nanoseconds at_most) {
     arm();
-    std::array<pollfd, 2> bells{{{wake_fd(), POLLIN, 0}, {lent_fd(), POLLIN, 0}}};
+    pollfd bell{wake_fd(), POLLIN, 0};
     constexpr std::int64_t kSecond = 1'000'000'000;
     const timespec limit{at_most.count() / kSecond, at_most.count() % kSecond};
     if (!next(Lane::kOrdered)) {
-        ::ppoll(bells.data(), bells.size(), &limit, nullptr);
-    }
-    const bool lent = bells.at(1).revents != 0;
-    if (lent) {
-        serve_lent();
+        ::ppoll(&bell, 1, &limit, nullptr);
     }
     disarm();
-    return lent || next(Lane::kOrdered) || next(Lane::kLocal);
+    return next(Lane::kOrdered) || next(Lane::kLocal);
 }
 
 void Server::set_access(const AccessRules& rules) {

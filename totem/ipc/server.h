@@ -18,7 +18,6 @@
 #include <span>
 #include <string>
 #include <string_view>
-#include <sys/epoll.h>
 #include <thread>
 #include <vector>
 
@@ -49,19 +48,6 @@ struct ServerOptions {
     // it has read them; so is one that has more than `named_bytes` of them kept here. Zero: nobody.
     std::chrono::milliseconds named_after{0};
     std::size_t named_bytes = std::size_t{1024} * 1024;
-    // The owner waits on lent_fd() as well, and calls serve_lent(): a client that asks for one
-    // small thing at a time then needs no other thread.
-    bool lend = false;
-    // Unless it is empty, the owner waits for each of these itself: it is given a client's
-    // descriptor (true) or has it taken back (false), by either thread, and calls serve_lent(fd,
-    // ...) when that can be read. Gives whether it could be done. lent_fd() is then for
-    // await_request() only.
-    std::function<bool(int fd, bool wait)> lend_to;
-    // Called from serve_lent() with a copy of a small request of the local lane. A reply is sent at
-    // once, past all queues (see caught_up()); without one the request comes out of next().
-    std::function<std::optional<group::ClientMessage>(group::ConnectionId,
-                                                      std::span<const std::byte>)>
-        query = [](group::ConnectionId, std::span<const std::byte>) { return std::nullopt; };
     // Called by the clients' thread when it starts (its priority, its name).
     std::function<void()> on_thread_start = [] {};
     // Called from next(): a client came, went, or did more.
@@ -115,14 +101,6 @@ class Server {
     void arm();
     void disarm();
     [[nodiscard]] int wake_fd() const;
-    // Readable when serve_lent() is to be called, which may bring something to next(). Nothing is
-    // ever lent without ServerOptions::lend.
-    [[nodiscard]] int lent_fd() const;
-    // `answer` is called after the last request, to take all from next() and to answer them at
-    // once; it may send() and flush().
-    void serve_lent(const std::function<void()>& answer = [] {});
-    // The same for those that were given by lend_to; data.fd says which can be read.
-    void serve_lent(std::span<const epoll_event> ready, const std::function<void()>& answer);
 
     // Queues for the client; flush() sends what was queued on its way.
     void send(group::ClientMessage message);
@@ -134,8 +112,6 @@ class Server {
     // Messages wait for the clients' thread; wake_fd() tells when there may be room. Meanwhile
     // nothing should be taken that brings more of them.
     [[nodiscard]] bool backed_up();
-    // No request of the local lane waits here, and no message for a client.
-    [[nodiscard]] bool caught_up();
     // Connections that lost a message because the clients' thread took none for too long: they are
     // being disconnected. Cleared by the call.
     [[nodiscard]] std::vector<group::ConnectionId> take_lost();

@@ -55,15 +55,6 @@ class SpscQueue {
         return tail_.load(std::memory_order_acquire) - head_.load(std::memory_order_relaxed);
     }
 
-    // As ByteRing::rewind().
-    void rewind() noexcept {
-        if (tail_.load(std::memory_order_relaxed) == head_.load(std::memory_order_relaxed)) {
-            tail_.store(0, std::memory_order_relaxed);
-            head_.store(0, std::memory_order_relaxed);
-            head_seen_ = tail_seen_ = 0;
-        }
-    }
-
   private:
     static constexpr std::size_t kCacheLine = 64;
 

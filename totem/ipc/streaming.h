@@ -1,7 +1,7 @@
 // Whether clients send one request after the other without waiting for what they bring about.
 //
 // Such clients are left alone for a moment after each look, so that several requests come at a
-// time. A decision without a clock, as Manners is: seen once, it is believed for a while, because
+// time. A decision without a clock: seen once, it is believed for a while, because
 // answers to earlier requests come in between and make the next look like a first one.
 #pragma once
 

@@ -24,11 +24,6 @@ bool can_wait_in_nanoseconds(int epoll) {
     return ::epoll_pwait2(epoll, &event, 1, &now, nullptr) >= 0;
 }
 
-// Addresses of a Readable are even.
-constexpr std::uint64_t kGuest = 1;
-
-bool is_guest(const epoll_event& event) { return (event.data.u64 & kGuest) != 0; }
-
 }  // namespace
 
 ReadySet::ReadySet(boost::asio::io_context& io)
@@ -54,17 +49,6 @@ void ReadySet::add(int fd, Readable& readable) {
 
 void ReadySet::remove(int fd) {
     ++removals_;
-    ::epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, fd, nullptr);
-}
-
-bool ReadySet::add_guest(int fd) noexcept {
-    epoll_event event{};
-    event.events = EPOLLIN | EPOLLPRI | EPOLLRDHUP;
-    event.data.u64 = (static_cast<std::uint64_t>(fd) << 1U) | kGuest;
-    return ::epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, fd, &event) == 0;
-}
-
-void ReadySet::remove_guest(int fd) noexcept {
     ::epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, fd, nullptr);
 }
 
@@ -95,9 +79,6 @@ bool ReadySet::take(Duration at_most) {
     busy_ = count > 0;
     ++round_;
     const auto ready = std::span(events_).first(busy_ ? static_cast<unsigned>(count) : 0);
-    if (!tell_host(ready) || !found_others_) {
-        return busy_;
-    }
     using Rank = Readable::Rank;
     for (const Rank rank : {Rank::kFirst, Rank::kAny}) {
         if (!tell(ready, rank)) {
@@ -107,29 +88,12 @@ bool ReadySet::take(Duration at_most) {
     return busy_;
 }
 
-bool ReadySet::tell_host(std::span<const epoll_event> ready) {
-    std::size_t count = 0;
-    for (const epoll_event& event : ready) {
-        if (is_guest(event)) {
-            guests_.at(count).events = event.events;
-            guests_.at(count).data.fd = static_cast<int>(event.data.u64 >> 1U);
-            ++count;
-        }
-    }
-    found_others_ = count < ready.size();
-    const std::uint64_t removals = removals_;
-    if (count > 0) {
-        host_->on_guests(std::span(guests_).first(count));
-    }
-    return removals_ == removals;
-}
-
 bool ReadySet::tell(std::span<const epoll_event> ready, Readable::Rank rank) {
     const std::uint64_t removals = removals_;
     const Readable* told = nullptr;
     for (const epoll_event& event : ready) {
-        auto* readable = is_guest(event) ? nullptr : static_cast<Readable*>(event.data.ptr);
-        if (readable == nullptr || readable == told || readable->rank() != rank) {
+        auto* readable = static_cast<Readable*>(event.data.ptr);
+        if (readable == told || readable->rank() != rank) {
             continue;
         }
         told = readable;

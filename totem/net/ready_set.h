@@ -37,22 +37,6 @@ class Readable {
     [[nodiscard]] virtual Rank rank() const noexcept { return Rank::kAny; }
 };
 
-// Told of descriptors that come and go, by their numbers: those that other threads lend to the
-// loop.
-class Guests {
-  public:
-    Guests() = default;
-    Guests(const Guests&) = delete;
-    Guests& operator=(const Guests&) = delete;
-    Guests(Guests&&) = delete;
-    Guests& operator=(Guests&&) = delete;
-    virtual ~Guests() = default;
-
-    // Before all others of the same wait; data.fd says which. A descriptor may have been removed
-    // meanwhile, and its number be another's.
-    virtual void on_guests(std::span<const epoll_event> ready) = 0;
-};
-
 class ReadySet {
   public:
     // The io_context must outlive the set, and not run after it. Aborts when the process has no
@@ -68,12 +52,6 @@ class ReadySet {
     void add(int fd, Readable& readable);
     void remove(int fd);
 
-    // Before the first guest comes; must live as long as the set is waited for.
-    void set_host(Guests& host) noexcept { host_ = &host; }
-    // From any thread. False: the kernel does not take it.
-    [[nodiscard]] bool add_guest(int fd) noexcept;
-    void remove_guest(int fd) noexcept;
-
     // Waits until something can be read, at most so long, and tells whose it is. False: nothing.
     bool wait(Duration at_most);
     // For a loop that uses wait(): the next wait is the io_context's, which hears once of this set.
@@ -82,16 +60,13 @@ class ReadySet {
     void rest();
     // Whether the last wait, here or in the io_context, found something: the next will be short.
     [[nodiscard]] bool busy() const noexcept { return busy_; }
-    // Whether it found anything but guests.
-    [[nodiscard]] bool found_others() const noexcept { return found_others_; }
     // Counts the waits: what was looked at in this one need not be looked at again.
     [[nodiscard]] std::uint64_t round() const noexcept { return round_; }
 
   private:
     [[nodiscard]] int collect(std::span<epoll_event> events, Duration at_most);
     bool take(Duration at_most);
-    // Both false: something was removed, and may be gone.
-    bool tell_host(std::span<const epoll_event> ready);
+    // False: something was removed, and may be gone.
     bool tell(std::span<const epoll_event> ready, Readable::Rank rank);
     void wait_in_io_context();
 
@@ -101,12 +76,9 @@ class ReadySet {
     boost::asio::posix::stream_descriptor outer_;  // epoll_, which the io_context does not own
     bool nanoseconds_ = false;  // the kernel waits as exactly; else in milliseconds
     std::array<epoll_event, kEventsMax> events_{};  // of the last wait
-    std::array<epoll_event, kEventsMax> guests_{};  // those of them that the host is told
-    Guests* host_ = nullptr;
     std::uint64_t removals_ = 0;
     std::uint64_t round_ = 1;
     bool busy_ = false;
-    bool found_others_ = false;
     bool alone_ = true;     // nobody uses wait()
     bool waiting_ = false;  // the io_context waits for the set
 };

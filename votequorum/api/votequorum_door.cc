@@ -135,16 +135,6 @@ bool VotequorumDoor::on_request(ConnectionId connection, std::span<const std::by
     return true;
 }
 
-std::optional<ClientMessage> VotequorumDoor::query(ConnectionId connection,
-                                                   std::span<const std::byte> request,
-                                                   totem::FramePool& pool) const {
-    if (totem::ipc::whole_request_id(request, kRequestBytes) !=
-        static_cast<std::uint32_t>(Request::kGetInfo)) {
-        return std::nullopt;
-    }
-    return get_info(connection, NodeId{StructReader(request).u32(16)}, pool);
-}
-
 bool VotequorumDoor::device_request(ConnectionId connection, std::uint32_t id,
                                     std::span<const std::byte> request, Outbox& out) {
     constexpr std::size_t kName = 16;

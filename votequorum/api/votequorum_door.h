@@ -36,9 +36,6 @@ class VotequorumDoor final : public totem::group::Door, private VoteListener {
     [[nodiscard]] bool on_request(totem::group::ConnectionId connection,
                                   std::span<const std::byte> request,
                                   totem::group::Outbox& out) override;
-    [[nodiscard]] std::optional<totem::group::ClientMessage> query(
-        totem::group::ConnectionId connection, std::span<const std::byte> request,
-        totem::FramePool& pool) const override;
 
   private:
     struct Client {

@@ -96,7 +96,7 @@ class CmapDoorTest : public ::testing::Test {
         door.on_open(kB, 78, out);
     }
     std::vector<Reply> request(ConnectionId connection, const Request& bytes) {
-        EXPECT_TRUE(offer(door, connection, bytes.bytes(), out));
+        EXPECT_TRUE(door.on_request(connection, bytes.bytes(), out));
         return received();
     }
     std::vector<Reply> received() {
@@ -117,12 +117,6 @@ class CmapDoorTest : public ::testing::Test {
     Stats stats;
     CmapDoor door{store};
 };
-
-TEST_F(CmapDoorTest, AGetIsAQueryUnlessItIsLargeOrItsKeyCounts) {
-    EXPECT_FALSE(door.query(kA, get("totem.version", 100'000).bytes(), pool));
-    EXPECT_TRUE(door.query(kA, get("totem.version", 4).bytes(), pool));
-    EXPECT_FALSE(door.query(kA, get("runtime.services.cpg.0.rx", 8).bytes(), pool));
-}
 
 TEST_F(CmapDoorTest, Get) {
     Reply reply = request(kA, get("totem.version", 0)).at(0);

@@ -200,30 +200,13 @@ inline std::vector<Request> corpus(const std::string& name) {
     return requests;
 }
 
-// Door::on_request(). Where Door::query() has a reply, that must be all that comes of it.
-inline bool offer(totem::group::Door& door, ConnectionId connection,
-                  std::span<const std::byte> bytes, FakeOutbox& out) {
-    const auto shortcut = door.query(connection, bytes, out.pool());
-    const std::size_t messages = out.clients.size();
-    const std::size_t notices = out.notices.size();
-    const bool taken = door.on_request(connection, bytes, out);
-    if (shortcut) {
-        EXPECT_EQ(out.notices.size(), notices);
-        EXPECT_EQ(out.clients.size(), messages + 1);
-        EXPECT_EQ(out.clients.at(messages).head, shortcut->head);
-        EXPECT_TRUE(
-            std::ranges::equal(out.clients.at(messages).body.bytes(), shortcut->body.bytes()));
-    }
-    return taken;
-}
-
 // Each request of the corpus reaches what it is for: none is refused for its form.
 inline void expect_understood(totem::group::Door& door, FakeOutbox& out, const std::string& name,
                               std::size_t kinds) {
     std::set<std::uint32_t> seen;
     for (const Request& request : corpus(name)) {
         door.on_open(ConnectionId{1}, 100, out);
-        EXPECT_TRUE(offer(door, ConnectionId{1}, request.bytes(), out));
+        EXPECT_TRUE(door.on_request(ConnectionId{1}, request.bytes(), out));
         door.on_close(ConnectionId{1}, out);
         const std::uint32_t id = totem::group::StructReader(request.bytes()).u32(0);
         for (const auto& notice : out.notices) {
@@ -255,7 +238,7 @@ void throw_rubbish_at(totem::group::Door& door, FakeOutbox& out, const std::stri
         }
         const auto bytes = mutated(requests[dice.below(requests.size())].bytes(), dice);
         const std::size_t before = out.clients.size();
-        offer(door, connection, bytes, out);
+        static_cast<void>(door.on_request(connection, bytes, out));
         std::size_t replies = 0;
         for (std::size_t at = before; at < out.clients.size(); ++at) {
             const Reply reply(out.clients[at]);

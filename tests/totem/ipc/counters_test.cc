@@ -28,7 +28,6 @@ class Counters : public ::testing::Test {
         totem::ipc::ServerOptions options;
         options.services = {ServiceId::kCmap, ServiceId::kCpg};
         options.name_suffix = suffix_;
-        options.lend = true;
         options.on_counters = [this](const ClientCounters& counters) {
             const std::lock_guard lock(mutex_);
             told_[counters.connection] = counters;

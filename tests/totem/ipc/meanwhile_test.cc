@@ -12,10 +12,7 @@ namespace {
 using toy::Client;
 using toy::eventually;
 
-class MeanwhileTest : public toy::WatchedDaemon {
-  protected:
-    MeanwhileTest() : WatchedDaemon(false) {}
-};
+using MeanwhileTest = toy::WatchedDaemon;
 
 TEST_F(MeanwhileTest, an_answer_does_not_wake_the_clients_thread) {
     Client client(cpg());

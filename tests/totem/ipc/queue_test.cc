@@ -56,44 +56,6 @@ TEST(SpscQueue, keeps_order_between_threads) {
     producer.join();
 }
 
-TEST(SpscQueue, starts_anew_when_it_is_empty_and_only_then) {
-    SpscQueue<int> queue(4);
-    ASSERT_TRUE(queue.push(1));
-    const int* const first = queue.front();
-    ASSERT_TRUE(queue.push(2));
-    queue.pop();
-    queue.rewind();
-    EXPECT_EQ(*queue.front(), 2);
-    queue.pop();
-    queue.rewind();
-    EXPECT_EQ(queue.front(), nullptr);
-    for (int i = 0; i < 4; ++i) {
-        ASSERT_TRUE(queue.push(10 + i));
-    }
-    EXPECT_FALSE(queue.push(14));
-    EXPECT_EQ(queue.front(), first);
-    EXPECT_EQ(*queue.front(), 10);
-}
-
-TEST(ByteRing, starts_anew_when_it_is_empty_and_only_then) {
-    ByteRing ring(4096);
-    ASSERT_TRUE(ring.push(record(100, 1), {}));
-    const std::byte* const first = ring.front()->data();
-    ASSERT_TRUE(ring.push(record(100, 2), {}));
-    ring.pop();
-    ring.rewind();
-    ASSERT_TRUE(ring.front());
-    EXPECT_NE(ring.front()->data(), first);
-    ring.pop();
-    ring.rewind();
-    EXPECT_FALSE(ring.front());
-    ASSERT_TRUE(ring.push(record(3000, 3), {}));
-    ASSERT_TRUE(ring.push(record(1000, 4), {}));
-    EXPECT_EQ(ring.front()->data(), first);
-    ring.pop();
-    EXPECT_EQ(ring.front()->size(), 1000U);
-}
-
 TEST(ByteRing, a_quarter_of_it_always_fits_when_empty) {
     ByteRing ring(4096);
     for (int i = 0; i < 100; ++i) {

@@ -56,12 +56,8 @@ class Truncating {
     static bool served(qb_ipcc_connection_t* connection) {
         qb_ipc_request_header request{toy::kEcho, sizeof request};
         std::array<char, 256> reply{};
-        bool good = true;
-        for (int i = 0; i < 20; ++i) {  // long enough to be lent to the protocol thread
-            good = good && qb_ipcc_send(connection, &request, sizeof request) > 0 &&
-                   qb_ipcc_recv(connection, reply.data(), reply.size(), 5000) > 0;
-        }
-        return good;
+        return qb_ipcc_send(connection, &request, sizeof request) > 0 &&
+               qb_ipcc_recv(connection, reply.data(), reply.size(), 5000) > 0;
     }
     // Only of this test's daemon and clients, both of this process.
     static std::set<std::string> shared_files() {
@@ -89,7 +85,6 @@ class ServerTest : public ::testing::Test {
         ServerOptions options;
         options.services = {ServiceId::kCmap, ServiceId::kCpg};
         options.name_suffix = suffix_;
-        options.lend = true;
         options.log = [this](LogLevel, std::string_view, const std::string& text) {
             std::unique_lock lock(mutex_);
             log_.push_back(text);

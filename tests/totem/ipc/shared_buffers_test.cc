@@ -139,22 +139,15 @@ TEST_F(SharedBuffersTest, OtherRequestsAreLeftAlone) {
     EXPECT_TRUE(buffers_.serve(request(11, 32), 0).empty());
 }
 
-// A client that was lent to the protocol thread when it named a buffer with a long message.
+// A client that has named a buffer with a long message.
 class SharedBuffersServed : public toy::WatchedDaemon, protected BufferFile {
   protected:
     static constexpr std::uint32_t kMessageBytes = 1'000'000;
 
-    SharedBuffersServed() : WatchedDaemon(true) {}
     void name_buffer(toy::Client& client) {
-        ask_calmly(client);
         ASSERT_TRUE(send(client, allocation(make(kMessageBytes))));
         ASSERT_TRUE(toy::eventually([this] { return daemon_.odd == 1; }));
         write(kMessageBytes, "");
-    }
-    void ask_calmly(toy::Client& client) {
-        for (int i = 0; i < 100; ++i) {
-            ASSERT_TRUE(client.echo(100) && toy::eventually([this] { return asleep(); }));
-        }
     }
     static bool send(toy::Client& client, const std::vector<std::byte>& bytes) {
         return qb_ipcc_send(client.handle(), bytes.data(), bytes.size()) > 0;
@@ -164,7 +157,6 @@ class SharedBuffersServed : public toy::WatchedDaemon, protected BufferFile {
 TEST_F(SharedBuffersServed, NotByTheProtocolThread) {
     toy::Client client(cpg());
     name_buffer(client);
-    ask_calmly(client);
     ASSERT_TRUE(send(client, sending(number())));
     ASSERT_TRUE(toy::eventually([this] { return daemon_.odd == 2; }));
     EXPECT_GE(bytes_read(), kMessageBytes);

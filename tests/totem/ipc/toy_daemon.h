@@ -1,11 +1,9 @@
 // A protocol thread with one trivial door, for tests of the clients' server.
 //
 // Requests: kEcho is answered with its own bytes, kEvents brings as many events as it asks for,
-// kCount is only counted, kQuery gets a body of 100 times its size, and needs no queue.
-// Each connection is told apart.
+// kCount is only counted. Each connection is told apart.
 #pragma once
 
-#include <array>
 #include <atomic>
 #include <chrono>
 #include <cstdint>
@@ -28,7 +26,7 @@ namespace toy {
 namespace ipc = totem::ipc;
 namespace group = totem::group;
 
-enum Request : std::int32_t { kEcho = 1, kEvents = 2, kCount = 3, kQuery = 4 };
+enum Request : std::int32_t { kEcho = 1, kEvents = 2, kCount = 3 };
 
 struct EventsRequest {
     qb_ipc_request_header header;
@@ -38,7 +36,7 @@ struct EventsRequest {
 
 class Daemon {
   public:
-    explicit Daemon(ipc::ServerOptions options) : server_(with_queries(std::move(options))) {}
+    explicit Daemon(ipc::ServerOptions options) : server_(std::move(options)) {}
     ~Daemon() { stop(); }
     Daemon(const Daemon&) = delete;
     Daemon& operator=(const Daemon&) = delete;
@@ -67,31 +65,13 @@ class Daemon {
     std::string problem;
     std::atomic<bool> take_ordered{
         true};  // false: leaves the ordered lane's requests where they are
-    std::atomic<bool> take_local{true};
     std::atomic<bool> ordered_waits{false};  // some were left when it last looked
     std::atomic<int> opened{0};
     std::atomic<int> closed{0};
     std::atomic<int> counted{0};
-    std::atomic<int> queried{0};  // answered past the queues
-    std::atomic<int> odd{0};      // requests that made no sense
+    std::atomic<int> odd{0};  // requests that made no sense
 
   private:
-    ipc::ServerOptions with_queries(ipc::ServerOptions options) {
-        options.query = [this](group::ConnectionId from, std::span<const std::byte> bytes) {
-            auto reply = server_.caught_up() ? query(from, bytes) : std::nullopt;
-            queried += reply ? 1 : 0;
-            return reply;
-        };
-        return options;
-    }
-    std::optional<group::ClientMessage> query(group::ConnectionId from,
-                                              std::span<const std::byte> bytes) {
-        if (group::StructReader(bytes).u32(0) != kQuery) {
-            return std::nullopt;
-        }
-        return message_of(from, group::ClientMessage::Kind::kReply, kQuery,
-                          std::vector<std::byte>(100 * bytes.size()));
-    }
     void run() {
         while (!stopping_) {
             while (one(ipc::Lane::kLocal) || (take_ordered && one(ipc::Lane::kOrdered))) {
@@ -99,26 +79,18 @@ class Daemon {
             server_.flush();
             server_.collect_frames();
             ordered_waits = server_.next(ipc::Lane::kOrdered).has_value();
-            std::array<pollfd, 2> wait{
-                {{server_.wake_fd(), POLLIN, 0}, {server_.lent_fd(), POLLIN, 0}}};
+            pollfd wait{server_.wake_fd(), POLLIN, 0};
             server_.arm();
-            if (!(take_local && server_.next(ipc::Lane::kLocal)) &&
+            if (!server_.next(ipc::Lane::kLocal) &&
                 !(take_ordered && server_.next(ipc::Lane::kOrdered))) {
-                ::poll(wait.data(), wait.size(), 20);
+                ::poll(&wait, 1, 20);
             }
             server_.disarm();
-            if (wait.at(1).revents != 0) {
-                server_.serve_lent([this] {
-                    while (one(ipc::Lane::kLocal)) {
-                    }
-                    server_.flush();
-                });
-            }
         }
     }
     bool one(ipc::Lane lane) {
         const auto incoming = server_.next(lane);
-        if (!incoming || (lane == ipc::Lane::kLocal && !take_local)) {
+        if (!incoming) {
             return false;
         }
         switch (incoming->kind) {
@@ -140,8 +112,6 @@ class Daemon {
         std::memcpy(&header, incoming.bytes.data(), sizeof header);
         if (header.id == kCount) {
             ++counted;
-        } else if (auto reply = query(incoming.connection, incoming.bytes)) {
-            server_.send(*std::move(reply));
         } else if (header.id == kEcho) {
             send(incoming.connection, group::ClientMessage::Kind::kReply, kEcho, incoming.bytes);
         } else if (header.id == kEvents && incoming.bytes.size() == sizeof(EventsRequest)) {
@@ -158,10 +128,6 @@ class Daemon {
     }
     void send(group::ConnectionId to, group::ClientMessage::Kind kind, std::int32_t id,
               std::span<const std::byte> body) {
-        server_.send(message_of(to, kind, id, body));
-    }
-    group::ClientMessage message_of(group::ConnectionId to, group::ClientMessage::Kind kind,
-                                    std::int32_t id, std::span<const std::byte> body) {
         group::ClientMessage message;
         message.connection = to;
         message.kind = kind;
@@ -172,7 +138,7 @@ class Daemon {
         header.error = 1;
         std::memcpy(message.head.data(), &header, sizeof header);
         message.body = pool_.copy(body);
-        return message;
+        server_.send(std::move(message));
     }
 
     totem::FramePool pool_;

@@ -15,8 +15,7 @@ namespace toy {
 
 class WatchedDaemon : public ::testing::Test {
   protected:
-    explicit WatchedDaemon(bool lend)
-        : suffix_("-watched" + std::to_string(::getpid())), daemon_(options(lend)) {}
+    WatchedDaemon() : suffix_("-watched" + std::to_string(::getpid())), daemon_(options()) {}
     void SetUp() override {
         ASSERT_TRUE(daemon_.start()) << daemon_.problem;
         daemon_.server().set_ready(true);
@@ -44,11 +43,10 @@ class WatchedDaemon : public ::testing::Test {
         }
         return {};
     }
-    ipc::ServerOptions options(bool lend) {
+    ipc::ServerOptions options() {
         ipc::ServerOptions options;
         options.services = {group::ServiceId::kCpg, group::ServiceId::kCmap};
         options.name_suffix = suffix_;
-        options.lend = lend;
         options.on_thread_start = [this] { thread_ = ::gettid(); };
         return options;
     }

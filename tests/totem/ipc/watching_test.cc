@@ -27,7 +27,6 @@ class Watching : public ::testing::Test {
         ServerOptions options;
         options.services = {ServiceId::kCmap, ServiceId::kCpg};
         options.name_suffix = suffix_;
-        options.lend = true;
         options.log = [this](LogLevel, std::string_view, const std::string& text) {
             const std::lock_guard lock(mutex_);
             log_.push_back(text);

@@ -78,36 +78,6 @@ TEST_F(ReadySetTest, OneOwnerOfTwoDescriptorsIsToldOnce) {
     EXPECT_EQ(told.times, 1);
 }
 
-struct Host : Guests {
-    void on_guests(std::span<const epoll_event> ready) override {
-        for (const epoll_event& event : ready) {
-            told.push_back(event.data.fd);
-            EXPECT_EQ(event.events, static_cast<std::uint32_t>(EPOLLIN));
-        }
-    }
-    std::vector<int> told;
-};
-
-TEST_F(ReadySetTest, GuestsAreToldOfFirstAndByTheirNumbers) {
-    Host host;
-    ready.set_host(host);
-    ready.add(one.fd(), told);
-    ASSERT_TRUE(ready.add_guest(two.fd()));
-    told.then = [&] { EXPECT_EQ(host.told.size(), 1U); };
-    one.fill();
-    two.fill();
-    EXPECT_TRUE(ready.wait(milliseconds(0)));
-    EXPECT_EQ(host.told, std::vector<int>{two.fd()});
-    EXPECT_EQ(told.times, 1);
-    EXPECT_TRUE(ready.found_others());
-    one.empty();
-    EXPECT_TRUE(ready.wait(milliseconds(0))) << "as long as it can be read";
-    EXPECT_EQ(host.told.size(), 2U);
-    EXPECT_FALSE(ready.found_others());
-    ready.remove_guest(two.fd());
-    EXPECT_FALSE(ready.wait(milliseconds(0)));
-}
-
 TEST_F(ReadySetTest, WhatIsLeftUnreadIsToldAgain) {
     ready.add(one.fd(), told);
     one.fill();
