@@ -1,5 +1,6 @@
 #include "totem/net/interface_watch.h"
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cstddef>
@@ -9,11 +10,19 @@
 #include <linux/rtnetlink.h>
 #include <memory>
 #include <net/if.h>
+#include <poll.h>
+#include <sys/eventfd.h>
 #include <utility>
 
 namespace totem::net {
 
 namespace {
+
+// IFF_LOWER_UP, which <net/if.h> lacks. IFF_RUNNING follows it up to a second later.
+constexpr unsigned kCarrier = 1U << 16U;
+constexpr unsigned kUsable = static_cast<unsigned>(IFF_UP) | kCarrier;
+// The list of interfaces is long on a virtualisation host, and announcements come in bursts.
+constexpr std::chrono::milliseconds kLookGap{20};
 
 [[nodiscard]] bool holds(const ifaddrs& entry, const IpAddress& address) {
     if (entry.ifa_addr == nullptr ||
@@ -44,14 +53,17 @@ std::optional<InterfaceState> interface_of(const IpAddress& address) {
         return std::nullopt;
     }
     const std::unique_ptr<ifaddrs, decltype(&freeifaddrs)> owner(list, &freeifaddrs);
-    for (const ifaddrs* entry = list; entry != nullptr; entry = entry->ifa_next) {
+    // In a routed mesh several interfaces have the address. One that works is enough.
+    InterfaceState state;
+    for (const ifaddrs* entry = list; entry != nullptr && !state.up; entry = entry->ifa_next) {
         if (holds(*entry, address)) {
-            const unsigned index = if_nametoindex(entry->ifa_name);
-            const bool up = (entry->ifa_flags & static_cast<unsigned>(IFF_UP)) != 0;
-            return index == 0 ? std::nullopt : std::optional<InterfaceState>({up, index});
+            state = {(entry->ifa_flags & kUsable) == kUsable, if_nametoindex(entry->ifa_name)};
+            if (state.index == 0) {
+                return std::nullopt;
+            }
         }
     }
-    return InterfaceState{};
+    return state;
 }
 
 InterfaceWatch::State InterfaceWatch::open(Options options, std::chrono::milliseconds period,
@@ -59,6 +71,7 @@ InterfaceWatch::State InterfaceWatch::open(Options options, std::chrono::millise
     options_ = std::move(options);
     tell_ = std::move(tell);
     period_ = period;
+    wakeup_ = FileDescriptor(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
     listen();
     look_again_ = true;
     const State first = look();
@@ -75,6 +88,7 @@ void InterfaceWatch::close() {
         stop_ = true;
     }
     stopping_.notify_one();
+    ::eventfd_write(wakeup_.get(), 1);
     thread_.join();
 }
 
@@ -83,11 +97,21 @@ void InterfaceWatch::set_period(std::chrono::milliseconds period) {
     period_ = period;
 }
 
+// poll() ignores a descriptor that could not be opened.
+void InterfaceWatch::await_announcement(std::chrono::milliseconds at_most) const {
+    std::array<pollfd, 2> sources{{{announcements_.get(), POLLIN, 0}, {wakeup_.get(), POLLIN, 0}}};
+    const std::chrono::milliseconds timeout =
+        std::min<std::chrono::milliseconds>(at_most, std::chrono::hours(1));
+    ::poll(sources.data(), sources.size(), static_cast<int>(timeout.count()));
+}
+
 void InterfaceWatch::run(State told) {
     options_.on_thread_start();
     std::unique_lock lock(mutex_);
-    while (!stopping_.wait_for(lock, period_, [this] { return stop_; })) {
+    while (!stopping_.wait_for(lock, std::min(period_, kLookGap), [this] { return stop_; })) {
+        const std::chrono::milliseconds period = period_;
         lock.unlock();
+        await_announcement(period);
         const State now = look();
         if (now != told) {
             told = now;
@@ -125,6 +149,10 @@ int InterfaceWatch::use(unsigned index) {
         return 0;
     }
     const MulticastSockets& sockets = *options_.multicast;
+    const int filter = receive_only_on(sockets.receiver, sockets.group, index);
+    if (filter != 0 || !sockets.group.is_multicast()) {
+        return filter;
+    }
     const int out = set_multicast_out(
         sockets.sender, {.local = options_.local, .interface_index = index, .ttl = sockets.ttl});
     if (joined_ != 0) {

@@ -1,9 +1,10 @@
-// Whether the address of a link is on an interface that is up, and multicast set up on that one.
+// Whether the address of a link is on an interface that is up and has a carrier. Sets up multicast
+// on that interface.
 //
-// Looked at once per downcheck period, on a thread of its own: the kernel answers only when nobody
-// holds the lock of its network configuration, and whoever removes a few virtual interfaces holds
-// it for longer than a token may take. The list of interfaces, long on a virtualisation host, is
-// read only when the kernel announced a change of links or addresses since.
+// The list of interfaces is read when the kernel announces a change of links or addresses, and once
+// per downcheck period while the link is down. That is done on a thread of its own: the kernel
+// answers only while the lock of its network configuration is free, and removing a few virtual
+// interfaces holds it for longer than a token may take.
 //
 // Source: wire.md 1 ("alone / interface down"), config.md 3 (downcheck) and 10.
 #pragma once
@@ -55,7 +56,7 @@ class InterfaceWatch {
     InterfaceWatch(InterfaceWatch&&) = delete;
     InterfaceWatch& operator=(InterfaceWatch&&) = delete;
 
-    // Looks now, and from then on every `period`; `tell` is called by the thread at each change.
+    // Returns the state now; the thread calls `tell` at each change.
     [[nodiscard]] State open(Options options, std::chrono::milliseconds period, Tell tell);
     // Waits for a look that is under way. The sockets must stay open until then.
     void close();
@@ -66,6 +67,7 @@ class InterfaceWatch {
     [[nodiscard]] bool changed();
     [[nodiscard]] State look();
     [[nodiscard]] int use(unsigned index);
+    void await_announcement(std::chrono::milliseconds at_most) const;
     void run(State told);
 
     // Of the thread, once there is one.
@@ -77,6 +79,7 @@ class InterfaceWatch {
     State state_;
     unsigned joined_ = 0;  // the interface of the multicast membership
 
+    FileDescriptor wakeup_;  // an eventfd that close() writes to
     std::mutex mutex_;
     std::condition_variable stopping_;
     std::chrono::milliseconds period_{};  // by mutex_

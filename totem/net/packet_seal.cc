@@ -20,7 +20,7 @@ constexpr std::uint8_t kVersion = 1;
 
 // An answer may take this long; then a new challenge is drawn.
 constexpr Duration kChallengeLife = std::chrono::seconds(2);
-// A node is not challenged more often than this, whatever arrives in its name.
+// A node is not challenged more often than this on one link, whatever arrives in its name.
 constexpr Duration kChallengeGap = std::chrono::milliseconds(10);
 constexpr Duration kReportGap = std::chrono::minutes(1);
 
@@ -228,12 +228,38 @@ FrameRef PacketSeal::seal_with(const Header& header, LinkId link, NodeId to,
     return frame;
 }
 
-FrameRef PacketSeal::hello(LinkId link, NodeId to, const Hello& content) {
+FrameRef PacketSeal::hello(LinkId link, const Peer& peer) {
     std::array<std::byte, Hello::kBytes> bytes{};
-    content.write(bytes);
+    Hello{peer.reply.echo, peer.reply.challenge, !config_.aes}.write(bytes);
     Header header;  // always the suite that every node can do
     header.hello = true;
-    return seal_with(header, link, to, bytes, {});
+    return seal_with(header, link, peer.node, bytes, {});
+}
+
+// Seals the reply for `link`, and leaves a copy for the other links.
+FrameRef PacketSeal::send_reply(LinkId link, Peer& peer, const Reply& reply) {
+    // A question must not displace an answer that the other links have yet to send.
+    if (reply.echo != Nonce{}) {
+        peer.reply.echo = reply.echo;
+    }
+    peer.reply.challenge = reply.challenge;
+    peer.reply.unsent.set().reset(slot(link));
+    copies_due_ |= peer.reply.unsent;
+    return hello(link, peer);
+}
+
+std::optional<PacketSeal::ReplyCopy> PacketSeal::next_reply_copy(LinkId link) {
+    if (!copies_due_[slot(link)]) {
+        return std::nullopt;
+    }
+    for (Peer& peer : peers_) {
+        if (peer.reply.unsent[slot(link)]) {
+            peer.reply.unsent.reset(slot(link));
+            return ReplyCopy{peer.node, hello(link, peer)};
+        }
+    }
+    copies_due_.reset(slot(link));
+    return std::nullopt;
 }
 
 // ---- opening ----------------------------------------------------------------------------------
@@ -243,6 +269,11 @@ PacketSeal::Opened PacketSeal::open(Instant now, LinkId link, FrameRef frame, No
     examine({now, link, source}, frame, opened);
     ++counts_.at(static_cast<std::size_t>(opened.verdict));
     return opened;
+}
+
+NodeId PacketSeal::claimed_sender(std::span<const std::byte> frame) {
+    const std::optional<Header> header = Header::read(frame);
+    return header ? header->sender : kNoNode;
 }
 
 PacketSeal::Peer* PacketSeal::sender_of(const Arrival& at, const Header& header, Opened& opened) {
@@ -283,7 +314,8 @@ void PacketSeal::examine(const Arrival& at, FrameRef& frame, Opened& opened) {
         return;
     }
     const bool proven = peer->proven && peer->salt == header->salt;
-    if (proven && peer->window.taken(header->counter) && !TOTEM_MUTANT(replay_accepted)) {
+    ReplayWindow& window = peer->windows.at(slot(at.link));
+    if (proven && window.taken(header->counter) && !TOTEM_MUTANT(replay_accepted)) {
         opened.verdict = Verdict::kReplayed;
         return;
     }
@@ -295,7 +327,7 @@ void PacketSeal::examine(const Arrival& at, FrameRef& frame, Opened& opened) {
         return;
     }
     if (proven) {
-        peer->window.take(header->counter);
+        window.take(header->counter);
     }
     const FrameRef text = frame.slice(kSealHeaderBytes, frame.size() - kSealBytes);
     if (header->hello && text.size() != Hello::kBytes) {
@@ -306,6 +338,7 @@ void PacketSeal::examine(const Arrival& at, FrameRef& frame, Opened& opened) {
     } else if (proven) {
         opened.verdict = Verdict::kAccepted;
         opened.frame = text;
+        opened.newest = header->counter == window.highest();
     } else {
         opened.verdict = Verdict::kUnproven;
         on_unproven(at, *peer, *header, opened);
@@ -345,36 +378,33 @@ void PacketSeal::on_hello(const Arrival& at, Peer& peer, const Header& header, c
     }
     // Answered whoever asks with our key: an old question that is replayed gets an answer that
     // nobody waits for. We ask in return when we do not know the session; an answer asks no more.
-    Hello answer;
-    answer.echo = hello.challenge;
-    answer.lacks_aes = !config_.aes;
-    if (!peer.proven || peer.salt != header.salt) {
-        answer.challenge = challenge(at.now, peer);
-    }
-    opened.reply = this->hello(at.link, peer.node, answer);
+    const bool known = peer.proven && peer.salt == header.salt;
+    const bool ask = !known && !known_duplicate(at.now, peer, header.salt);
+    opened.reply =
+        send_reply(at.link, peer, {hello.challenge, ask ? challenge(at, peer) : Nonce{}, {}});
 }
 
 void PacketSeal::on_unproven(const Arrival& at, Peer& peer, const Header& header, Opened& opened) {
-    if (peer.challenge && at.now - peer.challenge->sent < kChallengeGap) {
+    const auto sent = peer.challenge ? peer.challenge->sent.at(slot(at.link)) : std::nullopt;
+    if ((sent && at.now - *sent < kChallengeGap) || known_duplicate(at.now, peer, header.salt)) {
         return;
     }
-    const Retired* retired = find_retired(peer, header.salt);
-    if (retired != nullptr && retired->reported && at.now - *retired->reported < kReportGap) {
-        return;  // known to live, and refused
-    }
-    Hello question;
-    question.challenge = challenge(at.now, peer);
-    question.lacks_aes = !config_.aes;
-    opened.reply = hello(at.link, peer.node, question);
+    opened.reply = send_reply(at.link, peer, {{}, challenge(at, peer), {}});
+}
+
+// Whether the session was recently found to run beside the one that replaced it.
+bool PacketSeal::known_duplicate(Instant now, Peer& peer, const SessionSalt& salt) {
+    const Retired* retired = find_retired(peer, salt);
+    return retired != nullptr && retired->reported && now - *retired->reported < kReportGap;
 }
 
 // The challenge that is open for this node; one at a time, so that answers on their way stay good.
-const PacketSeal::Nonce& PacketSeal::challenge(Instant now, Peer& peer) {
-    if (!peer.challenge || now - peer.challenge->made >= kChallengeLife) {
-        peer.challenge = Challenge{{}, now, now};
+const PacketSeal::Nonce& PacketSeal::challenge(const Arrival& at, Peer& peer) {
+    if (!peer.challenge || at.now - peer.challenge->made >= kChallengeLife) {
+        peer.challenge = Challenge{{}, at.now, {}};
         random_.fill(peer.challenge->nonce);
     }
-    peer.challenge->sent = now;
+    peer.challenge->sent.at(slot(at.link)) = at.now;
     return peer.challenge->nonce;
 }
 
@@ -404,7 +434,9 @@ void PacketSeal::prove(Instant now, Peer& peer, const Header& header, Opened& op
     peer.proven = true;
     peer.salt = header.salt;
     // What the session sent before its proof may be old, so it counts as taken.
-    peer.window.reset(header.counter);
+    for (ReplayWindow& window : peer.windows) {
+        window.reset(header.counter);
+    }
     derive_keys(peer);
     opened.event = SealEvent{SealEvent::Kind::kSessionStarted, peer.node};
 }

@@ -18,6 +18,7 @@
 #pragma once
 
 #include <array>
+#include <bitset>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -109,11 +110,23 @@ class PacketSeal {
         FrameRef frame;           // plain; only with kAccepted
         FrameRef reply;  // when not empty: to be sent to `sender` over the same link as it is
         std::optional<SealEvent> event;
+        bool newest = false;  // accepted, and sealed after all that its link has delivered before
     };
     // Decrypts in place: `frame` must not be shared. `source`: the node that the list has at the
     // address where the frame came from, kNoNode when that says nothing. Each node seals what it
     // sends, so no other name can be right, and a second node with an id disturbs nobody.
     [[nodiscard]] Opened open(Instant now, LinkId link, FrameRef frame, NodeId source = kNoNode);
+
+    // The sender that the header of a sealed frame names, not authenticated; else kNoNode.
+    [[nodiscard]] static NodeId claimed_sender(std::span<const std::byte> frame);
+
+    // The link that a frame came in on may work in that direction only, so every other link sends a
+    // copy of the handshake reply. Each link asks for its copies until there is none left.
+    struct ReplyCopy {
+        NodeId to = kNoNode;
+        FrameRef frame;
+    };
+    [[nodiscard]] std::optional<ReplyCopy> next_reply_copy(LinkId link);
 
     // Frames opened, by verdict.
     [[nodiscard]] std::uint64_t count(Verdict verdict) const {
@@ -125,10 +138,24 @@ class PacketSeal {
     struct Header;
     struct Hello;
 
+    // Links with higher numbers share the state of lower ones. That is safe, because one counter
+    // numbers the frames of all links.
+    static constexpr std::size_t kLinks = 8;
+    using Links = std::bitset<kLinks>;
+    [[nodiscard]] static std::size_t slot(LinkId link) {
+        return static_cast<std::size_t>(link) % kLinks;
+    }
+
     struct Challenge {
         Nonce nonce{};
         Instant made;
-        Instant sent;
+        std::array<std::optional<Instant>, kLinks> sent{};
+    };
+    // The last handshake reply to a node, and the links that have not sent it yet.
+    struct Reply {
+        Nonce echo{};
+        Nonce challenge{};
+        Links unsent;
     };
     struct Retired {
         SessionSalt salt{};
@@ -141,8 +168,9 @@ class PacketSeal {
         bool lacks_aes = false;
         SessionSalt salt{};
         std::array<SessionKey, kKeysMax> keys;
-        ReplayWindow window;
+        std::array<ReplayWindow, kLinks> windows;
         std::optional<Challenge> challenge;
+        Reply reply;
         std::array<Retired, 8> retired{};
         std::size_t retired_count = 0;
         std::optional<Instant> foreign_reported;  // kOtherKey or kNotSealed
@@ -172,8 +200,10 @@ class PacketSeal {
     void on_unproven(const Arrival& at, Peer& peer, const Header& header, Opened& opened);
     [[nodiscard]] static Retired* find_retired(Peer& peer, const SessionSalt& salt);
     void prove(Instant now, Peer& peer, const Header& header, Opened& opened);
-    [[nodiscard]] const Nonce& challenge(Instant now, Peer& peer);
-    [[nodiscard]] FrameRef hello(LinkId link, NodeId to, const Hello& content);
+    [[nodiscard]] const Nonce& challenge(const Arrival& at, Peer& peer);
+    [[nodiscard]] static bool known_duplicate(Instant now, Peer& peer, const SessionSalt& salt);
+    [[nodiscard]] FrameRef send_reply(LinkId link, Peer& peer, const Reply& reply);
+    [[nodiscard]] FrameRef hello(LinkId link, const Peer& peer);
 
     Config config_;
     FramePool& pool_;
@@ -181,6 +211,7 @@ class PacketSeal {
     std::vector<ClusterKey> keys_;
     std::vector<Peer> peers_;  // ascending
     bool aes_ = false;         // sent with: we can, and nobody is known to lack it
+    Links copies_due_;         // links for which some peer may have an unsent reply
 
     SessionSalt salt_{};
     SessionKey own_key_;

@@ -1,6 +1,6 @@
 // Which frame counters of one session have been taken: each at most once, in any order.
 //
-// Reordering between networks is tolerated up to kBits counters behind the highest; what is older
+// Reordering is tolerated up to kBits counters behind the highest; what is older
 // counts as taken. Constant size, no allocation. Source: properties.md C3; RFC 6479 has the idea.
 #pragma once
 
@@ -26,6 +26,8 @@ class ReplayWindow {
         }
         return highest_ - counter >= kBits || (word(counter) & bit(counter)) != 0;
     }
+
+    [[nodiscard]] std::uint64_t highest() const noexcept { return highest_; }
 
     // Only for counters that are not taken().
     void take(std::uint64_t counter) noexcept {

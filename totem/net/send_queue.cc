@@ -17,16 +17,19 @@ constexpr std::size_t kMessagesPerCall = 1024;
 
 void SendQueue::add(std::span<const std::byte> head, FrameRef body,
                     std::span<const SocketAddress> targets) {
-    if (targets.empty()) {
+    const std::size_t before = targets_.size();
+    for (const SocketAddress& address : targets) {
+        if (address.size != 0) {
+            targets_.push_back({static_cast<std::uint32_t>(items_.size()), &address});
+        }
+    }
+    if (targets_.size() == before) {
         return;
     }
     Item& item = items_.emplace_back();
     copy_bytes(head, item.head);
     item.head_size = head.size();
     item.body = std::move(body);
-    for (const SocketAddress& address : targets) {
-        targets_.push_back({static_cast<std::uint32_t>(items_.size() - 1), &address});
-    }
 }
 
 void SendQueue::build() {

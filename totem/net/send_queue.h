@@ -31,7 +31,8 @@ class SendQueue {
     };
 
     // Queues `head` then `body` to one destination, or to each of `targets`. The bytes of `head`
-    // are copied, the frame is shared, the addresses must stay valid until send().
+    // are copied, the frame is shared, the addresses must stay valid until send(). An address of
+    // size 0 is skipped.
     void add(std::span<const std::byte> head, FrameRef body,
              std::span<const SocketAddress> targets);
 

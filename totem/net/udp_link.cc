@@ -9,7 +9,6 @@
 #include <boost/asio/post.hpp>
 
 #include "totem/core/check.h"
-#include "totem/core/codec.h"
 #include "totem/net/interface_watch.h"
 #include "totem/net/receive_batch.h"
 #include "totem/net/send_queue.h"
@@ -26,8 +25,7 @@ constexpr std::size_t kTypeOffset = 3;  // wire.md 2.1
 constexpr std::byte kOrfToken{0};
 constexpr std::byte kCommitToken{4};
 
-[[nodiscard]] bool is_token(const FrameRef& frame) {
-    const std::span<const std::byte> bytes = frame.bytes();
+[[nodiscard]] bool is_token(std::span<const std::byte> bytes) {
     return bytes.size() > kTypeOffset &&
            (bytes[kTypeOffset] == kOrfToken || bytes[kTypeOffset] == kCommitToken);
 }
@@ -52,18 +50,21 @@ class UdpLink::Impl : public Readable, public std::enable_shared_from_this<UdpLi
     [[nodiscard]] Rank rank() const noexcept override { return Rank::kFirst; }
     void reconfigure(const LinkConfig& config);
 
+    [[nodiscard]] std::optional<IpAddress> address_of(NodeId node) const {
+        return node == config_.self ? std::optional(config_.local) : peers_.address_of(node);
+    }
     [[nodiscard]] bool up() const noexcept { return up_; }
     [[nodiscard]] const LinkStats& stats() const noexcept { return stats_; }
 
   private:
     using Clock = std::chrono::steady_clock;
-    // A node of the list, until when it counts as one that introduces itself as another, and from
-    // when on that may be reported again.
-    struct Listed {
+    // Where a frame came from. The listener may replace the node list, so the entries are not
+    // valid after a call to it.
+    struct Origin {
         IpAddress address;
-        NodeId node = kNoNode;
-        Clock::time_point posing_until;
-        Clock::time_point next_report;
+        PeerTable::Entry* listed = nullptr;  // the peer at that address
+        PeerTable::Entry* claimant =
+            nullptr;  // the peer that the frame names, if it may move there
     };
 
     struct Multicasts final : Readable {
@@ -82,11 +83,13 @@ class UdpLink::Impl : public Readable, public std::enable_shared_from_this<UdpLi
                                                           std::uint16_t port, bool broadcast) const;
     [[nodiscard]] bool drain(const FileDescriptor& socket, int rounds);
     void accept(std::size_t i);
-    // Not valid any more once the listener was told anything, as it may replace the list.
-    [[nodiscard]] Listed* find_listed(const IpAddress& source);
-    [[nodiscard]] std::optional<NodeId> strange_name(const FrameRef& frame, Listed& source) const;
+    [[nodiscard]] PeerTable::Entry* claimant(const Origin& origin, NodeId named);
+    void learn(Origin& origin, bool fresh);
+    void count_unlisted(const IpAddress& source);
     void report_stranger(NodeId node, const IpAddress& source);
-    void unseal(Received& received, const IpAddress& source);
+    [[nodiscard]] bool check_plain(Received& received, Origin origin);
+    [[nodiscard]] bool unseal(Received& received, Origin origin);
+    void reply(PacketSeal::Opened& opened, const Origin& origin);
     void hand_over();
     void watch_interface();
     void on_interface(const InterfaceWatch::State& state);
@@ -107,10 +110,7 @@ class UdpLink::Impl : public Readable, public std::enable_shared_from_this<UdpLi
     InterfaceWatch watch_;
     bool up_ = false;
 
-    // The node list without this node; the two are parallel, in its order.
-    std::vector<NodeId> nodes_;
-    std::vector<SocketAddress> addresses_;
-    std::vector<Listed> listed_;  // the same by address
+    PeerTable peers_;
     SocketAddress group_;
 
     ReceiveBatch batch_;
@@ -159,6 +159,8 @@ Result<UdpLink::Opened, LinkError> UdpLink::Impl::open_multicast() {
     if (!receiver) {
         return Unexpected{receiver.error()};
     }
+    // Until the watch has found the interface, frames of other links must stay out.
+    static_cast<void>(receive_only_on(receiver.value().get(), group, 0));
     const auto sending_port = static_cast<std::uint16_t>(config_.port - 1);
     Result<FileDescriptor, LinkError> sender =
         bound(config_.local, sending_port, config_.broadcast);
@@ -217,7 +219,7 @@ void UdpLink::Impl::close() {
 
 void UdpLink::Impl::watch_interface() {
     InterfaceWatch::Options options{config_.local, std::nullopt, config_.on_thread_start};
-    if (multicasts() && !config_.broadcast) {
+    if (multicasts()) {
         options.multicast = {sender_.get(), multicast_.get(), config_.group, config_.ttl};
     }
     const auto tell = [this](const InterfaceWatch::State& state) {
@@ -274,94 +276,126 @@ bool UdpLink::Impl::drain(const FileDescriptor& socket, int rounds) {
 }
 
 void UdpLink::Impl::accept(std::size_t i) {
-    const IpAddress source = batch_.source(i).without_scope();
-    if (source == config_.local.without_scope()) {
+    Origin origin{batch_.source(i)};
+    if (origin.address.without_scope() == config_.local.without_scope()) {
         ++stats_.own_source;
         return;
     }
-    Listed* listed = config_.block_unlisted_ips ? find_listed(source) : nullptr;
-    if (config_.block_unlisted_ips && listed == nullptr) {
-        ++stats_.unlisted_source;
-        stats_.last_unlisted = source;
+    origin.listed = peers_.at(origin.address);
+    if (origin.listed == nullptr && config_.block_unlisted_ips && !peers_.learns()) {
+        count_unlisted(origin.address);
         return;
     }
-    Received received{config_.link, batch_.take(i), listed != nullptr ? listed->node : kNoNode};
+    Received received{config_.link, batch_.take(i), kNoNode};
     if (received.frame.empty()) {
         ++stats_.truncated;
         return;
     }
-    if (seal_ != nullptr) {
-        unseal(received, source);
-        if (received.frame.empty()) {
-            return;
-        }
-    } else if (listed != nullptr) {
-        if (const auto name = strange_name(received.frame, *listed)) {
-            ++stats_.unlisted_node;
-            report_stranger(*name, source);
-            return;
-        }
+    if (seal_ != nullptr ? unseal(received, origin) : check_plain(received, origin)) {
+        ++stats_.frames_received;
+        (is_token(received.frame.bytes()) ? tokens_ : frames_).push_back(std::move(received));
     }
-    ++stats_.frames_received;
-    (is_token(received.frame) ? tokens_ : frames_).push_back(std::move(received));
 }
 
-// A node that is not in the list could be agreed upon but not sent a token, and of two nodes with
-// one id neither could be told from the other: either would keep the others from forming a ring, or
-// break the one they have. So whoever introduces itself must do it from the address that its id has
-// in the list; of who does not, only what names the right id is heard until it does or has long
-// been silent, so that one stray frame does not cost a member its tokens, nor for ever what it
-// repeats for others. (Otherwise data cannot be judged like this: any member may repeat it.)
-std::optional<NodeId> UdpLink::Impl::strange_name(const FrameRef& frame, Listed& source) const {
-    const auto type = peek_type(frame.bytes());
-    if (!type) {
-        return std::nullopt;  // not of the ring: refused where frames are understood
+PeerTable::Entry* UdpLink::Impl::claimant(const Origin& origin, NodeId named) {
+    const bool taken = origin.listed != nullptr && origin.listed->configured;
+    return taken ? nullptr : peers_.learnable(named);
+}
+
+// Only a `fresh` frame changes what was learnt before, about the claimant or about the address.
+void UdpLink::Impl::learn(Origin& origin, bool fresh) {
+    if (origin.claimant != nullptr &&
+        (fresh || (origin.claimant->address.empty() && origin.listed == nullptr))) {
+        peers_.learn(*origin.claimant, origin.address);
+        origin.listed = origin.claimant;
     }
-    NodeId node = claimed_sender(frame.bytes());
-    if (*type == FrameType::kJoin) {
-        const auto join = decode_join(frame.bytes());
-        node = join ? join->system_from : node;
-    }
-    if (node != kNoNode && (*type == FrameType::kJoin || *type == FrameType::kMergeDetect)) {
-        source.posing_until =
-            node != source.node ? Clock::now() + config_.posing : Clock::time_point();
-    }
-    const bool known = node == kNoNode || node == config_.self || !targets(node).empty();
-    const bool posing =
-        source.posing_until != Clock::time_point() && Clock::now() < source.posing_until;
-    const bool fits = known && (!posing || node == source.node);
-    return fits ? std::nullopt : std::optional(node);
+}
+
+void UdpLink::Impl::count_unlisted(const IpAddress& source) {
+    ++stats_.unlisted_source;
+    stats_.last_unlisted = source.without_scope();
 }
 
 void UdpLink::Impl::report_stranger(NodeId node, const IpAddress& source) {
-    Listed* listed = listener_ != nullptr ? find_listed(source) : nullptr;
+    PeerTable::Entry* listed = listener_ != nullptr ? peers_.at(source) : nullptr;
     const auto now = Clock::now();
     if (listed != nullptr && now >= listed->next_report) {
         listed->next_report = now + kStrangerInterval;
-        listener_->on_stranger(node, source);
+        listener_->on_stranger(node, source.without_scope());
     }
 }
 
-// Leaves the plain frame and who sealed it, or no frame; what the seal wants to answer is queued.
-void UdpLink::Impl::unseal(Received& received, const IpAddress& source) {
+// Whether an unsealed frame is passed on.
+bool UdpLink::Impl::check_plain(Received& received, Origin origin) {
+    const Claim claim = Claim::of(received.frame.bytes());
+    origin.claimant = claimant(origin, claim.node);
+    if (claim.kind != Claim::Kind::kData) {
+        learn(origin, claim.kind == Claim::Kind::kJoin || claim.kind == Claim::Kind::kLinkLayer);
+    }
+    received.source = origin.listed != nullptr ? origin.listed->node : kNoNode;
+    if (!config_.block_unlisted_ips) {
+        return true;
+    }
+    if (origin.listed == nullptr) {
+        const bool awaited = origin.claimant != nullptr && origin.claimant->address.empty();
+        if (!awaited) {
+            count_unlisted(origin.address);
+        }
+        return awaited;
+    }
+    if (!peers_.admits(claim, *origin.listed, config_.posing)) {
+        ++stats_.unlisted_node;
+        report_stranger(claim.node, origin.address);
+        return false;
+    }
+    return true;
+}
+
+// Whether the seal accepts the frame; `received` then holds the plain frame and its sender.
+bool UdpLink::Impl::unseal(Received& received, Origin origin) {
+    origin.claimant = claimant(origin, PacketSeal::claimed_sender(received.frame.bytes()));
+    const bool unlisted = config_.block_unlisted_ips && origin.listed == nullptr;
+    if (unlisted && origin.claimant == nullptr) {
+        count_unlisted(origin.address);
+        return false;
+    }
+    const bool moves = origin.claimant != nullptr && origin.claimant != origin.listed;
+    const NodeId expected = config_.block_unlisted_ips && !moves ? origin.listed->node : kNoNode;
     const Instant now(Clock::now().time_since_epoch());
-    PacketSeal::Opened opened =
-        seal_->open(now, config_.link, std::move(received.frame), received.source);
+    PacketSeal::Opened opened = seal_->open(now, config_.link, std::move(received.frame), expected);
     const bool good = opened.verdict == Verdict::kAccepted || opened.verdict == Verdict::kHandshake;
     stats_.seal_refused += good ? 0 : 1;
-    if (!opened.reply.empty()) {
-        queue_.add({}, std::move(opened.reply), targets(opened.sender));
+    if (good || opened.verdict == Verdict::kUnproven) {
+        learn(origin, opened.newest);
+        reply(opened, origin);
+    } else if (unlisted) {
+        count_unlisted(origin.address);
     }
     if (opened.event) {
         listener_->on_seal_event(config_.link, *opened.event);
     }
     const bool misnamed =
         opened.verdict == Verdict::kOwnId || opened.verdict == Verdict::kUnknownSender;
-    if (misnamed) {
-        report_stranger(opened.sender, source);
+    if (misnamed && config_.block_unlisted_ips) {
+        report_stranger(opened.sender, origin.address);
     }
     received.frame = std::move(opened.frame);
     received.source = opened.sender;
+    return !received.frame.empty();
+}
+
+// A node that restarted at a new address must finish its handshake there before it is believed.
+void UdpLink::Impl::reply(PacketSeal::Opened& opened, const Origin& origin) {
+    if (opened.reply.empty()) {
+        return;
+    }
+    if (origin.claimant == nullptr || origin.claimant == origin.listed) {
+        queue_.add({}, std::move(opened.reply), targets(opened.sender));
+        return;
+    }
+    const SocketAddress source = to_socket_address(origin.address, config_.port);
+    queue_.add({}, std::move(opened.reply), std::span(&source, 1));
+    flush();
 }
 
 void UdpLink::Impl::hand_over() {
@@ -379,14 +413,10 @@ void UdpLink::Impl::hand_over() {
 // ---- sending ----------------------------------------------------------------------------------
 
 std::span<const SocketAddress> UdpLink::Impl::targets(NodeId to) const {
-    if (to == kNoNode) {
-        return multicasts() ? std::span(&group_, 1) : std::span(addresses_);
+    if (to != kNoNode) {
+        return peers_.destination(to);
     }
-    const auto found = std::ranges::find(nodes_, to);
-    if (found == nodes_.end()) {
-        return {};
-    }
-    return std::span(addresses_).subspan(static_cast<std::size_t>(found - nodes_.begin()), 1);
+    return multicasts() ? std::span(&group_, 1) : peers_.destinations();
 }
 
 void UdpLink::Impl::queue(const Datagram& datagram) {
@@ -402,10 +432,11 @@ void UdpLink::Impl::queue(const Datagram& datagram) {
     // The token's way must not grow with the ring: its receiver gets the messages before it, and
     // the copies for the others leave while it works. They see a gap for less than a turn, for
     // which nobody asks yet (totem.md 5.3, miss_count_const). A multicast has no such copies.
-    if (datagram.to != kNoNode && !multicasts()) {
+    const auto head = std::span(datagram.head).first(datagram.head_size);
+    if (datagram.to != kNoNode && !multicasts() &&
+        is_token(head.empty() ? datagram.body.bytes() : head)) {
         queue_.hasten(to.front());
     }
-    const auto head = std::span(datagram.head).first(datagram.head_size);
     if (seal_ != nullptr) {
         queue_.add({}, seal_->seal(config_.link, datagram.to, head, datagram.body.bytes()), to);
         return;
@@ -414,6 +445,11 @@ void UdpLink::Impl::queue(const Datagram& datagram) {
 }
 
 void UdpLink::Impl::flush() {
+    if (seal_ != nullptr && listener_ != nullptr) {
+        while (auto copy = seal_->next_reply_copy(config_.link)) {
+            queue_.add({}, std::move(copy->frame), targets(copy->to));
+        }
+    }
     if (queue_.empty()) {
         return;
     }
@@ -431,27 +467,7 @@ void UdpLink::Impl::reconfigure(const LinkConfig& config) {
     flush();  // the queue points into the old list
     config_.block_unlisted_ips = config.block_unlisted_ips;
     watch_.set_period(config.downcheck);
-    nodes_.clear();
-    addresses_.clear();
-    listed_.clear();
-    for (const Peer& peer : config.peers) {
-        if (peer.node == config_.self || peer.address.family != config_.local.family) {
-            continue;
-        }
-        IpAddress address = peer.address;
-        if (address.scope == 0 && address.is_link_local_v6()) {
-            address.scope = config_.local.scope;
-        }
-        nodes_.push_back(peer.node);
-        addresses_.push_back(to_socket_address(address, config_.port));
-        listed_.push_back({address.without_scope(), peer.node, {}, {}});
-    }
-    std::ranges::sort(listed_, {}, &Listed::address);
-}
-
-UdpLink::Impl::Listed* UdpLink::Impl::find_listed(const IpAddress& source) {
-    const auto found = std::ranges::lower_bound(listed_, source, {}, &Listed::address);
-    return found != listed_.end() && found->address == source ? &*found : nullptr;
+    peers_.assign(config.peers, {config_.self, config_.local}, config_.port);
 }
 
 // ---- the handle -------------------------------------------------------------------------------
@@ -471,6 +487,7 @@ void UdpLink::queue(const Datagram& datagram) { impl_->queue(datagram); }
 void UdpLink::flush() { impl_->flush(); }
 bool UdpLink::receive_now() { return impl_->receive(true); }
 void UdpLink::reconfigure(const LinkConfig& config) { impl_->reconfigure(config); }
+std::optional<IpAddress> UdpLink::address_of(NodeId node) const { return impl_->address_of(node); }
 bool UdpLink::up() const noexcept { return impl_->up(); }
 const LinkStats& UdpLink::stats() const noexcept { return impl_->stats(); }
 

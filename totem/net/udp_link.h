@@ -3,7 +3,7 @@
 // The link moves whole frames between the wire and the driver's loop and decides nothing else. It
 // never blocks: what the kernel does not take now is dropped and counted, as the network would drop
 // it, and the ring's retransmission repairs it. Datagrams of sources that are not in the node list
-// are dropped before anybody looks at their bytes.
+// are dropped before anybody looks at their bytes, unless a peer's address is to be learnt.
 //
 // What belongs to one sealed ring is opened and sealed here when a PacketSeal is given, so that the
 // driver sees only authentic plain frames.
@@ -17,6 +17,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <variant>
@@ -28,6 +29,7 @@
 #include "totem/core/types.h"
 #include "totem/net/address.h"
 #include "totem/net/packet_seal.h"
+#include "totem/net/peer_table.h"
 #include "totem/net/ready_set.h"
 
 namespace boost::asio {
@@ -37,12 +39,6 @@ class io_context;
 namespace totem::net {
 
 enum class Transport : std::uint8_t { kUdp, kUdpu };
-
-// A node of the node list and its address on this link.
-struct Peer {
-    NodeId node = kNoNode;
-    IpAddress address;
-};
 
 struct LinkConfig {
     LinkId link{};
@@ -104,7 +100,8 @@ class LinkListener {
     // One batch of frames from other nodes: everything else first, tokens and commit tokens last,
     // each kind in the order of arrival. They may be moved out of the span. Never empty.
     virtual void on_frames(std::span<Received> frames) = 0;
-    // The interface of `local` lost or regained its address, or was set down or up.
+    // The interface of `local` lost or regained its address or its carrier, or was set down or up.
+    // A link that is down still sends and receives what it can.
     virtual void on_link_change(LinkId link, bool up) = 0;
     // A frame was dropped for the node that it names: one that is not in the node list, or
     // one that its sender is not: it introduced itself last (join, merge detect) as another node
@@ -147,9 +144,11 @@ class UdpLink {
     void close();
 
     // Takes one datagram of this link for the next flush(). A datagram to this node itself is a
-    // mistake of the caller (it loops back in the driver) and is counted in no_address.
+    // mistake of the caller (it loops back in the driver) and is counted in no_address. One to a
+    // peer whose address has not been learnt yet is dropped and not counted.
     void queue(const Datagram& datagram);
-    // Sends everything queued, in the order of queue(), normally with one system call.
+    // Sends everything queued, in the order of queue(), normally with one system call. Also sends
+    // this link's copy of the handshake replies to frames that came in on other links of the seal.
     void flush();
 
     // Hands over now what is readable now, as the ready set would: before a Wake is stepped. True:
@@ -159,6 +158,8 @@ class UdpLink {
     // A new node list, block_unlisted_ips and downcheck; the rest of `config` stays as it was.
     void reconfigure(const LinkConfig& config);
 
+    // The configured or learnt address of a node on this link, this node included.
+    [[nodiscard]] std::optional<IpAddress> address_of(NodeId node) const;
     [[nodiscard]] bool up() const noexcept;
     [[nodiscard]] const LinkStats& stats() const noexcept;
 

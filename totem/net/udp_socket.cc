@@ -1,7 +1,9 @@
 #include "totem/net/udp_socket.h"
 
+#include <array>
 #include <cerrno>
 #include <cstring>
+#include <linux/filter.h>
 
 namespace totem::net {
 
@@ -163,11 +165,28 @@ int set_multicast_out(int fd, const MulticastOut& out) {
 
 int join_group(int fd, const IpAddress& group, unsigned interface_index) {
     if (group.family == IpAddress::Family::kV4) {
-        static_cast<void>(set_option(fd, IPPROTO_IP, IP_MULTICAST_ALL, 0));
         return set_membership(fd, IP_ADD_MEMBERSHIP, group, interface_index);
     }
-    static_cast<void>(set_option(fd, IPPROTO_IPV6, IPV6_MULTICAST_ALL, 0));
     return set_membership(fd, IPV6_JOIN_GROUP, group, interface_index);
+}
+
+// The kernel compares the interface of a membership only for IPv4 multicast. Elsewhere a filter
+// does it: unlike SO_BINDTODEVICE, it can be replaced without privileges.
+int receive_only_on(int fd, const IpAddress& group, unsigned interface_index) {
+    if (group.family == IpAddress::Family::kV6) {
+        static_cast<void>(set_option(fd, IPPROTO_IPV6, IPV6_MULTICAST_ALL, 0));  // Linux 4.20
+    } else if (group.is_multicast()) {
+        return set_option(fd, IPPROTO_IP, IP_MULTICAST_ALL, 0);
+    }
+    constexpr std::uint32_t kWholeDatagram = 0xFFFFFFFFU;
+    std::array<sock_filter, 4> code{{
+        {BPF_LD | BPF_W | BPF_ABS, 0, 0, static_cast<std::uint32_t>(SKF_AD_OFF + SKF_AD_IFINDEX)},
+        {BPF_JMP | BPF_JEQ | BPF_K, 0, 1, interface_index},
+        {BPF_RET | BPF_K, 0, 0, kWholeDatagram},
+        {BPF_RET | BPF_K, 0, 0, 0},
+    }};
+    const sock_fprog program{code.size(), code.data()};
+    return setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof program) == 0 ? 0 : errno;
 }
 
 void leave_group(int fd, const IpAddress& group, unsigned interface_index) {

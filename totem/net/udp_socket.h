@@ -47,9 +47,11 @@ struct MulticastOut {
     std::uint8_t ttl = 1;
 };
 [[nodiscard]] int set_multicast_out(int fd, const MulticastOut& out);
-// Joins `group` on that interface. Groups that other sockets of this host joined are not delivered
-// to it.
+// Joins `group` on that interface.
 [[nodiscard]] int join_group(int fd, const IpAddress& group, unsigned interface_index);
+// Makes a socket that is bound to `group`, or to the broadcast address, drop what arrives on any
+// other interface. With index 0 it drops everything.
+[[nodiscard]] int receive_only_on(int fd, const IpAddress& group, unsigned interface_index);
 // The interface may be gone.
 void leave_group(int fd, const IpAddress& group, unsigned interface_index);
 
@@ -57,7 +59,7 @@ void leave_group(int fd, const IpAddress& group, unsigned interface_index);
 struct MulticastSockets {
     int sender = -1;
     int receiver = -1;
-    IpAddress group;
+    IpAddress group;  // or the broadcast address
     std::uint8_t ttl = 1;
 };
 

@@ -36,7 +36,8 @@ enum class Type : std::uint8_t {
     kMulticast = 1,
     kMergeDetect = 2,
     kJoin = 3,
-    kCommit = 4
+    kCommit = 4,
+    kLinkLayer = 64
 };
 
 inline constexpr std::size_t kHeaderBytes = 13;

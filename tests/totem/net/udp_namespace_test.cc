@@ -46,6 +46,20 @@ class Cable {
     void enter(NodeId host) const {
         ASSERT_EQ(setns((host == kOne ? one_ : two_).get(), CLONE_NEWNET), 0);
     }
+    // Another cable, named "second" on both hosts, with the addresses `prefix`1 and `prefix`2.
+    [[nodiscard]] bool add_second(const std::string& prefix) const {
+        const bool v6 = prefix.find(':') != std::string::npos;
+        const auto set_up = [&](const char* n) {
+            return run("ip addr add " + prefix + n + (v6 ? "/64 nodad" : "/24") +
+                       " dev second && ip link set second up");
+        };
+        enter(kTwo);
+        const bool made = run("ip link add second type veth peer name second netns /proc/" +
+                              std::to_string(getpid()) + "/fd/" + std::to_string(one_.get())) &&
+                          set_up("2");
+        enter(kOne);
+        return made && set_up("1");
+    }
 
   private:
     Cable() {
@@ -94,16 +108,40 @@ class TwoHosts : public ::testing::Test {
         }
         return config;
     }
-    void open(LinkConfig config) {
-        for (Host* host : {&one_, &two_}) {
-            Cable::instance().enter(host->node);
-            config.self = host->node;
-            config.local = config.peers.at(totem::raw(host->node) - 1).address;
-            const auto opened = host->link.open(config, *host);
-            ASSERT_TRUE(opened.has_value()) << opened.error().text;
-            ASSERT_TRUE(host->link.up());
-        }
+    static void open(LinkConfig config, Host& host) {
+        Cable::instance().enter(host.node);
+        config.self = host.node;
+        config.local = config.peers.at(totem::raw(host.node) - 1).address;
+        const auto opened = host.link.open(config, host);
         Cable::instance().enter(kOne);
+        ASSERT_TRUE(opened.has_value()) << opened.error().text;
+        ASSERT_TRUE(host.link.up());
+    }
+    void open(const LinkConfig& config) {
+        open(config, one_);
+        open(config, two_);
+    }
+    // Node 2 multicasts on a second cable, with the group and port of `first`. Node 1's link on the
+    // first cable takes frames from any address, and must not get these.
+    void expect_networks_apart(LinkConfig first, const std::string& prefix) {
+        first.block_unlisted_ips = false;
+        open(first);
+        ASSERT_TRUE(Cable::instance().add_second(prefix));
+        Host other_one(io_, kOne);
+        Host other_two(io_, kTwo);
+        LinkConfig second = first;
+        second.peers = {{kOne, ip(prefix + "1")}, {kTwo, ip(prefix + "2")}};
+        open(second, other_one);
+        open(second, other_two);
+        EXPECT_TRUE(run_until(io_, [&] {
+            other_two.send(totem::kNoNode, Type::kMulticast, "second network");
+            other_two.link.flush();
+            return other_one.got("second network");
+        }));
+        settle();
+        EXPECT_FALSE(one_.got("second network"));
+        EXPECT_FALSE(other_one.got("probe"));
+        ASSERT_TRUE(run("ip link del second"));
     }
     // A new cable does not carry IPv6 multicast at once: probes go out until both have been heard.
     void settle() {
@@ -158,6 +196,20 @@ TEST_F(TwoHosts, Broadcast) {
     EXPECT_GE(one_.link.stats().own_source, 1U);
 }
 
+TEST_F(TwoHosts, TwoNetworksWithOneIpv4GroupStayApart) {
+    expect_networks_apart(config(Transport::kUdp, "10.80.0.", "239.192.13.217"), "10.82.0.");
+}
+
+TEST_F(TwoHosts, TwoNetworksWithOneIpv6GroupStayApart) {
+    expect_networks_apart(config(Transport::kUdp, "fd80::", "ff15::dcc"), "fd82::");
+}
+
+TEST_F(TwoHosts, TwoNetworksThatBroadcastStayApart) {
+    LinkConfig broadcast = config(Transport::kUdp, "10.80.0.", "");
+    broadcast.broadcast = true;
+    expect_networks_apart(broadcast, "10.82.0.");
+}
+
 TEST_F(TwoHosts, DatagramPerPeerOverIpv6) {
     open(config(Transport::kUdpu, "fd80::", ""));
     exchange();
@@ -200,6 +252,22 @@ TEST_F(TwoHosts, AMulticastIsHandedOverBeforeATokenThatCameAfterIt) {
     ASSERT_TRUE(run_until(io_, [&] { return one_.got("token"); }));
     std::erase(one_.received, "probe");
     EXPECT_EQ(one_.received, (std::vector{"data"s, "token"s}));
+}
+
+TEST_F(TwoHosts, AddressesAreLearntFromMulticasts) {
+    for (Host* host : {&one_, &two_}) {
+        LinkConfig own = config(Transport::kUdp, "10.80.0.", "239.192.13.217");
+        own.peers.at(host == &one_ ? 1 : 0).address = {};
+        open(own, *host);
+    }
+    ASSERT_TRUE(run_until(io_, [&] {
+        for (Host* host : {&one_, &two_}) {
+            host->send(totem::kNoNode, Type::kLinkLayer, "probe", host->node);
+            host->link.flush();
+        }
+        return one_.link.address_of(kTwo) && two_.link.address_of(kOne);
+    }));
+    exchange();
 }
 
 TEST_F(TwoHosts, MulticastOfAStrangerIsDropped) {
@@ -256,7 +324,7 @@ TEST_F(TwoHosts, AnAddressThatMovesToAnotherInterface) {
 TEST_F(TwoHosts, AnInterfaceThatIsMadeAnew) {
     const std::string make =
         "ip link add ring1 type veth peer name ring2 && ip addr add 10.81.0.1/24 dev ring1 && "
-        "ip link set ring1 up";
+        "ip link set ring1 up && ip link set ring2 up";
     const std::string limit = " > /proc/sys/net/ipv4/igmp_max_memberships";
     Cable::instance().enter(kOne);
     ASSERT_TRUE(run("echo 1" + limit) && run(make));
@@ -297,6 +365,33 @@ TEST_F(TwoHosts, AnInterfaceThatGoesDownAndUp) {
     ASSERT_TRUE(run("ip link set cable1 up"));
     ASSERT_TRUE(run_until(io_, [&] { return one_.changes == std::vector{false, true}; }));
     exchange();
+}
+
+TEST_F(TwoHosts, LossOfCarrierAndLinkDownAreReportedWithoutWaitingForDowncheck) {
+    LinkConfig slow = config(Transport::kUdpu, "10.80.0.", "");
+    slow.downcheck = std::chrono::minutes(10);
+    open(slow);
+    ASSERT_TRUE(run("ip link set cable1 down"));
+    EXPECT_TRUE(run_until(io_, [&] { return !one_.link.up() && !two_.link.up(); }));
+    ASSERT_TRUE(run("ip link set cable1 up"));
+    EXPECT_TRUE(run_until(io_, [&] { return one_.link.up() && two_.link.up(); }));
+    EXPECT_EQ(two_.changes, (std::vector{false, true}));
+}
+
+TEST_F(TwoHosts, AnAddressOnSeveralInterfacesIsUpWhileOneOfThemIs) {
+    Cable::instance().enter(kOne);
+    ASSERT_TRUE(
+        run("ip link add mesh1 type veth peer name mesh2 && ip link set mesh1 up && "
+            "ip addr add 10.83.0.1/32 dev mesh1 && ip link add mesh3 type veth peer name mesh4 && "
+            "ip link set mesh3 up && ip link set mesh4 up && ip addr add 10.83.0.1/32 dev mesh3"));
+    LinkConfig mesh = config(Transport::kUdpu, "10.83.0.", "");
+    mesh.self = kOne;
+    mesh.local = ip("10.83.0.1");
+    ASSERT_TRUE(one_.link.open(mesh, one_).has_value());
+    EXPECT_TRUE(one_.link.up());
+    ASSERT_TRUE(run("ip link del mesh3"));
+    EXPECT_TRUE(run_until(io_, [&] { return !one_.link.up(); }));
+    ASSERT_TRUE(run("ip link del mesh1"));
 }
 
 // What changed meanwhile is seen as soon as there is one again.
