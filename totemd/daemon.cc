@@ -189,9 +189,9 @@ std::optional<Failure> Daemon::open_doors() {
     tell_of_services("loaded", true);
     say(Severity::kInfo, "TOTEM",
         fmt::format("Configured link number {}: local addr: {}, port={}",
-                    static_cast<unsigned>(configuration_.resolved.link.number),
-                    configuration_.resolved.link.local.to_string(),
-                    configuration_.resolved.link.port));
+                    static_cast<unsigned>(configuration_.resolved.links.front().number),
+                    configuration_.resolved.links.front().local.to_string(),
+                    configuration_.resolved.links.front().port));
     tell_of_peers({});
     return std::nullopt;
 }
@@ -283,7 +283,7 @@ void Daemon::on_trace(const Trace& trace) {
 void Daemon::on_link_change(bool up) {
     say(up ? Severity::kNotice : Severity::kWarning, "TOTEM",
         fmt::format("The network interface [{}] is now {}.",
-                    configuration_.resolved.link.local.to_string(), up ? "up" : "down"));
+                    configuration_.resolved.links.front().local.to_string(), up ? "up" : "down"));
 }
 
 void Daemon::on_seal_event(const net::SealEvent& event) {

@@ -8,6 +8,7 @@ net::IpAddress to_net(const config::IpAddress& address) {
     net::IpAddress result;
     result.family = address.is_v4() ? net::IpAddress::Family::kV4 : net::IpAddress::Family::kV6;
     result.bytes = address.bytes;
+    result.scope = address.scope;
     return result;
 }
 
@@ -16,23 +17,23 @@ net::IpAddress to_net(const config::IpAddress& address) {
 net::LinkConfig link_config(const Configuration& configuration) {
     const config::ResolvedConfig& resolved = configuration.resolved;
     net::LinkConfig link;
-    link.link = resolved.link.number;
+    link.link = resolved.links.front().number;
     link.transport = resolved.transport == config::Transport::kUdp ? net::Transport::kUdp
                                                                    : net::Transport::kUdpu;
     link.self = resolved.self;
-    link.local = to_net(resolved.link.local);
-    link.port = resolved.link.port;
+    link.local = to_net(resolved.links.front().local);
+    link.port = resolved.links.front().port;
     for (const config::ResolvedNode& node : resolved.nodes) {
         link.peers.push_back({node.id, to_net(node.address)});
     }
     link.block_unlisted_ips = resolved.block_unlisted_ips;
     link.downcheck = std::chrono::milliseconds(resolved.timers.downcheck);
     link.on_thread_start = [] { process::become_helper("totemd-link"); };
-    if (resolved.link.multicast) {
-        link.group = to_net(*resolved.link.multicast);
+    if (resolved.links.front().multicast) {
+        link.group = to_net(*resolved.links.front().multicast);
     }
-    link.broadcast = resolved.link.broadcast;
-    link.ttl = resolved.link.ttl;
+    link.broadcast = resolved.links.front().broadcast;
+    link.ttl = resolved.links.front().ttl;
     return link;
 }
 

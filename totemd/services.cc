@@ -78,7 +78,7 @@ group::ClusterFacts cluster_facts(const Configuration& configuration) {
     facts.mtu = configuration.cluster.totem.netmtu - kHeaders;
     for (const config::ResolvedNode& node : configuration.resolved.nodes) {
         group::NodeAddress address;
-        address.link = configuration.resolved.link.number;
+        address.link = configuration.resolved.links.front().number;
         address.ipv6 = !node.address.is_v4();
         address.text = node.address.to_string();
         std::memcpy(address.bytes.data(), node.address.bytes.data(), address.bytes.size());

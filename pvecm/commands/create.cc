@@ -128,7 +128,7 @@ std::string verdict_on(Host& host, const std::string& text, const std::string& p
     if (!verdict.resolved) {
         return lines;
     }
-    const auto& local = verdict.resolved->link.local;
+    const auto& local = verdict.resolved->links.front().local;
     const auto times = std::count_if(facts.interfaces.begin(), facts.interfaces.end(),
                                      [&](const auto& one) { return one.address == local; });
     return times == 1 ? std::string{}

@@ -148,8 +148,10 @@ TEST_F(PvecmCreate, RefusesAHostWithoutAName) {
 // What the cluster engine would not start with is not written, and said in its words.
 TEST_F(PvecmCreate, RefusesWhatWouldNotStart) {
     const auto said = refused({"-ring0_addr", "0.0.0.0"});
-    EXPECT_TRUE(said.starts_with("parse error in config: failed to parse node address '0.0.0.0' (" +
-                                 conf + ":11)\n"))
+    EXPECT_TRUE(
+        said.starts_with("parse error in config: failed to parse node address '0.0.0.0': it is not "
+                         "the address of a single host (" +
+                         conf + ":11)\n"))
         << said;
 }
 

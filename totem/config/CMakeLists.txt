@@ -9,10 +9,12 @@ quorate_core(totem_config
     flatten.cc
     load.cc
     local_node.cc
+    networks.cc
     problem.cc
     quorum_check.cc
     reload.cc
     resolve.cc
+    resolve_link.cc
     runtime_keys.cc
     schema.cc
     syntax.cc

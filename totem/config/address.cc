@@ -12,6 +12,10 @@ constexpr std::size_t kTextMax = 46;  // INET6_ADDRSTRLEN, with the terminating 
 }  // namespace
 
 std::optional<IpAddress> IpAddress::parse(std::string_view text) {
+    if (const auto zone = zone_of(text); !zone.empty()) {
+        const auto plain = parse(text.substr(0, text.size() - zone.size() - 1));
+        return plain && plain->needs_scope() ? plain : std::nullopt;
+    }
     if (text.empty() || text.size() >= kTextMax || text.find('\0') != std::string_view::npos) {
         return std::nullopt;
     }
@@ -47,9 +51,16 @@ bool IpAddress::is_multicast() const noexcept {
 
 bool IpAddress::is_host() const noexcept {
     constexpr std::uint32_t kBroadcast = 0xFFFFFFFFU;
-    const bool unspecified =
-        std::all_of(bytes.begin(), bytes.end(), [](std::uint8_t byte) { return byte == 0; });
-    return !unspecified && !is_multicast() && !(is_v4() && v4_value() == kBroadcast);
+    return !is_unspecified() && !is_multicast() && !(is_v4() && v4_value() == kBroadcast);
+}
+
+bool IpAddress::needs_scope() const noexcept {
+    constexpr unsigned kLinkLocalGroup = 2;
+    if (is_v4()) {
+        return false;
+    }
+    return is_multicast() ? (bytes[1] & 0x0FU) <= kLinkLocalGroup
+                          : bytes[0] == 0xFEU && (bytes[1] & 0xC0U) == 0x80U;
 }
 
 bool IpAddress::is_loopback_v4() const noexcept { return is_v4() && bytes[0] == 127; }
@@ -80,6 +91,11 @@ bool IpAddress::same_network(const IpAddress& other, unsigned prefix) const noex
     const auto index = static_cast<std::size_t>(whole);
     const auto differing = static_cast<unsigned>(bytes[index] ^ other.bytes[index]);
     return (differing >> (8U - bits % 8U)) == 0;
+}
+
+std::string_view zone_of(std::string_view text) noexcept {
+    const auto mark = text.find('%');
+    return mark == std::string_view::npos ? std::string_view{} : text.substr(mark + 1);
 }
 
 }  // namespace totem::config

@@ -17,8 +17,12 @@ struct IpAddress {
 
     Family family = Family::kV4;
     std::array<std::uint8_t, 16> bytes{};  // network order; IPv4 fills the first four
+    // Index of the local interface through which a link-local IPv6 address or group is reached;
+    // otherwise 0. resolve() sets it.
+    std::uint32_t scope = 0;
 
-    // Numeric text only ("10.0.0.1", "fd00::1"); a zone ("fe80::1%eth0") is not accepted.
+    // Numeric text only ("10.0.0.1", "fd00::1"). A link-local address may have a zone
+    // ("fe80::1%eth0"), which is not kept here: see zone_of().
     [[nodiscard]] static std::optional<IpAddress> parse(std::string_view text);
     [[nodiscard]] static IpAddress v4(std::uint32_t value) noexcept;
     [[nodiscard]] std::string to_string() const;
@@ -31,6 +35,11 @@ struct IpAddress {
     [[nodiscard]] bool is_loopback_v4() const noexcept;
     // One of those, or ::1: what only its own host reaches.
     [[nodiscard]] bool is_loopback() const noexcept;
+    // 0.0.0.0 or ::
+    [[nodiscard]] bool is_unspecified() const noexcept { return bytes == decltype(bytes){}; }
+    // fe80::/10, or an IPv6 group of link-local scope: usable only together with an interface.
+    [[nodiscard]] bool needs_scope() const noexcept;
+    [[nodiscard]] IpAddress without_scope() const noexcept { return {family, bytes, 0}; }
     // IPv4 as a number, first byte highest: what an automatic node id is made of.
     [[nodiscard]] std::uint32_t v4_value() const noexcept;
     // Both have the same family and agree in their first `prefix` bits.
@@ -38,5 +47,8 @@ struct IpAddress {
 
     friend constexpr auto operator<=>(const IpAddress&, const IpAddress&) noexcept = default;
 };
+
+// "eth0" of "fe80::1%eth0"; empty when the text has no zone.
+[[nodiscard]] std::string_view zone_of(std::string_view text) noexcept;
 
 }  // namespace totem::config

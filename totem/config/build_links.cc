@@ -1,10 +1,10 @@
 // Links, nodes and interfaces against each other; and the whole.
 #include <algorithm>
-#include <map>
 #include <set>
 #include <utility>
 
 #include "totem/config/build.h"
+#include "totem/config/networks.h"
 #include "totem/config/timers.h"
 #include "totem/core/types.h"
 
@@ -16,69 +16,9 @@ void wrong(Report& report, std::uint32_t line, std::string text) {
     report.problem(Stage::kTotem, line, std::move(text));
 }
 
-// Every link that the file mentions, with the line that mentions it first.
-std::map<std::uint32_t, std::uint32_t> links_of(const ClusterConfig& config) {
-    std::map<std::uint32_t, std::uint32_t> links;
-    for (const auto& node : config.nodes) {
-        for (const auto& address : node.addresses) {
-            links.emplace(address.link, address.line);
-        }
-    }
-    for (const auto& interface : config.totem.interfaces) {
-        links.emplace(interface.number, interface.line);
-    }
-    // Those have a problem of their own.
-    links.erase(links.upper_bound(kLinkMax), links.end());
-    return links;
-}
-
-void check_link_count(const ClusterConfig& config, Report& report) {
-    const auto links = links_of(config);
-    if (links.size() <= 1) {
-        return;
-    }
-    const auto line = std::next(links.begin())->second;
-    const auto count = std::to_string(links.size());
-    const auto* mode = config.find("totem.rrp_mode");
-    const std::size_t allowed = mode == nullptr || mode->text == "none" ? 1 : 2;
-    if (mode != nullptr && links.size() > allowed) {
-        wrong(report, line,
-              count + " is too many configured interfaces for the rrp_mode setting " + mode->text +
-                  '.');
-    } else {
-        wrong(report, line,
-              count +
-                  " is too many configured interfaces for non-Knet transport. (Redundant rings "
-                  "are not supported yet.)");
-    }
-    const bool all_named = std::all_of(config.nodes.begin(), config.nodes.end(),
-                                       [](const auto& node) { return !node.name.empty(); });
-    if (!all_named && config.totem.dialect == Dialect::kCorosync3) {
-        wrong(report, line,
-              "for a multi-link configuration, all nodes must have a 'name' attribute");
-    }
-}
-
-void check_link_numbers(const NodeConfig& node, Report& report) {
-    for (const auto& address : node.addresses) {
-        if (address.link > kLinkMax) {
-            wrong(report, address.line,
-                  "interface ring number " + std::to_string(address.link) +
-                      " is bigger than allowed maximum " + std::to_string(kLinkMax));
-        }
-    }
-    if (node.addresses.empty() || node.addresses.front().link != 0) {
-        wrong(report, node.line, "No ring0_addr specified for node");
-    }
-}
-
 void check_nodes(const ClusterConfig& config, Report& report) {
     std::set<std::uint32_t> ids;
     for (const auto& node : config.nodes) {
-        check_link_numbers(node, report);
-        if (node.addresses.size() != config.nodes.front().addresses.size()) {
-            wrong(report, node.line, "Not all nodes have the same number of links");
-        }
         if (node.nodeid != 0 && !ids.insert(node.nodeid).second) {
             const auto key = "nodelist.node." + std::to_string(node.pos) + ".nodeid";
             wrong(report, config.line_of(key),
@@ -90,17 +30,6 @@ void check_nodes(const ClusterConfig& config, Report& report) {
               std::to_string(config.nodes.size()) + " nodes are more than the " +
                   std::to_string(kProcessorsMax) + " that a ring can have");
     }
-}
-
-// The address to bind to is one that the nodelist has for this link, as in every file that pvecm
-// makes: the two lines say the same, so there is nothing to tell.
-bool is_listed(const ClusterConfig& config, const InterfaceConfig& interface) {
-    return std::any_of(config.nodes.begin(), config.nodes.end(), [&](const NodeConfig& node) {
-        return std::any_of(
-            node.addresses.begin(), node.addresses.end(), [&](const RingAddress& address) {
-                return address.link == interface.number && address.text == interface.bindnetaddr;
-            });
-    });
 }
 
 void check_interface(const ClusterConfig& config, const InterfaceConfig& interface,
@@ -122,11 +51,6 @@ void check_interface(const ClusterConfig& config, const InterfaceConfig& interfa
             "mcastport 1 is too low for interface " + number + ": the port below it is used, too");
     }
     const bool nodelist = !config.nodes.empty() && !config.nodes_are_members;
-    if (nodelist && !interface.bindnetaddr.empty() && !is_listed(config, interface)) {
-        report.warning(line_of("bindnetaddr"),
-                       "interface section bindnetaddr is used together with nodelist. Nodelist one "
-                       "is going to be used. Please migrate config file to nodelist.");
-    }
     if (!interface.members.empty()) {
         report.warning(line_of("member.0"),
                        nodelist ? "member section is used together with nodelist. Members ignored. "
@@ -136,22 +60,22 @@ void check_interface(const ClusterConfig& config, const InterfaceConfig& interfa
     }
 }
 
-// The nodes of an old udpu file, which has member sections instead of a nodelist.
+// The nodes of an old udpu file, which has member sections instead of a nodelist. The n-th member
+// of each interface is the same node.
 void take_members(ClusterConfig& config) {
-    const auto& interfaces = config.totem.interfaces;
-    if (!config.nodes.empty() || interfaces.empty()) {
+    if (!config.nodes.empty()) {
         return;
     }
-    for (const auto& member : interfaces.front().members) {
-        const auto pos = static_cast<std::uint32_t>(config.nodes.size());
-        const auto line =
-            config.line_of("totem.interface." + std::to_string(interfaces.front().number) +
-                           ".member." + std::to_string(pos));
-        NodeConfig node;
-        node.pos = pos;
-        node.line = line;
-        node.addresses.push_back({0, member, line});
-        config.nodes.push_back(std::move(node));
+    for (const auto& interface : config.totem.interfaces) {
+        const auto path = "totem.interface." + std::to_string(interface.number) + ".member.";
+        for (std::uint32_t pos = 0; pos < interface.members.size(); ++pos) {
+            const auto line = config.line_of(path + std::to_string(pos));
+            if (pos == config.nodes.size()) {
+                config.nodes.emplace_back().pos = pos;
+                config.nodes.back().line = line;
+            }
+            config.nodes[pos].addresses.push_back({interface.number, interface.members[pos], line});
+        }
     }
     config.nodes_are_members = !config.nodes.empty();
 }
@@ -160,7 +84,7 @@ void take_members(ClusterConfig& config) {
 
 void check_links(const ClusterConfig& config, Report& report) {
     check_nodes(config, report);
-    check_link_count(config, report);
+    check_networks(config, report);
     for (const auto& interface : config.totem.interfaces) {
         check_interface(config, interface, report);
     }
@@ -181,6 +105,7 @@ ClusterConfig build_config(const FlatConfig& flat, Report& report) {
     config.totem = build_totem(flat, report);
     config.nodes = build_nodes(flat);
     take_members(config);
+    config.networks = networks_in_use(config);
     config.quorum = build_quorum(flat);
     config.logging = build_logging(flat, report);
     config.uidgid = flat.uidgid;

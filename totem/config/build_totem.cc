@@ -1,6 +1,5 @@
 // Section totem and its interfaces.
 #include <algorithm>
-#include <array>
 
 #include "totem/config/build.h"
 #include "totem/config/dialect.h"
@@ -57,8 +56,8 @@ IpVersion build_ip_version(const FlatConfig& flat, Transport transport, Dialect 
     if (text == "ipv6-4") {
         return IpVersion::kV6ThenV4;
     }
-    const bool only_v4 = transport == Transport::kUdp || dialect == Dialect::kCorosync24;
-    return only_v4 ? IpVersion::kV4 : IpVersion::kV6ThenV4;
+    const bool v4_first = transport == Transport::kUdp || dialect == Dialect::kCorosync24;
+    return v4_first ? IpVersion::kV4ThenV6 : IpVersion::kV6ThenV4;
 }
 
 void check_version(const FlatConfig& flat, Report& report) {
@@ -80,32 +79,7 @@ void check_key(const FlatConfig& flat, Report& report) {
     }
 }
 
-struct RrpMinimum {
-    std::string_view key;
-    std::string_view name;
-    std::uint64_t least;
-    std::string_view unit;
-};
-
-// The options of redundant rings are checked although there is one network only, so that a file
-// does not turn bad the day a second one is added.
-void check_rrp(const FlatConfig& flat, Report& report) {
-    constexpr std::array<RrpMinimum, 4> kMinimums{{
-        {"rrp_problem_count_timeout", "RRP problem count timeout parameter", 30, " ms"},
-        {"rrp_problem_count_threshold", "RRP problem count threshold", 2, " problem count"},
-        {"rrp_problem_count_mcast_threshold", "RRP multicast problem count threshold", 2,
-         " problem count"},
-        {"rrp_token_expired_timeout", "RRP token expired timeout parameter", 30, " ms"},
-    }};
-    for (const auto& minimum : kMinimums) {
-        const auto* key = flat.find("totem." + std::string{minimum.key});
-        if (key != nullptr && key->number != 0 && key->number < minimum.least) {
-            report.problem(Stage::kTotem, key->line,
-                           "The " + std::string{minimum.name} + " (" + std::to_string(key->number) +
-                               std::string{minimum.unit} + ") may not be less than (" +
-                               std::to_string(minimum.least) + std::string{minimum.unit} + ").");
-        }
-    }
+void check_rrp_mode(const FlatConfig& flat, Report& report) {
     const auto* mode = flat.find("totem.rrp_mode");
     if (mode != nullptr && !is_word("none|active|passive", mode->text)) {
         report.problem(Stage::kTotem, mode->line,
@@ -171,7 +145,7 @@ std::vector<InterfaceConfig> build_interfaces(const FlatConfig& flat) {
 TotemConfig build_totem(const FlatConfig& flat, Report& report) {
     check_version(flat, report);
     check_key(flat, report);
-    check_rrp(flat, report);
+    check_rrp_mode(flat, report);
     check_link_mode(flat, report);
     const auto traits = find_traits(flat);
     TotemConfig totem;

@@ -46,6 +46,11 @@ enum class Transport : std::uint8_t { kUdpu, kUdp };
 enum class IpVersion : std::uint8_t { kV4, kV6, kV4ThenV6, kV6ThenV4 };
 // Whose defaults a file expects (config.md 16); decided by what only one of them understands.
 enum class Dialect : std::uint8_t { kCorosync3, kCorosync24 };
+// What the state directory tells about a file that corosync 2 and 3 read differently.
+enum class History : std::uint8_t {
+    kNone,       // the file's options decide
+    kCorosync3,  // this host ran it under corosync 3
+};
 
 // Timers and limits as the file gives them; 0 = not given (timers.h derives the effective ones).
 struct TotemTimers {
@@ -88,6 +93,10 @@ struct TotemConfig {
     std::string cluster_name;
     std::uint64_t config_version = 0;
     Dialect dialect = Dialect::kCorosync3;
+    // What was assumed for a missing transport or secauth line, for the log; empty = nothing.
+    std::string assumption;
+    // The assumption follows History::kCorosync3, against what the file alone suggests.
+    bool follows_history = false;
     Transport transport = Transport::kUdpu;
     bool secauth = false;
     std::string keyfile;  // empty: `key`, and when that is empty too the default key file
@@ -223,6 +232,8 @@ struct ClusterConfig {
     std::vector<NodeConfig> nodes;
     // `nodes` comes from the member sections of an old udpu file: there is no nodelist.
     bool nodes_are_members = false;
+    // The numbers of the networks that the ring uses, ascending.
+    std::vector<std::uint8_t> networks;
     QuorumConfig quorum;
     LoggingConfig logging;
     std::vector<UidGid> uidgid;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <string>
 
+#include "totem/config/networks.h"
+
 namespace totem::config {
 
 namespace {
@@ -45,6 +47,22 @@ Indices by_name(const std::vector<ResolvedNode>& nodes, std::string_view hostnam
     return matching(nodes, [&](const auto& node) {
         return !node.name.empty() && short_name(node.name) == short_name(hostname);
     });
+}
+
+// The nodes whose address on config.networks[network] this host has. Link-local addresses repeat
+// on other links, so among several nodes a zone decides.
+Indices by_address(const ClusterConfig& config, const std::vector<ResolvedNode>& nodes,
+                   const HostFacts& facts, std::size_t network) {
+    const auto found = matching(
+        nodes, [&](const auto& node) { return is_local_address(facts, node.addresses[network]); });
+    const auto in_zone = matching(nodes, [&](const ResolvedNode& node) {
+        const auto* given = find_address(config.nodes[node.pos], config.networks[network]);
+        return given != nullptr && std::ranges::any_of(facts.interfaces, [&](const auto& one) {
+                   return one.address == node.addresses[network] &&
+                          one.name == zone_of(given->text);
+               });
+    });
+    return in_zone.empty() ? found : in_zone;
 }
 
 std::string describe(const ResolvedNode& node) {
@@ -138,8 +156,11 @@ LocalNode find_local_node(const ClusterConfig& config, const std::vector<Resolve
         }
         return {found.front(), false};
     }
-    const auto addressed =
-        matching(nodes, [&](const auto& node) { return is_local_address(facts, node.address); });
+    // The first network that has one of this host's addresses decides: the others may be down.
+    Indices addressed;
+    for (std::size_t i = 0; i < config.networks.size() && addressed.empty(); ++i) {
+        addressed = by_address(config, nodes, facts, i);
+    }
     Search search{config, nodes, report};
     return search.decide(addressed, by_name(nodes, facts.hostname));
 }

@@ -2,9 +2,13 @@
 
 #include <algorithm>
 #include <array>
+#include <bitset>
+#include <iterator>
 #include <span>
 #include <string_view>
 #include <utility>
+
+#include "totem/config/networks.h"
 
 namespace totem::config {
 
@@ -12,11 +16,9 @@ namespace {
 
 // In the order in which corosync names them; behind those what without kronosnet cannot change
 // either.
-constexpr std::array<std::string_view, 28> kFixed{
+constexpr auto kFixed = std::to_array<std::string_view>({
     "totem.version",
     "totem.threads",
-    "totem.ip_version",
-    "totem.rrp_mode",
     "totem.netmtu",
     "totem.transport",
     "totem.cluster_name",
@@ -29,11 +31,6 @@ constexpr std::array<std::string_view, 28> kFixed{
     "system.state_dir",
     "totem.nodeid",
     "totem.clear_node_high_bit",
-    "totem.interface.0.bindnetaddr",
-    "totem.interface.0.mcastaddr",
-    "totem.interface.0.mcastport",
-    "totem.interface.0.ttl",
-    "totem.interface.0.broadcast",
     "quorum.wait_for_all",
     "quorum.auto_tie_breaker",
     "quorum.auto_tie_breaker_node",
@@ -41,7 +38,11 @@ constexpr std::array<std::string_view, 28> kFixed{
     "quorum.last_man_standing_window",
     "quorum.allow_downscale",
     "quorum.expected_votes_tracking",
-};
+});
+
+// Of a network that stays in use.
+constexpr auto kFixedOfNetwork =
+    std::to_array<std::string_view>({"mcastaddr", "mcastport", "ttl", "broadcast"});
 
 // Put back only where they would switch sealing on or off; how strong a ring is sealed does not
 // depend on them.
@@ -83,11 +84,9 @@ void put_back_values(const ClusterConfig& running, ClusterConfig& next) {
     totem.dialect = old.dialect;
     totem.transport = old.transport;
     totem.secauth = old.secauth;
-    totem.ip_version = old.ip_version;
     totem.nodeid = old.nodeid;
     totem.clear_node_high_bit = old.clear_node_high_bit;
     totem.netmtu = old.netmtu;
-    totem.interfaces = old.interfaces;
     next.quorum.provider = running.quorum.provider;
     next.quorum.wait_for_all = running.quorum.wait_for_all;
     next.quorum.auto_tie_breaker = running.quorum.auto_tie_breaker;
@@ -99,6 +98,19 @@ void put_back_values(const ClusterConfig& running, ClusterConfig& next) {
     next.system = running.system;
 }
 
+// The interface section of a network that stays in use keeps its group, port and ttl.
+void put_back_interface(const ClusterConfig& running, std::uint8_t number, ClusterConfig& next) {
+    const auto* old = find_interface(running, number);
+    InterfaceConfig kept = old != nullptr ? *old : InterfaceConfig{};
+    kept.number = number;
+    const auto* bind = next.find("totem.interface." + std::to_string(number) + ".bindnetaddr");
+    kept.bindnetaddr = bind != nullptr ? bind->text : "";
+    auto& interfaces = next.totem.interfaces;
+    std::erase_if(interfaces, [&](const auto& one) { return one.number == number; });
+    interfaces.insert(std::ranges::lower_bound(interfaces, number, {}, &InterfaceConfig::number),
+                      std::move(kept));
+}
+
 ClusterConfig put_back(const ClusterConfig& running, const ClusterConfig& wanted,
                        std::vector<std::string>& notices) {
     auto next = wanted;
@@ -108,7 +120,25 @@ ClusterConfig put_back(const ClusterConfig& running, const ClusterConfig& wanted
             put_back_key(running, name, next);
         }
     };
+    // A new network may need another address family.
+    if (running.networks == wanted.networks && running.networks.size() == 1) {
+        fix("totem.ip_version");
+        next.totem.ip_version = running.totem.ip_version;
+    }
     std::ranges::for_each(kFixed, fix);
+    for (const auto number : running.networks) {
+        if (std::ranges::find(wanted.networks, number) == wanted.networks.end()) {
+            continue;
+        }
+        const auto path = "totem.interface." + std::to_string(number) + '.';
+        if (running.networks.size() == 1 && wanted.networks.size() == 1) {
+            fix(path + "bindnetaddr");
+        }
+        for (const auto name : kFixedOfNetwork) {
+            fix(path + std::string{name});
+        }
+        put_back_interface(running, number, next);
+    }
     if (running.totem.secauth != wanted.totem.secauth) {
         std::ranges::for_each(kSealing, fix);
     }
@@ -116,24 +146,94 @@ ClusterConfig put_back(const ClusterConfig& running, const ClusterConfig& wanted
     return next;
 }
 
-// Nodes may come and go; one that stays keeps its address, and this node its id.
-std::vector<std::string> address_errors(const ResolvedConfig& running, const ResolvedConfig& next) {
-    std::vector<std::string> errors;
-    for (const auto& old : running.nodes) {
-        const auto now = std::find_if(next.nodes.begin(), next.nodes.end(),
-                                      [&](const auto& node) { return node.id == old.id; });
-        if (now != next.nodes.end() && now->address != old.address) {
-            errors.push_back("new config has different address for link 0 (addr changed from " +
-                             old.address.to_string() + " to " + now->address.to_string() +
-                             "). Internal value was NOT changed.");
+// A node that both configurations list.
+struct StayingNode {
+    NodeId id = kNoNode;
+    std::bitset<kLinkMax + 1> unchanged;  // networks on which it keeps its address, by number
+    std::vector<std::string> moves;       // corosync's line for each address that changes
+};
+
+StayingNode compare(const ResolvedConfig& running, const ResolvedNode& old,
+                    const ResolvedConfig& next, const ResolvedNode& now) {
+    StayingNode node{old.id, {}, {}};
+    for (std::size_t i = 0; i < running.links.size(); ++i) {
+        const auto link =
+            std::ranges::find(next.links, running.links[i].number, &ResolvedLink::number);
+        if (link == next.links.end()) {
+            continue;
+        }
+        const auto number = static_cast<std::size_t>(link->number);
+        const auto& from = old.addresses[i];
+        const auto& to = now.addresses[static_cast<std::size_t>(link - next.links.begin())];
+        if (from.without_scope() == to.without_scope()) {
+            node.unchanged.set(number);
+        } else {
+            node.moves.push_back("new config has different address for link " +
+                                 std::to_string(number) + " (addr changed from " +
+                                 from.to_string() + " to " + to.to_string() +
+                                 "). Internal value was NOT changed.");
         }
     }
-    if (!errors.empty()) {
-        errors.emplace_back(
-            "Cannot configure new interface definitions: To reconfigure an interface it must be "
-            "deleted and recreated. A working interface needs to be available to corosync at all "
-            "times");
+    return node;
+}
+
+std::vector<StayingNode> staying_nodes(const ResolvedConfig& running, const ResolvedConfig& next) {
+    std::vector<StayingNode> nodes;
+    for (const auto& old : running.nodes) {
+        const auto now = std::ranges::find(next.nodes, old.id, &ResolvedNode::id);
+        if (now != next.nodes.end()) {
+            nodes.push_back(compare(running, old, next, *now));
+        }
     }
+    return nodes;
+}
+
+// Nodes apply a reload at different moments, so every two of them need a network that is the same
+// before and after. Returns the lines of the refusal, or nothing.
+std::vector<std::string> lost_connection(const std::vector<StayingNode>& nodes) {
+    const auto name = [](const StayingNode& node) { return std::to_string(raw(node.id)); };
+    std::string cause;
+    std::vector<std::string> errors;
+    for (const auto& one : nodes) {
+        std::ranges::copy(one.moves, std::back_inserter(errors));
+        const auto other = std::ranges::find_if(
+            nodes, [&](const auto& node) { return (node.unchanged & one.unchanged).none(); });
+        if (!cause.empty() || other == nodes.end()) {
+            continue;
+        }
+        if (one.unchanged.none() || other->unchanged.none()) {
+            cause = "node " + name(one.unchanged.none() ? one : *other) +
+                    " would keep none of its addresses";
+        } else {
+            cause = "nodes " + name(one) + " and " + name(*other) +
+                    " would have no unchanged network in common";
+        }
+    }
+    if (cause.empty()) {
+        return {};
+    }
+    errors.push_back("Cannot configure new interface definitions: " + cause +
+                     ". Use two reloads: first add or change one network while another stays as it "
+                     "is, then change or remove the other");
+    return errors;
+}
+
+// Whether `now` has an address that `old` had on the same network.
+bool share_address(const ResolvedConfig& running, const ResolvedNode& old,
+                   const ResolvedConfig& next, const ResolvedNode& now) {
+    const auto unchanged = compare(running, old, next, now).unchanged;
+    for (std::size_t i = 0; i < running.links.size(); ++i) {
+        if (unchanged[static_cast<std::size_t>(running.links[i].number)] &&
+            !old.addresses[i].is_unspecified()) {
+            return true;
+        }
+    }
+    return false;
+}
+
+// Nodes may come and go; those that stay remain connected, and this node keeps its id.
+std::vector<std::string> address_errors(const ResolvedConfig& running, const ResolvedConfig& next) {
+    auto errors = lost_connection(staying_nodes(running, next));
     if (running.self != next.self) {
         errors.push_back("the id of this node cannot be changed at run-time (from " +
                          std::to_string(raw(running.self)) + " to " +
@@ -165,7 +265,8 @@ std::vector<std::string> renumbered_members(const ResolvedConfig& running,
                                             std::span<const NodeId> members) {
     std::vector<std::string> errors;
     for (const ResolvedNode& old : running.nodes) {
-        const auto now = std::ranges::find(next.nodes, old.address, &ResolvedNode::address);
+        const auto now = std::ranges::find_if(
+            next.nodes, [&](const auto& node) { return share_address(running, old, next, node); });
         const bool runs = std::ranges::find(members, old.id) != members.end();
         if (now != next.nodes.end() && now->id != old.id && runs) {
             errors.push_back("the id of node " + std::to_string(raw(old.id)) + " (" +

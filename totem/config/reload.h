@@ -1,7 +1,8 @@
 // What a new configuration may change in a node that runs.
 //
 // A reload is refused as a whole or done. Entries that cannot change at run time are put back to
-// what they were, each with a notice; everything else takes effect.
+// what they were, each with a notice; everything else takes effect. Networks may be added or
+// removed and addresses moved while every two nodes keep one network unchanged.
 //
 // Source: config.md 13; samples of a reload (texts, order).
 #pragma once

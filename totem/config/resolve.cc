@@ -8,6 +8,8 @@
 #include <utility>
 
 #include "totem/config/local_node.h"
+#include "totem/config/networks.h"
+#include "totem/config/resolve_link.h"
 #include "totem/config/runtime_keys.h"
 #include "totem/config/schema.h"
 
@@ -21,7 +23,6 @@ constexpr std::size_t kTwoDataHeaders = 90;  // a recovery frame carries a secon
 constexpr std::size_t kFrameDataMin = 256;
 // What a datagram, and a receiver of corosync 3.1, takes.
 constexpr std::uint32_t kNetmtuMax = 65000;
-constexpr std::uint16_t kPort = 5405;
 
 class Resolver {
   public:
@@ -33,15 +34,19 @@ class Resolver {
   private:
     void nodes();
     void node(const NodeConfig& given);
-    void families();
-    void reachable();
+    void families(std::size_t network);
+    void reachable(std::size_t network);
+    void unique_addresses(std::size_t network);
     void ids();
-    void link(const IpAddress& local);
-    void multicast(const InterfaceConfig* interface);
-    void frame_size(const IpAddress& local);
+    void frame_size();
     void users();
 
     [[nodiscard]] std::optional<IpAddress> address_of(const std::string& text) const;
+    [[nodiscard]] std::string why_no_address(const std::string& text) const;
+    // The nodelist line of a node for config_.networks[network].
+    [[nodiscard]] const RingAddress& line_of(const ResolvedNode& node, std::size_t network) const {
+        return *find_address(config_.nodes[node.pos], config_.networks[network]);
+    }
     [[nodiscard]] NodeId id_of(const NodeConfig& given, const IpAddress& address);
     void wrong(std::uint32_t line, std::string text) {
         report_.problem(Stage::kTotem, line, std::move(text));
@@ -89,22 +94,40 @@ NodeId Resolver::id_of(const NodeConfig& given, const IpAddress& address) {
     return id;
 }
 
+std::string Resolver::why_no_address(const std::string& text) const {
+    const auto found = facts_.resolved.find(text);
+    const bool known =
+        IpAddress::parse(text) || (found != facts_.resolved.end() && !found->second.empty());
+    if (!known) {
+        return "it is not an IP address, and this host cannot resolve it as a name";
+    }
+    return address_of(text) ? "it is not the address of a single host"
+                            : "totem.ip_version excludes its address family; ipv4-6 allows both";
+}
+
 void Resolver::node(const NodeConfig& given) {
-    if (given.addresses.empty()) {
+    ResolvedNode node;
+    for (const auto number : config_.networks) {
+        const auto* line = find_address(given, number);
+        const auto address = line != nullptr ? address_of(line->text) : IpAddress{};
+        if (line != nullptr && (!address || !address->is_host())) {
+            wrong(line->line, "failed to parse node address '" + line->text +
+                                  "': " + why_no_address(line->text));
+            return;
+        }
+        node.addresses.push_back(address.value_or(IpAddress{}));
+    }
+    // check_networks() has reported a node without an address on the first network.
+    if (node.addresses.empty() || node.addresses.front().is_unspecified()) {
         return;
     }
-    const auto& text = given.addresses.front().text;
-    const auto address = address_of(text);
-    if (!address || !address->is_host()) {
-        wrong(given.addresses.front().line, "failed to parse node address '" + text + '\'');
-        return;
-    }
-    out_.nodes.push_back({.id = id_of(given, *address),
-                          .name = given.name,
-                          .address_text = text,
-                          .address = *address,
-                          .votes = given.quorum_votes,
-                          .pos = given.pos});
+    node.address = node.addresses.front();
+    node.id = id_of(given, node.address);
+    node.name = given.name;
+    node.votes = given.quorum_votes;
+    node.pos = given.pos;
+    node.address_text = line_of(node, 0).text;
+    out_.nodes.push_back(std::move(node));
 }
 
 void Resolver::nodes() {
@@ -126,107 +149,76 @@ void Resolver::nodes() {
     }
 }
 
-void Resolver::families() {
+void Resolver::families(std::size_t network) {
+    const auto& first = out_.nodes.front().addresses[network];
     for (const auto& one : out_.nodes) {
-        const auto& first = out_.nodes.front().address;
-        if (one.address.family != first.family) {
+        const auto& address = one.addresses[network];
+        if (address.family != first.family) {
             wrong(config_.nodes[one.pos].line,
-                  "Nodes for link 0 have different IP families (compared " +
-                      one.address.to_string() + " with " + first.to_string() + ')');
+                  "Nodes for link " + std::to_string(config_.networks[network]) +
+                      " have different IP families (compared " + address.to_string() + " with " +
+                      first.to_string() + ')');
             return;
         }
     }
 }
 
 // Nodes of one host may have addresses of its loopback, if all do: others reach none of them.
-void Resolver::reachable() {
-    const auto looped = [](const ResolvedNode& one) { return one.address.is_loopback(); };
+void Resolver::reachable(std::size_t network) {
+    const auto looped = [&](const ResolvedNode& one) {
+        return one.addresses[network].is_loopback();
+    };
     if (std::all_of(out_.nodes.begin(), out_.nodes.end(), looped)) {
         return;
     }
     for (const auto& one : out_.nodes) {
         if (looped(one)) {
-            const auto address = one.address.to_string();
-            wrong(config_.nodes[one.pos].addresses.front().line,
+            const auto address = one.addresses[network].to_string();
+            const auto& given = line_of(one, network);
+            wrong(given.line,
                   "no other node reaches " + address +
-                      (one.address_text == address
+                      (given.text == address
                            ? ""
-                           : ", which '" + one.address_text + "' means on this host (/etc/hosts)") +
+                           : ", which '" + given.text + "' means on this host (/etc/hosts)") +
                       ": give the address of a network interface");
         }
     }
 }
 
-// Ids and addresses that only now are known: two names may be one address.
+// Two names may resolve to one address.
+void Resolver::unique_addresses(std::size_t network) {
+    std::map<IpAddress, const RingAddress*> seen;
+    for (const auto& one : out_.nodes) {
+        const auto& given = line_of(one, network);
+        const auto [before, fresh] = seen.emplace(one.addresses[network], &given);
+        if (!fresh) {
+            wrong(given.line, "address " + one.addresses[network].to_string() +
+                                  " appears twice in the nodelist (" + before->second->text +
+                                  " and " + given.text + ')');
+        }
+    }
+}
+
+// Automatic ids are known only now. A repeated address has its own error.
 void Resolver::ids() {
     std::set<NodeId> ids;
-    std::map<IpAddress, const ResolvedNode*> addresses;
+    std::set<IpAddress> addresses;
     for (const auto& one : out_.nodes) {
-        const auto& given = config_.nodes[one.pos];
         const auto id_line =
             config_.line_of("nodelist.node." + std::to_string(one.pos) + ".nodeid");
-        const auto line = id_line != 0 ? id_line : given.line;
-        const auto [before, fresh] = addresses.emplace(one.address, &one);
-        if (!fresh) {
-            wrong(given.addresses.front().line,
-                  "address " + one.address.to_string() + " appears twice in the nodelist (" +
-                      before->second->address_text + " and " + one.address_text + ')');
-        } else if (one.id != kNoNode && !ids.insert(one.id).second) {
-            wrong(line,
+        if (addresses.insert(one.address).second && one.id != kNoNode &&
+            !ids.insert(one.id).second) {
+            wrong(id_line != 0 ? id_line : config_.nodes[one.pos].line,
                   "Nodeid " + std::to_string(raw(one.id)) + " appears twice in corosync.conf");
         }
     }
 }
 
-void Resolver::multicast(const InterfaceConfig* interface) {
-    auto& link = out_.link;
-    const auto line = [&](std::string_view name) {
-        return config_.line_of("totem.interface.0." + std::string{name});
-    };
-    if (interface != nullptr && interface->broadcast) {
-        link.broadcast = true;
-        if (!link.local.is_v4()) {
-            wrong(line("broadcast"), "broadcast needs IPv4 addresses for interface 0");
-        }
-        return;
-    }
-    if (interface == nullptr || interface->mcastaddr.empty()) {
-        if (config_.totem.cluster_name.empty()) {
-            wrong(0, "No multicast address specified for interface 0");
-            return;
-        }
-        link.multicast =
-            multicast_address(config_.totem.cluster_name, LinkId{0}, link.local.family);
-        return;
-    }
-    link.multicast = IpAddress::parse(interface->mcastaddr);
-    if (!link.multicast || !choose_address({*link.multicast}, config_.totem.ip_version)) {
-        wrong(line("mcastaddr"), "failed to parse mcast address '" + interface->mcastaddr + '\'');
-    } else if (!link.multicast->is_multicast()) {
-        wrong(line("mcastaddr"), "mcastaddr is not a correct multicast address for interface 0");
-    } else if (link.multicast->family != link.local.family) {
-        wrong(line("mcastaddr"),
-              "Multicast address family does not match bind address family for interface 0");
-    }
-}
-
-void Resolver::link(const IpAddress& local) {
-    const auto& interfaces = config_.totem.interfaces;
-    const auto* interface = interfaces.empty() ? nullptr : &interfaces.front();
-    out_.transport = config_.totem.transport;
-    out_.link.local = local;
-    out_.link.port = kPort;
-    if (interface != nullptr) {
-        out_.link.port = interface->mcastport.value_or(kPort);
-        out_.link.ttl = interface->ttl.value_or(1);
-    }
-    if (out_.transport == Transport::kUdp) {
-        multicast(interface);
-    }
-}
-
-void Resolver::frame_size(const IpAddress& local) {
-    const std::size_t spent = (local.is_v4() ? kHeadersV4 : kHeadersV6) +
+// A frame must fit every network.
+void Resolver::frame_size() {
+    const bool v4 =
+        std::ranges::all_of(out_.links, [](const auto& link) { return link.local.is_v4(); });
+    const std::size_t spent = (v4 ? kHeadersV4 : kHeadersV6) +
                               (config_.totem.secauth ? options_.seal_bytes : 0) + kTwoDataHeaders;
     const std::size_t netmtu = config_.totem.netmtu;
     if (netmtu < spent + kFrameDataMin || netmtu > kNetmtuMax) {
@@ -263,19 +255,26 @@ void Resolver::users() {
 ResolveResult Resolver::run() {
     users();
     nodes();
-    families();
-    reachable();
+    for (std::size_t network = 0; network < config_.networks.size(); ++network) {
+        const bool listed = std::ranges::none_of(
+            out_.nodes, [&](const auto& one) { return one.addresses[network].is_unspecified(); });
+        if (listed && !out_.nodes.empty()) {
+            families(network);
+            reachable(network);
+            unique_addresses(network);
+        }
+    }
     ids();
     LocalNode local{std::nullopt, true};
     if (!out_.nodes.empty()) {
         local = find_local_node(config_, out_.nodes, facts_, options_, report_);
     }
     if (local.index) {
-        const auto& self = out_.nodes[*local.index];
-        link(self.address);
-        frame_size(self.address);
         out_.local_index = *local.index;
-        out_.self = out_.ring.self = self.id;
+        out_.self = out_.ring.self = out_.nodes[*local.index].id;
+        out_.transport = config_.totem.transport;
+        resolve_links(config_, facts_, out_, report_);
+        frame_size();
         out_.secauth = config_.totem.secauth;
         out_.block_unlisted_ips = config_.totem.block_unlisted_ips;
         out_.timers = effective_timers(config_);
@@ -297,11 +296,9 @@ void add_once(std::vector<std::string>& list, const std::string& text) {
     }
 }
 
-void add_host_names(const NodeConfig& node, Lookups& wanted) {
-    for (const auto& address : node.addresses) {
-        if (!IpAddress::parse(address.text)) {
-            add_once(wanted.names, address.text);
-        }
+void add_host_name(const std::string& text, Lookups& wanted) {
+    if (!text.empty() && !IpAddress::parse(text)) {
+        add_once(wanted.names, text);
     }
 }
 
@@ -310,7 +307,12 @@ void add_host_names(const NodeConfig& node, Lookups& wanted) {
 Lookups lookups(const ClusterConfig& config) {
     Lookups wanted;
     for (const auto& node : config.nodes) {
-        add_host_names(node, wanted);
+        for (const auto& address : node.addresses) {
+            add_host_name(address.text, wanted);
+        }
+    }
+    for (const auto& interface : config.totem.interfaces) {
+        add_host_name(interface.bindnetaddr, wanted);
     }
     for (const auto& entry : config.uidgid) {
         if (!parse_number(entry.text, KeyType::kU32)) {

@@ -30,11 +30,14 @@ struct HostInterface {
     IpAddress address;
     unsigned prefix = 0;
     bool up = true;
+    std::uint32_t index = 0;  // the kernel's
 };
 
 struct HostFacts {
     std::string hostname;
     std::vector<HostInterface> interfaces;
+    // Every interface by name, also those without an address.
+    std::map<std::string, std::uint32_t, std::less<>> interface_indexes;
     // What the resolver answered for each of Lookups::names; one without an address may be absent.
     std::map<std::string, std::vector<IpAddress>, std::less<>> resolved;
     // Ids of Lookups::users and Lookups::groups; one that does not exist is absent.
@@ -61,13 +64,17 @@ struct ResolveOptions {
 struct ResolvedNode {
     NodeId id = kNoNode;
     std::string name;          // as in the file; may be empty
-    std::string address_text;  // ring0_addr as in the file
-    IpAddress address;
+    std::string address_text;  // on the first network, as in the file
+    IpAddress address;         // on the first network
+    // Parallel to ResolvedConfig::links. On a udp network that the nodelist leaves out, the
+    // addresses of the other nodes are unspecified (is_unspecified()): multicast reveals them.
+    // A link-local address has the scope of this host's interface on that network.
+    std::vector<IpAddress> addresses;
     std::uint32_t votes = 1;
     std::uint32_t pos = 0;
 };
 
-// The one network of the ring.
+// One network of the ring.
 struct ResolvedLink {
     LinkId number{};
     IpAddress local;                     // of this node
@@ -75,6 +82,8 @@ struct ResolvedLink {
     std::optional<IpAddress> multicast;  // udp, unless broadcast
     bool broadcast = false;
     std::uint8_t ttl = 1;
+
+    friend bool operator==(const ResolvedLink&, const ResolvedLink&) = default;
 };
 
 struct ResolvedConfig {
@@ -82,12 +91,12 @@ struct ResolvedConfig {
     std::size_t local_index = 0;      // index in `nodes`
     std::vector<ResolvedNode> nodes;  // in file order
     Transport transport = Transport::kUdpu;
-    ResolvedLink link;
+    std::vector<ResolvedLink> links;  // by ascending number; never empty
     bool secauth = false;
     bool block_unlisted_ips = true;
     EffectiveTimers timers;
     RingConfig ring;  // complete but for the seed
-    // Keys that depend on the host: nodelist.local_node_pos, totem.interface.0.*, runtime.config.*,
+    // Keys that depend on the host: nodelist.local_node_pos, totem.interface.N.*, runtime.config.*,
     // uidgid.config.*. By name; together with ClusterConfig::keys they are the file's whole part of
     // the configuration map (merged_keys()).
     std::vector<Key> keys;

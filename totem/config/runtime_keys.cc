@@ -31,15 +31,26 @@ class Keys {
 };
 
 // What only kronosnet uses stands there too, with the values that corosync shows over udp and udpu.
-void add_knet(std::uint32_t token, Keys& keys) {
-    constexpr std::uint32_t kPongCount = 2;
-    keys.running("interface.0.knet_ping_interval", token / (2 * kPongCount));
-    keys.running("interface.0.knet_ping_timeout", token / kPongCount);
+void add_knet(Keys& keys) {
     keys.number("runtime.config.totem.knet_compression_level", KeyType::kI32, 0);
     keys.text("runtime.config.totem.knet_compression_model", "none");
     keys.running("knet_compression_threshold", 0);
     keys.running("knet_mtu", 0);
     keys.running("knet_pmtud_interval", 30);
+}
+
+void add_link(const ResolvedConfig& resolved, const ResolvedLink& link, Keys& keys) {
+    const auto path = "interface." + std::to_string(static_cast<unsigned>(link.number)) + '.';
+    keys.text("totem." + path + "bindnetaddr", link.local.to_string());
+    if (resolved.transport == Transport::kUdp) {
+        keys.number("totem." + path + "mcastport", KeyType::kU16, link.port);
+        if (link.multicast) {
+            keys.text("totem." + path + "mcastaddr", link.multicast->to_string());
+        }
+    }
+    constexpr std::uint32_t kPongCount = 2;
+    keys.running(path + "knet_ping_interval", resolved.timers.token / (2 * kPongCount));
+    keys.running(path + "knet_ping_timeout", resolved.timers.token / kPongCount);
 }
 
 void add_timers(const EffectiveTimers& timers, Keys& keys) {
@@ -70,15 +81,11 @@ std::vector<Key> runtime_keys(const ClusterConfig& config, const ResolvedConfig&
         keys.number("nodelist.local_node_pos", KeyType::kU32,
                     resolved.nodes[resolved.local_index].pos);
     }
-    keys.text("totem.interface.0.bindnetaddr", resolved.link.local.to_string());
-    if (resolved.transport == Transport::kUdp) {
-        keys.number("totem.interface.0.mcastport", KeyType::kU16, resolved.link.port);
-        if (resolved.link.multicast) {
-            keys.text("totem.interface.0.mcastaddr", resolved.link.multicast->to_string());
-        }
+    for (const auto& link : resolved.links) {
+        add_link(resolved, link, keys);
     }
     add_timers(resolved.timers, keys);
-    add_knet(resolved.timers.token, keys);
+    add_knet(keys);
     keys.running("block_unlisted_ips", resolved.block_unlisted_ips ? 1 : 0);
     keys.running("cancel_token_hold_on_retransmit",
                  config.totem.cancel_token_hold_on_retransmit ? 1 : 0);

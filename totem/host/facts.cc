@@ -29,28 +29,29 @@ unsigned prefix_length(const config::IpAddress& mask) {
     return bits;
 }
 
-std::vector<config::HostInterface> local_interfaces() {
-    std::vector<config::HostInterface> found;
+void add_interfaces(config::HostFacts& facts) {
     ifaddrs* list = nullptr;
     if (::getifaddrs(&list) != 0) {
-        return found;
+        return;
     }
     for (const ifaddrs* entry = list; entry != nullptr; entry = entry->ifa_next) {
+        const std::uint32_t index = ::if_nametoindex(entry->ifa_name);
+        facts.interface_indexes[entry->ifa_name] = index;
         const auto address = to_address(entry->ifa_addr);
         if (!address) {
             continue;
         }
         config::HostInterface interface;
         interface.name = entry->ifa_name;
+        interface.index = index;
         interface.address = *address;
         interface.up = (entry->ifa_flags & IFF_UP) != 0;
         if (const auto mask = to_address(entry->ifa_netmask)) {
             interface.prefix = prefix_length(*mask);
         }
-        found.push_back(std::move(interface));
+        facts.interfaces.push_back(std::move(interface));
     }
     ::freeifaddrs(list);
-    return found;
 }
 
 // The id of a user or group. What `look_up` (getpwnam_r, getgrnam_r) finds needs room for the names
@@ -119,7 +120,7 @@ config::HostFacts facts_for(const config::ClusterConfig& cluster) {
     const config::Lookups wanted = config::lookups(cluster);
     config::HostFacts facts;
     facts.hostname = host_name();
-    facts.interfaces = local_interfaces();
+    add_interfaces(facts);
     for (const std::string& name : wanted.names) {
         facts.resolved[name] = look_up(name);
     }

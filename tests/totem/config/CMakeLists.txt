@@ -4,6 +4,7 @@ quorate_test(totem_config_test
     fuzz_test.cc
     local_node_test.cc
     man_page_test.cc
+    networks_test.cc
     parse_test.cc
     quorum_check_test.cc
     reload_test.cc

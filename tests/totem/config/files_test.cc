@@ -43,6 +43,25 @@ std::string show(const std::vector<Key>& keys, bool with_runtime) {
     return out.str();
 }
 
+std::string show_link(const ResolvedConfig& resolved, std::size_t index) {
+    const auto& link = resolved.links[index];
+    std::ostringstream out;
+    if (link.number != LinkId{0}) {
+        out << "network " << static_cast<unsigned>(link.number) << " of";
+        for (const auto& node : resolved.nodes) {
+            out << ' ' << node.addresses[index].to_string();
+        }
+        out << ": ";
+    }
+    out << (resolved.transport == Transport::kUdp ? "udp " : "udpu ") << link.local.to_string()
+        << " port " << link.port << " ttl " << static_cast<int>(link.ttl);
+    if (link.multicast) {
+        out << " group " << link.multicast->to_string();
+    }
+    out << (link.broadcast ? " broadcast" : "");
+    return out.str();
+}
+
 std::string show(const ResolvedConfig& resolved) {
     const auto& ring = resolved.ring;
     std::ostringstream out;
@@ -50,15 +69,10 @@ std::string show(const ResolvedConfig& resolved) {
     for (const auto& node : resolved.nodes) {
         out << ' ' << raw(node.id) << '=' << node.address.to_string() << '/' << node.votes;
     }
-    out << '\n'
-        << (resolved.transport == Transport::kUdp ? "udp " : "udpu ")
-        << resolved.link.local.to_string() << " port " << resolved.link.port << " ttl "
-        << static_cast<int>(resolved.link.ttl);
-    if (resolved.link.multicast) {
-        out << " group " << resolved.link.multicast->to_string();
+    for (std::size_t i = 0; i < resolved.links.size(); ++i) {
+        out << '\n' << show_link(resolved, i);
     }
-    out << (resolved.link.broadcast ? " broadcast" : "")
-        << (resolved.secauth ? " sealed" : " not sealed") << " frame data " << ring.frame_data_max
+    out << (resolved.secauth ? " sealed" : " not sealed") << " frame data " << ring.frame_data_max
         << '\n'
         << "token " << ring.token.count() << " retransmit " << ring.token_retransmit.count()
         << " hold " << ring.hold.count() << " consensus " << ring.consensus.count() << " commit "

@@ -55,7 +55,7 @@ TEST(LocalNode, SeveralOnOneHost) {
     const auto told = examine(parse(file_of(nodes), "f"), facts,
                               {.seal_bytes = 0, .local_node = totem::NodeId{2}});
     ASSERT_TRUE(told.resolved);
-    EXPECT_EQ(told.resolved->link.local.to_string(), "127.0.0.2");
+    EXPECT_EQ(told.resolved->links.front().local.to_string(), "127.0.0.2");
     const auto wrong = examine(parse(file_of(nodes), "f"), facts,
                                {.seal_bytes = 0, .local_node = totem::NodeId{3}});
     EXPECT_FALSE(wrong.resolved);
@@ -69,7 +69,7 @@ TEST(LocalNode, IsNotTakenForItsLoopback) {
                              config_test::address("10.81.0.11")};
     const auto known = config_test::examine(file_of(nodes), "f", facts);
     ASSERT_TRUE(known.resolved);
-    EXPECT_EQ(known.resolved->link.local.to_string(), "10.81.0.11");
+    EXPECT_EQ(known.resolved->links.front().local.to_string(), "10.81.0.11");
     facts.resolved["one"] = {config_test::address("127.0.1.1")};
     const auto lost = config_test::examine(file_of(nodes), "f", facts);
     ASSERT_EQ(lost.problems.size(), 1U);

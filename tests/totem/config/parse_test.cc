@@ -65,7 +65,7 @@ TEST(Address, TextAndBytes) {
     EXPECT_EQ(config_test::address("10.80.0.1").v4_value(), 0x0A500001U);
     EXPECT_EQ(IpAddress::v4(0x0A500001U).to_string(), "10.80.0.1");
     EXPECT_EQ(config_test::address("FD00:0:0::0:1").to_string(), "fd00::1");
-    for (const auto* text : {"", "10.0.0", "10.0.0.256", "fe80::1%eth0", "a.b.c.d", " 10.0.0.1"}) {
+    for (const auto* text : {"", "10.0.0", "10.0.0.256", "fd00::1%eth0", "a.b.c.d", " 10.0.0.1"}) {
         EXPECT_FALSE(IpAddress::parse(text)) << text;
     }
     EXPECT_FALSE(IpAddress::parse(std::string_view{"10.0.0.1\0x", 10}));

@@ -16,14 +16,15 @@ inline totem::config::IpAddress address(std::string_view text) {
     return totem::config::IpAddress::parse(text).value();
 }
 
-// Named pve1.example.com, with 10.81.0.11, fd00::11 and the loopback.
+// Named pve1.example.com, with 10.81.0.11, fd00::11, 10.82.0.11 and the loopback.
 inline totem::config::HostFacts host() {
     totem::config::HostFacts facts;
     facts.hostname = "pve1.example.com";
     facts.interfaces = {{"lo", address("127.0.0.1"), 8, true},
                         {"lo", address("::1"), 128, true},
                         {"eth0", address("10.81.0.11"), 24, true},
-                        {"eth0", address("fd00::11"), 64, true}};
+                        {"eth0", address("fd00::11"), 64, true},
+                        {"eth1", address("10.82.0.11"), 24, true}};
     facts.resolved = {{"one.example", {address("10.81.0.11")}},
                       {"two.example", {address("10.81.0.12")}}};
     facts.users = {{"hacluster", 112}};
