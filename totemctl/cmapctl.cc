@@ -409,7 +409,7 @@ int run_cmapctl(Arguments& arguments) {
     const bool shows =
         wish.task == Task::kShow || wish.task == Task::kGet || wish.task == Task::kTrack;
     if (wish.json && !shows) {
-        return complain("--json is for what shows keys");
+        return complain("--json is for listing, getting and tracking keys");
     }
     Map map;
     if (const cs_error_t error = map.open(wish.map); error != CS_OK) {

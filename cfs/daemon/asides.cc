@@ -64,8 +64,8 @@ std::string write_file(const fs::path& path, const Entry& file) {
 std::string restore(const Aside& aside, const std::string& directory, std::ostream& out) {
     std::error_code error;
     if (!fs::create_directory(directory, error)) {
-        return directory + (error ? " cannot be made: " + error.message()
-                                  : " is there already: name one that is not");
+        return directory + (error ? " cannot be created: " + error.message()
+                                  : " already exists: name a new directory");
     }
     fs::permissions(directory, fs::perms::owner_all, error);
     for (const AsideEntry& each : aside.entries) {
@@ -77,7 +77,7 @@ std::string restore(const Aside& aside, const std::string& directory, std::ostre
         const fs::path folder = each.entry->is_directory() ? path : path.parent_path();
         fs::create_directories(folder, error);
         if (error) {
-            return folder.string() + " cannot be made: " + error.message();
+            return folder.string() + " cannot be created: " + error.message();
         }
         std::string problem = each.entry->is_directory() ? "" : write_file(path, *each.entry);
         if (!problem.empty()) {
@@ -116,10 +116,8 @@ int run_asides(const CommandLine& line, std::ostream& out, std::ostream& err) {
             return fail(aside.error().text);
         }
         if (aside->entries.empty()) {
-            return fail(
-                "no file of its own was put aside there; a copy of all that this node had is "
-                "in " +
-                line.backup_directory());
+            return fail("this entry holds no files; a backup of the whole database is in " +
+                        line.backup_directory());
         }
         const std::string problem = restore(*aside, line.restore_directory, out);
         return problem.empty() ? 0 : fail(problem);

@@ -254,7 +254,7 @@ int Daemon::run() {
 void Daemon::on_signal(int signal) {
     if (signal == SIGHUP) {
         log_.reopen([](const std::string&) {});
-        say(Severity::kNotice, "log opened anew");
+        say(Severity::kNotice, "log reopened");
         return;
     }
     say(Severity::kNotice, fmt::format("stopping: {}", signal == SIGTERM ? "SIGTERM" : "SIGINT"));
@@ -315,7 +315,7 @@ void Daemon::leave_behind(const std::vector<std::string>& stuck) {
     for (const std::string& what : stuck) {
         say(Severity::kError, "not done in time: " + what);
     }
-    say(Severity::kNotice, "ends all the same");
+    say(Severity::kNotice, "exiting anyway");
     pid_file_.reset();
     log_.flush();
     ::_exit(kExitStuck);

@@ -205,7 +205,7 @@ void GroupThread::on(Instant now, HostConfig::Written& item) {
     if (!item.problem.empty()) {
         say({Severity::kWarning, item.problem});
     } else if (item.replaced) {
-        say({Severity::kNotice, fmt::format("{} is version {} of the tree now",
+        say({Severity::kNotice, fmt::format("{} was updated to config_version {}",
                                             options_.corosync_conf, item.version)});
     }
 }
@@ -354,8 +354,8 @@ void GroupThread::on_cluster(Instant now, const client::Cluster& cluster) {
     if (!member_) {
         become_member(now, cluster.self);
     } else if (cluster.self != self_) {
-        options_.on_failure(
-            fmt::format("this node was {} and is {} now", raw(self_), raw(cluster.self)));
+        options_.on_failure(fmt::format("the id of this node changed from {} to {}", raw(self_),
+                                        raw(cluster.self)));
         return;
     }
     step(now, VotingIs{voting_of(cluster)});

@@ -22,7 +22,7 @@ std::optional<totem::process::Failure> Daemon::refuse_strange_files() const {
     }
     const std::string database = line_.database_path();
     return totem::process::Failure{
-        database + ": these are the files " + strange + ". Move " + database +
+        database + ": this database holds the files " + strange + ". Move " + database +
             "* away and start cfsd again, or correct the name in " + line_.corosync_conf(),
         kExitStart};
 }
@@ -30,21 +30,22 @@ std::optional<totem::process::Failure> Daemon::refuse_strange_files() const {
 Mode mode_of(const ModeFacts& facts) {
     if (facts.asked) {
         return {true, facts.was_in_cluster
-                          ? "local mode as asked (-l): what is written now is put aside when this "
-                            "node is in its cluster again"
+                          ? "local mode as asked (-l): changes made now leave /etc/pve when this "
+                            "node rejoins its cluster (see cfsd --asides)"
                           : "local mode as asked (-l)"};
     }
     if (facts.host_config || facts.tree_config) {
         return {};
     }
     if (facts.was_in_cluster) {
-        return {false,
-                "there is no corosync.conf, but these files are of a cluster: read-only until the "
-                "ring daemon runs (or start with -l)"};
+        return {
+            false,
+            "there is no corosync.conf, but the database belongs to a cluster: read-only until the "
+            "ring daemon runs (or start with -l)"};
     }
     return {true,
-            "local mode: there is no corosync.conf, this node is in no cluster. Start cfsd again "
-            "when it is"};
+            "local mode: there is no corosync.conf, this node is in no cluster. Restart cfsd after "
+            "joining one"};
 }
 
 }  // namespace cfs

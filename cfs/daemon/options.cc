@@ -18,17 +18,16 @@ namespace {
 constexpr const char* kUsage =
     "usage: cfsd [-f] [-l] [-d] [--mount DIR] [--database FILE] [--root DIR]\n"
     "  -f, --foreground  stay in the foreground, log to stderr\n"
-    "  -l, --local       alone, without a cluster: writable at once, whoever else there is\n"
+    "  -l, --local       local mode: ignore the cluster and be writable at once\n"
     "  -d, --debug       more log lines (also: echo 1 >MOUNT/.debug)\n"
-    "  --mount DIR       where the files appear (/etc/pve)\n"
-    "  --database FILE   where they are kept (/var/lib/pve-cluster/cfs.db)\n"
-    "  --root DIR        every default path lies below DIR, and the ring daemon is totemd --root "
-    "DIR\n"
+    "  --mount DIR       mount point (/etc/pve)\n"
+    "  --database FILE   database (/var/lib/pve-cluster/cfs.db)\n"
+    "  --root DIR        prefix for all default paths; connect to totemd --root DIR\n"
     "  -v, --version\n"
-    "what was put aside, while cfsd does not run:\n"
-    "  --asides          list it\n"
-    "  --restore ID DIR  its files into the new directory DIR\n"
-    "  --drop ID         forget it\n";
+    "saved divergent changes (stop cfsd first):\n"
+    "  --asides          list them\n"
+    "  --restore ID DIR  copy the files of entry ID into the new directory DIR\n"
+    "  --drop ID         delete entry ID\n";
 
 // 0: none.
 std::uint64_t number_of(const std::string& text) {

@@ -57,8 +57,8 @@ std::string text_of(const Notice& notice, const Words& words) {
             return who + " has caught up";
         case Kind::kTailAside:
             if (notice.number == 0) {
-                return "this node was away for longer than the others' history reaches; a copy of "
-                       "what it had was kept";
+                return "this node was away for longer than the others' history reaches; its "
+                       "previous database was backed up";
             }
             return fmt::format(
                 "{} operations of this node are not part of the cluster's history "
@@ -66,24 +66,24 @@ std::string text_of(const Notice& notice, const Words& words) {
                 notice.number);
         case Kind::kConflict:
             return fmt::format(
-                "histories that cannot come from one order: {} and {}; nobody writes "
-                "until an administrator gives one of them up, see cfsd(8)",
+                "histories that cannot come from one order: {} and {}; their files have diverged, "
+                "so all nodes are read-only. Discard one side as cfsd(8) describes",
                 who, name_or_a_node(NodeId{static_cast<std::uint32_t>(notice.number)}, words));
         case Kind::kForeign:
             return "another configuration filesystem (pmxcfs) runs on " + who +
                    ": nothing can be written while it does";
         case Kind::kNewerFormat:
-            return who + " speaks a later version of the protocol: this node only reads";
+            return who + " uses a newer protocol version: this node is read-only";
         case Kind::kMalformed:
             return fmt::format("{} sent {} messages that cannot be read", who, notice.number);
         case Kind::kDiskFull:
-            return "the disk is full: nothing is written here until there is room";
+            return "the disk is full: this node is read-only until space is freed";
         case Kind::kDiskRoom:
             return "the disk has room again";
         case Kind::kStoreFailed:
-            return "the database failed: this node only reads until it is started again";
+            return "the database failed: this node is read-only until cfsd is restarted";
         case Kind::kUncertain:
-            return "a change was given up: whether it happened is not known";
+            return "a change was given up: it timed out, and may or may not take effect";
     }
     return "unknown notice";
 }

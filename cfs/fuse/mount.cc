@@ -65,7 +65,7 @@ std::optional<std::string> Mount::open_session() {
     session_ = fuse_session_new(arguments.get(), &kernel_calls(), sizeof(fuse_lowlevel_ops),
                                 server_.get());
     if (session_ == nullptr) {
-        return options_.path + ": libfuse takes no session";
+        return options_.path + ": cannot create a FUSE session";
     }
     if (fuse_session_mount(session_, options_.path.c_str()) != 0) {
         fuse_session_destroy(std::exchange(session_, nullptr));
@@ -83,7 +83,7 @@ std::optional<std::string> Mount::start() {
     }
     wake_ = ::eventfd(0, EFD_CLOEXEC);
     if (wake_ < 0) {
-        return options_.path + ": no eventfd";
+        return options_.path + ": cannot create an eventfd";
     }
     if (auto problem = open_session()) {
         return problem;

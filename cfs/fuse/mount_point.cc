@@ -64,7 +64,7 @@ std::optional<std::string> remove_dead(const std::string& path, const std::strin
     }
     // Nobody is behind it any more; whoever still uses it keeps only errors.
     if (::umount2(path.c_str(), MNT_DETACH | UMOUNT_NOFOLLOW) != 0) {
-        return path + ": cannot unmount what a dead daemon left: " + text_of(errno);
+        return path + ": cannot unmount the stale mount of a dead daemon: " + text_of(errno);
     }
     return std::nullopt;
 }

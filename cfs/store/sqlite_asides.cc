@@ -136,7 +136,7 @@ bool read_aside(Database& database, std::uint64_t id, Aside& aside, std::string&
         std::vector<BlockRef> blocks;
         const bool good = read_entry(file, entry, size) && read_content(database, row, blocks);
         if (!good || !Content::well_formed(size, blocks)) {
-            problem = "what was put aside of " + kept.path + " is damaged";
+            problem = "the saved copy of " + kept.path + " is damaged";
             return false;
         }
         entry.content = Content(size, std::move(blocks));

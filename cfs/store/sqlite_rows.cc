@@ -111,14 +111,15 @@ bool read_entries(Database& database, std::vector<EntryRef>& entries, std::strin
         }
         good = good && Content::well_formed(size, blocks) && (!entry.is_directory() || size == 0);
         if (!good) {
-            problem = "the row of inode " + std::to_string(raw(entry.inode)) + " is none of ours";
+            problem = "the row of inode " + std::to_string(raw(entry.inode)) + " is invalid";
             return false;
         }
         entry.content = Content(size, std::move(blocks));
         entries.push_back(sealed(std::move(entry)));
     }
     if (!lists.empty()) {
-        problem = "inode " + std::to_string(raw(lists.begin()->first)) + " has content only";
+        problem =
+            "inode " + std::to_string(raw(lists.begin()->first)) + " has data blocks but no entry";
     }
     return !row.failed() && lists.empty();
 }
@@ -153,7 +154,7 @@ bool read_rest(Database& database, Store::Loaded& loaded, std::string& problem) 
         image.limits.name_bytes_max = static_cast<std::uint32_t>(limits.number());
     }
     if (!valid(image.limits)) {
-        problem = "the limits are none";
+        problem = "the stored limits are invalid";
         return false;
     }
     Statement promise(database, "SELECT epoch, record FROM promise WHERE id = 1");

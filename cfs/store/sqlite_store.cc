@@ -148,23 +148,24 @@ constexpr const char* kOpened =
 std::optional<StoreError> create(const std::string& path) {
     // sqlite would put a log that is left over into whatever database it finds beside it.
     if (::access((path + "-wal").c_str(), F_OK) == 0) {
-        return StoreError{StoreErrorKind::kDamaged,
-                          path + ": damaged: it is missing, its log " + path + "-wal is there"};
+        return StoreError{
+            StoreErrorKind::kDamaged,
+            path + ": damaged: the database is missing, but its log " + path + "-wal exists"};
     }
     const std::string fresh = path + ".new";
     for (const char* suffix : {"", "-wal", "-shm", "-journal"}) {
         ::unlink((fresh + suffix).c_str());
     }
     if (!File(fresh, O_RDWR | O_CREAT | O_EXCL).is_open()) {
-        return system_error(fresh, "cannot be made");
+        return system_error(fresh, "cannot be created");
     }
     Database database = open_handle(fresh, SQLITE_OPEN_READWRITE);
     if (!sqlite::execute(database, kNewDatabase) || !sqlite::create_tables(database)) {
-        return sqlite::error_of(database, fresh, "cannot be made");
+        return sqlite::error_of(database, fresh, "cannot be created");
     }
     database.reset();  // puts the log into the database
     if (!sync_file(fresh)) {
-        return system_error(fresh, "cannot be made durable");
+        return system_error(fresh, "cannot be synced to disk");
     }
     if (std::rename(fresh.c_str(), path.c_str()) != 0 || !sync_entry(path)) {
         return system_error(path, "cannot be put in place");
@@ -244,7 +245,7 @@ Result<std::unique_ptr<SqliteStore>, StoreError> SqliteStore::open(SqliteOptions
     const std::string path = options.path;
     if (::access(path.c_str(), F_OK) != 0) {
         if (errno != ENOENT) {
-            return Unexpected{system_error(path, "cannot be looked for")};
+            return Unexpected{system_error(path, "cannot be accessed")};
         }
         if (const auto failed = create(path)) {
             return Unexpected{*failed};
@@ -261,9 +262,9 @@ Result<std::unique_ptr<SqliteStore>, StoreError> SqliteStore::open(SqliteOptions
         static_cast<void>(sqlite::execute(database, "PRAGMA synchronous = NORMAL;"));
     }
     if (!write_log_again(database.get()) || !sync_entry(path)) {
-        return Unexpected{StoreError{StoreErrorKind::kFailed,
-                                     path + "-wal: cannot be written and synced, so nobody knows "
-                                            "what of it is on the disk"}};
+        return Unexpected{StoreError{
+            StoreErrorKind::kFailed,
+            path + "-wal: cannot be written and synced, so its content may not be on disk"}};
     }
     if (const auto failed = check_integrity(database, path)) {
         return Unexpected{*failed};
@@ -295,8 +296,9 @@ Result<Store::Loaded, StoreError> SqliteStore::load() {
 template <typename Write>
 Result<Store::Committed, StoreError> SqliteStore::transaction(Write&& write) {
     if (broken_) {
-        return Unexpected{StoreError{StoreErrorKind::kFailed,
-                                     options_.path + ": not written since an earlier failure"}};
+        return Unexpected{
+            StoreError{StoreErrorKind::kFailed,
+                       options_.path + ": writes are disabled after an earlier failure"}};
     }
     const bool done = sqlite::execute(database_, "BEGIN IMMEDIATE") && write() &&
                       sqlite::execute(database_, "COMMIT");
@@ -351,19 +353,19 @@ Result<Store::Committed, StoreError> SqliteStore::commit(const Batch& batch) {
 Result<std::string, StoreError> SqliteStore::backup(std::string_view kind) {
     const std::string& directory = options_.backup_directory;
     if (::mkdir(directory.c_str(), kDirectoryMode) != 0 && errno != EEXIST) {
-        return Unexpected{system_error(directory, "cannot be made")};
+        return Unexpected{system_error(directory, "cannot be created")};
     }
     const std::string name = fs::path(options_.path).filename().string() + std::string(kind);
     make_room_for_backup(directory, name);
     // Made first, so that its mode is right from the start; sqlite takes an empty file.
     const std::string path = new_backup_path(directory, name);
     if (!File(path, O_RDWR | O_CREAT | O_EXCL).is_open()) {
-        return Unexpected{system_error(path, "cannot be made")};
+        return Unexpected{system_error(path, "cannot be created")};
     }
     sqlite::Statement copy(database_, "VACUUM INTO ?");
     const bool copied = copy.bind_text(path).run();
     if (!copied || !sync_file(path) || !sync_entry(directory)) {
-        StoreError failure = copied ? system_error(path, "cannot be made durable")
+        StoreError failure = copied ? system_error(path, "cannot be synced to disk")
                                     : sqlite::error_of(database_, path, "cannot be written");
         ::unlink(path.c_str());
         return Unexpected{std::move(failure)};

@@ -142,7 +142,7 @@ class LocalMode(files.FilesTest):
         self.stop(3)
         self.start(3, "-l")
         self.wait_status([3], writable=True, local=True)
-        self.assertIn("what is written now is put aside when this node is in its cluster again",
+        self.assertIn("changes made now leave /etc/pve when this node rejoins its cluster",
                       self.log(3))
         self.lab.run(3, "mkdir", MOUNT + "/sub")
         self.write(3, "sub/alone", "written alone")

@@ -330,7 +330,7 @@ class Process(files.FilesTest):
         self.start(1, env=["NOTIFY_SOCKET=/run/notify", "WATCHDOG_USEC=600000"])
         self.wait_writable([1])
         self.signal(1, signal.SIGHUP)
-        wait_for("the log opened anew", lambda: "log opened anew" in self.log(1), 5)
+        wait_for("the log opened anew", lambda: "log reopened" in self.log(1), 5)
         self.stop(1)
         lines = []
         while not lines or lines[-1] != "STOPPING=1":

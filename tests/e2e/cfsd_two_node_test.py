@@ -140,8 +140,8 @@ class GivingUp(files.FilesTest):
                 self.assertEqual(self.read(node, "both"), "of %d" % half[0])
                 self.assertEqual(self.read(node, "only%d" % half[0]), "acknowledged")
                 self.assertRegex(self.log(node), r"histories that cannot come from one order: "
-                                 r"node\d and node\d; nobody writes until an administrator gives "
-                                 r"one of them up, see cfsd\(8\)")
+                                 r"node\d and node\d; their files have diverged, so all nodes are "
+                                 r"read-only\. Discard one side as cfsd\(8\) describes")
                 self.assertRegex(self.log(node), r"read-only since \S+: members have conflicting "
                                  r"histories: node\d, node\d")
         # Half a second later the lowered votes end, and for a moment they exchange what they have.

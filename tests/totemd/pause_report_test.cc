@@ -36,9 +36,9 @@ TEST_F(PauseReportTest, IsSilentAboutAsShortOnesForAWhileAndCountsThem) {
     EXPECT_TRUE(pause(9s, 900ms).empty());
     const std::string next = pause(10s, 600ms);
     EXPECT_NE(next.find("for 600 ms"), std::string::npos) << next;
-    EXPECT_NE(next.find("So it was 2 times before"), std::string::npos) << next;
+    EXPECT_NE(next.find("Shorter pauses since the last report: 2."), std::string::npos) << next;
     EXPECT_TRUE(pause(11s, 600ms).empty());
-    EXPECT_EQ(pause(30s, 600ms).find("3 times"), std::string::npos);
+    EXPECT_EQ(pause(30s, 600ms).find("last report: 3"), std::string::npos);
 }
 
 TEST_F(PauseReportTest, TellsOfALongerOneAtOnce) {

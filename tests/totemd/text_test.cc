@@ -95,10 +95,9 @@ TEST(NoticeText, more_votes_than_configured) {
     notice.a = 5;
     notice.b = 3;
     notice.nodes = nodes({3});
-    EXPECT_EQ(
-        lines_of(notice),
-        Lines{"warning [VOTEQ ] 5 votes are expected, not 3 as in corosync.conf (so say nodes "
-              "3). To count by the files again: corosync-cfgtool -R"});
+    EXPECT_EQ(lines_of(notice),
+              Lines{"warning [VOTEQ ] 5 votes are expected, not 3 as in corosync.conf (reported by "
+                    "nodes 3). To return to the configured votes: corosync-cfgtool -R"});
 }
 
 // samples/log-2node-node1.txt: why a node that has just been started is not quorate.
@@ -180,7 +179,7 @@ TEST(NoticeLimit, ring_numbers_that_cannot_be) {
     const auto line = limit.line(now, trace, {});
     ASSERT_TRUE(line);
     EXPECT_EQ(line->text,
-              "Frames of node 2 name ring number 4000000000000, which no cluster reaches: "
+              "Frames of node 2 name ring number 4000000000000, which is above the limit: "
               "dropped. Is its ring id file damaged?");
     EXPECT_FALSE(limit.line(now, trace, {}));
     EXPECT_FALSE(limit.line(now, {.kind = totem::TraceKind::kTokenSent, .ring = {}}, {}));
@@ -223,8 +222,8 @@ TEST(NoticeLimit, malformed_frames) {
               "warning [TOTEM ] Malformed frame of node 3 dropped (unknown type): not a corosync 3 "
               "frame, or one that is sealed (secauth) (1 more of the kind were not logged)");
     EXPECT_EQ(line(0, FrameType::kOrfToken, FrameRefusal::kImplausible),
-              "warning [TOTEM ] Malformed frame of an unknown node dropped (token): a token that "
-              "no member can have sent");
+              "warning [TOTEM ] Malformed frame of an unknown node dropped (token): token fields "
+              "are inconsistent with the ring");
     // Correct members send late frames, and ring numbers that cannot be have a line of their own.
     EXPECT_EQ(line(4, FrameType::kCommitToken, FrameRefusal::kLate), "");
     EXPECT_EQ(line(4, FrameType::kJoin, FrameRefusal::kImplausible), "");
@@ -243,10 +242,9 @@ TEST(NoticeText, who_does_not_agree) {
     const auto line = limit.line(start, trace, config);
     ASSERT_TRUE(line);
     EXPECT_EQ(line->severity, Severity::kNotice);
-    EXPECT_EQ(
-        line->text,
-        "Going on without node 3: for 1200ms it has not agreed on a membership. It is down, or "
-        "does not hear everybody");
+    EXPECT_EQ(line->text,
+              "Going on without node 3: for 1200ms it has not agreed on a membership. It is down, "
+              "or does not receive from all other nodes");
     EXPECT_FALSE(limit.line(start + std::chrono::seconds(2), trace, config));
     EXPECT_TRUE(limit.line(start + std::chrono::seconds(61), trace, config));
     trace.a = static_cast<std::uint64_t>(totem::FailCause::kLeaves);
@@ -292,7 +290,7 @@ TEST_F(FormingReportTest, names_the_token_that_is_lost) {
     stats_.commit_token_lost = 3;
     static_cast<void>(gather(std::chrono::seconds(1)));
     static_cast<void>(gather(std::chrono::seconds(2)));
-    EXPECT_TRUE(has(gather(std::chrono::seconds(3)), "UDP from node to node"));
+    EXPECT_TRUE(has(gather(std::chrono::seconds(3)), "unicast UDP between the nodes"));
 }
 
 }  // namespace

@@ -27,10 +27,10 @@ std::string FormingReport::on_gather(Instant now, GatherReason reason, const Nod
                "Totem is unable to form a cluster because of an operating system or network fault "
                "(reason: totem is continuously in gather state). The most common cause of this "
                "message is that the local firewall is configured improperly. ") +
-           (agreed ? "The nodes hear each other and agree on who is there, but the token that one "
-                     "sends to the next gets lost: is UDP from node to node let through?"
-                   : "The nodes do not agree on who is there: some are heard that do not hear all "
-                     "others.");
+           (agreed ? "The nodes agree on the membership, but the commit token gets lost: is "
+                     "unicast UDP between the nodes allowed?"
+                   : "The nodes do not agree on the membership: some can send but do not receive "
+                     "from all others.");
 }
 
 }  // namespace totem::daemon

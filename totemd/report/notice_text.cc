@@ -42,9 +42,9 @@ std::vector<LogLine> sync_started(const Notice& notice) {
 
 LogLine sync_waiting(const Notice& notice) {
     return {Severity::kWarning, "SYNC",
-            fmt::format("Service synchronization of ring {} waits for nodes {} since {} ms{}",
+            fmt::format("Service synchronization of ring {} waits for nodes {} after {} ms{}",
                         to_string(notice.ring), to_string(notice.nodes), notice.a,
-                        notice.b != 0 ? ": forming the ring anew" : "")};
+                        notice.b != 0 ? ": forming a new ring" : "")};
 }
 
 std::string_view state_name(std::uint64_t state) {
@@ -80,7 +80,7 @@ LogLine state_line(const Trace& trace, const RingConfig& config) {
 // It has the token, which is small, but not what the others send.
 LogLine cannot_receive(const Trace& trace, const RingConfig& config) {
     constexpr std::string_view kWhy =
-        "frames are lost on their way there, perhaps those longer than the network's MTU (netmtu)";
+        "frames sent to it are lost, perhaps those longer than the network's MTU (netmtu)";
     return trace.peer == config.self
                ? LogLine{Severity::kError, "TOTEM", fmt::format("FAILED TO RECEIVE: {}", kWhy)}
                : LogLine{Severity::kWarning, "TOTEM",
@@ -98,7 +98,7 @@ LogLine failed_line(const Trace& trace, const RingConfig& config) {
     }
     return {Severity::kNotice, "TOTEM",
             fmt::format("Going on without node {}: for {}ms it has not agreed on a membership. It "
-                        "is down, or does not hear everybody",
+                        "is down, or does not receive from all other nodes",
                         raw(trace.peer), config.consensus.count())};
 }
 
@@ -111,13 +111,13 @@ std::string_view refusal(const Trace& trace) {
         case FrameRefusal::kImpersonates:
             return "names another node as its sender";
         case FrameRefusal::kNotAMember:
-            return "a message of this ring from outside of it";
+            return "the sender is not a member of this ring";
         case FrameRefusal::kBeyondWindow:
-            return "a message number that is not due yet";
+            return "sequence number beyond the receive window";
         case FrameRefusal::kImplausible:
             // Of any other frame it is the ring number, which has a line of its own.
             return trace.a == static_cast<std::uint64_t>(FrameType::kOrfToken)
-                       ? "a token that no member can have sent"
+                       ? "token fields are inconsistent with the ring"
                        : "";
         case FrameRefusal::kLate:
             return "";
@@ -150,8 +150,8 @@ LogLine to_line(const Trace& trace, const RingConfig& config) {
                     fmt::format("waiting for stable storage before ring {:x} can form", trace.a)};
         case TraceKind::kNumberRefused:
             return {Severity::kWarning, "TOTEM",
-                    fmt::format("Frames of node {} name ring number {:x}, which no cluster "
-                                "reaches: dropped. Is its ring id file damaged?",
+                    fmt::format("Frames of node {} name ring number {:x}, which is above the "
+                                "limit: dropped. Is its ring id file damaged?",
                                 raw(trace.peer), trace.a)};
         default:
             return {};
@@ -173,12 +173,11 @@ LogLine expected_line(const Notice& notice) {
                             notice.b)};
     }
     const std::string who =
-        notice.nodes.empty() ? "" : fmt::format(" (so say nodes {})", to_string(notice.nodes));
-    return {
-        Severity::kWarning, "VOTEQ",
-        fmt::format("{} votes are expected, not {} as in corosync.conf{}. To count by the files "
-                    "again: corosync-cfgtool -R",
-                    notice.a, notice.b, who)};
+        notice.nodes.empty() ? "" : fmt::format(" (reported by nodes {})", to_string(notice.nodes));
+    return {Severity::kWarning, "VOTEQ",
+            fmt::format("{} votes are expected, not {} as in corosync.conf{}. To return to the "
+                        "configured votes: corosync-cfgtool -R",
+                        notice.a, notice.b, who)};
 }
 
 LogLine wait_for_all_line(const Notice& notice) {
@@ -261,8 +260,8 @@ std::vector<LogLine> to_lines(const Notice& notice) {
             return {quorum_line(notice)};
         case Notice::Kind::kAdrift:
             return {{Severity::kWarning, "QUORUM",
-                     "The ring id file is not written: the other nodes may have formed a ring "
-                     "without this one, which cannot tell before its disk answers"}};
+                     "The ring id file is not written yet, is the disk stuck? This node gives up "
+                     "quorum, since the others may have formed a ring without it"}};
         case Notice::Kind::kWaitingForAll:
         case Notice::Kind::kWaitForAllCleared:
         case Notice::Kind::kWaitForAllCancelled:

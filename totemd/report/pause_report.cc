@@ -24,7 +24,7 @@ std::string PauseReport::on_pause(const Pause& pause) {
         std::chrono::floor<Milliseconds>(pause.late).count(),
         std::chrono::floor<Milliseconds>(pause.allowed).count(),
         process::time_of_day(pause.deadline),
-        untold == 0 ? "" : fmt::format(" So it was {} times before, for less.", untold));
+        untold == 0 ? "" : fmt::format(" Shorter pauses since the last report: {}.", untold));
 }
 
 }  // namespace totem::daemon

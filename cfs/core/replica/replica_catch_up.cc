@@ -130,7 +130,7 @@ std::optional<NodeId> Replica::Machine::next_donor() const {
 
 void Replica::Machine::catch_up() {
     if (receiver_ && !receiver_->done() && now_ >= donor_heard_ + options_.donor_wait) {
-        give_up_donor("has not answered");
+        give_up_donor("no reply");
     }
     if (!receiver_ && !begin_transfer()) {
         return;
@@ -188,7 +188,7 @@ void Replica::Machine::take(Bytes answer) {
 
 void Replica::Machine::give_up_donor(const std::string& why) {
     const NodeId donor = receiver_->donor();
-    tell(Notice::Kind::kMemberSilent, donor, 0, "as the donor of a transfer: " + why);
+    tell(Notice::Kind::kMemberSilent, donor, 0, "state transfer from it failed: " + why);
     failed_donors_.insert(donor);
     drop_receiver();
 }
@@ -233,7 +233,7 @@ void Replica::Machine::adopt() {
         return;
     }
     if (!plausible(goal)) {
-        give_up_donor("its state is not one of this epoch");
+        give_up_donor("its state does not belong to the current epoch");
         want(now_ + options_.repeat);
         return;
     }
@@ -262,7 +262,7 @@ void Replica::Machine::adopt() {
         aside.time = (adopted.empty() ? state_.history().records() : adopted).back().time;
         aside.reason =
             "adopted the state of node " + std::to_string(raw(receiver_->donor())) +
-            (common ? "" : " after a long absence: see the copy of all among the backups");
+            (common ? "" : " after a long absence: the old database is in the backup directory");
         out.aside = aside.tail.size();
         batch.aside = std::move(aside);
     }

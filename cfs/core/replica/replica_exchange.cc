@@ -288,10 +288,10 @@ bool Replica::Machine::ready_to_propose() {
         return false;
     }
     for (const NodeId node : missing) {
-        name_silent(node, "has not said what it has");
+        name_silent(node, "it did not report its state in time");
     }
     for (const NodeId node : newer) {
-        name_silent(node, "has later files, but other votes");
+        name_silent(node, "it has newer files, but different votes configured");
     }
     return true;
 }
@@ -331,7 +331,7 @@ void Replica::Machine::propose() {
         return;
     }
     std::for_each(order.begin(), self,
-                  [&](NodeId node) { name_silent(node, "has not proposed an epoch"); });
+                  [&](NodeId node) { name_silent(node, "it did not propose an epoch in time"); });
     if (!due(stage_->proposal)) {
         return;
     }

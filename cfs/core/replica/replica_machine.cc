@@ -110,7 +110,8 @@ void Replica::Machine::on(Loaded& input) {
     }
     auto record = decode_promise_record(input.promise.record);
     if (!record && record.error() != DecodeError::kNewerFormat) {
-        store_gone(std::string("the promise on disk cannot be read: ") + to_string(record.error()));
+        store_gone(std::string("invalid epoch record in the database: ") +
+                   to_string(record.error()));
         return;
     }
     const bool again = phase_ == Phase::kReloading;
@@ -126,7 +127,7 @@ void Replica::Machine::on(Loaded& input) {
     unstored_ = false;
     phase_ = Phase::kRunning;
     if (newer_record_) {
-        tell(Notice::Kind::kNewerFormat, options_.node, 0, "the promise on disk");
+        tell(Notice::Kind::kNewerFormat, options_.node, 0, "the epoch record in the database");
     }
     if (again) {
         ++full_again_;

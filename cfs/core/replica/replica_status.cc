@@ -32,11 +32,11 @@ const char* to_string(Obstacle obstacle) noexcept {
         case Obstacle::kForeign:
             return "another configuration filesystem is on the ring";
         case Obstacle::kExchange:
-            return "members exchange what they have";
+            return "members are comparing their state";
         case Obstacle::kStalled:
-            return "members have not agreed on what they have";
+            return "members have not agreed on a common state";
         case Obstacle::kFounding:
-            return "a new cluster's files begin when all its nodes are there";
+            return "a new cluster needs all its nodes online once";
         case Obstacle::kInsufficient:
             return "too few members take part";
         case Obstacle::kBehind:
@@ -46,11 +46,11 @@ const char* to_string(Obstacle obstacle) noexcept {
         case Obstacle::kVoting:
             return "members have different votes configured";
         case Obstacle::kEarlierVotes:
-            return "votes have changed, and too few of those who had them before take part";
+            return "votes have changed, and no majority of the previous node list is online";
         case Obstacle::kUnlisted:
             return "this node is not in the node list";
         case Obstacle::kNewer:
-            return "a member speaks a later format";
+            return "a member uses a newer protocol version";
         case Obstacle::kDiskFull:
             return "the disk is full";
         case Obstacle::kStoreFailed:

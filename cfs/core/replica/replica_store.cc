@@ -102,7 +102,7 @@ void Replica::Machine::on(Stored& input) {
     if (done.caught_up) {
         const std::string copy = input.backup.empty() || done.aside
                                      ? std::string()
-                                     : "; what was here before is in " + input.backup;
+                                     : "; the previous database is saved as " + input.backup;
         tell(Notice::Kind::kSynced, options_.node, done.turn, *done.caught_up + copy);
     }
     stored_turns(done);

@@ -6,29 +6,29 @@ std::string to_string(const TransferError& error) {
     const std::string inode = std::to_string(raw(error.inode));
     switch (error.problem) {
         case TransferProblem::kMalformed:
-            return std::string("a message that cannot be read: ") + to_string(error.decode);
+            return std::string("malformed message: ") + to_string(error.decode);
         case TransferProblem::kNotThere:
-            return "a question for what is not there, at inode " + inode;
+            return "request for data that the snapshot lacks, at inode " + inode;
         case TransferProblem::kTooMuch:
-            return "a question for more than a message has room for";
+            return "request for more data than fits into one message";
         case TransferProblem::kNotAsked:
-            return "an answer to a question that was not asked";
+            return "reply without a request";
         case TransferProblem::kOtherKind:
-            return "an answer to another question";
+            return "reply of the wrong kind for its request";
         case TransferProblem::kOtherSnapshot:
-            return "an answer from another state than the first one";
+            return "reply from a different snapshot than the first reply";
         case TransferProblem::kBadSnapshot:
-            return "a state that cannot be";
+            return "invalid snapshot header";
         case TransferProblem::kBadRange:
-            return "the inodes from " + inode + " on are not what they were said to be";
+            return "the inode range from " + inode + " does not match its summary";
         case TransferProblem::kBadEntry:
-            return "inode " + inode + " is not what its digest says";
+            return "inode " + inode + " does not match its digest";
         case TransferProblem::kBadBlock:
-            return "a block of inode " + inode + " is not what its digest says";
+            return "a block of inode " + inode + " does not match its digest";
         case TransferProblem::kBadHistory:
-            return "the history is none";
+            return "invalid snapshot: history records are out of order or incomplete";
         case TransferProblem::kBadParts:
-            return "the parts of writes are none";
+            return "invalid snapshot: chunks of unfinished writes are out of order or too large";
     }
     return "unknown";
 }

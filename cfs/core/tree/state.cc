@@ -40,11 +40,11 @@ const char* to_string(const ImageError& error) noexcept {
         case ImageProblem::kTree:
             return to_string(error.tree);
         case ImageProblem::kHistory:
-            return "the history is none";
+            return "history records are out of order, duplicated or too many";
         case ImageProblem::kParts:
-            return "the parts of writes are none";
+            return "chunks of unfinished writes are invalid";
         case ImageProblem::kDigest:
-            return "the content is not what its digest says";
+            return "the content does not match its digest";
     }
     return "unknown";
 }

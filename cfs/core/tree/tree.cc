@@ -42,17 +42,17 @@ const char* to_string(TreeProblem problem) noexcept {
         case TreeProblem::kNoRoot:
             return "there is no root directory";
         case TreeProblem::kTwice:
-            return "an inode or a name is there twice";
+            return "duplicate inode or name";
         case TreeProblem::kNoParent:
-            return "an entry is in no directory";
+            return "an entry has no parent directory";
         case TreeProblem::kBadName:
-            return "an entry has a name that is none";
+            return "an entry has an invalid name";
         case TreeProblem::kNewerThanTree:
             return "an entry is newer than the tree";
         case TreeProblem::kGuestTwice:
             return "a guest has two configurations";
         case TreeProblem::kUnreachable:
-            return "a directory is inside of itself";
+            return "a directory is its own ancestor";
     }
     return "unknown";
 }

@@ -76,7 +76,7 @@ TEST_F(Asides, AreListedRestoredAndDropped) {
     EXPECT_EQ(fs::file_size(file), 40000U);
     EXPECT_EQ(fs::status(file).permissions(), fs::perms::owner_read | fs::perms::owner_write);
     EXPECT_EQ(run(), 1) << "over what is there";
-    EXPECT_NE(err_.str().find("is there already"), std::string::npos) << err_.str();
+    EXPECT_NE(err_.str().find("already exists"), std::string::npos) << err_.str();
     line_.restore_aside = 0;
     line_.drop_aside = 2;
     EXPECT_EQ(run(), 1);

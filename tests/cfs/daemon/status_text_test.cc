@@ -50,9 +50,10 @@ TEST(StatusText, SaysWhyNotSinceWhenAndUntilWhen) {
     status.obstacle = Obstacle::kExchange;
     status.waiting_for = {NodeId{2}, NodeId{3}};
     status.until = cfs::Instant{std::chrono::seconds(7)};
-    EXPECT_EQ(line(status),
-              "read-only since T+5: members exchange what they have; waiting for pve2, pve3 until "
-              "T+7");
+    EXPECT_EQ(
+        line(status),
+        "read-only since T+5: members are comparing their state; waiting for pve2, pve3 until "
+        "T+7");
 }
 
 TEST(StatusText, TimesAloneAreNotWorthALine) {
@@ -85,8 +86,8 @@ TEST(StatusText, NoticesNameNodes) {
 // Who says it is not always this node, and node 2 hears it said of itself.
 TEST(StatusText, AConflictNamesBothNodes) {
     EXPECT_EQ(line({Notice::Kind::kConflict, NodeId{2}, 1, ""}),
-              "histories that cannot come from one order: pve2 and pve1; nobody writes until an "
-              "administrator gives one of them up, see cfsd(8)");
+              "histories that cannot come from one order: pve2 and pve1; their files have "
+              "diverged, so all nodes are read-only. Discard one side as cfsd(8) describes");
 }
 
 // Nobody is waited for, somebody has to choose.
