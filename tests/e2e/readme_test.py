@@ -1,4 +1,4 @@
-"""The README's commands, run as it says them on the machines of a lab, with what they print.
+"""The commands of the README and of docs/install.md, run on the machines of a lab, with what they print.
 
 A line `nodeN# COMMAND` of a console block runs on machine N; what follows until the next prompt is its
 input, if it is a here-document, and else its output. Only what a lab has not is done in another way:
@@ -52,7 +52,7 @@ class Readme(files.FilesTest):
         self.addCleanup(self.show_cfsd_logs, self.lab)
         for node in self.lab.nodes():
             self.lab.run(node, "sh", "-c", "rm -f /etc/corosync/*")
-        with open(os.path.join(harness.SOURCE, "README.md")) as file:
+        with open(os.path.join(harness.SOURCE, "docs/install.md")) as file:
             blocks = console_blocks(file.read())
         self.assertGreaterEqual(len(blocks), 4)
         self.running = set()
