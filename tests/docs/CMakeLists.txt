@@ -1,0 +1,4 @@
+# The docs name only pages, headings, paths and property ids that exist. Needs nothing built.
+find_package(Python3 REQUIRED COMPONENTS Interpreter)
+add_test(NAME docs_references COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/references_test.py -v)
+set_tests_properties(docs_references PROPERTIES LABELS standalone)
