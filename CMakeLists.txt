@@ -23,6 +23,7 @@ enable_testing()
 # Cores first: each may link only what stands above it here.
 add_subdirectory(totem/core)
 add_subdirectory(totem/config)
+add_subdirectory(totem/link)
 add_subdirectory(totem/group)
 add_subdirectory(votequorum/core)
 add_subdirectory(totem/api)

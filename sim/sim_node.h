@@ -130,6 +130,7 @@ class SimNode {
     void flush() {}  // a datagram of the simulator is under way at once
     void deliver_client(const totem::group::ClientMessage& message);
     void publish();
+    void path_changed(const totem::link::PathChange& /*change*/) {}
     void notice(const totem::group::Notice& notice);
     void request_host(const totem::group::HostRequest& request);
 

@@ -18,6 +18,7 @@
 #include "totemd/link_config.h"
 #include "totemd/preflight.h"
 #include "totemd/report/notice_text.h"
+#include "totemd/report/path_text.h"
 
 namespace totem::daemon {
 
@@ -169,12 +170,11 @@ std::optional<Failure> Daemon::open_link() {
     if (seal_) {
         say(Severity::kNotice, "TOTEM", "secauth: on: every frame is sealed (libsodium AEAD)");
     }
-    const auto opened =
-        link_.open(link_config(configuration_), driver_.link_listener(), seal_.get());
-    if (!opened) {
-        return Failure{opened.error().text, kExitTotem};
+    if (const auto error =
+            link_.configure(link_configs(resolved), driver_.link_listener(), seal_.get())) {
+        return Failure{error->text, kExitTotem};
     }
-    on_link_change(link_.up());
+    use_links({});
     return std::nullopt;
 }
 
@@ -187,11 +187,9 @@ std::optional<Failure> Daemon::open_doors() {
         say(Severity::kNotice, "QUORUM", "Using quorum provider corosync_votequorum");
     }
     tell_of_services("loaded", true);
-    say(Severity::kInfo, "TOTEM",
-        fmt::format("Configured link number {}: local addr: {}, port={}",
-                    static_cast<unsigned>(configuration_.resolved.links.front().number),
-                    configuration_.resolved.links.front().local.to_string(),
-                    configuration_.resolved.links.front().port));
+    for (const config::ResolvedLink& network : configuration_.resolved.links) {
+        say(Severity::kInfo, "TOTEM", configured_link_text(network));
+    }
     tell_of_peers({});
     return std::nullopt;
 }
@@ -280,10 +278,18 @@ void Daemon::on_trace(const Trace& trace) {
     }
 }
 
-void Daemon::on_link_change(bool up) {
+void Daemon::on_link_change(LinkId link, bool up) {
+    const auto& links = configuration_.resolved.links;
+    const auto network = std::ranges::find(links, link, &config::ResolvedLink::number);
     say(up ? Severity::kNotice : Severity::kWarning, "TOTEM",
-        fmt::format("The network interface [{}] is now {}.",
-                    configuration_.resolved.links.front().local.to_string(), up ? "up" : "down"));
+        fmt::format("The network interface [{}] is now {}.", network->local.to_string(),
+                    up ? "up" : "down"));
+}
+
+void Daemon::on_path_change(const link::PathChange& change) {
+    const LogLine line =
+        path_line(change, std::ranges::count(services_.members(), change.status.peer) != 0);
+    say(line.severity, line.subsystem, line.text);
 }
 
 void Daemon::on_seal_event(const net::SealEvent& event) {

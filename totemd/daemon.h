@@ -21,8 +21,8 @@
 #include "totem/core/frame.h"
 #include "totem/group/stack.h"
 #include "totem/ipc/server.h"
+#include "totem/net/networks.h"
 #include "totem/net/packet_seal.h"
-#include "totem/net/udp_link.h"
 #include "totem/process/log.h"
 #include "totem/process/process.h"
 #include "totemd/configuration.h"
@@ -71,7 +71,8 @@ class Daemon final : private DriverListener {
     void on_notice(const group::Notice& notice) override;
     void on_trace(const Trace& trace) override;
     void on_host_request(const group::HostRequest& request) override;
-    void on_link_change(bool up) override;
+    void on_link_change(LinkId link, bool up) override;
+    void on_path_change(const link::PathChange& change) override;
     void on_seal_event(const net::SealEvent& event) override;
     void on_stranger(NodeId node, const net::IpAddress& source) override;
     [[nodiscard]] bool awaits_parts() const override { return services_.cpg_door().awaits_parts(); }
@@ -102,6 +103,8 @@ class Daemon final : private DriverListener {
     void start_reload(std::uint32_t token);
     void finish_reload(std::uint32_t token, Reloader::Outcome& outcome);
     void apply(Reloaded fresh);
+    // Tells the link layer of the links that are open; `before`: those of the last configuration.
+    void use_links(const std::vector<config::ResolvedLink>& before);
     void dump_state();
     void reply(std::uint32_t token, std::uint32_t error);
     void say(Severity severity, std::string_view subsystem, std::string_view text);
@@ -131,7 +134,7 @@ class Daemon final : private DriverListener {
     ipc::Server server_;
     KeyRing keys_;
     std::unique_ptr<net::PacketSeal> seal_;
-    net::UdpLink link_;
+    net::Networks link_;
     Driver driver_;
     RingWatch ring_watch_;
     LinkWatch link_watch_;

@@ -14,6 +14,7 @@
 #include "totemd/exit_codes.h"
 #include "totemd/link_config.h"
 #include "totemd/preflight.h"
+#include "totemd/report/path_text.h"
 
 namespace totem::daemon {
 
@@ -187,6 +188,12 @@ void Daemon::finish_reload(std::uint32_t token, Reloader::Outcome& outcome) {
             outcome = Unexpected{ConfigurationErrors{std::move(renumbered), {}}};
         }
     }
+    if (outcome) {  // last of what can fail, since it cannot be undone
+        if (const auto error = link_.configure(link_configs(outcome->configuration.resolved),
+                                               driver_.link_listener(), seal_.get())) {
+            outcome = Unexpected{ConfigurationErrors{{error->text}, {}}};
+        }
+    }
     if (outcome) {
         apply(std::move(*outcome));
         services_.reload(&configuration_, kDone);
@@ -215,6 +222,29 @@ void Daemon::tell_of_peers(const std::vector<config::ResolvedNode>& before) {
     }
 }
 
+void Daemon::use_links(const std::vector<config::ResolvedLink>& before) {
+    const auto& links = configuration_.resolved.links;
+    driver_.input(group::SetNetworks{link_layer_config(configuration_.resolved, link_)});
+    for (const config::ResolvedLink& old : before) {
+        if (link_.find(old.number) == nullptr) {
+            say(Severity::kNotice, "TOTEM",
+                fmt::format("Removed link number {}", static_cast<unsigned>(old.number)));
+        }
+    }
+    for (const config::ResolvedLink& network : links) {
+        const auto old = std::ranges::find(before, network.number, &config::ResolvedLink::number);
+        if (old != before.end() && old->local == network.local && old->port == network.port) {
+            continue;
+        }
+        const bool up = link_.find(network.number)->up();
+        if (!before.empty()) {
+            say(Severity::kNotice, "TOTEM", configured_link_text(network));
+            driver_.input(Input(LinkChange{network.number, up}));
+        }
+        on_link_change(network.number, up);
+    }
+}
+
 void Daemon::apply(Reloaded fresh) {
     for (const std::string& warning : fresh.configuration.warnings) {
         say(Severity::kWarning, "MAIN", warning);
@@ -222,16 +252,15 @@ void Daemon::apply(Reloaded fresh) {
     for (const std::string& notice : fresh.notices) {
         say(Severity::kNotice, "CFG", notice);
     }
-    const auto before =
-        std::exchange(configuration_, std::move(fresh.configuration)).resolved.nodes;
-    tell_of_peers(before);
+    const auto before = std::exchange(configuration_, std::move(fresh.configuration)).resolved;
+    tell_of_peers(before.nodes);
     log_.configure(configuration_.cluster.logging,
                    when_logs_are_open([this](const std::string& problem) {
                        if (!problem.empty()) {
                            say(Severity::kError, "MAIN", problem);
                        }
                    }));
-    link_.reconfigure(link_config(configuration_));
+    use_links(before.links);
     if (seal_ && fresh.key) {
         seal_->set_nodes(node_ids(configuration_.resolved));
         keys_.add(std::move(*fresh.key));

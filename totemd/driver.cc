@@ -32,6 +32,9 @@ struct Driver::Performer {
         driver.parts_.server.send(std::move(message));
     }
     void publish() { driver.publish(); }
+    void path_changed(const link::PathChange& change) {
+        driver.parts_.listener.on_path_change(change);
+    }
     void notice(const group::Notice& notice) { driver.parts_.listener.on_notice(notice); }
     void request_host(const group::HostRequest& request) {
         driver.parts_.listener.on_host_request(request);
@@ -196,7 +199,7 @@ void Driver::step_frames(std::span<Received> frames) {
 }
 
 void Driver::on_link_change(LinkId link, bool up) {
-    parts_.listener.on_link_change(up);
+    parts_.listener.on_link_change(link, up);
     input(Input(LinkChange{link, up}));
 }
 

@@ -27,7 +27,7 @@
 #include "totem/core/types.h"
 #include "totem/group/stack.h"
 #include "totem/ipc/server.h"
-#include "totem/net/udp_link.h"
+#include "totem/net/networks.h"
 #include "totemd/anticipation.h"
 
 namespace totem::daemon {
@@ -46,7 +46,8 @@ class DriverListener {
     virtual void on_notice(const group::Notice& notice) = 0;
     virtual void on_trace(const Trace& trace) = 0;
     virtual void on_host_request(const group::HostRequest& request) = 0;
-    virtual void on_link_change(bool up) = 0;
+    virtual void on_link_change(LinkId link, bool up) = 0;
+    virtual void on_path_change(const link::PathChange& change) = 0;
     virtual void on_seal_event(const net::SealEvent& event) = 0;
     virtual void on_stranger(NodeId node, const net::IpAddress& source) = 0;
     // A request of this client waits for room in the ring's queue.
@@ -74,7 +75,7 @@ class Driver final : private net::LinkListener, private net::Readable {
         net::ReadySet& ready;
         FramePool& pool;
         group::Stack& stack;
-        net::UdpLink& link;
+        net::Networks& link;
         ipc::Server& server;
         DriverListener& listener;
     };

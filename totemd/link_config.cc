@@ -1,5 +1,7 @@
 #include "totemd/link_config.h"
 
+#include "totem/core/codec.h"
+
 namespace totem::daemon {
 
 namespace {
@@ -12,29 +14,58 @@ net::IpAddress to_net(const config::IpAddress& address) {
     return result;
 }
 
-}  // namespace
-
-net::LinkConfig link_config(const Configuration& configuration) {
-    const config::ResolvedConfig& resolved = configuration.resolved;
+net::LinkConfig link_config(const config::ResolvedConfig& resolved, std::size_t index) {
+    const config::ResolvedLink& network = resolved.links.at(index);
     net::LinkConfig link;
-    link.link = resolved.links.front().number;
+    link.link = network.number;
     link.transport = resolved.transport == config::Transport::kUdp ? net::Transport::kUdp
                                                                    : net::Transport::kUdpu;
     link.self = resolved.self;
-    link.local = to_net(resolved.links.front().local);
-    link.port = resolved.links.front().port;
+    link.local = to_net(network.local);
+    link.port = network.port;
     for (const config::ResolvedNode& node : resolved.nodes) {
-        link.peers.push_back({node.id, to_net(node.address)});
+        link.peers.push_back({node.id, to_net(node.addresses.at(index))});
     }
     link.block_unlisted_ips = resolved.block_unlisted_ips;
     link.downcheck = std::chrono::milliseconds(resolved.timers.downcheck);
     link.on_thread_start = [] { process::become_helper("totemd-link"); };
-    if (resolved.links.front().multicast) {
-        link.group = to_net(*resolved.links.front().multicast);
+    if (network.multicast) {
+        link.group = to_net(*network.multicast);
     }
-    link.broadcast = resolved.links.front().broadcast;
-    link.ttl = resolved.links.front().ttl;
+    link.broadcast = network.broadcast;
+    link.ttl = network.ttl;
     return link;
+}
+
+}  // namespace
+
+std::vector<net::LinkConfig> link_configs(const config::ResolvedConfig& resolved) {
+    std::vector<net::LinkConfig> links;
+    for (std::size_t index = 0; index < resolved.links.size(); ++index) {
+        links.push_back(link_config(resolved, index));
+    }
+    return links;
+}
+
+link::Config link_layer_config(const config::ResolvedConfig& resolved,
+                               const net::Networks& networks) {
+    constexpr std::size_t kHeadersV4 = 28;
+    constexpr std::size_t kHeadersV6 = 48;
+    link::Config layer;
+    layer.self = resolved.self;
+    for (const config::ResolvedLink& network : resolved.links) {
+        const std::size_t headers = network.local.is_v4() ? kHeadersV4 : kHeadersV6;
+        layer.networks.push_back({.id = network.number,
+                                  .up = networks.find(network.number)->up(),
+                                  .overhead = headers + (resolved.secauth ? net::kSealBytes : 0)});
+    }
+    layer.nodes = node_ids(resolved);
+    layer.multicast = resolved.transport == config::Transport::kUdp;
+    layer.token = resolved.ring.token;
+    layer.frame_max = resolved.ring.frame_data_max + 2 * kDataHeaderBytes;
+    net::system_random().fill(std::as_writable_bytes(std::span(&layer.incarnation, 1)));
+    layer.incarnation |= 1U;
+    return layer;
 }
 
 std::vector<NodeId> node_ids(const config::ResolvedConfig& resolved) {

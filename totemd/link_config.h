@@ -3,13 +3,17 @@
 
 #include <vector>
 
-#include "totem/net/udp_link.h"
+#include "totem/link/config.h"
+#include "totem/net/networks.h"
 #include "totem/process/process.h"
 #include "totemd/configuration.h"
 
 namespace totem::daemon {
 
-[[nodiscard]] net::LinkConfig link_config(const Configuration& configuration);
+[[nodiscard]] std::vector<net::LinkConfig> link_configs(const config::ResolvedConfig& resolved);
+// `networks` has been opened from the same configuration.
+[[nodiscard]] link::Config link_layer_config(const config::ResolvedConfig& resolved,
+                                             const net::Networks& networks);
 [[nodiscard]] std::vector<NodeId> node_ids(const config::ResolvedConfig& resolved);
 [[nodiscard]] process::Scheduling scheduling_of(const config::SystemConfig& system);
 

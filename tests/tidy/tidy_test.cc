@@ -35,10 +35,11 @@ const std::vector<Room>& rooms() {
     static const std::vector<Room> kRooms{
         {"totem/core", {}, true},
         {"totem/config", {"totem/core"}, true},
-        {"totem/group", {"totem/core"}, true},
+        {"totem/link", {"totem/core"}, true},
+        {"totem/group", {"totem/core", "totem/link"}, true},
         {"votequorum/core", {"totem/core", "totem/group"}, true},
         {"totem/client", {"totem/core", "totem/group", "totem/api", "votequorum/api"}, true},
-        {"totem/api", {"totem/core", "totem/group"}, true},
+        {"totem/api", {"totem/core", "totem/link", "totem/group"}, true},
         {"votequorum/api", {"totem/core", "totem/group", "votequorum/core", "totem/api"}, true},
         {"totem/host", {"totem/config"}},
         {"totem/process", {"totem/core", "totem/config"}},
@@ -51,16 +52,17 @@ const std::vector<Room>& rooms() {
         {"totem/net", {"totem/core"}},
         {"totem/ipc", {"totem/core", "totem/group", "totem/client", "totem/api"}},
         {"totemd",
-         {"totem/core", "totem/group", "totem/config", "totem/host", "totem/process", "totem/net",
-          "totem/ipc", "totem/api", "totem/client", "votequorum/core", "votequorum/api"}},
+         {"totem/core", "totem/link", "totem/group", "totem/config", "totem/host", "totem/process",
+          "totem/net", "totem/ipc", "totem/api", "totem/client", "votequorum/core",
+          "votequorum/api"}},
         {"totemctl/engine", {"totem/core", "totem/host"}},
         {"totemctl", {"totem/core", "totem/net", "totemctl/engine"}},
         {"pvecm", {"totem/core", "totem/config", "totem/host", "totem/net", "totemctl/engine"}},
         // The simulator runs cores only; sealing is the one shell it borrows, for its sealed
         // profile.
         {"sim",
-         {"totem/core", "totem/group", "totem/client", "totem/config", "totem/api", "totem/net",
-          "votequorum/core", "votequorum/api", "cfs/core"}},
+         {"totem/core", "totem/link", "totem/group", "totem/client", "totem/config", "totem/api",
+          "totem/net", "votequorum/core", "votequorum/api", "cfs/core"}},
     };
     return kRooms;
 }

@@ -135,7 +135,7 @@ class DriverTest : public ::testing::Test, public DriverListener {
         config.local = ip("127.0.0.1");
         config.port = port_;
         config.peers = {{kSelf, config.local}, {kPeer, ip("127.0.0.2")}};
-        ASSERT_TRUE(link_.open(config, driver_.link_listener()));
+        ASSERT_FALSE(link_.configure(std::span(&config, 1), driver_.link_listener()));
         ASSERT_TRUE(server_.start());
         server_.set_ready(true);
         driver_.input(Input(Start{0}));
@@ -167,7 +167,8 @@ class DriverTest : public ::testing::Test, public DriverListener {
     void on_notice(const group::Notice& /*notice*/) override {}
     void on_trace(const Trace& /*trace*/) override {}
     void on_host_request(const group::HostRequest& /*request*/) override {}
-    void on_link_change(bool /*up*/) override {}
+    void on_link_change(totem::LinkId /*link*/, bool /*up*/) override {}
+    void on_path_change(const totem::link::PathChange& /*change*/) override {}
     void on_seal_event(const net::SealEvent& /*event*/) override {}
     void on_stranger(NodeId /*node*/, const net::IpAddress& /*source*/) override {}
     [[nodiscard]] bool awaits_parts() const override { return false; }
@@ -207,7 +208,7 @@ class DriverTest : public ::testing::Test, public DriverListener {
     FramePool pool_;
     group::Stack stack_;
     ipc::Server server_;
-    net::UdpLink link_;
+    net::Networks link_;
     Driver driver_;
     std::uint16_t port_;
     Peer peer_;

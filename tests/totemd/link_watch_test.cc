@@ -24,7 +24,7 @@ class LinkWatchTest : public ::testing::Test {
     boost::asio::io_context io_;
     totem::FramePool pool_;
     totem::net::ReadySet ready_{io_};
-    totem::net::UdpLink link_{io_, ready_, pool_};
+    totem::net::Networks link_{io_, ready_, pool_};
     std::vector<std::string> said_;
     LinkWatch watch_{io_, link_, [this](const std::string& text) { said_.push_back(text); }};
     std::chrono::steady_clock::time_point now_ = std::chrono::steady_clock::now();

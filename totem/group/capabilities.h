@@ -3,8 +3,7 @@
 // Each node of ours says so in one ordered message at the beginning of every synchronisation, under
 // a service id that no deployed daemon uses and all of them drop (wire.md 6.1). A feature is in
 // force for a ring when the synchronisation is complete and every member has announced it; one
-// member that is not ours, or older, and nothing is. No feature exists yet: this is the door for
-// them.
+// member that is not ours, or older, and nothing is.
 //
 // Layout behind the service header of 16 bytes: u32 format @16, u32 0 @20, u64 features @24.
 #pragma once
@@ -24,7 +23,10 @@ inline constexpr std::uint16_t kCapabilitiesService = 32;
 inline constexpr std::uint16_t kCapabilitiesAnnounce = 0;
 inline constexpr std::uint16_t kCapabilitiesFiller = 1;  // means nothing, to anybody
 inline constexpr std::uint32_t kCapabilitiesFormat = 1;
-inline constexpr std::uint64_t kOwnFeatures = 0;
+// The node runs the link layer, and understands its heartbeats, probes and fragments.
+inline constexpr std::uint64_t kFeatureLinkLayer = 1;
+// All features that this release knows.
+inline constexpr std::uint64_t kOwnFeatures = kFeatureLinkLayer;
 
 inline constexpr std::size_t kCapabilitiesBodyBytes = 16;
 [[nodiscard]] std::array<std::byte, kCapabilitiesBodyBytes> encode_capabilities(

@@ -34,6 +34,9 @@ class GroupLayer {
     // Everything until the next call happens at `now` and answers into `effects`.
     void begin_step(Instant now, StackEffects& effects) { outbox_.begin_step(now, effects); }
 
+    // Announced from the next synchronisation on (capabilities.h).
+    void offer_feature(std::uint64_t feature) noexcept { outbox_.offer_feature(feature); }
+
     void on_delivery(const Delivery& delivery);
     void on_adrift() { multiplexer_.on_adrift(); }
     void on_wake(bool operational) { multiplexer_.on_wake(operational); }

@@ -15,10 +15,12 @@ namespace totem::group {
 // What a world must offer to a stack.
 template <typename T>
 concept StackHost = totem::Host<T> &&
-    requires(T& host, ClientMessage message, const Notice& notice, const HostRequest& request) {
+    requires(T& host, ClientMessage message, const Notice& notice, const HostRequest& request,
+             const link::PathChange& change) {
     host.flush();  // the datagrams of this step are complete
     host.deliver_client(std::move(message));
     host.publish();  // what clients may know besides, once they have their messages
+    host.path_changed(change);
     host.notice(notice);
     host.request_host(request);
 };
@@ -32,6 +34,9 @@ void perform(StackEffects& effects, H& host) {
         host.deliver_client(std::move(message));
     }
     host.publish();
+    for (const link::PathChange& change : effects.paths) {
+        host.path_changed(change);
+    }
     for (const Notice& notice : effects.notices) {
         host.notice(notice);
     }

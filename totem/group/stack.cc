@@ -1,34 +1,102 @@
 #include "totem/group/stack.h"
 
+#include <algorithm>
 #include <cstddef>
+#include <iterator>
 #include <variant>
 
 #include "totem/group/group_layer.h"
 #include "totem/group/state_hash.h"
+#include "totem/link/layer.h"
 
 namespace totem::group {
 
 struct Stack::Parts {
-    Parts(const RingConfig& config, FramePool& pool, TraceMask mask)
-        : layer(config, pool), node(config, pool, layer.source(), mask) {}
+    Parts(const RingConfig& config, FramePool& frames, TraceMask mask)
+        : pool(&frames), layer(config, frames), node(config, frames, layer.source(), mask) {}
 
+    void set_networks(Instant now, const link::Config& config, StackEffects& out);
+    void on_input(Instant now, const Input& input, StackEffects& out);
+    void take_link_effects(Instant now, StackEffects& out);
+    void route(Instant now, std::size_t first, StackEffects& out);
     void step_ring(Instant now, const Input& input, StackEffects& out);
     void on_ring_input(Instant now, const Input& input, StackEffects& out);
     void announce_backlog(Instant now, StackEffects& out);
 
+    FramePool* pool;
     GroupLayer layer;
     Node node;
+    std::optional<link::Layer> link;
+    link::Effects link_effects;
     std::optional<Instant> ring_wake;
     bool running = false;    // between Start and Leave
     bool announced = false;  // the ring knows that the source is not empty
     bool taken = true;
 };
 
+void Stack::Parts::set_networks(Instant now, const link::Config& config, StackEffects& out) {
+    if (link) {
+        link->reconfigure(now, config, link_effects);
+        take_link_effects(now, out);
+    } else {
+        link.emplace(now, config, *pool);
+        layer.offer_feature(kFeatureLinkLayer);
+    }
+}
+
+// What concerns the networks passes through the link layer first. The ring sees them as one.
+void Stack::Parts::on_input(Instant now, const Input& input, StackEffects& out) {
+    if (!link) {
+        on_ring_input(now, input, out);
+    } else if (const auto* received = std::get_if<Received>(&input)) {
+        if (running) {
+            link->receive(now, *received, link_effects);
+            take_link_effects(now, out);
+        }
+    } else if (const auto* change = std::get_if<LinkChange>(&input)) {
+        link->on_interface(now, *change, link_effects);
+        take_link_effects(now, out);
+        on_ring_input(now, LinkChange{LinkId{}, link->any_interface_up()}, out);
+    } else {
+        if (running && std::holds_alternative<Wake>(input)) {
+            link->wake(now, link_effects);
+            take_link_effects(now, out);
+        }
+        on_ring_input(now, input, out);
+    }
+}
+
+void Stack::Parts::take_link_effects(Instant now, StackEffects& out) {
+    std::ranges::move(link_effects.datagrams, std::back_inserter(out.ring.datagrams));
+    link_effects.datagrams.clear();
+    std::ranges::copy(link_effects.changes, std::back_inserter(out.paths));
+    link_effects.changes.clear();
+    for (Received& frame : link_effects.frames) {
+        step_ring(now, std::move(frame), out);
+    }
+    link_effects.frames.clear();
+}
+
+// Replaces the ring's datagrams from `first` on by those for the wire.
+void Stack::Parts::route(Instant now, std::size_t first, StackEffects& out) {
+    std::vector<Datagram>& datagrams = out.ring.datagrams;
+    for (const Datagram& datagram : std::span(datagrams).subspan(first)) {
+        link->send(now, datagram, link_effects);
+    }
+    datagrams.resize(first);
+    std::ranges::move(link_effects.datagrams, std::back_inserter(datagrams));
+    link_effects.datagrams.clear();
+}
+
 // One step of the ring, whose deliveries the services see at once.
 void Stack::Parts::step_ring(Instant now, const Input& input, StackEffects& out) {
     const std::size_t first = out.ring.deliveries.size();
+    const std::size_t first_datagram = out.ring.datagrams.size();
     out.ring.wake_at.reset();
     node.step(now, input, out.ring);
+    if (link) {
+        route(now, first_datagram, out);
+    }
     ring_wake = out.ring.wake_at;
     announced = announced && layer.source().backlog() > 0;
     for (std::size_t i = first; i < out.ring.deliveries.size(); ++i) {
@@ -80,7 +148,7 @@ void Stack::step(Instant now, const StackInput& input, StackEffects& out) {
     GroupLayer& layer = parts_->layer;
     layer.begin_step(now, out);
     if (const auto* ring_input = std::get_if<Input>(&input)) {
-        parts_->on_ring_input(now, *ring_input, out);
+        parts_->on_input(now, *ring_input, out);
     } else if (const auto* request = std::get_if<ClientRequest>(&input)) {
         parts_->taken = layer.request(*request);
     } else if (const auto* opened = std::get_if<ClientOpened>(&input)) {
@@ -89,9 +157,17 @@ void Stack::step(Instant now, const StackInput& input, StackEffects& out) {
         layer.close(closed->connection);
     } else if (const auto* reply = std::get_if<HostReply>(&input)) {
         layer.host_reply(*reply);
+    } else if (const auto* networks = std::get_if<SetNetworks>(&input)) {
+        parts_->set_networks(now, networks->config, out);
     }
     parts_->announce_backlog(now, out);
     out.ring.wake_at = earlier(parts_->ring_wake, layer.wake_at());
+    if (parts_->link && parts_->running) {
+        const bool settled = parts_->node.state() == State::kOperational && !layer.synchronising();
+        parts_->link->set_members_capable(now,
+                                          settled && (layer.features() & kFeatureLinkLayer) != 0);
+        out.ring.wake_at = earlier(out.ring.wake_at, parts_->link->deadline());
+    }
 }
 
 bool Stack::request_taken() const noexcept { return parts_->taken; }
@@ -111,6 +187,10 @@ bool Stack::synchronising() const noexcept { return parts_->layer.synchronising(
 bool Stack::ready() const noexcept { return parts_->layer.ready(); }
 
 const Node& Stack::node() const noexcept { return parts_->node; }
+
+std::vector<link::PathStatus> Stack::paths() const {
+    return parts_->link ? parts_->link->paths() : std::vector<link::PathStatus>{};
+}
 
 std::uint64_t Stack::state_hash() const {
     StateHash hash;

@@ -1,5 +1,6 @@
-// One node above the wire: the ring, packing, the service multiplexer with its synchronisation, the
-// services and their doors, chained as values. This is what the daemon and the simulator both run.
+// One node above the wire: the link layer, the ring, packing, the service multiplexer with its
+// synchronisation, the services and their doors, chained as values. This is what the daemon and the
+// simulator both run.
 #pragma once
 
 #include <cstddef>
@@ -13,6 +14,8 @@
 #include "totem/core/effects.h"
 #include "totem/core/node.h"
 #include "totem/group/service.h"
+#include "totem/link/config.h"
+#include "totem/link/path.h"
 
 namespace totem::group {
 
@@ -35,21 +38,32 @@ struct HostReply {
     std::uint32_t error = 1;
 };
 
-using StackInput = std::variant<Input, ClientOpened, ClientClosed, ClientRequest, HostReply>;
+// The networks of this node: before Start, and again after each reload. A stack that never gets one
+// has no link layer, and sends the ring's frames as they are.
+struct SetNetworks {
+    link::Config config;
+};
+
+using StackInput =
+    std::variant<Input, ClientOpened, ClientClosed, ClientRequest, HostReply, SetNetworks>;
 
 // Reused from step to step. `ring` holds datagrams, persist, wake_at and traces to perform, and the
-// ring's deliveries, already consumed by the services and kept for checkers.
+// ring's deliveries, already consumed by the services and kept for checkers. With a link
+// layer, the datagrams are those for the wire: each names its network, and the layer's own are
+// among them.
 struct StackEffects {
     totem::Effects ring;
     std::vector<ClientMessage> clients;
     std::vector<Notice> notices;
     std::vector<HostRequest> host;
+    std::vector<link::PathChange> paths;
 
     void clear() {
         ring.clear();
         clients.clear();
         notices.clear();
         host.clear();
+        paths.clear();
     }
 };
 
@@ -95,6 +109,9 @@ class Stack {
     // The first synchronisation is complete: clients may connect.
     [[nodiscard]] bool ready() const noexcept;
     [[nodiscard]] const Node& node() const noexcept;
+    // Ascending by peer, then by network; empty without a link layer.
+    [[nodiscard]] std::vector<link::PathStatus> paths() const;
+    // The link layer is not part of the hash: it counts frames that the ring refuses.
     [[nodiscard]] std::uint64_t state_hash() const;
 
   private:

@@ -20,7 +20,7 @@ void StackOutbox::multicast_sync(std::span<const std::byte> message) {
 }
 
 void StackOutbox::announce_capabilities() {
-    const auto body = encode_capabilities(kOwnFeatures);
+    const auto body = encode_capabilities(features_);
     const auto head = encode_services_head({kCapabilitiesService, kCapabilitiesAnnounce,
                                             kServiceHeaderBytes + kCapabilitiesBodyBytes});
     const std::array<std::span<const std::byte>, 1> parts = {body};

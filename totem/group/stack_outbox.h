@@ -31,6 +31,7 @@ class StackOutbox final : public Outbox {
     void multicast_sync(std::span<const std::byte> message);
     // Our capabilities, in the synchronisation's own queue.
     void announce_capabilities();
+    void offer_feature(std::uint64_t feature) noexcept { features_ |= feature; }
 
     [[nodiscard]] Instant now() const override { return now_; }
     [[nodiscard]] FramePool& pool() override { return *pool_; }
@@ -62,6 +63,7 @@ class StackOutbox final : public Outbox {
     StackEffects* effects_ = nullptr;
     Instant now_{};
     Lane lane_ = Lane::kNormal;
+    std::uint64_t features_ = 0;
     ServiceTraffic traffic_;
     std::vector<ServiceWake> wakes_;  // one per service at most
 };

@@ -13,7 +13,7 @@
 #include <boost/asio/steady_timer.hpp>
 
 #include "totem/ipc/line_limit.h"
-#include "totem/net/udp_link.h"
+#include "totem/net/networks.h"
 
 namespace totem::daemon {
 
@@ -22,7 +22,7 @@ class LinkWatch {
     using Tell = std::function<void(const std::string& text)>;
 
     // Both must outlive it.
-    LinkWatch(boost::asio::io_context& io, const net::UdpLink& link, Tell tell);
+    LinkWatch(boost::asio::io_context& io, const net::Networks& link, Tell tell);
 
     void start();
     // What start() does every kEvery.
@@ -31,7 +31,7 @@ class LinkWatch {
   private:
     static constexpr std::chrono::seconds kEvery{2};
 
-    const net::UdpLink& link_;
+    const net::Networks& link_;
     const Tell tell_;
     boost::asio::steady_timer timer_;
     std::uint64_t unlisted_ = 0;  // as LinkStats had them at the last look

@@ -139,10 +139,10 @@ void Statistics::fill_ring(group::CmapStore& stats) const {
     }
 }
 
-std::vector<std::string> state_text(const group::Stack& stack, const net::UdpLink& link,
+std::vector<std::string> state_text(const group::Stack& stack, const net::Networks& link,
                                     const FramePool& pool) {
     const NodeStats& node = stack.node().stats();
-    const net::LinkStats& sent = link.stats();
+    const net::LinkStats sent = link.stats();
     return {
         fmt::format("state {} ring {} synchronising {} send level {} tokens {} messages sent {} "
                     "received {} retransmitted {} gathers {} frames dropped {}",
@@ -160,7 +160,7 @@ std::vector<std::string> state_text(const group::Stack& stack, const net::UdpLin
                     node.tokens_dropped[2]),
         fmt::format("link up {} frames received {} sent {} unlisted {} misnamed {} seal refused "
                     "{} send full {} send errors {} frames in use {}",
-                    link.up(), sent.frames_received, sent.frames_sent, sent.unlisted_source,
+                    link.any_up(), sent.frames_received, sent.frames_sent, sent.unlisted_source,
                     sent.unlisted_node, sent.seal_refused, sent.send_full, sent.send_errors,
                     pool.live())};
 }

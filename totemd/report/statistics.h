@@ -18,19 +18,19 @@
 #include "totem/core/stats.h"
 #include "totem/group/cmap_store.h"
 #include "totem/group/stack.h"
-#include "totem/net/udp_link.h"
+#include "totem/net/networks.h"
 #include "totemd/report/client_statistics.h"
 
 namespace totem::daemon {
 
 // What an administrator asks for when something hangs: lines for the log.
 [[nodiscard]] std::vector<std::string> state_text(const group::Stack& stack,
-                                                  const net::UdpLink& link, const FramePool& pool);
+                                                  const net::Networks& link, const FramePool& pool);
 
 class Statistics final : public ipc::StatsSource {
   public:
     // Both must outlive it.
-    Statistics(const group::Stack& stack, const net::UdpLink& link) : stack_(stack), link_(link) {}
+    Statistics(const group::Stack& stack, const net::Networks& link) : stack_(stack), link_(link) {}
 
     void fill(group::CmapStore& stats, std::string_view about) override;
     void fill_services(group::CmapStore& icmap) override;
@@ -54,7 +54,7 @@ class Statistics final : public ipc::StatsSource {
     ClientStatistics clients_;
     std::deque<Pause> pauses_;  // the last one first
     const group::Stack& stack_;
-    const net::UdpLink& link_;
+    const net::Networks& link_;
     NodeStats zero_;  // what the counters were when they were last cleared
 };
 

@@ -119,6 +119,7 @@ class StackRing {
         void deliver_client(totem::group::ClientMessage message) {
             member.clients.push_back(std::move(message));
         }
+        void path_changed(const totem::link::PathChange& /*change*/) {}
         void notice(const Notice& notice) { member.notices.push_back(notice); }
         void request_host(const totem::group::HostRequest& request) {
             member.requests.push_back(request);

@@ -1,0 +1,63 @@
+// The link layer's configuration, and the timers that follow from it.
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+#include "totem/core/types.h"
+
+namespace totem::link {
+
+inline constexpr std::size_t kNetworksMax = 8;
+
+struct Network {
+    LinkId id{};
+    // The local interface is up. Read when the network is new; LinkChange updates it later.
+    bool up = true;
+    // IP and UDP headers plus the seal. Frame size plus overhead is the packet size.
+    std::size_t overhead = 28;
+};
+
+struct Config {
+    NodeId self = kNoNode;
+    std::vector<Network> networks;  // 1 to kNetworksMax, ascending by id
+    std::vector<NodeId> nodes;      // the node list, with or without this node
+    // A frame for all nodes is one multicast or broadcast datagram (udp), not one per node (udpu).
+    bool multicast = false;
+    std::chrono::milliseconds token{3000};  // the ring's token timeout
+    std::size_t frame_max = 1472;           // the largest data frame that the ring sends
+    // Random and not 0. Tells this run of the node from its earlier ones; it cannot be
+    // reconfigured.
+    std::uint64_t incarnation = 1;
+
+    [[nodiscard]] bool redundant() const noexcept { return networks.size() > 1; }
+};
+
+// Chosen so that both ends report a dead path within half of the token timeout.
+struct Timing {
+    Duration interval;     // between heartbeat rounds
+    Duration fast;         // the same while a path is in doubt; also the minimum between rounds
+    Duration fault_after;  // a path that misses every round for this long is faulty
+    Duration silence;      // a peer that is not heard on any network for this long is silent
+    Duration settle;       // a new state is reported this late, so that both directions come as one
+
+    [[nodiscard]] static Timing of(const Config& config) {
+        using std::chrono::milliseconds;
+        const auto nodes = static_cast<Duration::rep>(config.nodes.size());
+        const auto tenth =
+            std::clamp<Duration>(config.token / 10, milliseconds{5}, milliseconds{1000});
+        const Duration scaled = milliseconds{std::max<Duration::rep>(100, 10 * nodes)};
+        const Duration interval = config.redundant() ? std::min(tenth, scaled) : tenth;
+        const Duration fast = std::min(interval, scaled) / 5;
+        return {.interval = interval,
+                .fast = fast,
+                .fault_after = std::max<Duration>(interval * 3 / 2, milliseconds{80}),
+                .silence = tenth * 7 / 2,
+                .settle = interval + fast};
+    }
+};
+
+}  // namespace totem::link

@@ -1,0 +1,121 @@
+// The link layer's own frames, as values and as bytes. docs/link-layer.md has the layouts.
+//
+// They start with the ring's 13-byte header and use frame types from 64 on, which the ring does not
+// have. Decoding trusts nothing, and ignores trailing bytes so that a later release can add fields.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+
+#include "totem/core/codec.h"
+#include "totem/core/fixed_vector.h"
+#include "totem/core/frame.h"
+#include "totem/link/config.h"
+#include "totem/link/path.h"
+
+namespace totem::link {
+
+enum class LinkFrameType : std::uint8_t {
+    kHeartbeat = 64,
+    kBeacon = 65,
+    kProbe = 66,
+    kFragment = 67,
+};
+
+// How good a direction of a path is now. The sender uses the paths with the lowest rank.
+enum class Rank : std::uint8_t {
+    kGood = 0,
+    kMissedOne = 1,  // healthy, but the last heartbeat did not come in time
+    kFaulty = 2,     // delivers, but is lossy, has a small MTU or is in its hold-down time
+    kSlow = 3,
+    kMissing = 4,  // several heartbeats in a row did not come
+    kDead = 5,
+};
+
+// What the sender of a heartbeat has measured on one network, for frames from its receiver.
+struct Report {
+    LinkId link{};
+    bool interface_up = true;
+    Rank rank = Rank::kDead;
+    Rank multicast_rank = Rank::kDead;
+    Fault fault = Fault::kNone;  // as the sender of the report sees it
+    std::uint8_t loss_percent = 0;
+    std::uint16_t frame_limit = 0;   // larger frames must be fragmented; 0: no limit
+    std::uint16_t wanted_probe = 0;  // asks for a probe of this size in every round; 0: none
+    std::uint16_t proven_limit = 0;  // the result of the last finished size search; 0: no limit
+
+    friend bool operator==(const Report&, const Report&) = default;
+};
+using Reports = FixedVector<Report, kNetworksMax>;
+
+// Every link frame but a fragment belongs to a round of one incarnation of its sender.
+struct Origin {
+    NodeId from = kNoNode;
+    std::uint64_t incarnation = 0;
+    std::uint64_t round = 0;  // from 1; 0 in a heartbeat that only carries new reports
+
+    friend bool operator==(const Origin&, const Origin&) = default;
+};
+
+struct ProbeSize {
+    std::uint16_t bytes = 0;
+    bool full = false;  // the sender has no larger frames
+
+    friend bool operator==(const ProbeSize&, const ProbeSize&) = default;
+};
+
+// Sent to one peer on every network at the same time.
+struct Heartbeat {
+    Origin origin;
+    std::uint64_t sequence = 0;          // orders the reports of one incarnation
+    std::uint64_t peer_incarnation = 0;  // the one that the reports and the echo are about
+    bool urgent = false;                 // the ring lost a frame: please send a round now
+    bool hurry = false;                  // a path is in doubt: please send rounds at the fast rate
+    std::uint64_t sent_at = 0;           // nanoseconds on the sender's clock
+    // `sent_at` of the last heartbeat received on this network, plus the time since; 0: none.
+    std::uint64_t echo = 0;
+    ProbeSize probe;  // a probe of this size was sent just before, on this network; 0 bytes: none
+    Reports reports;
+
+    friend bool operator==(const Heartbeat&, const Heartbeat&) = default;
+};
+
+// Multicast on every network in every round, to test multicast delivery.
+struct Beacon {
+    Origin origin;
+};
+
+// Padded to its size, to test the path's MTU.
+struct Probe {
+    Origin origin;
+    ProbeSize size;
+};
+
+// Piece `index` of a ring frame that was cut into pieces of `piece` bytes.
+struct Fragment {
+    NodeId from = kNoNode;
+    std::uint32_t id = 0;
+    std::uint16_t total = 0;
+    std::uint16_t piece = 0;
+    std::uint8_t index = 0;
+};
+
+inline constexpr std::size_t kProbeBytesMin = 31;
+inline constexpr std::size_t kFragmentHeaderBytes = 23;
+
+// Nothing for a frame of the ring, and for bytes that are no frame.
+[[nodiscard]] std::optional<LinkFrameType> peek_link_type(Bytes frame) noexcept;
+
+[[nodiscard]] std::optional<Heartbeat> decode_heartbeat(Bytes frame);
+[[nodiscard]] std::optional<Beacon> decode_beacon(Bytes frame);
+[[nodiscard]] std::optional<Probe> decode_probe(Bytes frame);
+[[nodiscard]] std::optional<Fragment> decode_fragment(Bytes frame);
+
+[[nodiscard]] FrameRef encode(FramePool& pool, const Heartbeat& heartbeat);
+[[nodiscard]] FrameRef encode(FramePool& pool, const Beacon& beacon);
+[[nodiscard]] FrameRef encode(FramePool& pool, const Probe& probe);
+void encode_fragment_header(const Fragment& fragment,
+                            std::span<std::byte, kFragmentHeaderBytes> bytes);
+
+}  // namespace totem::link

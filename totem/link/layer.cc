@@ -1,0 +1,314 @@
+#include "totem/link/layer.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "totem/core/check.h"
+#include "totem/core/codec.h"
+
+namespace totem::link {
+
+namespace {
+
+// A token waits this long for its messages, plus twice the measured skew between the networks.
+constexpr std::chrono::microseconds kTokenWaitMin{500};
+
+Bytes first_bytes(const Datagram& datagram) {
+    return datagram.head_size != 0 ? std::span(datagram.head).first(datagram.head_size)
+                                   : datagram.body.bytes();
+}
+
+std::optional<std::size_t> index_of(const Config& config, LinkId link) {
+    const auto found = std::ranges::find(config.networks, link, &Network::id);
+    if (found == config.networks.end()) {
+        return std::nullopt;
+    }
+    return static_cast<std::size_t>(found - config.networks.begin());
+}
+
+void pass_up(std::optional<Received> frame, Effects& out) {
+    if (frame) {
+        out.frames.push_back(*std::move(frame));
+    }
+}
+
+}  // namespace
+
+Layer::Layer(Instant now, const Config& config, FramePool& pool)
+    : settings_{config, Timing::of(config)},
+      prober_(settings_, pool),
+      router_(settings_, pool),
+      reassembler_(pool) {
+    Effects none;  // no peer has been heard yet, so nothing is sent or reported
+    reconfigure(now, config, none);
+}
+
+void Layer::reconfigure(Instant now, const Config& config, Effects& out) {
+    TOTEM_CHECK(!config.networks.empty() && config.networks.size() <= kNetworksMax);
+    TOTEM_CHECK(config.self == settings_.config.self && config.frame_max >= kProbeBytesMin);
+    Config next = config;
+    next.incarnation = settings_.config.incarnation;
+    for (Network& network : next.networks) {
+        const auto old = index_of(settings_.config, network.id);
+        network.up = old ? settings_.config.networks[*old].up : network.up;
+    }
+    std::ranges::sort(next.nodes);
+    settings_ = {next, Timing::of(next)};
+
+    std::vector<Peer> peers;
+    for (const NodeId node : next.nodes) {
+        if (const Peer* old = find_peer(node)) {
+            peers.emplace_back(*old).reconfigure(now);
+        } else if (node != next.self) {
+            peers.emplace_back(now, node, settings_);
+        }
+    }
+    peers_ = std::move(peers);
+    for (Peer& peer : peers_) {
+        if (!peer.silent()) {
+            prober_.send_reports(now, peer, out.datagrams);  // it must stop using a removed network
+        }
+    }
+    replan(now, out, out.changes.size());
+}
+
+void Layer::on_interface(Instant now, const LinkChange& change, Effects& out) {
+    if (const auto network = index_of(settings_.config, change.link)) {
+        settings_.config.networks[*network].up = change.up;
+        prober_.suspect(true);
+        const std::size_t first = out.changes.size();
+        for (Peer& peer : peers_) {
+            update(now, peer, false, out);
+        }
+        replan(now, out, first);
+    }
+}
+
+void Layer::set_members_capable(Instant now, bool capable) {
+    if (std::exchange(members_capable_, capable) != capable) {
+        schedule(now);
+    }
+}
+
+bool Layer::any_interface_up() const {
+    return std::ranges::any_of(settings_.config.networks, &Network::up);
+}
+
+Peer* Layer::find_peer(NodeId node) {
+    const auto found = std::ranges::lower_bound(peers_, node, {}, &Peer::node);
+    return found != peers_.end() && found->node() == node ? &*found : nullptr;
+}
+
+// Only this layer can run on several networks. On one, the peer may be a corosync or an older
+// totemd.
+bool Layer::monitors(const Peer& peer) const {
+    return settings_.config.redundant() || !peer.silent() ||
+           (members_capable_ && std::ranges::binary_search(members_, peer.node()));
+}
+
+// ---- sending ------------------------------------------------------------------------------------
+
+void Layer::send(Instant now, const Datagram& datagram, Effects& out) {
+    const auto type = peek_type(first_bytes(datagram));
+    TOTEM_CHECK(type);
+    if (*type == FrameType::kCommitToken) {
+        const auto commit = decode_commit_token(datagram.body.bytes());
+        TOTEM_CHECK(commit);
+        members_.assign(commit->addresses.view().begin(), commit->addresses.view().end());
+        replan(now, out, out.changes.size());
+    }
+    if (datagram.to == settings_.config.self) {
+        out.datagrams.push_back(datagram);
+    } else if (*type == FrameType::kData) {
+        router_.send_data(datagram, out.datagrams);
+    } else if (*type == FrameType::kOrfToken) {
+        send_token(now, datagram, out);
+    } else {
+        router_.send_control(datagram, out.datagrams);
+    }
+}
+
+void Layer::send_token(Instant now, const Datagram& datagram, Effects& out) {
+    const auto token = decode_orf_token(datagram.body.bytes());
+    TOTEM_CHECK(token);
+    const SentToken sent = SentToken::of(*token);
+    if (!token->rtr.empty()) {
+        suspect(now);
+    }
+    if (std::exchange(last_token_, sent) == sent) {  // the ring's own retransmission
+        router_.send_everywhere(datagram, {}, out.datagrams);
+        return;
+    }
+    const NetworkSet used = router_.send_token(datagram, out.datagrams);
+    if (settings_.config.redundant()) {
+        gate_.on_sent(sent);
+        repeater_.on_sent(now, sent, {datagram, used}, settings_.config.token / 10);
+    }
+}
+
+// ---- receiving ----------------------------------------------------------------------------------
+
+void Layer::receive(Instant now, const Received& received, Effects& out) {
+    if (const auto type = peek_link_type(received.frame.bytes())) {
+        receive_link_frame(now, *type, received, out);
+    } else {
+        receive_ring_frame(now, received, out);
+    }
+}
+
+// What does not decode goes to the ring, which refuses and reports it.
+void Layer::receive_ring_frame(Instant now, const Received& received, Effects& out) {
+    if (!settings_.config.redundant()) {
+        out.frames.push_back(received);
+        return;
+    }
+    const auto header = decode_data_header(received.frame.bytes());
+    if (!header) {
+        receive_token(now, received, out);
+        return;
+    }
+    out.frames.push_back(received);
+    repeater_.on_data(*header);
+    pass_up(gate_.on_data(*header), out);
+}
+
+void Layer::receive_token(Instant now, const Received& received, Effects& out) {
+    const auto token = decode_orf_token(received.frame.bytes());
+    if (!token) {
+        out.frames.push_back(received);
+        return;
+    }
+    repeater_.on_token(now, *token);
+    pass_up(gate_.on_token(received, *token, now + token_wait_), out);
+}
+
+void Layer::receive_link_frame(Instant now, LinkFrameType type, const Received& received,
+                               Effects& out) {
+    const Bytes bytes = received.frame.bytes();
+    Peer* peer = find_peer(claimed_sender(bytes));
+    const auto network = index_of(settings_.config, received.link);
+    if (peer == nullptr || !network ||
+        (received.source != kNoNode && received.source != peer->node())) {
+        return;
+    }
+    if (type == LinkFrameType::kFragment) {
+        const auto fragment = decode_fragment(bytes);
+        FrameRef whole = fragment ? reassembler_.add(*fragment, bytes.subspan(kFragmentHeaderBytes))
+                                  : FrameRef{};
+        if (!whole.empty()) {
+            receive_ring_frame(now, {received.link, std::move(whole), received.source}, out);
+        }
+        return;
+    }
+    if (const auto heartbeat = decode_heartbeat(bytes)) {
+        const bool first_contact = heartbeat->peer_incarnation != settings_.config.incarnation;
+        const bool was_silent = peer->silent();
+        if (peer->on_heartbeat(now, *network, *heartbeat) &&
+            (heartbeat->urgent || (first_contact && was_silent))) {
+            prober_.suspect(false);
+        }
+    } else if (const auto beacon = decode_beacon(bytes)) {
+        peer->on_beacon(now, *network, *beacon);
+    } else if (const auto probe = decode_probe(bytes)) {
+        peer->on_probe(*network, *probe);
+    }
+    const std::size_t first = out.changes.size();
+    update(now, *peer, false, out);
+    replan(now, out, first);
+}
+
+// ---- time ---------------------------------------------------------------------------------------
+
+void Layer::suspect(Instant now) {
+    if (round_at_) {
+        prober_.suspect(true);
+        round_at_ = std::min(*round_at_, std::max(now, prober_.next_round(true)));
+    }
+}
+
+void Layer::wake(Instant now, Effects& out) {
+    const auto due = [now](std::optional<Instant> when) { return when && *when <= now; };
+    if (due(gate_.deadline())) {
+        pass_up(gate_.release(), out);
+        suspect(now);
+    }
+    if (const auto repeat = repeater_.take_due(now)) {
+        router_.send_everywhere(repeat->token, repeat->already_on, out.datagrams);
+        if (repeat->suspicious) {
+            suspect(now);
+        }
+    }
+    if (!due(round_at_) && !due(peers_at_)) {
+        return;
+    }
+    const bool paused = round_at_ && now - *round_at_ > settings_.timing.interval;
+    const bool round = due(round_at_);
+    if (round) {
+        prober_.begin_round(now, out.datagrams);
+    }
+    const std::size_t first = out.changes.size();
+    for (Peer& peer : peers_) {
+        if (paused) {
+            peer.on_own_pause(now);
+        }
+        update(now, peer, true, out);
+        if (round && monitors(peer)) {
+            prober_.send_round(now, peer, out.datagrams);
+        }
+    }
+    replan(now, out, first);
+}
+
+void Layer::update(Instant now, Peer& peer, bool timers, Effects& out) {
+    peer.update(now, timers, out.changes);
+    if (peer.has_news()) {
+        prober_.send_reports(now, peer, out.datagrams);
+    }
+}
+
+void Layer::replan(Instant now, Effects& out, std::size_t first) {
+    router_.plan(peers_, members_);
+    for (PathChange& change : std::span(out.changes).subspan(first)) {
+        PathStatus& status = change.status;
+        status.in_use = router_.in_use(status.peer)[*index_of(settings_.config, status.link)];
+    }
+    schedule(now);
+}
+
+void Layer::schedule(Instant now) {
+    bool monitored = false;
+    bool fast = false;
+    Duration skew{};
+    peers_at_.reset();
+    for (const Peer& peer : peers_) {
+        monitored = monitored || monitors(peer);
+        fast = fast || peer.wants_fast_rounds(now);
+        skew = std::max(skew, peer.silent() ? Duration{} : peer.skew());
+        peers_at_ = earlier(peers_at_, peer.deadline());
+    }
+    // A round that is overdue stays so: wake() tells a pause of this node by it.
+    const Instant earliest = std::min(now, round_at_.value_or(now));
+    round_at_ =
+        monitored ? std::optional(std::max(earliest, prober_.next_round(fast))) : std::nullopt;
+    // Even if every member waits in one rotation, the token stays far from its timeout.
+    const auto members = static_cast<Duration::rep>(std::max<std::size_t>(members_.size(), 1));
+    token_wait_ = std::min<Duration>(kTokenWaitMin + 2 * skew,
+                                     Duration(settings_.config.token) / (8 * members));
+}
+
+std::optional<Instant> Layer::deadline() const {
+    return earlier(earlier(round_at_, peers_at_), earlier(gate_.deadline(), repeater_.deadline()));
+}
+
+std::vector<PathStatus> Layer::paths() const {
+    std::vector<PathStatus> paths;
+    for (const Peer& peer : peers_) {
+        const NetworkSet in_use = router_.in_use(peer.node());
+        for (std::size_t network = 0; network < settings_.config.networks.size(); ++network) {
+            paths.emplace_back(peer.status(network)).in_use = in_use[network];
+        }
+    }
+    return paths;
+}
+
+}  // namespace totem::link

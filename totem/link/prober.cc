@@ -1,0 +1,97 @@
+#include "totem/link/prober.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace totem::link {
+
+namespace {
+
+Datagram datagram_of(LinkId link, NodeId to, FrameRef frame) {
+    return {.link = link, .to = to, .body = std::move(frame)};
+}
+
+}  // namespace
+
+void Prober::suspect(bool ask_peers) {
+    suspected_ = true;
+    ask_peers_ = ask_peers_ || ask_peers;
+}
+
+Instant Prober::next_round(bool fast) const {
+    const Timing& timing = settings_->timing;
+    return last_round_ ? *last_round_ + (fast || suspected_ ? timing.fast : timing.interval)
+                       : Instant{};
+}
+
+Origin Prober::origin(std::uint64_t round) const {
+    return {settings_->config.self, settings_->config.incarnation, round};
+}
+
+void Prober::begin_round(Instant now, std::vector<Datagram>& out) {
+    const Timing& timing = settings_->timing;
+    const Duration between_probes =
+        std::exchange(suspected_, false) ? timing.fast * 5 : timing.interval * kIntervalsPerProbe;
+    with_probes_ = !last_probes_ || now - *last_probes_ >= between_probes;
+    last_probes_ = with_probes_ ? now : last_probes_;
+    urgent_ = std::exchange(ask_peers_, false);
+    last_round_ = now;
+    ++round_;
+    const Config& config = settings_->config;
+    for (const Network& network : config.networks) {
+        if (network.up && config.multicast && config.redundant()) {
+            out.push_back(datagram_of(network.id, kNoNode, encode(*pool_, Beacon{origin(round_)})));
+        }
+    }
+}
+
+void Prober::send_round(Instant now, Peer& peer, std::vector<Datagram>& out) {
+    send_heartbeats(now, peer, true, out);
+}
+
+void Prober::send_reports(Instant now, Peer& peer, std::vector<Datagram>& out) {
+    send_heartbeats(now, peer, false, out);
+}
+
+void Prober::send_heartbeats(Instant now, Peer& peer, bool in_round, std::vector<Datagram>& out) {
+    ++sequence_;
+    const std::vector<Network>& networks = settings_->config.networks;
+    for (std::size_t network = 0; network < networks.size(); ++network) {
+        Heartbeat heartbeat = peer.heartbeat(now, network);
+        if (!networks[network].up) {
+            continue;
+        }
+        heartbeat.origin = origin(in_round ? round_ : 0);
+        heartbeat.sequence = sequence_;
+        heartbeat.urgent = in_round && urgent_;
+        if (in_round && peer.reachable()) {
+            heartbeat.probe = send_probes(peer, network, out);
+        }
+        out.push_back(datagram_of(networks[network].id, peer.node(), encode(*pool_, heartbeat)));
+    }
+}
+
+// The announced probe tests the size in use, or the one that the peer's search wants. On a path
+// with a limit, a full-size probe also goes along unannounced: its arrival lifts the limit.
+ProbeSize Prober::send_probes(const Peer& peer, std::size_t network, std::vector<Datagram>& out) {
+    const Config& config = settings_->config;
+    const auto send = [&](std::size_t bytes) {
+        const std::size_t most = std::min<std::size_t>(config.frame_max, UINT16_MAX);
+        const ProbeSize size{static_cast<std::uint16_t>(std::clamp(bytes, kProbeBytesMin, most)),
+                             bytes >= most};
+        out.push_back(datagram_of(config.networks[network].id, peer.node(),
+                                  encode(*pool_, Probe{origin(round_), size})));
+        return size;
+    };
+    const Report& report = peer.outbound(network);
+    if (report.wanted_probe != 0) {
+        return send(report.wanted_probe);
+    }
+    if (!with_probes_) {
+        return {};
+    }
+    const ProbeSize full = send(config.frame_max);
+    return report.frame_limit != 0 ? send(report.frame_limit) : full;
+}
+
+}  // namespace totem::link

@@ -1,0 +1,52 @@
+// Prober: decides when heartbeat rounds are sent, and builds their frames.
+//
+// A round is one heartbeat to every monitored peer on every network, a beacon on every network
+// where multicast is redundant, and now and then a size probe before each heartbeat.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "totem/core/effects.h"
+#include "totem/link/peer.h"
+
+namespace totem::link {
+
+class Prober {
+  public:
+    // Both must outlive the prober.
+    Prober(const Settings& settings, FramePool& pool) : settings_(&settings), pool_(&pool) {}
+
+    // The ring has lost a frame: send a round with probes as soon as the rate limit allows.
+    // `ask_peers` makes the peers do the same, which tests the other direction.
+    void suspect(bool ask_peers);
+    [[nodiscard]] Instant next_round(bool fast) const;
+
+    // Sends the beacons of a new round; send_round() follows for each monitored peer.
+    void begin_round(Instant now, std::vector<Datagram>& out);
+    void send_round(Instant now, Peer& peer, std::vector<Datagram>& out);
+    // Sends this node's reports outside a round.
+    void send_reports(Instant now, Peer& peer, std::vector<Datagram>& out);
+
+  private:
+    static constexpr int kIntervalsPerProbe = 10;
+
+    [[nodiscard]] Origin origin(std::uint64_t round) const;
+    // Returns the size for the heartbeat to announce.
+    ProbeSize send_probes(const Peer& peer, std::size_t network, std::vector<Datagram>& out);
+    void send_heartbeats(Instant now, Peer& peer, bool in_round, std::vector<Datagram>& out);
+
+    const Settings* settings_;
+    FramePool* pool_;
+    std::uint64_t round_ = 0;
+    std::uint64_t sequence_ = 0;
+    std::optional<Instant> last_round_;
+    std::optional<Instant> last_probes_;
+    bool suspected_ = false;  // for the next round
+    bool ask_peers_ = false;
+    bool urgent_ = false;  // of the present round
+    bool with_probes_ = false;
+};
+
+}  // namespace totem::link

@@ -1,0 +1,175 @@
+#include "totem/link/router.h"
+
+#include <algorithm>
+#include <limits>
+
+namespace totem::link {
+
+namespace {
+
+constexpr std::size_t kNoLimit = std::numeric_limits<std::size_t>::max();
+
+std::size_t size_of(const Datagram& datagram) { return datagram.head_size + datagram.body.size(); }
+
+}  // namespace
+
+Router::Router(const Settings& settings, FramePool& pool)
+    : settings_(&settings),
+      fragmenter_(settings.config.self, static_cast<std::uint32_t>(settings.config.incarnation),
+                  pool) {}
+
+// ---- planning -----------------------------------------------------------------------------------
+
+Router::Route Router::route_of(const Peer& peer, bool member) const {
+    const Config& config = settings_->config;
+    Route route{.node = peer.node(), .best = {}, .by_group = {}, .last_data = last_data_};
+    Rank best = Rank::kDead;
+    for (std::size_t n = 0; n < config.networks.size(); ++n) {
+        const Report& report = peer.outbound(n);
+        route.limit[n] =
+            report.frame_limit != 0 && peer.reachable() ? report.frame_limit : kNoLimit;
+        best = usable_[n] ? std::min(best, report.rank) : best;
+    }
+    route.flood = !peer.reachable() || best == Rank::kDead;
+    route.absent = peer.silent() && !member;
+    for (std::size_t n = 0; n < config.networks.size(); ++n) {
+        const Report& report = peer.outbound(n);
+        route.best[n] = usable_[n] && (route.flood || report.rank == best);
+        const bool by_multicast = !config.multicast || report.multicast_rank <= best;
+        route.by_group[n] = !config.redundant() || (route.best[n] && !route.flood && by_multicast);
+    }
+    return route;
+}
+
+void Router::plan(std::span<const Peer> peers, std::span<const NodeId> members) {
+    const std::vector<Network>& networks = settings_->config.networks;
+    const bool any_up = std::ranges::any_of(networks, &Network::up);
+    usable_.reset();
+    for (std::size_t n = 0; n < networks.size(); ++n) {
+        usable_[n] = networks[n].up || !any_up;
+    }
+    routes_.clear();
+    for_control_ = peers.empty() ? usable_ : NetworkSet{};
+    smallest_limit_ = kNoLimit;
+    std::array<std::size_t, kNetworksMax> unreached{};
+    for (const Peer& peer : peers) {
+        const Route& route =
+            routes_.emplace_back(route_of(peer, std::ranges::binary_search(members, peer.node())));
+        for_control_ |= route.best;
+        for (std::size_t n = 0; n < networks.size(); ++n) {
+            unreached[n] += route.absent || route.by_group[n] ? 0U : 1U;
+            smallest_limit_ = std::min(smallest_limit_, route.limit[n]);
+        }
+    }
+    std::size_t fewest = kNoLimit;
+    for (std::size_t n = 0; n < networks.size(); ++n) {
+        fewest = for_control_[n] ? std::min(fewest, unreached[n]) : fewest;
+    }
+    for_data_.reset();
+    for (std::size_t n = 0; n < networks.size(); ++n) {
+        for_data_[n] = for_control_[n] && unreached[n] == fewest;
+    }
+    reaches_all_ = fewest == 0;
+}
+
+const Router::Route* Router::find(NodeId node) const {
+    const auto found = std::ranges::lower_bound(routes_, node, {}, &Route::node);
+    return found != routes_.end() && found->node == node ? &*found : nullptr;
+}
+
+NetworkSet Router::in_use(NodeId node) const {
+    const Route* route = find(node);
+    return route == nullptr || route->absent ? NetworkSet{} : route->best;
+}
+
+NetworkSet Router::next_of(NetworkSet set, std::size_t& last) const {
+    const std::size_t count = settings_->config.networks.size();
+    for (std::size_t tried = 0; tried < count; ++tried) {
+        last = last + 1 < count ? last + 1 : 0;
+        if (set[last]) {
+            break;
+        }
+    }
+    return NetworkSet{1U << last};
+}
+
+// ---- sending ------------------------------------------------------------------------------------
+
+void Router::send_data(const Datagram& datagram, std::vector<Datagram>& out) {
+    // With udpu a frame for all nodes is a copy per node, so none need go over a bad path.
+    const bool per_node = !reaches_all_ && !settings_->config.multicast;
+    const NetworkSet next = next_of(for_data_, last_data_);
+    if (reaches_all_ && size_of(datagram) <= smallest_limit_) {
+        send_whole(datagram, next, out);
+    } else {
+        send_group(datagram, per_node ? NetworkSet{} : next, out);
+    }
+}
+
+void Router::send_control(const Datagram& datagram, std::vector<Datagram>& out) {
+    if (datagram.to == kNoNode) {
+        send_group(datagram, for_control_, out);
+    } else if (const Route* route = find(datagram.to)) {
+        send_to(*route, datagram, route->best, out);
+    } else {
+        send_whole(datagram, usable_, out);
+    }
+}
+
+NetworkSet Router::send_token(const Datagram& datagram, std::vector<Datagram>& out) {
+    const Route* route = find(datagram.to);
+    if (route == nullptr || route->flood) {
+        send_everywhere(datagram, {}, out);
+        return usable_;
+    }
+    const NetworkSet next = next_of(route->best, last_token_);
+    send_to(*route, datagram, next, out);
+    return next;
+}
+
+void Router::send_everywhere(const Datagram& datagram, NetworkSet except,
+                             std::vector<Datagram>& out) {
+    if (const Route* route = find(datagram.to)) {
+        send_to(*route, datagram, usable_ & ~except, out);
+    } else {
+        send_whole(datagram, usable_ & ~except, out);
+    }
+}
+
+void Router::send_group(const Datagram& datagram, NetworkSet networks, std::vector<Datagram>& out) {
+    send_whole(datagram, networks, out);
+    for (Route& route : routes_) {
+        bool reached = route.absent || (route.flood && (route.best & ~networks).none());
+        for (std::size_t n = 0; n < settings_->config.networks.size(); ++n) {
+            reached = reached ||
+                      (networks[n] && route.by_group[n] && size_of(datagram) <= route.limit[n]);
+        }
+        if (!reached) {
+            send_to(route, datagram,
+                    route.flood ? route.best : next_of(route.best, route.last_data), out);
+        }
+    }
+}
+
+void Router::send_to(const Route& route, const Datagram& datagram, NetworkSet networks,
+                     std::vector<Datagram>& out) {
+    Datagram copy = datagram;
+    copy.to = route.node;
+    for (std::size_t n = 0; n < settings_->config.networks.size(); ++n) {
+        if (networks[n]) {
+            copy.link = settings_->config.networks[n].id;
+            fragmenter_.send(copy, route.limit[n], out);
+        }
+    }
+}
+
+void Router::send_whole(const Datagram& datagram, NetworkSet networks,
+                        std::vector<Datagram>& out) const {
+    for (std::size_t n = 0; n < settings_->config.networks.size(); ++n) {
+        if (networks[n]) {
+            out.emplace_back(datagram).link = settings_->config.networks[n].id;
+        }
+    }
+}
+
+}  // namespace totem::link

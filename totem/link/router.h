@@ -1,0 +1,75 @@
+// Router: chooses the network for each frame of the ring.
+//
+// For each peer the best paths are those with the lowest rank in its reports. Data and the token
+// alternate over them, one copy each. The other frames are rare and slow to be repeated, so they go
+// over all of them. Without current reports from a peer, all networks count as its best, and each
+// carries a copy.
+#pragma once
+
+#include <bitset>
+#include <cstddef>
+#include <span>
+#include <vector>
+
+#include "totem/core/effects.h"
+#include "totem/link/fragments.h"
+#include "totem/link/peer.h"
+
+namespace totem::link {
+
+// Bit i stands for config.networks[i].
+using NetworkSet = std::bitset<kNetworksMax>;
+
+class Router {
+  public:
+    // Both must outlive the router.
+    Router(const Settings& settings, FramePool& pool);
+
+    // After any change of the networks, the peers (ascending), their reports or the ring's members.
+    void plan(std::span<const Peer> peers, std::span<const NodeId> members);
+
+    void send_data(const Datagram& datagram, std::vector<Datagram>& out);
+    void send_control(const Datagram& datagram, std::vector<Datagram>& out);
+    // Returns the networks that got a copy.
+    NetworkSet send_token(const Datagram& datagram, std::vector<Datagram>& out);
+    // Sends to one node over every network but `except`, whatever its health.
+    void send_everywhere(const Datagram& datagram, NetworkSet except, std::vector<Datagram>& out);
+
+    // The networks that carry frames to `node` now.
+    [[nodiscard]] NetworkSet in_use(NodeId node) const;
+
+  private:
+    struct Route {
+        NodeId node = kNoNode;
+        NetworkSet best;
+        NetworkSet by_group;  // those on which a frame for all nodes reaches it well
+        bool flood = false;   // no reports: send on all of `best`
+        bool absent = false;  // no reports, and not in the ring: it needs no data
+        std::array<std::size_t, kNetworksMax> limit{};  // the largest frame, by network
+        std::size_t last_data = 0;                      // the network last used
+    };
+
+    [[nodiscard]] Route route_of(const Peer& peer, bool member) const;
+    [[nodiscard]] const Route* find(NodeId node) const;
+    // The network of `set` after `last`, which is updated.
+    [[nodiscard]] NetworkSet next_of(NetworkSet set, std::size_t& last) const;
+    // Sends a frame for all nodes on `networks`, and copies to the nodes that it will not reach.
+    void send_group(const Datagram& datagram, NetworkSet networks, std::vector<Datagram>& out);
+    void send_to(const Route& route, const Datagram& datagram, NetworkSet networks,
+                 std::vector<Datagram>& out);
+    void send_whole(const Datagram& datagram, NetworkSet networks,
+                    std::vector<Datagram>& out) const;
+
+    const Settings* settings_;
+    Fragmenter fragmenter_;
+    std::vector<Route> routes_;  // ascending by node
+    NetworkSet usable_;          // the interface is up; all networks when none is
+    NetworkSet for_data_;        // on these a frame for all nodes reaches the most nodes
+    NetworkSet for_control_;     // the best of any node
+    bool reaches_all_ = true;    // each of for_data_ reaches every node that needs data
+    std::size_t smallest_limit_ = 0;
+    std::size_t last_data_ = 0;
+    std::size_t last_token_ = 0;
+};
+
+}  // namespace totem::link

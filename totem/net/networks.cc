@@ -1,0 +1,113 @@
+#include "totem/net/networks.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <utility>
+
+namespace totem::net {
+
+namespace {
+
+bool same_sockets(const LinkConfig& a, const LinkConfig& b) {
+    return a.link == b.link && a.transport == b.transport && a.local == b.local &&
+           a.port == b.port && a.group == b.group && a.broadcast == b.broadcast && a.ttl == b.ttl;
+}
+
+void add_counters(LinkStats& sum, const LinkStats& one) {
+    for (const auto counter :
+         {&LinkStats::frames_received, &LinkStats::frames_sent, &LinkStats::unlisted_source,
+          &LinkStats::unlisted_node, &LinkStats::own_source, &LinkStats::truncated,
+          &LinkStats::seal_refused, &LinkStats::receive_errors, &LinkStats::send_full,
+          &LinkStats::send_errors, &LinkStats::no_address}) {
+        sum.*counter += one.*counter;
+    }
+    sum.last_send_error = one.send_errors != 0 ? one.last_send_error : sum.last_send_error;
+    sum.last_unlisted = one.unlisted_source != 0 ? one.last_unlisted : sum.last_unlisted;
+}
+
+}  // namespace
+
+std::optional<LinkError> Networks::configure(std::span<const LinkConfig> configs,
+                                             LinkListener& listener, PacketSeal* seal) {
+    std::vector<Entry> next;
+    for (const LinkConfig& config : configs) {
+        const auto kept = std::ranges::find_if(
+            entries_, [&config](const Entry& entry) { return same_sockets(entry.config, config); });
+        if (kept != entries_.end()) {
+            next.push_back({config, kept->link});
+            continue;
+        }
+        next.push_back({config, std::make_shared<UdpLink>(*io_, *ready_, *pool_)});
+        if (auto opened = next.back().link->open(config, listener, seal); !opened) {
+            return opened.error();
+        }
+    }
+    flush();
+    for (const Entry& old : std::exchange(entries_, std::move(next))) {
+        if (old.link.use_count() == 1) {
+            add_counters(of_closed_, old.link->stats());
+        }
+    }
+    for (const Entry& entry : entries_) {
+        entry.link->reconfigure(entry.config);
+    }
+    return std::nullopt;
+}
+
+void Networks::close() {
+    for (const Entry& entry : entries_) {
+        entry.link->close();
+    }
+}
+
+void Networks::queue(const Datagram& datagram) {
+    for (const Entry& entry : entries_) {
+        if (entry.config.link == datagram.link) {
+            entry.link->queue(datagram);
+            last_queued_ = datagram.link;
+        }
+    }
+}
+
+// The token is queued last, and should leave after the messages that it announces.
+void Networks::flush() {
+    for (const bool last : {false, true}) {
+        for (const Entry& entry : entries_) {
+            if ((entry.config.link == last_queued_) == last) {
+                entry.link->flush();
+            }
+        }
+    }
+}
+
+bool Networks::receive_now() {
+    bool more = false;
+    for (const Entry& entry : entries_) {
+        more = entry.link->receive_now() || more;
+    }
+    return more;
+}
+
+const UdpLink* Networks::find(LinkId link) const {
+    const auto found =
+        std::ranges::find(entries_, link, [](const Entry& entry) { return entry.config.link; });
+    return found != entries_.end() ? found->link.get() : nullptr;
+}
+
+bool Networks::any_up() const {
+    return std::ranges::any_of(entries_, [](const Entry& entry) { return entry.link->up(); });
+}
+
+LinkStats Networks::stats() const {
+    LinkStats sum = of_closed_;
+    sum.failed_in_a_row = entries_.empty() ? 0 : UINT64_MAX;
+    for (const Entry& entry : entries_) {
+        const LinkStats& one = entry.link->stats();
+        add_counters(sum, one);
+        sum.failed_in_a_row = std::min(sum.failed_in_a_row, one.failed_in_a_row);
+        sum.multicast_error = one.multicast_error != 0 ? one.multicast_error : sum.multicast_error;
+    }
+    return sum;
+}
+
+}  // namespace totem::net

@@ -1,0 +1,75 @@
+#include "totemd/report/path_text.h"
+
+#include <string>
+
+#include <fmt/format.h>
+
+namespace totem::daemon {
+
+namespace {
+
+using link::DirectionStatus;
+using link::Fault;
+using link::PathState;
+
+std::string reason(const DirectionStatus& direction, NodeId peer) {
+    switch (direction.fault) {
+        case Fault::kDead:
+            return "no heartbeat arrives";
+        case Fault::kLossy:
+            return fmt::format("{} % of the heartbeats are lost", direction.loss_percent);
+        case Fault::kSlow:
+            return "frames arrive much later than on the fastest network";
+        case Fault::kSmallMtu:
+            return fmt::format(
+                "its MTU is {}, less than netmtu, so larger frames are sent in fragments",
+                direction.mtu);
+        case Fault::kNoMulticast:
+            return "unicast arrives but multicast does not (check IGMP snooping and firewalls)";
+        case Fault::kInterfaceDown:
+            return "the local interface is down";
+        case Fault::kPeerInterfaceDown:
+            return fmt::format("the interface of node {} is down", raw(peer));
+        case Fault::kNotConfigured:
+            return fmt::format("the configuration of node {} lacks this network", raw(peer));
+        case Fault::kPeerSilent:
+            return fmt::format("node {} is not heard on any network", raw(peer));
+        case Fault::kNone:
+            break;
+    }
+    return {};
+}
+
+std::string directions(const link::PathStatus& path) {
+    const std::string in = reason(path.in, path.peer);
+    const std::string out = reason(path.out, path.peer);
+    if (in == out) {
+        return in.empty() ? "in both directions" : "in both directions: " + in;
+    }
+    const std::string from = in.empty() ? in : fmt::format("from node {}: {}", raw(path.peer), in);
+    const std::string to = out.empty() ? out : fmt::format("to node {}: {}", raw(path.peer), out);
+    return from + (in.empty() || out.empty() ? "" : "; ") + to;
+}
+
+}  // namespace
+
+std::string configured_link_text(const config::ResolvedLink& network) {
+    return fmt::format("Configured link number {}: local addr: {}, port={}",
+                       static_cast<unsigned>(network.number), network.local.to_string(),
+                       network.port);
+}
+
+LogLine path_line(const link::PathChange& change, bool member) {
+    const link::PathStatus& path = change.status;
+    Severity severity = Severity::kWarning;
+    if (path.state == PathState::kUp) {
+        severity = change.before == PathState::kUnknown ? Severity::kInfo : Severity::kNotice;
+    } else if (path.in.fault == Fault::kPeerSilent && !member) {
+        severity = Severity::kInfo;
+    }
+    return {severity, "TOTEM",
+            fmt::format("Path to node {} on network {} is {} {}", raw(path.peer),
+                        static_cast<unsigned>(path.link), to_string(path.state), directions(path))};
+}
+
+}  // namespace totem::daemon

@@ -1,0 +1,17 @@
+// The log lines about networks and the health of paths.
+#pragma once
+
+#include <string>
+
+#include "totem/config/resolve.h"
+#include "totem/link/path.h"
+#include "totemd/report/notice_text.h"
+
+namespace totem::daemon {
+
+// As corosync words it.
+[[nodiscard]] std::string configured_link_text(const config::ResolvedLink& network);
+// `member`: the peer is in the ring. The silence of a node that has left is no cause for a warning.
+[[nodiscard]] LogLine path_line(const link::PathChange& change, bool member);
+
+}  // namespace totem::daemon
