@@ -17,6 +17,8 @@ namespace {
 
 constexpr std::uint16_t kMagic = 0x5351;  // "QS"; no other dialect begins so (wire.md 2.2)
 constexpr std::uint8_t kVersion = 1;
+// Not among the flags: a node without subkeys reports a frame with an unknown flag as not sealed.
+constexpr std::uint64_t kSubkeyBit = std::uint64_t{1} << 63U;
 
 // An answer may take this long; then a new challenge is drawn.
 constexpr Duration kChallengeLife = std::chrono::seconds(2);
@@ -59,6 +61,7 @@ RandomSource& system_random() {
 struct PacketSeal::Header {
     bool unicast = false;
     bool hello = false;
+    bool subkey = false;
     Suite suite = Suite::kChaCha20Poly1305;
     KeyId key{};
     NodeId sender = kNoNode;
@@ -76,7 +79,7 @@ struct PacketSeal::Header {
         put(bytes, 3, static_cast<std::uint8_t>(flags));
         put(bytes, 4, static_cast<std::uint32_t>(key));
         put(bytes, 8, raw(sender));
-        put(bytes, 12, counter);
+        put(bytes, 12, counter | (subkey ? kSubkeyBit : 0));
         std::ranges::copy(salt, bytes.subspan(20).begin());
     }
 
@@ -95,7 +98,9 @@ struct PacketSeal::Header {
         header.suite = (flags & unsigned{kAes}) != 0 ? Suite::kAes256Gcm : Suite::kChaCha20Poly1305;
         header.key = static_cast<KeyId>(get<std::uint32_t>(bytes, 4));
         header.sender = static_cast<NodeId>(get<std::uint32_t>(bytes, 8));
-        header.counter = get<std::uint64_t>(bytes, 12);
+        const auto counter = get<std::uint64_t>(bytes, 12);
+        header.counter = counter & ~kSubkeyBit;
+        header.subkey = (counter & kSubkeyBit) != 0;
         std::ranges::copy(bytes.subspan(20, header.salt.size()), header.salt.begin());
         return header;
     }
@@ -107,19 +112,21 @@ struct PacketSeal::Hello {
     Nonce echo{};
     Nonce challenge{};
     bool lacks_aes = false;
+    bool has_subkeys = true;
 
     static constexpr std::size_t kBytes = 36;
 
     void write(std::span<std::byte> bytes) const {
         std::ranges::copy(echo, bytes.begin());
         std::ranges::copy(challenge, bytes.subspan(16).begin());
-        put(bytes, 32, std::uint32_t{lacks_aes ? 1U : 0U});
+        put(bytes, 32, std::uint32_t{(lacks_aes ? 1U : 0U) | (has_subkeys ? 2U : 0U)});
     }
     [[nodiscard]] static Hello read(std::span<const std::byte> bytes) {
         Hello hello;
         std::ranges::copy(bytes.first(16), hello.echo.begin());
         std::ranges::copy(bytes.subspan(16, 16), hello.challenge.begin());
         hello.lacks_aes = (get<std::uint32_t>(bytes, 32) & 1U) != 0;
+        hello.has_subkeys = (get<std::uint32_t>(bytes, 32) & 2U) != 0;
         return hello;
     }
 };
@@ -144,10 +151,11 @@ constexpr std::size_t kAssociatedBytes = kSealHeaderBytes + 5;
 
 PacketSeal::PacketSeal(const Config& config, std::vector<ClusterKey> keys, FramePool& pool,
                        RandomSource& random)
-    : config_{config.self, config.aes && available(Suite::kAes256Gcm)},
+    : config_{config.self, config.aes && available(Suite::kAes256Gcm), config.frames_per_key},
       pool_(pool),
       random_(random),
       aes_(config_.aes) {
+    TOTEM_CHECK(config_.frames_per_key != 0);
     random_.fill(salt_);
     set_keys(std::move(keys));
 }
@@ -161,7 +169,7 @@ void PacketSeal::set_nodes(std::span<const NodeId> nodes) {
             peers_.emplace(place)->node = node;
         }
     }
-    aes_ = all_have_aes();
+    choose_suites();
 }
 
 void PacketSeal::set_keys(std::vector<ClusterKey> keys) {
@@ -195,9 +203,10 @@ std::optional<std::size_t> PacketSeal::key_index(KeyId id) const {
     return static_cast<std::size_t>(found - keys_.begin());
 }
 
-// Whoever takes frames of ours has challenged us, and so has told us before whether it can do AES.
-bool PacketSeal::all_have_aes() const {
-    return config_.aes && std::ranges::none_of(peers_, &Peer::lacks_aes);
+// A node that accepts our frames has challenged us, and so has told us what it can do.
+void PacketSeal::choose_suites() {
+    aes_ = config_.aes && std::ranges::none_of(peers_, &Peer::lacks_aes);
+    subkeys_ = std::ranges::none_of(peers_, &Peer::lacks_subkeys);
 }
 
 // ---- sealing ----------------------------------------------------------------------------------
@@ -205,7 +214,11 @@ bool PacketSeal::all_have_aes() const {
 FrameRef PacketSeal::seal(LinkId link, NodeId to, std::span<const std::byte> head,
                           std::span<const std::byte> body) {
     Header header;
-    header.suite = aes_ ? Suite::kAes256Gcm : Suite::kChaCha20Poly1305;
+    const bool first_key = counter_ + 1 < config_.frames_per_key;
+    if (aes_ && (first_key || subkeys_)) {
+        header.suite = Suite::kAes256Gcm;
+        header.subkey = !first_key;
+    }
     return seal_with(header, link, to, head, body);
 }
 
@@ -224,7 +237,11 @@ FrameRef PacketSeal::seal_with(const Header& header, LinkId link, NodeId to,
     const std::span<std::byte> text = bytes.subspan(kSealHeaderBytes);
     copy_bytes(body, copy_bytes(head, text));
     const auto associated = associated_data(bytes, to, link);
-    own_key_.encrypt({full.suite, full.counter, associated}, text);
+    if (full.subkey) {
+        own_subkey_.derive(keys_.front(), config_.self, salt_,
+                           full.counter / config_.frames_per_key);
+    }
+    (full.subkey ? own_subkey_ : own_key_).encrypt({full.suite, full.counter, associated}, text);
     return frame;
 }
 
@@ -319,10 +336,7 @@ void PacketSeal::examine(const Arrival& at, FrameRef& frame, Opened& opened) {
         opened.verdict = Verdict::kReplayed;
         return;
     }
-    if (!proven) {
-        scratch_.derive(keys_[*key], header->sender, header->salt);
-    }
-    if (!authentic(*header, at.link, proven ? peer->keys.at(*key) : scratch_, frame.writable())) {
+    if (!authentic(*header, at.link, key_for(*header, *key, *peer), frame.writable())) {
         opened.verdict = Verdict::kForged;
         return;
     }
@@ -343,6 +357,17 @@ void PacketSeal::examine(const Arrival& at, FrameRef& frame, Opened& opened) {
         opened.verdict = Verdict::kUnproven;
         on_unproven(at, *peer, *header, opened);
     }
+}
+
+const SessionKey& PacketSeal::key_for(const Header& header, std::size_t key, Peer& peer) {
+    const bool proven = peer.proven && peer.salt == header.salt;
+    if (proven && !header.subkey) {
+        return peer.keys.at(key);
+    }
+    SessionKey& derived = proven ? peer.subkey : scratch_;
+    derived.derive(keys_[key], header.sender, header.salt,
+                   header.subkey ? header.counter / config_.frames_per_key : 0);
+    return derived;
 }
 
 void PacketSeal::report_foreign(const Arrival& at, Peer& peer, SealEvent::Kind kind,
@@ -370,7 +395,8 @@ void PacketSeal::on_hello(const Arrival& at, Peer& peer, const Header& header, c
     if (fresh) {
         peer.challenge.reset();
         peer.lacks_aes = hello.lacks_aes;
-        aes_ = all_have_aes();
+        peer.lacks_subkeys = !hello.has_subkeys;
+        choose_suites();
         prove(at.now, peer, header, opened);
     }
     if (hello.challenge == Nonce{}) {

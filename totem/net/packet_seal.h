@@ -6,6 +6,9 @@
 // Nonces. Each life of a node draws a 128-bit salt; key = KDF(cluster key, node, salt), nonce = a
 // counter from 1. No stored state can roll this back.
 //
+// Volume. AES-GCM wears a key out, so the counter also selects a subkey. While a peer cannot derive
+// subkeys, ChaCha20-Poly1305, which has no such limit, takes over from the first AES key.
+//
 // Freshness. A receiver takes frames of a session only after the session answered a random
 // challenge that this life of the receiver drew; then each counter once, above the counter of the
 // answer. So no frame that any life of any node ever took is taken again. The cost is one round
@@ -35,6 +38,7 @@ namespace totem::net {
 // A sealed frame: this header in clear, the frame encrypted, the tag.
 //   0 u16 magic "QS"   2 u8 version   3 u8 flags   4 u32 key id   8 u32 sender   12 u64 counter
 //   20 u8[16] session salt                                        (little-endian)
+// The top bit of the counter field is not part of the counter: it marks a frame under a subkey.
 inline constexpr std::size_t kSealHeaderBytes = 36;
 inline constexpr std::size_t kSealBytes = kSealHeaderBytes + kTagBytes;
 
@@ -88,6 +92,9 @@ class PacketSeal {
     struct Config {
         NodeId self = kNoNode;
         bool aes = true;  // use AES where processors compute it; off is for tests
+        // Frames under one AES key: at most 64 GiB, where libsodium allows about 350 GB. Part of
+        // the format, so only tests change it, and on all nodes alike.
+        std::uint64_t frames_per_key = std::uint64_t{1} << 20U;
     };
 
     // `keys` as for set_keys(). `pool` and `random` must outlive the seal.
@@ -166,8 +173,10 @@ class PacketSeal {
         NodeId node = kNoNode;
         bool proven = false;
         bool lacks_aes = false;
+        bool lacks_subkeys = false;
         SessionSalt salt{};
         std::array<SessionKey, kKeysMax> keys;
+        SessionKey subkey;  // the one that was needed last
         std::array<ReplayWindow, kLinks> windows;
         std::optional<Challenge> challenge;
         Reply reply;
@@ -185,7 +194,8 @@ class PacketSeal {
     [[nodiscard]] Peer* find(NodeId node);
     [[nodiscard]] std::optional<std::size_t> key_index(KeyId id) const;
     void derive_keys(Peer& peer);
-    [[nodiscard]] bool all_have_aes() const;
+    void choose_suites();
+    [[nodiscard]] const SessionKey& key_for(const Header& header, std::size_t key, Peer& peer);
     [[nodiscard]] FrameRef seal_with(const Header& header, LinkId link, NodeId to,
                                      std::span<const std::byte> head,
                                      std::span<const std::byte> body);
@@ -211,10 +221,12 @@ class PacketSeal {
     std::vector<ClusterKey> keys_;
     std::vector<Peer> peers_;  // ascending
     bool aes_ = false;         // sent with: we can, and nobody is known to lack it
+    bool subkeys_ = true;      // no peer is known to lack them
     Links copies_due_;         // links for which some peer may have an unsent reply
 
     SessionSalt salt_{};
     SessionKey own_key_;
+    SessionKey own_subkey_;
     std::uint64_t counter_ = 0;
     SessionKey scratch_;  // of sessions that are not proven
     std::array<std::uint64_t, kVerdicts> counts_{};

@@ -187,16 +187,23 @@ bool available(Suite suite) {
 
 SessionKey::SessionKey() : secret_(sizeof(Layout)) {}
 
-void SessionKey::derive(const ClusterKey& cluster, NodeId sender, const SessionSalt& salt) {
+void SessionKey::derive(const ClusterKey& cluster, NodeId sender, const SessionSalt& salt,
+                        std::uint64_t subkey) {
+    const std::tuple inputs{cluster.id(), sender, salt, subkey};
+    if (derived_from_ == inputs) {
+        return;
+    }
+    derived_from_ = inputs;
+    const auto subkey_bytes = nonce_of(subkey);
     const std::uint32_t id = totem::raw(sender);
     const std::array<std::byte, 4> sender_bytes{
         static_cast<std::byte>(id), static_cast<std::byte>(id >> 8U),
         static_cast<std::byte>(id >> 16U), static_cast<std::byte>(id >> 24U)};
     Layout& secret = layout(secret_.bytes());
-    const std::array<std::span<const std::byte>, 3> parts{text_bytes("session"), sender_bytes,
-                                                          salt};
+    const std::array<std::span<const std::byte>, 4> parts{text_bytes("session"), sender_bytes, salt,
+                                                          std::as_bytes(std::span(subkey_bytes))};
     std::array<unsigned char, 2 * kKeyBytes> both{};
-    hash(cluster.key_.bytes(), parts, both);
+    hash(cluster.key_.bytes(), std::span(parts).first(subkey == 0 ? 3 : 4), both);
     std::copy_n(both.begin(), kKeyBytes, secret.chacha.begin());
     std::copy_n(both.begin() + kKeyBytes, kKeyBytes, secret.aes.begin());
     sodium_memzero(both.data(), both.size());

@@ -9,10 +9,12 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 #include <sys/stat.h>
+#include <tuple>
 
 #include "totem/core/result.h"
 #include "totem/core/types.h"
@@ -89,8 +91,10 @@ class SessionKey {
   public:
     SessionKey();
 
-    // Becomes the key of that session; allocates nothing.
-    void derive(const ClusterKey& cluster, NodeId sender, const SessionSalt& salt);
+    // Becomes a subkey of that session; subkey 0 is the session key itself. Allocates nothing, and
+    // costs next to nothing when it is that key already.
+    void derive(const ClusterKey& cluster, NodeId sender, const SessionSalt& salt,
+                std::uint64_t subkey = 0);
 
     // `counter` is the nonce: never twice with one session. `associated` is authenticated, not
     // hidden.
@@ -107,6 +111,7 @@ class SessionKey {
 
   private:
     SecretBytes secret_;  // ChaCha key, then the AES key schedule; see Layout
+    std::optional<std::tuple<KeyId, NodeId, SessionSalt, std::uint64_t>> derived_from_;
 };
 
 }  // namespace totem::net
