@@ -357,8 +357,8 @@ LogLine to_line(const net::SealEvent& event) {
             return {
                 Severity::kWarning, "TOTEM",
                 fmt::format("Frames from the address of node {} are sealed with a key that this "
-                            "node has not got: dropped. Another key file, or a change of the key "
-                            "that is not done",
+                            "node does not have: dropped. That node has another key file or "
+                            "another cluster_name, or a key change is not finished",
                             node)};
         case net::SealEvent::Kind::kNotSealed:
             return {
