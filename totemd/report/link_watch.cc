@@ -13,12 +13,13 @@ LinkWatch::LinkWatch(boost::asio::io_context& io, const net::Networks& link, Tel
 
 void LinkWatch::start() {
     timer_.expires_after(kEvery);
-    timer_.async_wait([this](const boost::system::error_code& error) {
-        if (!error) {
-            look(std::chrono::steady_clock::now(), link_.stats());
-            start();
-        }
-    });
+    timer_.async_wait(
+        [this, alive = std::weak_ptr(alive_)](const boost::system::error_code& error) {
+            if (!error && !alive.expired()) {
+                look(std::chrono::steady_clock::now(), link_.stats());
+                start();
+            }
+        });
 }
 
 void LinkWatch::look(std::chrono::steady_clock::time_point now, const net::LinkStats& stats) {

@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 
 #include <boost/asio/io_context.hpp>
@@ -34,6 +35,8 @@ class LinkWatch {
     const net::Networks& link_;
     const Tell tell_;
     boost::asio::steady_timer timer_;
+    // A timer that has already expired still runs its handler after it is destroyed.
+    std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
     std::uint64_t unlisted_ = 0;  // as LinkStats had them at the last look
     std::uint64_t errors_ = 0;
     std::uint64_t full_ = 0;
