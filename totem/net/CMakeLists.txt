@@ -3,6 +3,6 @@ quorate_shell(totem_seal
     file_descriptor.cc packet_seal.cc seal_key.cc
     DEPENDS totem_core PkgConfig::SODIUM)
 quorate_shell(totem_net
-    address.cc interface_watch.cc networks.cc peer_table.cc ready_set.cc receive_batch.cc send_queue.cc
-    udp_link.cc udp_socket.cc
+    address.cc interface_watch.cc link_sockets.cc networks.cc peer_table.cc ready_set.cc
+    receive_batch.cc send_queue.cc udp_link.cc udp_socket.cc
     DEPENDS totem_seal totem_core Boost::headers Threads::Threads)

@@ -71,6 +71,10 @@ InterfaceWatch::State InterfaceWatch::open(Options options, std::chrono::millise
     options_ = std::move(options);
     tell_ = std::move(tell);
     period_ = period;
+    std::array<char, IF_NAMESIZE> name{};
+    if (options_.local.scope != 0 && if_indextoname(options_.local.scope, name.data()) != nullptr) {
+        scope_name_ = name.data();
+    }
     wakeup_ = FileDescriptor(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
     listen();
     look_again_ = true;
@@ -126,6 +130,9 @@ InterfaceWatch::State InterfaceWatch::look() {
     if (!changed() && state_.up) {
         return state_;
     }
+    if (const unsigned scope = scope_name_.empty() ? 0 : if_nametoindex(scope_name_.c_str())) {
+        options_.local.scope = scope;
+    }
     const auto found = interface_of(options_.local);
     if (!found) {
         look_again_ = true;
@@ -133,11 +140,10 @@ InterfaceWatch::State InterfaceWatch::look() {
     }
     if (!found->up) {
         state_ = {};
-    } else if (!state_.up || found->index != found_.index) {
+    } else if (!state_.up || found->index != state_.index) {
         const int error = use(found->index);
-        state_ = {error == 0, error};
+        state_ = {error == 0, error, found->index};
     }
-    found_ = *found;
     return state_;
 }
 

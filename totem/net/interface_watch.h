@@ -14,6 +14,7 @@
 #include <functional>
 #include <mutex>
 #include <optional>
+#include <string>
 #include <thread>
 
 #include "totem/net/address.h"
@@ -39,6 +40,7 @@ class InterfaceWatch {
         bool up = false;
         // errno: the interface is up, but multicast cannot be set up on it, so the link is not.
         int multicast_error = 0;
+        unsigned index = 0;  // of the interface while it is up, else 0
 
         friend bool operator==(const State&, const State&) = default;
     };
@@ -75,7 +77,7 @@ class InterfaceWatch {
     Tell tell_;
     FileDescriptor announcements_;  // not valid: the kernel refuses them, so it is always asked
     bool look_again_ = false;       // what was announced could not be looked at
-    InterfaceState found_;
+    std::string scope_name_;        // the interface of a link-local address, whose index may change
     State state_;
     unsigned joined_ = 0;  // the interface of the multicast membership
 

@@ -16,6 +16,14 @@ constexpr std::byte kFirstLinkLayerType{64};
     return entry->address.without_scope();
 }
 
+// The interface that the node list names for a peer is one of the peer's host.
+[[nodiscard]] IpAddress on_link_of(const IpAddress& local, IpAddress address) {
+    if (address.is_link_local_v6() && local.scope != 0) {
+        address.scope = local.scope;
+    }
+    return address;
+}
+
 }  // namespace
 
 Claim Claim::of(std::span<const std::byte> frame) {
@@ -40,23 +48,20 @@ void PeerTable::assign(std::span<const Peer> peers, const Peer& self, std::uint1
     const std::vector<Entry> before = std::exchange(entries_, {});
     self_ = self.node;
     port_ = port;
+    destinations_.clear();
     for (const Peer& peer : peers) {
         const bool configured = !peer.address.empty();
         if (peer.node == self_ || (configured && peer.address.family != self.address.family)) {
             continue;
         }
-        IpAddress address = peer.address;
-        if (address.scope == 0 && address.is_link_local_v6()) {
-            address.scope = self.address.scope;
-        }
-        entries_.push_back({peer.node, address, configured, {}, {}});
+        entries_.push_back({peer.node, on_link_of(self.address, peer.address), configured, {}, {}});
     }
     learns_ = !std::ranges::all_of(entries_, &Entry::configured);
     index_addresses();
     for (const Entry& old : before) {
         Entry* entry = learnable(old.node);
         if (entry != nullptr && !old.configured && at(old.address) == nullptr) {
-            entry->address = old.address;
+            entry->address = on_link_of(self.address, old.address);
         }
     }
     index_addresses();
@@ -68,7 +73,7 @@ void PeerTable::index_addresses() {
     destinations_.resize(entries_.size());
     by_address_.clear();
     for (std::size_t i = 0; i < entries_.size(); ++i) {
-        destinations_[i] = to_socket_address(entries_[i].address, port_);
+        destinations_[i].address = to_socket_address(entries_[i].address, port_);
         if (!entries_[i].address.empty()) {
             by_address_.push_back(&entries_[i]);
         }
@@ -115,9 +120,9 @@ std::optional<IpAddress> PeerTable::address_of(NodeId node) const {
     return entries_[*index].address;
 }
 
-std::span<const SocketAddress> PeerTable::destination(NodeId node) const {
+std::span<Destination> PeerTable::destination(NodeId node) {
     const auto index = index_of(node);
-    return index ? destinations().subspan(*index, 1) : std::span<const SocketAddress>();
+    return index ? destinations().subspan(*index, 1) : std::span<Destination>();
 }
 
 // A node that is not in the list could be agreed upon but not sent a token, and two nodes with one

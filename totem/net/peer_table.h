@@ -12,7 +12,7 @@
 
 #include "totem/core/types.h"
 #include "totem/net/address.h"
-#include "totem/net/udp_socket.h"
+#include "totem/net/send_queue.h"
 
 namespace totem::net {
 
@@ -64,10 +64,10 @@ class PeerTable {
     void learn(Entry& entry, const IpAddress& source);
 
     [[nodiscard]] std::optional<IpAddress> address_of(NodeId node) const;
-    // Where to send: one element for each node, of size 0 while its address is not known.
-    [[nodiscard]] std::span<const SocketAddress> destinations() const { return destinations_; }
+    // Where to send: one element for each node, also while its address is not known.
+    [[nodiscard]] std::span<Destination> destinations() { return destinations_; }
     // Empty for a node that is not in the table.
-    [[nodiscard]] std::span<const SocketAddress> destination(NodeId node) const;
+    [[nodiscard]] std::span<Destination> destination(NodeId node);
 
     // Whether an unsealed frame from the address of `source` may name the node that it names. An
     // introduction under another id makes `source` suspect for the time `posing`.
@@ -80,9 +80,9 @@ class PeerTable {
     NodeId self_ = kNoNode;
     std::uint16_t port_ = 0;
     bool learns_ = false;
-    std::vector<Entry> entries_;               // in the order of the node list
-    std::vector<SocketAddress> destinations_;  // parallel to entries_
-    std::vector<Entry*> by_address_;           // the entries that have an address, sorted by it
+    std::vector<Entry> entries_;             // in the order of the node list
+    std::vector<Destination> destinations_;  // parallel to entries_
+    std::vector<Entry*> by_address_;         // the entries that have an address, sorted by it
 };
 
 }  // namespace totem::net

@@ -1,7 +1,6 @@
 #include "totem/net/udp_link.h"
 
 #include <algorithm>
-#include <cstring>
 #include <optional>
 #include <utility>
 
@@ -10,6 +9,7 @@
 
 #include "totem/core/check.h"
 #include "totem/net/interface_watch.h"
+#include "totem/net/link_sockets.h"
 #include "totem/net/receive_batch.h"
 #include "totem/net/send_queue.h"
 #include "totem/net/udp_socket.h"
@@ -29,8 +29,6 @@ constexpr std::byte kCommitToken{4};
     return bytes.size() > kTypeOffset &&
            (bytes[kTypeOffset] == kOrfToken || bytes[kTypeOffset] == kCommitToken);
 }
-
-constexpr IpAddress kBroadcast{IpAddress::Family::kV4, {255, 255, 255, 255}, 0};
 
 }  // namespace
 
@@ -77,11 +75,9 @@ class UdpLink::Impl : public Readable, public std::enable_shared_from_this<UdpLi
         Impl& link;
     };
 
-    [[nodiscard]] Result<Opened, LinkError> open_unicast();
-    [[nodiscard]] Result<Opened, LinkError> open_multicast();
-    [[nodiscard]] Result<FileDescriptor, LinkError> bound(const IpAddress& address,
-                                                          std::uint16_t port, bool broadcast) const;
-    [[nodiscard]] bool drain(const FileDescriptor& socket, int rounds);
+    void attach(LinkSockets sockets);
+    void detach();
+    [[nodiscard]] bool drain(int socket, int rounds);
     void accept(std::size_t i);
     [[nodiscard]] PeerTable::Entry* claimant(const Origin& origin, NodeId named);
     void learn(Origin& origin, bool fresh);
@@ -91,10 +87,9 @@ class UdpLink::Impl : public Readable, public std::enable_shared_from_this<UdpLi
     [[nodiscard]] bool unseal(Received& received, Origin origin);
     void reply(PacketSeal::Opened& opened, const Origin& origin);
     void hand_over();
-    void watch_interface();
     void on_interface(const InterfaceWatch::State& state);
-    [[nodiscard]] std::span<const SocketAddress> targets(NodeId to) const;
-    [[nodiscard]] int sending_fd() { return sender_.valid() ? sender_.get() : unicast_.get(); }
+    void apply(const InterfaceWatch::State& state);
+    [[nodiscard]] std::span<Destination> targets(NodeId to);
     [[nodiscard]] bool multicasts() const { return config_.transport == Transport::kUdp; }
 
     LinkConfig config_;
@@ -104,138 +99,109 @@ class UdpLink::Impl : public Readable, public std::enable_shared_from_this<UdpLi
     ReadySet& ready_;
     Multicasts multicasts_{*this};
     std::uint64_t multicast_read_ = 0;  // the ready set's round
-    FileDescriptor unicast_;            // udpu: everything; udp: tokens
-    FileDescriptor multicast_;          // udp
-    FileDescriptor sender_;             // udp: port - 1
-    InterfaceWatch watch_;
+    LinkSockets sockets_;
+    std::optional<InterfaceWatch> watch_;  // of sockets_
+    std::uint64_t attachments_ = 0;        // tells the reports of earlier watches apart
+    unsigned interface_ = 0;
     bool up_ = false;
 
     PeerTable peers_;
-    SocketAddress group_;
+    Destination group_;
 
     ReceiveBatch batch_;
     std::vector<Received> frames_;  // of the batch in hand: everything else, then tokens
     std::vector<Received> tokens_;
     bool receiving_ = false;
-    SendQueue queue_;
+    SendQueue queue_{[this] { return sockets_.open_extra_sender(interface_); }};
     LinkStats stats_;
 };
 
 // ---- opening and closing ----------------------------------------------------------------------
 
-Result<FileDescriptor, LinkError> UdpLink::Impl::bound(const IpAddress& address, std::uint16_t port,
-                                                       bool broadcast) const {
-    Result<FileDescriptor, SocketError> socket =
-        open_socket(address, port, {.reuse_address = multicasts(), .broadcast = broadcast});
-    if (socket) {
-        return std::move(socket).value();
-    }
-    const SocketError& error = socket.error();
-    return Unexpected{LinkError{"link " + std::to_string(static_cast<unsigned>(config_.link)) +
-                                    ": cannot open UDP socket " + address.to_string() + " port " +
-                                    std::to_string(port) + ": " + error.call + ": " +
-                                    std::strerror(error.code),  // NOLINT(concurrency-mt-unsafe)
-                                error.code}};
-}
-
-Result<UdpLink::Opened, LinkError> UdpLink::Impl::open_unicast() {
-    Result<FileDescriptor, LinkError> socket = bound(config_.local, config_.port, false);
-    if (!socket) {
-        return Unexpected{socket.error()};
-    }
-    unicast_ = std::move(socket).value();
-    return Opened{};
-}
-
-Result<UdpLink::Opened, LinkError> UdpLink::Impl::open_multicast() {
-    const IpAddress group = config_.broadcast ? kBroadcast : config_.group;
-    if (group.family != config_.local.family || (!config_.broadcast && !group.is_multicast())) {
-        return Unexpected{LinkError{"link " + std::to_string(static_cast<unsigned>(config_.link)) +
-                                        ": " + group.to_string() + " is no multicast address for " +
-                                        config_.local.to_string(),
-                                    EINVAL}};
-    }
-    Result<FileDescriptor, LinkError> receiver = bound(group, config_.port, config_.broadcast);
-    if (!receiver) {
-        return Unexpected{receiver.error()};
-    }
-    // Until the watch has found the interface, frames of other links must stay out.
-    static_cast<void>(receive_only_on(receiver.value().get(), group, 0));
-    const auto sending_port = static_cast<std::uint16_t>(config_.port - 1);
-    Result<FileDescriptor, LinkError> sender =
-        bound(config_.local, sending_port, config_.broadcast);
-    if (!sender) {
-        return Unexpected{sender.error()};
-    }
-    config_.group = group;
-    group_ = to_socket_address(group, config_.port);
-    multicast_ = std::move(receiver).value();
-    sender_ = std::move(sender.value());
-    return Opened{};
-}
-
 Result<UdpLink::Opened, LinkError> UdpLink::Impl::open(const LinkConfig& config,
                                                        LinkListener& listener, PacketSeal* seal) {
-    TOTEM_CHECK(listener_ == nullptr && !unicast_.valid());
+    TOTEM_CHECK(listener_ == nullptr);
+    Result<LinkSockets, LinkError> sockets = LinkSockets::open(config);
+    if (!sockets) {
+        return Unexpected{sockets.error()};
+    }
     config_ = config;
-    if (config.local.empty() || config.port < 2) {
-        return Unexpected{LinkError{"link without a local address or port", EINVAL}};
-    }
-    Result<Opened, LinkError> opened = open_unicast();
-    if (opened && multicasts()) {
-        opened = open_multicast();
-    }
-    if (!opened) {
-        unicast_ = FileDescriptor();
-        return opened;
-    }
     listener_ = &listener;
     seal_ = seal;
-    reconfigure(config);
-    watch_interface();
-    ready_.add(unicast_.get(), *this);
-    if (multicasts()) {
-        ready_.add(multicast_.get(), multicasts_);
-    }
+    attach(std::move(sockets).value());
     return Opened{};
 }
 
 void UdpLink::Impl::close() {
     listener_ = nullptr;
-    watch_.close();
     up_ = false;
-    for (FileDescriptor* socket : {&unicast_, &multicast_}) {
-        if (socket->valid()) {
-            ready_.remove(socket->get());
-            *socket = FileDescriptor();
+    detach();
+    batch_.release();
+}
+
+void UdpLink::Impl::attach(LinkSockets sockets) {
+    sockets_ = std::move(sockets);
+    config_.local = sockets_.local();
+    group_.address = to_socket_address(sockets_.group(), config_.port);
+    peers_.assign(config_.peers, {config_.self, config_.local}, config_.port);
+    const auto tell = [this, attachment = ++attachments_](const InterfaceWatch::State& state) {
+        boost::asio::post(io_, [self = shared_from_this(), attachment, state] {
+            if (self->listener_ != nullptr && self->attachments_ == attachment) {
+                self->on_interface(state);
+            }
+        });
+    };
+    apply(watch_.emplace().open(
+        {config_.local, sockets_.multicast_sockets(), config_.on_thread_start}, config_.downcheck,
+        tell));
+    ready_.add(sockets_.unicast(), *this);
+    if (multicasts()) {
+        ready_.add(sockets_.multicast(), multicasts_);
+    }
+}
+
+void UdpLink::Impl::detach() {
+    watch_.reset();
+    queue_.clear();
+    for (const int socket : {sockets_.unicast(), sockets_.multicast()}) {
+        if (socket >= 0) {
+            ready_.remove(socket);
         }
     }
-    sender_ = FileDescriptor();
-    batch_.release();
-    queue_.clear();
+    sockets_ = {};
+    group_ = {};
+    for (Destination& destination : peers_.destinations()) {
+        destination = {};
+    }
 }
 
 // ---- the interface ----------------------------------------------------------------------------
 
-void UdpLink::Impl::watch_interface() {
-    InterfaceWatch::Options options{config_.local, std::nullopt, config_.on_thread_start};
-    if (multicasts()) {
-        options.multicast = {sender_.get(), multicast_.get(), config_.group, config_.ttl};
+void UdpLink::Impl::apply(const InterfaceWatch::State& state) {
+    up_ = state.up;
+    stats_.multicast_error = state.multicast_error;
+    if (state.index != 0 && std::exchange(interface_, state.index) != state.index) {
+        group_ = {group_.address, {}, 0};  // its own socket multicasts on the old interface
     }
-    const auto tell = [this](const InterfaceWatch::State& state) {
-        boost::asio::post(io_, [self = shared_from_this(), state] { self->on_interface(state); });
-    };
-    const auto now = watch_.open(std::move(options), config_.downcheck, tell);
-    up_ = now.up;
-    stats_.multicast_error = now.multicast_error;
 }
 
 void UdpLink::Impl::on_interface(const InterfaceWatch::State& state) {
-    if (listener_ == nullptr) {
-        return;
+    const bool was_up = up_;
+    apply(state);
+    // A socket with a link-local address belongs to one interface, and that was made anew.
+    if (config_.local.scope != 0 && state.index != 0 && state.index != config_.local.scope) {
+        LinkConfig moved = config_;
+        moved.local.scope = state.index;
+        if (Result<LinkSockets, LinkError> sockets = LinkSockets::open(moved)) {
+            detach();
+            attach(std::move(sockets).value());
+        } else {
+            up_ = false;
+            stats_.last_send_error = sockets.error().code;
+            ++stats_.send_errors;
+        }
     }
-    stats_.multicast_error = state.multicast_error;
-    if (std::exchange(up_, state.up) != state.up) {
+    if (up_ != was_up) {
         listener_->on_link_change(config_.link, up_);
     }
 }
@@ -248,10 +214,10 @@ bool UdpLink::Impl::receive(bool tokens) {
         return false;
     }
     receiving_ = true;
-    bool more = tokens && drain(unicast_, 1);
+    bool more = tokens && drain(sockets_.unicast(), 1);
     // What was multicast before a token was passed lies in the other socket, and surely does once
     // the token has been read (totem.md 9).
-    more = (multicasts() && drain(multicast_, kMulticastRounds)) || more;
+    more = (multicasts() && drain(sockets_.multicast(), kMulticastRounds)) || more;
     multicast_read_ = ready_.round();
     if (seal_ != nullptr) {
         flush();  // answers of the seal
@@ -262,11 +228,11 @@ bool UdpLink::Impl::receive(bool tokens) {
 }
 
 // True: it ended with a full batch.
-bool UdpLink::Impl::drain(const FileDescriptor& socket, int rounds) {
+bool UdpLink::Impl::drain(int socket, int rounds) {
     std::size_t count = ReceiveBatch::kDatagramsMax;
     for (; rounds > 0 && count == ReceiveBatch::kDatagramsMax && listener_ != nullptr; --rounds) {
         int error = 0;
-        count = batch_.receive(socket.get(), error);
+        count = batch_.receive(socket, error);
         stats_.receive_errors += error != 0 ? 1 : 0;
         for (std::size_t i = 0; i < count && listener_ != nullptr; ++i) {
             accept(i);
@@ -393,7 +359,7 @@ void UdpLink::Impl::reply(PacketSeal::Opened& opened, const Origin& origin) {
         queue_.add({}, std::move(opened.reply), targets(opened.sender));
         return;
     }
-    const SocketAddress source = to_socket_address(origin.address, config_.port);
+    Destination source{to_socket_address(origin.address, config_.port), {}, 0};
     queue_.add({}, std::move(opened.reply), std::span(&source, 1));
     flush();
 }
@@ -412,7 +378,7 @@ void UdpLink::Impl::hand_over() {
 
 // ---- sending ----------------------------------------------------------------------------------
 
-std::span<const SocketAddress> UdpLink::Impl::targets(NodeId to) const {
+std::span<Destination> UdpLink::Impl::targets(NodeId to) {
     if (to != kNoNode) {
         return peers_.destination(to);
     }
@@ -423,7 +389,7 @@ void UdpLink::Impl::queue(const Datagram& datagram) {
     if (listener_ == nullptr) {
         return;
     }
-    const std::span<const SocketAddress> to = targets(datagram.to);
+    const std::span<Destination> to = targets(datagram.to);
     if (to.empty()) {
         stats_.no_address +=
             datagram.to == kNoNode ? 0 : 1;  // a node list of one has nobody to tell
@@ -453,7 +419,7 @@ void UdpLink::Impl::flush() {
     if (queue_.empty()) {
         return;
     }
-    const SendQueue::Outcome outcome = queue_.send(sending_fd());
+    const SendQueue::Outcome outcome = queue_.send(sockets_.sender());
     stats_.frames_sent += outcome.sent;
     stats_.send_full += outcome.full;
     stats_.send_errors += outcome.failed;
@@ -466,7 +432,11 @@ void UdpLink::Impl::flush() {
 void UdpLink::Impl::reconfigure(const LinkConfig& config) {
     flush();  // the queue points into the old list
     config_.block_unlisted_ips = config.block_unlisted_ips;
-    watch_.set_period(config.downcheck);
+    config_.downcheck = config.downcheck;
+    config_.peers = config.peers;
+    if (watch_) {
+        watch_->set_period(config.downcheck);
+    }
     peers_.assign(config.peers, {config_.self, config_.local}, config_.port);
 }
 

@@ -78,6 +78,9 @@ void raise_buffers(int fd) {
     }
     static_cast<void>(set_option(fd, SOL_SOCKET, SO_PRIORITY, kPriority));
     raise_buffers(fd);
+    if (options.send_only) {
+        static_cast<void>(set_option(fd, SOL_SOCKET, SO_RCVBUF, 0));
+    }
     return nullptr;
 }
 

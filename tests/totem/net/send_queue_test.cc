@@ -13,9 +13,9 @@
 namespace {
 
 using totem::FramePool;
+using totem::net::Destination;
 using totem::net::FileDescriptor;
 using totem::net::SendQueue;
-using totem::net::SocketAddress;
 using totem::net::test::ip;
 
 // One socket that is reached under two addresses, so that it sees the order among both.
@@ -29,10 +29,10 @@ class Order : public testing::Test {
         socklen_t size = sizeof bound;
         ASSERT_EQ(::getsockname(receiver.get(), reinterpret_cast<sockaddr*>(&bound), &size), 0);
         const std::uint16_t port = ntohs(bound.sin_port);
-        addresses = {totem::net::to_socket_address(ip("127.0.0.1"), port),
-                     totem::net::to_socket_address(ip("127.0.0.2"), port)};
+        addresses[0].address = totem::net::to_socket_address(ip("127.0.0.1"), port);
+        addresses[1].address = totem::net::to_socket_address(ip("127.0.0.2"), port);
     }
-    void add(const std::string& text, std::span<const SocketAddress> targets) {
+    void add(const std::string& text, std::span<Destination> targets) {
         queue.add({}, pool.copy(std::as_bytes(std::span(text))), targets);
     }
     // What arrived, in that order.
@@ -46,9 +46,9 @@ class Order : public testing::Test {
     }
 
     FramePool pool;
-    SendQueue queue;
+    SendQueue queue{[] { return FileDescriptor(); }};
     FileDescriptor receiver;
-    std::array<SocketAddress, 2> addresses;
+    std::array<Destination, 2> addresses;
 
   private:
     std::string receive() {
@@ -71,6 +71,17 @@ TEST_F(Order, AHastenedDestinationComesFirst) {
     add("token", std::span(addresses).last(1));
     queue.hasten(addresses.back());
     EXPECT_EQ(sent(), "a b token a b ");
+}
+
+TEST_F(Order, ADivertedDestinationComesLastAndReturnsWhenItsSocketIsEmpty) {
+    addresses[0].own_socket = totem::net::open_socket(ip("127.0.0.1"), 0, {}).value();
+    addresses[0].diverted = 3;
+    add("a", addresses);
+    add("b", addresses);
+    EXPECT_EQ(sent(), "a b a b ");
+    add("a", addresses);
+    add("b", addresses);
+    EXPECT_EQ(sent(), "a a b b ");
 }
 
 TEST_F(Order, HasteEndsWithTheFlush) {

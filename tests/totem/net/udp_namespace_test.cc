@@ -143,6 +143,29 @@ class TwoHosts : public ::testing::Test {
         EXPECT_FALSE(other_one.got("probe"));
         ASSERT_TRUE(run("ip link del second"));
     }
+    // 62 of 64 nodes are off. Datagrams that wait for their hardware addresses are charged to the
+    // socket; the queue for each is made long enough to fill even a privileged process's buffer.
+    void expect_no_loss_beside_absent_peers(LinkConfig many) {
+        ASSERT_TRUE(Cable::instance().add_second("10.82.0."));
+        ASSERT_TRUE(run("echo 1000000 > /proc/sys/net/ipv4/neigh/second/unres_qlen_bytes"));
+        for (std::uint32_t n = 3; n <= 64; ++n) {
+            many.peers.push_back({NodeId{n}, ip("10.82.0." + std::to_string(n))});
+        }
+        open(many);
+        exchange();
+        for (int round = 0; round < 600 && !HasFailure(); ++round) {
+            two_.received.clear();
+            for (std::uint32_t n = 3; n <= 64; ++n) {
+                one_.send(NodeId{n}, Type::kLinkLayer, std::string(1400, 'x'));
+            }
+            one_.send(totem::kNoNode, Type::kMulticast, "data");
+            one_.send(kTwo, Type::kToken, "token");
+            one_.link.flush();
+            EXPECT_TRUE(run_until(io_, [&] { return two_.got("data") && two_.got("token"); }));
+        }
+        EXPECT_EQ(one_.link.stats().send_full, 0U);
+        ASSERT_TRUE(run("ip link del second"));
+    }
     // A new cable does not carry IPv6 multicast at once: probes go out until both have been heard.
     void settle() {
         ASSERT_TRUE(run_until(io_, [&] {
@@ -208,6 +231,43 @@ TEST_F(TwoHosts, TwoNetworksThatBroadcastStayApart) {
     LinkConfig broadcast = config(Transport::kUdp, "10.80.0.", "");
     broadcast.broadcast = true;
     expect_networks_apart(broadcast, "10.82.0.");
+}
+
+TEST_F(TwoHosts, AGroupOfLinkLocalScope) {
+    expect_networks_apart(config(Transport::kUdp, "fd80::", "ff02::77"), "fd82::");
+    exchange();
+}
+
+// The node list names an interface of the peer's host, which means nothing on this one.
+TEST_F(TwoHosts, LinkLocalAddressesFollowAnInterfaceThatIsMadeAnew) {
+    ASSERT_TRUE(Cable::instance().add_second("fe80::"));
+    LinkConfig local = config(Transport::kUdp, "fe80::", "ff02::77");
+    open(local, two_);
+    local.peers = {{kOne, ip("fe80::1%second")}, {kTwo, ip("fe80::2%lo")}};
+    open(local, one_);
+    exchange();
+    ASSERT_TRUE(run("ip link del second"));
+    ASSERT_TRUE(run_until(io_, [&] { return !one_.link.up(); }));
+    two_.link.close();  // it would open its sockets again on the host that this thread is on
+    ASSERT_TRUE(Cable::instance().add_second("fe80::"));
+    ASSERT_TRUE(run_until(io_, [&] { return one_.link.up(); }));
+    Host again(io_, kTwo);
+    open(config(Transport::kUdp, "fe80::", "ff02::77"), again);
+    EXPECT_TRUE(run_until(io_, [&] {
+        one_.send(kTwo, Type::kToken, "forth");
+        again.send(totem::kNoNode, Type::kMulticast, "back");
+        one_.link.flush(), again.link.flush();
+        return again.got("forth") && one_.got("back");
+    }));
+    ASSERT_TRUE(run("ip link del second"));
+}
+
+TEST_F(TwoHosts, AbsentPeersCostTheOthersNoDatagram) {
+    expect_no_loss_beside_absent_peers(config(Transport::kUdpu, "10.82.0.", ""));
+}
+
+TEST_F(TwoHosts, AbsentPeersCostTheOthersNoMulticast) {
+    expect_no_loss_beside_absent_peers(config(Transport::kUdp, "10.82.0.", "239.192.13.217"));
 }
 
 TEST_F(TwoHosts, DatagramPerPeerOverIpv6) {

@@ -1,0 +1,108 @@
+#include "totem/net/link_sockets.h"
+
+#include <cerrno>
+#include <string>
+#include <system_error>
+#include <utility>
+
+#include "totem/net/interface_watch.h"
+
+namespace totem::net {
+
+namespace {
+
+constexpr IpAddress kBroadcast{IpAddress::Family::kV4, {255, 255, 255, 255}, 0};
+constexpr IpAddress kAnyV6{IpAddress::Family::kV6, {}, 0};
+
+// A socket that is bound to such a group is tied to one interface for good.
+[[nodiscard]] bool has_link_scope(const IpAddress& group) {
+    return group.family == IpAddress::Family::kV6 && (group.bytes[1] & 0x0FU) <= 2;
+}
+
+}  // namespace
+
+Result<LinkSockets, LinkError> LinkSockets::open(const LinkConfig& config) {
+    if (config.local.empty() || config.port < 2) {
+        return Unexpected{LinkError{"link without a local address or port", EINVAL}};
+    }
+    LinkSockets sockets;
+    sockets.link_ = config.link;
+    IpAddress& local = sockets.local_;
+    local = config.local.is_link_local_v6() ? config.local : config.local.without_scope();
+    if (local.is_link_local_v6() && local.scope == 0) {
+        local.scope = interface_of(local).value_or(InterfaceState{}).index;
+        if (local.scope == 0) {
+            const std::string text = local.to_string();
+            return Unexpected{sockets.error("no interface has the link-local address " + text +
+                                                "; name one, as in " + text + "%eth0",
+                                            EADDRNOTAVAIL)};
+        }
+    }
+    const bool udp = config.transport == Transport::kUdp;
+    sockets.options_.reuse_address = udp;
+    std::optional<LinkError> failed = sockets.bind(sockets.unicast_, local, config.port);
+    if (!failed && udp) {
+        failed = sockets.open_multicast(config);
+    }
+    if (failed) {
+        return Unexpected{*std::move(failed)};
+    }
+    return sockets;
+}
+
+std::optional<LinkError> LinkSockets::open_multicast(const LinkConfig& config) {
+    // The interface is always that of the local address, whatever scope the group names.
+    group_ = config.broadcast ? kBroadcast : config.group.without_scope();
+    if (group_.family != local_.family || (!config.broadcast && !group_.is_multicast())) {
+        return error(group_.to_string() + " is no multicast address for " + local_.to_string(),
+                     EINVAL);
+    }
+    ttl_ = config.ttl;
+    options_.broadcast = config.broadcast;
+    sending_port_ = static_cast<std::uint16_t>(config.port - 1);
+    if (auto failed = bind(multicast_, has_link_scope(group_) ? kAnyV6 : group_, config.port)) {
+        return failed;
+    }
+    // Keeps frames of other links out until the interface is known. The interface watch repeats
+    // this call, and reports its failure.
+    static_cast<void>(receive_only_on(multicast_.get(), group_, 0));
+    return bind(sender_, local_, sending_port_);
+}
+
+std::optional<LinkError> LinkSockets::bind(FileDescriptor& socket, const IpAddress& address,
+                                           std::uint16_t port) const {
+    Result<FileDescriptor, SocketError> opened = open_socket(address, port, options_);
+    if (opened) {
+        socket = std::move(opened).value();
+        return std::nullopt;
+    }
+    const SocketError& failed = opened.error();
+    return error("cannot open UDP socket " + address.to_string() + " port " + std::to_string(port) +
+                     ": " + failed.call + ": " + std::generic_category().message(failed.code),
+                 failed.code);
+}
+
+LinkError LinkSockets::error(const std::string& text, int code) const {
+    return {"link " + std::to_string(static_cast<unsigned>(link_)) + ": " + text, code};
+}
+
+std::optional<MulticastSockets> LinkSockets::multicast_sockets() const {
+    if (group_.empty()) {
+        return std::nullopt;
+    }
+    return MulticastSockets{sender_.get(), multicast_.get(), group_, ttl_};
+}
+
+FileDescriptor LinkSockets::open_extra_sender(unsigned interface_index) const {
+    BindOptions options = options_;
+    options.send_only = true;
+    Result<FileDescriptor, SocketError> opened = open_socket(local_, sending_port_, options);
+    if (!opened ||
+        (group_.is_multicast() &&
+         set_multicast_out(opened.value().get(), {local_, interface_index, ttl_}) != 0)) {
+        return {};
+    }
+    return std::move(opened).value();
+}
+
+}  // namespace totem::net
