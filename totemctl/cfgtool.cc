@@ -150,6 +150,28 @@ corosync_cfg_node_status_v1 status_of(const Cfg& cfg, std::uint32_t node) {
     return status;
 }
 
+void read_paths(Links& links) {
+    Map stats;
+    if (const cs_error_t error = stats.open(CMAP_MAP_STATS); error != CS_OK) {
+        complain(
+            std::string{"Could not read the statistics, so the health of paths is not shown: "} +
+            ::cs_strerror(error));
+        return;
+    }
+    const StatsLookup lookup = [&stats](const std::string& key) {
+        MapValue value;
+        return stats.get(key, value) == CS_OK ? std::optional(value) : std::nullopt;
+    };
+    for (const auto& node : links.nodes) {
+        for (std::size_t link = 0; link < CFG_MAX_LINKS; ++link) {
+            const bool enabled = node.link_status[link].enabled != 0;
+            if (auto path = enabled ? read_path(lookup, node.nodeid, link) : std::nullopt) {
+                links.paths.emplace(std::pair(node.nodeid, link), std::move(*path));
+            }
+        }
+    }
+}
+
 int show_links(const Cfg& cfg, const Wish& wish) {
     Map map;
     if (const cs_error_t error = map.open(); error != CS_OK) {
@@ -169,6 +191,7 @@ int show_links(const Cfg& cfg, const Wish& wish) {
     if (links.nodes.empty()) {
         return complain("No nodes found in nodelist");
     }
+    read_paths(links);
     std::cout << (wish.json                   ? json_text(links_json(links)) + '\n'
                   : wish.task == Task::kNodes ? nodes_text(links)
                                               : links_text(links, wish.brief));

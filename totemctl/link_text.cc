@@ -1,5 +1,6 @@
 #include "totemctl/link_text.h"
 
+#include <algorithm>
 #include <array>
 #include <cstdio>
 #include <nlohmann/json.hpp>
@@ -38,6 +39,22 @@ const corosync_cfg_node_status_v1& witness(const Links& links) {
     return *found;
 }
 
+// Empty for a path without a fault on a single network, so that the output equals corosync's there.
+std::string detail_text(const Links& links, const corosync_cfg_node_status_v1& node,
+                        std::size_t link, const std::string& indent) {
+    const auto path = links.paths.find({node.nodeid, link});
+    const auto networks = std::ranges::count_if(
+        node.link_status, [](const auto& status) { return status.enabled != 0; });
+    if (path == links.paths.end() || (networks == 1 && !path->second.reason)) {
+        return {};
+    }
+    std::string text;
+    for (const std::string& line : path_lines(path->second)) {
+        text += indent + line + '\n';
+    }
+    return text;
+}
+
 std::string digits(const Links& links, std::size_t link) {
     std::string text;
     for (const auto& node : links.nodes) {
@@ -56,7 +73,7 @@ std::string lines(const Links& links, std::size_t link) {
         const bool connected = node.link_status[link].connected != 0;
         text += id.data();
         text += is_self(links, node) ? "localhost" : connected ? "connected" : "disconnected";
-        text += '\n';
+        text += '\n' + detail_text(links, node, link, "\t\t\t");
     }
     return text;
 }
@@ -71,13 +88,37 @@ std::string node_links_text(const Links& links, const corosync_cfg_node_status_v
                     status.src_ipaddr + arrow + status.dst_ipaddr + ") enabled" +
                     (status.connected != 0 ? " connected" : "") +
                     (status.dynconnected != 0 ? " dynconnected" : "") +
-                    " mtu: " + std::to_string(status.mtu) + '\n';
+                    " mtu: " + std::to_string(status.mtu) + '\n' +
+                    detail_text(links, node, link, "      ");
         }
     }
     return text;
 }
 
-nlohmann::ordered_json node_links_json(const corosync_cfg_node_status_v1& node) {
+template <typename Value>
+nlohmann::ordered_json or_null(const std::optional<Value>& value) {
+    return value ? nlohmann::ordered_json(*value) : nlohmann::ordered_json();
+}
+
+nlohmann::ordered_json direction_json(const PathDetail::Direction& direction) {
+    return {{"fault", or_null(direction.fault)},
+            {"loss_percent", or_null(direction.loss_percent)},
+            {"mtu", or_null(direction.mtu)}};
+}
+
+nlohmann::ordered_json path_json(const PathDetail& path) {
+    return {{"state", path.state},
+            {"since_ms", or_null(path.since_ms)},
+            {"reason", or_null(path.reason)},
+            {"in_use", path.in_use},
+            {"recovering", path.recovering},
+            {"failures", path.failures},
+            {"latency_us", or_null(path.latency_us)},
+            {"in", direction_json(path.in)},
+            {"out", direction_json(path.out)}};
+}
+
+nlohmann::ordered_json node_links_json(const Links& all, const corosync_cfg_node_status_v1& node) {
     nlohmann::ordered_json links = nlohmann::ordered_json::array();
     for (std::size_t link = 0; link < CFG_MAX_LINKS; ++link) {
         const auto& status = node.link_status[link];
@@ -87,6 +128,9 @@ nlohmann::ordered_json node_links_json(const corosync_cfg_node_status_v1& node) 
                              {"to", status.dst_ipaddr},
                              {"connected", status.connected != 0},
                              {"mtu", status.mtu}});
+            if (const auto path = all.paths.find({node.nodeid, link}); path != all.paths.end()) {
+                links.back()["path"] = path_json(path->second);
+            }
         }
     }
     return links;
@@ -129,7 +173,7 @@ nlohmann::ordered_json links_json(const Links& links) {
         nodes.push_back({{"node_id", node.nodeid},
                          {"local", is_self(links, node)},
                          {"reachable", node.reachable != 0},
-                         {"links", node_links_json(node)}});
+                         {"links", node_links_json(links, node)}});
     }
     return {{"node_id", totem::raw(links.self)}, {"transport", links.transport}, {"nodes", nodes}};
 }

@@ -7,9 +7,11 @@
 #include <map>
 #include <nlohmann/json_fwd.hpp>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "totem/core/types.h"
+#include "totemctl/path_detail.h"
 
 namespace totemctl {
 
@@ -18,6 +20,8 @@ struct Links {
     std::string transport = "knet";
     std::map<std::size_t, std::string> knet_transports = {};  // of a link, if not udp
     std::vector<corosync_cfg_node_status_v1> nodes = {};      // all, this one too, by id
+    // By node id and link. Empty with corosync and with older versions of totemd.
+    std::map<std::pair<std::uint32_t, std::size_t>, PathDetail> paths = {};
 };
 
 // Per link: its state towards each node, one to a line, or as one digit in `brief`.

@@ -92,6 +92,7 @@ Daemon::Daemon(CommandLine command_line, Configuration configuration, Log& log)
     entrance_->io = &io_;
     services_.add_to(stack_);
     services_.cmap_door().set_stats(statistics_);
+    services_.set_networks(network_status_);
     process::LastWords::set_evidence([this] { return flight_recorder_.lines(now()); });
 }
 

@@ -33,6 +33,7 @@
 #include "totemd/report/flight_recorder.h"
 #include "totemd/report/forming_report.h"
 #include "totemd/report/link_watch.h"
+#include "totemd/report/network_status.h"
 #include "totemd/report/notice_text.h"
 #include "totemd/report/pause_report.h"
 #include "totemd/report/resource_monitor.h"
@@ -135,6 +136,7 @@ class Daemon final : private DriverListener {
     KeyRing keys_;
     std::unique_ptr<net::PacketSeal> seal_;
     net::Networks link_;
+    NetworkStatus network_status_{stack_, link_};
     Driver driver_;
     RingWatch ring_watch_;
     LinkWatch link_watch_;

@@ -68,6 +68,24 @@ void erase_others(group::CmapStore& map, std::string_view prefix,
     }
 }
 
+// A multicast network that the nodelist leaves out has an address for this node only.
+std::vector<group::NodeAddress> configured_addresses(const Configuration& configuration,
+                                                     const config::ResolvedNode& node) {
+    std::vector<group::NodeAddress> addresses;
+    for (std::size_t index = 0; index < node.addresses.size(); ++index) {
+        const config::IpAddress& configured = node.addresses[index];
+        if (configured.is_unspecified()) {
+            continue;
+        }
+        group::NodeAddress& address = addresses.emplace_back();
+        address.link = configuration.resolved.links.at(index).number;
+        address.ipv6 = !configured.is_v4();
+        address.text = configured.to_string();
+        std::memcpy(address.bytes.data(), configured.bytes.data(), address.bytes.size());
+    }
+    return addresses;
+}
+
 }  // namespace
 
 group::ClusterFacts cluster_facts(const Configuration& configuration) {
@@ -77,12 +95,7 @@ group::ClusterFacts cluster_facts(const Configuration& configuration) {
     constexpr std::uint32_t kHeaders = 90;
     facts.mtu = configuration.cluster.totem.netmtu - kHeaders;
     for (const config::ResolvedNode& node : configuration.resolved.nodes) {
-        group::NodeAddress address;
-        address.link = configuration.resolved.links.front().number;
-        address.ipv6 = !node.address.is_v4();
-        address.text = node.address.to_string();
-        std::memcpy(address.bytes.data(), node.address.bytes.data(), address.bytes.size());
-        facts.nodes.push_back({node.id, node.name, {std::move(address)}});
+        facts.nodes.push_back({node.id, node.name, configured_addresses(configuration, node)});
     }
     std::ranges::sort(facts.nodes, {}, &group::NodeFacts::id);
     return facts;

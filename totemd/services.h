@@ -44,6 +44,7 @@ class Services {
 
     // Before the stack's first step; all of this must outlive it.
     void add_to(group::Stack& stack);
+    void set_networks(const ipc::NetworkSource& source) noexcept { cfg_door_.set_networks(source); }
     [[nodiscard]] std::vector<group::ServiceId> doors() const;
     [[nodiscard]] bool votes() const noexcept { return voting_ != nullptr; }
     // Of the ring that stands.

@@ -113,6 +113,10 @@ class Keys(Maps):
             self.member(cluster, node)
         for prefix in ("", "stats.ipcs.", "stats.srp.m", "stats.pg.", "stats.ipcs.service2"):
             ours, theirs = self.both(cluster, "-m", "stats", *prefix.split())
+            if not prefix:  # only totemd has these keys; corosync sends it no heartbeats
+                path = [ours.pop(f"stats.path.node{THEIRS}.link0.{name}")
+                        for name in ("state", "in_use", "recovering", "failures")]
+                self.assertEqual(path[0], ("str", "unknown"))
             self.assertEqual({key: kind for key, (kind, _) in ours.items()},
                              {key: kind for key, (kind, _) in theirs.items()})
             self.assertTrue(ours)

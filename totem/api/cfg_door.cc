@@ -68,6 +68,26 @@ constexpr std::chrono::milliseconds kTimeoutDefault{5000};
 // The text with room for its NUL.
 std::string_view cut(std::string_view text, std::size_t bytes) { return text.substr(0, bytes - 1); }
 
+// Silence on all networks says nothing about one of them. Either the node is about to leave the
+// ring, or it now runs a program that sends no heartbeats; the membership tells which.
+bool is_broken(const link::PathStatus& path) {
+    return path.state == link::PathState::kDown && path.in.fault != link::Fault::kPeerSilent;
+}
+
+// A path that the link layer does not know is in state kUnknown.
+link::PathStatus find_path(std::span<const link::PathStatus> paths, NodeId node, LinkId link) {
+    const auto found = std::ranges::find_if(paths, [&](const link::PathStatus& path) {
+        return path.peer == node && path.link == link;
+    });
+    return found == paths.end() ? link::PathStatus{} : *found;
+}
+
+// As ClusterFacts::mtu, but of a path that may carry only smaller packets.
+std::uint32_t payload_mtu(const link::PathStatus& path, std::uint32_t configured) {
+    constexpr std::uint32_t kHeaders = 90;
+    return path.out.mtu > kHeaders ? std::min(configured, path.out.mtu - kHeaders) : configured;
+}
+
 }  // namespace
 
 CfgDoor::CfgDoor(group::CfgService& service, group::CmapStore& store)
@@ -145,43 +165,82 @@ ClientMessage CfgDoor::local_get(ConnectionId connection, FramePool& pool) const
     return reply.u32(24, raw(service_.facts().self)).take();
 }
 
-ClientMessage CfgDoor::get_node_addrs(ConnectionId connection, NodeId node, FramePool& pool) const {
-    const group::ClusterFacts& facts = service_.facts();
-    const group::NodeFacts* known = facts.find(node == kNoNode ? facts.self : node);
-    const std::size_t count = known == nullptr ? 0 : known->addresses.size();
-    MessageBuilder reply(connection, ClientMessage::Kind::kReply, kGetNodeAddrsReply,
-                         32 + count * kAddressBytes, pool);
-    reply.error(known == nullptr ? CsError::kNotExist : CsError::kOk);
-    if (count != 0) {
-        reply.u32(24, known->addresses.front().ipv6 ? kFamilyIpv6 : kFamilyIpv4);
-        reply.u32(28, static_cast<std::uint32_t>(count));
+std::span<const group::NodeAddress> CfgDoor::local_addresses() const {
+    const group::NodeFacts* self = service_.facts().find(service_.facts().self);
+    return self == nullptr ? std::span<const group::NodeAddress>() : self->addresses;
+}
+
+std::vector<group::NodeAddress> CfgDoor::addresses_of(NodeId node) const {
+    const group::NodeFacts* listed = service_.facts().find(node);
+    std::vector<group::NodeAddress> addresses;
+    if (listed != nullptr) {
+        addresses = listed->addresses;
     }
-    for (std::size_t i = 0; i < count; ++i) {
-        reply.bytes(32 + i * kAddressBytes, known->addresses[i].bytes);
+    for (const group::NodeAddress& local : local_addresses()) {
+        const auto at =
+            std::ranges::lower_bound(addresses, local.link, {}, &group::NodeAddress::link);
+        if (networks_ == nullptr || (at != addresses.end() && at->link == local.link)) {
+            continue;
+        }
+        if (auto learnt = networks_->learnt_address(node, local.link)) {
+            addresses.insert(at, std::move(*learnt));
+        }
+    }
+    return addresses;
+}
+
+std::vector<link::PathStatus> CfgDoor::paths() const {
+    return networks_ == nullptr ? std::vector<link::PathStatus>() : networks_->paths();
+}
+
+// The reply has one address family, that of the first network. Clients would misread an address of
+// the other family, so it is left out.
+ClientMessage CfgDoor::get_node_addrs(ConnectionId connection, NodeId node, FramePool& pool) const {
+    const NodeId wanted = node == kNoNode ? service_.facts().self : node;
+    std::vector<group::NodeAddress> addresses = addresses_of(wanted);
+    const bool known = !addresses.empty() || service_.facts().find(wanted) != nullptr;
+    const bool ipv6 = !addresses.empty() && addresses.front().ipv6;
+    std::erase_if(addresses, [ipv6](const auto& address) { return address.ipv6 != ipv6; });
+    MessageBuilder reply(connection, ClientMessage::Kind::kReply, kGetNodeAddrsReply,
+                         32 + addresses.size() * kAddressBytes, pool);
+    reply.error(known ? CsError::kOk : CsError::kNotExist);
+    if (!addresses.empty()) {
+        reply.u32(24, ipv6 ? kFamilyIpv6 : kFamilyIpv4);
+        reply.u32(28, static_cast<std::uint32_t>(addresses.size()));
+    }
+    for (std::size_t i = 0; i < addresses.size(); ++i) {
+        reply.bytes(32 + i * kAddressBytes, addresses[i].bytes);
     }
     return reply.take();
 }
 
+// Tools written for corosync 2 look for the word FAULTY.
 ClientMessage CfgDoor::ringstatus(ConnectionId connection, FramePool& pool) const {
-    const group::ClusterFacts& facts = service_.facts();
-    const group::NodeFacts* self = facts.find(facts.self);
+    const auto local = local_addresses();
+    const std::vector<link::PathStatus> all = paths();
     MessageBuilder reply(connection, ClientMessage::Kind::kReply, kRingStatusReply,
                          kRingStatusBytes, pool);
-    const std::size_t count =
-        self == nullptr ? 0 : std::min(self->addresses.size(), kInterfacesMax);
+    const std::size_t count = std::min(local.size(), kInterfacesMax);
     reply.u32(24, static_cast<std::uint32_t>(count));
     for (std::size_t i = 0; i < count; ++i) {
-        const group::NodeAddress& address = self->addresses[i];
         const std::string name =
-            std::to_string(static_cast<unsigned>(address.link)) + " " + address.text;
+            std::to_string(static_cast<unsigned>(local[i].link)) + " " + local[i].text;
+        std::string broken;
+        for (const link::PathStatus& path : all) {
+            if (path.link == local[i].link && is_broken(path) && service_.is_member(path.peer)) {
+                broken += (broken.empty() ? "" : ", ") + std::to_string(raw(path.peer));
+            }
+        }
+        const std::string status = broken.empty() ? "OK" : "FAULTY: no path to node " + broken;
         reply.text(32 + i * kInterfaceNameBytes, cut(name, kInterfaceNameBytes));
-        reply.text(kInterfaceStatusOffset + i * kInterfaceStatusBytes, "OK");
+        reply.text(kInterfaceStatusOffset + i * kInterfaceStatusBytes,
+                   cut(status, kInterfaceStatusBytes));
     }
     return reply.take();
 }
 
-// As with udp and udpu: a link is connected when its node is a member, the first address is that of
-// the node asked about, and the second is empty.
+// A link is connected when its node is a member and the path is not broken. As in corosync with udp
+// and udpu, the first address is that of the node asked about, and the second is empty.
 ClientMessage CfgDoor::node_status(ConnectionId connection, const StructReader& request,
                                    FramePool& pool) const {
     const NodeId node{request.u32(16)};
@@ -194,18 +253,24 @@ ClientMessage CfgDoor::node_status(ConnectionId connection, const StructReader& 
     MessageBuilder reply(connection, ClientMessage::Kind::kReply, kNodeStatusReply,
                          kNodeStatusBytes, pool);
     reply.u32(24, 1).u32(28, raw(node)).u8(32, member ? 1 : 0);
-    const group::NodeFacts* known = service_.facts().find(node);
-    if (known == nullptr) {
+    const std::vector<group::NodeAddress> addresses = addresses_of(node);
+    if (addresses.empty()) {
         return reply.take();
     }
-    for (const group::NodeAddress& address : known->addresses) {
-        const auto link = static_cast<std::size_t>(address.link);
-        if (link >= kNodeStatusLinks) {
+    const std::vector<link::PathStatus> all = paths();
+    for (const group::NodeAddress& local : local_addresses()) {
+        const auto number = static_cast<std::size_t>(local.link);
+        if (number >= kNodeStatusLinks) {
             continue;
         }
-        const std::size_t at = 40 + link * kNodeStatusLinkBytes;
-        reply.u8(at, 1).u8(at + 1, member ? 1 : 0).u32(at + 4, service_.facts().mtu);
-        reply.text(at + 8, cut(address.text, kAddressTextBytes));
+        const link::PathStatus path = find_path(all, node, local.link);
+        const std::size_t at = 40 + number * kNodeStatusLinkBytes;
+        reply.u8(at, 1).u8(at + 1, member && !is_broken(path) ? 1 : 0);
+        reply.u32(at + 4, payload_mtu(path, service_.facts().mtu));
+        const auto address = std::ranges::find(addresses, local.link, &group::NodeAddress::link);
+        if (address != addresses.end()) {
+            reply.text(at + 8, cut(address->text, kAddressTextBytes));
+        }
     }
     return reply.take();
 }

@@ -15,14 +15,34 @@
 #include "totem/api/layout.h"
 #include "totem/group/cfg_service.h"
 #include "totem/group/cmap_store.h"
+#include "totem/link/path.h"
 
 namespace totem::ipc {
+
+// What the host knows about the networks beyond the configuration.
+class NetworkSource {
+  public:
+    NetworkSource() = default;
+    NetworkSource(const NetworkSource&) = delete;
+    NetworkSource& operator=(const NetworkSource&) = delete;
+    NetworkSource(NetworkSource&&) = delete;
+    NetworkSource& operator=(NetworkSource&&) = delete;
+    virtual ~NetworkSource() = default;
+
+    [[nodiscard]] virtual std::vector<link::PathStatus> paths() const = 0;
+    // Asked when the nodelist has no address of the node on that network.
+    [[nodiscard]] virtual std::optional<group::NodeAddress> learnt_address(NodeId node,
+                                                                           LinkId link) const = 0;
+};
 
 class CfgDoor final : public group::Door, private group::CfgObserver {
   public:
     // Observes the service. Reads cfg.shutdown_timeout from the store, and lets its trackers act
     // when the host has answered. Both must outlive the door.
     CfgDoor(group::CfgService& service, group::CmapStore& store);
+
+    // Without a source, each link of a ring member counts as connected.
+    void set_networks(const NetworkSource& source) noexcept { networks_ = &source; }
 
     [[nodiscard]] group::ServiceId id() const override { return group::ServiceId::kCfg; }
     void on_open(ConnectionId connection, std::uint32_t pid, Outbox& out) override;
@@ -65,6 +85,12 @@ class CfgDoor final : public group::Door, private group::CfgObserver {
     void reload(ConnectionId connection, Outbox& out);
     void reopen_logs(ConnectionId connection, Outbox& out);
 
+    // One per network: the nodelist always has this node's addresses.
+    [[nodiscard]] std::span<const group::NodeAddress> local_addresses() const;
+    // Configured or learnt, by ascending network. A network without a known address is left out.
+    [[nodiscard]] std::vector<group::NodeAddress> addresses_of(NodeId node) const;
+    [[nodiscard]] std::vector<link::PathStatus> paths() const;
+
     void ask(ConnectionId connection, Outbox& out);
     // Takes the question's answers together once they are all there, or `late`: missing ones are
     // no.
@@ -77,6 +103,7 @@ class CfgDoor final : public group::Door, private group::CfgObserver {
 
     group::CfgService& service_;
     group::CmapStore& store_;
+    const NetworkSource* networks_ = nullptr;
     std::map<ConnectionId, Client> clients_;
     std::optional<Question> question_;
     std::map<std::uint32_t, Pending> pending_;  // by token

@@ -40,7 +40,9 @@ std::string reason(const DirectionStatus& direction, NodeId peer) {
     return {};
 }
 
-std::string directions(const link::PathStatus& path) {
+}  // namespace
+
+std::string path_reason(const link::PathStatus& path) {
     const std::string in = reason(path.in, path.peer);
     const std::string out = reason(path.out, path.peer);
     if (in == out) {
@@ -50,8 +52,6 @@ std::string directions(const link::PathStatus& path) {
     const std::string to = out.empty() ? out : fmt::format("to node {}: {}", raw(path.peer), out);
     return from + (in.empty() || out.empty() ? "" : "; ") + to;
 }
-
-}  // namespace
 
 std::string configured_link_text(const config::ResolvedLink& network) {
     return fmt::format("Configured link number {}: local addr: {}, port={}",
@@ -67,9 +67,10 @@ LogLine path_line(const link::PathChange& change, bool member) {
     } else if (path.in.fault == Fault::kPeerSilent && !member) {
         severity = Severity::kInfo;
     }
-    return {severity, "TOTEM",
-            fmt::format("Path to node {} on network {} is {} {}", raw(path.peer),
-                        static_cast<unsigned>(path.link), to_string(path.state), directions(path))};
+    return {
+        severity, "TOTEM",
+        fmt::format("Path to node {} on network {} is {} {}", raw(path.peer),
+                    static_cast<unsigned>(path.link), to_string(path.state), path_reason(path))};
 }
 
 }  // namespace totem::daemon

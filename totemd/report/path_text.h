@@ -11,6 +11,8 @@ namespace totem::daemon {
 
 // As corosync words it.
 [[nodiscard]] std::string configured_link_text(const config::ResolvedLink& network);
+// The faults of a path with their direction, as the log words them.
+[[nodiscard]] std::string path_reason(const link::PathStatus& path);
 // `member`: the peer is in the ring. The silence of a node that has left is no cause for a warning.
 [[nodiscard]] LogLine path_line(const link::PathChange& change, bool member);
 

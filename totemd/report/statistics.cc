@@ -65,6 +65,9 @@ void Statistics::fill(group::CmapStore& stats, std::string_view about) {
     if (ipc::concerns(about, kPausePrefix)) {
         fill_pauses(stats);
     }
+    if (ipc::concerns(about, PathStatistics::kPrefix)) {
+        paths_.fill(stats, about, stack_.paths(), {now(), std::chrono::system_clock::now()});
+    }
 }
 
 // In frames; what corosync calls reserved is kept there for clients' requests that are under way.

@@ -20,6 +20,7 @@
 #include "totem/group/stack.h"
 #include "totem/net/networks.h"
 #include "totemd/report/client_statistics.h"
+#include "totemd/report/path_statistics.h"
 
 namespace totem::daemon {
 
@@ -52,6 +53,7 @@ class Statistics final : public ipc::StatsSource {
     void fill_pauses(group::CmapStore& stats) const;
 
     ClientStatistics clients_;
+    PathStatistics paths_;
     std::deque<Pause> pauses_;  // the last one first
     const group::Stack& stack_;
     const net::Networks& link_;
