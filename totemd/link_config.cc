@@ -8,6 +8,9 @@ namespace {
 
 net::IpAddress to_net(const config::IpAddress& address) {
     net::IpAddress result;
+    if (address.is_unspecified()) {
+        return result;  // empty: the link learns it
+    }
     result.family = address.is_v4() ? net::IpAddress::Family::kV4 : net::IpAddress::Family::kV6;
     result.bytes = address.bytes;
     result.scope = address.scope;
