@@ -81,6 +81,9 @@ class Daemon final : private DriverListener {
         statistics_.clients().count_overload(client);
     }
     void before_effects() override;
+    [[nodiscard]] bool withholds(const Datagram& datagram) const override {
+        return id_watch_.withholds(datagram);
+    }
     void on_ready() override;
 
     [[nodiscard]] std::optional<Failure> open_seal();

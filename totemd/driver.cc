@@ -20,7 +20,7 @@ struct Driver::Performer {
     void send(const Datagram& datagram) {
         if (datagram.to == driver.self_) {
             driver.loop_back(datagram);
-        } else {
+        } else if (!driver.parts_.listener.withholds(datagram)) {
             driver.parts_.link.queue(datagram);
         }
     }

@@ -57,6 +57,8 @@ class DriverListener {
     // Before anything of a step is performed: what clients may rely on once they have its answers
     // must be in force. More input is welcome here.
     virtual void before_effects() = 0;
+    // Whether a datagram for other nodes is dropped instead of sent.
+    [[nodiscard]] virtual bool withholds(const Datagram& datagram) const = 0;
     // The first synchronisation is complete.
     virtual void on_ready() = 0;
 };

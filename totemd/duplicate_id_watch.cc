@@ -2,11 +2,28 @@
 
 #include <utility>
 
+#include "totem/core/codec.h"
+
 namespace totem::daemon {
 
 DuplicateIdWatch::DuplicateIdWatch(boost::asio::io_context& io, NodeId self,
                                    std::function<void(const std::string&)> refuse)
     : timer_(io), self_(self), refuse_(std::move(refuse)) {}
+
+void DuplicateIdWatch::start(Duration probation) {
+    probation_ = probation;
+    withhold_until_ = std::chrono::steady_clock::now() + probation;
+}
+
+bool DuplicateIdWatch::withholds(const Datagram& datagram) const {
+    if (established_ || !withhold_until_) {
+        return false;
+    }
+    const Bytes start = datagram.head_size > 0 ? Bytes(datagram.head) : datagram.body.bytes();
+    const auto type = peek_type(start);
+    return type && *type == FrameType::kData &&
+           (rival_ || std::chrono::steady_clock::now() < *withhold_until_);
+}
 
 void DuplicateIdWatch::on_claim(const net::IpAddress& source) {
     rival_ = source;

@@ -7,6 +7,7 @@
 // quorate.
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <optional>
 #include <string>
@@ -14,6 +15,7 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
 
+#include "totem/core/effects.h"
 #include "totem/core/trace.h"
 #include "totem/core/types.h"
 #include "totem/net/address.h"
@@ -27,12 +29,19 @@ class DuplicateIdWatch {
                      std::function<void(const std::string&)> refuse);
 
     // Before the first join. `probation`: the time to be let in, once both others have been heard.
-    void start(Duration probation) { probation_ = probation; }
+    void start(Duration probation);
     // A frame from `source` has this node's id.
     void on_claim(const net::IpAddress& source);
     // Needs those of TraceKind::kJoinReceived and kCommitReceived.
     void on_trace(const Trace& trace);
     void on_quorum() noexcept { established_ = true; }
+
+    // Whether to drop this datagram instead of sending it. Until it is let in, this node is a ring
+    // of one. If a representative has the same node id, the others' next ring gets the same ring
+    // id, and a corosync that takes our messages for that ring's dies of an assertion. Nobody needs
+    // them, so they are dropped while a rival is known, and for one probation after the start, when
+    // it may be unknown. No longer than that: they are how a ring that is never idle gets merged.
+    [[nodiscard]] bool withholds(const Datagram& datagram) const;
 
   private:
     void begin_probation();
@@ -41,7 +50,8 @@ class DuplicateIdWatch {
     NodeId self_;
     std::function<void(const std::string&)> refuse_;
     std::optional<net::IpAddress> rival_;
-    std::optional<Duration> probation_;  // until it begins
+    std::optional<Duration> probation_;                                    // until it begins
+    std::optional<std::chrono::steady_clock::time_point> withhold_until_;  // set by start()
     bool third_heard_ = false;
     bool established_ = false;
 };

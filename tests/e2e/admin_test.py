@@ -314,6 +314,17 @@ class Ending(Admin):
 
 class DuplicateId(Admin):
     PROBATION = 3.63  # seconds: token and consensus of three nodes
+    # Prints the kinds of frames that arrive until the sender's ring is idle.
+    LISTENER = """
+import socket
+port = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+port.bind(('', 5405))
+print('listening')
+kinds = set()
+while 'merge_detect' not in kinds:
+    kinds.add(['token', 'message', 'merge_detect', 'join', 'commit', 'hold_cancel'][port.recv(65536)[3]])
+print(*sorted(kinds))
+"""
 
     def misnumber(self, cluster, first):
         """In its own file node 3 changes ids with `first`."""
@@ -365,6 +376,14 @@ class DuplicateId(Admin):
                               newcomer.communicate(timeout=20)[0])
                 self.assertEqual(newcomer.returncode, 8)
                 cluster.wait_members((1, 2), 15)
+
+    def test_a_newcomer_sends_no_messages_of_its_ring_of_one(self):
+        """The others' next ring may get the same ring id, and a corosync dies of such messages."""
+        cluster = self.cluster([harness.OURS] * 3)
+        listener = cluster.popen(2, "python3", "-uc", self.LISTENER)
+        self.assertEqual(listener.stdout.readline(), "listening\n")
+        cluster.start(1)
+        self.assertEqual(harness.finish([listener], 20)[0].split(), ["join", "merge_detect"])
 
     def test_the_rightful_one_waits_for_the_others(self):
         cluster = self.cluster([harness.OURS, harness.OURS, harness.PEERS])

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "tests/totem/net/link_fixture.h"
+#include "totem/core/codec.h"
 
 namespace totem::daemon {
 namespace {
@@ -25,6 +26,14 @@ class DuplicateIdWatchTest : public ::testing::Test {
         return refusals_;
     }
 
+    bool withholds_messages() {
+        Datagram datagram{.body = pool_.allocate(kDataHeaderBytes)};
+        encode_data_header({.from = kSelf, .system_from = kSelf, .seq = {}, .ring = {}},
+                           datagram.body.writable().first<kDataHeaderBytes>());
+        return watch_.withholds(datagram);
+    }
+
+    FramePool pool_;
     boost::asio::io_context io_;
     int refusals_ = 0;
     DuplicateIdWatch watch_{io_, kSelf, [this](const std::string&) { ++refusals_; }};
@@ -60,6 +69,21 @@ TEST_F(DuplicateIdWatchTest, WhoHasHadQuorumStays) {
     claim();
     hear(TraceKind::kJoinReceived, kThird);
     EXPECT_EQ(refusals(), 0);
+}
+
+TEST_F(DuplicateIdWatchTest, MessagesAreWithheldAfterTheStartUntilTheNodeIsLetIn) {
+    watch_.start(std::chrono::hours(1));
+    EXPECT_TRUE(withholds_messages());
+    const MergeDetect merge{.from = kSelf, .system_from = kSelf, .ring = {}};
+    EXPECT_FALSE(watch_.withholds({.body = encode(pool_, merge)}));
+    hear(TraceKind::kCommitReceived, kThird);
+    EXPECT_FALSE(withholds_messages());
+}
+
+TEST_F(DuplicateIdWatchTest, LaterMessagesAreWithheldOnlyWithARival) {
+    EXPECT_FALSE(withholds_messages());
+    claim();
+    EXPECT_TRUE(withholds_messages());
 }
 
 }  // namespace
