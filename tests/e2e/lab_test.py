@@ -62,6 +62,21 @@ class Lab(unittest.TestCase):
         self.assertEqual(status, 0)
         self.assertGreater(step, 10)
 
+    def test_a_machine_does_not_see_the_cluster_folders_of_the_host(self):
+        """The inner lab's host is a machine that has them."""
+        self.addCleanup(self.lab, "down")
+        self.assertEqual(self.lab("up", "1"), 0)
+        self.assertEqual(self.lab("run", "1", "sh", "-ec", """
+            folders="/etc/corosync /var/lib/corosync /var/log/corosync /var/lib/pve-cluster"
+            for folder in $folders; do mkdir -p $folder/of_the_host; done
+            export QUORATE_LAB=$QUORATE_LAB/inner
+            "$0" up 1
+            "$0" run 1 test -d /etc/corosync
+            for folder in $folders; do
+                "$0" run 1 test ! -e $folder/of_the_host
+                test -d $folder/of_the_host
+            done""", harness.LAB), 0)
+
     def test_a_program_may_say_more_than_a_pipe_holds(self):
         with subprocess.Popen(["seq", "100000"], text=True, stdout=subprocess.PIPE) as child:
             self.assertEqual(harness.finish([child], 10)[0].split(), list(map(str, range(1, 100001))))
