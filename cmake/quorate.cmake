@@ -70,6 +70,11 @@ target_compile_options(quorate_test_options INTERFACE -O1 -g1)
 if(QUORATE_SANITIZE)
     target_compile_options(quorate_test_options INTERFACE -O0)
 endif()
+# A change to a core links nearly every test again, and lld does that several times as fast.
+find_program(QUORATE_LLD ld.lld)
+if(QUORATE_LLD)
+    target_link_options(quorate_test_options INTERFACE -fuse-ld=lld)
+endif()
 
 # quorate_test(NAME SOURCES... [DEPENDS targets...]): one GoogleTest program, one ctest entry. Its files
 # are compiled together: names that two of them have need a namespace of the file's own.
