@@ -2,7 +2,8 @@
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 # quorate_lab_test(NAME SCRIPT [ARGS...]): one run of a script against the daemons of this build.
-# Most of them wait most of the time, so that two can run at once.
+# Most of them wait most of the time, so ./check runs two for each processor at once.
+# @harness.long_only leaves a case of a script to ./check --long.
 function(quorate_lab_test name script)
     add_test(NAME ${name}
         COMMAND ${CMAKE_COMMAND} -E env QUORATE_BUILD=${CMAKE_BINARY_DIR}

@@ -10,7 +10,7 @@ import harness
 from files import MOUNT
 from harness import OURS, PEERS, wait_for
 
-STOPS = 13  # of each of two nodes
+STOPS = 13 if harness.FULL else 4  # of each of two nodes
 
 # Changes PATH and makes PATH.d; each is killed when it has waited for 300 ms. Prints the longer time in
 # ms from the signal to the end of the process.

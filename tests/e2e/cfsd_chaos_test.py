@@ -87,6 +87,7 @@ class Storm(chaos.ChaosTest):
     def test_three_nodes(self):
         self.rounds(3)
 
+    @harness.long_only
     def test_five_nodes(self):
         self.rounds(5)
 

@@ -131,6 +131,7 @@ class Membership(files.FilesTest):
     def test_on_totemd(self):
         self.nothing_is_refused([OURS] * 3)
 
+    @harness.long_only
     def test_on_corosync(self):
         self.nothing_is_refused([PEERS] * 3)
 

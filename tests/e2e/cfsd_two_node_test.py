@@ -211,6 +211,7 @@ class GivingUp(files.FilesTest):
     def test_of_two_nodes_the_second(self):
         self.one_is_given_up(([1], [2]), 0, quorum="two_node: 1")
 
+    @harness.long_only
     def test_of_two_nodes_the_tie_break_node(self):
         self.one_is_given_up(([1], [2]), 1, quorum="two_node: 1")
 
@@ -250,6 +251,7 @@ class OtherFilesystem(chaos.ChaosTest):
         self.wait_writable([1, 2])
         self.judge("1 foreign, 2 ours")
 
+    @harness.long_only
     def test_two_beside_one(self):
         """As in a migration: also one of ours that starts while they are there."""
         self.storm(3)

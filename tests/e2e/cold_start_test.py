@@ -2,8 +2,8 @@
 """Daemons that start together are one quorate ring within 2 s, every time.
 
 With the timeouts of a file that names none, of which a single one would break the limit, and with shorter
-ones. Once for each transport, plain and sealed, and number of nodes, which have one kind of timeouts each;
-QUORATE_FULL=1: twenty times, with both kinds. Time counts from before the first daemon is
+ones. Once for each transport, plain and sealed, with three or five nodes and one kind of timeouts;
+QUORATE_FULL=1: every combination, twenty times. Time counts from before the first daemon is
 started until the last member's client heard of the ring of all of them.
 """
 
@@ -18,6 +18,7 @@ import harness
 LIMIT_S = 2.0
 ROUNDS = 20 if harness.FULL else 1
 TOKENS = {3: (None, 1000), 5: (None, 1000)} if harness.FULL else {3: (1000,), 5: (None,)}
+RINGS = list(itertools.product(harness.CELLS, TOKENS) if harness.FULL else zip(harness.CELLS, (3, 5, 5, 3)))
 
 
 def quorate_with(text, members):
@@ -63,7 +64,7 @@ class ColdStart(harness.LabTest):
         self.assertLess(times[-1], LIMIT_S)
 
     def test_cold_start(self):
-        for (transport, secauth), count in itertools.product(harness.CELLS, TOKENS):
+        for (transport, secauth), count in RINGS:
             for token in TOKENS[count]:
                 with self.subTest(transport=transport, secauth=secauth, count=count, token=token):
                     self.cell(count, transport, secauth, token)

@@ -11,7 +11,7 @@ import harness
 import system_calls
 
 SECONDS = 3
-RECEIVES = {"udpu": 1, "udp": 2}
+RECEIVES = {"udpu": 1, "udp": 2} if harness.FULL else {"udpu": 1}
 # Of what happens now and then, not at each hop. Timers: some 15 calls a second, whatever the load.
 ROOM = 0.15
 

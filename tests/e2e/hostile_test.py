@@ -117,6 +117,7 @@ class Hostile(harness.LabTest):
             self.assertEqual(set(found), {"node %d" % sender})
             self.assertLessEqual(len(found), 2 + SECONDS // 60)
 
+    @harness.long_only
     def test_malformed_frames_from_a_member(self):
         for transport in TRANSPORTS:
             cluster = self.ring(transport=transport)
@@ -147,6 +148,7 @@ class Hostile(harness.LabTest):
         cluster.wait_members((1, 2, 3), 60)
         return harness.now() - started
 
+    @harness.long_only
     def test_rings_form_under_a_flood(self):
         """As many frames of rubbish as a member can send make it at most twice as slow."""
         cluster = self.ring(realtime=True)
@@ -198,6 +200,7 @@ class Hostile(harness.LabTest):
             self.assertLess(trip["flooded"], 2 * trip["aside"])
             cluster.close()
 
+    @harness.long_only
     def test_any_frames_from_a_stranger(self):
         """It hears all that is multicast, and changes it as it likes."""
         for transport in TRANSPORTS:

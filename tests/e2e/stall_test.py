@@ -114,6 +114,7 @@ class Stall(harness.LabTest):
         cluster.wait_log(1, "is the disk stuck? Still opening the log files")
         cluster.wait_log(1, re.compile("Done after .* s: opening the log files"))
 
+    @harness.long_only
     def test_disk_hangs_while_the_configuration_is_read_anew(self):
         cluster = self.ring(slow="/etc/corosync", reads=True)
 
@@ -124,6 +125,7 @@ class Stall(harness.LabTest):
         self.undisturbed("configuration hangs", cluster, fault, (1, 2, 3), HANG_S + 2)
         cluster.wait_log(1, "Still reading /etc/corosync/corosync.conf")
 
+    @harness.long_only
     def test_disk_hangs_at_a_membership_change(self):
         """Node 3 dies and comes back while node 1 cannot write: nobody waits for the disk."""
         cluster = self.ring(slow=DISK)
@@ -148,6 +150,7 @@ class Stall(harness.LabTest):
         self.let_go(cluster)
         cluster.wait_members((1, 2, 3), 10)
 
+    @harness.long_only
     def test_disk_hangs_at_the_start(self):
         """A node that cannot store its ring number for long is late; the others notice nothing."""
         cluster = self.ring(slow=DISK)
@@ -174,6 +177,7 @@ class Stall(harness.LabTest):
             return re.search(pattern, cluster.log(1))
         harness.wait_for(pattern, wrote, 15)
 
+    @harness.long_only
     def test_full_disk_below_the_logs(self):
         cluster = self.cluster([harness.OURS] * 3, realtime=True,
                                logging="to_logfile: yes\nlogfile: %s/corosync.log" % LOGS)
@@ -270,6 +274,7 @@ class Stall(harness.LabTest):
         harness.record("stall", "deaf client, 330 MB sent",
                        "resident set %d MB, %d MB at most" % cluster.memory(2))
 
+    @harness.long_only
     def test_client_that_reads_slowly(self):
         cluster = self.ring()
         self.misbehave(cluster, 2, "slow")
@@ -278,6 +283,7 @@ class Stall(harness.LabTest):
         harness.record("stall", "slow reader", "resident set %d MB, %d MB at most" %
                        cluster.memory(2))
 
+    @harness.long_only
     def test_client_that_rings_for_less_than_it_asks(self):
         """One request lies there without the byte that tells of it: others are served all the same."""
         cluster = self.ring()
@@ -298,6 +304,7 @@ class Stall(harness.LabTest):
         self.culprit(cluster, 2, "announces requests that do not come: disconnected")
         self.works(cluster, 2)
 
+    @harness.long_only
     def test_client_with_many_trackers(self):
         """Values of 256 kB change while as many trackers as it may have look at them."""
         cluster = self.ring()
@@ -322,6 +329,7 @@ class Stall(harness.LabTest):
         self.culprit(cluster, 2, "took away the memory")
         self.works(cluster, 2)
 
+    @harness.long_only
     def test_client_that_dies_in_the_middle(self):
         cluster = self.ring()
 
@@ -333,6 +341,7 @@ class Stall(harness.LabTest):
                 cluster.end(2, "bad_client")
         self.undisturbed("senders killed", cluster, fault, (1, 2, 3), LOAD_S)
 
+    @harness.long_only
     def test_two_hundred_clients(self):
         cluster = self.ring()
 
