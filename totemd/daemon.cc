@@ -15,6 +15,7 @@
 #include "totem/process/last_words.h"
 #include "totem/process/read_file.h"
 #include "totemd/exit_codes.h"
+#include "totemd/ipc_services.h"
 #include "totemd/link_config.h"
 #include "totemd/preflight.h"
 #include "totemd/report/notice_text.h"
@@ -107,7 +108,7 @@ Daemon::~Daemon() {
 
 ipc::ServerOptions Daemon::server_options() {
     ipc::ServerOptions options;
-    options.services = services_.doors();
+    options.services = ipc_services(services_.doors());
     options.name_suffix = command_line_.door_suffix();
     options.named_after = kNameClientsAfter;
     options.on_counters = [this](const ipc::ClientCounters& counters) {
@@ -319,7 +320,9 @@ void Daemon::before_effects() {
     memo_->use(stack_.node().ring_number_used());
     services_.refresh_keys();
     if (const auto access = services_.changed_access()) {
-        server_.set_access(*access);
+        for (const group::ServiceId service : services_.doors()) {
+            server_.set_access(service, *access);
+        }
     }
     if (statistics_.clients().take_news()) {
         services_.counters_changed();

@@ -50,7 +50,7 @@ const std::vector<Room>& rooms() {
          {"totem/core", "totem/config", "totem/process", "totem/client", "totem/ipc", "cfs/core",
           "cfs/store", "cfs/fuse"}},
         {"totem/net", {"totem/core"}},
-        {"totem/ipc", {"totem/core", "totem/group", "totem/client", "totem/api"}},
+        {"totem/ipc", {"totem/core", "totem/group", "totem/client"}},
         {"totemd",
          {"totem/core", "totem/link", "totem/group", "totem/config", "totem/host", "totem/process",
           "totem/net", "totem/ipc", "totem/api", "totem/client", "votequorum/core",

@@ -220,7 +220,7 @@ class DriverTest : public ::testing::Test, public DriverListener {
   private:
     ipc::ServerOptions options() const {
         ipc::ServerOptions options;
-        options.services = {group::ServiceId::kCpg};
+        options.services = {toy::cpg_service()};
         options.name_suffix = suffix_;
         return options;
     }

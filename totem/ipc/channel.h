@@ -5,6 +5,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <mutex>
 
 #include "totem/group/service.h"
@@ -77,7 +78,7 @@ struct Channel {
     std::atomic<bool> ended{false};  // the clients' thread does nothing any more
 
     std::mutex access_mutex;
-    AccessRules access;  // guarded by access_mutex
+    std::map<group::ServiceId, AccessRules> access;  // guarded by access_mutex
 };
 
 }  // namespace totem::ipc

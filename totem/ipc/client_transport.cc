@@ -11,8 +11,8 @@
 #include <qb/qbipcc.h>
 
 #include "totem/client/fields.h"
+#include "totem/client/service_name.h"
 #include "totem/core/check.h"
-#include "totem/ipc/server.h"
 
 namespace totem::ipc {
 
@@ -90,9 +90,7 @@ ClientTransport::ClientTransport(ClientTransportOptions options)
     for (const Door door : kDoors) {
         auto connection = std::make_unique<Connection>();
         connection->door = door;
-        connection->name =
-            std::string(door_name(group::ServiceId{static_cast<std::uint8_t>(door)})) +
-            options_.name_suffix;
+        connection->name = std::string(client::service_name(door)) + options_.name_suffix;
         connections_.push_back(std::move(connection));
     }
 }

@@ -23,7 +23,7 @@ void ClientsThread::request(qb_ipcs_connection_t* handle, std::span<const std::b
         doom(*connection, "sent a request of impossible size");
         return;
     }
-    if (connection->door->id == group::ServiceId::kCmap) {
+    if (connection->door->shows_counters) {
         tell_all_counters();
     }
     if (!post_request(*connection, bytes)) {
@@ -46,21 +46,23 @@ void ClientsThread::count_unanswered(Connection& connection) {
 
 // False: the memory that is shared with the client is gone.
 bool ClientsThread::post_request(Connection& connection, std::span<const std::byte> bytes) {
-    bool about_buffer = false;
-    if (connection.door->id == group::ServiceId::kCpg &&
-        !survives([&] { about_buffer = SharedBuffers::concerns(bytes); })) {
+    bool filtered = false;
+    if (connection.filter && !survives([&] { filtered = connection.filter->concerns(bytes); })) {
         return false;
     }
-    if (!about_buffer) {
+    if (!filtered) {
         return post(connection.door->lane, connection.head_of(RecordHead::Kind::kRequest), bytes);
     }
     std::vector<std::byte> request(bytes.size());
     if (!survives([&] { copy_bytes(bytes, request); })) {
         return false;
     }
-    const auto told = connection.buffers.serve(request, connection.uid);
+    const RequestFilter::Served served = connection.filter->serve(request, connection.uid);
+    if (!served.warning.empty()) {
+        tell_of(connection, filtered_, LogLevel::kWarning, served.warning);
+    }
     return post(connection.door->lane, connection.head_of(RecordHead::Kind::kRequest),
-                told.empty() ? request : told);
+                served.request.empty() ? request : served.request);
 }
 
 // `bytes` may lie in memory that is shared with a client. False: it is gone, and nothing is posted.

@@ -25,6 +25,10 @@ ClientsThread& of(qb_ipcs_connection_t* handle) {
     return *static_cast<ClientsThread*>(qb_ipcs_connection_service_context_get(handle));
 }
 
+group::ServiceId service_of(qb_ipcs_connection_t* handle) {
+    return static_cast<group::ServiceId>(qb_ipcs_service_id_get(handle));
+}
+
 std::int32_t on_accept(qb_ipcs_connection_t* handle, uid_t uid, gid_t gid) {
     const OwnCode own;
     return of(handle).accept(handle, uid, gid);
@@ -115,10 +119,11 @@ std::string ClientsThread::open() {
     // Nothing to do for it: round() looks at everything after each wake-up.
     const auto bell = [](std::int32_t, std::int32_t, void*) -> std::int32_t { return 0; };
     loop_.add({channel_.clients_bell.fd(), POLLIN, Lane::kLocal, nullptr, bell});
-    for (const group::ServiceId id : options_.services) {
-        auto door = std::make_unique<Door>();
-        door->id = id;
-        door->lane = id == group::ServiceId::kCpg ? Lane::kOrdered : Lane::kLocal;
+    for (const ServiceEntry& entry : options_.services) {
+        if (const Door* other = find_door(entry.id)) {
+            return "The IPC services " + other->name + " and " + entry.name + " have the same id";
+        }
+        auto door = std::make_unique<Door>(Door{entry});
         door->handlers = {on_accept, on_created, on_request, on_closed, on_destroyed};
         door->poll_handlers = door->lane == Lane::kOrdered ? handlers_of_lane<Lane::kOrdered>()
                                                            : handlers_of_lane<Lane::kLocal>();
@@ -131,8 +136,13 @@ std::string ClientsThread::open() {
     return {};
 }
 
+ClientsThread::Door* ClientsThread::find_door(group::ServiceId id) const {
+    const auto door = std::ranges::find_if(doors_, [id](const auto& d) { return d->id == id; });
+    return door == doors_.end() ? nullptr : door->get();
+}
+
 std::string ClientsThread::open_door(Door& door) {
-    const std::string name = std::string(door_name(door.id)) + options_.name_suffix;
+    const std::string name = door.name + options_.name_suffix;
     door.service = qb_ipcs_create(name.c_str(), static_cast<std::int32_t>(door.id), QB_IPC_NATIVE,
                                   &door.handlers);
     if (door.service == nullptr) {
@@ -279,7 +289,7 @@ ClientsThread::Refusal ClientsThread::refusal(qb_ipcs_connection_t* handle, std:
                                               std::uint32_t gid) {
     {
         const std::lock_guard lock(channel_.access_mutex);
-        if (!channel_.access.allows(uid, gid)) {
+        if (!channel_.access[service_of(handle)].allows(uid, gid)) {
             return {-EACCES, ""};
         }
     }
@@ -298,17 +308,16 @@ ClientsThread::Refusal ClientsThread::refusal(qb_ipcs_connection_t* handle, std:
 
 void ClientsThread::created(qb_ipcs_connection_t* handle) {
     loop_.note_progress();
-    const auto id = static_cast<group::ServiceId>(qb_ipcs_service_id_get(handle));
-    const auto door = std::ranges::find_if(doors_, [id](const auto& d) { return d->id == id; });
-    if (door == doors_.end()) {
+    Door* const door = find_door(service_of(handle));
+    if (door == nullptr) {
         return;
     }
-    const bool ordered = (*door)->lane == Lane::kOrdered;
+    const bool ordered = door->lane == Lane::kOrdered;
     const BacklogLimits limits{
         ordered ? options_.backlog_bytes_max
                 : std::min(options_.backlog_bytes_max, options_.local_backlog_bytes_max),
         options_.backlog_messages_max};
-    auto connection = std::make_unique<Connection>(group::ConnectionId{next_id_++}, **door, handle,
+    auto connection = std::make_unique<Connection>(group::ConnectionId{next_id_++}, *door, handle,
                                                    limits, kept_bytes_);
     connection->message_bytes_max = static_cast<std::size_t>(
         std::max<std::int32_t>(qb_ipcs_connection_get_buffer_size(handle), 0));
@@ -319,10 +328,13 @@ void ClientsThread::created(qb_ipcs_connection_t* handle) {
     connection->pid = static_cast<std::uint32_t>(stats.client_pid);
     connection->uid = accepted_uid_;
     connection->process = process_name(connection->pid);
+    if (door->make_filter) {
+        connection->filter = door->make_filter();
+    }
     qb_ipcs_context_set(handle, connection.get());
     tell_counters(*connection, false);
-    post((*door)->lane, connection->head_of(RecordHead::Kind::kOpened), {});
-    const auto lane = static_cast<std::size_t>((*door)->lane);
+    post(door->lane, connection->head_of(RecordHead::Kind::kOpened), {});
+    const auto lane = static_cast<std::size_t>(door->lane);
     // The flag that clients read was set only on the connections of that moment.
     rate_due_.at(lane) = rate_due_.at(lane) || gate_closed_.at(lane);
     connections_.emplace(static_cast<std::uint32_t>(connection->id), std::move(connection));

@@ -29,7 +29,6 @@
 #include "totem/ipc/line_limit.h"
 #include "totem/ipc/poll_loop.h"
 #include "totem/ipc/server.h"
-#include "totem/ipc/shared_buffers.h"
 #include "totem/ipc/streaming.h"
 
 namespace totem::ipc {
@@ -67,9 +66,7 @@ class ClientsThread {
     [[nodiscard]] static ClientsThread& current() noexcept { return *current_; }
 
   private:
-    struct Door {
-        group::ServiceId id{};
-        Lane lane = Lane::kLocal;
+    struct Door : ServiceEntry {
         qb_ipcs_service_t* service = nullptr;
         qb_ipcs_service_handlers handlers{};
         qb_ipcs_poll_handlers poll_handlers{};
@@ -102,9 +99,9 @@ class ClientsThread {
         std::size_t message_bytes_max = 0;  // as agreed at the connect, either way
         Backlog replies;
         Backlog events;
-        SharedBuffers buffers{};
-        std::string why{};               // it is doomed; empty: nothing to tell
-        std::uint64_t events_given = 0;  // to the ring that it shares
+        std::unique_ptr<RequestFilter> filter{};  // null: its service has none
+        std::string why{};                        // it is doomed; empty: nothing to tell
+        std::uint64_t events_given = 0;           // to the ring that it shares
         Reader reader{};
         bool bytes_left = false;     // libqb may wait until its socket takes them
         std::size_t bytes_owed = 0;  // at most, of events, while there are some
@@ -130,6 +127,7 @@ class ClientsThread {
         const char* why;
     };
 
+    [[nodiscard]] Door* find_door(group::ServiceId id) const;  // null: there is none
     [[nodiscard]] std::string open_door(Door& door);
     [[nodiscard]] Refusal refusal(qb_ipcs_connection_t* handle, std::uint32_t uid,
                                   std::uint32_t gid);
@@ -223,6 +221,7 @@ class ClientsThread {
     bool resting_ = false;  // the last round ended with a rest
     LineLimit denied_;      // lines about users who may not connect
     LineLimit put_out_;     // lines about clients that were disconnected
+    LineLimit filtered_;    // warnings of request filters
     LineLimit named_;       // lines about clients that do not read
     LineLimit caught_up_;   // lines about those that do again
 };

@@ -23,7 +23,7 @@ bool ClientsThread::tell_of(const Connection& connection, LineLimit& limit, LogL
     const std::string line =
         limit.line(Clock::now(), connection.pid,
                    "client " + connection.process + " (pid " + std::to_string(connection.pid) +
-                       ") of " + std::string(door_name(connection.door->id)) + " " + what);
+                       ") of " + connection.door->name + " " + what);
     if (!line.empty()) {
         options_.log(level, "QB", line);
     }

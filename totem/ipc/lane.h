@@ -8,8 +8,8 @@ namespace totem::ipc {
 
 // Which queue to the protocol a service's requests take; also what is gated together.
 enum class Lane : std::uint8_t {
-    kOrdered,  // cpg: stopped while nothing can be sent to the ring
-    kLocal,    // everything else: answered on the spot
+    kOrdered,  // stopped while nothing can be sent to the ring
+    kLocal,    // answered on the spot
 };
 inline constexpr std::size_t kLanes = 2;
 

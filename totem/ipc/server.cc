@@ -10,28 +10,14 @@
 
 namespace totem::ipc {
 
-std::string_view door_name(group::ServiceId service) {
-    switch (service) {
-        case group::ServiceId::kCmap:
-            return "cmap";
-        case group::ServiceId::kCfg:
-            return "cfg";
-        case group::ServiceId::kCpg:
-            return "cpg";
-        case group::ServiceId::kQuorum:
-            return "quorum";
-        case group::ServiceId::kVotequorum:
-            return "votequorum";
-        case group::ServiceId::kPload:
-            break;
-    }
-    return {};
-}
-
 Server::Server(ServerOptions options)
     : options_(std::move(options)),
       channel_(std::make_unique<Channel>()),
-      clients_(std::make_unique<ClientsThread>(options_, *channel_)) {}
+      clients_(std::make_unique<ClientsThread>(options_, *channel_)) {
+    for (const ServiceEntry& service : options_.services) {
+        set_access(service.id, service.access);
+    }
+}
 
 Server::~Server() {
     stop();
@@ -255,9 +241,9 @@ bool Server::woken_by_client(std::chrono::nanoseconds at_most) {
     return next(Lane::kOrdered) || next(Lane::kLocal);
 }
 
-void Server::set_access(const AccessRules& rules) {
+void Server::set_access(group::ServiceId service, const AccessRules& rules) {
     const std::lock_guard lock(channel_->access_mutex);
-    channel_->access = rules;
+    channel_->access[service] = rules;
 }
 
 }  // namespace totem::ipc

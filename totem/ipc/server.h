@@ -26,13 +26,14 @@
 #include "totem/ipc/access.h"
 #include "totem/ipc/client_counters.h"
 #include "totem/ipc/lane.h"
+#include "totem/ipc/service_table.h"
 
 namespace totem::ipc {
 
 enum class LogLevel : std::uint8_t { kError, kWarning, kNotice, kInfo, kDebug };
 
 struct ServerOptions {
-    std::vector<group::ServiceId> services;  // which doors to open
+    ServiceTable services;
     // Behind each service name; not empty only where several daemons share a network namespace, and
     // then unmodified clients cannot find this one.
     std::string name_suffix;
@@ -66,9 +67,6 @@ struct Incoming {
     std::uint32_t pid = 0;
     std::span<const std::byte> bytes;
 };
-
-// libqb's name of a door; empty for a service without one.
-[[nodiscard]] std::string_view door_name(group::ServiceId service);
 
 struct Channel;
 class ClientsThread;
@@ -122,7 +120,8 @@ class Server {
     void set_ready(bool ready);
     // Whether requests that need the ring must wait (synchronisation, a full send queue).
     void set_ordered_stopped(bool stopped);
-    void set_access(const AccessRules& rules);
+    // Replaces the access rules of one service, for new connections.
+    void set_access(group::ServiceId service, const AccessRules& rules);
     // While set, the caller looks at next(kOrdered) at every turn of the token, and the token turns
     // without pause: requests gather meanwhile, and nobody is woken for each. After clearing it,
     // look once more.

@@ -13,7 +13,6 @@
 
 namespace {
 
-using totem::group::ServiceId;
 using totem::ipc::Lane;
 using toy::Client;
 using namespace std::chrono_literals;
@@ -38,7 +37,7 @@ class AwaitTest : public ::testing::Test {
   private:
     totem::ipc::ServerOptions options() {
         totem::ipc::ServerOptions options;
-        options.services = {ServiceId::kCpg};
+        options.services = {toy::cpg_service()};
         options.name_suffix = suffix_;
         return options;
     }

@@ -18,7 +18,6 @@ using totem::Instant;
 using totem::client::Bytes;
 using totem::client::Door;
 using totem::client::Error;
-using totem::group::ServiceId;
 using totem::ipc::ClientTransport;
 using totem::ipc::ServerOptions;
 
@@ -42,7 +41,7 @@ class ClientTransportTest : public ::testing::Test {
 
     ServerOptions options() {
         ServerOptions options;
-        options.services = {ServiceId::kCmap, ServiceId::kCpg};
+        options.services = {toy::cmap_service(), toy::cpg_service()};
         options.name_suffix = suffix_;
         return options;
     }

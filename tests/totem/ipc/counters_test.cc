@@ -26,7 +26,7 @@ class Counters : public ::testing::Test {
     }
     totem::ipc::ServerOptions options() {
         totem::ipc::ServerOptions options;
-        options.services = {ServiceId::kCmap, ServiceId::kCpg};
+        options.services = {toy::cmap_service(), toy::cpg_service()};
         options.name_suffix = suffix_;
         options.on_counters = [this](const ClientCounters& counters) {
             const std::lock_guard lock(mutex_);

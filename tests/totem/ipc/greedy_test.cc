@@ -11,14 +11,13 @@
 
 namespace {
 
-using totem::group::ServiceId;
 using toy::Client;
 
 class Greedy : public ::testing::Test {
   protected:
     static totem::ipc::ServerOptions options() {
         totem::ipc::ServerOptions options;
-        options.services = {ServiceId::kCpg};
+        options.services = {toy::cpg_service()};
         options.name_suffix = "-greedy" + std::to_string(::getpid());
         return options;
     }

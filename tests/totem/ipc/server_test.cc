@@ -19,7 +19,6 @@
 
 namespace {
 
-using totem::group::ServiceId;
 using totem::ipc::AccessRules;
 using totem::ipc::LogLevel;
 using totem::ipc::ServerOptions;
@@ -83,7 +82,7 @@ class ServerTest : public ::testing::Test {
 
     ServerOptions options() {
         ServerOptions options;
-        options.services = {ServiceId::kCmap, ServiceId::kCpg};
+        options.services = {toy::cmap_service(), toy::cpg_service()};
         options.name_suffix = suffix_;
         options.log = [this](LogLevel, std::string_view, const std::string& text) {
             std::unique_lock lock(mutex_);
@@ -343,9 +342,9 @@ TEST_F(ServerTest, lets_in_root_and_listed_users_only) {
     EXPECT_EQ(as_user(65534, 65534, try_it), EACCES);
     EXPECT_TRUE(logged("Denied connection attempt from 65534:65534"));
     EXPECT_EQ(as_user(65534, 0, try_it), 0);
-    daemon.server().set_access({{65534}, {}});
+    daemon.server().set_access(toy::cmap_service().id, {{65534}, {}});
     EXPECT_EQ(as_user(65534, 65534, try_it), 0);
-    daemon.server().set_access({{}, {4711}});
+    daemon.server().set_access(toy::cmap_service().id, {{}, {4711}});
     EXPECT_EQ(as_user(65534, 65534, try_it), EACCES);
     EXPECT_EQ(as_user(65534, 4711, try_it), 0);
 }

@@ -13,7 +13,6 @@
 
 namespace {
 
-using totem::group::ServiceId;
 using toy::Client;
 using toy::eventually;
 
@@ -50,7 +49,7 @@ TEST(Strangers, OnlySoManyMayBeSilentAndTheOldestGoFirst) {
     constexpr std::size_t kMany = 200;
     constexpr std::size_t kMost = 64;
     totem::ipc::ServerOptions options;
-    options.services = {ServiceId::kCmap, ServiceId::kCpg};
+    options.services = {toy::cmap_service(), toy::cpg_service()};
     options.name_suffix = "-strangers" + std::to_string(::getpid());
     options.log = [](totem::ipc::LogLevel, std::string_view, const std::string&) {};
     const std::string door = "cmap" + options.name_suffix;

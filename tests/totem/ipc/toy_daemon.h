@@ -34,6 +34,14 @@ struct EventsRequest {
     std::uint32_t size __attribute__((aligned(8)));
 };
 
+// Two services like those of totemd.
+inline ipc::ServiceEntry cpg_service() {
+    return {.id = group::ServiceId::kCpg, .name = "cpg", .lane = ipc::Lane::kOrdered};
+}
+inline ipc::ServiceEntry cmap_service() {
+    return {.id = group::ServiceId::kCmap, .name = "cmap", .shows_counters = true};
+}
+
 class Daemon {
   public:
     explicit Daemon(ipc::ServerOptions options) : server_(std::move(options)) {}

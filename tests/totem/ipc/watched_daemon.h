@@ -6,6 +6,7 @@
 #include <string>
 #include <sys/types.h>
 #include <unistd.h>
+#include <utility>
 
 #include <gtest/gtest.h>
 
@@ -15,7 +16,8 @@ namespace toy {
 
 class WatchedDaemon : public ::testing::Test {
   protected:
-    WatchedDaemon() : suffix_("-watched" + std::to_string(::getpid())), daemon_(options()) {}
+    explicit WatchedDaemon(ipc::ServiceTable services = {cpg_service(), cmap_service()})
+        : suffix_("-watched" + std::to_string(::getpid())), daemon_(options(std::move(services))) {}
     void SetUp() override {
         ASSERT_TRUE(daemon_.start()) << daemon_.problem;
         daemon_.server().set_ready(true);
@@ -43,9 +45,9 @@ class WatchedDaemon : public ::testing::Test {
         }
         return {};
     }
-    ipc::ServerOptions options() {
+    ipc::ServerOptions options(ipc::ServiceTable services) {
         ipc::ServerOptions options;
-        options.services = {group::ServiceId::kCpg, group::ServiceId::kCmap};
+        options.services = std::move(services);
         options.name_suffix = suffix_;
         options.on_thread_start = [this] { thread_ = ::gettid(); };
         return options;

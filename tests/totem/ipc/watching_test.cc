@@ -13,7 +13,6 @@
 
 namespace {
 
-using totem::group::ServiceId;
 using totem::ipc::LogLevel;
 using totem::ipc::ServerOptions;
 using toy::Client;
@@ -25,7 +24,7 @@ class Watching : public ::testing::Test {
 
     ServerOptions options() {
         ServerOptions options;
-        options.services = {ServiceId::kCmap, ServiceId::kCpg};
+        options.services = {toy::cmap_service(), toy::cpg_service()};
         options.name_suffix = suffix_;
         options.log = [this](LogLevel, std::string_view, const std::string& text) {
             const std::lock_guard lock(mutex_);

@@ -1,4 +1,4 @@
-#include "totem/ipc/shared_buffers.h"
+#include "totemd/shared_buffers.h"
 
 #include <algorithm>
 #include <array>
@@ -13,10 +13,11 @@
 #include "totem/group/struct_io.h"
 #include "totem/ipc/descriptors.h"
 
-namespace totem::ipc {
+namespace totem::daemon {
 
 using group::StructReader;
 using group::StructWriter;
+using ipc::CsError;
 
 namespace {
 
@@ -38,7 +39,7 @@ constexpr std::string_view kDirectory = "/dev/shm/";
 constexpr int kReserve = 256;
 
 std::vector<std::byte> outcome(std::uint32_t id, CsError error) {
-    std::vector<std::byte> told(kResponseHeaderBytes);
+    std::vector<std::byte> told(ipc::kResponseHeaderBytes);
     StructWriter(told).u32(0, id);
     StructWriter(told).u32(8, static_cast<std::uint32_t>(told.size()));
     StructWriter(told).u32(16, static_cast<std::uint32_t>(error));
@@ -65,23 +66,23 @@ SharedBuffers::File::~File() {
     }
 }
 
-bool SharedBuffers::concerns(std::span<const std::byte> request) {
+bool SharedBuffers::concerns(std::span<const std::byte> request) const {
     const std::uint32_t id = StructReader(request).u32(0);
     return id == kAllocate || id == kFree || id == kSend;
 }
 
-std::vector<std::byte> SharedBuffers::serve(std::span<const std::byte> request, std::uint32_t uid) {
+SharedBuffers::Served SharedBuffers::serve(std::span<const std::byte> request, std::uint32_t uid) {
     const StructReader reader(request);
     const std::uint32_t id = reader.u32(0);
     if (id == kAllocate && request.size() == kAllocateBytes) {
-        return outcome(id, allocate(request, uid));
+        return {outcome(id, allocate(request, uid))};
     }
     if (id == kFree && request.size() == kFreeBytes) {
         const bool known = files_.erase(reader.u64(kNumberToFreeOffset)) != 0;
-        return outcome(id, known ? CsError::kOk : CsError::kNotExist);
+        return {outcome(id, known ? CsError::kOk : CsError::kNotExist)};
     }
     if (id == kSend && request.size() == kSendBytes) {
-        return message_in(reader.u64(kNumberToSendOffset));
+        return {message_in(reader.u64(kNumberToSendOffset))};
     }
     return {};
 }
@@ -101,7 +102,7 @@ CsError SharedBuffers::allocate(std::span<const std::byte> request, std::uint32_
     if (file.fd() < 0 || ::fstat(file.fd(), &status) != 0) {
         return CsError::kNotExist;
     }
-    if (is_among_last(file.fd(), kReserve)) {
+    if (ipc::is_among_last(file.fd(), kReserve)) {
         return CsError::kNoResources;
     }
     if (!S_ISREG(status.st_mode) || (status.st_uid != uid && uid != 0)) {
@@ -142,4 +143,4 @@ std::vector<std::byte> SharedBuffers::message_in(std::uint64_t number) const {
     return message;
 }
 
-}  // namespace totem::ipc
+}  // namespace totem::daemon

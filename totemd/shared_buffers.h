@@ -12,22 +12,22 @@
 #include <utility>
 #include <vector>
 
-namespace totem::ipc {
+#include "totem/api/layout.h"
+#include "totem/ipc/service_table.h"
 
-enum class CsError : std::uint32_t;
+namespace totem::daemon {
 
-class SharedBuffers {
+class SharedBuffers final : public ipc::RequestFilter {
   public:
     static constexpr std::size_t kMost = 64;  // of one client
 
     // Whether a request to the door of cpg, of a header's length at least, is about a buffer.
-    [[nodiscard]] static bool concerns(std::span<const std::byte> request);
+    [[nodiscard]] bool concerns(std::span<const std::byte> request) const override;
     // Does what a client of user `uid` asks for, and gives what the door is told in place of the
     // request; empty: it is about no buffer. The bytes are a header {id@0:4, size@8:4, error@16:4}
     // that says what came of it; that of a message goes on as a multicast does, {guarantee@24:4,
     // msglen@32:4, message[]@40}.
-    [[nodiscard]] std::vector<std::byte> serve(std::span<const std::byte> request,
-                                               std::uint32_t uid);
+    [[nodiscard]] Served serve(std::span<const std::byte> request, std::uint32_t uid) override;
 
   private:
     static constexpr std::size_t kAllocateBytes = 152;
@@ -48,11 +48,11 @@ class SharedBuffers {
         int fd_;
     };
 
-    [[nodiscard]] CsError allocate(std::span<const std::byte> request, std::uint32_t uid);
+    [[nodiscard]] ipc::CsError allocate(std::span<const std::byte> request, std::uint32_t uid);
     [[nodiscard]] std::vector<std::byte> message_in(std::uint64_t number) const;
 
     std::map<std::uint64_t, File> files_;
     std::uint64_t last_ = 0;
 };
 
-}  // namespace totem::ipc
+}  // namespace totem::daemon

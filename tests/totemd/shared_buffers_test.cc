@@ -1,5 +1,5 @@
 // Buffers for zero-copy sends, made as libcpg makes them, and what a client could do to them.
-#include "totem/ipc/shared_buffers.h"
+#include "totemd/shared_buffers.h"
 
 #include <array>
 #include <cstdlib>
@@ -12,12 +12,13 @@
 
 #include "tests/totem/ipc/watched_daemon.h"
 #include "totem/group/struct_io.h"
+#include "totemd/ipc_services.h"
 
 namespace {
 
+using totem::daemon::SharedBuffers;
 using totem::group::StructReader;
 using totem::group::StructWriter;
-using totem::ipc::SharedBuffers;
 
 constexpr std::size_t kMessageOffset = 56;
 
@@ -70,7 +71,7 @@ class BufferFile {
 class SharedBuffersTest : public ::testing::Test, protected BufferFile {
   protected:
     std::uint32_t error_of(const std::vector<std::byte>& asked, std::uint32_t uid = ::getuid()) {
-        const auto told = buffers_.serve(asked, uid);
+        const auto told = buffers_.serve(asked, uid).request;
         EXPECT_EQ(StructReader(told).u32(0), StructReader(asked).u32(0));
         EXPECT_EQ(StructReader(told).u32(8), told.size());
         return StructReader(told).u32(16);
@@ -85,7 +86,7 @@ TEST_F(SharedBuffersTest, MessageIsReadUntilTheBufferIsFreed) {
     EXPECT_FALSE(std::filesystem::exists(path));
     for (const std::string text : {"hello", "", "again"}) {
         write(static_cast<std::uint32_t>(text.size()), text);
-        const auto told = buffers_.serve(sending(number()), ::getuid());
+        const auto told = buffers_.serve(sending(number()), ::getuid()).request;
         ASSERT_EQ(told.size(), 40 + text.size());
         EXPECT_EQ(StructReader(told).u32(0), 11U);
         EXPECT_EQ(StructReader(told).u32(16), 1U);
@@ -134,9 +135,9 @@ TEST_F(SharedBuffersTest, OneClientHasSoManyAtMost) {
 }
 
 TEST_F(SharedBuffersTest, OtherRequestsAreLeftAlone) {
-    EXPECT_TRUE(buffers_.serve(request(3, 152), 0).empty());
-    EXPECT_TRUE(buffers_.serve(request(6, 24), 0).empty());
-    EXPECT_TRUE(buffers_.serve(request(11, 32), 0).empty());
+    EXPECT_TRUE(buffers_.serve(request(3, 152), 0).request.empty());
+    EXPECT_TRUE(buffers_.serve(request(6, 24), 0).request.empty());
+    EXPECT_TRUE(buffers_.serve(request(11, 32), 0).request.empty());
 }
 
 // A client that has named a buffer with a long message.
@@ -144,6 +145,8 @@ class SharedBuffersServed : public toy::WatchedDaemon, protected BufferFile {
   protected:
     static constexpr std::uint32_t kMessageBytes = 1'000'000;
 
+    SharedBuffersServed()
+        : WatchedDaemon(totem::daemon::ipc_services(std::array{totem::group::ServiceId::kCpg})) {}
     void name_buffer(toy::Client& client) {
         ASSERT_TRUE(send(client, allocation(make(kMessageBytes))));
         ASSERT_TRUE(toy::eventually([this] { return daemon_.odd == 1; }));
