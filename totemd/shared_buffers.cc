@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <fcntl.h>
 #include <string>
 #include <string_view>
@@ -46,6 +47,11 @@ std::vector<std::byte> outcome(std::uint32_t id, CsError error) {
     return told;
 }
 
+// libcpg does not pass the error of an allocation on, so only the log can say why sends fail.
+ipc::RequestFilter::Served refusal(CsError error, const std::string& why) {
+    return {outcome(kAllocate, error), "was refused a zero-copy buffer: " + why};
+}
+
 bool read_all(int fd, std::span<std::byte> into, off_t offset) {
     while (!into.empty()) {
         const ssize_t got = ::pread(fd, into.data(), into.size(), offset);
@@ -75,11 +81,10 @@ SharedBuffers::Served SharedBuffers::serve(std::span<const std::byte> request, s
     const StructReader reader(request);
     const std::uint32_t id = reader.u32(0);
     if (id == kAllocate && request.size() == kAllocateBytes) {
-        return {outcome(id, allocate(request, uid))};
+        return allocate(request, uid);
     }
     if (id == kFree && request.size() == kFreeBytes) {
-        const bool known = files_.erase(reader.u64(kNumberToFreeOffset)) != 0;
-        return {outcome(id, known ? CsError::kOk : CsError::kNotExist)};
+        return {outcome(id, release(reader.u64(kNumberToFreeOffset)))};
     }
     if (id == kSend && request.size() == kSendBytes) {
         return {message_in(reader.u64(kNumberToSendOffset))};
@@ -87,44 +92,62 @@ SharedBuffers::Served SharedBuffers::serve(std::span<const std::byte> request, s
     return {};
 }
 
-// The name goes at once, as the library expects.
-CsError SharedBuffers::allocate(std::span<const std::byte> request, std::uint32_t uid) {
+// libcpg never removes the file, so the daemon does, also when it has no room for the buffer.
+SharedBuffers::Served SharedBuffers::allocate(std::span<const std::byte> request,
+                                              std::uint32_t uid) {
     const std::string_view field = group::as_text(request.subspan(kPathOffset));
     const std::string path(field.substr(0, field.find('\0')));
     if (!path.starts_with(kDirectory) || path.find('/', kDirectory.size()) != std::string::npos) {
-        return CsError::kInvalidParam;
-    }
-    if (files_.size() >= kMost) {
-        return CsError::kNoResources;
+        return refusal(CsError::kInvalidParam, "its file must be in /dev/shm");
     }
     File file(::open(path.c_str(), O_RDWR | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
+    const bool opened = file.fd() >= 0;
+    const bool no_descriptor = !opened && (errno == EMFILE || errno == ENFILE);
     struct stat status {};
-    if (file.fd() < 0 || ::fstat(file.fd(), &status) != 0) {
-        return CsError::kNotExist;
-    }
-    if (ipc::is_among_last(file.fd(), kReserve)) {
-        return CsError::kNoResources;
+    if ((no_descriptor ? ::lstat(path.c_str(), &status) : ::fstat(file.fd(), &status)) != 0) {
+        return refusal(CsError::kNotExist, "its file cannot be opened");
     }
     if (!S_ISREG(status.st_mode) || (status.st_uid != uid && uid != 0)) {
-        return CsError::kAccess;
+        return refusal(CsError::kAccess, "its file must be a regular file of the client's user");
+    }
+    if (::unlink(path.c_str()) != 0) {
+        return refusal(CsError::kLibrary, "its file cannot be removed");
+    }
+    if (no_descriptor || ipc::is_among_last(file.fd(), kReserve)) {
+        return refusal(CsError::kNoResources, "too many files are open (LimitNOFILE)");
+    }
+    const std::size_t bytes = std::max(static_cast<std::size_t>(status.st_size), kCountedBytesMin);
+    if (bytes > kBytesMax - counted_bytes_) {
+        return refusal(CsError::kNoResources, "the buffers of one client may take at most " +
+                                                  std::to_string(kBytesMax >> 20U) + " MiB");
     }
     const std::uint64_t number = last_ + 1;
-    if (::unlink(path.c_str()) != 0 ||
-        ::pwrite(file.fd(), &number, sizeof number, kNumberOffset) != sizeof number) {
-        return CsError::kLibrary;
+    if (::pwrite(file.fd(), &number, sizeof number, kNumberOffset) != sizeof number) {
+        return refusal(CsError::kLibrary, "its file cannot be written");
     }
     last_ = number;
-    files_.emplace(number, std::move(file));
+    counted_bytes_ += bytes;
+    buffers_.emplace(number, Buffer{std::move(file), bytes});
+    return {outcome(kAllocate, CsError::kOk)};
+}
+
+CsError SharedBuffers::release(std::uint64_t number) {
+    const auto at = buffers_.find(number);
+    if (at == buffers_.end()) {
+        return CsError::kNotExist;
+    }
+    counted_bytes_ -= at->second.counted_bytes;
+    buffers_.erase(at);
     return CsError::kOk;
 }
 
 std::vector<std::byte> SharedBuffers::message_in(std::uint64_t number) const {
-    const auto at = files_.find(number);
-    if (at == files_.end()) {
+    const auto at = buffers_.find(number);
+    if (at == buffers_.end()) {
         return outcome(kSend, CsError::kNotExist);
     }
     std::array<std::byte, kMulticastHeadBytes> head{};
-    if (!read_all(at->second.fd(), head, kMulticastOffset)) {
+    if (!read_all(at->second.file.fd(), head, kMulticastOffset)) {
         return outcome(kSend, CsError::kInvalidParam);
     }
     const std::size_t size = StructReader(head).u32(32);
@@ -136,7 +159,7 @@ std::vector<std::byte> SharedBuffers::message_in(std::uint64_t number) const {
     std::ranges::copy(outcome(kSend, CsError::kOk), message.begin());
     StructWriter(message).u32(8, static_cast<std::uint32_t>(message.size()));
     const auto body = std::span(message).subspan(kMulticastHeadBytes);
-    if (!read_all(at->second.fd(), body,
+    if (!read_all(at->second.file.fd(), body,
                   kMulticastOffset + static_cast<off_t>(kMulticastHeadBytes))) {
         return outcome(kSend, CsError::kInvalidParam);
     }

@@ -19,7 +19,10 @@ namespace totem::daemon {
 
 class SharedBuffers final : public ipc::RequestFilter {
   public:
-    static constexpr std::size_t kMost = 64;  // of one client
+    // The total size of one client's buffers.
+    static constexpr std::size_t kBytesMax = std::size_t{256} * 1024 * 1024;
+    // A smaller buffer counts as this large, because each one takes a file descriptor.
+    static constexpr std::size_t kCountedBytesMin = std::size_t{64} * 1024;
 
     // Whether a request to the door of cpg, of a header's length at least, is about a buffer.
     [[nodiscard]] bool concerns(std::span<const std::byte> request) const override;
@@ -48,10 +51,17 @@ class SharedBuffers final : public ipc::RequestFilter {
         int fd_;
     };
 
-    [[nodiscard]] ipc::CsError allocate(std::span<const std::byte> request, std::uint32_t uid);
+    struct Buffer {
+        File file;
+        std::size_t counted_bytes = 0;
+    };
+
+    [[nodiscard]] Served allocate(std::span<const std::byte> request, std::uint32_t uid);
+    [[nodiscard]] ipc::CsError release(std::uint64_t number);
     [[nodiscard]] std::vector<std::byte> message_in(std::uint64_t number) const;
 
-    std::map<std::uint64_t, File> files_;
+    std::map<std::uint64_t, Buffer> buffers_;
+    std::size_t counted_bytes_ = 0;  // of all buffers_
     std::uint64_t last_ = 0;
 };
 

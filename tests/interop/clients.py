@@ -6,6 +6,9 @@ Says "ready" once the engine knows it, and lives until it is ended.
 clients.py zero-copy BYTES...: sends messages of so many bytes out of a buffer that it shares with the engine,
 and prints what became of each.
 
+clients.py zero-copy-buffers COUNT BYTES: allocates so many buffers, sends each, frees them, and prints how many
+were sent.
+
 clients.py votes-tracker: prints what it is told of votes.
 
 clients.py member: joins a group and prints who leaves it, and why."""
@@ -104,6 +107,26 @@ def zero_copy(*sizes):
     print("after the end", cpg.cpg_finalize(handle), flush=True)
 
 
+def zero_copy_buffers(count, size):
+    cpg = ctypes.CDLL("libcpg.so.4")
+    handle, group, size = ctypes.c_uint64(), GroupName(4, b"zero"), ctypes.c_size_t(int(size))
+    checked("initialize", cpg.cpg_initialize(ctypes.byref(handle), (ctypes.c_void_p * 2)()))
+    checked("join", cpg.cpg_join(handle, ctypes.byref(group)))
+    buffers = [ctypes.c_void_p() for _ in range(int(count))]
+    for buffer in buffers:
+        checked("alloc", cpg.cpg_zcb_alloc(handle, size, ctypes.byref(buffer)))
+    sent = 0
+    for buffer in buffers:
+        error = TRY_AGAIN
+        while error == TRY_AGAIN:
+            error = cpg.cpg_zcb_mcast_joined(handle, AGREED, buffer, size)
+        sent += error == OK
+    for buffer in buffers:
+        checked("free", cpg.cpg_zcb_free(handle, buffer))
+    checked("finalize", cpg.cpg_finalize(handle))
+    print("sent", sent, flush=True)
+
+
 class Address(ctypes.Structure):
     _fields_ = [("node", ctypes.c_uint32), ("pid", ctypes.c_uint32), ("reason", ctypes.c_uint32)]
 
@@ -145,4 +168,4 @@ def votes_tracker():
 
 if __name__ == "__main__":
     {"shutdown-tracker": shutdown_tracker, "qdevice": qdevice, "zero-copy": zero_copy,
-     "votes-tracker": votes_tracker, "member": member}[sys.argv[1]](*sys.argv[2:])
+     "zero-copy-buffers": zero_copy_buffers, "votes-tracker": votes_tracker, "member": member}[sys.argv[1]](*sys.argv[2:])

@@ -40,6 +40,12 @@ class Libraries(harness.LabTest):
             self.wait_told(cluster, 1, [size + " 1 True" for size in sizes] + ["after the end 1"])
             self.assertNotIn("corosync_zerocopy", cluster.run(1, "ls", "/dev/shm"))
 
+    def test_many_zero_copy_buffers(self):
+        for cluster in self.each_kind(1):
+            self.client(cluster, 1, "zero-copy-buffers", "100", "4096")
+            self.wait_told(cluster, 1, ["sent 100"])
+            self.assertNotIn("corosync_zerocopy", cluster.run(1, "ls", "/dev/shm"))
+
     def test_member_of_a_daemon_that_stops(self):
         """It did not leave: whoever shared locks with it has to recover them."""
         down = 5  # CPG_REASON_PROCDOWN

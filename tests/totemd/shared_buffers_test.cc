@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <fstream>
 #include <string>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include <gtest/gtest.h>
@@ -124,14 +125,40 @@ TEST_F(SharedBuffersTest, OnlyAFileOfTheClientInSharedMemory) {
     std::filesystem::remove(path);
 }
 
-TEST_F(SharedBuffersTest, OneClientHasSoManyAtMost) {
-    for (std::size_t i = 0; i < SharedBuffers::kMost; ++i) {
-        EXPECT_EQ(error_of(allocation(make(1))), 1U);
+TEST_F(SharedBuffersTest, OneClientIsBoundedByBytes) {
+    EXPECT_EQ(error_of(allocation(make(SharedBuffers::kBytesMax / 2))), 1U);
+    const std::uint64_t first = number();
+    const std::string path = make(SharedBuffers::kBytesMax / 2);
+    const auto refused = buffers_.serve(allocation(path), ::getuid());
+    EXPECT_EQ(StructReader(refused.request).u32(16), 18U);
+    EXPECT_TRUE(refused.warning.ends_with("at most 256 MiB")) << refused.warning;
+    EXPECT_FALSE(std::filesystem::remove(path)) << "the file of a refused buffer was left";
+    EXPECT_EQ(error_of(release(first)), 1U);
+    EXPECT_EQ(error_of(allocation(make(SharedBuffers::kBytesMax / 2))), 1U);
+}
+
+TEST_F(SharedBuffersTest, SmallBuffersCountWithAMinimumSize) {
+    constexpr std::size_t kSmall = 100;
+    const std::size_t rest = SharedBuffers::kBytesMax - kSmall * SharedBuffers::kCountedBytesMin;
+    EXPECT_EQ(error_of(allocation(make(rest - kMessageOffset))), 1U);
+    for (std::size_t i = 0; i <= kSmall; ++i) {
         ::close(fd_);
+        EXPECT_EQ(error_of(allocation(make(1))), i < kSmall ? 1U : 18U) << i;
     }
-    const std::string path = make(1);
-    EXPECT_EQ(error_of(allocation(path)), 18U);
-    std::filesystem::remove(path);
+}
+
+TEST_F(SharedBuffersTest, NoFileIsLeftWhenDescriptorsRunOut) {
+    rlimit before{};
+    ASSERT_EQ(::getrlimit(RLIMIT_NOFILE, &before), 0);
+    for (const rlim_t spare : {0U, 10U}) {
+        const std::string path = make(1);
+        const rlimit low{static_cast<rlim_t>(fd_) + 1 + spare, before.rlim_max};
+        ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &low), 0);
+        const auto refused = buffers_.serve(allocation(path), ::getuid());
+        ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &before), 0);
+        EXPECT_EQ(StructReader(refused.request).u32(16), 18U) << spare;
+        EXPECT_FALSE(std::filesystem::remove(path)) << spare;
+    }
 }
 
 TEST_F(SharedBuffersTest, OtherRequestsAreLeftAlone) {
