@@ -1,6 +1,7 @@
 # Targets of this room.
 quorate_test(daemon_ring_id_test number_store_test.cc DEPENDS totem_daemon_lib)
 quorate_test(ipc_shared_buffers_test shared_buffers_test.cc DEPENDS totem_daemon_lib totem_ipc)
+quorate_test(daemon_released_files_test released_files_test.cc DEPENDS totem_daemon_lib totem_seal)
 quorate_test(daemon_text_test text_test.cc DEPENDS totem_daemon_lib)
 quorate_test(daemon_ring_number_test ring_number_memo_test.cc DEPENDS totem_daemon_lib)
 quorate_test(daemon_slow_work_test slow_work_test.cc DEPENDS totem_daemon_lib Boost::headers)
