@@ -98,6 +98,7 @@ class Daemon final : private DriverListener {
     void wait_for_signal();
     void watch_counters();
     void on_signal(int signal);
+    [[nodiscard]] NumberStore::Warn store_warning(std::string_view subsystem);
     void on_persisted(std::uint64_t seq, const std::string& problem);
     void give_up_id(const std::string& why);
     void stop(int exit_status);
@@ -154,9 +155,10 @@ class Daemon final : private DriverListener {
     std::unique_ptr<NumberStore> ring_ids_;
     std::unique_ptr<NumberStore> votes_;  // with expected_votes_tracking
     std::uint64_t stored_ring_seq_ = 0;
-    std::uint64_t asked_ring_seq_ = 0;  // last asked to be made durable
-    bool ring_id_stored_ = false;       // in this life of the process
-    std::set<NodeId> announced_leave_;  // since the last membership
+    std::uint64_t reserved_ring_seq_ = 0;  // UsedNumbers::reserved() at the start
+    std::uint64_t asked_ring_seq_ = 0;     // last asked to be made durable
+    bool ring_id_stored_ = false;          // the core has been given a durable bound
+    std::set<NodeId> announced_leave_;     // since the last membership
     SlowWork slow_work_;
     Reloader reloader_;
     bool stopping_ = false;

@@ -54,6 +54,7 @@ std::optional<Failure> Daemon::open_ring_id() {
     const auto clock = std::chrono::duration_cast<std::chrono::milliseconds>(
         std::chrono::system_clock::now().time_since_epoch());
     stored_ring_seq_ = memo_->numbers().begin(*stored, static_cast<std::uint64_t>(clock.count()));
+    reserved_ring_seq_ = memo_->numbers().reserved(*stored);
     if (*stored == 0) {
         say(Severity::kInfo, "TOTEM",
             fmt::format("No ring id file in {}: starting from {:x}", directory, stored_ring_seq_));
@@ -64,11 +65,17 @@ std::optional<Failure> Daemon::open_ring_id() {
                         "Starting from {:x}",
                         file.path(), *stored, stored_ring_seq_));
     }
-    ring_ids_ =
-        std::make_unique<NumberStore>(file, [this](std::uint64_t seq, const std::string& problem) {
-            boost::asio::post(io_, [this, seq, problem] { on_persisted(seq, problem); });
-        });
+    const auto done = [this](std::uint64_t seq, const std::string& problem) {
+        boost::asio::post(io_, [this, seq, problem] { on_persisted(seq, problem); });
+    };
+    ring_ids_ = std::make_unique<NumberStore>(file, done, store_warning("TOTEM"));
     return std::nullopt;
+}
+
+NumberStore::Warn Daemon::store_warning(std::string_view subsystem) {
+    return [this, subsystem](const std::string& text) {
+        boost::asio::post(io_, [=, this] { say(Severity::kWarning, subsystem, text); });
+    };
 }
 
 std::string Daemon::storing() const {
@@ -93,8 +100,20 @@ void Daemon::on_persisted(std::uint64_t seq, const std::string& problem) {
         driver_.input(Input(Persisted{seq}));
         return;
     }
-    // A number that may be forgotten is never sent: without one this node cannot begin. Later there
-    // is a reserve, and the store tries again, so that a full disk does not end a healthy member.
+    // The node sends only ring numbers below a durable bound. When they run out it falls silent and
+    // gives up quorum, until a retry of the store succeeds. Without any such number it cannot
+    // start.
+    if (!ring_id_stored_ && reserved_ring_seq_ != 0) {
+        // A retry may yet replace the bound in the file with a lower one.
+        const std::uint64_t bound = std::min(reserved_ring_seq_, asked_ring_seq_);
+        say(Severity::kWarning, "TOTEM",
+            fmt::format("{}. Starting on the {} reserved ring numbers. When they run out, or "
+                        "another node reboots, this node loses quorum until it can write the file",
+                        problem, bound - stored_ring_seq_));
+        ring_id_stored_ = true;
+        driver_.input(Input(Persisted{bound}));
+        return;
+    }
     say(Severity::kCrit, "TOTEM", problem);
     if (!ring_id_stored_) {
         stop(kExitRingId);
@@ -125,12 +144,13 @@ std::optional<Failure> Daemon::open_votes() {
                 *stored));
     }
     services_.start_with_votes(static_cast<std::uint32_t>(*stored));
-    votes_ = std::make_unique<NumberStore>(file, [this](std::uint64_t, const std::string& problem) {
+    const auto done = [this](std::uint64_t, const std::string& problem) {
         if (problem.empty()) {
             return;
         }
         boost::asio::post(io_, [this, problem] { say(Severity::kError, "VOTEQ", problem); });
-    });
+    };
+    votes_ = std::make_unique<NumberStore>(file, done, store_warning("VOTEQ"));
     return std::nullopt;
 }
 

@@ -205,6 +205,48 @@ class Stall(harness.LabTest):
         self.undisturbed("state disk full", cluster, lambda: cluster.start(1), (2, 3), 3)
         cluster.wait_log(1, re.compile(r"ringid_1\S*: No space left on device"))
 
+    def ring_with_full_state_directory(self):
+        """Three members. The state directory of node 1 holds its ring id file and has no space left."""
+        cluster = self.cluster([harness.OURS] * 3)
+        cluster.run(1, "mount", "-t", "tmpfs", "-o", "size=64k", "tmpfs", DISK)
+        cluster.start()
+        cluster.wait_members((1, 2, 3), 15)
+        cluster.stop(1)
+        cluster.run(1, "sh", "-c", "dd if=/dev/zero of=%s/filler 2>/dev/null; true" % DISK)
+        return cluster
+
+    def test_boot_with_a_full_state_directory(self):
+        """The ring id file is overwritten in place, which needs no free space."""
+        cluster = self.ring_with_full_state_directory()
+        before = cluster.run(1, "od", "-An", "-tu8", DISK + "/ringid_1")
+        cluster.run(1, "sh", "-c", "rm " + MEMO)
+        cluster.start(1)
+        cluster.wait_members((1, 2, 3), 15)
+        cluster.wait_log(1, re.compile(r"No space left on device.*overwritten in place"))
+        self.assertGreater(int(cluster.run(1, "od", "-An", "-tu8", DISK + "/ringid_1")), int(before))
+
+    def test_restart_with_a_ring_id_file_that_cannot_be_written(self):
+        """As on a full copy-on-write file system. Node 1 uses reserved ring numbers, and no others."""
+        cluster = self.ring_with_full_state_directory()
+        ring_id = DISK + "/ringid_1"
+        cluster.run(1, "mount", "--bind", "-o", "ro", ring_id, ring_id)
+        for _ in range(2):
+            cluster.start(1)
+            cluster.wait_members((1, 2, 3), 15)
+            cluster.wait_log(1, re.compile(r"No space left on device.*Starting on the \d+ reserved ring numbers"))
+            cluster.stop(1)
+        cluster.start(1)
+        cluster.wait_members((1, 2, 3), 15)
+        # After a boot node 3 takes its ring number from the clock, far beyond the reserve of node 1.
+        cluster.stop(3)
+        cluster.run(3, "sh", "-c", "rm " + MEMO)
+        cluster.start(3)
+        cluster.wait_members((2, 3), 15)
+        cluster.wait_log(1, "The ring id file is not written")
+        self.assertFalse(cluster.members(1)[0])
+        cluster.run(1, "umount", ring_id)
+        cluster.wait_members((1, 2, 3), 15)
+
     # ---- the daemon ------------------------------------------------------------------------
 
     def pause(self, cluster, node, seconds):

@@ -12,6 +12,8 @@
 
 #include <gtest/gtest.h>
 
+#include "totem/core/used_numbers.h"
+
 namespace {
 
 using totem::NodeId;
@@ -136,6 +138,44 @@ TEST_F(RingIdFileTest, the_store_tells_of_a_failure_once_and_tries_again) {
     ASSERT_TRUE(changed.wait_for(lock, std::chrono::seconds(10), [&] { return said.size() == 2; }));
     EXPECT_EQ(said.back(), "");
     EXPECT_EQ(*read_number(ring_id_file(missing, kSelf)), 8U);
+}
+
+TEST_F(RingIdFileTest, the_store_overwrites_in_place_when_it_cannot_make_a_new_file) {
+    ASSERT_EQ(write_number(file(), 100), "");
+    std::filesystem::create_directory(path() + ".new");
+    std::mutex mutex;
+    std::condition_variable changed;
+    std::uint64_t durable = 0;
+    std::vector<std::string> warnings;
+    NumberStore store(
+        file(),
+        [&](std::uint64_t number, const std::string& problem) {
+            const std::lock_guard lock(mutex);
+            durable = problem.empty() ? number : 0;
+            changed.notify_one();
+        },
+        [&](const std::string& text) { warnings.push_back(text); });
+    for (const std::uint64_t number : {200U, 300U}) {
+        store.persist(number);
+        std::unique_lock lock(mutex);
+        ASSERT_TRUE(
+            changed.wait_for(lock, std::chrono::seconds(10), [&] { return durable == number; }));
+        EXPECT_EQ(*read_number(file()), number);
+    }
+    ASSERT_EQ(warnings.size(), 1U);
+    EXPECT_TRUE(warnings.front().ends_with("ringid_7 was overwritten in place instead"));
+}
+
+TEST(ReservedRingNumbers, are_those_known_to_be_unused_and_durable) {
+    const totem::UsedNumbers notes{.used = 100, .asked = 2000, .durable = 1000};
+    EXPECT_EQ(notes.reserved(1000), 1000U);
+    EXPECT_EQ(notes.reserved(2000), 1000U) << "the higher bound may not have been synced";
+    EXPECT_EQ(notes.reserved(0), 0U) << "the file is lost";
+    EXPECT_EQ(notes.reserved(1500), 0U) << "another daemon wrote the file";
+    EXPECT_EQ(totem::UsedNumbers{}.reserved(1000), 0U) << "after a boot";
+    // A start takes one number, and its first ring four more.
+    EXPECT_EQ((totem::UsedNumbers{995, 1000, 1000}.reserved(1000)), 1000U);
+    EXPECT_EQ((totem::UsedNumbers{996, 1000, 1000}.reserved(1000)), 0U);
 }
 
 }  // namespace

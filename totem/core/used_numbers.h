@@ -38,6 +38,15 @@ struct UsedNumbers {
         const std::uint64_t without = RingNumbers::start_over(stored, believed ? 0 : clock_ms);
         return TOTEM_MUTANT(rolled_back_file_believed) ? without : std::max(without, last);
     }
+
+    // The bound up to which ring numbers can be used without writing the ring id file. 0: no ring
+    // can form that way. It takes the last incarnation's notes to tell which numbers are unused.
+    [[nodiscard]] std::uint64_t reserved(std::uint64_t stored) const {
+        const bool file_unchanged = stored == asked || stored == durable;
+        const std::uint64_t bound = std::min(stored, durable);
+        const bool known = file_unchanged && used != 0 && RingNumbers::plausible(used);
+        return known && used + RingNumbers::kStep < bound ? bound : 0;
+    }
 };
 
 }  // namespace totem

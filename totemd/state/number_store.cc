@@ -6,6 +6,7 @@
 #include <cstdio>
 #include <cstring>
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <system_error>
 #include <unistd.h>
 #include <utility>
@@ -43,6 +44,23 @@ class File {
 std::string problem(const std::string& doing, const std::string& path) {
     return "Couldn't " + doing + ' ' + path + ": " + std::generic_category().message(errno) + " (" +
            std::to_string(errno) + ")";
+}
+
+bool sync_directory(const std::string& directory) {
+    const File parent(directory, O_RDONLY | O_DIRECTORY);
+    return parent.is_open() && ::fsync(parent.fd()) == 0;
+}
+
+// Needs no free space, except on a copy-on-write file system. The bytes lie within one sector, so a
+// power cut leaves the old number or the new one. True: the number is durable.
+bool overwrite_number(const NumberFile& where, std::uint64_t number) {
+    const File file(where.path(), O_WRONLY);
+    const auto size = static_cast<ssize_t>(where.bytes);
+    struct stat status {};
+    // The directory too: the rename that made this file may not have been synced.
+    return file.is_open() && ::fstat(file.fd(), &status) == 0 && status.st_size == size &&
+           ::pwrite(file.fd(), &number, where.bytes, 0) == size && ::fsync(file.fd()) == 0 &&
+           sync_directory(where.directory);
 }
 
 }  // namespace
@@ -88,15 +106,17 @@ std::string write_number(const NumberFile& where, std::uint64_t number) {
     if (std::rename(fresh.c_str(), path.c_str()) != 0) {
         return problem("replace", path);
     }
-    const File parent(where.directory, O_RDONLY | O_DIRECTORY);
-    if (!parent.is_open() || ::fsync(parent.fd()) != 0) {
+    if (!sync_directory(where.directory)) {
         return problem("sync", where.directory);
     }
     return {};
 }
 
-NumberStore::NumberStore(NumberFile file, Done done)
-    : file_(std::move(file)), done_(std::move(done)), thread_([this] { run(); }) {}
+NumberStore::NumberStore(NumberFile file, Done done, Warn warn)
+    : file_(std::move(file)),
+      done_(std::move(done)),
+      warn_(std::move(warn)),
+      thread_([this] { run(); }) {}
 
 NumberStore::~NumberStore() {
     {
@@ -115,6 +135,21 @@ void NumberStore::persist(std::uint64_t number) {
     changed_.notify_one();
 }
 
+std::string NumberStore::write(std::uint64_t number) {
+    std::string went_wrong = write_number(file_, number);
+    if (went_wrong.empty()) {
+        in_place_ = false;
+        return {};
+    }
+    if (!overwrite_number(file_, number)) {
+        return went_wrong;
+    }
+    if (!std::exchange(in_place_, true)) {
+        warn_(went_wrong + ". " + file_.name + " was overwritten in place instead");
+    }
+    return {};
+}
+
 void NumberStore::run() {
     process::become_helper("totemd-ringid");
     std::string last_problem;
@@ -126,7 +161,7 @@ void NumberStore::run() {
         }
         const std::uint64_t number = *std::exchange(wanted_, std::nullopt);
         lock.unlock();
-        const std::string went_wrong = write_number(file_, number);
+        const std::string went_wrong = write(number);
         // The same trouble is told once, not at every attempt.
         if (went_wrong.empty() || went_wrong != last_problem) {
             done_(number, went_wrong);

@@ -4,7 +4,8 @@
 //
 // It must never be forgotten what was written, so each number goes to a new file that is synced and
 // then takes the old one's place. That can take seconds on a busy disk, so a thread of its own does
-// it: the ring goes on, and the core asks early enough (effects.h, Persist).
+// it: the ring goes on, and the core asks early enough (effects.h, Persist). If no new file
+// can be made, as on a full disk, the old one is overwritten in place.
 //
 // Source: config.md 15, totem.md 9 (16), properties.md M2.
 #pragma once
@@ -46,7 +47,10 @@ class NumberStore {
     // `done` is called by the store's thread: with the number that is now durable, or with what
     // went wrong, once for each new reason while the store goes on trying every kRetry.
     using Done = std::function<void(std::uint64_t number, const std::string& problem)>;
-    NumberStore(NumberFile file, Done done);
+    // Called by the store's thread with a line for the log, when it begins to overwrite in place.
+    using Warn = std::function<void(const std::string& text)>;
+    NumberStore(
+        NumberFile file, Done done, Warn warn = [](const std::string&) {});
     ~NumberStore();  // what was asked for is still written, unless it cannot be
     NumberStore(const NumberStore&) = delete;
     NumberStore& operator=(const NumberStore&) = delete;
@@ -58,9 +62,13 @@ class NumberStore {
 
   private:
     void run();
+    // Empty: the number is durable. Otherwise one line for the log.
+    [[nodiscard]] std::string write(std::uint64_t number);
 
     const NumberFile file_;
     const Done done_;
+    const Warn warn_;
+    bool in_place_ = false;  // the last durable number was written in place; the thread's own
     std::mutex mutex_;
     std::condition_variable changed_;
     std::optional<std::uint64_t> wanted_;  // by mutex_
