@@ -1,0 +1,137 @@
+// Where the link layer sends the ring's frames, and when it hands them to the ring.
+#include <algorithm>
+#include <array>
+#include <chrono>
+
+#include <gtest/gtest.h>
+
+#include "tests/totem/link/fabric.h"
+
+namespace link_test {
+namespace {
+
+using Counts = std::array<int, 2>;
+
+// Ring frames sent to node `to`, by network.
+Counts ring_frames(const Fabric& fabric, unsigned to) {
+    Counts counts{};
+    for (const Packet& packet : fabric.sent) {
+        counts.at(packet.network) += packet.to == to && packet.of_ring() ? 1 : 0;
+    }
+    return counts;
+}
+
+void send_ten_messages(Fabric& fabric) {
+    fabric.sent.clear();
+    for (std::uint32_t seq = 1; seq <= 10; ++seq) {
+        fabric.send(1, 0, fabric.data(seq));
+    }
+    fabric.run(1ms);
+}
+
+TEST(Routing, OnOneNetworkOnlyRingFramesGoToNodesThatMayLackTheLayer) {
+    Fabric fabric(3, 1, true);
+    fabric.form_ring(false);
+    const totem::FrameRef data = fabric.data(1, 1472);
+    fabric.send(1, 0, data);
+    fabric.send(1, 2, fabric.token(1, 1));
+    fabric.run(10s);
+    ASSERT_EQ(fabric.sent.size(), 3U);
+    EXPECT_TRUE(std::ranges::equal(fabric.sent.front().frame.bytes(), data.bytes()));
+    EXPECT_EQ(fabric.at(1).layer->deadline(), std::nullopt);
+}
+
+TEST(Routing, DataAlternatesOverHealthyNetworks) {
+    for (const bool multicast : {false, true}) {
+        Fabric fabric(3, 2, multicast);
+        fabric.settle();
+        send_ten_messages(fabric);
+        EXPECT_EQ(ring_frames(fabric, 2), (Counts{5, 5}));
+        EXPECT_EQ(fabric.at(3).frames.size(), 10U);
+    }
+}
+
+TEST(Routing, EachPeerIsReachedOnItsOwnWorkingNetwork) {
+    for (const bool multicast : {false, true}) {
+        Fabric fabric(3, 2, multicast);
+        fabric.delay_of = dropping([](const Packet& p) { return p.to == 2 + p.network; });
+        fabric.settle();
+        send_ten_messages(fabric);
+        EXPECT_EQ(fabric.at(2).frames.size(), 10U);
+        EXPECT_EQ(fabric.at(3).frames.size(), 10U);
+    }
+}
+
+TEST(Routing, UnicastTakesOverWhereNoNetworkCarriesMulticast) {
+    Fabric fabric(3, 2, true);
+    fabric.delay_of = dropping([](const Packet& p) { return p.multicast && p.to == 3; });
+    fabric.settle();
+    EXPECT_EQ(fabric.path(1, 3, 0).out.fault, totem::link::Fault::kNoMulticast);
+    send_ten_messages(fabric);
+    EXPECT_EQ(fabric.at(2).frames.size(), 10U);
+    EXPECT_EQ(fabric.at(3).frames.size(), 10U);
+}
+
+TEST(Routing, AMemberThatSendsNoHeartbeatsGetsACopyOnEveryNetwork) {
+    Fabric fabric(3, 2);
+    fabric.form_ring(false);
+    fabric.at(3).running = false;
+    fabric.settle();
+    send_ten_messages(fabric);
+    EXPECT_EQ(ring_frames(fabric, 2), (Counts{5, 5}));
+    EXPECT_EQ(ring_frames(fabric, 3), (Counts{10, 10}));
+}
+
+TEST(Routing, ALargeFrameCrossesASmallMtuInFragments) {
+    Fabric fabric(3, 1, true);
+    fabric.form_ring(true);
+    fabric.delay_of = dropping([](const Packet& p) { return p.to == 3 && p.frame.size() > 600; });
+    fabric.run(3s);
+    fabric.settle();
+    const totem::FrameRef data = fabric.data(1, 1472);
+    fabric.send(1, 0, data);
+    fabric.run(1ms);
+    for (const unsigned node : {2U, 3U}) {
+        ASSERT_EQ(fabric.at(node).frames.size(), 1U);
+        EXPECT_TRUE(std::ranges::equal(fabric.at(node).frames.front().frame.bytes(), data.bytes()));
+    }
+}
+
+TEST(Routing, ALostTokenIsRepeatedAndItsNetworkLeftWithinMilliseconds) {
+    Fabric fabric(2, 2);
+    fabric.settle();
+    fabric.run(50ms);  // between two regular rounds
+    fabric.delay_of = dropping(network_one);
+    fabric.send(1, 2, fabric.token(1, 1));
+    ASSERT_EQ(ring_frames(fabric, 2), (Counts{0, 1}));
+    fabric.run(6ms);
+    EXPECT_EQ(fabric.at(2).frames.size(), 1U);
+    fabric.run(10ms);
+    EXPECT_FALSE(fabric.path(1, 2, 1).in_use);
+    EXPECT_FALSE(fabric.path(2, 1, 1).in_use);
+}
+
+TEST(Routing, ATokenWaitsForTheMessagesThatItAnnouncesButNotForLong) {
+    for (const bool lost : {false, true}) {
+        Fabric fabric(2, 2);
+        fabric.settle();
+        fabric.send(2, 1, fabric.token(1, 0));
+        fabric.run(200us);
+        fabric.delay_of = [&](const Packet& p) -> std::optional<Duration> {
+            if (!totem::decode_data_header(p.frame.bytes())) {
+                return Fabric::kDelay;
+            }
+            return lost ? std::nullopt : std::optional(400us);
+        };
+        fabric.send(1, 0, fabric.data(1));
+        fabric.send(1, 2, fabric.token(2, 1));
+        fabric.run(300us);
+        EXPECT_TRUE(fabric.at(2).frames.empty());
+        fabric.run(lost ? 1ms : 100us);
+        ASSERT_EQ(fabric.at(2).frames.size(), lost ? 1U : 2U);
+        EXPECT_TRUE(totem::decode_orf_token(fabric.at(2).frames.back().frame.bytes()));
+    }
+}
+
+}  // namespace
+}  // namespace link_test
