@@ -7,8 +7,8 @@
 // fast as it is let (not at all with --silent) and counts what is delivered to it within S seconds
 // after the first; a gap or repeat in a sender's numbers is counted in "bad". `trip` sends one
 // message, waits until it is delivered to itself, and sends the next. One line of results: "rate
-// MESSAGES_PER_S BYTES_PER_S bad N" or "trip P50_US P99_US COUNT". Ends when the group knows that
-// it has left: whoever joins later does not count it as a member.
+// MESSAGES_PER_S BYTES_PER_S bad N" or "trip P50_US P99_US COUNT MAX_US". Ends when the group knows
+// that it has left: whoever joins later does not count it as a member.
 #include <algorithm>
 #include <chrono>
 #include <corosync/cpg.h>
@@ -177,7 +177,7 @@ class Bench {
         }
         std::sort(times.begin(), times.end());
         std::cout << "trip " << times[times.size() / 2] << " " << times[times.size() * 99 / 100]
-                  << " " << times.size() << std::endl;
+                  << " " << times.size() << " " << times.back() << std::endl;
     }
 
     void dispatch(int timeout_ms) {

@@ -16,6 +16,7 @@ quorate_lab_test(e2e_ring ${CMAKE_CURRENT_SOURCE_DIR}/ring_test.py)
 quorate_lab_test(e2e_load ${CMAKE_CURRENT_SOURCE_DIR}/load_test.py)
 quorate_lab_test(e2e_cold_start ${CMAKE_CURRENT_SOURCE_DIR}/cold_start_test.py)
 quorate_lab_test(e2e_real_networks ${CMAKE_CURRENT_SOURCE_DIR}/real_networks_test.py)
+quorate_lab_test(e2e_networks ${CMAKE_CURRENT_SOURCE_DIR}/networks_test.py)
 quorate_lab_test(e2e_stall ${CMAKE_CURRENT_SOURCE_DIR}/stall_test.py)
 quorate_lab_test(e2e_hostile ${CMAKE_CURRENT_SOURCE_DIR}/hostile_test.py)
 quorate_lab_test(e2e_hops ${CMAKE_CURRENT_SOURCE_DIR}/hops_test.py)
@@ -38,7 +39,7 @@ quorate_lab_test(e2e_readme ${CMAKE_CURRENT_SOURCE_DIR}/readme_test.py)
 # These measure how long something takes, and must not wait for another test's processes.
 set_tests_properties(e2e_cold_start e2e_stall e2e_hostile e2e_hops e2e_cfsd PROPERTIES RUN_SERIAL TRUE)
 # The long ones first, so that none is left to run alone.
-set_tests_properties(interop_mixed_ring PROPERTIES COST 3)
+set_tests_properties(interop_mixed_ring e2e_networks PROPERTIES COST 3)
 set_tests_properties(interop_tools interop_tools_situations e2e_load e2e_admin e2e_cfsd_chaos e2e_cfsd_two_node PROPERTIES COST 2)
 add_test(NAME e2e_write_history COMMAND ${Python3_EXECUTABLE}
     ${CMAKE_CURRENT_SOURCE_DIR}/write_history_test.py -v)

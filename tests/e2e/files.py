@@ -111,7 +111,8 @@ class FilesTest(harness.LabTest):
 
     def start(self, node, *words, env=(), mounted=True):
         before = self.log(node).count(" is mounted")
-        self.lab.lab("start", str(node), "cfsd%d" % node, "env", *env, CFSD, "-f", *words)
+        self.lab.lab("start", str(node), "cfsd%d" % node, "env", *env,
+                     self.lab.program(node, "cfsd"), "-f", *words)
         if mounted:
             wait_for("cfsd of node %d has mounted" % node,
                      lambda: self.log(node).count(" is mounted") > before, 10)

@@ -92,24 +92,33 @@ def unpack_peer():
     subprocess.run([os.path.join(SOURCE, "packaging", "unpack-peer"), PEER], check=True)
 
 
+def released():
+    """The directory with totemd and cfsd of the last release, which are built at the first call."""
+    directory = os.path.join(BUILD, "released")
+    subprocess.run([os.path.join(SOURCE, "tests", "support", "build-released"), directory], check=True)
+    return os.path.join(directory, "build", "bin")
+
+
 class Cluster:
     """`daemons` names the daemon of each node in order; node ids and addresses count from 1.
 
     `token` in ms; None: what a file without the option gives."""
 
     def __init__(self, daemons, transport="udpu", secauth=False, token=1000, totem="", quorum="",
-                 ipv6=False, realtime=False, logging="", strangers=0):
+                 ipv6=False, realtime=False, logging="", strangers=0, networks=1):
         self.daemons = dict(enumerate(daemons, 1))
         self.transport, self.secauth, self.token = transport, secauth, token
         self.totem, self.quorum, self.ipv6 = totem, quorum, ipv6
         self.realtime, self.logging = realtime, logging
+        self.networks = list(range(networks))  # those that conf() lists
+        self.programs = {}  # by node: the directory of its totemd and cfsd, if not BIN
         self.node_env = {}  # NAME=value words for the daemon of a node
         self.hostile = False  # somebody sends malformed frames, and may be accused of it
         self.state = tempfile.mkdtemp(prefix="quorate-lab-")
         self.closed = False
         self.children = []
         unpack_peer()
-        self.lab("up", str(len(daemons) + strangers))
+        self.lab("up", str(len(daemons) + strangers), str(networks))
         for node in self.nodes():
             self.write_files(node)
 
@@ -171,8 +180,10 @@ class Cluster:
 
     # ---- configuration -----------------------------------------------------------------------
 
-    def address(self, node):
-        return ("fd99::%d" if self.ipv6 else "10.99.0.%d") % node
+    def address(self, node, network=0):
+        if self.ipv6:
+            return "fd99:%s:%d" % ("%d:" % network if network else "", node)
+        return "10.99.%d.%d" % (network, node)
 
     def conf(self):
         lines = ["totem {", "  version: 2", "  cluster_name: lab",
@@ -186,8 +197,9 @@ class Cluster:
         lines += ["  " + line for line in self.totem.splitlines()]
         lines += ["}", "nodelist {"]
         for node in self.nodes():
-            lines += ["  node {", "    ring0_addr: " + self.address(node),
-                      "    name: node%d" % node, "    nodeid: %d" % node, "  }"]
+            lines.append("  node {")
+            lines += ["    ring%d_addr: %s" % (k, self.address(node, k)) for k in self.networks]
+            lines += ["    name: node%d" % node, "    nodeid: %d" % node, "  }"]
         lines += ["}", "quorum {", "  provider: corosync_votequorum"]
         lines += ["  " + line for line in self.quorum.splitlines()]
         lines += ["}", "system {", "  sched_rr: " + ("yes" if self.realtime else "no"), "}",
@@ -207,10 +219,13 @@ class Cluster:
 
     # ---- daemons ------------------------------------------------------------------------------
 
+    def program(self, node, name):
+        return os.path.join(self.programs.get(node, BIN), name)
+
     def start(self, *nodes):
         for node in nodes or self.nodes():
             if self.daemons[node] == OURS:
-                command = ["env", *self.node_env.get(node, []), os.path.join(BIN, "totemd"), "-f"]
+                command = ["env", *self.node_env.get(node, []), self.program(node, "totemd"), "-f"]
             else:
                 command = PEER_ENV + [os.path.join(PEER, "usr/sbin/corosync"), "-f"]
             self.lab("start", str(node), "daemon%d" % node, *command)

@@ -1,0 +1,281 @@
+#!/usr/bin/env python3
+"""Three nodes on two networks, under messages and file writes: a fault of one network changes no
+membership and loses nothing, the log names it, and the repaired network is used again.
+"""
+
+import itertools
+import json
+import os
+import re
+import time
+import unittest
+
+import files
+import harness
+from harness import long_only, wait_for
+from traffic import Traffic
+
+NODES = (1, 2, 3)
+PAIRS = list(itertools.permutations(NODES, 2))
+UP = "up in both directions"
+DEAD = "down in both directions: no heartbeat arrives"
+
+# The shape of a Proxmox VE 5 file: no transport line, and one interface section for each ring.
+PROXMOX_TOTEM = """totem {
+  cluster_name: lab
+  config_version: 3
+  interface {
+    bindnetaddr: 10.99.0.1
+    ringnumber: 0
+  }
+  interface {
+    bindnetaddr: 10.99.1.1
+    ringnumber: 1
+  }
+  ip_version: ipv4
+  rrp_mode: passive
+  secauth: on
+  version: 2
+}
+"""
+
+
+class NetworksTest(files.FilesTest):
+    def begin(self, edit=None, networks=2, listed=None, **options):
+        """A cluster under load. `edit` changes the text of its configuration."""
+        self.lab = self.cluster([harness.OURS] * len(NODES), networks=networks, **options)
+        self.addCleanup(self.show_cfsd_logs, self.lab)
+        self.lab.networks = listed or self.lab.networks
+        for node in NODES:
+            self.lab.write(node, "/etc/corosync/corosync.conf", (edit or str)(self.lab.conf()))
+        self.lab.start()
+        self.lab.wait_members(NODES, 15)
+        for node in NODES:
+            self.start(node)
+        self.wait_writable(NODES)
+        self.wait_all_up()
+        self.first_ring = self.lab.members(1)
+        self.traffic = Traffic(self, self.lab)
+
+    def end(self):
+        self.traffic.finish()
+        for node in NODES:
+            self.assertEqual(self.lab.members(node), self.first_ring)
+
+    def on(self, network, *words):
+        self.lab.lab("network", str(network), *map(str, words))
+
+    def reports(self, node, peer, network):
+        return re.findall(r"Path to node %d on network %d is (.*)" % (peer, network), self.lab.log(node))
+
+    def wait_path(self, node, peer, network, pattern, seconds=30):
+        wait_for("node %d reports its path to node %d on network %d as %r" % (node, peer, network, pattern),
+                 lambda: re.fullmatch(pattern, "".join(self.reports(node, peer, network)[-1:])), seconds)
+
+    def wait_network(self, network, pattern):
+        for node, peer in PAIRS:
+            self.wait_path(node, peer, network, pattern)
+
+    def wait_all_up(self):
+        for network in self.lab.networks:
+            self.wait_network(network, UP)
+
+    def bytes_sent(self, node):
+        links = json.loads(self.lab.run(node, "ip", "-j", "-s", "link"))
+        sent = {link["ifname"]: link["stats64"]["tx"]["bytes"] for link in links}
+        return [sent["eth%d" % network] for network in self.lab.networks]
+
+    def assert_all_networks_carry_data(self):
+        before = {node: self.bytes_sent(node) for node in NODES}
+        for node in NODES:
+            def sent():
+                return [now - then for now, then in zip(self.bytes_sent(node), before[node])]
+            wait_for("node %d sends 200 kB" % node, lambda: sum(sent()) > 200000, 15)
+            shares = sent()
+            self.assertGreater(min(shares) / sum(shares), 0.5 / len(shares), shares)
+
+    def recover(self):
+        """While the fault lasts the cluster works; after it, all networks are in use."""
+        self.traffic.wait_progress()
+        self.lab.lab("heal")
+        self.wait_all_up()
+        self.assert_all_networks_carry_data()
+
+    # ---- the faults -----------------------------------------------------------------------------
+
+    def cut(self, network):
+        self.on(network, "blackout")
+        self.wait_network(network, DEAD)
+        self.recover()
+
+    def cut_one_direction(self, network):
+        self.on(network, "cut", 1, 2)
+        self.wait_path(1, 2, network, "down to node 2: no heartbeat arrives")
+        self.wait_path(2, 1, network, "down from node 1: no heartbeat arrives")
+        self.assertEqual(self.reports(1, 3, network)[-1], UP)
+        self.recover()
+
+    def lose_frames(self, network):
+        self.on(network, "loss", "all", 30)
+        self.wait_network(network, r"degraded .* % of the heartbeats are lost")
+        self.recover()
+
+    def set_link_down(self, network):
+        self.on(network, "link", 2, "down")
+        self.wait_path(2, 1, network, "down in both directions: the local interface is down")
+        self.wait_path(1, 2, network, "down in both directions: the interface of node 2 is down")
+        self.traffic.wait_progress()
+        self.on(network, "link", 2, "up")
+        self.recover()
+
+    def flap(self, network):
+        self.on(network, "blackout")
+        self.wait_network(network, DEAD)
+        before = {pair: len(self.reports(*pair, network)) for pair in PAIRS}
+        for _ in range(6 if harness.FULL else 2):
+            self.lab.lab("heal")
+            time.sleep(1)  # the rhythm of the fault
+            self.on(network, "blackout")
+            time.sleep(1)
+        for pair in PAIRS:
+            self.assertNotIn(UP, self.reports(*pair, network)[before[pair]:], "readmitted while it flaps")
+        self.recover()
+
+    def split(self):
+        self.on(0, "partition", 1, 2)
+        self.on(1, "partition", 2, 3)
+        self.wait_path(1, 2, 0, DEAD)
+        self.wait_path(2, 3, 1, DEAD)
+        self.recover()
+
+    def every_fault(self, **options):
+        self.begin(**options)
+        for network in (0, 1):
+            self.cut(network)
+        self.cut_one_direction(0)
+        self.lose_frames(1)
+        self.set_link_down(0)
+        self.flap(1)
+        self.split()
+        self.end()
+
+
+class Faults(NetworksTest):
+    def test_every_fault_over_sealed_udpu(self):
+        self.every_fault(transport="udpu", secauth=True)
+
+    @long_only
+    def test_every_fault_over_plain_udp(self):
+        self.every_fault(transport="udp")
+
+    @long_only
+    def test_every_fault_over_sealed_udp(self):
+        self.every_fault(transport="udp", secauth=True)
+
+    @long_only
+    def test_every_fault_over_plain_udpu(self):
+        self.every_fault(transport="udpu")
+
+    @long_only
+    def test_ipv6(self):
+        for transport in ("udp", "udpu"):
+            self.begin(transport=transport, secauth=True, ipv6=True)
+            for network in (0, 1):
+                self.cut(network)
+            self.end()
+            self.lab.close()
+
+    @long_only
+    def test_seven_of_eight_networks_fail(self):
+        self.begin(networks=8)
+        for network in range(7):
+            self.on(network, "blackout")
+        for network in range(7):
+            self.wait_network(network, DEAD)
+        self.recover()
+        self.end()
+
+
+class Files(NetworksTest):
+    def test_a_proxmox_5_file_with_two_rings(self):
+        self.begin(lambda text: text[text.index("nodelist {"):] + PROXMOX_TOTEM, secauth=True)
+        self.assertIn("UDP/IP Multicast", self.lab.log(1))
+        self.on(0, "blackout")
+        self.wait_network(0, DEAD)
+        self.assertIn("no heartbeat arrives", self.lab.run(1, os.path.join(harness.BIN, "totemctl"), "cfg", "-s"))
+        self.recover()
+        self.cut(1)
+        self.split()
+        self.end()
+
+    @long_only
+    def test_a_second_ring_without_addresses_in_the_nodelist(self):
+        rings = "".join("interface {\n ringnumber: %d\n bindnetaddr: 10.99.%d.0\n mcastaddr: 239.9.9.%d\n}\n"
+                        % (k, k, k + 1) for k in (0, 1))
+        self.begin(lambda text: re.sub(r" *ring1_addr: .*\n", "", text), transport="udp",
+                   totem="rrp_mode: passive\nsecauth: off\n" + rings)
+        self.cut(0)
+        self.end()
+
+
+class Reload(NetworksTest):
+    def reload(self, text):
+        """Through /etc/pve, as an administrator does it."""
+        self.version += 1
+        text = text.replace("config_version: 1\n", "config_version: %d\n" % self.version)
+        self.write(1, "corosync.conf", text)
+        for node in NODES:
+            wait_for("node %d runs version %d" % (node, self.version),
+                     lambda: self.lab.tool(node, "corosync-cmapctl", "-g", "totem.config_version")
+                     .endswith("= %d\n" % self.version), 20)
+
+    def add_move_remove(self, **options):
+        self.version = 1
+        self.begin(listed=[0], totem="config_version: 1", **options)
+        self.lab.networks = [0, 1]
+        self.reload(self.lab.conf())
+        self.recover()
+
+        self.lab.run(2, "ip", "addr", "add", "10.99.1.22/24", "dev", "eth1")
+
+        def moved():
+            return self.lab.conf().replace("10.99.1.2\n", "10.99.1.22\n")
+        self.reload(moved())
+        self.lab.wait_log(2, "Configured link number 1: local addr: 10.99.1.22")
+        self.recover()
+
+        self.lab.networks = [1]
+        self.reload(moved())
+        self.on(0, "blackout")
+        self.end()
+
+    def test_a_network_is_added_moved_and_removed_over_udpu(self):
+        self.add_move_remove(transport="udpu", secauth=True)
+
+    @long_only
+    def test_a_network_is_added_moved_and_removed_over_udp(self):
+        self.add_move_remove(transport="udp")
+
+
+class SmallMtu(NetworksTest):
+    def one_network(self, transport):
+        self.begin(networks=1, transport=transport)
+        self.on(0, "mtu", 3, 1400)
+        self.write(1, "large", "x" * 20000)
+        self.assertEqual(self.read(3, "large"), "x" * 20000)
+        self.wait_path(1, 3, 0, r"degraded .*to node 3: its MTU is 140\d, .*")
+        self.traffic.wait_progress()
+        self.on(0, "mtu", 3, 1500)
+        self.wait_all_up()
+        self.end()
+
+    def test_a_switch_port_with_a_small_mtu_excludes_no_node(self):
+        self.one_network("udpu")
+
+    @long_only
+    def test_the_same_over_udp(self):
+        self.one_network("udp")
+
+
+if __name__ == "__main__":
+    unittest.main()
