@@ -159,6 +159,7 @@ void Layer::receive(Instant now, const Received& received, Effects& out) {
 // What does not decode goes to the ring, which refuses and reports it.
 void Layer::receive_ring_frame(Instant now, const Received& received, Effects& out) {
     if (!settings_.config.redundant()) {
+        watch_for_restart(now, received.frame.bytes(), out);
         out.frames.push_back(received);
         return;
     }
@@ -170,6 +171,22 @@ void Layer::receive_ring_frame(Instant now, const Received& received, Effects& o
     out.frames.push_back(received);
     repeater_.on_data(*header);
     pass_up(gate_.on_data(*header), out);
+}
+
+// A node that leaves, or whose join names only itself, may now be a program without this layer.
+void Layer::watch_for_restart(Instant now, Bytes frame, Effects& out) {
+    const auto type = peek_type(frame);
+    if (!type || *type != FrameType::kJoin) {
+        return;
+    }
+    const auto join = decode_join(frame);
+    Peer* peer = join ? find_peer(join->system_from) : nullptr;
+    if (peer != nullptr && !peer->silent() && (join->from == kNoNode || join->proc.size() == 1)) {
+        peer->on_gone();
+        const std::size_t first = out.changes.size();
+        update(now, *peer, false, out);
+        replan(now, out, first);
+    }
 }
 
 void Layer::receive_token(Instant now, const Received& received, Effects& out) {

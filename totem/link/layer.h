@@ -62,6 +62,7 @@ class Layer {
     [[nodiscard]] bool monitors(const Peer& peer) const;
     void send_token(Instant now, const Datagram& datagram, Effects& out);
     void receive_ring_frame(Instant now, const Received& received, Effects& out);
+    void watch_for_restart(Instant now, Bytes frame, Effects& out);
     void receive_token(Instant now, const Received& received, Effects& out);
     void receive_link_frame(Instant now, LinkFrameType type, const Received& received,
                             Effects& out);

@@ -41,6 +41,27 @@ TEST(Routing, OnOneNetworkOnlyRingFramesGoToNodesThatMayLackTheLayer) {
     EXPECT_EQ(fabric.at(1).layer->deadline(), std::nullopt);
 }
 
+TEST(Routing, HeartbeatsStopAtOnceWhenAPeerLeavesOrStartsAnew) {
+    for (const NodeId from : {totem::kNoNode, NodeId{2}}) {
+        Fabric fabric(2, 1);
+        fabric.form_ring(true);
+        fabric.settle();
+        fabric.at(2).running = false;
+        fabric.run(1ms);
+        totem::Join join;
+        join.from = from;
+        join.system_from = NodeId{2};
+        join.proc.insert(from == totem::kNoNode ? NodeId{1} : NodeId{2});
+        fabric.step(1, [&](auto& layer, auto& out) {
+            layer.receive(fabric.now(), {{}, encode(fabric.pool(), join)}, out);
+            layer.set_members_capable(fabric.now(), false);
+        });
+        fabric.sent.clear();
+        fabric.run(5s);
+        EXPECT_TRUE(fabric.sent.empty());
+    }
+}
+
 TEST(Routing, DataAlternatesOverHealthyNetworks) {
     for (const bool multicast : {false, true}) {
         Fabric fabric(3, 2, multicast);
