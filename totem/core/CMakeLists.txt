@@ -3,4 +3,4 @@ quorate_core(totem_core
     check.cc frame.cc
     flow_control.cc ordering.cc membership.cc recovery.cc delivery.cc invariants.cc
     machine.cc gather.cc commit.cc token.cc change.cc node.cc
-    codec.cc receive_window.cc)
+    codec.cc receive_window.cc unreachable_nodes.cc)

@@ -9,6 +9,7 @@ void Machine::enter_recovery() {
     recovery_.begin(*commit_, installed_ring_, installed_);
     token_seq_ = {std::uint32_t{0} - 1U};
     hold_rule_.reset();
+    judge_stall();
     stuck_rule_.reset();
     timers_.cancel_all();
     enter_state(State::kRecovery, 0);
@@ -18,6 +19,18 @@ void Machine::enter_recovery() {
             {.kind = TraceKind::kRecoveryQueued, .ring = ring_, .a = recovery_.backlog()});
     }
     send_commit_token();
+}
+
+// Every member draws the same conclusion from the commit token, so that all back off together. The
+// exclusion waits for the regular token, because only then have all seen the commit token.
+void Machine::judge_stall() {
+    const StuckRule::Stall& stall = stuck_rule_.stall();
+    const NodeList nodes =
+        nodes_to_exclude(*commit_, stall.member, !(stall.ring == installed_ring_));
+    if (!nodes.contains(self())) {
+        unreachable_.suspect(nodes);
+    }
+    to_exclude_ = stall.overdue ? nodes : NodeList{};
 }
 
 void Machine::enter_operational() {
@@ -31,6 +44,7 @@ void Machine::enter_operational() {
     for (const NodeId node : membership_.failed().minus(membership_.members())) {
         deaf_.left_out(node, context_.now, config().consensus);
     }
+    unreachable_.ring_installed(forming_members_, context_.now, config().consensus);
     failed_commits_ = 0;
     membership_.leave_ring(installed_ring_);
     membership_.install(forming_members_);

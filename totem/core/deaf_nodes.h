@@ -22,6 +22,9 @@ namespace totem {
 
 class DeafNodes {
   public:
+    // With `at_once`, the back-off starts the first time instead of the second.
+    explicit DeafNodes(bool at_once = false) : first_times_(at_once ? 1 : 0) {}
+
     // A ring was installed without `node`, which was not in the one before either.
     void left_out(NodeId node, Instant now, Duration consensus) {
         auto* found = find(node);
@@ -29,7 +32,7 @@ class DeafNodes {
             if (entries_.full()) {
                 return;
             }
-            entries_.push_back({.node = node, .times = 0, .alone_until = now});
+            entries_.push_back({.node = node, .times = first_times_, .alone_until = now});
             found = find(node);
         }
         found->alone_until = now + consensus * ((1U << found->times) - 1);
@@ -40,6 +43,14 @@ class DeafNodes {
         const auto* found = find(node);
         if (found != entries_.end()) {
             entries_.erase(static_cast<std::size_t>(found - entries_.begin()));
+        }
+    }
+    // Forgets the nodes whose back-off ended more than `period` ago.
+    void forget_expired(Instant now, Duration period) {
+        for (std::size_t i = entries_.size(); i > 0; --i) {
+            if (now - entries_[i - 1].alone_until > period) {
+                entries_.erase(i - 1);
+            }
         }
     }
     [[nodiscard]] bool leave_alone(NodeId node, Instant now) const {
@@ -67,6 +78,7 @@ class DeafNodes {
         return std::ranges::find(entries_, node, &Entry::node);
     }
 
+    std::uint32_t first_times_;
     FixedVector<Entry, kProcessorsMax> entries_;
 };
 

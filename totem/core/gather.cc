@@ -123,7 +123,8 @@ void Machine::on_join(const FrameRef& frame) {
                     .a = join->ring_seq});
     numbers_.hear(join->ring_seq);
     request_persist();
-    if (ignores(*join)) {
+    unreachable_.on_join(*join);
+    if (ignores(*join) || backs_off_from(join->system_from)) {
         return membership_.do_not_follow(join->system_from);
     }
     if (join->proc.contains(self())) {
@@ -162,6 +163,11 @@ void Machine::admit_newcomer(GatherReason reason) {
         membership_.consider(newcomer_);
         enter_gather(reason);
     }
+}
+
+// Once another member has brought the node into a gather, ignoring it would only delay consensus.
+bool Machine::backs_off_from(NodeId sender) const {
+    return !membership_.proc().contains(sender) && unreachable_.ignores(sender, context_.now);
 }
 
 // Joins that this state does not look at (totem.md 4.1).
@@ -211,8 +217,11 @@ void Machine::gather_with_changed_lists(const Join& join, const NodeList& failed
     if (leave) {
         context_.trace({.kind = TraceKind::kLeft, .peer = join.system_from, .ring = ring_});
     }
-    const FailCause told =
+    FailCause told =
         join.failed.contains(self()) ? FailCause::kAccusesMe : FailCause::kToldByMember;
+    if (join.failed.size() == 1 && join.failed.contains(join.system_from)) {
+        told = FailCause::kCannotReceive;
+    }
     trace_failed(failed_before, leave ? FailCause::kLeaves : told);
     enter_gather(GatherReason::kJoinChangedLists);
     agree_again(join);
@@ -332,7 +341,7 @@ bool Machine::late_copy(NodeId sender, const RingId& ring) const {
 void Machine::on_foreign(NodeId sender, const RingId& ring, GatherReason operational,
                          GatherReason gathering) {
     if (state_ == State::kCommit || state_ == State::kRecovery || late_copy(sender, ring) ||
-        deaf_.leave_alone(sender, context_.now)) {
+        deaf_.leave_alone(sender, context_.now) || backs_off_from(sender)) {
         return;
     }
     numbers_.hear(ring.seq);

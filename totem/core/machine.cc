@@ -284,6 +284,8 @@ std::uint64_t Machine::state_hash() const {
     numbers_.hash(hasher);
     membership_.hash(hasher);
     deaf_.hash(hasher);
+    unreachable_.hash(hasher);
+    hasher.add(to_exclude_);
     timers_.hash(hasher);
     installed_.hash(hasher);
     forming_.hash(hasher);

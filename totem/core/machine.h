@@ -24,6 +24,7 @@
 #include "totem/core/ring_numbers.h"
 #include "totem/core/timers.h"
 #include "totem/core/token_rules.h"
+#include "totem/core/unreachable_nodes.h"
 
 namespace totem {
 
@@ -77,6 +78,7 @@ class Machine {
     [[nodiscard]] bool newcomer_waits(NodeId sender);
     void admit_newcomer(GatherReason reason);
     [[nodiscard]] bool late_copy(NodeId sender, const RingId& ring) const;
+    [[nodiscard]] bool backs_off_from(NodeId sender) const;
     [[nodiscard]] bool ignores(const Join& join) const;
     void process_join(const Join& join);
     void gather_with_changed_lists(const Join& join, const NodeList& failed_before);
@@ -125,6 +127,7 @@ class Machine {
 
     // change.cc
     void enter_recovery();
+    void judge_stall();
     void enter_operational();
     void abandon_recovery();
 
@@ -166,6 +169,8 @@ class Machine {
     bool ring_started_ = false;                  // the representative originated the regular token
     std::uint32_t failed_commits_ = 0;           // in a row, since the last ring that was installed
     DeafNodes deaf_;
+    UnreachableNodes unreachable_;
+    NodeList to_exclude_;  // at the first token visit of this RECOVERY
 
     Ordering installed_;
     Ordering forming_;

@@ -229,17 +229,20 @@ void Machine::lower_or_raise_aru(OrfToken& token) const {
     }
 }
 
-// totem.md 5.6; that the others exclude the member as well is ours (properties.md R12).
+// A stall first ends the ring without blaming anybody. The next commit token shows whom to exclude
+// (judge_stall), which happens here too (properties.md R12).
 bool Machine::gathers_for_stuck_member(const OrfToken& token) {
-    const NodeId stuck = stuck_rule_.visit(token, config(), context_.now);
-    if (stuck == kNoNode) {
+    unreachable_.set_lagging(token.aru < current().aru() ? token.aru_addr : kNoNode);
+    if (stuck_rule_.visit(token, config(), context_.now) == kNoNode && to_exclude_.empty()) {
         return false;
     }
     const NodeList before = membership_.failed();
-    if (stuck == self()) {
+    if (to_exclude_.contains(self())) {
         membership_.fail_self();
     } else {
-        membership_.fail(stuck);
+        for (const NodeId node : to_exclude_) {
+            membership_.fail(node);
+        }
     }
     trace_failed(before, FailCause::kCannotReceive);
     enter_gather(GatherReason::kFailedToReceive);

@@ -54,14 +54,16 @@ class StuckRule {
   public:
     void reset() { *this = {}; }
 
-    // The token as it leaves this node. Returns the member that cannot receive, or kNoNode. The
-    // member itself is to notice first, so that it can form a ring of its own at once.
+    // The token as it leaves this node. Returns the member that has held the aru down for too
+    // long, or kNoNode. The time limit is below the `token` after which older releases of totemd
+    // exclude that member, healthy or not.
     [[nodiscard]] NodeId visit(const OrfToken& token, const RingConfig& config, Instant now) {
         const bool stuck = seen_ && token.aru == last_aru_ && token.aru_addr == last_addr_ &&
                            token.aru_addr != kNoNode;
         last_aru_ = token.aru;
         last_addr_ = token.aru_addr;
         seen_ = true;
+        stall_ = {};
         if (!stuck) {
             visits_ = 0;
             since_ = now;
@@ -70,14 +72,29 @@ class StuckRule {
         ++visits_;
         const std::uint64_t own_share = config.fail_recv_const;
         const std::uint64_t bound = token.aru_addr == config.self ? own_share : 2 * own_share;
-        const bool long_enough = now - since_ > config.token;
-        return visits_ > bound && long_enough ? token.aru_addr : kNoNode;
+        const bool overdue = visits_ > bound && now - since_ > config.token * 3 / 4;
+        if (visits_ >= own_share / 2 && now - since_ > config.token / 2) {
+            stall_ = {.member = token.aru_addr, .ring = token.ring, .overdue = overdue};
+        }
+        return overdue ? token.aru_addr : kNoNode;
     }
+
+    // A stall is known well before it is overdue, so all members know of it when the first acts.
+    struct Stall {
+        NodeId member = kNoNode;
+        RingId ring{};
+        bool overdue = false;
+    };
+    [[nodiscard]] const Stall& stall() const { return stall_; }
+
     void hash(Hasher& hasher) const {
         hasher.add(last_aru_);
         hasher.add(last_addr_);
         hasher.add(std::uint64_t{visits_} << 1U | (seen_ ? 1U : 0U));
         hasher.add(std::optional<Instant>(since_));
+        hasher.add(stall_.member);
+        hasher.add(stall_.ring);
+        hasher.add(std::uint64_t{stall_.overdue ? 1U : 0U});
     }
 
   private:
@@ -85,6 +102,7 @@ class StuckRule {
     NodeId last_addr_ = kNoNode;
     std::uint32_t visits_ = 0;
     Instant since_;
+    Stall stall_;
     bool seen_ = false;
 };
 

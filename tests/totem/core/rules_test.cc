@@ -153,8 +153,8 @@ TEST(StuckRule, TheMemberItselfNoticesBeforeTheOthers) {
 }
 
 TEST(StuckRule, VisitsAloneAreNotEnoughOnAFastRing) {
-    EXPECT_EQ(visits_until_named(NodeId{2}, milliseconds(2)), 52)
-        << "longer than the token timeout";
+    EXPECT_EQ(visits_until_named(NodeId{2}, milliseconds(2)), 39)
+        << "longer than three quarters of the token timeout";
 }
 
 TEST(StuckRule, AnyProgressStartsTheCountAnew) {
