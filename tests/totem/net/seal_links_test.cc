@@ -8,12 +8,12 @@ constexpr LinkId kOther{1};
 
 class SealOnTwoLinks : public ::testing::Test {
   protected:
-    // `to` receives a frame on `link`; returns its reply for `back`, the only link that works.
-    static Bytes reply_on(LinkId back, Life& to, const Bytes& frame, LinkId link) {
-        to.hear(frame, link);
+    // `to` receives a frame on `arrival`; returns its reply for `back`, the only link that works.
+    static Bytes reply_on(LinkId back, Life& to, const Bytes& frame, LinkId arrival) {
+        to.hear(frame, arrival);
         const auto copy = to.seal->next_reply_copy(back);
         EXPECT_FALSE(to.seal->next_reply_copy(back));
-        EXPECT_FALSE(to.seal->next_reply_copy(link));
+        EXPECT_FALSE(to.seal->next_reply_copy(arrival));
         return copy ? bytes_of(copy->frame) : Bytes();
     }
 

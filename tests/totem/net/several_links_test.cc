@@ -6,8 +6,6 @@
 namespace totem::net::test {
 namespace {
 
-using std::string_literals::operator""s;
-
 class SeveralLinks : public ::testing::Test {
   protected:
     // Node 1 is at 127.0.0.51; the addresses of nodes 2 and 3 are to be learnt.
@@ -25,16 +23,16 @@ class SeveralLinks : public ::testing::Test {
     // Node 1 receives `bytes` from that address.
     void inject(std::string_view source, const Bytes& bytes) {
         const auto socket = open_socket(ip(source), 0, {});
-        const SocketAddress to = to_socket_address(ip("127.0.0.51"), port_);
+        Destination to{to_socket_address(ip("127.0.0.51"), port_), {}, 0};
         const auto seen = [&] {
             const LinkStats& stats = one_.link.stats();
             return stats.frames_received + stats.unlisted_source + stats.unlisted_node +
                    stats.seal_refused;
         };
         const std::uint64_t before = seen();
-        ASSERT_GT(::sendto(socket.value().get(), bytes.data(), bytes.size(), 0,
-                           reinterpret_cast<const sockaddr*>(&to.storage), to.size),
-                  0);
+        SendQueue queue([] { return FileDescriptor(); });
+        queue.add({}, two_.pool.copy(bytes), std::span(&to, 1));
+        ASSERT_EQ(queue.send(socket.value().get()).sent, 1U);
         ASSERT_TRUE(run_until(io_, [&] { return seen() != before; }));
     }
     bool send_until_received(Host& from, const std::string& text) {
@@ -100,7 +98,7 @@ TEST_F(SeveralLinks, OnlyJoinsAndLinkLayerFramesMoveAnUnsealedPeer) {
     EXPECT_EQ(one_.link.address_of(kThree), ip("127.0.0.54"));
     EXPECT_EQ(one_.link.address_of(kTwo), std::nullopt);
     EXPECT_EQ(one_.received,
-              (std::vector{"repeated by node 3"s, "first"s, "moved"s, "took over"s}));
+              (std::vector<std::string>{"repeated by node 3", "first", "moved", "took over"}));
 }
 
 TEST_F(SeveralLinks, OnlyTheNewestAcceptedFrameMovesASealedPeer) {
@@ -187,7 +185,7 @@ TEST_F(SeveralLinks, OnlyATokenMovesItsDestinationToTheFront) {
     one_.link.flush();
     ASSERT_TRUE(run_until(io_, [&] { return two_.received.size() == 6; }));
     std::erase(two_.received, "token");
-    EXPECT_EQ(two_.received, (std::vector{"a"s, "b"s, "c"s, "d"s, "e"s}));
+    EXPECT_EQ(two_.received, (std::vector<std::string>{"a", "b", "c", "d", "e"}));
 }
 
 }  // namespace
