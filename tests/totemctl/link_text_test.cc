@@ -78,4 +78,43 @@ TEST(TotemctlLinkText, Json) {
               R"("from":"10.81.0.11","to":"10.81.0.12","connected":true,"mtu":1446}]}]})");
 }
 
+TEST(TotemctlLinkText, EveryPathHasDetailOnSeveralNetworks) {
+    Links links{
+        .self = NodeId{1}, .transport = "udpu", .nodes = {node(1, true, 2), node(2, true, 2)}};
+    const std::string brief = links_text(links, true);
+    links.paths[{2, 1}] = {.state = "unknown", .in_use = true};
+    const std::string detail = "unknown (no heartbeat yet), in use\n";
+    EXPECT_TRUE(links_text(links, false).ends_with("2:\tconnected\n\t\t\t" + detail));
+    EXPECT_TRUE(nodes_text(links).ends_with("mtu: 1446\n      " + detail + '\n'));
+    EXPECT_EQ(links_text(links, true), brief);
+}
+
+TEST(TotemctlLinkText, OnlyFaultyPathsHaveDetailOnOneNetwork) {
+    Links links{
+        .self = NodeId{1}, .transport = "udpu", .nodes = {node(1, true, 1), node(2, true, 1)}};
+    const std::string plain = links_text(links, false) + nodes_text(links);
+    for (const char* state : {"up", "unknown"}) {
+        links.paths[{2, 0}] = {.state = state};
+        EXPECT_EQ(links_text(links, false) + nodes_text(links), plain);
+    }
+    links.paths[{2, 0}] = {.state = "degraded", .since_ms = 1000, .reason = "to node 2: why"};
+    EXPECT_TRUE(links_text(links, false).ends_with("not in use\n\t\t\tto node 2: why\n"));
+}
+
+TEST(TotemctlLinkText, JsonOfAPath) {
+    Links links{.self = NodeId{1}, .nodes = {node(2, true, 1)}};
+    links.paths[{2, 0}] = {.state = "down",
+                           .since_ms = 1000,
+                           .reason = "why",
+                           .recovering = true,
+                           .failures = 2,
+                           .in = {"dead", 100},
+                           .out = {"small_mtu", 0, 1400}};
+    EXPECT_EQ(links_json(links)["nodes"][0]["links"][0]["path"].dump(),
+              R"({"state":"down","since_ms":1000,"reason":"why","in_use":false,"recovering":true,)"
+              R"("failures":2,"latency_us":null,)"
+              R"("in":{"fault":"dead","loss_percent":100,"mtu":null},)"
+              R"("out":{"fault":"small_mtu","loss_percent":0,"mtu":1400}})");
+}
+
 }  // namespace
