@@ -5,7 +5,6 @@ membership and loses nothing, the log names it, and the repaired network is used
 
 import itertools
 import json
-import os
 import re
 import time
 import unittest
@@ -113,6 +112,9 @@ class NetworksTest(files.FilesTest):
         self.wait_path(1, 2, network, "down to node 2: no heartbeat arrives")
         self.wait_path(2, 1, network, "down from node 1: no heartbeat arrives")
         self.assertEqual(self.reports(1, 3, network)[-1], UP)
+        shown = json.loads(self.lab.run(1, harness.client("totemctl"), "cfg", "-s", "--json"))
+        path = shown["nodes"][1]["links"][network]["path"]
+        self.assertEqual((path["state"], path["in_use"], path["out"]["fault"]), ("down", False, "dead"))
         self.recover()
 
     def lose_frames(self, network):
@@ -202,7 +204,7 @@ class Files(NetworksTest):
         self.assertIn("UDP/IP Multicast", self.lab.log(1))
         self.on(0, "blackout")
         self.wait_network(0, DEAD)
-        self.assertIn("no heartbeat arrives", self.lab.run(1, os.path.join(harness.BIN, "totemctl"), "cfg", "-s"))
+        self.assertIn("no heartbeat arrives", self.lab.run(1, harness.client("totemctl"), "cfg", "-s"))
         self.recover()
         self.cut(1)
         self.split()
@@ -257,8 +259,15 @@ class Reload(NetworksTest):
         self.add_move_remove(transport="udp")
 
 
-class SmallMtu(NetworksTest):
-    def one_network(self, transport):
+class OneNetwork(NetworksTest):
+    def test_a_short_loss_of_the_only_link_changes_no_membership(self):
+        self.begin(networks=1, token=5000)
+        self.on(0, "link", 2, "down")
+        self.lab.wait_log(2, "is now down")
+        self.on(0, "link", 2, "up")
+        self.end()
+
+    def small_mtu(self, transport):
         self.begin(networks=1, transport=transport)
         self.on(0, "mtu", 3, 1400)
         self.write(1, "large", "x" * 20000)
@@ -270,11 +279,11 @@ class SmallMtu(NetworksTest):
         self.end()
 
     def test_a_switch_port_with_a_small_mtu_excludes_no_node(self):
-        self.one_network("udpu")
+        self.small_mtu("udpu")
 
     @long_only
-    def test_the_same_over_udp(self):
-        self.one_network("udp")
+    def test_a_small_mtu_over_udp(self):
+        self.small_mtu("udp")
 
 
 if __name__ == "__main__":

@@ -56,7 +56,11 @@ void Stack::Parts::on_input(Instant now, const Input& input, StackEffects& out) 
     } else if (const auto* change = std::get_if<LinkChange>(&input)) {
         link->on_interface(now, *change, link_effects);
         take_link_effects(now, out);
-        on_ring_input(now, LinkChange{LinkId{}, link->any_interface_up()}, out);
+        // A working ring rides out a short loss of carrier; after a long one its token times out.
+        const bool up = link->any_interface_up();
+        if (up || node.state() != State::kOperational) {
+            on_ring_input(now, LinkChange{LinkId{}, up}, out);
+        }
     } else {
         if (running && std::holds_alternative<Wake>(input)) {
             link->wake(now, link_effects);

@@ -181,12 +181,17 @@ void Layer::watch_for_restart(Instant now, Bytes frame, Effects& out) {
     }
     const auto join = decode_join(frame);
     Peer* peer = join ? find_peer(join->system_from) : nullptr;
-    if (peer != nullptr && !peer->silent() && (join->from == kNoNode || join->proc.size() == 1)) {
-        peer->on_gone();
-        const std::size_t first = out.changes.size();
-        update(now, *peer, false, out);
-        replan(now, out, first);
+    if (peer == nullptr || (join->from != kNoNode && join->proc.size() != 1)) {
+        return;
     }
+    if (join->from == kNoNode) {
+        peer->on_gone();
+    } else {
+        *peer = Peer(now, peer->node(), settings_);
+    }
+    const std::size_t first = out.changes.size();
+    update(now, *peer, false, out);
+    replan(now, out, first);
 }
 
 void Layer::receive_token(Instant now, const Received& received, Effects& out) {

@@ -36,7 +36,7 @@ class Peer {
     void on_probe(std::size_t network, const Probe& probe);
     // This node did not run until `now`, so the peer's silence until then proves nothing.
     void on_own_pause(Instant now);
-    // The peer has left or started anew. It counts as silent until its next round.
+    // The peer has left. It counts as silent until its next round.
     void on_gone() noexcept { silent_ = true; }
 
     // Judges the open round if it is complete or due, and appends the changes that have settled.

@@ -59,6 +59,9 @@ TEST(Routing, HeartbeatsStopAtOnceWhenAPeerLeavesOrStartsAnew) {
         fabric.sent.clear();
         fabric.run(5s);
         EXPECT_TRUE(fabric.sent.empty());
+        EXPECT_EQ(fabric.path(1, 2, 0).state, from == totem::kNoNode
+                                                  ? totem::link::PathState::kDown
+                                                  : totem::link::PathState::kUnknown);
     }
 }
 
