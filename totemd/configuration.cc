@@ -14,6 +14,7 @@
 #include "totem/config/load.h"
 #include "totem/config/reload.h"
 #include "totem/host/facts.h"
+#include "totem/host/history.h"
 #include "totem/net/packet_seal.h"
 #include "totem/process/read_file.h"
 #include "totemd/exit_codes.h"
@@ -91,7 +92,7 @@ Result<Configuration, ConfigurationErrors> load_configuration(const Configuratio
         return Unexpected{
             ConfigurationErrors{{cannot_read(source.path, text.error())}, {}, kExitConfiguration}};
     }
-    config::LoadResult loaded = config::parse(*text, source.path);
+    config::LoadResult loaded = host::parse_on_host(*text, source.path, source.root);
     std::vector<std::string> unread = add_uidgid_files(source.path, loaded);
     const auto& readable = loaded.config ? loaded.config : loaded.draft;
     config::HostFacts facts = readable ? host::facts_for(*readable) : config::HostFacts{};
@@ -110,6 +111,7 @@ Result<Configuration, ConfigurationErrors> load_configuration(const Configuratio
         errors.warnings = std::move(warnings);
         for (const config::Problem& problem : verdict.problems) {
             errors.lines.push_back(config::to_string(problem));
+            std::ranges::copy(problem.lines_to_add, std::back_inserter(errors.lines));
         }
         return Unexpected{std::move(errors)};
     }

@@ -14,6 +14,7 @@
 #include <fmt/format.h>
 
 #include "totem/core/check.h"
+#include "totem/host/history.h"
 #include "totem/process/last_words.h"
 #include "totem/process/log.h"
 #include "totem/process/process.h"
@@ -74,6 +75,14 @@ int run(const CommandLine& line, Configuration configuration, Log& log, Backgrou
     if (!pid_file) {
         return fail(log, failure_of(pid_file.error(), line.pid_path()), __LINE__);
     }
+    // Before the ring id file of corosync is replaced. Daemon::open() reports a bad directory.
+    if (const auto directory = state_directory(line, configuration);
+        state_directory_problem(directory).empty()) {
+        const auto problem = host::record_history(directory, configuration.cluster.totem.choice);
+        if (!problem.empty()) {
+            log.write(Severity::kWarning, "MAIN", problem);
+        }
+    }
     Daemon daemon(line, std::move(configuration), log);
     if (const auto failure = daemon.open()) {
         return fail(log, *failure, __LINE__);
@@ -104,6 +113,16 @@ int test(const CommandLine& line, const Configuration& configuration, Log& log) 
     return problems.empty() ? 0 : say_goodbye(log, problems.front().exit_code, __LINE__);
 }
 
+// The warnings about a usable file, and what was assumed for missing lines.
+void log_remarks(const Configuration& configuration, Log& log) {
+    for (const std::string& warning : configuration.warnings) {
+        log.write(Severity::kWarning, "MAIN", warning);
+    }
+    if (const auto& cluster = configuration.cluster; !cluster.totem.assumption.empty()) {
+        log.write(Severity::kNotice, "MAIN", cluster.file + ": " + cluster.totem.assumption);
+    }
+}
+
 int start(const CommandLine& line, Log& log) {
     log.write(Severity::kNotice, "MAIN", "Corosync Cluster Engine 3.1.7 starting up");
     log.write(Severity::kInfo, "MAIN", "Quorate totemd 0.1.0");
@@ -120,8 +139,9 @@ int start(const CommandLine& line, Log& log) {
         }
         return say_goodbye(log, configuration.error().exit_code, __LINE__);
     }
-    for (const std::string& warning : configuration->warnings) {
-        log.write(Severity::kWarning, "MAIN", warning);
+    // Until the log is configured, it writes to stderr only.
+    if (line.test || !configuration->cluster.logging.target.to_stderr.value_or(true)) {
+        log_remarks(*configuration, log);
     }
     if (line.test) {
         return test(line, *configuration, log);
@@ -142,6 +162,7 @@ int start(const CommandLine& line, Log& log) {
         to_syslog_too(log);
         return fail(log, {"parse error in config: " + problem, kExitLogging}, __LINE__);
     }
+    log_remarks(*configuration, log);
     // Above everything that is not real-time: the protocol shares a lock with the log's thread, for
     // moments, and must not wait for one that has lost its processor.
     process::Scheduling below_protocol = scheduling_of(configuration->cluster.system);

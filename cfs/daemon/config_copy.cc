@@ -13,6 +13,7 @@
 
 #include "totem/config/load.h"
 #include "totem/config/quorum_check.h"
+#include "totem/host/history.h"
 #include "totem/process/read_file.h"
 
 namespace cfs {
@@ -195,14 +196,15 @@ std::string strange_cluster(std::string_view tree, std::string_view host) {
 
 std::string former_path(const std::string& path) { return path + ".cfsd-old"; }
 
-ConfigCopied copy_config(const std::string& path, std::string_view text) {
+ConfigCopied copy_config(const std::string& path, std::string_view text, const std::string& root) {
     const auto there = totem::process::read_file(path);
     if (!there && there.error() != ENOENT) {
         errno = there.error();
         return {0, false, problem("cannot read", path)};
     }
-    const config::LoadResult wanted = config::parse(text, "corosync.conf");
-    const config::LoadResult present = config::parse(there ? *there : std::string(), path);
+    const auto wanted = totem::host::parse_on_host(text, "corosync.conf", root);
+    const auto present =
+        there ? totem::host::parse_on_host(*there, path, root) : config::LoadResult{};
     const std::uint64_t version = version_in(present).value_or(0);
     const std::uint64_t fresh = version_in(wanted).value_or(0);
     if (wanted.draft && fresh == 0) {

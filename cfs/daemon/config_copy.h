@@ -38,7 +38,9 @@ struct ConfigCopied {
 };
 // Replaces the file at `path` if `text` is newer; another text that is not is a problem, since
 // somebody means it to count, or will change it without knowing what the host's says. Blocks as
-// long as the disk does.
-[[nodiscard]] ConfigCopied copy_config(const std::string& path, std::string_view text);
+// long as the disk does. The texts are read as totemd reads them with its state directory below
+// `root`.
+[[nodiscard]] ConfigCopied copy_config(const std::string& path, std::string_view text,
+                                       const std::string& root);
 
 }  // namespace cfs

@@ -216,6 +216,7 @@ void Daemon::make_group() {
     options.local = local_;
     options.life = random_life();
     options.door_suffix = line_.door_suffix();
+    options.root = line_.root;
     options.corosync_conf = line_.corosync_conf();
     const auto host_file = totem::process::read_file(line_.corosync_conf());
     options.first_corosync_conf = host_file ? *host_file : std::string();

@@ -53,10 +53,12 @@ GroupThread::GroupThread(Options options, Around around)
     : options_(std::move(options)),
       around_(around),
       transport_({.name_suffix = options_.door_suffix}),
-      host_config_(options_.corosync_conf,
-                   [this](HostConfig::Written written) {
-                       static_cast<void>(inbox_.push(std::move(written)));
-                   }),
+      host_config_(
+          options_.corosync_conf,
+          [this](HostConfig::Written written) {
+              static_cast<void>(inbox_.push(std::move(written)));
+          },
+          options_.root),
       words_{[this](NodeId node) { return name_of(node); }, time_of_day} {}
 
 GroupThread::~GroupThread() {

@@ -40,6 +40,7 @@ class GroupThread {
         Life life{};
         std::string door_suffix;
         std::string corosync_conf;  // the host's
+        std::string root;           // of the host's paths
         // Its text, to begin a new tree with. Empty: not to.
         std::string first_corosync_conf;
         // Called in this thread: it cannot go on, for this reason.

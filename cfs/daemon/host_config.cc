@@ -18,6 +18,7 @@ constexpr std::chrono::seconds kStillOldAfter{6};  // then a node whose ring dae
 // What the thread needs, so that it may outlive its owner when a disk hangs.
 struct HostConfig::Shared {
     std::string path;
+    std::string root;
     std::function<void(Written)> done;  // by mutex; empty once the owner is gone
     std::mutex mutex;
     std::condition_variable changed;
@@ -37,7 +38,7 @@ void HostConfig::Shared::run() {
         const std::string wanted = std::move(*text);
         text.reset();
         lock.unlock();
-        Written written = copy_config(path, wanted);
+        Written written = copy_config(path, wanted, root);
         lock.lock();
         if (done) {
             done(std::move(written));
@@ -45,9 +46,10 @@ void HostConfig::Shared::run() {
     }
 }
 
-HostConfig::HostConfig(std::string path, std::function<void(Written)> done)
+HostConfig::HostConfig(std::string path, std::function<void(Written)> done, std::string root)
     : shared_(std::make_shared<Shared>()) {
     shared_->path = std::move(path);
+    shared_->root = std::move(root);
     shared_->done = std::move(done);
     std::thread thread([shared = shared_] { shared->run(); });
     ::pthread_setname_np(thread.native_handle(), "cfsd-config");

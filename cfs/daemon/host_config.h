@@ -33,7 +33,7 @@ class HostConfig {
     // The outcome of one look, for the owner's thread.
     using Written = ConfigCopied;
     // `done` is called in the thread of this.
-    HostConfig(std::string path, std::function<void(Written)> done);
+    HostConfig(std::string path, std::function<void(Written)> done, std::string root = {});
     ~HostConfig();  // waits for nothing: a write that hangs is left to the process's end
     HostConfig(const HostConfig&) = delete;
     HostConfig& operator=(const HostConfig&) = delete;

@@ -86,7 +86,7 @@ class Reload(Admin):
                 (1, ("token: 1000", "token: 10"), "may not be less than"),
                 (1, ("nodelist {", "nodelist"), "corosync.conf:"),
                 (1, ("nodeid: 2", "nodeid: 7"),
-                 "the id of node 2 (10.99.0.2), which runs, cannot be changed to 7"),
+                 "the id of node 2 (10.99.0.2) cannot be changed to 7"),
                 (1, ("ring0_addr: 10.99.0.2", "ring0_addr: 10.99.0.9"),
                  "new config has different address for link 0 (addr changed from 10.99.0.2 to "
                  "10.99.0.9)")):

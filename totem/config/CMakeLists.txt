@@ -5,10 +5,12 @@ quorate_core(totem_config
     build_sections.cc
     build_totem.cc
     dialect.cc
+    encoding.cc
     examine.cc
     flatten.cc
     load.cc
     local_node.cc
+    misplaced.cc
     networks.cc
     problem.cc
     quorum_check.cc

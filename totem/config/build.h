@@ -9,10 +9,10 @@
 
 namespace totem::config {
 
-[[nodiscard]] ClusterConfig build_config(const FlatConfig& flat, Report& report);
+[[nodiscard]] ClusterConfig build_config(const FlatConfig& flat, History history, Report& report);
 
 // The parts, each in a file of its own.
-[[nodiscard]] TotemConfig build_totem(const FlatConfig& flat, Report& report);
+[[nodiscard]] TotemConfig build_totem(const FlatConfig& flat, History history, Report& report);
 [[nodiscard]] std::vector<InterfaceConfig> build_interfaces(const FlatConfig& flat);
 [[nodiscard]] std::vector<NodeConfig> build_nodes(const FlatConfig& flat);
 [[nodiscard]] QuorumConfig build_quorum(const FlatConfig& flat);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "totem/config/build.h"
+#include "totem/config/misplaced.h"
 #include "totem/config/networks.h"
 #include "totem/config/timers.h"
 #include "totem/core/types.h"
@@ -46,9 +47,9 @@ void check_interface(const ClusterConfig& config, const InterfaceConfig& interfa
     if (interface.mcastport == 0) {
         wrong(report, line_of("mcastport"), "No multicast port specified for interface " + number);
     } else if (interface.mcastport == 1) {
-        wrong(
-            report, line_of("mcastport"),
-            "mcastport 1 is too low for interface " + number + ": the port below it is used, too");
+        wrong(report, line_of("mcastport"),
+              "mcastport 1 is too low for interface " + number +
+                  ": a network also uses the port below it");
     }
     const bool nodelist = !config.nodes.empty() && !config.nodes_are_members;
     if (!interface.members.empty()) {
@@ -94,7 +95,7 @@ void check_links(const ClusterConfig& config, Report& report) {
     }
 }
 
-ClusterConfig build_config(const FlatConfig& flat, Report& report) {
+ClusterConfig build_config(const FlatConfig& flat, History history, Report& report) {
     ClusterConfig config;
     config.file = report.file();
     for (const auto& [name, key] : flat.keys()) {
@@ -102,7 +103,7 @@ ClusterConfig build_config(const FlatConfig& flat, Report& report) {
             config.keys.push_back(key);
         }
     }
-    config.totem = build_totem(flat, report);
+    config.totem = build_totem(flat, history, report);
     config.nodes = build_nodes(flat);
     take_members(config);
     config.networks = networks_in_use(config);
@@ -112,6 +113,7 @@ ClusterConfig build_config(const FlatConfig& flat, Report& report) {
     config.system = build_system(flat, report);
     check_links(config, report);
     check_timers(config, report);
+    check_misplaced(flat, config, report);
     return config;
 }
 

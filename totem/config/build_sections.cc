@@ -107,8 +107,8 @@ constexpr std::array<std::string_view, 17> kSubsystems{
 void check_subsystem(const FlatConfig& flat, const std::string& name, Report& report) {
     if (std::find(kSubsystems.begin(), kSubsystems.end(), name) == kSubsystems.end()) {
         report.warning(flat.line_of("logging.logger_subsys." + name + ".subsys"),
-                       "no subsystem has the name " + name +
-                           ": TOTEM, QUORUM, VOTEQ, CPG, CFG, CMAP, SERV, SYNC and MAIN log");
+                       "unknown logging subsystem " + name +
+                           ": use TOTEM, QUORUM, VOTEQ, CPG, CFG, CMAP, SERV, SYNC or MAIN");
     }
 }
 

@@ -142,18 +142,15 @@ std::vector<InterfaceConfig> build_interfaces(const FlatConfig& flat) {
     return interfaces;
 }
 
-TotemConfig build_totem(const FlatConfig& flat, Report& report) {
+TotemConfig build_totem(const FlatConfig& flat, History history, Report& report) {
     check_version(flat, report);
     check_key(flat, report);
     check_rrp_mode(flat, report);
     check_link_mode(flat, report);
-    const auto traits = find_traits(flat);
     TotemConfig totem;
     totem.cluster_name = flat.text("totem.cluster_name");
     totem.config_version = flat.number("totem.config_version", 0);
-    totem.dialect = dialect_of(traits);
-    totem.transport = decide_transport(flat, traits, report);
-    totem.secauth = decide_secauth(flat, traits, report);
+    decide_reading(flat, history, totem, report);
     totem.keyfile = flat.text("totem.keyfile");
     totem.key = flat.text("totem.key");
     totem.ip_version = build_ip_version(flat, totem.transport, totem.dialect);

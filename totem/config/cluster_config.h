@@ -49,7 +49,8 @@ enum class Dialect : std::uint8_t { kCorosync3, kCorosync24 };
 // What the state directory tells about a file that corosync 2 and 3 read differently.
 enum class History : std::uint8_t {
     kNone,       // the file's options decide
-    kCorosync3,  // this host ran it under corosync 3
+    kCorosync2,  // totemd has read it like corosync 2 on this host
+    kCorosync3,  // corosync 3 ran on this host, or totemd followed it
 };
 
 // Timers and limits as the file gives them; 0 = not given (timers.h derives the effective ones).
@@ -95,8 +96,8 @@ struct TotemConfig {
     Dialect dialect = Dialect::kCorosync3;
     // What was assumed for a missing transport or secauth line, for the log; empty = nothing.
     std::string assumption;
-    // The assumption follows History::kCorosync3, against what the file alone suggests.
-    bool follows_history = false;
+    // What the host should remember of that assumption, so that its next start reads the same.
+    History choice = History::kNone;
     Transport transport = Transport::kUdpu;
     bool secauth = false;
     std::string keyfile;  // empty: `key`, and when that is empty too the default key file

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <array>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "totem/config/schema.h"
 
@@ -37,185 +39,253 @@ std::string joined(const std::vector<std::string>& names) {
     return text;
 }
 
-bool any_interface_has(const FlatConfig& flat, std::string_view name) {
-    return std::any_of(flat.interfaces.begin(), flat.interfaces.end(), [&](const auto& section) {
-        return flat.has("totem.interface." + std::to_string(section.number) + '.' +
-                        std::string{name});
-    });
-}
+constexpr std::string_view kUseUdp =
+    "totemd cannot join a knet cluster. Write 'transport: udpu' or 'transport: udp' in section "
+    "totem on every node";
 
-// "; seen: ringnumber, rrp_mode, as in files of corosync 2.4"
-std::string seen(const Traits& traits) {
-    std::string text;
-    if (!traits.corosync24.empty()) {
-        text += "; seen: " + joined(traits.corosync24) + ", as in files of corosync 2.4";
-    }
-    if (!traits.corosync3.empty()) {
-        text += "; seen: " + joined(traits.corosync3) + ", as in files of corosync 3.1";
-    }
-    return text;
-}
-
-bool certainly_3(const Traits& traits) {
-    return !traits.corosync3.empty() && traits.corosync24.empty() && !traits.refused_by_3;
-}
-
-// What crypto_cipher and crypto_hash ask for, when they are there.
-struct Crypto {
-    const Key* cipher;
-    const Key* hash;
-    bool on;        // one of them is not none
-    bool both_off;  // both are there and none
+struct Traits {
+    std::vector<std::string> corosync3;  // options that only corosync 3 has
+    std::vector<std::string> corosync2;  // options that only corosync 2 has; 3 ignores them
+    // Lines that make no sense with knet. They count only for a missing transport line.
+    std::vector<std::string> not_knet;
+    bool no_nodelist = false;  // corosync 3 refuses that with any transport
+    bool knet_refuses = false;
+    bool several_networks = false;  // with udp or udpu, only corosync 2 runs that
 };
 
-Crypto read_crypto(const FlatConfig& flat) {
-    const auto* cipher = flat.find("totem.crypto_cipher");
-    const auto* hash = flat.find("totem.crypto_hash");
-    const auto is = [](const Key* key, bool none) {
-        return key != nullptr && (key->text == "none") == none;
+void add_version_options(const FlatConfig& flat, Traits& traits) {
+    const auto add = [](std::vector<std::string>& names, std::string_view key, bool present) {
+        if (present) {
+            names.emplace_back(key.starts_with("totem.") ? key.substr(key.find('.') + 1) : key);
+        }
     };
-    return {cipher, hash, is(cipher, false) || is(hash, false), is(cipher, true) && is(hash, true)};
-}
-
-void check_cipher_has_hash(const Crypto& crypto, bool hash_by_default, Report& report) {
-    if (crypto.cipher == nullptr || crypto.cipher->text == "none") {
-        return;
+    for (const auto key : kOnlyIn3) {
+        add(traits.corosync3, key, flat.has(key));
     }
-    if (crypto.hash == nullptr ? !hash_by_default : crypto.hash->text == "none") {
-        report.problem(Stage::kTotem, crypto.cipher->line,
-                       "crypto_cipher requires crypto_hash with value other than none");
+    add(traits.corosync3, "linknumber", flat.linknumber_line != 0);
+    add(traits.corosync3, "ip_version", is_word("ipv4-6|ipv6-4", flat.text("totem.ip_version")));
+    add(traits.corosync3, "logging.timestamp", flat.text("logging.timestamp") == "hires");
+    add(traits.corosync2, "ringnumber", flat.ringnumber_line != 0);
+    for (const auto key : kOnlyIn24) {
+        add(traits.corosync2, key, flat.has(key));
     }
 }
-
-void note_mapping(const Crypto& crypto, bool secauth, Report& report) {
-    const auto* key = crypto.cipher != nullptr ? crypto.cipher : crypto.hash;
-    const auto what = std::string{crypto.cipher != nullptr ? "crypto_cipher '" : "crypto_hash '"} +
-                      key->text + '\'' +
-                      (crypto.cipher != nullptr && crypto.hash != nullptr
-                           ? " with crypto_hash '" + crypto.hash->text + '\''
-                           : "");
-    report.warning(
-        key->line,
-        what + (secauth ? " is taken as 'secauth: on': totemd seals whole frames with its "
-                          "own authenticated cipher (libsodium)"
-                        : " is taken as 'secauth: off'"));
-}
-
-bool decide_absent_secauth(const Traits& traits, Report& report) {
-    if (certainly_3(traits)) {
-        return false;
-    }
-    if (!traits.refused_by_3) {
-        report.problem(Stage::kTotem, 0,
-                       "secauth is not given, and it is not certain what the file means: off in "
-                       "corosync 3.1, on in corosync 2.4. Add the line 'secauth: on' or "
-                       "'secauth: off' to section totem" +
-                           seen(traits));
-    } else {
-        report.warning(0, "secauth is not given: it is on, as in corosync 2.4, whose file this is");
-    }
-    return true;
-}
-
-}  // namespace
 
 Traits find_traits(const FlatConfig& flat) {
     Traits traits;
-    const auto add = [](std::vector<std::string>& names, std::string_view key) {
-        names.emplace_back(key.starts_with("totem.") ? key.substr(6) : key);
+    add_version_options(flat, traits);
+    const auto any_interface = [&](const std::string& name, auto matches) {
+        return std::ranges::any_of(flat.interfaces, [&](const auto& section) {
+            const auto* key =
+                flat.find("totem.interface." + std::to_string(section.number) + '.' + name);
+            return key != nullptr && matches(*key);
+        });
     };
-    for (const auto key : kOnlyIn3) {
-        if (flat.has(key)) {
-            add(traits.corosync3, key);
+    for (const auto* name : {"bindnetaddr", "mcastaddr", "broadcast"}) {
+        if (any_interface(name, [](const Key&) { return true; })) {
+            traits.not_knet.emplace_back(name);
         }
     }
-    if (flat.linknumber_line != 0) {
-        add(traits.corosync3, "linknumber");
+    for (const auto& node : flat.nodes) {
+        const auto path = "nodelist.node." + std::to_string(node.number) + '.';
+        traits.several_networks |= flat.has(path + "ring0_addr") && flat.has(path + "ring1_addr");
     }
-    if (is_word("ipv4-6|ipv6-4", flat.text("totem.ip_version"))) {
-        add(traits.corosync3, "ip_version");
-    }
-    if (flat.text("logging.timestamp") == "hires") {
-        add(traits.corosync3, "logging.timestamp");
-    }
-    if (flat.ringnumber_line != 0) {
-        add(traits.corosync24, "ringnumber");
-    }
-    for (const auto key : kOnlyIn24) {
-        if (flat.has(key)) {
-            add(traits.corosync24, key);
-        }
-    }
-    traits.refused_by_3 = flat.nodes.empty() && !flat.interfaces.empty();
+    traits.no_nodelist = flat.nodes.empty() && !flat.interfaces.empty();
+    traits.knet_refuses =
+        traits.no_nodelist || any_interface("ttl", [](const Key& key) { return key.number != 1; });
     return traits;
 }
 
-Dialect dialect_of(const Traits& traits) noexcept {
-    return traits.refused_by_3 || (!traits.corosync24.empty() && traits.corosync3.empty())
-               ? Dialect::kCorosync24
-               : Dialect::kCorosync3;
+// One decision: the version whose default applies, and why.
+struct Guess {
+    bool corosync2 = true;
+    std::string reason;
+    History choice = History::kNone;  // what the host should remember
+};
+
+Guess by_options_of_2(const std::vector<std::string>& names) {
+    return {true, "the file has options of corosync 2 (" + joined(names) + ')',
+            History::kCorosync2};
 }
 
-Transport decide_transport(const FlatConfig& flat, const Traits& traits, Report& report) {
-    if (const auto* key = flat.find("totem.transport")) {
+Guess by_history(History history) {
+    return history == History::kCorosync2
+               ? Guess{true, "totemd has read the file so on this host before", history}
+               : Guess{false, "the state directory shows that corosync 3 ran on this host",
+                       history};
+}
+
+Guess guess_transport(const Traits& traits, History history) {
+    if (traits.knet_refuses) {
+        return {true, "only corosync 2 runs such a file", History::kNone};
+    }
+    if (history != History::kNone) {
+        return by_history(history);
+    }
+    if (!traits.corosync3.empty() || (traits.corosync2.empty() && traits.not_knet.empty())) {
+        return {false, "the file reads as one for corosync 3", History::kNone};
+    }
+    return by_options_of_2(traits.corosync2.empty() ? traits.not_knet : traits.corosync2);
+}
+
+Guess guess_secauth(const Traits& traits, History history) {
+    if (traits.no_nodelist) {
+        return {true, "only corosync 2 runs such a file", History::kNone};
+    }
+    const bool only_3 = !traits.corosync3.empty() && traits.corosync2.empty();
+    if (history == History::kCorosync2 || (history == History::kCorosync3 && !only_3)) {
+        return by_history(history);
+    }
+    if (only_3 || (!traits.corosync3.empty() && !traits.several_networks)) {
+        return {false, "the file has options of corosync 3 (" + joined(traits.corosync3) + ')',
+                History::kNone};
+    }
+    if (traits.corosync2.empty()) {
+        return {true, "nothing in the file rules out sealing", History::kCorosync2};
+    }
+    return by_options_of_2(traits.corosync2);
+}
+
+class Reading {
+  public:
+    Reading(const FlatConfig& flat, History history, TotemConfig& totem, Report& report)
+        : flat_(flat),
+          traits_(find_traits(flat)),
+          history_(history),
+          totem_(totem),
+          report_(report) {}
+
+    void decide();
+
+  private:
+    // False: the file means knet, or names no transport that exists.
+    [[nodiscard]] bool transport();
+    [[nodiscard]] bool secauth();
+    [[nodiscard]] bool missing_secauth();
+    void warn_of_crypto(const Key* secauth, bool sealed);
+    void assume(const Guess& guess, const std::string& line);
+
+    const FlatConfig& flat_;
+    Traits traits_;
+    History history_;
+    TotemConfig& totem_;
+    Report& report_;
+    std::vector<std::string> lines_;  // that would say what is assumed
+    std::string reason_;
+};
+
+void Reading::assume(const Guess& guess, const std::string& line) {
+    lines_.push_back('\'' + line + '\'');
+    if (reason_.empty()) {
+        reason_ = guess.reason;
+    }
+    if (guess.choice != History::kNone) {
+        totem_.choice = guess.choice;
+    }
+}
+
+bool Reading::transport() {
+    if (const auto* key = flat_.find("totem.transport")) {
         if (key->text == "knet") {
-            report.problem(
-                Stage::kTotem, key->line,
-                "transport knet is not supported: a knet cluster cannot be joined. Write "
-                "'transport: udpu' or 'transport: udp' on every node");
+            report_.problem(Stage::kTotem, key->line,
+                            "transport knet is not supported: " + std::string{kUseUdp});
         }
-        return key->text == "udp" ? Transport::kUdp : Transport::kUdpu;
+        totem_.transport = key->text == "udp" ? Transport::kUdp : Transport::kUdpu;
+        return key->text != "knet";
     }
-    if (flat.is_bad("totem.transport")) {
-        return Transport::kUdpu;
+    if (flat_.is_bad("totem.transport")) {
+        return false;
     }
-    // corosync 3.1 refuses a ttl without a transport line, too, but for the default.
-    const bool has_ttl =
-        std::any_of(flat.interfaces.begin(), flat.interfaces.end(), [&](const auto& section) {
-            return flat.number("totem.interface." + std::to_string(section.number) + ".ttl", 1) !=
-                   1;
-        });
-    if (traits.refused_by_3 || has_ttl) {
-        return Transport::kUdp;
+    const Guess guess = guess_transport(traits_, history_);
+    if (guess.corosync2) {
+        totem_.transport = Transport::kUdp;
+        assume(guess, "transport: udp");
+    } else {
+        // The text names no options, so that cfsd sees the same problem in an edited file.
+        report_.problem(Stage::kTotem, 0,
+                        "transport is not given, which means knet because " + guess.reason + ". " +
+                            std::string{kUseUdp});
     }
-    auto evidence = traits;
-    if (any_interface_has(flat, "bindnetaddr")) {
-        evidence.corosync24.emplace_back("bindnetaddr");
-    }
-    const bool old = !evidence.corosync24.empty() && evidence.corosync3.empty();
-    report.problem(Stage::kTotem, 0,
-                   std::string{"transport is not given, and it is not certain what the file means: "
-                               "knet in corosync 3.1, which is not supported, udp in corosync 2.4. "
-                               "Add the line "} +
-                       (old ? "'transport: udp' or 'transport: udpu'"
-                            : "'transport: udpu' or 'transport: udp'") +
-                       " to section totem" + seen(evidence));
-    return Transport::kUdpu;
+    return guess.corosync2;
 }
 
-bool decide_secauth(const FlatConfig& flat, const Traits& traits, Report& report) {
-    const auto* secauth = flat.find("totem.secauth");
-    const auto crypto = read_crypto(flat);
+bool Reading::missing_secauth() {
+    const Guess guess = guess_secauth(traits_, history_);
+    assume(guess, guess.corosync2 ? "secauth: on" : "secauth: off");
+    return guess.corosync2;
+}
+
+void Reading::warn_of_crypto(const Key* secauth, bool sealed) {
+    std::string given;
+    std::uint32_t line = 0;
+    for (const std::string name : {"crypto_cipher", "crypto_hash"}) {
+        if (const auto* key = flat_.find("totem." + name)) {
+            given.append(given.empty() ? "" : " with ").append(name + " '" + key->text + '\'');
+            line = line == 0 ? key->line : line;
+        }
+    }
+    if (secauth != nullptr && (secauth->text == "on") != sealed) {
+        report_.warning(secauth->line, "'secauth: " + secauth->text + "' contradicts " + given +
+                                           ". totemd seals frames, as with 'secauth: on'. Remove "
+                                           "the lines that do not apply");
+    } else {
+        report_.warning(line, given + (sealed ? " is taken as 'secauth: on': totemd seals whole "
+                                                "frames with its own authenticated cipher "
+                                                "(libsodium)"
+                                              : " is taken as 'secauth: off'"));
+    }
+}
+
+bool Reading::secauth() {
+    const auto* secauth = flat_.find("totem.secauth");
+    const auto cipher = flat_.text("totem.crypto_cipher");
+    const auto hash = flat_.text("totem.crypto_hash");
     const bool wanted = secauth != nullptr && secauth->text == "on";
-    check_cipher_has_hash(crypto, wanted || traits.refused_by_3, report);
-    if (secauth != nullptr && (wanted ? crypto.both_off : crypto.on)) {
-        report.problem(Stage::kTotem, secauth->line,
-                       "secauth is " + secauth->text +
-                           (wanted ? ", but crypto_cipher and crypto_hash are none"
-                                   : ", but crypto_cipher or crypto_hash is not none") +
-                           ". Remove the lines that are not meant");
+    const bool has_cipher = !cipher.empty() && cipher != "none";
+    const bool crypto_on = has_cipher || (!hash.empty() && hash != "none");
+    // corosync 2 has a hash by default, corosync 3 only with secauth.
+    const bool default_hash = wanted || traits_.no_nodelist ||
+                              (secauth == nullptr && totem_.dialect == Dialect::kCorosync24);
+    if (has_cipher && (hash.empty() ? !default_hash : hash == "none")) {
+        report_.problem(Stage::kTotem, flat_.line_of("totem.crypto_cipher"),
+                        "crypto_cipher requires crypto_hash with value other than none");
         return true;
     }
-    if (crypto.on || crypto.both_off) {
-        note_mapping(crypto, crypto.on, report);
-        return crypto.on;
+    if (crypto_on || (cipher == "none" && hash == "none")) {
+        warn_of_crypto(secauth, crypto_on);
+        return crypto_on || wanted;
     }
     if (secauth != nullptr) {
         return wanted;
     }
-    const bool refused = flat.is_bad("totem.secauth") || flat.is_bad("totem.crypto_cipher") ||
-                         flat.is_bad("totem.crypto_hash");
-    return refused || decide_absent_secauth(traits, report);
+    return flat_.is_bad("totem.secauth") || flat_.is_bad("totem.crypto_cipher") ||
+           flat_.is_bad("totem.crypto_hash") || missing_secauth();
+}
+
+void Reading::decide() {
+    const bool timers_of_2 =
+        traits_.no_nodelist || (!traits_.corosync2.empty() && traits_.corosync3.empty());
+    totem_.dialect = timers_of_2 ? Dialect::kCorosync24 : Dialect::kCorosync3;
+    const bool usable = transport();
+    totem_.secauth = secauth();
+    if (totem_.choice == History::kCorosync3 && timers_of_2) {
+        // The other nodes may still run corosync 3, with its timeout.
+        totem_.dialect = Dialect::kCorosync3;
+        if (flat_.number("totem.token", 0) == 0) {
+            lines_.emplace_back("'token: 3000'");
+        }
+    }
+    if (usable && !lines_.empty()) {
+        totem_.assumption = "assuming " + joined(lines_) + " because " + reason_ + ". Add " +
+                            (lines_.size() == 1 ? "this line" : "these lines") +
+                            " to section totem to settle it";
+    }
+}
+
+}  // namespace
+
+void decide_reading(const FlatConfig& flat, History history, TotemConfig& totem, Report& report) {
+    Reading{flat, history, totem, report}.decide();
 }
 
 }  // namespace totem::config

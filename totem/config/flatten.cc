@@ -19,6 +19,11 @@ const Item* last_key(const Item& section, std::string_view name) {
     return found == section.items.rend() ? nullptr : &*found;
 }
 
+bool has_trailing_comment(std::string_view value) {
+    return value.find(" #") != std::string_view::npos ||
+           value.find("\t#") != std::string_view::npos;
+}
+
 // Where the lines of a section go: as what they are looked up, and under which name they are kept.
 struct Place {
     std::string_view schema;  // "totem.interface"
@@ -110,8 +115,13 @@ void Flattener::line(const Item& item, const Place& place) {
         const auto schema_name =
             place.schema.empty() ? item.name : std::string{place.schema} + '.' + item.name;
         report_.warning(item.line, "unknown option '" + schema_name + "' has no effect");
+        flat_.unknown.push_back({schema_name, KeyType::kString, 0, item.value, item.line});
         store({stored_name, KeyType::kString, 0, item.value, item.line});
         return;
+    }
+    if (has_trailing_comment(item.value) && option->use != Use::kStored) {
+        report_.warning(item.line, "the text from '#' on is part of the value of '" + stored_name +
+                                       "'. Put a comment on a line of its own");
     }
     if (auto key = typed(item, *option, stored_name)) {
         note_use(item, *option, stored_name);
@@ -153,7 +163,7 @@ void Flattener::note_use(const Item& item, const Option& option, const std::stri
     }
     if (option.use == Use::kIgnored) {
         report_.warning(item.line,
-                        "option '" + stored_name + "' is accepted and has no effect here");
+                        "option '" + stored_name + "' is accepted and has no effect in totemd");
     } else if (option.use == Use::kRefused) {
         wrong(item.line, stored_name + " '" + item.value + "' is not supported");
     }

@@ -48,6 +48,7 @@ class FlatConfig {
     std::vector<Section> nodes;
     std::vector<std::string> subsystems;
     std::vector<UidGid> uidgid;
+    std::vector<Key> unknown;  // options that neither corosync nor totemd has at that place
     std::uint32_t linknumber_line = 0;  // where a link's number stands, 0 = nowhere
     std::uint32_t ringnumber_line = 0;  // and where its 2.4 spelling does
 

@@ -8,13 +8,19 @@
 
 namespace totem::config {
 
-LoadResult parse(std::string_view text, std::string_view file_name) {
+LoadResult parse(std::string_view text, std::string_view file_name, History history) {
     Report report{file_name};
     const auto tree = read_syntax(text, report);
-    const auto flat = flatten(tree.top, report);
     LoadResult result;
+    if (tree.top.items.empty() && report.ok()) {
+        result.problems.push_back({Stage::kParser, report.file(), 0,
+                                   "the file is empty or has only comments; it needs at least the "
+                                   "sections totem and nodelist"});
+        return result;
+    }
+    const auto flat = flatten(tree.top, report);
     if (tree.whole) {
-        result.draft = build_config(flat, report);
+        result.draft = build_config(flat, history, report);
     }
     report.sort();
     result.problems = report.problems();

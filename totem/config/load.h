@@ -18,12 +18,15 @@ struct LoadResult {
     std::vector<Problem> problems;
     std::vector<Warning> warnings;
     // What could be read of a file with problems, so that examine() finds the others too. Absent,
-    // like the warnings, when braces do not match: anything more would be a consequence of that.
+    // like the warnings, when the file is empty or braces do not match: anything more would be a
+    // consequence of that.
     std::optional<ClusterConfig> draft;
 };
 
-// `file_name` only names the text in what is reported.
-[[nodiscard]] LoadResult parse(std::string_view text, std::string_view file_name);
+// `file_name` only names the text in what is reported. Programs that act on this host's file call
+// host::parse_on_host(), which supplies `history`.
+[[nodiscard]] LoadResult parse(std::string_view text, std::string_view file_name,
+                               History history = History::kNone);
 
 // A file of uidgid.d, which may hold nothing but uidgid sections.
 struct UidGidResult {

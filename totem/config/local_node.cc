@@ -129,7 +129,9 @@ std::optional<std::size_t> Search::only(const Indices& found, const Indices& nam
     }
     report_.problem(Stage::kTotem, config_.nodes[nodes_[found[1]].pos].line,
                     "this host is node " + describe(nodes_[found[0]]) + " and node " +
-                        describe(nodes_[found[1]]) + " of the nodelist: only one can be meant");
+                        describe(nodes_[found[1]]) +
+                        " of the nodelist. Give the right one this host's name, or start totemd "
+                        "with --node ID");
     return std::nullopt;
 }
 
@@ -143,6 +145,37 @@ bool is_local_address(const HostFacts& facts, const IpAddress& address) {
     });
 }
 
+std::optional<IpAddress> local_address_in(const HostFacts& facts, const IpAddress& subnet) {
+    if (is_local_address(facts, subnet) && !subnet.is_loopback_v4()) {
+        return subnet;
+    }
+    const auto found = std::ranges::find_if(facts.interfaces, [&](const HostInterface& one) {
+        return one.address.same_network(subnet, one.prefix);
+    });
+    return found == facts.interfaces.end() ? std::nullopt : std::optional{found->address};
+}
+
+std::vector<std::string> nodelist_to_add(const ClusterConfig& config, const HostFacts& facts) {
+    std::vector<std::string> lines{"nodelist {", "    node {"};
+    if (!facts.hostname.empty()) {
+        lines.push_back("        name: " + std::string{short_name(facts.hostname)});
+    }
+    const auto interfaces =
+        config.totem.interfaces.empty() ? std::vector<InterfaceConfig>(1) : config.totem.interfaces;
+    for (const auto& interface : interfaces) {
+        const auto subnet = IpAddress::parse(interface.bindnetaddr);
+        const auto address = subnet ? local_address_in(facts, *subnet) : std::nullopt;
+        lines.push_back("        ring" + std::to_string(interface.number) +
+                        "_addr: " + (address ? address->to_string() : "ADDRESS"));
+    }
+    // Without a nodeid line the node keeps the id that corosync derived from its address.
+    if (config.totem.nodeid != 0) {
+        lines.push_back("        nodeid: " + std::to_string(config.totem.nodeid));
+    }
+    lines.insert(lines.end(), {"    }", "}"});
+    return lines;
+}
+
 LocalNode find_local_node(const ClusterConfig& config, const std::vector<ResolvedNode>& nodes,
                           const HostFacts& facts, const ResolveOptions& options, Report& report) {
     if (options.local_node != kNoNode) {
@@ -151,7 +184,7 @@ LocalNode find_local_node(const ClusterConfig& config, const std::vector<Resolve
         if (found.empty()) {
             report.problem(Stage::kTotem, 0,
                            "node " + std::to_string(raw(options.local_node)) +
-                               ", which this host is told to be, is not in the nodelist");
+                               ", given with --node, is not in the nodelist");
             return {std::nullopt, true};
         }
         return {found.front(), false};

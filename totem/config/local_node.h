@@ -5,7 +5,7 @@
 
 #include <cstddef>
 #include <optional>
-#include <string_view>
+#include <string>
 #include <vector>
 
 #include "totem/config/problem.h"
@@ -26,5 +26,13 @@ struct LocalNode {
 
 // The address is one of this host's.
 [[nodiscard]] bool is_local_address(const HostFacts& facts, const IpAddress& address);
+
+// This host's address for a bindnetaddr: that address itself, or else the first in its subnet.
+[[nodiscard]] std::optional<IpAddress> local_address_in(const HostFacts& facts,
+                                                        const IpAddress& subnet);
+
+// The lines of a nodelist with this host in it, for a file that has none.
+[[nodiscard]] std::vector<std::string> nodelist_to_add(const ClusterConfig& config,
+                                                       const HostFacts& facts);
 
 }  // namespace totem::config

@@ -67,6 +67,9 @@ void Report::problem(Stage stage, std::uint32_t line, std::string text) {
 
 void Report::problem(Problem problem) {
     problem.text = printable(std::move(problem.text));
+    for (auto& line : problem.lines_to_add) {
+        line = printable(std::move(line));
+    }
     problems_.push_back(std::move(problem));
 }
 

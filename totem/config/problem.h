@@ -28,6 +28,7 @@ struct Problem {
     std::string file;
     std::uint32_t line = 0;  // 1 is the first; 0 = belongs to no line (something is missing)
     std::string text;
+    std::vector<std::string> lines_to_add = {};  // what would repair the file
 
     friend bool operator==(const Problem&, const Problem&) = default;
 };
@@ -46,7 +47,8 @@ struct Warning {
 [[nodiscard]] int exit_code(const std::vector<Problem>& problems) noexcept;
 
 // As corosync words it: `parser error: FILE:LINE: TEXT`, `parse error in config: TEXT (FILE:LINE)`,
-// `Service engine 'corosync_quorum' failed to load for reason 'TEXT' (FILE:LINE)`.
+// `Service engine 'corosync_quorum' failed to load for reason 'TEXT' (FILE:LINE)`. Without
+// lines_to_add.
 [[nodiscard]] std::string to_string(const Problem& problem);
 [[nodiscard]] std::string to_string(const Warning& warning);
 

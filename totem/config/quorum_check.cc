@@ -141,7 +141,7 @@ void Checker::check_expected_votes() {
                              std::to_string(votes);
     if (expected < votes) {
         doubt("expected_votes",
-              both + ": two parts of the cluster that start apart can both be quorate");
+              both + ": two partitions that start separately can both be quorate");
     } else if (expected / 2 >= votes) {
         doubt("expected_votes", both + ": no majority, so the cluster can never be quorate");
     }
@@ -153,7 +153,7 @@ void Checker::check_two_node() {
         expected_votes(config_) > 2) {
         doubt("two_node", "two_node is for two votes, but " +
                               std::to_string(expected_votes(config_)) +
-                              " are expected: all that it does is to switch wait_for_all on");
+                              " are expected: its only effect is to switch wait_for_all on");
     }
 }
 
@@ -241,9 +241,10 @@ void Checker::check_last_man_standing() {
               "Last Man Standing feature is supported only when all cluster nodes votes are set to "
               "1. Disabling LMS.");
     } else if (!effective_wait_for_all(quorum_)) {
-        doubt("last_man_standing",
-              "last_man_standing without wait_for_all: nodes that were lost can become quorate "
-              "beside those that went on without them");
+        doubt(
+            "last_man_standing",
+            "last_man_standing without wait_for_all: nodes that were dropped can restart and form "
+            "a second quorate partition");
     }
 }
 
@@ -257,8 +258,8 @@ void Checker::check_downscale() {
               "quorum.expected_votes to the fewest that the cluster may shrink to");
     } else if (!effective_wait_for_all(quorum_)) {
         doubt("allow_downscale",
-              "allow_downscale without wait_for_all: nodes that left in order can start again "
-              "on their own and be quorate beside those that stayed");
+              "allow_downscale without wait_for_all: nodes that were stopped cleanly can restart "
+              "and form a second quorate partition");
     }
 }
 

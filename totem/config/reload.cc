@@ -82,6 +82,8 @@ void put_back_values(const ClusterConfig& running, ClusterConfig& next) {
     totem.version = old.version;
     totem.cluster_name = old.cluster_name;
     totem.dialect = old.dialect;
+    totem.assumption = old.assumption;
+    totem.choice = old.choice;
     totem.transport = old.transport;
     totem.secauth = old.secauth;
     totem.nodeid = old.nodeid;
@@ -120,18 +122,20 @@ ClusterConfig put_back(const ClusterConfig& running, const ClusterConfig& wanted
             put_back_key(running, name, next);
         }
     };
+    put_back_values(running, next);
+    next.networks = networks_in_use(next);  // they depend on the transport
     // A new network may need another address family.
-    if (running.networks == wanted.networks && running.networks.size() == 1) {
+    if (running.networks == next.networks && running.networks.size() == 1) {
         fix("totem.ip_version");
         next.totem.ip_version = running.totem.ip_version;
     }
     std::ranges::for_each(kFixed, fix);
     for (const auto number : running.networks) {
-        if (std::ranges::find(wanted.networks, number) == wanted.networks.end()) {
+        if (std::ranges::find(next.networks, number) == next.networks.end()) {
             continue;
         }
         const auto path = "totem.interface." + std::to_string(number) + '.';
-        if (running.networks.size() == 1 && wanted.networks.size() == 1) {
+        if (running.networks.size() == 1 && next.networks.size() == 1) {
             fix(path + "bindnetaddr");
         }
         for (const auto name : kFixedOfNetwork) {
@@ -140,9 +144,12 @@ ClusterConfig put_back(const ClusterConfig& running, const ClusterConfig& wanted
         put_back_interface(running, number, next);
     }
     if (running.totem.secauth != wanted.totem.secauth) {
+        const auto before = notices.size();
         std::ranges::for_each(kSealing, fix);
+        if (notices.size() == before) {  // no line changed, but what is assumed for a missing one
+            notices.push_back(notice("totem.secauth"));
+        }
     }
-    put_back_values(running, next);
     return next;
 }
 
@@ -270,8 +277,8 @@ std::vector<std::string> renumbered_members(const ResolvedConfig& running,
         const bool runs = std::ranges::find(members, old.id) != members.end();
         if (now != next.nodes.end() && now->id != old.id && runs) {
             errors.push_back("the id of node " + std::to_string(raw(old.id)) + " (" +
-                             old.address.to_string() + "), which runs, cannot be changed to " +
-                             std::to_string(raw(now->id)));
+                             old.address.to_string() + ") cannot be changed to " +
+                             std::to_string(raw(now->id)) + " while that node is running");
         }
     }
     return errors;

@@ -89,7 +89,8 @@ NodeId Resolver::id_of(const NodeConfig& given, const IpAddress& address) {
     const auto value = address.v4_value();
     const auto id = NodeId{config_.totem.clear_node_high_bit ? value & kAllButHighBit : value};
     if (id == kNoNode) {
-        wrong(given.line, "the node id made of " + address.to_string() + " is 0: give a nodeid");
+        wrong(given.line,
+              "the node id derived from " + address.to_string() + " is 0: add a nodeid");
     }
     return id;
 }
@@ -102,7 +103,7 @@ std::string Resolver::why_no_address(const std::string& text) const {
         return "it is not an IP address, and this host cannot resolve it as a name";
     }
     return address_of(text) ? "it is not the address of a single host"
-                            : "totem.ip_version excludes its address family; ipv4-6 allows both";
+                            : "totem.ip_version excludes its address family";
 }
 
 void Resolver::node(const NodeConfig& given) {
@@ -132,17 +133,19 @@ void Resolver::node(const NodeConfig& given) {
 
 void Resolver::nodes() {
     if (config_.nodes.empty()) {
-        wrong(0,
-              config_.totem.interfaces.empty()
-                  ? "No interfaces defined"
-                  : "No valid name found for local host: a nodelist is needed, add one with a node "
-                    "section for every node");
+        const std::string text = config_.totem.interfaces.empty()
+                                     ? "No interfaces defined"
+                                     : "No valid name found for local host";
+        report_.problem(Problem{
+            Stage::kTotem, config_.file, 0,
+            text + ": the file has no nodelist. Add this one, with a node section for every node",
+            nodelist_to_add(config_, facts_)});
         return;
     }
     if (config_.nodes_are_members && config_.totem.nodeid != 0) {
         wrong(config_.line_of("totem.nodeid"),
-              "nodeid without a nodelist is not supported: the ids of the other nodes are not "
-              "known. Add a nodelist");
+              "nodeid without a nodelist is not supported: the ids of the other nodes would be "
+              "unknown. Replace the member sections with a nodelist");
     }
     for (const auto& given : config_.nodes) {
         node(given);

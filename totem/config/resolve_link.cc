@@ -77,7 +77,6 @@ std::optional<IpAddress> LinkResolver::bind_address() const {
                                           : choose_address(found->second, config_.totem.ip_version);
 }
 
-// As in corosync: the address itself if this host has it, else the first in the same subnet.
 void LinkResolver::local_from_bindnetaddr() {
     const auto bind = bind_address();
     if (!bind) {
@@ -85,14 +84,8 @@ void LinkResolver::local_from_bindnetaddr() {
         return;
     }
     link_.local = *bind;
-    if (is_local_address(facts_, *bind)) {
-        return;
-    }
-    const auto found = std::ranges::find_if(facts_.interfaces, [&](const HostInterface& one) {
-        return one.address.same_network(*bind, one.prefix);
-    });
-    if (found != facts_.interfaces.end()) {
-        link_.local = found->address;
+    if (const auto found = local_address_in(facts_, *bind)) {
+        link_.local = *found;
     } else if (bind->is_host()) {
         report_.warning(local_line(), "this host has no address in the subnet of " +
                                           interface_.bindnetaddr + ", so network " +

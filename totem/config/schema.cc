@@ -42,15 +42,19 @@ constexpr std::string_view kModelError =
 constexpr auto kTotemOptions = std::to_array<Option>({
     {"totem", "version", kU32, kUsed},
     {"totem", "cluster_name", kString, kUsed},
+    {"totem", "cluster_uuid", kString, kStored},
     {"totem", "config_version", kU64, kUsed},
     {"totem", "transport", kString, kUsed, "udp|udpu|knet", kTransportError, "", kTotem},
     {"totem", "secauth", kString, kUsed, "on|off", "Invalid secauth value. Should be on or off"},
     {"totem", "crypto_cipher", kString, kUsed, "none|aes256|aes192|aes128", kCipherError},
     {"totem", "crypto_hash", kString, kUsed, "none|md5|sha1|sha256|sha384|sha512", kHashError},
-    {"totem", "crypto_model", kString, kIgnored, "nss|openssl",
+    {"totem", "crypto_model", kString, kIgnored, "nss|openssl|gcrypt",
      "Invalid crypto model. Should be nss or openssl"},
     {"totem", "crypto_type", kString, kIgnored, "nss|aes256|aes192|aes128|3des",
      "Invalid crypto type"},
+    {"totem", "crypto_compat", kString, kIgnored},
+    {"totem", "vsftype", kString, kIgnored, "", "", "none"},
+    {"totem", "ip_dscp", kString, kIgnored, "", "", "0"},
     {"totem", "keyfile", kString, kUsed},
     {"totem", "key", kString, kUsed},
     {"totem", "ip_version", kString, kUsed, "ipv4|ipv6|ipv4-6|ipv6-4", "Invalid ip_version type"},
@@ -137,7 +141,7 @@ constexpr auto kOtherOptions = std::to_array<Option>({
     {"system", "allow_knet_handle_fallback", kString, kIgnored, kYesNo,
      "Invalid system.allow_knet_handle_fallback"},
     {"system", "state_dir", kString, kUsed},
-    {"resources", "watchdog_device", kString, kIgnored},
+    {"resources", "watchdog_device", kString, kIgnored, "", "", "off"},
     {"resources", "watchdog_timeout", kU32, kIgnored},
     {"resources.system.load_15min", "poll_period", kU64, kUsed},
     {"resources.system.load_15min", "recovery", kString, kIgnored},
@@ -151,8 +155,7 @@ constexpr auto kOtherOptions = std::to_array<Option>({
     {"nozzle", "macaddr", kString, kIgnored},
     {"pload", "count", kString, kIgnored},
     {"pload", "size", kString, kIgnored},
-    {"service", "name", kString, kIgnored},
-    {"service", "ver", kString, kIgnored},
+    {"", "compatibility", kString, kIgnored},
 });
 
 // At the top level and in logger_subsys alike.
@@ -260,7 +263,7 @@ const Option* find_option(std::string_view section, std::string_view name) noexc
         section.starts_with("quorum.device.heuristics")) {
         return &kStoredOption;
     }
-    if (is_word("aisexec|amf|event", section.substr(0, section.find('.')))) {
+    if (is_word("aisexec|amf|event|service", section.substr(0, section.find('.')))) {
         return &kOldSectionOption;
     }
     if (section == "logging.logger_subsys" && name != "subsys" && !is_top_logging_only(name)) {

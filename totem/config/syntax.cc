@@ -3,19 +3,18 @@
 #include <algorithm>
 #include <utility>
 
+#include "totem/config/encoding.h"
+
 namespace totem::config {
 
 namespace {
 
-// What isspace() of the C locale accepts, which is what corosync trims.
-constexpr std::string_view kBlanks = " \t\r\n\v\f";
-
-std::string_view trim(std::string_view text) {
-    const auto first = text.find_first_not_of(kBlanks);
-    if (first == std::string_view::npos) {
-        return {};
+// corosync drops colons behind a section's name: "quorum: {" opens section quorum.
+std::string_view section_name(std::string_view text) {
+    for (text = trim(text); text.ends_with(':');) {
+        text = trim(text.substr(0, text.size() - 1));
     }
-    return text.substr(first, text.find_last_not_of(kBlanks) - first + 1);
+    return text;
 }
 
 class Reader {
@@ -59,7 +58,7 @@ void Reader::take(std::string_view raw) {
         if (!trim(line.substr(brace + 1)).empty()) {
             torn("Extra characters after opening bracket '{'");
         }
-        open(trim(line.substr(0, brace)));
+        open(section_name(line.substr(0, brace)));
     } else if (const auto colon = line.find(':'); colon != std::string_view::npos) {
         key(line, colon);
     } else if (line.find('}') != std::string_view::npos) {
@@ -148,7 +147,9 @@ bool is_legal_key(std::string_view key) noexcept {
            key.find_first_not_of(kLetters) == std::string_view::npos;
 }
 
-Tree read_syntax(std::string_view text, Report& report) {
+Tree read_syntax(std::string_view saved, Report& report) {
+    const std::string plain = normalize_text(saved);
+    std::string_view text = plain;
     Reader reader{report};
     while (!text.empty()) {
         const auto end = std::min(text.find('\n'), text.size());

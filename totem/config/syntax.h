@@ -38,7 +38,7 @@ struct Tree {
     bool whole =
         true;  // false: braces do not match, so a line may stand in another section than meant
 };
-[[nodiscard]] Tree read_syntax(std::string_view text, Report& report);
+[[nodiscard]] Tree read_syntax(std::string_view saved, Report& report);
 
 // A key that the configuration map accepts (ipc.md 11).
 [[nodiscard]] bool is_legal_key(std::string_view key) noexcept;

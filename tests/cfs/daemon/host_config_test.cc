@@ -107,6 +107,22 @@ class HostConfigTest : public ::testing::Test {
     Instant now{seconds(100)};
 };
 
+// A file of Proxmox VE 5 means udp, or knet on a host that ran it under corosync 3.
+TEST_F(HostConfigTest, ReadsTwoNetworksWithoutTransportAsTotemdDoes) {
+    const std::string old_style =
+        "totem {\nversion: 2\ncluster_name: testcl\nconfig_version: 6\nsecauth: on\n"
+        "rrp_mode: passive\n}\n"
+        "nodelist {\nnode {\nnodeid: 1\nring0_addr: 10.81.0.11\nring1_addr: 10.82.0.11\n}\n}\n";
+    on_host(conf(5));
+    EXPECT_TRUE(cfs::copy_config(path_, old_style, directory_).replaced);
+    on_host(conf(5));
+    std::filesystem::create_directories(directory_ + "/var/lib/corosync");
+    std::ofstream(directory_ + "/var/lib/corosync/ringid_1") << std::string(8, '\0');
+    EXPECT_NE(cfs::copy_config(path_, old_style, directory_).problem.find("means knet"),
+              std::string::npos);
+    EXPECT_EQ(file(), conf(5));
+}
+
 TEST_F(HostConfigTest, OnlyANewerOneReplaces) {
     on_host(conf(5));
     EXPECT_EQ(in_tree(conf(5), 2).problem, "") << "the same";

@@ -7,5 +7,6 @@ quorate_test(totem_config_test
     networks_test.cc
     parse_test.cc
     quorum_check_test.cc
+    real_files_test.cc
     reload_test.cc
     DEPENDS totem_config)

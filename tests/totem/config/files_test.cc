@@ -86,9 +86,15 @@ std::string outcome(const std::string& text, const std::string& name) {
     out << "exit " << exit_code(verdict.problems) << '\n';
     for (const auto& problem : verdict.problems) {
         out << to_string(problem) << '\n';
+        for (const auto& line : problem.lines_to_add) {
+            out << line << '\n';
+        }
     }
     for (const auto& warning : verdict.warnings) {
         out << "warning: " << to_string(warning) << '\n';
+    }
+    if (verdict.config && !verdict.config->totem.assumption.empty()) {
+        out << "notice: " << verdict.config->totem.assumption << '\n';
     }
     if (verdict.resolved) {
         out << show(*verdict.resolved)

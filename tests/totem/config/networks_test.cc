@@ -123,6 +123,15 @@ TEST(ReloadNetworks, KeepsThePortOfANetworkThatStays) {
     EXPECT_EQ(plan.next.resolved.links.at(1).port, 5405);
 }
 
+TEST(ReloadNetworks, AddsNoMulticastOnlyNetworkToUnicast) {
+    const auto plan = reloaded(
+        one_network(),
+        file_with({{"10.81.0.11"}, {"10.81.0.12"}},
+                  "transport: udp\ninterface {\nringnumber: 1\nbindnetaddr: 10.82.0.0\n}\n"));
+    EXPECT_EQ(plan.next.resolved.transport, Transport::kUdpu);
+    EXPECT_EQ(plan.next.resolved.links.size(), 1U);
+}
+
 TEST(ReloadNetworks, FindsARenumberedMemberByAnyNetwork) {
     auto text = file_with({{"10.81.0.11", "10.82.0.11"}, {"10.81.0.22", "10.82.0.12"}});
     text.replace(text.find("nodeid: 2"), 9, "nodeid: 7");

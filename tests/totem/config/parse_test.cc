@@ -23,7 +23,7 @@ TEST(Syntax, KeepsSectionsKeysAndLines) {
     EXPECT_EQ(a.items[0].line, 2U);
     EXPECT_TRUE(a.items[1].section);
     // The first brace decides, also behind a colon.
-    EXPECT_EQ(tree.top.items[1].name, "foo:");
+    EXPECT_EQ(tree.top.items[1].name, "foo");
     EXPECT_TRUE(tree.top.items[1].section);
 }
 

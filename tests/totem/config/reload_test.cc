@@ -99,8 +99,9 @@ TEST(Reload, IdOfAMemberIsRefusedAndThatOfADeadNodeIsNot) {
     const auto next = reload(text, changed);
     ASSERT_TRUE(next.errors.empty());
     const std::array members{totem::NodeId{1}, totem::NodeId{2}};
-    EXPECT_EQ(renumbered_members(*running, next.next.resolved, members),
-              Names{"the id of node 2 (10.81.0.12), which runs, cannot be changed to 7"});
+    EXPECT_EQ(
+        renumbered_members(*running, next.next.resolved, members),
+        Names{"the id of node 2 (10.81.0.12) cannot be changed to 7 while that node is running"});
     EXPECT_EQ(renumbered_members(*running, next.next.resolved, std::span(members).first(1)),
               Names{});
 }
