@@ -3,7 +3,7 @@
 quorate_shell(pvecm_commands
     commands/all.cc commands/create.cc commands/expected.cc commands/help.cc commands/keygen.cc
     commands/look.cc commands/nodes.cc commands/status.cc
-    config_text.cc host_config.cc key_file.cc local_lock.cc lowered_votes.cc new_cluster.cc
+    config_text.cc host_config.cc key_file.cc local_lock.cc lowered_votes.cc network_options.cc new_cluster.cc
     new_file.cc parameters.cc program.cc usage.cc
     DEPENDS totem_config totem_core totem_seal totemctl_engine)
 

@@ -11,7 +11,7 @@ std::optional<std::string> make_key_file(Host& host, const std::string& path) {
     constexpr std::size_t kKeyBytes = 256;
     totem::net::SecretBytes key(kKeyBytes);
     if (!host.draw_random(key.bytes())) {
-        return "the kernel gives no random bytes: no key was made";
+        return "cannot get random bytes from the kernel";
     }
     return create_file(path, S_IRUSR, key.bytes());
 }

@@ -1,5 +1,6 @@
 #include "pvecm/new_cluster.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -20,20 +21,28 @@ Item section(std::string name, std::vector<Item> items) {
 }  // namespace
 
 Item tree_of(const NewCluster& cluster) {
-    const bool v4 = cluster.family == totem::config::IpAddress::Family::kV4;
-    const Item node =
-        section("node", {key("name", cluster.node), key("nodeid", std::to_string(cluster.nodeid)),
-                         key("quorum_votes", std::to_string(cluster.votes)),
-                         key("ring0_addr", cluster.address)});
-    const Item interface =
-        section("interface", {key("bindnetaddr", cluster.bind_address), key("ringnumber", "0")});
-    return section(
-        {},
-        {section("logging", {key("debug", "off"), key("to_syslog", "yes")}),
-         section("nodelist", {node}), section("quorum", {key("provider", "corosync_votequorum")}),
-         section("totem", {key("cluster_name", cluster.name), key("config_version", "1"), interface,
-                           key("ip_version", v4 ? "ipv4" : "ipv6"), key("secauth", "on"),
-                           key("transport", "udpu"), key("version", "2")})});
+    std::vector<Item> node{key("name", cluster.node), key("nodeid", std::to_string(cluster.nodeid)),
+                           key("quorum_votes", std::to_string(cluster.votes))};
+    std::vector<Item> totem{key("cluster_name", cluster.name), key("config_version", "1"),
+                            key("secauth", "on"), key("transport", cluster.transport),
+                            key("version", "2")};
+    for (const NewNetwork& network : cluster.networks) {
+        const auto number = std::to_string(network.number);
+        node.push_back(key("ring" + number + "_addr", network.address));
+        totem.push_back(section(
+            "interface", {key("bindnetaddr", network.bind_address), key("ringnumber", number)}));
+    }
+    if (cluster.networks.size() > 1) {
+        totem.push_back(key("rrp_mode", "passive"));
+    }
+    const bool v4 = cluster.networks.front().v4;
+    if (std::ranges::all_of(cluster.networks, [v4](const auto& one) { return one.v4 == v4; })) {
+        totem.push_back(key("ip_version", v4 ? "ipv4" : "ipv6"));
+    }
+    return section({}, {section("logging", {key("debug", "off"), key("to_syslog", "yes")}),
+                        section("nodelist", {section("node", std::move(node))}),
+                        section("quorum", {key("provider", "corosync_votequorum")}),
+                        section("totem", std::move(totem))});
 }
 
 }  // namespace pvecm

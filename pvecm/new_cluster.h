@@ -8,20 +8,26 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
-#include "totem/config/address.h"
 #include "totem/config/syntax.h"
 
 namespace pvecm {
+
+struct NewNetwork {
+    unsigned number = 0;
+    std::string address;  // as it is to stand in the file: numeric, or a host name
+    std::string bind_address;
+    bool v4 = true;
+};
 
 struct NewCluster {
     std::string name;
     std::string node;  // the first node's
     std::uint32_t nodeid = 1;
     std::uint32_t votes = 1;
-    std::string address;  // as it is to stand in the file: numeric, or a host name
-    std::string bind_address;
-    totem::config::IpAddress::Family family = totem::config::IpAddress::Family::kV4;
+    std::string transport;
+    std::vector<NewNetwork> networks;  // never empty
 };
 
 // The top level of a configuration file.

@@ -5,7 +5,6 @@
 //
 // Source: pvecm.md 3 and 4 (create), section 5 for the texts about addresses.
 #include <algorithm>
-#include <array>
 #include <filesystem>
 #include <ostream>
 #include <string>
@@ -16,6 +15,7 @@
 #include "pvecm/config_text.h"
 #include "pvecm/key_file.h"
 #include "pvecm/local_lock.h"
+#include "pvecm/network_options.h"
 #include "pvecm/new_cluster.h"
 #include "pvecm/new_file.h"
 #include "totem/config/examine.h"
@@ -27,60 +27,8 @@ namespace {
 
 using totem::Result;
 using totem::Unexpected;
-using totem::config::IpAddress;
 
-// Options that the manuals know.
-constexpr std::array<const char*, 3> kSecondNetwork{"bindnet1_addr", "link1", "ring1_addr"};
-constexpr const char* kNotYet = "A second network: not supported yet.";
-
-struct Address {
-    std::string text;  // as given
-    IpAddress value;
-};
-
-Result<Address, std::string> resolve(Host& host, const std::string& text) {
-    if (const auto numeric = IpAddress::parse(text)) {
-        return Address{text, *numeric};
-    }
-    const auto found = host.look_up(text);
-    const auto usable = std::find_if(found.begin(), found.end(),
-                                     [](const IpAddress& one) { return !one.is_loopback(); });
-    if (usable != found.end()) {
-        return Address{text, *usable};
-    }
-    return Unexpected{"hostname lookup '" + text + "' failed - " +
-                      (found.empty()
-                           ? std::string{"the name has no address"}
-                           : "got local IP address '" + found.front().to_string() + '\'')};
-}
-
-// The address of the ring: given, or the one that the own name has.
-Result<Address, std::string> ring_address(Host& host, const std::string& own_name,
-                                          const Values& values) {
-    const auto* ring0 = values.find("ring0_addr");
-    const auto* link0 = values.find("link0");
-    if (ring0 != nullptr && link0 != nullptr) {
-        return Unexpected<std::string>{"ring0_addr and link0 mean the same: give one of them"};
-    }
-    if (ring0 != nullptr || link0 != nullptr) {
-        return resolve(host, ring0 != nullptr ? *ring0 : address_of_link(*link0));
-    }
-    auto own = resolve(host, own_name);
-    if (!own) {
-        return Unexpected{own.error() +
-                          "\nEnter the address of this node in /etc/hosts, or give it: "
-                          "-ring0_addr ADDRESS"};
-    }
-    return Address{own->value.to_string(), own->value};
-}
-
-Result<NewCluster, std::string> plan(Host& host, const Values& values) {
-    for (const auto* second : kSecondNetwork) {
-        if (values.find(second) != nullptr) {
-            return Unexpected{"a second network is not supported yet: leave out -" +
-                              std::string{second}};
-        }
-    }
+Result<NewCluster, std::string> plan(Host& host, const Values& values, std::ostream& notes) {
     const std::string host_name = host.host_name();
     NewCluster cluster;
     cluster.name = values.text("clustername");
@@ -89,25 +37,15 @@ Result<NewCluster, std::string> plan(Host& host, const Values& values) {
     cluster.votes = values.number("votes", 1);
     if (!is_node_name(cluster.node)) {
         return Unexpected{"the host name '" + host_name +
-                          "' is no node name: letters, digits and inner hyphens only"};
+                          "' is not a valid node name: use only letters, digits and inner hyphens"};
     }
-    const auto address = ring_address(host, cluster.node, values);
-    if (!address) {
-        return Unexpected{address.error()};
+    const auto* transport = values.find("transport");
+    cluster.transport = transport != nullptr ? *transport : "udpu";
+    auto networks = networks_of(host, cluster.node, values, notes);
+    if (!networks) {
+        return Unexpected{networks.error()};
     }
-    cluster.address = address->text;
-    cluster.family = address->value.family;
-    cluster.bind_address = address->value.to_string();
-    if (const auto* given = values.find("bindnet0_addr")) {
-        const auto bind = resolve(host, *given);
-        if (!bind) {
-            return Unexpected{bind.error()};
-        }
-        if (bind->value.family != cluster.family) {
-            return Unexpected<std::string>{"ring 0 addresses must be from same IP family!"};
-        }
-        cluster.bind_address = bind->value.to_string();
-    }
+    cluster.networks = std::move(*networks);
     return cluster;
 }
 
@@ -128,12 +66,18 @@ std::string verdict_on(Host& host, const std::string& text, const std::string& p
     if (!verdict.resolved) {
         return lines;
     }
-    const auto& local = verdict.resolved->links.front().local;
-    const auto times = std::count_if(facts.interfaces.begin(), facts.interfaces.end(),
-                                     [&](const auto& one) { return one.address == local; });
-    return times == 1 ? std::string{}
-                      : "ring0: cannot use IP '" + local.to_string() +
-                            "', it must be configured exactly once on local node!";
+    for (const auto& link : verdict.resolved->links) {
+        const auto times = std::ranges::count_if(facts.interfaces, [&](const auto& one) {
+            return one.address == link.local.without_scope() &&
+                   (link.local.scope == 0 || link.local.scope == one.index);
+        });
+        if (times != 1) {
+            return "ring" + std::to_string(static_cast<unsigned>(link.number)) +
+                   ": cannot use IP '" + link.local.to_string() +
+                   "', it must be configured exactly once on local node!";
+        }
+    }
+    return {};
 }
 
 // Both files, or none.
@@ -175,10 +119,10 @@ int run_create(Context& context, const Values& values) {
     if (std::filesystem::exists(context.shared_config_path, unreadable)) {
         return fail(context,
                     "cluster config '" + context.shared_config_path +
-                        "' already exists\nThe files of an earlier cluster are here. To begin "
-                        "anew stop cfsd and move /var/lib/pve-cluster/cfs.db* away");
+                        "' already exists\nThis node has the files of an earlier cluster. To start "
+                        "a new one, stop cfsd and move /var/lib/pve-cluster/cfs.db* away");
     }
-    const auto cluster = plan(context.host, values);
+    const auto cluster = plan(context.host, values, context.err);
     if (!cluster) {
         return fail(context, cluster.error());
     }
@@ -197,21 +141,30 @@ int run_create(Context& context, const Values& values) {
 }  // namespace
 
 Command create_command() {
+    constexpr const char* kLink = "Address of this node on that network.";
+    constexpr const char* kSubnet = "Subnet of that network; the node's address when not given.";
     return {"create",
-            "Make the configuration and the key of a new cluster with this node in it.",
+            "Write the configuration and the key of a new cluster with this node in it.",
             {.arguments = {{"clustername", Format::kClusterName, "The name of the cluster."}},
-             .options = {{"bindnet0_addr", Format::kAddress,
-                          "Network that the ring uses; the node's address when not given."},
-                         {"bindnet1_addr", Format::kAddress, kNotYet},
-                         {"link0", Format::kLink, "The same as -ring0_addr."},
-                         {"link1", Format::kLink, kNotYet},
-                         {"nodeid", Format::kInteger, "Number of this node; 1 when not given.", 1},
+             .options = {{"bindnet0_addr", Format::kAddress, kSubnet},
+                         {"bindnet1_addr", Format::kAddress, kSubnet},
+                         {"link0", Format::kLink, kLink},
+                         {"link1", Format::kLink, kLink},
+                         {"link2", Format::kLink, kLink},
+                         {"link3", Format::kLink, kLink},
+                         {"link4", Format::kLink, kLink},
+                         {"link5", Format::kLink, kLink},
+                         {"link6", Format::kLink, kLink},
+                         {"link7", Format::kLink, kLink},
+                         {"nodeid", Format::kInteger, "Id of this node; 1 when not given.", 1},
                          {"ring0_addr", Format::kAddress,
                           "Address of this node; what its name resolves to when not given."},
-                         {"ring1_addr", Format::kAddress, kNotYet},
+                         {"ring1_addr", Format::kAddress, "Address on a second network."},
                          {"rrp_mode", Format::kWord,
-                          "Accepted for old scripts; without effect on one network.", 0, 0,
+                          "With several networks, only passive (the default) is supported.", 0, 0,
                           "none|active|passive"},
+                         {"transport", Format::kWord,
+                          "udp for multicast; udpu (unicast) when not given.", 0, 0, "udp|udpu"},
                          {"votes", Format::kInteger, "Votes of this node; 1 when not given.", 1}}},
             run_create};
 }

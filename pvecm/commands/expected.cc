@@ -21,10 +21,11 @@ namespace pvecm {
 namespace {
 
 bool wants(Context& context, const View& view, std::uint32_t votes) {
-    context.out << "If they run, cut off from this side, both sides will act on their own. Be sure "
-                   "that they are off.\nExpect "
-                << votes_text(votes) << " instead of " << view.sums.highest_expected
-                << " until they return? (yes/no) " << std::flush;
+    context.out
+        << "If these nodes are running but cut off, both partitions will act independently. "
+           "Make sure that they are off.\nExpect "
+        << votes_text(votes) << " instead of " << view.sums.highest_expected
+        << " until they return? (yes/no) " << std::flush;
     std::string answer;
     std::getline(context.in, answer);
     return answer == "yes" || answer == "y";
@@ -41,7 +42,8 @@ bool still_the_same(Context& context, const View& before, int& exit_code) {
         now.view->sums.highest_expected == before.sums.highest_expected) {
         return true;
     }
-    context.err << "the cluster has changed meanwhile: nothing was done, look at it again\n";
+    context.err << "the membership or the votes changed while waiting for the answer: nothing was "
+                   "changed. Check pvecm status and try again\n";
     exit_code = kRefused;
     return false;
 }
@@ -96,9 +98,10 @@ int run_expected(Context& context, const Values& values) {
 
 Command expected_command() {
     return {"expected",
-            "Tell the cluster how many votes to expect, until its configuration is read again.",
+            "Set the expected votes of the cluster until the next configuration reload.",
             {.arguments = {{"expected", Format::kInteger, "Expected number of votes.", 1}},
-             .options = {{"yes", Format::kFlag, "Do not ask, although nodes are missing."}}},
+             .options = {{"yes", Format::kFlag,
+                          "Do not ask for confirmation when nodes are missing."}}},
             run_expected};
 }
 

@@ -36,7 +36,7 @@ Command help_command() {
     return {"help",
             "Show how commands are called.",
             {.arguments = {},
-             .options = {{"verbose", Format::kFlag, "With every parameter."}},
+             .options = {{"verbose", Format::kFlag, "Describe every parameter."}},
              .rest = "command"},
             run_help};
 }

@@ -33,7 +33,7 @@ int run_keygen(Context& context, const Values& values) {
 Command keygen_command() {
     return {"keygen",
             "Make a new key for a cluster.",
-            {.arguments = {{"filename", Format::kText, "File to write; there must be none yet."}}},
+            {.arguments = {{"filename", Format::kText, "File to write; it must not exist."}}},
             run_keygen};
 }
 

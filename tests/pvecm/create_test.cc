@@ -130,7 +130,8 @@ TEST_F(PvecmCreate, RefusesAddressesThatCannotBe) {
     EXPECT_EQ(refused({"-ring0_addr", "10.0.0.1", "-link0", "10.0.0.1"}),
               "ring0_addr and link0 mean the same: give one of them\n");
     EXPECT_EQ(refused({"-ring1_addr", "10.1.0.1"}),
-              "a second network is not supported yet: leave out -ring1_addr\n");
+              "ring1: cannot use IP '10.1.0.1', it must be configured exactly once on local "
+              "node!\n");
     program.host.interfaces.push_back({"eth1", address("10.0.0.1"), 24, true});
     EXPECT_TRUE(refused({}).starts_with("ring0: cannot use IP '10.0.0.1'"));
 }
@@ -142,7 +143,8 @@ TEST_F(PvecmCreate, RefusesAHostWithoutAName) {
               "Enter the address of this node in /etc/hosts, or give it: -ring0_addr ADDRESS\n");
     program.host.name = "uno_due";
     EXPECT_EQ(refused({}),
-              "the host name 'uno_due' is no node name: letters, digits and inner hyphens only\n");
+              "the host name 'uno_due' is not a valid node name: use only letters, digits and "
+              "inner hyphens\n");
 }
 
 // What the cluster engine would not start with is not written, and said in its words.
@@ -195,8 +197,7 @@ TEST_F(PvecmCreate, RefusesAKeyThatIsNone) {
 TEST_F(PvecmCreate, LeavesNothingWithoutRandomness) {
     program.host.random = false;
     EXPECT_EQ(refused({}),
-              "no authentication key available: the kernel gives no random bytes: no "
-              "key was made\n");
+              "no authentication key available: cannot get random bytes from the kernel\n");
 }
 
 // The key goes again when the configuration cannot be written. Root may write anywhere, so what is

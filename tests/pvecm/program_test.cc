@@ -56,17 +56,16 @@ TEST(PvecmProgram, Help) {
     EXPECT_EQ(program.run({"help", "st", "keygen"}), 0);
     EXPECT_EQ(program.out, "USAGE: pvecm status\nUSAGE: pvecm keygen <filename>\n");
     EXPECT_EQ(program.run({"help", "expected", "--verbose"}), 0);
-    EXPECT_EQ(
-        program.out,
-        "USAGE: pvecm expected <expected> [OPTIONS]\n"
-        "\n"
-        "  Tell the cluster how many votes to expect, until its configuration is read again.\n"
-        "\n"
-        "  <expected> <integer> (1 - N)\n"
-        "      Expected number of votes.\n"
-        "\n"
-        "  -yes <boolean>\n"
-        "      Do not ask, although nodes are missing.\n");
+    EXPECT_EQ(program.out,
+              "USAGE: pvecm expected <expected> [OPTIONS]\n"
+              "\n"
+              "  Set the expected votes of the cluster until the next configuration reload.\n"
+              "\n"
+              "  <expected> <integer> (1 - N)\n"
+              "      Expected number of votes.\n"
+              "\n"
+              "  -yes <boolean>\n"
+              "      Do not ask for confirmation when nodes are missing.\n");
     EXPECT_EQ(program.run({"help", "foo"}), 255);
 }
 

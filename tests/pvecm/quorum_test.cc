@@ -131,10 +131,11 @@ TEST_F(PvecmQuorum, ExpectedAsksWhenNodesAreMissing) {
     EXPECT_EQ(program.run({"expected", "1"}, "yes\n"), 0);
     EXPECT_EQ(program.cluster.set_to, 1U);
     EXPECT_EQ(program.err, "Missing: pve2 (node 2, 1 vote), pve3 (node 3, 1 vote)\n");
-    EXPECT_EQ(program.out,
-              "If they run, cut off from this side, both sides will act on their own. Be sure "
-              "that they are off.\n"
-              "Expect 1 vote instead of 3 until they return? (yes/no) ");
+    EXPECT_EQ(
+        program.out,
+        "If these nodes are running but cut off, both partitions will act independently. Make sure "
+        "that they are off.\n"
+        "Expect 1 vote instead of 3 until they return? (yes/no) ");
     EXPECT_EQ(program.host.logged,
               std::vector<std::string>{"expected votes set from 3 to 1 by anna (sudo); missing "
                                        "nodes: pve2 (node 2, 1 vote), pve3 (node 3, 1 vote)"});
@@ -165,8 +166,9 @@ TEST_F(PvecmQuorum, ExpectedAfterTheClusterHasChanged) {
     program.cluster.later = view_of({1, 2}, 3, 0x12);
     EXPECT_EQ(program.run({"expected", "1"}, "yes\n"), 1);
     EXPECT_FALSE(program.cluster.set_to);
-    EXPECT_TRUE(program.err.ends_with(
-        "the cluster has changed meanwhile: nothing was done, look at it again\n"));
+    EXPECT_TRUE(
+        program.err.ends_with("the membership or the votes changed while waiting for the answer: "
+                              "nothing was changed. Check pvecm status and try again\n"));
 }
 
 TEST_F(PvecmQuorum, ExpectedDoesNotAskWhenNothingIsAtStake) {
