@@ -14,18 +14,23 @@ namespace {
 using config_test::address;
 using Addresses = std::vector<std::string>;  // of one node, by network; empty = no line
 
+std::string address_lines(const Addresses& addresses) {
+    std::string text;
+    for (std::size_t network = 0; network < addresses.size(); ++network) {
+        if (!addresses[network].empty()) {
+            text += "ring" + std::to_string(network) + "_addr: " + addresses[network] + '\n';
+        }
+    }
+    return text;
+}
+
 std::string file_with(const std::vector<Addresses>& nodes,
                       const std::string& totem = "transport: udpu\n") {
     std::string text = "totem {\nversion: 2\ncluster_name: c\nsecauth: off\n" + totem + "}\n";
     text += "nodelist {\n";
     for (std::size_t node = 0; node < nodes.size(); ++node) {
         text += "node {\nnodeid: " + std::to_string(node + 1) + '\n';
-        for (std::size_t network = 0; network < nodes[node].size(); ++network) {
-            if (!nodes[node][network].empty()) {
-                text += "ring" + std::to_string(network) + "_addr: " + nodes[node][network] + '\n';
-            }
-        }
-        text += "}\n";
+        text += address_lines(nodes[node]) + "}\n";
     }
     return text + "}\n";
 }
