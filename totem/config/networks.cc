@@ -15,11 +15,10 @@ std::set<std::uint8_t> listed_networks(const ClusterConfig& config) {
     std::set<std::uint8_t> numbers;
     for (const auto& node : config.nodes) {
         for (const auto& address : node.addresses) {
-            if (address.link <= kLinkMax) {
-                numbers.insert(address.link);
-            }
+            numbers.insert(address.link);
         }
     }
+    numbers.erase(numbers.upper_bound(kLinkMax), numbers.end());  // check_node() reports those
     return numbers;
 }
 

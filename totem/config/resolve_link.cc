@@ -174,22 +174,21 @@ std::uint32_t LinkResolver::interface_index() {
     if (const auto zone = zone_of(local_text()); !zone.empty()) {
         return index_of_zone(zone);
     }
-    const HostInterface* found = nullptr;
-    for (const auto& one : facts_.interfaces) {
-        if (one.address != link_.local) {
-            continue;
-        }
-        if (found == nullptr) {
-            found = &one;
-        } else if (found->index != one.index && link_.local.needs_scope()) {
-            const auto address = link_.local.to_string();
-            wrong(local_line(), "this host has the link-local address " + address + " on " +
-                                    found->name + " and on " + one.name +
-                                    ". Name the interface, as in " + address + '%' + found->name);
-            break;
-        }
+    const auto& all = facts_.interfaces;
+    const auto first = std::ranges::find(all, link_.local, &HostInterface::address);
+    if (first == all.end()) {
+        return 0;
     }
-    return found != nullptr ? found->index : 0;
+    const auto second = std::find_if(first, all.end(), [&](const HostInterface& one) {
+        return one.address == link_.local && one.index != first->index;
+    });
+    if (second != all.end() && link_.local.needs_scope()) {
+        const auto address = link_.local.to_string();
+        wrong(local_line(), "this host has the link-local address " + address + " on " +
+                                first->name + " and on " + second->name +
+                                ". Name the interface, as in " + address + '%' + first->name);
+    }
+    return first->index;
 }
 
 // Every link-local address of a network is reached through the interface of the local address.
