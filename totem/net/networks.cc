@@ -71,12 +71,16 @@ void Networks::queue(const Datagram& datagram) {
 
 // The token is queued last, and should leave after the messages that it announces.
 void Networks::flush() {
-    for (const bool last : {false, true}) {
-        for (const Entry& entry : entries_) {
-            if ((entry.config.link == last_queued_) == last) {
-                entry.link->flush();
-            }
+    UdpLink* last = nullptr;
+    for (const Entry& entry : entries_) {
+        if (entry.config.link == last_queued_) {
+            last = entry.link.get();
+        } else {
+            entry.link->flush();
         }
+    }
+    if (last != nullptr) {
+        last->flush();
     }
 }
 

@@ -141,11 +141,9 @@ TEST(Routing, ATokenWaitsForTheMessagesThatItAnnouncesButNotForLong) {
         fabric.settle();
         fabric.send(2, 1, fabric.token(1, 0));
         fabric.run(200us);
+        const auto of_data = lost ? std::nullopt : std::optional<Duration>(400us);
         fabric.delay_of = [&](const Packet& p) -> std::optional<Duration> {
-            if (!totem::decode_data_header(p.frame.bytes())) {
-                return Fabric::kDelay;
-            }
-            return lost ? std::nullopt : std::optional(400us);
+            return totem::decode_data_header(p.frame.bytes()) ? of_data : Fabric::kDelay;
         };
         fabric.send(1, 0, fabric.data(1));
         fabric.send(1, 2, fabric.token(2, 1));
