@@ -5,6 +5,7 @@
 #include <iterator>
 #include <variant>
 
+#include "totem/core/mutant.h"
 #include "totem/group/group_layer.h"
 #include "totem/group/state_hash.h"
 #include "totem/link/layer.h"
@@ -57,8 +58,9 @@ void Stack::Parts::on_input(Instant now, const Input& input, StackEffects& out) 
         link->on_interface(now, *change, link_effects);
         take_link_effects(now, out);
         // A working ring rides out a short loss of carrier; after a long one its token times out.
-        const bool up = link->any_interface_up();
-        if (up || node.state() != State::kOperational) {
+        const bool up =
+            link->any_interface_up() && (change->up || !TOTEM_MUTANT(any_interface_gathers));
+        if (up || node.state() != State::kOperational || TOTEM_MUTANT(any_interface_gathers)) {
             on_ring_input(now, LinkChange{LinkId{}, up}, out);
         }
     } else {
@@ -85,6 +87,9 @@ void Stack::Parts::take_link_effects(Instant now, StackEffects& out) {
 void Stack::Parts::route(Instant now, std::size_t first, StackEffects& out) {
     std::vector<Datagram>& datagrams = out.ring.datagrams;
     for (const Datagram& datagram : std::span(datagrams).subspan(first)) {
+        if (out.unrouted) {
+            out.unrouted->push_back({datagram, first + link_effects.datagrams.size()});
+        }
         link->send(now, datagram, link_effects);
     }
     datagrams.resize(first);

@@ -47,6 +47,12 @@ struct SetNetworks {
 using StackInput =
     std::variant<Input, ClientOpened, ClientClosed, ClientRequest, HostReply, SetNetworks>;
 
+// A datagram as the ring made it, before the link layer chose networks for it.
+struct UnroutedDatagram {
+    Datagram datagram;
+    std::size_t first = 0;  // where its copies begin in StackEffects::ring.datagrams
+};
+
 // Reused from step to step. `ring` holds datagrams, persist, wake_at and traces to perform, and the
 // ring's deliveries, already consumed by the services and kept for checkers. With a link
 // layer, the datagrams are those for the wire: each names its network, and the layer's own are
@@ -57,8 +63,13 @@ struct StackEffects {
     std::vector<Notice> notices;
     std::vector<HostRequest> host;
     std::vector<link::PathChange> paths;
+    // For checkers. A stack with a link layer fills it if the host has put a vector here.
+    std::optional<std::vector<UnroutedDatagram>> unrouted;
 
     void clear() {
+        if (unrouted) {
+            unrouted->clear();
+        }
         ring.clear();
         clients.clear();
         notices.clear();

@@ -5,6 +5,7 @@
 
 #include "totem/core/check.h"
 #include "totem/core/codec.h"
+#include "totem/core/mutant.h"
 
 namespace totem::link {
 
@@ -102,7 +103,7 @@ Peer* Layer::find_peer(NodeId node) {
 // Only this layer can run on several networks. On one, the peer may be a corosync or an older
 // totemd.
 bool Layer::monitors(const Peer& peer) const {
-    return settings_.config.redundant() || !peer.silent() ||
+    return settings_.config.redundant() || !peer.silent() || TOTEM_MUTANT(heartbeats_to_all) ||
            (members_capable_ && std::ranges::binary_search(members_, peer.node()));
 }
 
@@ -201,7 +202,9 @@ void Layer::receive_token(Instant now, const Received& received, Effects& out) {
         return;
     }
     repeater_.on_token(now, *token);
-    pass_up(gate_.on_token(received, *token, now + token_wait_), out);
+    const Duration wait =
+        TOTEM_MUTANT(token_waits_too_long) ? Duration(settings_.config.token) / 2 : token_wait_;
+    pass_up(gate_.on_token(received, *token, now + wait), out);
 }
 
 void Layer::receive_link_frame(Instant now, LinkFrameType type, const Received& received,
@@ -305,7 +308,8 @@ void Layer::schedule(Instant now) {
     for (const Peer& peer : peers_) {
         monitored = monitored || monitors(peer);
         fast = fast || peer.wants_fast_rounds(now);
-        skew = std::max(skew, peer.silent() ? Duration{} : peer.skew());
+        skew =
+            std::max(skew, peer.silent() || TOTEM_MUTANT(skew_ignored) ? Duration{} : peer.skew());
         peers_at_ = earlier(peers_at_, peer.deadline());
     }
     // A round that is overdue stays so: wake() tells a pause of this node by it.

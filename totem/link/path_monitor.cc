@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <bit>
 
+#include "totem/core/mutant.h"
+
 namespace totem::link {
 
 namespace {
@@ -67,7 +69,8 @@ void PathMonitor::judge(Instant now, std::uint64_t round, const Timing& timing, 
 }
 
 Fault PathMonitor::evidence(Instant now, const Timing& timing) const {
-    if (misses_ >= kMissesForFault && now - missing_since_ >= timing.fault_after) {
+    const bool lasts = misses_ >= kMissesForFault && now - missing_since_ >= timing.fault_after;
+    if (lasts || (TOTEM_MUTANT(burst_is_a_fault) && misses_ > 1)) {
         const bool arrives_late = last_arrival_ && *last_arrival_ > missing_since_ &&
                                   now - *last_arrival_ < timing.interval * kMissesForFault;
         return arrives_late ? Fault::kSlow : Fault::kDead;
@@ -89,11 +92,11 @@ void PathMonitor::try_to_recover(Instant now) {
         clean_since_.reset();
         return;
     }
-    if (misses_ > 0) {
+    if (misses_ > 0 || TOTEM_MUTANT(faulty_for_good)) {
         return;
     }
     clean_since_ = clean_since_.value_or(now);
-    if (now - *clean_since_ >= hold_) {
+    if (now - *clean_since_ >= hold_ || TOTEM_MUTANT(no_hold_down)) {
         fault_ = Fault::kNone;
         clean_since_.reset();
         recovered_at_ = now;
@@ -107,7 +110,8 @@ Rank PathMonitor::rank() const noexcept {
     }
     if (misses_ < 2) {
         const Rank healthy = misses_ == 0 ? Rank::kGood : Rank::kMissedOne;
-        return fault_ == Fault::kNone ? healthy : Rank::kFaulty;
+        const bool shunned = TOTEM_MUTANT(repaired_path_unused) && recovered_at_;
+        return fault_ == Fault::kNone && !shunned ? healthy : Rank::kFaulty;
     }
     if (fault_ == Fault::kNone || fault_ == Fault::kLossy) {
         return Rank::kMissing;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "totem/core/mutant.h"
+
 namespace totem::link {
 
 namespace {
@@ -218,6 +220,11 @@ void Peer::judge(Instant now, std::size_t network) {
             monitor->restart(round + 1);
         }
     }
+    // Unicast that is in doubt, or has only just recovered, shares its cause with multicast.
+    const bool own_cause = !path.unicast.in_doubt() && !path.multicast.recovering();
+    path.only_multicast_dead = path.multicast.fault() == Fault::kDead &&
+                               path.unicast.fault() == Fault::kNone &&
+                               (own_cause || path.only_multicast_dead);
     if (path.announced_probe.bytes != 0 && path.announced_round <= round) {
         const ProbeSize probe = std::exchange(path.announced_probe, {});
         if (path.probe_round < path.announced_round) {
@@ -228,7 +235,7 @@ void Peer::judge(Instant now, std::size_t network) {
 
 std::optional<Instant> Peer::deadline() const {
     std::optional<Instant> next;
-    if (!silent_) {
+    if (!silent_ || (TOTEM_MUTANT(spins_on_silent_peer) && incarnation_ != 0)) {
         next = heard_at_ + settings_->timing.silence;
     }
     if (open_) {
@@ -246,11 +253,12 @@ Fault Peer::inbound_fault(const Path& path) const {
     if (path.unicast.fault() != Fault::kNone) {
         return path.unicast.fault();
     }
+    if (path.only_multicast_dead) {
+        return Fault::kNoMulticast;
+    }
     const Fault multicast = path.multicast.fault();
-    // Unicast that is in doubt, or has only just recovered, shares its cause with multicast.
     if (multicast != Fault::kNone && !path.unicast.in_doubt()) {
-        const bool alone = multicast == Fault::kDead && !path.multicast.recovering();
-        return alone ? Fault::kNoMulticast : multicast;
+        return multicast;
     }
     return path.size.proven_limit() != 0 ? Fault::kSmallMtu : multicast;
 }
@@ -264,7 +272,7 @@ Report Peer::report(std::size_t network) const {
             .interface_up = up,
             .rank = std::max(least, path.unicast.rank()),
             .multicast_rank = std::max(least, path.multicast.rank()),
-            .fault = inbound_fault(path),
+            .fault = TOTEM_MUTANT(fault_kept_from_peer) ? Fault::kNone : inbound_fault(path),
             .loss_percent = path.unicast.loss_percent(),
             .frame_limit = path.size.limit(),
             .wanted_probe = path.size.wanted(),

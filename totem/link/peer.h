@@ -70,7 +70,8 @@ class Peer {
     struct Path {
         LinkId link{};
         PathMonitor unicast;
-        PathMonitor multicast;  // judged only where beacons are sent
+        PathMonitor multicast;             // judged only where beacons are sent
+        bool only_multicast_dead = false;  // until multicast has recovered, or unicast fails too
         SizeSearch size;
         ProbeSize announced_probe;  // by the heartbeat of announced_round; not judged yet
         std::uint64_t announced_round = 0;

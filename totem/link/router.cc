@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <limits>
 
+#include "totem/core/mutant.h"
+
 namespace totem::link {
 
 namespace {
@@ -10,6 +12,17 @@ namespace {
 constexpr std::size_t kNoLimit = std::numeric_limits<std::size_t>::max();
 
 std::size_t size_of(const Datagram& datagram) { return datagram.head_size + datagram.body.size(); }
+
+// Only for a planted bug: judges whole networks, not paths.
+NetworkSet alive_for_all(std::span<const Peer> peers, NetworkSet usable) {
+    for (const Peer& peer : peers) {
+        for (std::size_t n = 0; n < usable.size(); ++n) {
+            usable[n] =
+                usable[n] && (usable.count() == 1 || peer.outbound(n).fault != Fault::kDead);
+        }
+    }
+    return usable;
+}
 
 }  // namespace
 
@@ -35,6 +48,9 @@ Router::Route Router::route_of(const Peer& peer, bool member) const {
     for (std::size_t n = 0; n < config.networks.size(); ++n) {
         const Report& report = peer.outbound(n);
         route.best[n] = usable_[n] && (route.flood || report.rank == best);
+        if (TOTEM_MUTANT(gives_up_without_path) && member && peer.silent()) {
+            route.best.reset();
+        }
         const bool by_multicast = !config.multicast || report.multicast_rank <= best;
         route.by_group[n] = !config.redundant() || (route.best[n] && !route.flood && by_multicast);
     }
@@ -47,6 +63,9 @@ void Router::plan(std::span<const Peer> peers, std::span<const NodeId> members) 
     usable_.reset();
     for (std::size_t n = 0; n < networks.size(); ++n) {
         usable_[n] = networks[n].up || !any_up;
+    }
+    if (TOTEM_MUTANT(dead_for_one_dead_for_all)) {
+        usable_ = alive_for_all(peers, usable_);
     }
     routes_.clear();
     for_control_ = peers.empty() ? usable_ : NetworkSet{};

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "totem/core/mutant.h"
+
 namespace totem::link {
 
 void TokenGate::on_sent(const SentToken& token) {
@@ -28,7 +30,8 @@ std::optional<Received> TokenGate::on_data(const DataHeader& header) {
 std::optional<Received> TokenGate::on_token(const Received& frame, const OrfToken& token,
                                             Instant wait_until) {
     const std::size_t announced = token.seq - sent_.seq;
-    if (!sent_.followed_by(token) || announced > kWindow || announced <= seen_count_) {
+    if (!sent_.followed_by(token) || announced > kWindow || announced <= seen_count_ ||
+        TOTEM_MUTANT(token_never_waits)) {
         return frame;
     }
     if (!held_) {  // else it is a copy of the held one
