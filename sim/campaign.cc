@@ -8,6 +8,8 @@
 #include <ctime>
 #include <utility>
 
+#include "sim/network_faults.h"
+#include "sim/profile.h"
 #include "totem/core/check.h"
 
 namespace sim {
@@ -60,6 +62,7 @@ struct Totals {
     std::uint64_t rings = 0;
     std::uint64_t deliveries = 0;
     std::uint64_t events = 0;
+    std::uint64_t path_failures = 0;
     Duration torn{};
     std::uint64_t torn_rings = 0;
     // How many seeds had a node that installed so many rings after a heal, the last: or more.
@@ -71,6 +74,10 @@ struct Totals {
 
 // Whether the seed did enough to prove anything.
 bool counts(const Outcome& outcome, const Request& request) {
+    if (only_network_faults(request.profile)) {
+        return !outcome.violation && outcome.deliveries >= kDeliveriesLeast &&
+               outcome.path_failures > 0;
+    }
     if (outcome.violation || outcome.ring_changes < kRingsLeast) {
         return false;
     }
@@ -87,6 +94,7 @@ void add(Totals& totals, const Outcome& outcome, const Request& request) {
     totals.rings += outcome.rings_installed;
     totals.deliveries += outcome.deliveries;
     totals.events += outcome.events;
+    totals.path_failures += outcome.path_failures;
     totals.torn += outcome.torn;
     totals.torn_rings += outcome.torn_rings;
     ++totals.heals.at(std::min<std::uint64_t>(outcome.rings_after_heal, totals.heals.size() - 1));
@@ -122,6 +130,9 @@ void print_totals(const Totals& totals, std::clock_t took) {
         formed += " " + std::to_string(tenths) + "=" + std::to_string(totals.formed.at(tenths));
     }
     print(formed);
+    if (totals.path_failures > 0) {
+        print("path failures reported: " + std::to_string(totals.path_failures));
+    }
     if (totals.files.power_cuts > 0) {
         const FilesDone& files = totals.files;
         print("files: acknowledged " + std::to_string(files.acknowledged) + ", epochs " +
@@ -171,11 +182,20 @@ void name_run_for_checks(std::string replay) {
     totem::set_check_handler(on_failed_check);
 }
 
+std::optional<std::string> request_error(const Request& request) {
+    Options options;
+    options.profile = request.profile;
+    options.layer = request.layer;
+    return networks_error(options, request.networks.value_or(default_networks(request.profile)));
+}
+
 Scenario draw_scenario(const Request& request, std::uint64_t seed) {
     Scenario scenario;
     scenario.options =
         draw_options(seed, request.nodes, seconds{request.seconds}, request.profile, request.layer);
+    draw_networks(scenario.options, request.networks.value_or(default_networks(request.profile)));
     scenario.schedule = draw_schedule(scenario.options);
+    draw_network_faults(scenario.options, scenario.schedule);
     return scenario;
 }
 
@@ -185,7 +205,8 @@ std::string replay_command(const Request& request, std::uint64_t seed) {
     }
     return "totem-sim run --nodes " + std::to_string(request.nodes) + " --seed " +
            std::to_string(seed) + " --seconds " + std::to_string(request.seconds) + " --faults " +
-           request.profile + (request.layer == Layer::kRing ? " --layer ring" : "") + " --log";
+           request.profile + (request.layer == Layer::kRing ? " --layer ring" : "") +
+           (request.networks ? " --networks " + std::to_string(*request.networks) : "") + " --log";
 }
 
 Outcome run_scenario(const Scenario& scenario, bool log) {

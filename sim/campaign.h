@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "sim/scenario.h"
@@ -23,6 +24,7 @@ inline constexpr std::uint64_t kCoverageSeeds = 300;
 
 struct Request {
     std::uint32_t nodes = 5;
+    std::optional<std::uint32_t> networks;  // absent: as many as the profile has
     std::uint64_t first_seed = 1;
     std::uint64_t seeds = 1;
     std::int64_t seconds = 60;
@@ -35,6 +37,8 @@ struct Request {
     std::string scenario;     // run this file and not seeds
 };
 
+// Why the request cannot be run; nothing if it can.
+[[nodiscard]] std::optional<std::string> request_error(const Request& request);
 // The scenario of one seed.
 [[nodiscard]] Scenario draw_scenario(const Request& request, std::uint64_t seed);
 // The command that runs exactly this again.

@@ -18,6 +18,10 @@ std::string text(const RingId& ring) {
 
 std::string text(Seq seq) { return std::to_string(seq.value); }
 
+std::string text(Duration duration) {
+    return std::to_string(duration / std::chrono::milliseconds{1}) + " ms";
+}
+
 std::string members_text(NodeMask members) {
     std::string list;
     for (std::uint32_t node = 0; node < kNodesMax; ++node) {

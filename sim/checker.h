@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "sim/file_record.h"
+#include "sim/link_record.h"
 #include "sim/record.h"
 
 namespace sim {
@@ -67,6 +68,12 @@ class Checker {
     virtual void on(const QuorumView& /*event*/) {}
     virtual void on(const SyncWaits& /*event*/) {}
     virtual void on(const Settled& /*event*/) {}
+    virtual void on(const NetworksChanged& /*event*/) {}
+    virtual void on(const PathReported& /*event*/) {}
+    virtual void on(const DatagramSent& /*event*/) {}
+    virtual void on(const TokenArrived& /*event*/) {}
+    virtual void on(const TokenHandled& /*event*/) {}
+    virtual void on(const Woke& /*event*/) {}
     virtual void on(const GroupStarted& /*event*/) {}
     virtual void on(const GroupFailed& /*event*/) {}
     virtual void on(const GroupExpelled& /*event*/) {}
@@ -114,6 +121,7 @@ class Checker {
 [[nodiscard]] std::string text(const Where& where);
 [[nodiscard]] std::string text(const RingId& ring);
 [[nodiscard]] std::string text(Seq seq);
+[[nodiscard]] std::string text(Duration duration);
 [[nodiscard]] std::string members_text(NodeMask members);
 
 }  // namespace sim

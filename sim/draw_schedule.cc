@@ -257,11 +257,6 @@ void draw_flood(const Options& options, Schedule& schedule) {
                         .from = mask_of((deaf + 1) % options.nodes)});
 }
 
-bool is_link_fault(FaultKind kind) {
-    return kind <= FaultKind::kDropKind || kind == FaultKind::kReplay ||
-           kind == FaultKind::kCorrupt;
-}
-
 // Swarm: each kind is in with three chances of five; none left means all.
 std::vector<FaultKind> draw_kinds(Draws& draws, KindMask possible) {
     KindMask enabled = 0;

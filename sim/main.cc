@@ -12,6 +12,8 @@ namespace {
 void add_run_options(CLI::App& command, sim::Request& request, std::string& layer) {
     command.add_option("--nodes", request.nodes, "nodes of the cluster, 1 to 32")
         ->check(CLI::Range(1U, sim::kNodesMax));
+    command.add_option("--networks", request.networks, "networks between the nodes, 1 to 8")
+        ->check(CLI::Range(1U, sim::kNetworksMax));
     command.add_option("--seed", request.first_seed, "the (first) seed");
     command.add_option("--seconds", request.seconds, "simulated seconds of a run")
         ->check(CLI::Range(10, 36000));
@@ -70,5 +72,9 @@ int main(int argc, char** argv) {
     shrink.add_option("--out", out, "write the scenario here");
     CLI11_PARSE(app, argc, argv);
     request.layer = layer == "ring" ? sim::Layer::kRing : sim::Layer::kStack;
+    if (const auto error = sim::request_error(request)) {
+        std::fprintf(stderr, "%s\n", error->c_str());
+        return 2;
+    }
     return run.parsed() ? sim::run_campaign(request) : run_shrink(request, out);
 }

@@ -117,6 +117,18 @@ Duration settling_time(const Options& options) {
     return sum * 5 / 4;
 }
 
+// The ring never breaks, so no time is needed for it to form again, whatever its timers are.
+void draw_for_network_faults(Options& options) {
+    Draws draws(options.seed, Purpose::kNetworks, 2);
+    options.ring = timers(milliseconds{draws.pick(std::array{300, 1000, 1000, 3000})}, draws);
+    if (draws.chance(300)) {
+        options.latency = {options.latency.least, Duration{}, Tail::kNone};
+    }
+    options.heal_at = options.duration * 3 / 4;
+    options.whole_at = options.heal_at + milliseconds{1};
+    options.core = all_nodes(options.nodes);
+}
+
 }  // namespace
 
 bool profile_exists(std::string_view name) noexcept { return find_profile(name) != nullptr; }
@@ -175,6 +187,9 @@ Options draw_options(std::uint64_t seed, std::uint32_t nodes, Duration duration,
     options.clients = draws.between(1, 2);
     options.sealed = profile.starts_with("sealed");
     draw_flood(options);
+    if (only_network_faults(profile)) {
+        draw_for_network_faults(options);
+    }
     if (options.files.on) {
         options.files.cut_at = options.whole_at + settle;
         draw_files(options);

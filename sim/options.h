@@ -47,6 +47,12 @@ struct FileLoad {
     bool stores_forget = false;
 };
 
+struct Networks {
+    std::uint32_t count = 1;
+    bool multicast = false;   // udp; otherwise udpu, where a frame for all is a copy for each
+    NodeMask link_layer = 0;  // the nodes that run it; with several networks, all
+};
+
 struct Options {
     std::uint64_t seed = 1;
     std::uint32_t nodes = 5;
@@ -55,6 +61,7 @@ struct Options {
     Layer layer = Layer::kStack;
 
     totem::RingConfig ring;  // `self` and `seed` are set for each node
+    Networks networks;
     Latency latency;
     std::uint32_t loss_per_mille = 0;  // always there, until the first heal
     Duration service{};                // of one step on a healthy node

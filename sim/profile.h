@@ -42,7 +42,7 @@ inline constexpr std::uint32_t kDrawnKinds = 20;
 inline constexpr KindMask kEverything =
     kLossy | kDisorder | kSplits | kDeaths | kAmbushes | kStalls | bit(FaultKind::kCorrupt);
 
-inline constexpr std::array<Profile, 13> kProfiles = {{
+inline constexpr std::array<Profile, 15> kProfiles = {{
     {"calm", 0, 0, 0, 1},
     {"loss", kLossy, 2, 12, 1},
     {"disorder", kDisorder | kLossy, 2, 14, 1},
@@ -56,7 +56,14 @@ inline constexpr std::array<Profile, 13> kProfiles = {{
     {"files", kEverything, 3, 24, kDrawnDiskFates},
     {"sealed-files", kEverything, 3, 24, kDrawnDiskFates},
     {"hostile-files", kLossy | kSplits | kDeaths, 1, 12, kDrawnDiskFates},
+    {"networks", 0, 0, 0, 1},
+    {"sealed-networks", 0, 0, 0, 1},
 }};
+
+// Nothing but networks fail, and each pair of nodes keeps a working path (network_faults.h).
+inline bool only_network_faults(std::string_view profile) noexcept {
+    return profile.ends_with("networks");
+}
 
 // nullptr when there is none of that name.
 inline const Profile* find_profile(std::string_view name) noexcept {

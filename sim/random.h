@@ -33,6 +33,8 @@ enum class Purpose : std::uint32_t {
     kVotes,
     kFlood,
     kHostPause,
+    kNetworks,
+    kIncarnation,
 };
 
 constexpr std::uint64_t mix(std::uint64_t x) noexcept {

@@ -98,6 +98,21 @@ Recorder::Line Recorder::line(const SyncWaits& e) {
 Recorder::Line Recorder::line(const Settled& e) {
     return {"settled", e.where, {}, e.members, e.quiet ? 1U : 0U, 0};
 }
+Recorder::Line Recorder::line(const NetworksChanged& e) {
+    return {"networks", e.where, {}, 0, 0, 0};
+}
+// The numbers are the peer, the network, and the faults in and out as two decimal digits.
+Recorder::Line Recorder::line(const PathReported& e) {
+    constexpr std::array kNames = {"path-unknown", "path-up", "path-degraded", "path-down"};
+    const totem::link::PathStatus& path = e.status;
+    return {kNames.at(static_cast<std::size_t>(path.state)),
+            e.where,
+            {},
+            raw(path.peer),
+            static_cast<std::uint64_t>(path.link),
+            static_cast<std::uint64_t>(path.in.fault) * 10 +
+                static_cast<std::uint64_t>(path.out.fault)};
+}
 Recorder::Line Recorder::line(const GroupStarted& e) {
     return {"client-start", e.at.where, {}, e.at.client, e.at.pid, 0};
 }

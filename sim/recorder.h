@@ -48,6 +48,11 @@ class Recorder {
     void publish(const Event& event) {
         remember(line(event));
         observe(event);
+        tell_checkers(event);
+    }
+    // For events that are too frequent for the trace.
+    template <typename Event>
+    void tell_checkers(const Event& event) {
         for (const auto& checker : checkers_) {
             checker->on(event);
         }
@@ -75,6 +80,8 @@ class Recorder {
     // Different rings that followed the first one of all nodes.
     [[nodiscard]] std::uint64_t ring_changes() const noexcept { return ring_changes_; }
     [[nodiscard]] std::uint64_t deliveries() const noexcept { return deliveries_; }
+    // Reports that a path which was up no longer is.
+    [[nodiscard]] std::uint64_t path_failures() const noexcept { return path_failures_; }
     // Messages that clients have heard.
     [[nodiscard]] std::uint64_t heard() const noexcept { return heard_; }
     [[nodiscard]] FilesDone files_done() const {
@@ -123,6 +130,8 @@ class Recorder {
     static Line line(const QuorumView& e);
     static Line line(const SyncWaits& e);
     static Line line(const Settled& e);
+    static Line line(const NetworksChanged& e);
+    static Line line(const PathReported& e);
     static Line line(const GroupStarted& e);
     static Line line(const GroupFailed& e);
     static Line line(const GroupExpelled& e);
@@ -156,6 +165,9 @@ class Recorder {
     void observe(const Held& event) { ledger_.on(event); }
     void observe(const Delivered& /*event*/) { ++deliveries_; }
     void observe(const GroupHeard& /*event*/) { ++heard_; }
+    void observe(const PathReported& event) {
+        path_failures_ += event.before == totem::link::PathState::kUp ? 1 : 0;
+    }
     void observe(const Configured& event);
     void observe(const StateChanged& event);
     void observe(const FilesStarted& event) { files_.on(event); }
@@ -193,6 +205,7 @@ class Recorder {
     bool whole_ = false;  // a ring of everybody has been there
     std::uint64_t deliveries_ = 0;
     std::uint64_t heard_ = 0;
+    std::uint64_t path_failures_ = 0;
     std::uint64_t files_crashed_ = 0;
     std::uint64_t adoptions_ = 0;
     std::uint64_t asides_ = 0;

@@ -9,6 +9,8 @@
 #define TOML_EXCEPTIONS 0
 #include <toml++/toml.h>
 
+#include "sim/network_faults.h"
+
 namespace sim {
 
 namespace {
@@ -49,7 +51,7 @@ T number(const toml::table& table, std::string_view key, T otherwise) {
     return static_cast<T>(table[key].value_or(static_cast<std::int64_t>(otherwise)));
 }
 
-Result<Fault, std::string> read_fault(const toml::table& table) {
+Result<Fault, std::string> read_fault(const toml::table& table, std::uint32_t networks) {
     Fault fault;
     const std::string kind = table["kind"].value_or(std::string());
     if (!parse(kind, fault.kind)) {
@@ -66,7 +68,43 @@ Result<Fault, std::string> read_fault(const toml::table& table) {
     }
     fault.from = *from;
     fault.to = *to;
+    if (table.contains("network")) {
+        const auto network = table["network"].value<std::uint32_t>();
+        if (!network || *network >= networks) {
+            return Unexpected{"the network of a fault must be 0 to " +
+                              std::to_string(networks - 1) + "; set networks for more"};
+        }
+        fault.network = network;
+    }
+    if (fault.kind == FaultKind::kFlap && fault.value == 0) {
+        return Unexpected{std::string("flap needs a value: the milliseconds between two changes")};
+    }
+    if (fault.kind == FaultKind::kRemoveNetwork && (!fault.network || networks == 1)) {
+        return Unexpected{std::string("remove-network must name one of several networks")};
+    }
     return fault;
+}
+
+Result<Networks, std::string> read_networks(const toml::table& table, const Options& options) {
+    const auto count = table.contains("networks") ? table["networks"].value_or(std::uint32_t{0})
+                                                  : default_networks(options.profile);
+    if (const auto error = networks_error(options, count)) {
+        return Unexpected{*error};
+    }
+    const std::string transport = table["transport"].value_or(std::string("udpu"));
+    if (transport != "udp" && transport != "udpu") {
+        return Unexpected{std::string("transport must be udp or udpu")};
+    }
+    const NodeMask everybody = all_nodes(options.nodes);
+    const auto linked =
+        count > 1 && !table.contains("link_layer") ? everybody : read_nodes(table, "link_layer");
+    if (!linked || (*linked & ~everybody) != 0 || (count > 1 && *linked != everybody) ||
+        (options.layer == Layer::kRing && *linked != 0)) {
+        return Unexpected{
+            std::string("link_layer must list node ids: all of them with several networks, none "
+                        "with the layer ring")};
+    }
+    return Networks{count, transport == "udp", *linked};
 }
 
 }  // namespace
@@ -89,13 +127,19 @@ Result<Scenario, std::string> load_scenario(const std::string& path) {
     Scenario scenario;
     scenario.options = draw_options(number<std::uint64_t>(table, "seed", 1), nodes, seconds{length},
                                     profile, layer == "ring" ? Layer::kRing : Layer::kStack);
+    const auto networks = read_networks(table, scenario.options);
+    if (!networks) {
+        return Unexpected{path + ": " + networks.error()};
+    }
+    scenario.options.networks = *networks;
     const auto* faults = table["fault"].as_array();
     if (faults == nullptr) {
         return scenario;
     }
     for (const auto& element : *faults) {
         const auto* fault_table = element.as_table();
-        auto fault = read_fault(fault_table != nullptr ? *fault_table : toml::table{});
+        auto fault =
+            read_fault(fault_table != nullptr ? *fault_table : toml::table{}, networks->count);
         if (!fault) {
             return Unexpected{path + ": " + fault.error()};
         }
@@ -111,6 +155,11 @@ std::string format_scenario(const Scenario& scenario) {
                       "\nseconds = " + std::to_string(options.duration / seconds{1}) +
                       "\nprofile = \"" + options.profile + "\"\nlayer = \"" +
                       (options.layer == Layer::kRing ? "ring" : "stack") + "\"\n";
+    if (const Networks& networks = options.networks; networks.link_layer != 0) {
+        out += "networks = " + std::to_string(networks.count) + "\ntransport = \"" +
+               (networks.multicast ? "udp" : "udpu") +
+               "\"\nlink_layer = " + nodes_array(networks.link_layer) + "\n";
+    }
     for (const Fault& fault : scenario.schedule) {
         out += "\n[[fault]]  # " + describe(fault) + "\nkind = \"" +
                std::string(to_string(fault.kind)) +
@@ -119,6 +168,9 @@ std::string format_scenario(const Scenario& scenario) {
                "\nfrom = " + nodes_array(fault.from) + "\nto = " + nodes_array(fault.to) +
                "\nvalue = " + std::to_string(fault.value) +
                "\nextra = " + std::to_string(fault.extra) + "\n";
+        if (fault.network) {
+            out += "network = " + std::to_string(*fault.network) + "\n";
+        }
     }
     return out;
 }

@@ -1,5 +1,6 @@
 #include "sim/schedule.h"
 
+#include <algorithm>
 #include <array>
 #include <chrono>
 
@@ -8,11 +9,12 @@ namespace sim {
 namespace {
 
 constexpr std::array<std::string_view, kFaultKinds> kNames = {
-    "loss",         "duplicate", "reorder",   "latency",      "bandwidth", "cut",
-    "drop-kind",    "crash",     "leave",     "pause",        "slow",      "clock-jump",
-    "slow-disk",    "replay",    "corrupt",   "force-gather", "burst",     "client-crash",
-    "client-pause", "ambush",    "disk-full", "disk-fails",   "expect",    "foreign",
-    "clock-back",   "host-pause"};
+    "loss",          "duplicate",  "reorder",   "latency",      "bandwidth", "cut",
+    "drop-kind",     "crash",      "leave",     "pause",        "slow",      "clock-jump",
+    "slow-disk",     "replay",     "corrupt",   "force-gather", "burst",     "client-crash",
+    "client-pause",  "ambush",     "disk-full", "disk-fails",   "expect",    "foreign",
+    "clock-back",    "host-pause", "mtu",       "no-multicast", "flap",      "interface-down",
+    "remove-network"};
 
 std::string nodes_text(NodeMask mask) {
     std::string text;
@@ -48,11 +50,29 @@ bool parse(std::string_view name, FaultKind& kind) noexcept {
     return false;
 }
 
+Schedule expand_flaps(const Schedule& schedule) {
+    Schedule expanded;
+    for (const Fault& fault : schedule) {
+        if (fault.kind != FaultKind::kFlap) {
+            expanded.push_back(fault);
+            continue;
+        }
+        const Duration turn = std::chrono::milliseconds{fault.value};
+        for (Duration past{}; turn > Duration{} && past < fault.lasts; past += 2 * turn) {
+            expanded.push_back({FaultKind::kCut, fault.at + past,
+                                std::min(turn, fault.lasts - past), fault.from, fault.to, 1, 0,
+                                fault.network});
+        }
+    }
+    return expanded;
+}
+
 std::string describe(const Fault& fault) {
     return milliseconds_text(fault.at) + " +" + milliseconds_text(fault.lasts) + " " +
            std::string(to_string(fault.kind)) + " " + nodes_text(fault.from) + " -> " +
            nodes_text(fault.to) + " value=" + std::to_string(fault.value) +
-           " extra=" + std::to_string(fault.extra);
+           " extra=" + std::to_string(fault.extra) +
+           (fault.network ? " network=" + std::to_string(*fault.network) : "");
 }
 
 }  // namespace sim

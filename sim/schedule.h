@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,6 +18,7 @@ namespace sim {
 using totem::Duration;
 using NodeMask = std::uint32_t;
 inline constexpr std::uint32_t kNodesMax = 32;
+inline constexpr std::uint32_t kNetworksMax = 8;
 
 [[nodiscard]] constexpr NodeMask all_nodes(std::uint32_t count) noexcept {
     return count >= kNodesMax ? ~NodeMask{0} : (NodeMask{1} << count) - 1;
@@ -57,8 +59,20 @@ enum class FaultKind : std::uint8_t {
     // ---- of any node
     kClockBack,  // from; value = milliseconds that its wall clock is set back, for good
     kHostPause,  // from; neither its daemon nor its clients take a step for `lasts`
+    // ---- of networks
+    kMtu,            // from -> to; value = the largest IP packet that passes, in bytes
+    kNoMulticast,    // from -> to; only unicast arrives
+    kFlap,           // from <-> to; dead and alive in turn, each for `value` milliseconds
+    kInterfaceDown,  // from; the node is told at once
+    kRemoveNetwork,  // from; a reload removes the network, and another adds it after `lasts`
 };
-inline constexpr std::uint32_t kFaultKinds = 26;
+inline constexpr std::uint32_t kFaultKinds = 31;
+
+// It happens to frames on their way.
+[[nodiscard]] constexpr bool is_link_fault(FaultKind kind) noexcept {
+    return kind <= FaultKind::kDropKind || kind == FaultKind::kReplay ||
+           kind == FaultKind::kCorrupt;
+}
 
 // What a crash leaves of a node's ring id file, and of what its daemon notes in memory that
 // outlives it.
@@ -89,6 +103,7 @@ struct Fault {
     NodeMask to = 0;
     std::uint32_t value = 0;
     std::uint32_t extra = 0;
+    std::optional<std::uint32_t> network{};  // absent: all networks
 
     friend bool operator==(const Fault&, const Fault&) = default;
 };
@@ -98,6 +113,8 @@ using Schedule = std::vector<Fault>;
 [[nodiscard]] std::string_view to_string(FaultKind kind) noexcept;
 // False when there is no such kind.
 [[nodiscard]] bool parse(std::string_view name, FaultKind& kind) noexcept;
+// The same schedule with a series of cuts in the place of each kFlap.
+[[nodiscard]] Schedule expand_flaps(const Schedule& schedule);
 // One line for a person.
 [[nodiscard]] std::string describe(const Fault& fault);
 

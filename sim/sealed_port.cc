@@ -41,7 +41,8 @@ struct SealedPort::Parts {
     Parts(const Options& options, Process self, totem::FramePool& pool)
         : random(draw(options.seed, Purpose::kSeal, self.node, self.life)),
           // AES depends on the processor, and a run must not.
-          seal({.self = id_of(self.node), .aes = false}, keys(), pool, random) {
+          seal({.self = id_of(self.node), .aes = false}, keys(), pool, random),
+          networks(options.networks.count) {
         std::vector<totem::NodeId> nodes;
         for (std::uint32_t node = 0; node < options.nodes; ++node) {
             nodes.push_back(id_of(node));
@@ -51,6 +52,7 @@ struct SealedPort::Parts {
 
     SeededRandom random;
     totem::net::PacketSeal seal;
+    std::uint32_t networks;
 };
 
 SealedPort::SealedPort(const Options& options, Process self, totem::FramePool& pool)
@@ -58,22 +60,33 @@ SealedPort::SealedPort(const Options& options, Process self, totem::FramePool& p
 
 SealedPort::~SealedPort() = default;
 
-totem::FrameRef SealedPort::seal(totem::NodeId to, std::span<const std::byte> head,
-                                 std::span<const std::byte> body) {
-    return parts_->seal.seal(totem::LinkId{0}, to, head, body);
+totem::Datagram SealedPort::seal(const totem::Datagram& plain) {
+    const auto head = totem::Bytes(plain.head).first(plain.head_size);
+    return {.link = plain.link,
+            .to = plain.to,
+            .body = parts_->seal.seal(plain.link, plain.to, head, plain.body.bytes())};
 }
 
-SealedPort::Opened SealedPort::open(totem::Instant now, totem::FrameRef frame) {
+SealedPort::Opened SealedPort::open(totem::Instant now, totem::LinkId link, totem::FrameRef frame) {
     Opened result;
     const auto bytes = frame.bytes();
     for (const std::byte byte : bytes.first(std::min(bytes.size(), totem::net::kSealHeaderBytes))) {
         result.name = combine(result.name, std::to_integer<std::uint64_t>(byte));
     }
-    auto opened = parts_->seal.open(now, totem::LinkId{0}, std::move(frame));
+    auto opened = parts_->seal.open(now, link, std::move(frame));
     result.accepted = opened.verdict == totem::net::Verdict::kAccepted;
     result.frame = std::move(opened.frame);
-    result.reply = std::move(opened.reply);
-    result.sender = opened.sender;
+    if (!opened.reply.empty()) {
+        result.replies.push_back(
+            {.link = link, .to = opened.sender, .body = std::move(opened.reply)});
+    }
+    for (std::uint32_t network = 0; network < parts_->networks; ++network) {
+        const auto other = static_cast<totem::LinkId>(network);
+        while (auto copy = parts_->seal.next_reply_copy(other)) {
+            result.replies.push_back(
+                {.link = other, .to = copy->to, .body = std::move(copy->frame)});
+        }
+    }
     return result;
 }
 

@@ -7,9 +7,10 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
-#include <span>
+#include <vector>
 
 #include "sim/options.h"
+#include "totem/core/effects.h"
 #include "totem/core/frame.h"
 #include "totem/core/types.h"
 
@@ -28,17 +29,15 @@ class SealedPort {
     SealedPort(SealedPort&&) = delete;
     SealedPort& operator=(SealedPort&&) = delete;
 
-    [[nodiscard]] totem::FrameRef seal(totem::NodeId to, std::span<const std::byte> head,
-                                       std::span<const std::byte> body);
+    [[nodiscard]] totem::Datagram seal(const totem::Datagram& plain);
 
     struct Opened {
         bool accepted = false;
-        totem::FrameRef frame;  // plain, when accepted
-        totem::FrameRef reply;  // to `sender`, unless empty
-        totem::NodeId sender{};
+        totem::FrameRef frame;                 // plain, when accepted
+        std::vector<totem::Datagram> replies;  // of the handshake, sealed; one for each network
         std::uint64_t name = 0;  // of the sealed frame: its sender's session and counter
     };
-    [[nodiscard]] Opened open(totem::Instant now, totem::FrameRef frame);
+    [[nodiscard]] Opened open(totem::Instant now, totem::LinkId link, totem::FrameRef frame);
 
     // Bytes that sealing adds to a frame.
     [[nodiscard]] static std::size_t overhead();

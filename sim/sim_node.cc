@@ -70,6 +70,12 @@ void SimNode::make_machine() {
     auto stack = std::make_unique<StackMachine>(config, world_.options, pool_, kTraces);
     stack_machine_ = stack.get();
     machine_ = std::move(stack);
+    if ((world_.options.networks.link_layer & mask_of(index_)) != 0) {
+        networks_ =
+            std::make_unique<NodeNetworks>(world_.options, config, life_, world_.wire.network());
+        effects_.unrouted.emplace();
+        machine_->step(clock_.local(now_), *networks_->next_change(), effects_);
+    }
 }
 
 void SimNode::boot(Instant now) {
@@ -96,6 +102,7 @@ void SimNode::stop(Instant now) {
     now_ = now;
     machine_.reset();
     port_.reset();
+    networks_.reset();
     ring_machine_ = nullptr;
     stack_machine_ = nullptr;
     snapshot_.reset();
@@ -168,6 +175,7 @@ void SimNode::pause(Instant now) {
 
 void SimNode::resume(Instant now) {
     pauses_ -= pauses_ > 0 ? 1 : 0;
+    follow_networks(now);
     if (alive() && !paused()) {
         schedule_run(std::max(now, busy_until_));
         for (const auto& client : clients_) {
@@ -213,6 +221,7 @@ void SimNode::heal(Instant now) {
         clients_[index]->resume(now);
         clients_[index]->resume_host(now);
     }
+    follow_networks(now);
     if (alive()) {
         schedule_run(std::max(now, busy_until_));
     }
@@ -236,6 +245,16 @@ void SimNode::force_gather(Instant now) {
     }
 }
 
+void SimNode::follow_networks(Instant now) {
+    while (networks_ != nullptr && !paused()) {
+        const auto change = networks_->next_change();
+        if (!change) {
+            return;
+        }
+        step(now, *change);
+    }
+}
+
 void SimNode::schedule_run(Instant at) {
     if (!run_scheduled_) {
         run_scheduled_ = true;
@@ -248,7 +267,7 @@ void SimNode::schedule_run(Instant at) {
 
 void SimNode::arrive(Instant now, Packet packet) {
     const std::size_t cost = packet.frame.size() + kPacketCost;
-    if (!alive() || inbox_bytes_ + cost > kSocketBytes) {
+    if (!alive() || inbox_bytes_ + cost > kSocketBytes * world_.options.networks.count) {
         return;
     }
     inbox_bytes_ += cost;
@@ -306,15 +325,22 @@ Packet SimNode::next_packet() {
 
 void SimNode::run_one(Instant now) {
     const bool wake_first = !world_.options.input_before_wake && deadline_passed(now);
+    Duration takes = service_;
     if (!inbox_.empty() && !wake_first) {
-        receive(now, next_packet());
+        const Packet packet = next_packet();
+        // A slow node is slow with the ring's frames. Heartbeats at that pace would stop it.
+        takes = packet.link_frame ? world_.options.service : takes;
+        receive(now, packet);
     } else if (deadline_passed(now)) {
+        if (networks_ != nullptr) {
+            world_.recorder.tell_checkers(Woke{{now, index_, life_}});
+        }
         world_.recorder.input(state(), kWakeInput);
         step(now, totem::Input{totem::Wake{}});
     } else {
         return;
     }
-    busy_until_ = now + service_;
+    busy_until_ = now + takes;
     if (alive() && (!inbox_.empty() || deadline_passed(busy_until_))) {
         schedule_run(busy_until_);
     }

@@ -17,6 +17,7 @@
 #include "sim/frame_rules.h"
 #include "sim/machine.h"
 #include "sim/node_clock.h"
+#include "sim/node_networks.h"
 #include "sim/options.h"
 #include "sim/recorder.h"
 #include "sim/sealed_port.h"
@@ -79,6 +80,8 @@ class SimNode {
     void jump_clock(Instant now, Duration ahead);
     void set_clock_back(std::uint32_t ms);  // the wall clock
     void force_gather(Instant now);
+    // Tells the link layer of interfaces and reloads, unless the node is paused.
+    void follow_networks(Instant now);
 
     // Events of the queue. Those of an earlier life are ignored.
     void arrive(Instant now, Packet packet);
@@ -127,10 +130,10 @@ class SimNode {
     void deliver(const totem::Delivery& delivery);
     void trace(const totem::Trace& trace);
     void wake_at(std::optional<totem::Instant> deadline);
-    void flush() {}  // a datagram of the simulator is under way at once
+    void flush() { publish_unrouted(SIZE_MAX); }
     void deliver_client(const totem::group::ClientMessage& message);
     void publish();
-    void path_changed(const totem::link::PathChange& /*change*/) {}
+    void path_changed(const totem::link::PathChange& change);
     void notice(const totem::group::Notice& notice);
     void request_host(const totem::group::HostRequest& request);
 
@@ -146,6 +149,9 @@ class SimNode {
     void run_one(Instant now);
     void schedule_run(Instant at);
     void receive(Instant now, const Packet& packet);
+    // Steps the machine with `input`, which brings the ring the frame `bytes`, and judges the
+    // effect.
+    void step_judged(const Packet& packet, totem::Bytes bytes, totem::Received input);
     void arm();
     void stop(Instant now);
     void fall(Instant now, DiskFate fate, const SimNode& other);
@@ -165,6 +171,9 @@ class SimNode {
     bool settle_pause(Instant now);
     void publish_progress(const totem::Snapshot& now);
     void publish_recovered(const totem::DataHeader& outer, totem::Bytes frame);
+    // The ring's datagrams whose copies begin at or before this place among those for the wire.
+    void publish_unrouted(std::size_t place);
+    void publish_sent(const totem::Datagram& datagram);
     void publish_data(const totem::Datagram& datagram);
     void publish_join(totem::Bytes bytes);
     void deliver_message(const totem::DeliveredMessage& message);
@@ -203,7 +212,10 @@ class SimNode {
     totem::FramePool pool_;         // before everything that refers to its frames
     totem::group::StackEffects effects_;
     std::deque<Packet> inbox_;
-    std::unique_ptr<SealedPort> port_;  // when the ring is sealed
+    std::unique_ptr<SealedPort> port_;        // when the ring is sealed
+    std::unique_ptr<NodeNetworks> networks_;  // when the node runs the link layer
+    std::size_t datagrams_sent_ = 0;          // in the present step
+    std::size_t unrouted_published_ = 0;      // likewise
     std::unique_ptr<Machine> machine_;
     RingMachine* ring_machine_ = nullptr;      // machine_, when it is the ring alone
     StackMachine* stack_machine_ = nullptr;    // machine_, when it is everything

@@ -33,9 +33,13 @@ void SimNode::step(Instant now, const totem::group::StackInput& input) {
     now_ = now;
     ++steps_;
     effects_.clear();
+    datagrams_sent_ = unrouted_published_ = 0;
     const Instant local = clock_.local(now);
     if (deadline_passed(now)) {
-        late_until_ = local + world_.options.ring.join;
+        // The link layer's deadlines pass all the time, and only a long delay concerns the ring.
+        if (networks_ == nullptr || local - *deadline_ > world_.options.ring.token / 2) {
+            late_until_ = local + world_.options.ring.join;
+        }
         note_pause(local);
     }
     last_step_ = local;
@@ -167,6 +171,7 @@ void SimNode::deliver_configuration(const totem::Configuration& change) {
 }
 
 void SimNode::deliver(const totem::Delivery& delivery) {
+    publish_unrouted(SIZE_MAX);
     if (!effect_happens()) {
         return;
     }
@@ -197,6 +202,12 @@ void SimNode::trace(const totem::Trace& trace) {
             return;
         default:
             return;
+    }
+}
+
+void SimNode::path_changed(const totem::link::PathChange& change) {
+    if (!dying_) {
+        world_.recorder.publish(PathReported{where(), change.before, change.status});
     }
 }
 

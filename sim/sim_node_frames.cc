@@ -7,6 +7,7 @@
 #include "totem/core/codec.h"
 #include "totem/core/receive_window.h"
 #include "totem/core/stats.h"
+#include "totem/link/frames.h"
 
 namespace sim {
 
@@ -21,6 +22,10 @@ Fate fate_of(bool moved, bool taken) {
     return taken ? Fate::kTaken : Fate::kIgnored;
 }
 
+totem::Bytes start_of(const totem::Datagram& datagram) {
+    return datagram.head_size > 0 ? totem::Bytes(datagram.head) : datagram.body.bytes();
+}
+
 }  // namespace
 
 totem::FrameRef SimNode::open(Instant now, const Packet& packet) {
@@ -28,12 +33,11 @@ totem::FrameRef SimNode::open(Instant now, const Packet& packet) {
     if (port_ == nullptr || packet.from == index_) {
         return frame;
     }
-    SealedPort::Opened opened = port_->open(clock_.local(now), std::move(frame));
+    SealedPort::Opened opened = port_->open(clock_.local(now), packet.link, std::move(frame));
     world_.recorder.publish(FrameOpened{where(), packet.ignorable, opened.accepted, opened.name});
-    if (!opened.reply.empty()) {
+    for (const totem::Datagram& reply : opened.replies) {
         // The handshake of two seals; the network treats it like the ring's smallest frame.
-        world_.wire.transmit(now, index_, totem::FrameType::kHoldCancel,
-                             {.to = opened.sender, .body = std::move(opened.reply)});
+        world_.wire.transmit(now, index_, totem::FrameType::kHoldCancel, reply);
     }
     return packet.sealed_only ? totem::FrameRef{} : std::move(opened.frame);
 }
@@ -42,10 +46,7 @@ void SimNode::put_on_wire(totem::FrameType kind, const totem::Datagram& datagram
     if (datagram.to == id_of(index_)) {
         world_.wire.loop_back(now_, index_, datagram);
     } else if (port_ != nullptr) {
-        const auto head = totem::Bytes(datagram.head).first(datagram.head_size);
-        world_.wire.transmit(
-            now_, index_, kind,
-            {.to = datagram.to, .body = port_->seal(datagram.to, head, datagram.body.bytes())});
+        world_.wire.transmit(now_, index_, kind, port_->seal(datagram));
     } else {
         world_.wire.transmit(now_, index_, kind, datagram);
     }
@@ -130,11 +131,35 @@ FrameRule SimNode::rule_now(const Packet& packet, totem::Bytes frame) const {
 
 void SimNode::receive(Instant now, const Packet& packet) {
     now_ = now;
-    totem::FrameRef frame = open(now, packet);
+    if (networks_ != nullptr && packet.from != index_ && !networks_->has(packet.link)) {
+        return;
+    }
+    const totem::FrameRef frame = open(now, packet);
     if ((port_ != nullptr && frame.empty()) || !settle_pause(now)) {
         return;
     }
-    const auto bytes = frame.bytes();
+    const bool whole = networks_ == nullptr || packet.ignorable;
+    const totem::Received input{packet.link, frame, whole ? totem::kNoNode : id_of(packet.from)};
+    const totem::FrameRef for_ring = whole ? frame : networks_->for_the_ring(frame, pool_);
+    if (!whole && for_ring.empty()) {
+        step(now, totem::Input{input});
+        return;
+    }
+    const auto type = totem::peek_type(for_ring.bytes());
+    const bool token =
+        world_.options.networks.count > 1 && type && !whole &&
+        (*type == totem::FrameType::kOrfToken || *type == totem::FrameType::kCommitToken);
+    if (token) {
+        world_.recorder.tell_checkers(TokenArrived{where(), static_cast<std::uint32_t>(packet.link),
+                                                   hash_bytes(for_ring.bytes()), for_ring.bytes()});
+    }
+    step_judged(packet, for_ring.bytes(), input);
+    if (token) {
+        world_.recorder.tell_checkers(TokenHandled{where()});
+    }
+}
+
+void SimNode::step_judged(const Packet& packet, totem::Bytes bytes, totem::Received input) {
     const totem::Node& node = machine_->node();
     // Nothing when what comes is not to be taken for a frame.
     std::optional<totem::FrameType> type;
@@ -149,7 +174,7 @@ void SimNode::receive(Instant now, const Packet& packet) {
     const std::uint64_t moves = moves_;
     const totem::State state = node.state();
     const std::uint64_t refused = node.stats().rx_msg_dropped;
-    step(now, totem::Input{totem::Received{totem::LinkId{0}, std::move(frame)}});
+    step(now_, totem::Input{std::move(input)});
     if (!alive()) {
         return;
     }
@@ -216,12 +241,36 @@ void SimNode::send(const totem::Datagram& datagram) {
     if (!effect_happens()) {
         return;
     }
-    const auto start = datagram.head_size > 0 ? totem::Bytes(datagram.head) : datagram.body.bytes();
-    const auto type = totem::peek_type(start);
-    if (!type) {
+    const auto type = totem::peek_type(start_of(datagram));
+    if (!type && !totem::link::peek_link_type(start_of(datagram))) {
         world_.recorder.report({"frames", "X1", "a frame without a valid header left", where()});
         return;
     }
+    const totem::FrameType kind = type ? *type : kLinkFrame;
+    if (networks_ == nullptr) {
+        publish_sent(datagram);
+    } else {
+        publish_unrouted(datagrams_sent_++);
+        world_.recorder.tell_checkers(
+            DatagramSent{where(), static_cast<std::uint32_t>(datagram.link), datagram.to, kind});
+    }
+    put_on_wire(kind, datagram);
+}
+
+void SimNode::publish_unrouted(std::size_t place) {
+    if (!effects_.unrouted || dying_) {
+        return;
+    }
+    const auto& unrouted = *effects_.unrouted;
+    while (unrouted_published_ < unrouted.size() && unrouted[unrouted_published_].first <= place) {
+        publish_sent(unrouted[unrouted_published_++].datagram);
+    }
+}
+
+void SimNode::publish_sent(const totem::Datagram& datagram) {
+    const totem::Bytes start = start_of(datagram);
+    const auto type = totem::peek_type(start);
+    TOTEM_CHECK(type);
     if (*type == totem::FrameType::kData) {
         publish_data(datagram);
     } else if (*type == totem::FrameType::kOrfToken) {
@@ -245,7 +294,6 @@ void SimNode::send(const totem::Datagram& datagram) {
                 Spoke{where(), static_cast<std::uint8_t>(*type), message->ring, {}});
         }
     }
-    put_on_wire(*type, datagram);
 }
 
 }  // namespace sim

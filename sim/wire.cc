@@ -5,7 +5,9 @@
 #include <cstring>
 #include <utility>
 
+#include "sim/link_record.h"
 #include "sim/random.h"
+#include "totem/link/frames.h"
 
 namespace sim {
 
@@ -17,7 +19,8 @@ constexpr std::size_t kTypeOffset = 3;
 bool decodes(totem::Bytes frame) {
     const auto type = totem::peek_type(frame);
     if (!type) {
-        return false;
+        return totem::link::decode_heartbeat(frame) || totem::link::decode_beacon(frame) ||
+               totem::link::decode_probe(frame) || totem::link::decode_fragment(frame);
     }
     switch (*type) {
         case totem::FrameType::kOrfToken:
@@ -103,7 +106,8 @@ Packet Wire::damage(const totem::FrameRef& frame, std::uint64_t noise) {
 
 void Wire::transmit_to(Instant now, std::uint32_t from, std::uint32_t to, const Outgoing& out) {
     ++sent_;
-    const auto fate = network_.send(now, from, to, out.kind, out.frame.size());
+    const auto fate = network_.send(now, {static_cast<std::uint32_t>(out.link), from, to},
+                                    {out.kind, out.frame.size(), !out.to_one});
     for (std::uint32_t i = 0; i < fate.count; ++i) {
         const PacketNetwork::Copy& copy = fate.copies.at(i);
         Packet packet{.frame = out.frame, .replayed = copy.replayed};
@@ -115,6 +119,8 @@ void Wire::transmit_to(Instant now, std::uint32_t from, std::uint32_t to, const 
         }
         packet.sent_at = now;
         packet.from = static_cast<std::uint8_t>(from);
+        packet.link = out.link;
+        packet.link_frame = out.kind == kLinkFrame;
         packet.token = out.kind == totem::FrameType::kOrfToken;
         std::uint32_t receiver = to;
         if (sealed_ && copy.replayed) {  // who recorded it may send it to anybody
@@ -127,7 +133,8 @@ void Wire::transmit_to(Instant now, std::uint32_t from, std::uint32_t to, const 
 
 void Wire::transmit(Instant now, std::uint32_t from, totem::FrameType kind,
                     const totem::Datagram& datagram) {
-    const Outgoing out{kind, datagram.to != totem::kNoNode, flatten(pool_, datagram)};
+    const Outgoing out{kind, datagram.link, datagram.to != totem::kNoNode,
+                       flatten(pool_, datagram)};
     if (datagram.to != totem::kNoNode) {
         const std::uint32_t to = totem::raw(datagram.to) - 1;
         if (to < nodes_) {

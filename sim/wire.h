@@ -15,18 +15,20 @@ struct Packet {
     totem::FrameRef frame;
     Instant sent_at{};
     std::uint8_t from = 0;
+    totem::LinkId link{};
     bool ignorable = false;  // damaged, or sealed for another node: must be rejected without effect
     bool replayed = false;
     bool sealed_only = false;  // the ring is not to see it
     bool token = false;        // the regular token
+    bool link_frame = false;   // of the link layer
 };
 
 class Wire {
   public:
     Wire(const Options& options, EventQueue& queue);
 
-    // Sends to one node or to all others; never to `from` itself. `kind` is what the frame is
-    // inside of its seal, when it has one.
+    // Sends on the datagram's network to one node or to all others; never to `from` itself. `kind`
+    // is what the frame is inside of its seal, when it has one.
     void transmit(Instant now, std::uint32_t from, totem::FrameType kind,
                   const totem::Datagram& datagram);
     // Hands a datagram of a node to itself, untouched by the network.
@@ -42,6 +44,7 @@ class Wire {
   private:
     struct Outgoing {
         totem::FrameType kind{};
+        totem::LinkId link{};
         bool to_one = false;
         totem::FrameRef frame;
     };

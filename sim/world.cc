@@ -17,9 +17,9 @@ using std::chrono::milliseconds;
 
 }  // namespace
 
-World::World(const Options& options, Schedule schedule)
+World::World(const Options& options, const Schedule& schedule)
     : options_(options),
-      schedule_(std::move(schedule)),
+      schedule_(expand_flaps(schedule)),
       recorder_(Seq{options.ring.first_seq}, options.nodes, options.votes),
       wire_(options_, queue_),
       core_(all_nodes(options.nodes)),
@@ -70,6 +70,7 @@ Outcome World::run() {
     outcome.deliveries =
         options_.layer == Layer::kRing ? recorder_.deliveries() : recorder_.heard();
     outcome.datagrams = wire_.sent();
+    outcome.path_failures = recorder_.path_failures();
     outcome.torn = torn_time_;
     outcome.torn_rings = torn_rings_;
     outcome.rings_after_heal = rings_after_heal_;
@@ -168,6 +169,7 @@ void World::begin_fault(const Fault& fault) {
     }
     wire_.network().begin(fault);
     watch_graph();
+    follow_networks();
     for (std::uint32_t node = 0; node < options_.nodes; ++node) {
         if ((fault.from & mask_of(node)) != 0) {
             begin_node_fault(fault, *nodes_[node], node);
@@ -238,6 +240,7 @@ void World::end_fault(const Fault& fault) {
     }
     wire_.network().end(fault);
     watch_graph();
+    follow_networks();
     for (std::uint32_t node = 0; node < options_.nodes; ++node) {
         if ((fault.from & mask_of(node)) != 0) {
             end_node_fault(fault, *nodes_[node]);
@@ -287,6 +290,16 @@ void World::end_node_fault(const Fault& fault, SimNode& node) {
             return;
         default:
             return;
+    }
+}
+
+void World::follow_networks() {
+    if (options_.networks.count > 1) {
+        const NetworkState state = wire_.network().state();
+        recorder_.publish(NetworksChanged{{now_, 0, 0}, &state});
+    }
+    for (const auto& node : nodes_) {
+        node->follow_networks(now_);
     }
 }
 

@@ -29,6 +29,7 @@ struct Outcome {
     std::uint64_t deliveries = 0;
     std::uint64_t events = 0;
     std::uint64_t datagrams = 0;
+    std::uint64_t path_failures = 0;  // that nodes reported
     // While the graph of who hears whom was not transitive: its time, and the rings installed then,
     // counted once at each node. No ring can hold there; how often they change is only told.
     Duration torn{};
@@ -46,7 +47,7 @@ struct Outcome {
 
 class World {
   public:
-    World(const Options& options, Schedule schedule);
+    World(const Options& options, const Schedule& schedule);
     ~World();
     World(const World&) = delete;
     World& operator=(const World&) = delete;
@@ -69,6 +70,7 @@ class World {
     void begin_node_fault(const Fault& fault, SimNode& node, std::uint32_t index);
     void end_node_fault(const Fault& fault, SimNode& node);
     void watch_graph();
+    void follow_networks();
     void enter(Phase phase);
     void heal(NodeMask core);
     void next_submit(std::uint32_t node);

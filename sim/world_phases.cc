@@ -71,6 +71,7 @@ void World::heal(NodeMask core) {
     stragglers_.clear();
     wire_.network().heal(core);
     watch_graph();
+    follow_networks();
     installs_.clear();
     for (const auto& node : nodes_) {
         installs_.push_back(node->installs());

@@ -5,6 +5,7 @@
 #include "sim/checkers/configurations.h"
 #include "sim/checkers/durability.h"
 #include "sim/checkers/exchange.h"
+#include "sim/checkers/failover.h"
 #include "sim/checkers/file_authority.h"
 #include "sim/checkers/file_content.h"
 #include "sim/checkers/file_convergence.h"
@@ -15,7 +16,9 @@
 #include "sim/checkers/file_transfer.h"
 #include "sim/checkers/gauges.h"
 #include "sim/checkers/groups.h"
+#include "sim/checkers/link_sending.h"
 #include "sim/checkers/message_order.h"
+#include "sim/checkers/path_health.h"
 #include "sim/checkers/quorum.h"
 #include "sim/checkers/release.h"
 #include "sim/checkers/rotation.h"
@@ -24,15 +27,23 @@
 #include "sim/checkers/seal.h"
 #include "sim/checkers/silence.h"
 #include "sim/checkers/stale_quorum.h"
+#include "sim/checkers/token_copies.h"
 #include "sim/checkers/token_order.h"
 #include "sim/checkers/virtual_synchrony.h"
 #include "sim/options.h"
+#include "sim/profile.h"
 #include "sim/recorder.h"
 
 namespace sim {
 
 inline void add_all_checkers(Recorder& recorder, const Options& options) {
     const Ledger& ledger = recorder.ledger();
+    recorder.add_checker<TokenCopies>(options.nodes);
+    recorder.add_checker<LinkSending>(options);
+    if (only_network_faults(options.profile)) {
+        recorder.add_checker<Failover>(options);
+        recorder.add_checker<PathHealth>(options);
+    }
     recorder.add_checker<MessageOrder>(ledger, options.nodes, Seq{options.ring.first_seq});
     recorder.add_checker<VirtualSynchrony>(options.nodes);
     recorder.add_checker<Configurations>(options.nodes);

@@ -23,7 +23,7 @@ sim::Options three_nodes() {
 std::uint32_t arrivals(PacketNetwork& network, std::uint32_t from, std::uint32_t to, int count) {
     std::uint32_t sum = 0;
     for (int i = 0; i < count; ++i) {
-        sum += network.send(Instant{}, from, to, FrameType::kData, 100).count;
+        sum += network.send(Instant{}, {0, from, to}, {FrameType::kData, 100}).count;
     }
     return sum;
 }
@@ -32,7 +32,7 @@ TEST(PacketNetwork, WithoutFaultsEverythingArrivesOnceAndInOrder) {
     PacketNetwork network(three_nodes());
     Instant last{};
     for (int i = 0; i < 200; ++i) {
-        const auto fate = network.send(Instant{}, 0, 1, FrameType::kData, 100);
+        const auto fate = network.send(Instant{}, {0, 0, 1}, {FrameType::kData, 100});
         ASSERT_EQ(fate.count, 1U);
         EXPECT_GT(Instant{} + fate.copies[0].delay, last);
         last = Instant{} + fate.copies[0].delay;
@@ -64,14 +64,14 @@ TEST(PacketNetwork, LosesAboutAsMuchAsItShould) {
 TEST(PacketNetwork, DropsTheNamedFrames) {
     PacketNetwork network(three_nodes());
     network.begin({FaultKind::kDropKind, 0s, 1s, 0b001, 0b010, 1, 2});
-    EXPECT_EQ(network.send(Instant{}, 0, 1, FrameType::kOrfToken, 70).count, 1U);
+    EXPECT_EQ(network.send(Instant{}, {0, 0, 1}, {FrameType::kOrfToken, 70}).count, 1U);
     EXPECT_EQ(arrivals(network, 0, 1, 10), 8U);
 }
 
 TEST(PacketNetwork, ASlowInterfaceQueuesThenDrops) {
     PacketNetwork network(three_nodes());
     network.begin({FaultKind::kBandwidth, 0s, 1s, 0b001, 0, 100, 500});
-    const auto first = network.send(Instant{}, 0, 1, FrameType::kData, 100);
+    const auto first = network.send(Instant{}, {0, 0, 1}, {FrameType::kData, 100});
     EXPECT_GE(first.copies[0].delay, 1ms);
     EXPECT_LT(arrivals(network, 0, 1, 100), 10U);
     EXPECT_EQ(arrivals(network, 1, 0, 100), 100U);
@@ -85,9 +85,9 @@ TEST(PacketNetwork, OneFaultLessLeavesOtherDecisionsAsTheyWere) {
     without.begin(loss);
     with.begin({FaultKind::kDuplicate, 0s, 1s, 0b001, 0b100, 500, 5});
     for (int i = 0; i < 500; ++i) {
-        ASSERT_GE(with.send(Instant{}, 0, 2, FrameType::kData, 100).count, 1U);
-        const auto a = with.send(Instant{}, 0, 1, FrameType::kData, 100);
-        const auto b = without.send(Instant{}, 0, 1, FrameType::kData, 100);
+        ASSERT_GE(with.send(Instant{}, {0, 0, 2}, {FrameType::kData, 100}).count, 1U);
+        const auto a = with.send(Instant{}, {0, 0, 1}, {FrameType::kData, 100});
+        const auto b = without.send(Instant{}, {0, 0, 1}, {FrameType::kData, 100});
         ASSERT_EQ(a.count, b.count);
         ASSERT_EQ(a.copies[0].delay, b.copies[0].delay);
     }

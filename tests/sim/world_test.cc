@@ -63,7 +63,8 @@ TEST(World, EveryBuildDrawsTheRecordedWorlds) {
         for (const sim::Fault& fault : scenario.schedule) {
             network.begin(fault);
             for (std::uint32_t i = 0; i < 20; ++i) {
-                const auto fate = network.send({}, i % 5, (i + 1) % 5, totem::FrameType::kData, 99);
+                const auto fate =
+                    network.send({}, {0, i % 5, (i + 1) % 5}, {totem::FrameType::kData, 99});
                 hash = sim::combine(hash, fate.count);
                 hash = sim::combine(hash, static_cast<std::uint64_t>(fate.copies[0].delay.count()));
             }

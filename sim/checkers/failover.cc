@@ -1,0 +1,135 @@
+#include "sim/checkers/failover.h"
+
+#include <algorithm>
+#include <bit>
+#include <chrono>
+
+namespace sim {
+
+namespace {
+
+// The least that a token waits for its messages; a clock may be slightly fast.
+constexpr std::chrono::microseconds kTokenWaitLeast{499};
+// After this long, a new ring has heard its last join and nodes have measured a new delay.
+constexpr std::chrono::seconds kSettling{1};
+
+Duration longest_token_wait(const Options& options) {
+    return Duration(options.ring.token) / (8 * options.nodes);
+}
+
+// A retransmission, the wait for messages and one hop, and never more than a third of the timeout.
+Duration longest_stall(const Options& options) {
+    const Duration hop = sample(options.latency, ~std::uint64_t{0}) + 2 * kSkewMax;
+    return std::min<Duration>(options.ring.token_retransmit + longest_token_wait(options) + hop,
+                              Duration(options.ring.token) / 3);
+}
+
+}  // namespace
+
+Failover::Failover(Findings& findings, const Options& options)
+    : Checker("failover", findings),
+      stall_max_(longest_stall(options)),
+      formation_(formation_bound(options)),
+      steady_latency_(options.latency.tail == Tail::kNone &&
+                      longest_token_wait(options) > kSkewMax),
+      state_(options.networks.count, options.nodes),
+      nodes_(options.nodes),
+      unclean_until_(1, options.nodes) {
+    for (const Direction pair : all_directions(1, options.nodes)) {
+        unclean_until_[pair] = Instant{};
+    }
+}
+
+bool Failover::applies(Instant now) const {
+    return in_whole_ring_ == all_nodes(state_.nodes) && now >= formed_at_ + kSettling &&
+           pairs_work_from_ && now >= *pairs_work_from_;
+}
+
+void Failover::on(const NetworksChanged& event) {
+    const Instant now = event.where.at;
+    state_ = *event.state;
+    pairs_work_from_ = state_.every_pair_works()
+                           ? std::optional(pairs_work_from_.value_or(now + formation_))
+                           : std::nullopt;
+    const bool clean = std::ranges::all_of(
+        all_directions(state_.networks, state_.nodes),
+        [this](Direction one) { return state_.paths[one] == PathCondition::kClean; });
+    all_clean_since_ = clean ? std::optional(now) : std::nullopt;
+    for (const Direction pair : all_directions(1, state_.nodes)) {
+        std::optional<Instant>& until = unclean_until_[pair];
+        until = state_.best(pair.from, pair.to) == PathCondition::kClean
+                    ? std::optional(until.value_or(now))
+                    : std::nullopt;
+    }
+}
+
+void Failover::on(const Configured& event) {
+    if (event.regular && event.members == all_nodes(state_.nodes)) {
+        in_whole_ring_ |= mask_of(event.where.node);
+        formed_at_ = event.where.at;
+    }
+}
+
+void Failover::on(const StateChanged& event) {
+    if (event.from != totem::State::kOperational) {
+        return;
+    }
+    if (applies(event.where.at)) {
+        violate(event.where, state_.some_network_works() ? "N1" : "N8",
+                "left the ring although each pair of nodes had a working path (gather reason " +
+                    std::to_string(static_cast<int>(event.reason)) + ")");
+    }
+    in_whole_ring_ &= ~mask_of(event.where.node);
+}
+
+void Failover::on(const TokenArrived& event) {
+    const auto token = totem::decode_orf_token(event.frame);
+    Node& node = nodes_[event.where.node];
+    if (token && token->ring == last_token_.ring && token->token_seq == last_token_.token_seq &&
+        token->token_seq != node.arrived_token) {
+        node.arrived_token = token->token_seq;
+        node.arrived_at = event.where.at;
+    }
+}
+
+void Failover::check_request(const TokenSent& event, Seq seq) {
+    const Node& node = nodes_[event.where.node];
+    const Instant now = event.where.at;
+    const bool redundant = std::popcount(state_.configured[event.where.node]) > 1;
+    if (redundant && node.sent_seq < seq && now - node.arrived_at < kTokenWaitLeast) {
+        violate(event.where, "N2", "asked for message " + text(seq) + " without waiting for it");
+    }
+    if (steady_latency_ && all_clean_since_ && now - *all_clean_since_ > kSettling) {
+        violate(event.where, "N2", "asked for message " + text(seq) + ", which was only late");
+    }
+}
+
+void Failover::on(const TokenSent& event) {
+    const totem::OrfToken& token = *event.token;
+    if (token.ring == last_token_.ring && token.token_seq <= last_token_.token_seq) {
+        return;  // sent again
+    }
+    for (const totem::RtrEntry& entry : token.rtr) {
+        const bool is_new = std::ranges::find(last_token_.rtr, entry) == last_token_.rtr.end();
+        if (is_new && applies(event.where.at)) {
+            check_request(event, entry.seq);
+        }
+    }
+    nodes_[event.where.node].sent_seq = token.seq;
+    last_token_ = token;
+    sent_.at(token.token_seq % 2) = event.where;
+}
+
+void Failover::on(const TokenTaken& event) {
+    const Where& sent = sent_.at(event.token_seq % 2);
+    const Duration took = event.where.at - sent.at;
+    const auto& unclean_until = unclean_until_[{0, sent.node, event.where.node}];
+    const bool had_clean_path = unclean_until && *unclean_until <= sent.at;
+    if (took > stall_max_ && had_clean_path && applies(sent.at)) {
+        violate(event.where, "N3",
+                "the token took " + text(took) + " from node " + std::to_string(sent.node + 1) +
+                    "; the limit is " + text(stall_max_));
+    }
+}
+
+}  // namespace sim

@@ -1,0 +1,52 @@
+// N1, N2, N3 and N8: while each pair of nodes has a working path, the ring does not notice what
+// happens to the other paths. For runs in which nothing but networks fail.
+#pragma once
+
+#include <array>
+#include <optional>
+#include <vector>
+
+#include "sim/checker.h"
+#include "sim/options.h"
+
+namespace sim {
+
+class Failover : public Checker {
+  public:
+    Failover(Findings& findings, const Options& options);
+
+    using Checker::on;
+    void on(const NetworksChanged& event) override;
+    void on(const Configured& event) override;
+    void on(const StateChanged& event) override;
+    void on(const TokenArrived& event) override;
+    void on(const TokenSent& event) override;
+    void on(const TokenTaken& event) override;
+
+  private:
+    struct Node {
+        Seq sent_seq;  // on the last token that it sent
+        std::uint32_t arrived_token = 0;
+        Instant arrived_at{};  // of the first copy of `arrived_token`
+    };
+
+    // The ring of all nodes has stood for a while, and each pair has had a working path since.
+    [[nodiscard]] bool applies(Instant now) const;
+    void check_request(const TokenSent& event, Seq seq);
+
+    Duration stall_max_;
+    Duration formation_;
+    bool steady_latency_;
+    NetworkState state_;
+    std::vector<Node> nodes_;
+    NodeMask in_whole_ring_ = 0;
+    Instant formed_at_{};
+    std::optional<Instant> pairs_work_from_ = Instant{};
+    std::optional<Instant> all_clean_since_ = Instant{};
+    PerDirection<std::optional<Instant>> unclean_until_;  // of each pair; absent: it is so now
+    totem::OrfToken last_token_;
+    // By the parity of the token's number: a node's TokenSent comes before its TokenTaken.
+    std::array<Where, 2> sent_{};
+};
+
+}  // namespace sim

@@ -1,0 +1,69 @@
+// N4, N5 and N6: what nodes report about their paths agrees with what the networks really do. For
+// runs in which nothing but networks fail.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "sim/checker.h"
+#include "sim/options.h"
+
+namespace sim {
+
+class PathHealth : public Checker {
+  public:
+    PathHealth(Findings& findings, const Options& options);
+
+    using Checker::on;
+    void on(const Started& event) override;
+    void on(const NetworksChanged& event) override;
+    void on(const PathReported& event) override;
+    void on(const TokenSent& event) override;
+    void on(const DatagramSent& event) override;
+
+  private:
+    // What one end says about one direction.
+    struct Report {
+        totem::link::Fault fault = totem::link::Fault::kNone;
+        bool down = false;  // the whole path
+        Instant since{};    // of `fault`
+    };
+    struct History {
+        Instant since{};  // of the present condition, or of the last start or reload of an end
+        std::optional<Instant> troubled_until;  // it last did not work
+        std::optional<Instant> faulty_until;    // likewise, but a single short burst does not count
+        std::optional<Instant> detached_until;
+        bool bursts_only = false;  // the present outage is not close behind another
+        bool lossy = false;        // it has been anything but clean or down
+        std::uint32_t outages = 0;
+        Report by_sender;
+        Report by_receiver;
+        Instant used_at{};
+        std::uint32_t tokens_elsewhere = 0;  // since used_at
+    };
+
+    void change(Instant now, Direction path, PathCondition next);
+    void restart(Instant now, std::uint32_t node, NetworkMask networks);
+    void take_report(const Where& where, Direction path, Report& report, totem::link::Fault fault);
+    // Something has happened to the path that justifies calling it faulty now.
+    [[nodiscard]] bool may_be_faulty(Instant now, Direction path) const;
+    // When both ends must have taken it back into use; nothing while it does not work.
+    [[nodiscard]] std::optional<Instant> recovered_by(Direction path) const;
+    void check_deadlines(Instant now);
+    void check_noticed(Instant now, Direction path, std::uint32_t node, const Report& report);
+    void check_recovered(Instant now, Direction path);
+    [[nodiscard]] static std::string name_of(Direction path);
+
+    Duration token_;
+    Duration detection_;
+    Duration memory_;  // how long a node's loss statistics reach back
+    std::vector<Direction> directions_;
+    NetworkState state_;
+    PerDirection<History> history_;
+    std::optional<Instant> pairs_work_since_ = Instant{};
+    NodeMask passing_token_ = 0;  // the next token datagram of these nodes is the first copy
+    Instant next_check_{};
+};
+
+}  // namespace sim
