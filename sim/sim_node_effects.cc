@@ -68,12 +68,15 @@ void SimNode::step(Instant now, const totem::group::StackInput& input) {
 
 // The ring takes it for a pause when its own deadline is half a token timeout late. The deadline
 // known here can be a service's, which waits as long as frames keep coming. But the ring always has
-// one within a token timeout, so it missed that if the node did not run for one and a half.
+// one within a token timeout, so it missed that if the node did not run for one and a half. Before
+// its first ring number is on disk it has none, although the link layer has.
 void SimNode::note_pause(Instant local) {
     const Duration token = world_.options.ring.token;
     if (local - *deadline_ > token / 2) {
         world_.recorder.publish(Paused{where()});
-        pause_ = local - last_step_ > token + token / 2 ? Pause::kCertain : Pause::kDoubtful;
+        const bool ring_has_deadline = snapshot_ && snapshot_->wake_at;
+        pause_ = ring_has_deadline && local - last_step_ > token + token / 2 ? Pause::kCertain
+                                                                             : Pause::kDoubtful;
         stale_until_ = local + world_.options.ring.join;
     }
 }
