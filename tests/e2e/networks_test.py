@@ -200,7 +200,9 @@ class Faults(NetworksTest):
 
 class Files(NetworksTest):
     def test_a_proxmox_5_file_with_two_rings(self):
-        self.begin(lambda text: text[text.index("nodelist {"):] + PROXMOX_TOTEM, secauth=True)
+        def proxmox(text):  # only corosync 3 has `timestamp: hires`
+            return text[text.index("nodelist {"):].replace("  timestamp: hires\n", "") + PROXMOX_TOTEM
+        self.begin(proxmox, secauth=True)
         self.assertIn("UDP/IP Multicast", self.lab.log(1))
         self.on(0, "blackout")
         self.wait_network(0, DEAD)

@@ -122,7 +122,11 @@ Guess guess_transport(const Traits& traits, History history) {
     if (history != History::kNone) {
         return by_history(history);
     }
-    if (!traits.corosync3.empty() || (traits.corosync2.empty() && traits.not_knet.empty())) {
+    if (!traits.corosync3.empty()) {
+        return {false, "the file has options of corosync 3 (" + joined(traits.corosync3) + ')',
+                History::kNone};
+    }
+    if (traits.corosync2.empty() && traits.not_knet.empty()) {
         return {false, "the file reads as one for corosync 3", History::kNone};
     }
     return by_options_of_2(traits.corosync2.empty() ? traits.not_knet : traits.corosync2);
