@@ -204,6 +204,7 @@ class Files(NetworksTest):
             return text[text.index("nodelist {"):].replace("  timestamp: hires\n", "") + PROXMOX_TOTEM
         self.begin(proxmox, secauth=True)
         self.assertIn("UDP/IP Multicast", self.lab.log(1))
+        self.assertIn("transport udp\n", self.lab.tool(1, "corosync-cfgtool", "-s"))
         self.on(0, "blackout")
         self.wait_network(0, DEAD)
         self.assertIn("no heartbeat arrives", self.lab.run(1, harness.client("totemctl"), "cfg", "-s"))

@@ -77,6 +77,9 @@ void add_timers(const EffectiveTimers& timers, Keys& keys) {
 
 std::vector<Key> runtime_keys(const ClusterConfig& config, const ResolvedConfig& resolved) {
     Keys keys;
+    if (config.find("totem.transport") == nullptr) {  // without the key, corosync's tools say knet
+        keys.text("totem.transport", resolved.transport == Transport::kUdp ? "udp" : "udpu");
+    }
     if (!config.nodes_are_members) {
         keys.number("nodelist.local_node_pos", KeyType::kU32,
                     resolved.nodes[resolved.local_index].pos);
