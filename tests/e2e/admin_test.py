@@ -179,6 +179,7 @@ class KeyChange(Admin):
             cluster.wait_log(node, OVER, 5)
         self.assertEqual(cluster.members(2), ring)
 
+    @harness.long_only
     def test_a_member_that_restarts_while_the_change_is_held_up(self):
         """It has the new key alone: it says whose frames it cannot read, and disturbs nobody."""
         cluster = self.ring(3, secauth=True)
@@ -293,6 +294,7 @@ class Ending(Admin):
         self.term_and_expect(cluster, 3, 15)
         self.assertIn("do not close: leaving all the same", cluster.log(3))
 
+    @harness.long_only
     def test_when_the_log_hangs(self):
         """A log file on a disk that stopped answering: the ring, reloads and the end do not wait."""
         cluster = self.cluster([harness.OURS] * 3, token=10000)
@@ -357,6 +359,7 @@ print(*sorted(kinds))
             with self.subTest(transport=transport):
                 self.check(1, transport=transport)
 
+    @harness.long_only
     def test_of_another_member(self):
         self.check(2)
 
@@ -385,6 +388,7 @@ print(*sorted(kinds))
         cluster.start(1)
         self.assertEqual(harness.finish([listener], 20)[0].split(), ["join", "merge_detect"])
 
+    @harness.long_only
     def test_the_rightful_one_waits_for_the_others(self):
         cluster = self.cluster([harness.OURS, harness.OURS, harness.PEERS])
         self.misnumber(cluster, 2)

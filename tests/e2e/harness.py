@@ -73,12 +73,14 @@ def wait_for(what, condition, seconds):
     """Polls `condition` until it gives something true; fails with `what` after `seconds`."""
     deadline = time.monotonic() + seconds
     while True:
+        began = time.monotonic()
         value = condition()
         if value:
             return value
         if time.monotonic() > deadline:
             raise AssertionError("not within %s s: %s" % (seconds, what))
-        time.sleep(0.02)
+        # A condition that starts programs must leave the processors to what it waits for.
+        time.sleep(min(max(0.02, 2 * (time.monotonic() - began)), 0.15))
 
 
 def wait_text(where, read, wanted, seconds=15):

@@ -48,6 +48,7 @@ class Lab(unittest.TestCase):
         for pid in self.running():
             os.kill(pid, signal.SIGKILL)
 
+    @harness.long_only
     def test_down_after_any_interruption(self):
         self.assertEqual(self.lab("up", "0"), 0)
         self.assertTrue(self.running(), "what runs is not seen, so nothing that is left would be")

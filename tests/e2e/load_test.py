@@ -15,8 +15,8 @@ import harness
 DAEMON = os.environ.get("QUORATE_DAEMON", harness.OURS)
 CELLS = [cell for cell in harness.CELLS if DAEMON == harness.OURS or not cell[1]]
 COUNTS = (3, 5) if harness.FULL else (3,)
-# What takes long runs on each transport, and sealed, but not on each combination.
-SOME_CELLS = CELLS if harness.FULL else [CELLS[0], CELLS[-1]]
+# What takes long runs on one combination only.
+SOME_CELLS = CELLS if harness.FULL else [CELLS[-1]]
 
 MESSAGES = 20000 if harness.FULL else 1500
 LARGE = 200 if harness.FULL else 12
@@ -100,6 +100,7 @@ class Load(harness.LabTest):
     def test_loss_5(self):
         self.lossy(5)
 
+    @harness.long_only
     def test_loss_20(self):
         self.lossy(20)
 

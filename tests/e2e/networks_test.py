@@ -162,23 +162,20 @@ class NetworksTest(files.FilesTest):
         self.end()
 
 
+@long_only  # Files and Reload have a sample of these faults
 class Faults(NetworksTest):
     def test_every_fault_over_sealed_udpu(self):
         self.every_fault(transport="udpu", secauth=True)
 
-    @long_only
     def test_every_fault_over_plain_udp(self):
         self.every_fault(transport="udp")
 
-    @long_only
     def test_every_fault_over_sealed_udp(self):
         self.every_fault(transport="udp", secauth=True)
 
-    @long_only
     def test_every_fault_over_plain_udpu(self):
         self.every_fault(transport="udpu")
 
-    @long_only
     def test_ipv6(self):
         for transport in ("udp", "udpu"):
             self.begin(transport=transport, secauth=True, ipv6=True)
@@ -187,7 +184,6 @@ class Faults(NetworksTest):
             self.end()
             self.lab.close()
 
-    @long_only
     def test_seven_of_eight_networks_fail(self):
         self.begin(networks=8)
         for network in range(7):
@@ -210,6 +206,7 @@ class Files(NetworksTest):
         self.assertIn("no heartbeat arrives", self.lab.run(1, harness.client("totemctl"), "cfg", "-s"))
         self.recover()
         self.cut(1)
+        self.cut_one_direction(0)
         self.split()
         self.end()
 

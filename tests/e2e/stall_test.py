@@ -135,6 +135,7 @@ class Stall(harness.LabTest):
         cluster.start(3)
         cluster.wait_members((1, 2, 3), 10)
 
+    @harness.long_only
     def test_disk_hangs_while_another_node_boots(self):
         """Its ring has a number that all have to store first. The others go on without node 1, which is
         told nothing and must not stay quorate."""
@@ -283,6 +284,7 @@ class Stall(harness.LabTest):
         """Other clients of that node are served, and it obeys."""
         harness.wait_for("an answer of node %d" % node, lambda: cluster.members(node), 5)
 
+    @harness.long_only
     def test_client_stopped_while_it_sends(self):
         cluster = self.ring()
         self.misbehave(cluster, 2, "sender")

@@ -133,6 +133,7 @@ class MixedRing(harness.LabTest):
                 self.assertIn("AutoTieBreaker", cluster.tool(node, "corosync-quorumtool", "-s"))
             cluster.start(*rest)
 
+    @harness.long_only
     def test_last_man_standing(self):
         """Both kinds stop counting on nodes that are gone, so that two of five go on."""
         cluster = self.cluster([harness.OURS, harness.PEERS] * 2 + [harness.OURS], token=500,
@@ -147,6 +148,7 @@ class MixedRing(harness.LabTest):
         cluster.kill(2)
         cluster.wait_members((1,), 10, quorate=False)
 
+    @harness.long_only
     def test_allow_downscale(self):
         """Each kind follows the leave of the other; ours not below the configured votes."""
         cluster = self.cluster([harness.OURS] + [harness.OURS, harness.PEERS] * 2,

@@ -221,6 +221,7 @@ class EveryOption(Tools):
         self.assertEqual(ask("cfg", "-a", "2"), ["10.99.0.2"])
         self.assertEqual(len(ask("cpg")), len(ask("cpg", "-n")))
 
+    @harness.long_only
     def test_corosync(self):
         self.check(harness.PEERS)
 
@@ -301,6 +302,7 @@ class Situations(Tools):
             wait_links(status)
             compare()
 
+    @harness.long_only
     def test_quorum_device(self):
         for daemon in (harness.PEERS, harness.OURS):
             self.check_quorum_device(daemon)
@@ -349,6 +351,7 @@ class Situations(Tools):
                 again()
             self.assert_same(cluster, "corosync-cfgtool", "-k", "3", between=again)
 
+    @harness.long_only
     def test_reload_of_a_broken_file(self):
         for daemon in (harness.PEERS, harness.OURS):
             cluster = self.ring(daemon)

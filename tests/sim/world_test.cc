@@ -92,7 +92,10 @@ TEST_P(Seeds, BreakNothing) {
     const Campaign& campaign = GetParam();
     auto drawn = request(campaign.profile, campaign.nodes, campaign.layer);
     drawn.seconds = drawn.profile == "files" ? 60 : drawn.seconds;
-    for (std::uint64_t seed = 1; seed <= campaign.seeds; ++seed) {
+    // ./check runs a sample; ./check --long sets QUORATE_FULL.
+    const bool full = std::getenv("QUORATE_FULL") != nullptr;
+    const std::uint64_t seeds = full ? campaign.seeds : (campaign.seeds + 4) / 5;
+    for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
         sim::name_run_for_checks(sim::replay_command(drawn, seed));
         const auto outcome = sim::run_scenario(sim::draw_scenario(drawn, seed), false);
         ASSERT_FALSE(outcome.violation)
