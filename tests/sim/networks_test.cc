@@ -101,6 +101,15 @@ TEST(Networks, FlappingIsASeriesOfCuts) {
     EXPECT_EQ(sim::expand_flaps({{FaultKind::kFlap, 1s, 2500ms, kAll, kAll, 1000, 0, 1}}), cuts);
 }
 
+void begin_those_active_with(const Fault& latest, const sim::Schedule& faults,
+                             PacketNetwork& network) {
+    for (const Fault& fault : faults) {
+        if (fault.at <= latest.at && latest.at < fault.at + fault.lasts) {
+            network.begin(fault);
+        }
+    }
+}
+
 // The failover checker asserts nothing while a pair has no working path, so the profile must not
 // draw such a time.
 TEST(NetworkProfile, LeavesEachPairAWorkingPathAndDrawsEveryFault) {
@@ -112,11 +121,7 @@ TEST(NetworkProfile, LeavesEachPairAWorkingPathAndDrawsEveryFault) {
         const sim::Schedule faults = sim::expand_flaps(scenario.schedule);
         for (const Fault& latest : faults) {
             PacketNetwork network(scenario.options);
-            for (const Fault& fault : faults) {
-                if (fault.at <= latest.at && latest.at < fault.at + fault.lasts) {
-                    network.begin(fault);
-                }
-            }
+            begin_those_active_with(latest, faults, network);
             ASSERT_TRUE(network.state().every_pair_works()) << seed << sim::describe(latest);
             split = split || !network.state().some_network_works();
         }
