@@ -68,9 +68,11 @@ class Lint(unittest.TestCase):
 
     def test_exempt_files_and_types_in_tests_do_not_count(self):
         self.write({"totem/new.cc": '#include "totem/old.h"\nint use() { return BadName() + first(nullptr); }\n',
+                    "totem/alone.h": "#pragma once\n#include <cstddef>\nusing Size = std::size_t;\n",
                     "tests/new_test.py": "number: int = ''\ntext = '%s'\n" % ("x" * 111),
                     "bad_script": "#!/bin/sh\necho $1\n"})
-        self.assertIn("2 clean, 0 cached", self.lint(0, "totem/new.cc", "tests/new_test.py", "old_script"))
+        self.assertIn("3 clean, 0 cached",
+                      self.lint(0, "totem/new.cc", "totem/alone.h", "tests/new_test.py", "old_script"))
 
     def test_the_cache_follows_headers_and_settings_and_serves_another_clone(self):
         header = {"totem/old.h": "using Number = int;\n"}
