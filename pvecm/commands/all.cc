@@ -1,12 +1,22 @@
 #include "pvecm/commands/all.h"
 
-#include <array>
+#include <algorithm>
+#include <vector>
 
 namespace pvecm {
 
 std::span<const Command> commands() {
-    static const std::array<Command, 6> all{create_command(), expected_command(), help_command(),
-                                            keygen_command(), nodes_command(),    status_command()};
+    static const std::vector<Command> all = [] {
+        std::vector<Command> list;
+        list.push_back(create_command());
+        list.push_back(expected_command());
+        list.push_back(help_command());
+        list.push_back(keygen_command());
+        list.push_back(nodes_command());
+        list.push_back(status_command());
+        std::ranges::sort(list, {}, &Command::name);
+        return list;
+    }();
     return all;
 }
 
