@@ -34,6 +34,7 @@ struct Context {
     std::string lock_path = "/var/lock/pvecm.lock";
     // The cluster's copy, while its files are mounted.
     std::string shared_config_path = "/etc/pve/corosync.conf";
+    std::string cfsd_socket{};  // empty: there is none
 };
 
 struct Command {

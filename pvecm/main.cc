@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "cfs/control/protocol.h"
 #include "pvecm/client_doors.h"
 #include "pvecm/host_config.h"
 #include "pvecm/program.h"
@@ -20,6 +21,7 @@ int main(int argc, char** argv) {
                            .cluster = doors,
                            .host = host,
                            .config = config};
+    context.cfsd_socket = cfs::control::kDefaultSocket;
     const int status = pvecm::run_program(context, words);
     std::cout.flush();
     return std::cout ? status : pvecm::kFailed;

@@ -48,7 +48,8 @@ const std::vector<Room>& rooms() {
         {"cfs/fuse", {"totem/core", "cfs/core"}},
         {"cfs/daemon",
          {"totem/core", "totem/config", "totem/host", "totem/process", "totem/client", "totem/ipc",
-          "cfs/core", "cfs/store", "cfs/fuse"}},
+          "cfs/core", "cfs/store", "cfs/fuse", "cfs/control"}},
+        {"cfs/control", {"totem/core"}},
         {"totem/net", {"totem/core"}},
         {"totem/ipc", {"totem/core", "totem/group", "totem/client"}},
         {"totemd",
@@ -57,7 +58,9 @@ const std::vector<Room>& rooms() {
           "votequorum/api"}},
         {"totemctl/engine", {"totem/core", "totem/host"}},
         {"totemctl", {"totem/core", "totem/net", "totemctl/engine"}},
-        {"pvecm", {"totem/core", "totem/config", "totem/host", "totem/net", "totemctl/engine"}},
+        {"pvecm",
+         {"cfs/control", "totem/core", "totem/config", "totem/host", "totem/net",
+          "totemctl/engine"}},
         // The simulator runs cores only; sealing is the one shell it borrows, for its sealed
         // profile.
         {"sim",

@@ -1,0 +1,6 @@
+# The requests that pvecm sends to cfsd, and the client that sends them.
+find_package(nlohmann_json REQUIRED)
+quorate_shell(cfs_control
+    client.cc protocol.cc
+    DEPENDS totem_core)
+target_link_libraries(cfs_control PRIVATE nlohmann_json::nlohmann_json)

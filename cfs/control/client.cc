@@ -1,0 +1,65 @@
+#include "cfs/control/client.h"
+
+#include <cerrno>
+#include <system_error>
+
+#include "cfs/control/socket.h"
+
+namespace cfs::control {
+
+namespace {
+
+using Kind = CallError::Kind;
+
+totem::Unexpected<CallError> call_failed(const std::string& path, std::chrono::seconds timeout) {
+    const int error = errno;
+    if (error == ENOENT || error == ECONNREFUSED) {
+        return {{Kind::kNoServer, "cfsd does not listen on " + path +
+                                      ": start or restart it (systemctl restart cfsd)"}};
+    }
+    if (error == EAGAIN) {
+        return {{Kind::kNoReply,
+                 "cfsd did not answer within " + std::to_string(timeout.count()) + " s"}};
+    }
+    return {{Kind::kNoReply, path + ": " + std::generic_category().message(error)}};
+}
+
+}  // namespace
+
+totem::Result<Reply, CallError> call(const std::string& socket_path, const Request& request,
+                                     std::chrono::seconds timeout) {
+    const auto address = Address::of(socket_path);
+    if (!address) {
+        return totem::Unexpected{
+            CallError{Kind::kNoServer, "'" + socket_path + "' cannot be the path of a socket"}};
+    }
+    const Socket socket(::socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0));
+    const timeval limit{timeout.count(), 0};
+    const std::string sent = encode(request);
+    if (socket.fd() < 0 ||
+        ::setsockopt(socket.fd(), SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit) != 0 ||
+        ::setsockopt(socket.fd(), SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit) != 0 ||
+        ::connect(socket.fd(), address->generic(), sizeof address->value) != 0 ||
+        ::send(socket.fd(), sent.data(), sent.size(), MSG_NOSIGNAL) < 0) {
+        return call_failed(socket_path, timeout);
+    }
+    std::string bytes(kReplyBytesMax + 1, '\0');
+    const ssize_t size = ::recv(socket.fd(), bytes.data(), bytes.size(), 0);
+    if (size < 0) {
+        return call_failed(socket_path, timeout);
+    }
+    if (size == 0) {
+        return totem::Unexpected{CallError{Kind::kNoReply, "cfsd closed the connection"}};
+    }
+    bytes.resize(static_cast<std::size_t>(size));
+    auto reply = decode_reply(bytes);
+    if (!reply) {
+        return totem::Unexpected{CallError{Kind::kNoReply, reply.error().text}};
+    }
+    if (!reply->error.empty()) {
+        return totem::Unexpected{CallError{Kind::kRefused, reply->error}};
+    }
+    return std::move(*reply);
+}
+
+}  // namespace cfs::control

@@ -1,0 +1,77 @@
+#include "cfs/control/protocol.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+namespace cfs::control {
+
+// NOLINTBEGIN: the library's macros
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(NodeName, id, name)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SavedSet, id, time, files, nodes)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(State, node, writable, reason, reason_text,
+                                                waiting_for, sides, disk, saved, names)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(File, path, type, size, mtime, digest)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Request, command, node, set, path, offset)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Reply, error, state, files, data, next)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Announcement, saved)
+// NOLINTEND
+
+namespace {
+
+std::string encode_json(const nlohmann::json& json) {
+    std::string bytes(1, static_cast<char>(kFormat));
+    nlohmann::json::to_msgpack(json, bytes);
+    return bytes;
+}
+
+template <typename Message>
+totem::Result<Message, Error> decode(std::string_view bytes, std::size_t bytes_max) {
+    if (bytes.empty() || bytes.size() > bytes_max) {
+        return totem::Unexpected{
+            Error{"a control message must have 1 to " + std::to_string(bytes_max) + " bytes"}};
+    }
+    if (const auto format = static_cast<std::uint8_t>(bytes.front()); format != kFormat) {
+        return totem::Unexpected{Error{"a control message has format " + std::to_string(format) +
+                                       " instead of " + std::to_string(kFormat) +
+                                       ": run the same version of pvecm and cfsd on all nodes"}};
+    }
+    try {
+        return nlohmann::json::from_msgpack(bytes.substr(1)).get<Message>();
+    } catch (const nlohmann::json::exception& error) {
+        return totem::Unexpected{Error{std::string("invalid control message: ") + error.what()}};
+    }
+}
+
+}  // namespace
+
+std::string encode(const Request& request) { return encode_json(request); }
+std::string encode(const Reply& reply) { return encode_json(reply); }
+std::string encode(const Announcement& announcement) { return encode_json(announcement); }
+
+totem::Result<Request, Error> decode_request(std::string_view bytes) {
+    return decode<Request>(bytes, kRequestBytesMax);
+}
+
+totem::Result<Reply, Error> decode_reply(std::string_view bytes) {
+    return decode<Reply>(bytes, kReplyBytesMax);
+}
+
+totem::Result<Announcement, Error> decode_announcement(std::string_view bytes) {
+    return decode<Announcement>(bytes, kRequestBytesMax);
+}
+
+std::string name_of(const State& state, std::uint32_t node) {
+    const auto found = std::ranges::find(state.names, node, &NodeName::id);
+    const bool named = found != state.names.end() && !found->name.empty();
+    return named ? found->name : "node " + std::to_string(node);
+}
+
+std::string names_of(const State& state, const Nodes& nodes) {
+    std::string text;
+    for (const std::uint32_t node : nodes) {
+        text += (text.empty() ? "" : ", ") + name_of(state, node);
+    }
+    return text;
+}
+
+}  // namespace cfs::control

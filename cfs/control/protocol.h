@@ -1,0 +1,111 @@
+// The messages between pvecm and cfsd, and between the cfsd processes that answer for each other.
+//
+// A connection to cfsd's control socket (SOCK_SEQPACKET, root only) carries one Request and one
+// Reply. A message is one byte with kFormat, then a MessagePack map with the field names below.
+// Unknown fields are ignored and missing ones have their defaults, so adding a field needs no new
+// format. Strings are bytes, and need not be UTF-8.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "totem/core/result.h"
+
+namespace cfs::control {
+
+inline constexpr std::uint8_t kFormat = 1;
+inline constexpr std::string_view kDefaultSocket = "/run/cfsd.sock";
+inline constexpr std::size_t kRequestBytesMax = std::size_t{16} * 1024;  // also of an Announcement
+inline constexpr std::size_t kReplyBytesMax = std::size_t{128} * 1024;
+// A list or a file is sent in pages of about this size.
+inline constexpr std::size_t kPageBytes = std::size_t{48} * 1024;
+
+using Nodes = std::vector<std::uint32_t>;  // ids, ascending
+
+struct NodeName {
+    std::uint32_t id = 0;
+    std::string name{};
+};
+
+// Divergent changes that were saved together. Nodes that saved the same files use the same id.
+struct SavedSet {
+    std::string id{};
+    std::uint64_t time = 0;   // seconds since 1970
+    std::uint64_t files = 0;  // 0: there is only a backup of the whole database
+    Nodes nodes{};            // that hold it
+    friend bool operator==(const SavedSet&, const SavedSet&) = default;
+};
+
+struct State {
+    std::uint32_t node = 0;  // 0 until the ring daemon has answered
+    bool writable = false;
+    std::string reason{};       // the `obstacle` of /etc/pve/.status: "none", "no-quorum", ...
+    std::string reason_text{};  // the same for people
+    Nodes waiting_for{};
+    std::vector<Nodes> sides{};     // in a conflict: the nodes of each history
+    std::string disk{};             // if the disk is the reason: which one
+    std::vector<SavedSet> saved{};  // on all reachable nodes, oldest first
+    std::vector<NodeName> names{};
+};
+
+inline constexpr std::string_view kRegular = "file";
+inline constexpr std::string_view kDirectory = "directory";
+inline constexpr std::string_view kRemoved = "removed";
+
+struct File {
+    std::string path{};  // from the root of the tree, such as "/nodes/pve1/config"
+    std::string type{};  // kRegular, kDirectory or, in a saved set, kRemoved
+    std::uint64_t size = 0;
+    std::uint64_t mtime = 0;  // seconds since 1970
+    std::string digest{};     // of a regular file's content
+};
+
+// The commands, with the fields of the Request that each uses and those of the Reply that it fills.
+inline constexpr std::string_view kState = "state";      // -> state
+inline constexpr std::string_view kKeep = "keep";        // node: choose its side of a conflict
+inline constexpr std::string_view kList = "list";        // node, set, offset -> files, next
+inline constexpr std::string_view kRead = "read";        // node, set, path, offset -> data, next
+inline constexpr std::string_view kDismiss = "dismiss";  // node, set
+
+struct Request {
+    std::string command{};
+    std::uint32_t node = 0;
+    std::string set{};  // SavedSet::id; kList takes an empty one for the node's current files
+    std::string path{};
+    std::uint64_t offset = 0;  // 0, then Reply::next
+};
+
+struct Reply {
+    std::string error{};  // empty: success
+    State state{};
+    std::vector<File> files{};
+    std::string data{};
+    std::uint64_t next = 0;  // 0: this was the last page
+};
+
+// What each cfsd tells the others about its saved changes.
+struct Announcement {
+    std::vector<SavedSet> saved{};
+};
+
+[[nodiscard]] std::string encode(const Request& request);
+[[nodiscard]] std::string encode(const Reply& reply);
+[[nodiscard]] std::string encode(const Announcement& announcement);
+
+// The error is a line for people.
+struct Error {
+    std::string text;
+};
+[[nodiscard]] totem::Result<Request, Error> decode_request(std::string_view bytes);
+[[nodiscard]] totem::Result<Reply, Error> decode_reply(std::string_view bytes);
+[[nodiscard]] totem::Result<Announcement, Error> decode_announcement(std::string_view bytes);
+
+// "pve1", or "node 1" if it has no name.
+[[nodiscard]] std::string name_of(const State& state, std::uint32_t node);
+// "pve1, pve2"
+[[nodiscard]] std::string names_of(const State& state, const Nodes& nodes);
+
+}  // namespace cfs::control
