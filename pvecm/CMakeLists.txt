@@ -6,9 +6,10 @@ quorate_shell(pvecm_commands
     config_text.cc host_config.cc key_file.cc local_lock.cc lowered_votes.cc network_options.cc new_cluster.cc
     new_file.cc parameters.cc program.cc usage.cc
     cfsd.cc
+    commands/remote.cc remote/channel.cc remote/message.cc remote/remote_host.cc remote/requests.cc system/child_process.cc
     DEPENDS cfs_control totem_config totem_core totem_seal totemctl_engine)
 find_package(nlohmann_json REQUIRED)
 target_link_libraries(pvecm_commands PRIVATE nlohmann_json::nlohmann_json)
 
-add_executable(pvecm main.cc client_doors.cc system_host.cc)
+add_executable(pvecm main.cc client_doors.cc system_host.cc system/system_daemons.cc)
 target_link_libraries(pvecm PRIVATE pvecm_commands totem_host quorate_options)

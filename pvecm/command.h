@@ -11,6 +11,7 @@
 
 #include "pvecm/cluster.h"
 #include "pvecm/config_place.h"
+#include "pvecm/daemons.h"
 #include "pvecm/host.h"
 #include "pvecm/parameters.h"
 
@@ -30,6 +31,7 @@ struct Context {
     Cluster& cluster;
     Host& host;
     ConfigPlace& config;
+    Daemons& daemons;
     std::string key_path = "/etc/corosync/authkey";
     std::string lock_path = "/var/lock/pvecm.lock";
     // The cluster's copy, while its files are mounted.

@@ -7,6 +7,7 @@
 #include "pvecm/client_doors.h"
 #include "pvecm/host_config.h"
 #include "pvecm/program.h"
+#include "pvecm/system/system_daemons.h"
 #include "pvecm/system_host.h"
 
 // NOLINTNEXTLINE(bugprone-exception-escape): only of lack of memory
@@ -15,12 +16,14 @@ int main(int argc, char** argv) {
     pvecm::ClientDoors doors;
     pvecm::SystemHost host;
     pvecm::HostConfig config{"/etc/corosync/corosync.conf"};
+    pvecm::SystemDaemons daemons;
     pvecm::Context context{.in = std::cin,
                            .out = std::cout,
                            .err = std::cerr,
                            .cluster = doors,
                            .host = host,
-                           .config = config};
+                           .config = config,
+                           .daemons = daemons};
     context.cfsd_socket = cfs::control::kDefaultSocket;
     const int status = pvecm::run_program(context, words);
     std::cout.flush();

@@ -10,6 +10,7 @@ namespace pvecm {
 [[nodiscard]] Command help_command();
 [[nodiscard]] Command keygen_command();
 [[nodiscard]] Command nodes_command();
+[[nodiscard]] Command remote_command();
 [[nodiscard]] Command status_command();
 
 }  // namespace pvecm

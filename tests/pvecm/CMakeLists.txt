@@ -1,4 +1,5 @@
 # What proves pvecm: command bodies on an invented cluster and machine.
 quorate_test(pvecm_test
     config_text_test.cc create_networks_test.cc create_test.cc parameters_test.cc program_test.cc quorum_test.cc
+    remote_test.cc
     DEPENDS pvecm_commands)

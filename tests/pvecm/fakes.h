@@ -8,6 +8,7 @@
 #include <iterator>
 #include <map>
 #include <optional>
+#include <set>
 #include <sstream>
 #include <string>
 #include <unistd.h>
@@ -125,6 +126,26 @@ class FakeHost final : public pvecm::Host {
     unsigned char next_ = 0;
 };
 
+class FakeDaemons final : public pvecm::Daemons {
+  public:
+    bool is_running(pvecm::Daemon daemon) override { return running.contains(daemon); }
+    std::optional<std::string> start(pvecm::Daemon daemon) override {
+        running.insert(daemon);
+        return std::nullopt;
+    }
+    std::optional<std::string> stop(pvecm::Daemon daemon) override {
+        running.erase(daemon);
+        return std::nullopt;
+    }
+    std::optional<std::string> set_enabled(pvecm::Daemon daemon, bool on) override {
+        enabled[daemon] = on;
+        return std::nullopt;
+    }
+
+    std::set<pvecm::Daemon> running;
+    std::map<pvecm::Daemon, bool> enabled;
+};
+
 // A directory of its own, gone with the test.
 class Directory {
   public:
@@ -180,6 +201,7 @@ class Program {
                                .cluster = cluster,
                                .host = host,
                                .config = config,
+                               .daemons = daemons,
                                .key_path = directory / "etc/authkey",
                                .lock_path = directory / "lock",
                                .shared_config_path = directory / "pve/corosync.conf"};
@@ -193,6 +215,7 @@ class Program {
 
     FakeCluster cluster;
     FakeHost host;
+    FakeDaemons daemons;
     Directory directory;
     pvecm::HostConfig config{directory / "etc/corosync.conf"};
     std::string out;

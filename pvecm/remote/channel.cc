@@ -1,0 +1,115 @@
+#include "pvecm/remote/channel.h"
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <poll.h>
+#include <string_view>
+#include <sys/socket.h>
+#include <unistd.h>
+
+namespace pvecm {
+
+namespace {
+
+constexpr std::string_view kFrameTag = "pvecm-remote ";
+constexpr std::size_t kSkippedBytesMax = std::size_t{64} << 10U;
+constexpr const char* kMalformedFrame = "the other side does not speak pvecm's protocol";
+constexpr const char* kConnectionClosed = "the connection was closed";
+
+}  // namespace
+
+std::optional<std::string> Channel::send(const Message& message) {
+    const std::string body = message.encode();
+    if (body.size() > kFrameBytesMax) {
+        return "the message is larger than " + std::to_string(kFrameBytesMax) + " bytes";
+    }
+    const std::string frame = std::string{kFrameTag} + std::to_string(kRemoteVersion) + ' ' +
+                              std::to_string(body.size()) + '\n' + body;
+    for (std::string_view rest = frame; !rest.empty();) {
+        ssize_t sent = ::send(out_.get(), rest.data(), rest.size(), MSG_NOSIGNAL);
+        if (sent < 0 && errno == ENOTSOCK) {
+            sent = ::write(out_.get(), rest.data(), rest.size());
+        }
+        if (sent < 0 && errno != EINTR) {
+            return kConnectionClosed;
+        }
+        rest.remove_prefix(sent < 0 ? 0 : static_cast<std::size_t>(sent));
+    }
+    return std::nullopt;
+}
+
+totem::Result<std::optional<Message>, std::string> Channel::take_frame() {
+    const std::size_t start = buffer_.find(kFrameTag);
+    const std::size_t end = buffer_.find('\n', start);
+    if (end == std::string::npos) {
+        if (buffer_.size() + skipped_ > kSkippedBytesMax) {
+            return totem::Unexpected<std::string>{kMalformedFrame};
+        }
+        return std::optional<Message>{};
+    }
+    const std::size_t first = start + kFrameTag.size();
+    const std::string_view head = std::string_view{buffer_}.substr(first, end - first);
+    const std::size_t blank = head.find(' ');
+    const auto version = parse_decimal(head.substr(0, blank));
+    if (version && *version != kRemoteVersion) {
+        return totem::Unexpected{"incompatible versions of pvecm: the other machine uses format " +
+                                 std::to_string(*version) + " and this one " +
+                                 std::to_string(kRemoteVersion) +
+                                 ". Install the same release on both"};
+    }
+    const auto length = parse_decimal(head.substr(blank + 1));
+    if (!version || blank == std::string_view::npos || !length || *length > kFrameBytesMax) {
+        return totem::Unexpected<std::string>{kMalformedFrame};
+    }
+    if (buffer_.size() - end - 1 < *length) {
+        return std::optional<Message>{};
+    }
+    auto message = Message::decode(std::string_view{buffer_}.substr(end + 1, *length));
+    if (!message) {
+        return totem::Unexpected<std::string>{kMalformedFrame};
+    }
+    skipped_ += start;
+    buffer_.erase(0, end + 1 + *length);
+    return message;
+}
+
+totem::Result<Message, std::string> Channel::receive(std::chrono::milliseconds timeout) {
+    using std::chrono::milliseconds;
+    const auto deadline = std::chrono::steady_clock::now() + timeout;
+    for (;;) {
+        auto frame = take_frame();
+        if (!frame) {
+            return totem::Unexpected{frame.error()};
+        }
+        if (*frame) {
+            return std::move(**frame);
+        }
+        const auto left =
+            std::chrono::ceil<milliseconds>(deadline - std::chrono::steady_clock::now());
+        pollfd readable{in_.get(), POLLIN, 0};
+        const auto wait = std::clamp(left, milliseconds{0}, milliseconds{60'000});
+        const int ready = ::poll(&readable, 1, static_cast<int>(wait.count()));
+        if (ready <= 0 && left.count() <= 0) {
+            return totem::Unexpected{"no reply within " + std::to_string(timeout.count() / 1000) +
+                                     " s"};
+        }
+        if (ready <= 0) {
+            continue;
+        }
+        std::array<char, 16384> chunk{};
+        const ssize_t got = ::read(in_.get(), chunk.data(), chunk.size());
+        if (got == 0 || (got < 0 && errno != EINTR && errno != EAGAIN)) {
+            ended_ = true;
+            return totem::Unexpected<std::string>{kConnectionClosed};
+        }
+        buffer_.append(chunk.data(), got < 0 ? 0 : static_cast<std::size_t>(got));
+    }
+}
+
+void Channel::close() {
+    in_ = {};
+    out_ = {};
+}
+
+}  // namespace pvecm

@@ -1,0 +1,103 @@
+#include "pvecm/remote/remote_host.h"
+
+#include <algorithm>
+#include <array>
+#include <cctype>
+#include <fcntl.h>
+#include <filesystem>
+#include <sys/socket.h>
+#include <system_error>
+#include <utility>
+
+namespace pvecm {
+
+namespace {
+
+// Long enough to compare a fingerprint and find a password.
+constexpr std::chrono::minutes kLoginTimeout{10};
+
+// ssh may hand the name to a shell, for a ProxyCommand.
+bool is_safe_host(const std::string& host) {
+    return !host.empty() && host.front() != '-' && std::ranges::all_of(host, [](unsigned char c) {
+        return std::isalnum(c) != 0 || c == '.' || c == '-' || c == '_' || c == ':' || c == '%';
+    });
+}
+
+std::string login_failure(const std::string& host, std::optional<int> status) {
+    constexpr int kCommandNotFound = 127;
+    if (status == kCommandNotFound) {
+        return "pvecm is not installed on '" + host + "'";
+    }
+    return "cannot run pvecm on '" + host + "'. Check that 'ssh root@" + host +
+           " pvecm help remote' works";
+}
+
+}  // namespace
+
+RemoteHost::RemoteHost(std::string name, ChildProcess child, Channel channel)
+    : name_(std::move(name)), child_(std::move(child)), channel_(std::move(channel)) {}
+
+RemoteHost::~RemoteHost() {
+    channel_.close();
+    static_cast<void>(child_.wait(std::chrono::seconds{1}));
+}
+
+totem::Result<RemoteHost, std::string> RemoteHost::connect(const std::string& host) {
+    if (!is_safe_host(host)) {
+        return totem::Unexpected{"'" + host + "' is neither an IP address nor a host name"};
+    }
+    return open(host, {"ssh", "-T", "-o", "ConnectTimeout=10", "-o", "ServerAliveInterval=5", "-l",
+                       "root", "--", host, "pvecm", "remote"});
+}
+
+totem::Result<RemoteHost, std::string> RemoteHost::local(const std::string& name) {
+    std::error_code ignored;
+    return open(name, {std::filesystem::read_symlink("/proc/self/exe", ignored), "remote"});
+}
+
+totem::Result<RemoteHost, std::string> RemoteHost::open(const std::string& name,
+                                                        std::vector<std::string> command) {
+    using totem::net::FileDescriptor;
+    std::array<int, 2> ends{};
+    if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends.data()) != 0) {
+        return totem::Unexpected{"cannot make a socket - " +
+                                 std::generic_category().message(errno)};
+    }
+    Channel channel(FileDescriptor{ends[0]}, FileDescriptor{::fcntl(ends[0], F_DUPFD_CLOEXEC, 0)});
+    FileDescriptor theirs(ends[1]);
+    auto child = ChildProcess::start(std::move(command), {.in = ends[1], .out = ends[1]});
+    theirs = {};
+    if (!child) {
+        return totem::Unexpected{child.error()};
+    }
+    if (const auto greeting = channel.receive(kLoginTimeout); !greeting) {
+        return totem::Unexpected{channel.ended()
+                                     ? login_failure(name, child->wait(std::chrono::seconds{2}))
+                                     : name + ": " + greeting.error()};
+    }
+    return RemoteHost{name, std::move(*child), std::move(channel)};
+}
+
+Reply RemoteHost::call(std::string_view request, Message arguments,
+                       std::chrono::milliseconds timeout) {
+    if (auto error = send(request, std::move(arguments))) {
+        return totem::Unexpected{std::move(*error)};
+    }
+    return receive(timeout);
+}
+
+std::optional<std::string> RemoteHost::send(std::string_view request, Message arguments) {
+    arguments.set("request", std::string{request});
+    const auto error = channel_.send(arguments);
+    return error ? std::optional{name_ + ": " + *error} : std::nullopt;
+}
+
+Reply RemoteHost::receive(std::chrono::milliseconds timeout) {
+    Reply reply = channel_.receive(timeout);
+    if (!reply || reply->has("error")) {
+        return totem::Unexpected{name_ + ": " + (reply ? reply->text("error") : reply.error())};
+    }
+    return reply;
+}
+
+}  // namespace pvecm

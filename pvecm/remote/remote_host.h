@@ -1,0 +1,57 @@
+// RemoteHost: a session with `pvecm remote` on another machine, over this machine's ssh.
+//
+// ssh asks for the password and checks the host key as it always does, once per session. The remote
+// command line is fixed; all data travels as messages on its standard input and output. The
+// requests are listed in requests.cc. Every error names the host.
+#pragma once
+
+#include <chrono>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "pvecm/remote/channel.h"
+#include "pvecm/remote/message.h"
+#include "pvecm/system/child_process.h"
+#include "totem/core/result.h"
+
+namespace pvecm {
+
+using Reply = totem::Result<Message, std::string>;
+
+class RemoteHost {
+  public:
+    static constexpr std::chrono::seconds kReplyTimeout{60};
+
+    // Logs in as root. `host` is an IP address, a host name or an alias of ssh's configuration.
+    [[nodiscard]] static totem::Result<RemoteHost, std::string> connect(const std::string& host);
+    // The same session with this machine, without ssh. `name` is for error messages.
+    [[nodiscard]] static totem::Result<RemoteHost, std::string> local(const std::string& name);
+
+    RemoteHost(RemoteHost&&) noexcept = default;
+    RemoteHost& operator=(RemoteHost&&) = delete;
+    RemoteHost(const RemoteHost&) = delete;
+    RemoteHost& operator=(const RemoteHost&) = delete;
+    ~RemoteHost();
+
+    // send(), then receive().
+    [[nodiscard]] Reply call(std::string_view request, Message arguments = {},
+                             std::chrono::milliseconds timeout = kReplyTimeout);
+    // To keep several hosts busy at once, send to each and then receive from each.
+    [[nodiscard]] std::optional<std::string> send(std::string_view request, Message arguments = {});
+    [[nodiscard]] Reply receive(std::chrono::milliseconds timeout = kReplyTimeout);
+
+    [[nodiscard]] const std::string& name() const { return name_; }
+
+  private:
+    RemoteHost(std::string name, ChildProcess child, Channel channel);
+    static totem::Result<RemoteHost, std::string> open(const std::string& name,
+                                                       std::vector<std::string> command);
+
+    std::string name_;
+    ChildProcess child_;
+    Channel channel_;
+};
+
+}  // namespace pvecm

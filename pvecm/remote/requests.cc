@@ -1,0 +1,46 @@
+#include "pvecm/remote/requests.h"
+
+#include <map>
+#include <ostream>
+#include <string>
+
+namespace pvecm {
+
+namespace {
+
+Reply answer_host_name(Context& context, const Message& /*request*/, Channel& /*caller*/) {
+    return Message{{"name", context.host.host_name()}};
+}
+
+Reply dispatch_request(Context& context, const Message& request, Channel& caller) {
+    static const std::map<std::string, RequestHandler> handlers{
+        {"host-name", answer_host_name},
+    };
+    const auto found = handlers.find(request.text("request"));
+    if (found == handlers.end()) {
+        return totem::Unexpected{"its pvecm does not know the request '" + request.text("request") +
+                                 "'. Install the same release on both machines"};
+    }
+    return found->second(context, request, caller);
+}
+
+}  // namespace
+
+int serve_requests(Context& context, Channel& caller) {
+    constexpr std::chrono::hours kIdleTimeout{1};
+    for (Message next; !caller.send(next);) {
+        const auto request = caller.receive(kIdleTimeout);
+        if (caller.ended()) {
+            return kDone;
+        }
+        if (!request) {
+            context.err << request.error() << '\n';
+            break;
+        }
+        const Reply reply = dispatch_request(context, *request, caller);
+        next = reply ? *reply : Message{{"error", reply.error()}};
+    }
+    return kFailed;
+}
+
+}  // namespace pvecm

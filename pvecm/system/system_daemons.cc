@@ -1,0 +1,210 @@
+#include "pvecm/system/system_daemons.h"
+
+#include <array>
+#include <csignal>
+#include <cstddef>
+#include <fcntl.h>
+#include <filesystem>
+#include <fstream>
+#include <string_view>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <system_error>
+#include <unistd.h>
+
+#include "pvecm/system/child_process.h"
+#include "pvecm/system/wait_until.h"
+#include "totem/net/file_descriptor.h"
+
+namespace pvecm {
+
+namespace {
+
+using totem::net::FileDescriptor;
+
+constexpr std::chrono::seconds kDaemonTimeout{60};
+
+struct DaemonNames {
+    std::string program;  // also the name of its unit
+    std::string other_unit;
+    std::string pid_file;  // locked while it runs
+};
+
+DaemonNames names_of(Daemon daemon) {
+    if (daemon == Daemon::kRing) {
+        return {"totemd", "corosync", "/run/corosync.pid"};
+    }
+    if (daemon == Daemon::kFiles) {
+        return {"cfsd", "cfsd", "/run/cfsd.pid"};
+    }
+    return {"corosync-qdevice", "corosync-qdevice", "/run/corosync-qdevice/corosync-qdevice.pid"};
+}
+
+bool systemd_runs() { return ::access("/run/systemd/system", F_OK) == 0; }
+
+// systemctl refuses to enable an alias, so this asks for the unit's own name.
+std::string unit_of(const DaemonNames& names) {
+    const auto property = [&](const char* name) {
+        const auto value =
+            run_to_end({"systemctl", "show", "--value", "-p", name, names.program + ".service"},
+                       kDaemonTimeout);
+        return value ? value->substr(0, value->find('\n')) : std::string{};
+    };
+    return property("LoadState") == "loaded" ? property("Id") : names.other_unit + ".service";
+}
+
+std::optional<std::string> systemctl(const char* verb, const DaemonNames& names) {
+    const auto done = run_to_end({"systemctl", verb, unit_of(names)}, 2 * kDaemonTimeout);
+    return done ? std::nullopt : std::optional{done.error()};
+}
+
+// The process that holds the lock; the file's text could be stale. 0 in another pid namespace.
+std::optional<pid_t> pid_of(const DaemonNames& names) {
+    const FileDescriptor file(::open(names.pid_file.c_str(), O_RDONLY | O_CLOEXEC));
+    struct flock lock {};
+    lock.l_type = F_WRLCK;
+    if (!file.valid() || ::fcntl(file.get(), F_GETLK, &lock) != 0 || lock.l_type == F_UNLCK) {
+        return std::nullopt;
+    }
+    return lock.l_pid;
+}
+
+// A daemon removes its pid file shortly before it ends.
+bool has_ended(pid_t pid) {
+    std::string line;
+    std::getline(std::ifstream{"/proc/" + std::to_string(pid) + "/stat"}, line);
+    const std::size_t name_end = line.rfind(") ");
+    return name_end == std::string::npos || line.substr(name_end + 2, 1) == "Z";
+}
+
+// Prefers the program that was built or installed together with this pvecm.
+std::string path_of(const std::string& program) {
+    std::error_code ignored;
+    const auto here = std::filesystem::read_symlink("/proc/self/exe", ignored).parent_path();
+    for (const auto& path : {here / program, here.parent_path() / "sbin" / program}) {
+        if (::access(path.c_str(), X_OK) == 0) {
+            return path;
+        }
+    }
+    return program;
+}
+
+// Receives what a daemon would tell systemd (sd_notify).
+class ReadinessSocket {
+  public:
+    ReadinessSocket() {
+        sockaddr_un address{};
+        address.sun_family = AF_UNIX;
+        // NOLINTNEXTLINE(cppcoreguidelines-pro-type-reinterpret-cast): the socket API
+        auto* generic = reinterpret_cast<sockaddr*>(&address);
+        socklen_t size = sizeof address;
+        // Without a name, the kernel picks an abstract one.
+        if (::bind(socket_.get(), generic, sizeof address.sun_family) == 0 &&
+            ::getsockname(socket_.get(), generic, &size) == 0) {
+            name_.append(&address.sun_path[1], size - offsetof(sockaddr_un, sun_path) - 1);
+        }
+    }
+
+    [[nodiscard]] std::string environment() const { return "NOTIFY_SOCKET=" + name_; }
+
+    [[nodiscard]] bool ready() {
+        std::array<char, 1024> text{};
+        for (ssize_t got = 0; (got = ::recv(socket_.get(), text.data(), text.size(), 0)) > 0;) {
+            const std::string_view message{text.data(), static_cast<std::size_t>(got)};
+            ready_ = ready_ || message.find("READY=1") != std::string_view::npos;
+        }
+        return ready_;
+    }
+
+  private:
+    FileDescriptor socket_{::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0)};
+    std::string name_ = "@";
+    bool ready_ = false;
+};
+
+std::string lines_from(const std::string& path, off_t offset) {
+    std::ifstream file(path);
+    file.seekg(offset);
+    std::string text;
+    for (std::string line; std::getline(file, line);) {
+        text += '\n' + line;
+    }
+    return text;
+}
+
+std::optional<std::string> start_directly(const DaemonNames& names) {
+    const std::filesystem::path log_path = "/var/log/corosync/" + names.program + ".log";
+    // systemd would make these.
+    std::error_code ignored;
+    std::filesystem::create_directories(log_path.parent_path(), ignored);
+    std::filesystem::create_directories("/var/lib/corosync", ignored);
+    std::filesystem::create_directories(std::filesystem::path{names.pid_file}.parent_path(),
+                                        ignored);
+    const FileDescriptor log(
+        ::open(log_path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0640));
+    if (!log.valid()) {
+        return "cannot open '" + log_path.string() + "' - " +
+               std::generic_category().message(errno);
+    }
+    const off_t log_start = ::lseek(log.get(), 0, SEEK_END);
+    const FileDescriptor nothing(::open("/dev/null", O_RDONLY | O_CLOEXEC));
+    ReadinessSocket socket;
+    auto child = ChildProcess::start({path_of(names.program), "-f"},
+                                     {.in = nothing.get(),
+                                      .out = log.get(),
+                                      .err = log.get(),
+                                      .new_session = true,
+                                      .environment = {socket.environment()}});
+    if (!child) {
+        return child.error();
+    }
+    const auto settled = [&] { return socket.ready() || child->wait({}).has_value(); };
+    if (!wait_until(settled, kDaemonTimeout) || !socket.ready()) {
+        return "starting " + names.program + " failed" + lines_from(log_path, log_start);
+    }
+    child->detach();
+    return std::nullopt;
+}
+
+}  // namespace
+
+bool SystemDaemons::is_running(Daemon daemon) { return pid_of(names_of(daemon)).has_value(); }
+
+std::optional<std::string> SystemDaemons::start(Daemon daemon) {
+    if (is_running(daemon)) {
+        return std::nullopt;
+    }
+    const DaemonNames names = names_of(daemon);
+    if (!systemd_runs()) {
+        return start_directly(names);
+    }
+    // Clears the unit's start rate limit, which repeated joins can reach. It fails if the unit is
+    // not loaded, and then there is nothing to clear.
+    static_cast<void>(systemctl("reset-failed", names));
+    return systemctl("start", names);
+}
+
+std::optional<std::string> SystemDaemons::stop(Daemon daemon) {
+    const DaemonNames names = names_of(daemon);
+    auto error = systemd_runs() ? systemctl("stop", names) : std::nullopt;
+    // It may have been started by hand, as `pmxcfs -l` is.
+    const auto pid = pid_of(names);
+    if (!pid) {
+        return std::nullopt;
+    }
+    if (error) {
+        return error;
+    }
+    if (*pid <= 0 || ::kill(*pid, SIGTERM) != 0 ||
+        !wait_until([&] { return has_ended(*pid); }, kDaemonTimeout)) {
+        return "cannot stop " + names.program + " (process " + std::to_string(*pid) + ')';
+    }
+    return std::nullopt;
+}
+
+std::optional<std::string> SystemDaemons::set_enabled(Daemon daemon, bool enabled) {
+    return systemd_runs() ? systemctl(enabled ? "enable" : "disable", names_of(daemon))
+                          : std::nullopt;
+}
+
+}  // namespace pvecm

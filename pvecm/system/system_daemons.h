@@ -1,0 +1,18 @@
+// SystemDaemons: the real daemons, run by systemd, or directly on a machine without it.
+//
+// A daemon that is started directly logs to /var/log/corosync/PROGRAM.log.
+#pragma once
+
+#include "pvecm/daemons.h"
+
+namespace pvecm {
+
+class SystemDaemons final : public Daemons {
+  public:
+    [[nodiscard]] bool is_running(Daemon daemon) override;
+    [[nodiscard]] std::optional<std::string> start(Daemon daemon) override;
+    [[nodiscard]] std::optional<std::string> stop(Daemon daemon) override;
+    [[nodiscard]] std::optional<std::string> set_enabled(Daemon daemon, bool enabled) override;
+};
+
+}  // namespace pvecm
