@@ -40,10 +40,13 @@ struct Context {
 };
 
 struct Command {
-    std::string_view name;
+    std::string_view name;  // one word, or two for a subcommand: "config check"
     std::string_view description;
     Parameters parameters;
     int (*run)(Context&, const Values&) = nullptr;
+    // For other programs, such as pvecm on another node: not in the help, and never abbreviated.
+    bool hidden = false;
+    bool needs_root = true;
 };
 
 // In alphabetical order.

@@ -200,6 +200,19 @@ void check_into(const Parameter& parameter, const Values& values, std::string& w
     }
 }
 
+// Adds `words`, the values of a repeated argument, to Values::rest().
+void repeat_into(const Parameter& parameter, std::span<const std::string> words, Values& values,
+                 std::string& wrong) {
+    for (const std::string& word : words) {
+        // The first value is checked with the other arguments.
+        const auto text = values.rest().empty() ? std::string{} : check(parameter, word);
+        if (!text.empty()) {
+            wrong += std::string{parameter.name} + ": " + text + '\n';
+        }
+        values.add_rest(word);
+    }
+}
+
 }  // namespace
 
 const std::string* Values::find(std::string_view name) const {
@@ -270,17 +283,21 @@ totem::Result<Values, ParameterError> read_words(const Parameters& parameters,
     if (split.arguments.size() < needed) {
         return totem::Unexpected{ParameterError{"400 not enough arguments\n"}};
     }
-    if (split.arguments.size() > needed && parameters.rest.empty()) {
+    if (split.arguments.size() > needed && parameters.rest.empty() && !parameters.last_repeats) {
         return totem::Unexpected{ParameterError{"400 too many arguments\n"}};
     }
     for (std::size_t i = 0; i < split.arguments.size(); ++i) {
         if (i < needed) {
             split.values.set(parameters.arguments[i].name, split.arguments[i]);
-        } else {
+        } else if (!parameters.last_repeats) {
             split.values.add_rest(split.arguments[i]);
         }
     }
     std::string wrong;
+    if (parameters.last_repeats) {
+        repeat_into(parameters.arguments.back(), std::span{split.arguments}.subspan(needed - 1),
+                    split.values, wrong);
+    }
     for (const auto* list : {&parameters.arguments, &parameters.options}) {
         for (const Parameter& parameter : *list) {
             check_into(parameter, split.values, wrong);

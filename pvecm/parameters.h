@@ -42,6 +42,8 @@ struct Parameters {
     std::vector<Parameter> arguments = {};  // each must be given
     std::vector<Parameter> options = {};
     std::string_view rest = {};  // name of further arguments, any number; empty = there are none
+    // The last of `arguments` may be given several times. Values::rest() has all, each checked.
+    bool last_repeats = false;
 };
 
 class Values {

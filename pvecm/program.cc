@@ -1,9 +1,9 @@
 #include "pvecm/program.h"
 
 #include <algorithm>
+#include <array>
 #include <iterator>
 #include <ostream>
-#include <vector>
 
 #include "pvecm/usage.h"
 
@@ -11,53 +11,111 @@ namespace pvecm {
 
 namespace {
 
+using Names = std::vector<std::string_view>;
+
+// Scripts abbreviate the commands of the first release, so these win over later ones: `pvecm c` is
+// create, although config and conflict exist.
+constexpr auto kFirstCommands =
+    std::to_array<std::string_view>({"create", "expected", "help", "keygen", "nodes", "status"});
+
 int complain(Context& context, const std::string& error) {
     context.err << "ERROR: " << error << '\n' << usage_of_all();
     return kFailed;
 }
 
-// The only command for anybody.
-bool needs_root(const Command& command) { return command.name != "help"; }
+std::string_view first_word(const Command& command) {
+    return command.name.substr(0, command.name.find(' '));
+}
+
+std::string_view second_word(const Command& command) {
+    return command.name.substr(std::min(first_word(command).size() + 1, command.name.size()));
+}
+
+// The names that `word` may stand for, where `part` takes a word from the name of a command.
+Names matching(const std::vector<const Command*>& among, std::string_view (*part)(const Command&),
+               std::string_view word) {
+    Names names;
+    for (const Command* command : among) {
+        const auto name = part(*command);
+        if ((!command->hidden || name == word) && std::ranges::count(names, name) == 0) {
+            names.push_back(name);
+        }
+    }
+    return candidates(word, names);
+}
+
+std::string not_found(const std::string& typed, const Names& names) {
+    std::string list;
+    for (const auto name : names) {
+        list += (list.empty() ? "" : ", ") + std::string{name};
+    }
+    return names.empty() ? "unknown command 'pvecm " + typed + '\''
+                         : "ambiguous command 'pvecm " + typed + "': " + list;
+}
+
+// `words` name the group of `found`, but none of its subcommands.
+int complain_of_group(Context& context, const FoundCommands& found,
+                      std::span<const std::string> words) {
+    const std::string group{first_word(*found.commands.front())};
+    if (words.size() < 2 || words[1].starts_with('-')) {
+        return complain(context, "incomplete command 'pvecm " + group + '\'');
+    }
+    return complain(context, not_found(group + ' ' + words[1],
+                                       matching(found.commands, second_word, words[1])));
+}
 
 }  // namespace
 
-const Command* find_command(Context& context, const std::string& word) {
-    std::vector<std::string_view> names;
-    std::transform(commands().begin(), commands().end(), std::back_inserter(names),
-                   [](const Command& command) { return command.name; });
-    const auto found = candidates(word, names);
-    if (found.size() != 1) {
-        std::string list;
-        for (const auto name : found) {
-            list += (list.empty() ? "" : ", ") + std::string{name};
-        }
-        complain(context, found.empty() ? "unknown command 'pvecm " + word + '\''
-                                        : "ambiguous command 'pvecm " + word + "': " + list);
-        return nullptr;
+FoundCommands find_commands(Context& context, std::span<const std::string> words) {
+    std::vector<const Command*> found;
+    std::ranges::transform(commands(), std::back_inserter(found),
+                           [](const Command& command) { return &command; });
+    Names names = matching(found, first_word, words.front());
+    if (const Names first = candidates(words.front(), kFirstCommands);
+        names.size() > 1 && first.size() == 1) {
+        names = first;
     }
-    return &*std::find_if(commands().begin(), commands().end(),
-                          [&](const Command& command) { return command.name == found.front(); });
+    if (names.size() != 1) {
+        complain(context, not_found(words.front(), names));
+        return {};
+    }
+    std::erase_if(found, [&](const Command* one) { return first_word(*one) != names.front(); });
+    if (words.size() < 2 || second_word(*found.front()).empty()) {
+        return {found, 1};
+    }
+    names = matching(found, second_word, words[1]);
+    if (names.size() != 1) {
+        return {found, 1};
+    }
+    std::erase_if(found, [&](const Command* one) { return second_word(*one) != names.front(); });
+    return {found, 2};
 }
 
 int run_program(Context& context, std::span<const std::string> words) {
     if (words.empty()) {
         return complain(context, "no command specified");
     }
+    const std::array<std::string, 1> help{"help"};
     const bool asks = words.front() == "-h" || words.front() == "--help";
-    const Command* command = find_command(context, asks ? "help" : words.front());
-    if (command == nullptr) {
+    const FoundCommands found =
+        find_commands(context, asks ? std::span<const std::string>{help} : words);
+    if (found.commands.empty()) {
         return kFailed;
     }
-    if (needs_root(*command) && !context.host.is_root()) {
+    const Command& command = *found.commands.front();
+    if (found.words == 1 && !second_word(command).empty()) {
+        return complain_of_group(context, found, words);
+    }
+    if (command.needs_root && !context.host.is_root()) {
         context.err << "please run as root\n";
         return kFailed;
     }
-    const auto values = read_words(command->parameters, words.subspan(1));
+    const auto values = read_words(command.parameters, words.subspan(found.words));
     if (!values) {
-        context.err << values.error().text << '\n' << short_usage(*command) << "\n\n";
+        context.err << values.error().text << '\n' << short_usage(command) << "\n\n";
         return kFailed;
     }
-    return command->run(context, *values);
+    return command.run(context, *values);
 }
 
 }  // namespace pvecm

@@ -3,8 +3,10 @@
 // Source: pvecm.md 1.
 #pragma once
 
+#include <cstddef>
 #include <span>
 #include <string>
+#include <vector>
 
 #include "pvecm/command.h"
 
@@ -13,8 +15,15 @@ namespace pvecm {
 // `words` without the name of the program. Gives the exit status.
 [[nodiscard]] int run_program(Context& context, std::span<const std::string> words);
 
-// The command whose name, or the beginning of it, `word` is. Empty, and a complaint on
-// `context.err` with the usage of all behind it, when it is none or several.
-[[nodiscard]] const Command* find_command(Context& context, const std::string& word);
+// What the first words of a command line name, in full or abbreviated.
+struct FoundCommands {
+    // One command; or all subcommands of a group, if the next word names none of them.
+    std::vector<const Command*> commands;
+    std::size_t words = 0;  // how many words that took
+};
+
+// `words` is not empty. If its first word is unknown or ambiguous, the result has no command, and
+// `context.err` has the error and the usage.
+[[nodiscard]] FoundCommands find_commands(Context& context, std::span<const std::string> words);
 
 }  // namespace pvecm

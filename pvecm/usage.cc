@@ -33,6 +33,9 @@ std::string short_usage(const Command& command) {
     for (const Parameter& argument : command.parameters.arguments) {
         text += " <" + std::string{argument.name} + '>';
     }
+    if (command.parameters.last_repeats) {
+        text += "...";
+    }
     if (!command.parameters.rest.empty()) {
         text += " [<" + std::string{command.parameters.rest} + ">]";
     }
@@ -54,7 +57,7 @@ std::string long_usage(const Command& command) {
 std::string usage_of_all() {
     std::string text = "USAGE: pvecm <COMMAND> [ARGS] [OPTIONS]\n\n";
     for (const Command& command : commands()) {
-        text += "       " + short_usage(command) + '\n';
+        text += command.hidden ? "" : "       " + short_usage(command) + '\n';
     }
     return text;
 }

@@ -11,21 +11,32 @@ namespace pvecm {
 
 namespace {
 
+// Hidden commands are shown only if they are asked for by name.
+void show(Context& context, const FoundCommands& found, bool verbose) {
+    for (const Command* command : found.commands) {
+        if (!command->hidden || found.commands.size() == 1) {
+            context.out << (verbose ? long_usage(*command)
+                                    : "USAGE: " + short_usage(*command) + '\n');
+        }
+    }
+}
+
 int run_help(Context& context, const Values& values) {
     const bool verbose = values.flag("verbose");
-    for (const std::string& word : values.rest()) {
-        const Command* command = find_command(context, word);
-        if (command == nullptr) {
+    for (std::span<const std::string> words = values.rest(); !words.empty();) {
+        const FoundCommands found = find_commands(context, words);
+        if (found.commands.empty()) {
             return kFailed;
         }
-        context.out << (verbose ? long_usage(*command) : "USAGE: " + short_usage(*command) + '\n');
+        show(context, found, verbose);
+        words = words.subspan(found.words);
     }
     if (!values.rest().empty()) {
         return kDone;
     }
     context.out << usage_of_all();
     for (const Command& command : commands()) {
-        context.out << (verbose ? '\n' + long_usage(command) : std::string{});
+        context.out << (verbose && !command.hidden ? '\n' + long_usage(command) : std::string{});
     }
     return kDone;
 }
@@ -33,12 +44,13 @@ int run_help(Context& context, const Values& values) {
 }  // namespace
 
 Command help_command() {
-    return {"help",
-            "Show how commands are called.",
-            {.arguments = {},
-             .options = {{"verbose", Format::kFlag, "Describe every parameter."}},
-             .rest = "command"},
-            run_help};
+    return {.name = "help",
+            .description = "Show how commands are called.",
+            .parameters = {.arguments = {},
+                           .options = {{"verbose", Format::kFlag, "Describe every parameter."}},
+                           .rest = "command"},
+            .run = run_help,
+            .needs_root = false};
 }
 
 }  // namespace pvecm

@@ -1,28 +1,65 @@
 // pvecm as a whole: which command is meant, who may run it, help, what it ends with.
 #include <gtest/gtest.h>
 
+#include "pvecm/usage.h"
 #include "tests/pvecm/fakes.h"
 
 namespace {
 
 using pvecm_test::Program;
 
-constexpr const char* kUsage =
-    "USAGE: pvecm <COMMAND> [ARGS] [OPTIONS]\n"
-    "\n"
-    "       pvecm create <clustername> [OPTIONS]\n"
-    "       pvecm expected <expected> [OPTIONS]\n"
-    "       pvecm help [<command>] [OPTIONS]\n"
-    "       pvecm keygen <filename>\n"
-    "       pvecm nodes\n"
-    "       pvecm status\n";
+TEST(PvecmProgram, UsageListsEveryCommandThatIsNotHidden) {
+    const std::string usage = pvecm::usage_of_all();
+    EXPECT_TRUE(usage.starts_with("USAGE: pvecm <COMMAND> [ARGS] [OPTIONS]\n\n       pvecm "));
+    EXPECT_NE(usage.find("\n       pvecm create <clustername> [OPTIONS]\n"), std::string::npos);
+    for (const pvecm::Command& command : pvecm::commands()) {
+        const bool listed = usage.find(' ' + short_usage(command) + '\n') != std::string::npos;
+        EXPECT_NE(listed, command.hidden) << command.name;
+    }
+}
+
+TEST(PvecmProgram, AbbreviationsOfTheFirstReleaseKeepWorking) {
+    const std::map<std::string, std::vector<std::string>> options{
+        {"create",
+         {"bindnet0", "bindnet1", "link0", "link1", "n", "ring0", "ring1", "rr", "t", "v"}},
+        {"expected", {"y"}},
+        {"help", {"v"}},
+        {"keygen", {}},
+        {"nodes", {}},
+        {"status", {}}};
+    Program program;
+    for (const auto& [name, abbreviations] : options) {
+        for (std::size_t size = 1; size <= name.size(); ++size) {
+            EXPECT_EQ(program.run({"help", name.substr(0, size)}), 0) << program.err;
+            EXPECT_TRUE(program.out.starts_with("USAGE: pvecm " + name)) << program.out;
+        }
+        for (const std::string& option : abbreviations) {
+            program.run({name, "-" + option + "="});
+            EXPECT_EQ(program.err.find("unable to parse option"), std::string::npos) << program.err;
+        }
+    }
+}
+
+TEST(PvecmProgram, RepeatedArgumentsAreEachChecked) {
+    const pvecm::Parameters parameters{.arguments = {{"peer", pvecm::Format::kAddress, ""}},
+                                       .last_repeats = true};
+    using Words = std::vector<std::string>;
+    EXPECT_EQ(read_words(parameters, Words{"a", "10.0.0.2"})->rest(), (Words{"a", "10.0.0.2"}));
+    EXPECT_EQ(read_words(parameters, Words{}).error().text, "400 not enough arguments\n");
+    for (const Words& words : {Words{"a", "b;c"}, Words{"b;c", "a"}}) {
+        EXPECT_EQ(read_words(parameters, words).error().text,
+                  "400 Parameter verification failed.\n"
+                  "peer: invalid format - value does not look like a valid address\n");
+    }
+}
 
 TEST(PvecmProgram, NoOrWrongCommand) {
     Program program;
     EXPECT_EQ(program.run({}), 255);
-    EXPECT_EQ(program.err, std::string{"ERROR: no command specified\n"} + kUsage);
+    EXPECT_EQ(program.err, std::string{"ERROR: no command specified\n"} + pvecm::usage_of_all());
     EXPECT_EQ(program.run({"foo"}), 255);
-    EXPECT_EQ(program.err, std::string{"ERROR: unknown command 'pvecm foo'\n"} + kUsage);
+    EXPECT_EQ(program.err,
+              std::string{"ERROR: unknown command 'pvecm foo'\n"} + pvecm::usage_of_all());
     EXPECT_EQ(program.run({""}), 255);
     EXPECT_EQ(program.out, "");
 }
@@ -51,10 +88,11 @@ TEST(PvecmProgram, Help) {
     Program program;
     for (const std::string word : {"help", "-h", "--help"}) {
         EXPECT_EQ(program.run({word}), 0);
-        EXPECT_EQ(program.out, kUsage);
+        EXPECT_EQ(program.out, pvecm::usage_of_all());
     }
-    EXPECT_EQ(program.run({"help", "st", "keygen"}), 0);
-    EXPECT_EQ(program.out, "USAGE: pvecm status\nUSAGE: pvecm keygen <filename>\n");
+    EXPECT_EQ(program.run({"help", "cr", "keygen"}), 0);
+    EXPECT_EQ(program.out,
+              "USAGE: pvecm create <clustername> [OPTIONS]\nUSAGE: pvecm keygen <filename>\n");
     EXPECT_EQ(program.run({"help", "expected", "--verbose"}), 0);
     EXPECT_EQ(program.out,
               "USAGE: pvecm expected <expected> [OPTIONS]\n"
