@@ -7,7 +7,8 @@ quorate_shell(pvecm_commands
     new_file.cc parameters.cc program.cc usage.cc
     cfsd.cc
     commands/remote.cc remote/channel.cc remote/message.cc remote/remote_host.cc remote/requests.cc system/child_process.cc
-    DEPENDS cfs_control totem_config totem_core totem_seal totemctl_engine)
+    cluster_lock.cc config_change.cc
+    DEPENDS cfs_control totem_config totem_core totem_host totem_process totem_seal totemctl_engine)
 find_package(nlohmann_json REQUIRED)
 target_link_libraries(pvecm_commands PRIVATE nlohmann_json::nlohmann_json)
 

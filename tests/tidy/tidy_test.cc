@@ -59,7 +59,7 @@ const std::vector<Room>& rooms() {
         {"totemctl/engine", {"totem/core", "totem/host"}},
         {"totemctl", {"totem/core", "totem/net", "totemctl/engine"}},
         {"pvecm",
-         {"cfs/control", "totem/core", "totem/config", "totem/host", "totem/net",
+         {"cfs/control", "totem/core", "totem/config", "totem/host", "totem/net", "totem/process",
           "totemctl/engine"}},
         // The simulator runs cores only; sealing is the one shell it borrows, for its sealed
         // profile.

@@ -9,4 +9,5 @@ quorate_test(totem_config_test
     quorum_check_test.cc
     real_files_test.cc
     reload_test.cc
+    editor_test.cc
     DEPENDS totem_config)

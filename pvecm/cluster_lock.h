@@ -1,0 +1,48 @@
+// A lock that excludes all nodes of the cluster: a directory in /etc/pve/priv/lock.
+#pragma once
+
+#include <chrono>
+#include <iosfwd>
+#include <string>
+#include <utility>
+
+#include "pvecm/local_lock.h"
+#include "totem/core/result.h"
+
+namespace pvecm {
+
+// Held until it is released or destroyed. The lock of a pvecm that was killed is free at once for
+// the same node, and after 120 s for the others.
+class ClusterLock {
+  public:
+    struct Place {
+        std::string mount;       // "/etc/pve"
+        std::string name;        // "file-corosync_conf"
+        std::string local_path;  // a lock file of this host that serves only this lock
+    };
+
+    // Writes a line to `progress` for each second of waiting. The error is a line for stderr.
+    [[nodiscard]] static totem::Result<ClusterLock, std::string> take(
+        const Place& place, std::ostream& progress,
+        std::chrono::milliseconds timeout = LocalLock::kPatience);
+
+    ClusterLock(ClusterLock&& other) noexcept;
+    ClusterLock& operator=(ClusterLock&&) = delete;
+    ClusterLock(const ClusterLock&) = delete;
+    ClusterLock& operator=(const ClusterLock&) = delete;
+    ~ClusterLock() { release(); }
+
+    // Resets the time after which other nodes may break the lock. False if the lock is lost.
+    [[nodiscard]] bool renew();
+    void release() noexcept;
+
+  private:
+    ClusterLock(LocalLock local, std::string directory, std::string marker)
+        : local_(std::move(local)), directory_(std::move(directory)), marker_(std::move(marker)) {}
+
+    LocalLock local_;
+    std::string directory_;  // empty once it is released
+    std::string marker_;     // a local file that exists while this node may own the directory
+};
+
+}  // namespace pvecm

@@ -1,0 +1,201 @@
+#include "pvecm/config_change.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdio>
+#include <filesystem>
+#include <fstream>
+#include <system_error>
+#include <utility>
+
+#include "totem/host/history.h"
+#include "totem/net/packet_seal.h"
+#include "totem/process/read_file.h"
+
+namespace pvecm {
+
+namespace config = totem::config;
+using totem::Result;
+using totem::Unexpected;
+
+namespace {
+
+// The values that can be read of a text, whatever else is wrong with it.
+config::TotemConfig totem_of(const std::string& text) {
+    const auto loaded = config::parse(text, "corosync.conf");
+    return loaded.draft ? loaded.draft->totem : config::TotemConfig{};
+}
+
+// A missing file is empty.
+Result<std::string, std::string> text_or_nothing(const std::string& path) {
+    std::error_code error;
+    if (!std::filesystem::exists(path, error) && !error) {
+        return std::string{};
+    }
+    return read_text(path);
+}
+
+// Empty, or why `path` is as before. The name corosync.conf.new is left to administrators, who
+// prepare their edits under it.
+std::string replace_by_rename(const std::string& path, const std::string& text) {
+    const std::string temporary = path + ".pvecm-new";
+    std::ofstream file(temporary, std::ios::binary | std::ios::trunc);
+    file << text;
+    file.close();
+    if (file && std::rename(temporary.c_str(), path.c_str()) == 0) {
+        return {};
+    }
+    const std::string why = std::generic_category().message(errno);
+    std::remove(temporary.c_str());
+    return "activating " + temporary + " failed - " + why;
+}
+
+}  // namespace
+
+config::Candidate candidate_of(Context& context, const std::string& text,
+                               const std::string& file_name) {
+    config::Candidate file{totem::host::parse_on_host(text, file_name, {}), {}};
+    if (file.loaded.draft) {
+        file.facts = context.host.facts_for(*file.loaded.draft);
+    }
+    return file;
+}
+
+config::ResolveOptions resolve_options() { return {.seal_bytes = totem::net::kSealBytes}; }
+
+Result<std::string, std::string> read_text(const std::string& path) {
+    auto text = totem::process::read_file(path);
+    if (!text) {
+        return Unexpected{"cannot read '" + path + "' - " +
+                          totem::process::read_file_problem(text.error())};
+    }
+    return std::move(*text);
+}
+
+ConfigChange::ConfigChange(Context& context, ClusterLock lock)
+    : context_(&context), lock_(std::move(lock)) {}
+
+Result<ConfigChange, std::string> ConfigChange::open(Context& context) {
+    const std::string mount = std::filesystem::path{context.shared_config_path}.parent_path();
+    std::error_code ignored;
+    if (!std::filesystem::exists(context.shared_config_path, ignored) &&
+        !std::filesystem::exists(mount + "/.members", ignored)) {
+        return Unexpected{"pve cluster filesystem not online: " + mount +
+                          " is not mounted. Is cfsd running? systemctl status cfsd"};
+    }
+    auto lock = ClusterLock::take({mount, "file-corosync_conf", context.lock_path + ".config"},
+                                  context.err);
+    if (!lock) {
+        return Unexpected{lock.error()};
+    }
+    auto shared = text_or_nothing(context.shared_config_path);
+    auto host = text_or_nothing(context.config.path());
+    if (!shared || !host) {
+        return Unexpected{shared ? host.error() : shared.error()};
+    }
+    if (shared->empty() && host->empty()) {
+        return Unexpected{"Error: Corosync config '" + context.shared_config_path +
+                          "' does not exist - is this node part of a cluster?"};
+    }
+    ConfigChange change{context, std::move(*lock)};
+    change.shared_text_ = std::move(*shared);
+    change.host_text_ = std::move(*host);
+    return change;
+}
+
+Result<ConfigChange, std::string> ConfigChange::begin(Context& context) {
+    auto change = open(context);
+    if (!change) {
+        return change;
+    }
+    const std::string& shared = change->shared_text_;
+    std::string wrong = change->start_from(shared, context.shared_config_path);
+    wrong = wrong.empty() && shared != change->host_text_ ? change->objections(shared) : wrong;
+    if (wrong.empty() &&
+        totem_of(change->host_text_).config_version > change->config_.totem.config_version) {
+        wrong = "its config_version is lower than that of " + context.config.path();
+    }
+    if (!wrong.empty()) {
+        return Unexpected{context.shared_config_path + " is not in use: " + wrong +
+                          "\nCorrect it, or go back to this node's file: pvecm config apply " +
+                          context.config.path()};
+    }
+    return change;
+}
+
+Result<ConfigChange, std::string> ConfigChange::replace(Context& context, const std::string& text,
+                                                        const std::string& file_name) {
+    auto change = open(context);
+    if (std::string wrong = change ? change->start_from(text, file_name) : ""; !wrong.empty()) {
+        return Unexpected{std::move(wrong)};
+    }
+    return change;
+}
+
+std::string ConfigChange::start_from(const std::string& text, const std::string& file_name) {
+    auto loaded = totem::host::parse_on_host(text, file_name, {});
+    if (!loaded.draft) {
+        return to_string(loaded.problems.front());
+    }
+    file_name_ = file_name;
+    text_ = text;
+    config_ = std::move(*loaded.draft);
+    editor_ = config::ConfigEditor{text, file_name};
+    return {};
+}
+
+std::string ConfigChange::objections(const std::string& text) const {
+    const auto problems_of = [&](const std::string& one) {
+        return examine_for_cluster(candidate_of(*context_, one, file_name_), resolve_options())
+            .problems;
+    };
+    std::string lines;
+    for (const auto& problem : new_problems(problems_of(text), problems_of(host_text_))) {
+        lines += (lines.empty() ? "" : "\n") + to_string(problem);
+    }
+    const std::string name = totem_of(host_text_).cluster_name;
+    if (lines.empty() && !name.empty() && totem_of(text).cluster_name != name) {
+        return "totem.cluster_name must stay '" + name + "': a cluster cannot be renamed";
+    }
+    return lines;
+}
+
+Result<WrittenConfig, std::string> ConfigChange::preview(std::uint64_t above) const {
+    config::ConfigEditor editor = editor_;
+    const std::uint64_t version = editor.raise_version(std::max(
+        {above, totem_of(shared_text_).config_version, totem_of(host_text_).config_version}));
+    auto text = editor.text();
+    if (!text) {
+        return Unexpected{text.error()};
+    }
+    if (std::string wrong = objections(*text); !wrong.empty()) {
+        return Unexpected{std::move(wrong)};
+    }
+    return WrittenConfig{std::move(*text), version};
+}
+
+Result<WrittenConfig, std::string> ConfigChange::commit(std::uint64_t above) {
+    auto written = preview(above);
+    if (!written) {
+        return written;
+    }
+    const std::string& path = context_->shared_config_path;
+    if (!lock_.renew()) {
+        return Unexpected<std::string>{
+            "error with cfs lock 'file-corosync_conf': the lock or the quorum was lost - aborting "
+            "command"};
+    }
+    // An edit by hand takes no lock.
+    if (const auto now = text_or_nothing(path); !now || *now != shared_text_) {
+        return Unexpected{now ? path + " was changed meanwhile: repeat the command" : now.error()};
+    }
+    if (std::string wrong = replace_by_rename(path, written->text); !wrong.empty()) {
+        return Unexpected{std::move(wrong)};
+    }
+    lock_.release();
+    context_->host.log("corosync.conf version " + std::to_string(written->version) +
+                       " written by " + context_->host.operator_name());
+    return written;
+}
+
+}  // namespace pvecm

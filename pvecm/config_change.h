@@ -1,0 +1,76 @@
+// The one way in which pvecm changes /etc/pve/corosync.conf: under the cluster's lock, checked,
+// with a higher version, and by a rename. cfsd then copies the file to the hosts and reloads.
+//
+//     auto change = ConfigChange::begin(context);
+//     if (!change) { return fail(context, change.error()); }
+//     change->editor().remove_node(change->config().nodes[2].pos);
+//     const auto written = change->commit();
+//
+// Errors are texts for stderr, without the last line end. After an error the file is unchanged.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "pvecm/cluster_lock.h"
+#include "pvecm/command.h"
+#include "totem/config/editor.h"
+#include "totem/config/review.h"
+#include "totem/core/result.h"
+
+namespace pvecm {
+
+// Parses `text` and looks up its names on this host. `file_name` names it in problems.
+[[nodiscard]] totem::config::Candidate candidate_of(Context& context, const std::string& text,
+                                                    const std::string& file_name);
+// The options with which totemd resolves a file.
+[[nodiscard]] totem::config::ResolveOptions resolve_options();
+// A file's content, or "cannot read 'PATH' - REASON".
+[[nodiscard]] totem::Result<std::string, std::string> read_text(const std::string& path);
+
+struct WrittenConfig {
+    std::string text;
+    std::uint64_t version = 0;
+};
+
+class ConfigChange {
+  public:
+    // Takes the lock and reads the cluster's file, to edit it. Refuses a file that this node has
+    // rejected, since the change would be built on it. It does not use Context::lock_path itself,
+    // so the caller may hold that lock.
+    [[nodiscard]] static totem::Result<ConfigChange, std::string> begin(Context& context);
+    // The same, to replace the cluster's file with `text`, whatever state it is in.
+    [[nodiscard]] static totem::Result<ConfigChange, std::string> replace(
+        Context& context, const std::string& text, const std::string& file_name);
+
+    // The text that the editor started from, and its values.
+    [[nodiscard]] const std::string& text() const { return text_; }
+    [[nodiscard]] const totem::config::ClusterConfig& config() const { return config_; }
+    [[nodiscard]] totem::config::ConfigEditor& editor() { return editor_; }
+
+    // What commit() would write, checked: its version is above the cluster's, this host's and
+    // `above`, and nodes can start with it.
+    [[nodiscard]] totem::Result<WrittenConfig, std::string> preview(std::uint64_t above = 0) const;
+    // Writes that and releases the lock.
+    [[nodiscard]] totem::Result<WrittenConfig, std::string> commit(std::uint64_t above = 0);
+
+  private:
+    ConfigChange(Context& context, ClusterLock lock);
+    [[nodiscard]] static totem::Result<ConfigChange, std::string> open(Context& context);
+    // Empty, or why `text` cannot be edited.
+    [[nodiscard]] std::string start_from(const std::string& text, const std::string& file_name);
+    // Why nodes would not take `text`, one line each; empty if they would.
+    [[nodiscard]] std::string objections(const std::string& text) const;
+
+    Context* context_;
+    ClusterLock lock_;
+    std::string
+        shared_text_;        // of the cluster's file when the lock was taken; empty if it had none
+    std::string host_text_;  // of this host's file, likewise
+    std::string file_name_;
+    std::string text_;
+    totem::config::ClusterConfig config_;
+    totem::config::ConfigEditor editor_{""};
+};
+
+}  // namespace pvecm
