@@ -37,16 +37,6 @@ std::optional<Door> door_of(const client::Input& input) {
         input);
 }
 
-Voting voting_of(const client::Cluster& cluster) {
-    Voting voting;
-    for (const client::ConfiguredNode& node : cluster.nodes) {
-        voting.voters.push_back({node.node, node.votes});
-    }
-    voting.tie_break = cluster.tie_break;
-    voting.expected = cluster.expected_votes;
-    return voting;
-}
-
 }  // namespace
 
 GroupThread::GroupThread(Options options, Around around)

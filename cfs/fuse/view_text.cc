@@ -42,10 +42,11 @@ Json numbers(const std::vector<NodeId>& nodes) {
 
 // Words for programs; to_string() has sentences for people.
 const char* word_of(Obstacle obstacle) {
-    static constexpr std::array<const char*, 17> kWords{
-        "none",     "starting",     "no-quorum", "foreign",      "exchange", "stalled",
-        "founding", "insufficient", "behind",    "conflict",     "voting",   "earlier-votes",
-        "unlisted", "newer",        "disk-full", "store-failed", "stopped"};
+    static constexpr std::array<const char*, 19> kWords{
+        "none",         "starting",      "no-quorum",     "foreign",    "exchange",
+        "stalled",      "founding",      "insufficient",  "behind",     "conflict",
+        "voting",       "earlier-votes", "unlisted",      "newer",      "disk-full",
+        "store-failed", "stopped",       "empty-replica", "device-half"};
     return kWords.at(static_cast<std::size_t>(obstacle));
 }
 

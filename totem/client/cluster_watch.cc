@@ -370,6 +370,7 @@ void ClusterWatch::tell(Instant now, ClusterEffects& out) {
     const std::uint32_t total = votes_of(cluster);
     const bool follow = votes_follow_until_ && now < *votes_follow_until_;
     cluster.self = votes_info_->node;
+    cluster.device = votes_info_->device_votes != 0;
     cluster.expected_votes =
         follow ? total
                : node_votes_in_force(

@@ -35,6 +35,7 @@ struct Cluster {
     std::vector<ConfiguredNode> nodes;  // ascending
     NodeId tie_break = kNoNode;         // auto_tie_breaker's node, else the lowest
     std::uint32_t expected_votes = 0;   // in force: as configured, or what an administrator set
+    bool device = false;                // a quorum device with votes is configured
     friend bool operator==(const Cluster&, const Cluster&) = default;
 };
 

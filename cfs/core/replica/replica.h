@@ -45,6 +45,8 @@ struct View {
     RingId ring;
     std::vector<Process> members;  // ascending
     Process self;
+    std::vector<NodeId>
+        ring_nodes{};  // nodes whose ring daemon is on the ring, with or without cfsd
 };
 // No longer a member: the connection or the daemon is gone.
 struct ViewLost {};
@@ -60,6 +62,7 @@ struct AllDelivered {
 // votequorum says so for the ring of the last View.
 struct QuorumIs {
     bool quorate = false;
+    bool pending = false;  // quorum was not lost, but votequorum has not judged this ring yet
 };
 struct VotingIs {
     Voting voting;
@@ -75,6 +78,17 @@ struct Submit {
     std::uint64_t time = 0;  // s, wall clock of this node
     Change change{};
 };
+// An administrator ends a conflict: the history of `node`'s side is kept, the others are saved.
+// The Answer with this ticket says:
+//   kNone, Errno::kOk        done, and this replica is writable on the kept history
+//   kNone, Errno::kInvalid   there is no conflict (Status::sides is empty)
+//   kNone, Errno::kNotFound  `node` is on none of the sides
+//   kBusy                    an earlier Keep on this node is not answered yet
+//   kUncertain               not done within ReplicaOptions::uncertain, or another side was kept
+struct Keep {
+    std::uint64_t ticket = 0;
+    NodeId node = totem::kNoNode;
+};
 struct Stored {
     std::string backup;  // of Store::Committed
 };
@@ -85,8 +99,9 @@ struct StoreFailed {
 struct Stop {};
 struct Tick {};  // the deadline has passed
 
-using ReplicaInput = std::variant<Loaded, View, ViewLost, Delivered, AllDelivered, QuorumIs,
-                                  VotingIs, ForeignAre, Submit, Stored, StoreFailed, Stop, Tick>;
+using ReplicaInput =
+    std::variant<Loaded, View, ViewLost, Delivered, AllDelivered, QuorumIs, VotingIs, ForeignAre,
+                 Submit, Keep, Stored, StoreFailed, Stop, Tick>;
 
 // ---- effects ------------------------------------------------------------------------------------
 
@@ -130,8 +145,20 @@ enum class Obstacle : std::uint8_t {
     kDiskFull,
     kStoreFailed,
     kStopped,
+    kEmptyReplica,  // enough members only if those count whose database is new
+    kDeviceHalf,    // half of the nodes with a quorum device, after losing quorum or a restart
 };
 [[nodiscard]] const char* to_string(Obstacle obstacle) noexcept;
+
+// Members that share a history, in a conflict with others.
+struct Side {
+    std::vector<NodeId> nodes;  // ascending
+    Position position;          // of its last operation
+    Position fork;              // no write up to here is missing on another side
+    bool wrote = false;         // since the fork
+    bool majority = false;      // it had a replica quorum without an override since the fork
+    friend bool operator==(const Side&, const Side&) = default;
+};
 
 struct Status {
     Obstacle obstacle = Obstacle::kStarting;
@@ -144,6 +171,7 @@ struct Status {
     std::vector<NodeId> synced;   // of the open epoch, ascending
     std::vector<NodeId> lagging;  // synced, but not waited for, ascending
     std::vector<NodeId> absent;   // listed, but not synced, ascending
+    std::vector<Side> sides;      // with Obstacle::kConflict only; ascending by first node
     friend bool operator==(const Status&, const Status&) = default;
 };
 
@@ -200,7 +228,9 @@ struct ReplicaOptions {
     // For who has a later state and other votes: hosts look at their votes more often than that.
     std::chrono::milliseconds votes_wait{3000};
     std::chrono::milliseconds exchange_wait{5000};  // from then on writers are refused at once
-    std::chrono::milliseconds member_wait{100};     // for the last synced members before an answer
+    // A bare half waits so long for a node whose ring daemon has come without its cfsd.
+    std::chrono::milliseconds half_wait{10000};
+    std::chrono::milliseconds member_wait{100};  // for the last synced members before an answer
     std::chrono::milliseconds donor_wait{2000};
     std::chrono::milliseconds repeat{1000};  // what was multicast and has not come back
     std::chrono::milliseconds uncertain{10000};

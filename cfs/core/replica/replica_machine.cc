@@ -243,6 +243,10 @@ void Replica::Machine::on(const Stop& /*input*/) {
     out_->leave = true;
 }
 
+void Replica::Machine::on(const Keep& input) {
+    out_->answers.push_back({input.ticket, Refusal::kNone, {Errno::kInvalid, {}, 0}, 0});
+}
+
 void Replica::Machine::on(const Tick& /*input*/) {}
 
 }  // namespace cfs

@@ -122,6 +122,7 @@ class Replica::Machine {
     void on(VotingIs& input);
     void on(ForeignAre& input);
     void on(const Submit& input);
+    void on(const Keep& input);
     void on(Stored& input);
     void on(StoreFailed& input);
     void on(const Stop& input);

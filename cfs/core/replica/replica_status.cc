@@ -57,6 +57,10 @@ const char* to_string(Obstacle obstacle) noexcept {
             return "the store failed";
         case Obstacle::kStopped:
             return "stopped";
+        case Obstacle::kEmptyReplica:
+            return "too few members have the files; a node with a new database does not count";
+        case Obstacle::kDeviceHalf:
+            return "this half of the cluster lost quorum or restarted, and may lack recent writes";
     }
     return "unknown";
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <numeric>
 
+#include "totem/client/cluster_watch.h"
 #include "totem/core/mutant.h"
 
 namespace cfs {
@@ -29,6 +30,16 @@ bool Voting::sufficient(std::span<const NodeId> nodes) const {
         votes += present(each.node) ? each.votes : 0;
     }
     return votes * 2 > expected || (expected != 0 && votes * 2 == expected && present(tie_break));
+}
+
+Voting voting_of(const totem::client::Cluster& cluster) {
+    Voting voting;
+    for (const totem::client::ConfiguredNode& node : cluster.nodes) {
+        voting.voters.push_back({node.node, node.votes});
+    }
+    voting.tie_break = cluster.device ? totem::kNoNode : cluster.tie_break;
+    voting.expected = cluster.expected_votes;
+    return voting;
 }
 
 }  // namespace cfs

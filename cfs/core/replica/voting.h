@@ -12,6 +12,10 @@
 
 #include "cfs/core/tree/types.h"
 
+namespace totem::client {
+struct Cluster;
+}  // namespace totem::client
+
 namespace cfs {
 
 struct Voter {
@@ -22,15 +26,19 @@ struct Voter {
 
 struct Voting {
     std::vector<Voter> voters;          // the listed nodes, ascending
-    NodeId tie_break = totem::kNoNode;  // wins with exactly half
+    NodeId tie_break = totem::kNoNode;  // wins with exactly half; none with a quorum device
     std::uint32_t expected = 0;         // votes in force; as many as there are, or fewer
 
     [[nodiscard]] std::uint32_t total() const noexcept;
     [[nodiscard]] bool lowered() const noexcept { return expected < total(); }
+    [[nodiscard]] bool has_device() const noexcept { return tie_break == totem::kNoNode; }
     [[nodiscard]] bool listed(NodeId node) const noexcept;
     // Nodes that are not listed have no vote; each counts once. `nodes` in any order.
     [[nodiscard]] bool sufficient(std::span<const NodeId> nodes) const;
     friend bool operator==(const Voting&, const Voting&) = default;
 };
+
+// The votes as the ring daemon reports them.
+[[nodiscard]] Voting voting_of(const totem::client::Cluster& cluster);
 
 }  // namespace cfs
