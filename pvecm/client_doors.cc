@@ -1,6 +1,9 @@
 #include "pvecm/client_doors.h"
 
+#include <cstring>
+
 #include "totemctl/engine/cfg.h"
+#include "totemctl/engine/map.h"
 #include "totemctl/engine/quorum_doors.h"
 
 namespace pvecm {
@@ -11,6 +14,28 @@ ClusterError explained(const totemctl::DoorError& error) {
     return {error.text + (error.unreachable
                               ? "\nIs the cluster engine running here? systemctl status totemd"
                               : "")};
+}
+
+template <typename Number>
+std::string decimal(const totemctl::MapValue& value) {
+    Number number = 0;
+    std::memcpy(&number, value.bytes.data(), std::min(sizeof number, value.bytes.size()));
+    return std::to_string(number);
+}
+
+std::string text_of(const totemctl::MapValue& value) {
+    switch (value.type) {
+        case CMAP_VALUETYPE_UINT8:
+            return decimal<std::uint8_t>(value);
+        case CMAP_VALUETYPE_UINT16:
+            return decimal<std::uint16_t>(value);
+        case CMAP_VALUETYPE_UINT32:
+            return decimal<std::uint32_t>(value);
+        case CMAP_VALUETYPE_UINT64:
+            return decimal<std::uint64_t>(value);
+        default:
+            return content(value);
+    }
 }
 
 }  // namespace
@@ -32,6 +57,36 @@ std::optional<ClusterError> ClientDoors::set_expected(std::uint32_t votes) {
     auto error = doors.open();
     error = error ? error : doors.set_expected(votes);
     return error ? std::optional{explained(*error)} : std::nullopt;
+}
+
+totem::Result<MapKeys, ClusterError> ClientDoors::keys(const std::string& prefix) {
+    totemctl::Map map;
+    std::vector<std::string> names;
+    cs_error_t error = map.open(prefix.starts_with("stats.") ? CMAP_MAP_STATS : CMAP_MAP_ICMAP);
+    error = error == CS_OK ? map.keys(prefix, names) : error;
+    if (error != CS_OK) {
+        return totem::Unexpected{
+            explained({totemctl::failed("Cannot read the CMAP service", error).text, true})};
+    }
+    MapKeys found;
+    for (const std::string& name : names) {
+        if (totemctl::MapValue value; map.get(name, value) == CS_OK) {
+            found[name] = text_of(value);
+        }
+    }
+    return found;
+}
+
+std::optional<ClusterError> ClientDoors::reload() {
+    totemctl::Cfg cfg;
+    cs_error_t error = cfg.open();
+    if (error == CS_OK) {
+        error = totemctl::patiently([&] { return ::corosync_cfg_reload_config(cfg.handle()); });
+    }
+    if (error == CS_OK) {
+        return std::nullopt;
+    }
+    return explained(totemctl::failed("Could not reload the configuration", error));
 }
 
 std::string ClientDoors::name_of(const std::string& address) {

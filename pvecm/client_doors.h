@@ -9,6 +9,8 @@ class ClientDoors final : public Cluster {
   public:
     [[nodiscard]] totem::Result<View, ClusterError> look() override;
     [[nodiscard]] std::optional<ClusterError> set_expected(std::uint32_t votes) override;
+    [[nodiscard]] totem::Result<MapKeys, ClusterError> keys(const std::string& prefix) override;
+    [[nodiscard]] std::optional<ClusterError> reload() override;
     [[nodiscard]] std::string name_of(const std::string& address) override;
 };
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 
@@ -20,6 +21,9 @@ struct ClusterError {
     std::string text;
 };
 
+// Values of the engine's maps, by key. Unsigned numbers are in decimal.
+using MapKeys = std::map<std::string, std::string>;
+
 class Cluster {
   public:
     Cluster() = default;
@@ -32,6 +36,10 @@ class Cluster {
     [[nodiscard]] virtual totem::Result<View, ClusterError> look() = 0;
     // For all nodes, until the configuration is read again; empty when it is done.
     [[nodiscard]] virtual std::optional<ClusterError> set_expected(std::uint32_t votes) = 0;
+    // The keys that begin with `prefix`; "stats." selects the statistics map.
+    [[nodiscard]] virtual totem::Result<MapKeys, ClusterError> keys(const std::string& prefix) = 0;
+    // Makes all members read their configuration and key again. The error is this node's.
+    [[nodiscard]] virtual std::optional<ClusterError> reload() = 0;
     // The name that the resolver has for a numeric address, else the address.
     [[nodiscard]] virtual std::string name_of(const std::string& address) = 0;
 };

@@ -39,6 +39,7 @@ struct PvecmConfigChange : testing::Test {
                            .cluster = program.cluster,
                            .host = program.host,
                            .config = program.config,
+                           .daemons = program.daemons,
                            .lock_path = program.directory / "lock",
                            .shared_config_path = shared};
 };

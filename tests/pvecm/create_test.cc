@@ -214,6 +214,7 @@ TEST_F(PvecmCreate, LeavesNoKeyWithoutAConfiguration) {
                            .cluster = program.cluster,
                            .host = program.host,
                            .config = elsewhere,
+                           .daemons = program.daemons,
                            .key_path = program.directory / "key",
                            .lock_path = program.directory / "lock"};
     const std::vector<std::string> words{"create", "test"};

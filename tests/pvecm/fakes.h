@@ -74,6 +74,14 @@ class FakeCluster final : public pvecm::Cluster {
         return refusal.empty() ? std::nullopt : std::optional{pvecm::ClusterError{refusal}};
     }
 
+    totem::Result<pvecm::MapKeys, pvecm::ClusterError> keys(const std::string& prefix) override {
+        pvecm::MapKeys found = map;
+        std::erase_if(found, [&](const auto& entry) { return !entry.first.starts_with(prefix); });
+        return found;
+    }
+    std::optional<pvecm::ClusterError> reload() override { return std::nullopt; }
+    pvecm::MapKeys map;
+
     std::string name_of(const std::string& address) override { return "host-" + address; }
 
     pvecm::View view = view_of({1, 2, 3}, 3, 9);
