@@ -3,16 +3,13 @@
 #include <algorithm>
 #include <cerrno>
 #include <charconv>
-#include <fcntl.h>
-#include <filesystem>
 #include <span>
-#include <sys/stat.h>
 #include <system_error>
-#include <unistd.h>
 #include <vector>
 
 #include "totem/config/load.h"
 #include "totem/config/quorum_check.h"
+#include "totem/host/config_file.h"
 #include "totem/host/history.h"
 #include "totem/process/read_file.h"
 
@@ -86,97 +83,6 @@ std::string why_not(const config::LoadResult& wanted, const config::LoadResult& 
     return worse(wanted, present);
 }
 
-// ---- the file -----------------------------------------------------------------------------------
-
-bool write_all(int fd, std::string_view rest) {
-    while (!rest.empty()) {
-        const ssize_t written = ::write(fd, rest.data(), rest.size());
-        if (written < 0) {
-            return false;
-        }
-        rest.remove_prefix(static_cast<std::size_t>(written));
-    }
-    return true;
-}
-
-bool sync_directory(const std::string& path) {
-    const int fd = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    const bool synced = fd >= 0 && ::fsync(fd) == 0;
-    if (fd >= 0) {
-        ::close(fd);
-    }
-    return synced;
-}
-
-struct Access {
-    mode_t mode = 0644;
-    uid_t user = static_cast<uid_t>(-1);  // whoever makes it
-    gid_t group = static_cast<gid_t>(-1);
-};
-
-Access access_of(const std::string& path) {
-    constexpr mode_t kPermissions = 07777;
-    struct stat status {};
-    if (::stat(path.c_str(), &status) != 0) {
-        return {};
-    }
-    return {status.st_mode & kPermissions, status.st_uid, status.st_gid};
-}
-
-// Durable under `path`. Empty, or what is wrong; then it is not there.
-std::string write_file(const std::string& path, std::string_view text, const Access& access) {
-    constexpr mode_t kForOwner = 0600;
-    const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, kForOwner);
-    if (fd < 0) {
-        return problem("cannot create", path);
-    }
-    // The owner first: a change of it takes bits of the mode away.
-    const bool written = ::fchown(fd, access.user, access.group) == 0 &&
-                         ::fchmod(fd, access.mode) == 0 && write_all(fd, text) && ::fsync(fd) == 0;
-    std::string wrong = written ? std::string() : problem("cannot write", path);
-    ::close(fd);
-    if (!wrong.empty()) {
-        ::unlink(path.c_str());
-    }
-    return wrong;
-}
-
-// A second name for what is there, in the place of the one that was kept last.
-std::string keep_former(const std::string& path) {
-    const std::string passing = former_path(path) + "-new";
-    ::unlink(passing.c_str());
-    if (::link(path.c_str(), passing.c_str()) != 0) {
-        return errno == ENOENT ? std::string() : problem("cannot keep a copy of", path);
-    }
-    if (::rename(passing.c_str(), former_path(path).c_str()) != 0) {
-        std::string wrong = problem("cannot replace", former_path(path));
-        ::unlink(passing.c_str());
-        return wrong;
-    }
-    ::unlink(passing.c_str());  // two names of one file are not renamed
-    return {};
-}
-
-// Whole and durable under its name, or as before. Empty, or what is wrong.
-std::string replace_file(const std::string& path, std::string_view text) {
-    const std::string fresh = path + ".cfsd-new";
-    std::string wrong = write_file(fresh, text, access_of(path));
-    if (!wrong.empty()) {
-        return wrong;
-    }
-    wrong = keep_former(path);
-    if (wrong.empty() && ::rename(fresh.c_str(), path.c_str()) != 0) {
-        wrong = problem("cannot replace", path);
-    }
-    if (!wrong.empty()) {
-        ::unlink(fresh.c_str());
-        return wrong;
-    }
-    return sync_directory(std::filesystem::path(path).parent_path())
-               ? std::string()
-               : problem("cannot sync the directory of", path);
-}
-
 }  // namespace
 
 std::string text_of(const Entry& file) {
@@ -193,8 +99,6 @@ std::string strange_cluster(std::string_view tree, std::string_view host) {
     return strange_cluster(config::parse(tree, "corosync.conf"),
                            config::parse(host, "corosync.conf"));
 }
-
-std::string former_path(const std::string& path) { return path + ".cfsd-old"; }
 
 ConfigCopied copy_config(const std::string& path, std::string_view text, const std::string& root) {
     const auto there = totem::process::read_file(path);
@@ -220,10 +124,7 @@ ConfigCopied copy_config(const std::string& path, std::string_view text, const s
         return {version, false,
                 "corosync.conf in the tree is not used, " + path + " stays as it is: " + refused};
     }
-    // A link to it stays one.
-    std::error_code error;
-    const std::string real = std::filesystem::canonical(path, error).string();
-    std::string wrong = replace_file(error ? path : real, text);
+    std::string wrong = totem::host::replace_config_file(path, text, "cfsd");
     const bool replaced = wrong.empty();
     return {replaced ? fresh : version, replaced, std::move(wrong)};
 }

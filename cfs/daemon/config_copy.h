@@ -28,9 +28,6 @@ namespace cfs {
 // host; empty: they are of one, or do not say.
 [[nodiscard]] std::string strange_cluster(std::string_view tree, std::string_view host);
 
-// Where the former file is kept when the one at `path` is replaced.
-[[nodiscard]] std::string former_path(const std::string& path);
-
 struct ConfigCopied {
     std::uint64_t version = 0;  // that the host's file has now
     bool replaced = false;

@@ -1,0 +1,17 @@
+// Replaces this host's corosync.conf atomically, and keeps the previous file as a backup.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+namespace totem::host {
+
+// Where `program` keeps the file that it replaced: "corosync.conf.cfsd-old".
+[[nodiscard]] std::string backup_path(const std::string& path, std::string_view program);
+
+// Durable on return. Owner and mode stay, and so does a symbolic link at `path`. Returns a line for
+// the log, or an empty string on success.
+[[nodiscard]] std::string replace_config_file(const std::string& path, std::string_view text,
+                                              std::string_view program);
+
+}  // namespace totem::host
