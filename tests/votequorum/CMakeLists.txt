@@ -2,6 +2,7 @@
 quorate_test(votequorum_arithmetic_test arithmetic_test.cc DEPENDS votequorum_core)
 quorate_test(votequorum_service_test service_test.cc device_test.cc downscale_test.cc expected_votes_test.cc
     last_man_standing_test.cc partition_test.cc tie_breaker_test.cc tracked_votes_test.cc unlisted_test.cc
+    ring_change_test.cc
     DEPENDS votequorum_core)
 quorate_test(votequorum_adrift_test adrift_test.cc DEPENDS votequorum_core)
 quorate_test(votequorum_doors_test doors_test.cc DEPENDS votequorum_doors)

@@ -59,6 +59,9 @@ class TestNode final : public votequorum::QuorumListener {
     void configuration(const Configuration& change) {
         ring = change.ring;
         may_gain = false;
+        if (change.kind == Configuration::Kind::kTransitional) {
+            std::erase_if(out.sent, [](const auto& message) { return message.ring_bound; });
+        }
         quorum.on_configuration(change, out);
         votes.on_configuration(change, out);
         if (votes.ballot().tally().total < votes.ballot().threshold() &&

@@ -132,7 +132,8 @@ bool CmapService::send_version(std::uint8_t reason, Outbox& out) {
     const std::size_t size = bytes.size() - (version ? 0 : 8);
     const std::span<const std::byte> part =
         std::span(bytes).subspan(kHeaderBytes, size - kHeaderBytes);
-    return out.multicast(ServiceId::kCmap, kMcast, std::span(&part, 1), Guarantee::kAgreed);
+    // The next ring's synchronisation brings the version of that time, which this must not follow.
+    return out.multicast_in_ring(ServiceId::kCmap, kMcast, std::span(&part, 1));
 }
 
 void CmapService::on_message(NodeId sender, std::uint16_t function, const FrameRef& message,

@@ -140,7 +140,8 @@ bool CpgService::send(const GroupName& group, std::uint32_t pid, std::span<const
     Body<kMcastHeadBytes> body;
     body.group(16, group).put(152, static_cast<std::uint32_t>(payload.size())).put(160, pid);
     body.put(168, raw(self_));
-    return multicast(kMcast, body.sent(), payload, guarantee, out);
+    return multicast(kMcast, body.sent(), payload,
+                     TOTEM_MUTANT(safe_sent_as_agreed) ? Guarantee::kAgreed : guarantee, out);
 }
 
 bool CpgService::send_part(const GroupName& group, std::uint32_t pid, const Part& part,

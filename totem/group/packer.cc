@@ -28,7 +28,8 @@ struct Filler {
 }  // namespace
 
 Packer::Packer(FramePool& pool, std::size_t frame_data_max)
-    : lanes_{SendLane(pool, frame_data_max), SendLane(pool, frame_data_max)} {
+    : lanes_{SendLane(pool, frame_data_max), SendLane(pool, frame_data_max),
+             SendLane(pool, frame_data_max)} {
     set_frame_data_max(frame_data_max);
 }
 
@@ -65,6 +66,7 @@ void Packer::push_reserved(const Pieces& message) {
 void Packer::begin_transition() {
     active_ = Lane::kTransitional;
     lane(Lane::kTransitional).clear(Filler{}.pieces());
+    lane(Lane::kRingBound).clear(Filler{}.pieces());
     if (TOTEM_MUTANT(waiting_forgotten)) {
         lane(Lane::kNormal).clear(Filler{}.pieces());
     }
@@ -78,9 +80,16 @@ void Packer::end_transition(bool send_again) {
     update_level();
 }
 
-std::size_t Packer::backlog() const { return lane(outgoing()).frames(); }
+std::size_t Packer::backlog() const {
+    return active_ == Lane::kNormal ? lane(Lane::kNormal).frames() + lane(Lane::kRingBound).frames()
+                                    : lane(outgoing()).frames();
+}
 
 Lane Packer::outgoing() const noexcept {
+    if (active_ == Lane::kNormal) {
+        const bool bound = lane(Lane::kRingBound).frames() > 0;
+        return bound && !lane(Lane::kNormal).mid_message() ? Lane::kRingBound : Lane::kNormal;
+    }
     const bool leaks = TOTEM_MUTANT(clients_in_sync) && lane(active_).frames() == 0;
     return leaks ? Lane::kNormal : active_;
 }
@@ -106,12 +115,10 @@ void Packer::hash(StateHash& into) const {
     }
 }
 
-SendLane& Packer::lane(Lane which) noexcept {
-    return which == Lane::kNormal ? lanes_.front() : lanes_.back();
-}
+SendLane& Packer::lane(Lane which) noexcept { return lanes_[static_cast<std::size_t>(which)]; }
 
 const SendLane& Packer::lane(Lane which) const noexcept {
-    return which == Lane::kNormal ? lanes_.front() : lanes_.back();
+    return lanes_[static_cast<std::size_t>(which)];
 }
 
 // Between two bands the level stays what it was.

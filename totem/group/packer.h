@@ -1,9 +1,14 @@
-// Where the ring takes its frames from: the two send queues of a node and which of them is active.
+// Where the ring takes its frames from: the send queues of a node and which of them is active.
 //
 // Clients' messages wait in the normal lane, and what services say to each other during a
 // synchronisation goes through the transitional one. Only the active lane is sent and counted, so
 // that nothing of a client gets between a new configuration and the end of its synchronisation
 // (properties.md E3b). The two lanes share nothing else.
+//
+// A client's message may wait through any number of rings. What a service says about the present
+// ring must not, so it has a third lane, which every new configuration empties. That lane is sent
+// while the normal one is active, and ahead of it. Receivers see one stream of both, so the packer
+// changes between them only after a frame that ends with a whole message.
 //
 // Source: totem.md 7.2 and 7.3; wire.md 5.1 and 5.2.
 #pragma once
@@ -19,7 +24,7 @@
 
 namespace totem::group {
 
-enum class Lane : std::uint8_t { kNormal, kTransitional };
+enum class Lane : std::uint8_t { kNormal, kTransitional, kRingBound };
 
 class Packer final : public MessageSource {
   public:
@@ -40,7 +45,7 @@ class Packer final : public MessageSource {
     void push_reserved(const Pieces& message);
 
     // A new configuration: the transitional lane is active from now on, without what is left in it
-    // of a synchronisation that the configuration overtook.
+    // of a synchronisation that the configuration overtook. Ring-bound messages are dropped.
     void begin_transition();
     // The synchronisation is complete: back to the normal lane. `send_again`: members joined that
     // missed the beginning of a message that this node is in the middle of.
@@ -65,7 +70,7 @@ class Packer final : public MessageSource {
     [[nodiscard]] Lane outgoing() const noexcept;
     void update_level() noexcept;
 
-    std::array<SendLane, 2> lanes_;
+    std::array<SendLane, 3> lanes_;
     Lane active_ = Lane::kTransitional;
     std::size_t frames_max_ = 0;  // of each lane
     SendLevel level_ = SendLevel::kLow;

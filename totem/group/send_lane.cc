@@ -8,6 +8,7 @@
 #include "totem/core/check.h"
 #include "totem/core/codec.h"
 #include "totem/core/copy_bytes.h"
+#include "totem/core/mutant.h"
 #include "totem/group/messages.h"
 
 namespace totem::group {
@@ -113,6 +114,7 @@ void SendLane::push(Guarantee guarantee, const Pieces& message) {
 MessageSource::Outgoing SendLane::take() {
     Ready ready = next();
     ++taken_;
+    mid_message_ = ready.fragmented != 0;
     if (ready.fragmented == 0 || ready.begins) {
         chain_.clear();
     }
@@ -186,7 +188,7 @@ std::size_t SendLane::open_room() const noexcept {
 
 bool SendLane::joins_open_frame(Guarantee guarantee, std::size_t bytes) const noexcept {
     const std::size_t room = open_room();
-    return guarantee == open_guarantee_ &&
+    return (guarantee == open_guarantee_ || TOTEM_MUTANT(safe_joins_agreed_frame)) &&
            (bytes <= room || (room >= kFirstPartMin && last_fragment_ < kChainFrames));
 }
 

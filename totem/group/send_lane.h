@@ -1,4 +1,4 @@
-// One of the two send queues: messages of services in, packed frames for the ring out.
+// One of the send queues: messages of services in, packed frames for the ring out.
 //
 // Bytes are copied once, from the caller into the frame that will be sent. A frame is built back to
 // front: its parts are written behind room for the longest table of lengths, and the table that
@@ -44,6 +44,8 @@ class SendLane {
     [[nodiscard]] std::size_t frames_for(std::size_t bytes) const noexcept;
     // Frames waiting, a partly filled one included.
     [[nodiscard]] std::size_t frames() const noexcept;
+    // The last frame taken ended in the middle of a message, so receivers accept only its sequel.
+    [[nodiscard]] bool mid_message() const noexcept { return mid_message_; }
     // Appends a message of 1 to kMessageBytesMax bytes (checked); never refuses.
     void push(Guarantee guarantee, const Pieces& message);
     // The next frame; there must be one (checked).
@@ -97,6 +99,7 @@ class SendLane {
     // Frames of the message that the ring has taken in part, from the one in which it begins;
     // empty when there is none.
     std::vector<Ready> chain_;
+    bool mid_message_ = false;
     std::uint64_t pushed_bytes_ = 0;
     std::uint64_t taken_ = 0;
 };

@@ -59,6 +59,7 @@ struct Notice {
         kWaitingForAll,  // not quorate before all have been seen: a = votes here, b = expected
         kWaitForAllCleared,
         kWaitForAllCancelled,  // by an administrator on `node`
+        kCommandDropped,       // an administrator's command to votequorum: the ring ended first
         kMoreExpected,  // than configured: a = votes, b = configured, nodes = the others who say so
         kExpectedFollowed,     // text = the option, a = votes expected from now on, b = before
         kDeviceAwaited,        // text = its name, a = milliseconds at most
@@ -119,6 +120,11 @@ class Outbox {
     [[nodiscard]] virtual bool multicast(ServiceId service, std::uint16_t function,
                                          std::span<const std::span<const std::byte>> parts,
                                          Guarantee guarantee) = 0;
+    // The same, for an agreed message that is only true of the present ring. It is dropped if the
+    // ring ends before it is sent, and it may overtake the messages of multicast().
+    [[nodiscard]] virtual bool multicast_in_ring(
+        ServiceId service, std::uint16_t function,
+        std::span<const std::span<const std::byte>> parts) = 0;
     // True when a message of `bytes` behind the service header would be accepted now.
     [[nodiscard]] virtual bool has_room(std::size_t bytes) const = 0;
 

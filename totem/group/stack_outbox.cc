@@ -30,18 +30,29 @@ void StackOutbox::announce_capabilities() {
 bool StackOutbox::multicast(ServiceId service, std::uint16_t function,
                             std::span<const std::span<const std::byte>> parts,
                             Guarantee guarantee) {
+    return push(lane_, service, function, parts, guarantee);
+}
+
+bool StackOutbox::multicast_in_ring(ServiceId service, std::uint16_t function,
+                                    std::span<const std::span<const std::byte>> parts) {
+    const Lane lane = lane_ == Lane::kNormal ? Lane::kRingBound : lane_;
+    return push(lane, service, function, parts, Guarantee::kAgreed);
+}
+
+bool StackOutbox::push(Lane lane, ServiceId service, std::uint16_t function,
+                       std::span<const std::span<const std::byte>> parts, Guarantee guarantee) {
     const std::size_t bytes = Pieces{{}, parts}.bytes();
     if (bytes > kMessageBytesMax) {
         return false;
     }
-    if (TOTEM_MUTANT(says_sent_in_sync) && lane_ == Lane::kNormal &&
+    if (TOTEM_MUTANT(says_sent_in_sync) && lane == Lane::kNormal &&
         packer_->active() == Lane::kTransitional) {
         return true;
     }
     const auto head =
         encode_services_head({static_cast<std::uint8_t>(service), function,
                               static_cast<std::uint32_t>(kServiceHeaderBytes + bytes)});
-    if (!packer_->push(lane_, guarantee, {head, parts})) {
+    if (!packer_->push(lane, guarantee, {head, parts})) {
         return false;
     }
     traffic_.sent(service, function);

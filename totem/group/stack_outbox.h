@@ -38,6 +38,9 @@ class StackOutbox final : public Outbox {
     [[nodiscard]] bool multicast(ServiceId service, std::uint16_t function,
                                  std::span<const std::span<const std::byte>> parts,
                                  Guarantee guarantee) override;
+    [[nodiscard]] bool multicast_in_ring(
+        ServiceId service, std::uint16_t function,
+        std::span<const std::span<const std::byte>> parts) override;
     [[nodiscard]] bool has_room(std::size_t bytes) const override;
     void send(ClientMessage message) override;
     void notice(Notice notice) override;
@@ -57,6 +60,9 @@ class StackOutbox final : public Outbox {
         ServiceId service{};
         Instant when{};
     };
+
+    [[nodiscard]] bool push(Lane lane, ServiceId service, std::uint16_t function,
+                            std::span<const std::span<const std::byte>> parts, Guarantee guarantee);
 
     FramePool* pool_;
     Packer* packer_;

@@ -266,6 +266,10 @@ std::vector<LogLine> to_lines(const Notice& notice) {
         case Notice::Kind::kWaitForAllCleared:
         case Notice::Kind::kWaitForAllCancelled:
             return {wait_for_all_line(notice)};
+        case Notice::Kind::kCommandDropped:
+            return {{Severity::kWarning, "VOTEQ",
+                     "A command to change votes or to stop waiting had no effect, because the "
+                     "membership changed first. Check the members and repeat it if needed."}};
         case Notice::Kind::kMoreExpected:
         case Notice::Kind::kExpectedFollowed:
             return {expected_line(notice)};

@@ -20,6 +20,7 @@ using totem::group::Notice;
 using totem::group::Outbox;
 using totem::group::StateHash;
 using totem::group::SyncStep;
+using Origin = PendingCommands::Origin;
 
 namespace {
 
@@ -54,6 +55,7 @@ void VoteQuorum::on_configuration(const Configuration& change, Outbox& out) {
         return;
     }
     phase_ = Phase::kSynchronising;
+    handle_dropped_commands(out);
     records_.clear();
     device_records_.clear();
     rings_ = std::min(rings_ + 1, kRingsCounted);
@@ -254,6 +256,9 @@ void VoteQuorum::on_reconfigure(NodeId sender, const FrameRef& message, Outbox& 
         malformed(sender, Function::kReconfigure, command.error(), out);
         return;
     }
+    if (sender == ballot_.options().self) {
+        pending_.delivered();
+    }
     if (!ballot_.listed(sender)) {
         return;
     }
@@ -323,8 +328,31 @@ Nodeinfo VoteQuorum::own_record() const {
 
 bool VoteQuorum::multicast(Function function, std::span<const std::byte> body, Outbox& out) {
     const std::array<std::span<const std::byte>, 1> parts{body};
-    return out.multicast(id(), static_cast<std::uint16_t>(function), parts,
-                         totem::Guarantee::kAgreed);
+    const auto number = static_cast<std::uint16_t>(function);
+    const bool ring_bound =
+        (function == Function::kNodeinfo && !TOTEM_MUTANT(record_outlives_ring)) ||
+        (function == Function::kReconfigure && !TOTEM_MUTANT(command_outlives_ring));
+    return ring_bound ? out.multicast_in_ring(id(), number, parts)
+                      : out.multicast(id(), number, parts, totem::Guarantee::kAgreed);
+}
+
+Outcome VoteQuorum::multicast_command(const Reconfigure& command, Origin origin, Outbox& out) {
+    if (!multicast(Function::kReconfigure, encode(command), out)) {
+        return Outcome::kNoRoom;
+    }
+    pending_.queued(origin);
+    return Outcome::kSent;
+}
+
+// A file holds in every ring. An administrator's command was meant for the members of one.
+void VoteQuorum::handle_dropped_commands(Outbox& out) {
+    expected_due_ = expected_due_ || pending_.any_from(Origin::kReload);
+    if (pending_.any_from(Origin::kAdministrator)) {
+        Notice notice;
+        notice.kind = Notice::Kind::kCommandDropped;
+        out.notice(std::move(notice));
+    }
+    pending_.clear();
 }
 
 bool VoteQuorum::multicast_own_record(Outbox& out) {
@@ -351,19 +379,18 @@ void VoteQuorum::send_due(Outbox& out) {
                               out)) {
         unregistered_due_.reset();
     }
-    if (expected_due_ && multicast(Function::kReconfigure,
-                                   encode(Reconfigure{ballot_.options().self, *expected_due_,
-                                                      Reconfigure::Parameter::kExpectedVotes}),
-                                   out)) {
-        expected_due_.reset();
+    if (settled && expected_due_) {
+        const Reconfigure command{ballot_.options().self, ballot_.expected_by_file(),
+                                  Reconfigure::Parameter::kExpectedVotes};
+        expected_due_ = multicast_command(command, Origin::kReload, out) != Outcome::kSent;
     }
     plan_wake(out);
 }
 
 void VoteQuorum::plan_wake(Outbox& out) const {
     std::optional<Instant> next = window_ends_;
-    const bool records = record_due_ || device_due_ || unregistered_due_;
-    if (expected_due_ || (records && phase_ == Phase::kSettled)) {
+    const bool due = record_due_ || device_due_ || unregistered_due_ || expected_due_;
+    if (due && phase_ == Phase::kSettled) {
         const Instant retry = out.now() + kRetry;
         next = std::min(next.value_or(retry), retry);
     }
@@ -391,8 +418,7 @@ Outcome VoteQuorum::set_expected(std::uint32_t expected, Outbox& out) {
     }
     const Reconfigure command{ballot_.options().self, expected,
                               Reconfigure::Parameter::kExpectedVotes};
-    return multicast(Function::kReconfigure, encode(command), out) ? Outcome::kSent
-                                                                   : Outcome::kNoRoom;
+    return multicast_command(command, Origin::kAdministrator, out);
 }
 
 Outcome VoteQuorum::set_votes(NodeId node, std::uint32_t votes, Outbox& out) {
@@ -404,14 +430,12 @@ Outcome VoteQuorum::set_votes(NodeId node, std::uint32_t votes, Outbox& out) {
         return Outcome::kRefused;
     }
     const Reconfigure command{target, votes, Reconfigure::Parameter::kNodeVotes};
-    return multicast(Function::kReconfigure, encode(command), out) ? Outcome::kSent
-                                                                   : Outcome::kNoRoom;
+    return multicast_command(command, Origin::kAdministrator, out);
 }
 
 Outcome VoteQuorum::cancel_wait_for_all(Outbox& out) {
     const Reconfigure command{ballot_.options().self, 0, Reconfigure::Parameter::kCancelWaitForAll};
-    return multicast(Function::kReconfigure, encode(command), out) ? Outcome::kSent
-                                                                   : Outcome::kNoRoom;
+    return multicast_command(command, Origin::kAdministrator, out);
 }
 
 void VoteQuorum::reconfigure(const Options& options, Outbox& out) {
@@ -432,35 +456,13 @@ void VoteQuorum::reconfigure(const Options& options, Outbox& out) {
         record_due_ = true;
     }
     if (!stands && ballot_.expected_by_file() != ballot_.self().expected_votes) {
-        expected_due_ = ballot_.expected_by_file();
+        expected_due_ = true;
     }
     decide(Report::kChanges, out);
     send_due(out);
 }
 
 // ---- state --------------------------------------------------------------------------------------
-
-RuntimeKeys VoteQuorum::runtime_keys() const {
-    RuntimeKeys keys;
-    keys.this_node_id = ballot_.options().self;
-    keys.lowest_node_id = keys.highest_node_id = keys.this_node_id;
-    for (const auto& [node, voter] : ballot_.voters()) {
-        if (voter.state == VoterState::kMember) {
-            keys.lowest_node_id = std::min(keys.lowest_node_id, node);
-            keys.highest_node_id = std::max(keys.highest_node_id, node);
-        }
-    }
-    keys.ev_barrier = told_expected_;
-    keys.ev_tracking_barrier = ballot_.most_expected();
-    keys.two_node = ballot_.two_node();
-    keys.atb_type = ballot_.options().tie_breaker.kind;
-    if (ballot_.options().waits_for_all()) {
-        keys.wait_for_all_status = ballot_.waiting_for_all();
-    }
-    keys.qdevice_can_operate = ballot_.options().device.has_value();
-    keys.qdevice_master_wins = device_.master_wins();
-    return keys;
-}
 
 std::uint64_t VoteQuorum::state_hash() const {
     StateHash hasher;
@@ -485,7 +487,8 @@ std::uint64_t VoteQuorum::state_hash() const {
     hasher.add(static_cast<std::uint64_t>(presence_));
     hasher.add(window_ends_ ? static_cast<std::uint64_t>(window_ends_->time_since_epoch().count())
                             : 0);
-    hasher.add(record_due_ ? 1U : 0U).add(sent_flags_).add(expected_due_.value_or(0));
+    hasher.add(record_due_ ? 1U : 0U).add(sent_flags_).add(expected_due_ ? 1U : 0U);
+    pending_.hash(hasher);
     hasher.add(device_due_ ? 1U : 0U).add(unregistered_due_.value_or(""));
     device_.hash(hasher);
     return hasher.value();

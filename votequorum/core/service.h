@@ -12,6 +12,9 @@
 //  others may have a new ring  not quorate until the next configuration (Service::on_adrift)
 //  between                     records and administrators' commands take effect as they are ordered
 //
+// Records and commands name no ring, yet are only true of one: they are dropped when their ring
+// ends before they are sent. Only the device's name may be registered or changed in a later ring.
+//
 // Source: wire.md 6.3 and 7, ipc.md 10 and 12; totem.md 9 (6, 7): the own record always goes before
 // the device's, and no record says quorate and waiting for all at once, since real peers abort.
 // One addition to the peer's behaviour: a node whose quorate or waiting flag changed outside of a
@@ -29,6 +32,7 @@
 #include "totem/group/service.h"
 #include "votequorum/core/ballot.h"
 #include "votequorum/core/device.h"
+#include "votequorum/core/pending_commands.h"
 #include "votequorum/core/quorum_service.h"
 
 namespace votequorum {
@@ -95,6 +99,7 @@ class VoteQuorum final : public totem::group::Service {
 
     // ---- commands -----------------------------------------------------------------------------
     // Checked here, carried to all members, in force when they come back in the total order.
+    // If the ring ends before they are sent, they have no effect (Notice::Kind::kCommandDropped).
     [[nodiscard]] Outcome set_expected(std::uint32_t expected, totem::group::Outbox& out);
     [[nodiscard]] Outcome set_votes(totem::NodeId node, std::uint32_t votes,
                                     totem::group::Outbox& out);
@@ -180,6 +185,10 @@ class VoteQuorum final : public totem::group::Service {
                                              const std::string& name, totem::group::Outbox& out);
     [[nodiscard]] bool multicast(Function function, std::span<const std::byte> body,
                                  totem::group::Outbox& out);
+    [[nodiscard]] Outcome multicast_command(const Reconfigure& command,
+                                            PendingCommands::Origin origin,
+                                            totem::group::Outbox& out);
+    void handle_dropped_commands(totem::group::Outbox& out);
     // Sends what is due; when there is no room, again a little later.
     void send_due(totem::group::Outbox& out);
     // One wake-up serves all: what could not be sent, the end of last_man_standing's window, and a
@@ -216,7 +225,8 @@ class VoteQuorum final : public totem::group::Service {
     bool device_due_ = false;  // the device's record
     std::optional<std::string> unregistered_due_;
     std::uint32_t sent_flags_ = 0;  // of the last record sent
-    std::optional<std::uint32_t> expected_due_;
+    bool expected_due_ = false;     // the expected votes of a reloaded file
+    PendingCommands pending_;
 
     bool somebody_went_ = false;  // since last_man_standing was applied, or quorum gained
     std::optional<totem::Instant> window_ends_;

@@ -1,5 +1,6 @@
 // VoteQuorum: what an administrator is told who asks why there is no quorum, once for each ring or
 // each reason.
+#include <algorithm>
 #include <utility>
 
 #include "votequorum/core/service.h"
@@ -52,6 +53,28 @@ void VoteQuorum::tell_of_waiting(Outbox& out) const {
         notice.b = ballot_.tally().highest_expected;
         out.notice(std::move(notice));
     }
+}
+
+RuntimeKeys VoteQuorum::runtime_keys() const {
+    RuntimeKeys keys;
+    keys.this_node_id = ballot_.options().self;
+    keys.lowest_node_id = keys.highest_node_id = keys.this_node_id;
+    for (const auto& [node, voter] : ballot_.voters()) {
+        if (voter.state == VoterState::kMember) {
+            keys.lowest_node_id = std::min(keys.lowest_node_id, node);
+            keys.highest_node_id = std::max(keys.highest_node_id, node);
+        }
+    }
+    keys.ev_barrier = told_expected_;
+    keys.ev_tracking_barrier = ballot_.most_expected();
+    keys.two_node = ballot_.two_node();
+    keys.atb_type = ballot_.options().tie_breaker.kind;
+    if (ballot_.options().waits_for_all()) {
+        keys.wait_for_all_status = ballot_.waiting_for_all();
+    }
+    keys.qdevice_can_operate = ballot_.options().device.has_value();
+    keys.qdevice_master_wins = device_.master_wins();
+    return keys;
 }
 
 }  // namespace votequorum

@@ -32,6 +32,7 @@ struct Sent {
     std::uint16_t function = 0;
     totem::Guarantee guarantee{};
     std::vector<std::byte> bytes;
+    bool ring_bound = false;
 };
 
 class FakeOutbox final : public totem::group::Outbox {
@@ -54,6 +55,15 @@ class FakeOutbox final : public totem::group::Outbox {
         writer.u32(0, (static_cast<std::uint32_t>(service) << 16U) | function);
         writer.u32(8, static_cast<std::uint32_t>(message.bytes.size()));
         sent.push_back(std::move(message));
+        return true;
+    }
+    [[nodiscard]] bool multicast_in_ring(
+        ServiceId service, std::uint16_t function,
+        std::span<const std::span<const std::byte>> parts) override {
+        if (!multicast(service, function, parts, totem::Guarantee::kAgreed)) {
+            return false;
+        }
+        sent.back().ring_bound = true;
         return true;
     }
     [[nodiscard]] bool has_room(std::size_t /*bytes*/) const override { return room; }

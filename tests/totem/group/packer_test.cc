@@ -239,6 +239,44 @@ TEST(Packer, ASynchronisationOvertakenTwiceLeavesNothingBehind) {
     EXPECT_EQ(sender.packer.backlog(), 0U);  // once ended, the chain is
 }
 
+TEST(Packer, RingBoundMessagesGoFirstAndEndWithTheirRing) {
+    Sender sender;
+    const auto push_bound = [&](const std::string& text) {
+        EXPECT_TRUE(sender.packer.push(Lane::kRingBound, Guarantee::kAgreed, {bytes_of(text), {}}));
+    };
+    EXPECT_TRUE(sender.push("client"));
+    push_bound("old ring");
+    sender.packer.begin_transition();
+    push_bound("new ring");
+    EXPECT_EQ(sender.packer.backlog(), 0U);
+    sender.packer.end_transition(false);
+    Receiver receiver;
+    for (const auto& frame : sender.take_all()) {
+        receiver.accept(frame);
+    }
+    EXPECT_EQ(receiver.messages, (std::vector<std::string>{"new ring", "client"}));
+}
+
+TEST(Packer, ARingBoundMessageBreaksNoChainOfFragments) {
+    const std::string big(10'000, 'b');
+    const std::string bound(3'000, 'r');
+    for (const bool members_joined : {false, true}) {
+        Sender sender;
+        Receiver receiver;
+        EXPECT_TRUE(sender.push(big));
+        receiver.accept(sender.take());
+        sender.packer.begin_transition();
+        sender.packer.end_transition(members_joined);
+        EXPECT_TRUE(
+            sender.packer.push(Lane::kRingBound, Guarantee::kAgreed, {bytes_of(bound), {}}));
+        for (const auto& frame : sender.take_all()) {
+            receiver.accept(frame);
+        }
+        EXPECT_EQ(receiver.messages,
+                  members_joined ? (std::vector{bound, big}) : (std::vector{big, bound}));
+    }
+}
+
 // Members that joined in the middle of a message get all of it; the others get it once.
 TEST(Packer, SendsAMessageAgainThatWasCutByAJoin) {
     Sender sender;
