@@ -8,6 +8,8 @@ quorate_shell(quorate_sim
     network_faults.cc network_state.cc node_networks.cc checkers/failover.cc checkers/path_health.cc
     checkers/configurations.cc checkers/file_authority.cc checkers/file_content.cc checkers/file_history.cc checkers/file_liveness.cc checkers/file_model.cc checkers/groups.cc checkers/message_order.cc checkers/quorum.cc checkers/rotation.cc
     checkers/safe_delivery.cc checkers/virtual_synchrony.cc
+    administrator.cc arbiter.cc quorum_coverage.cc quorum_device.cc quorum_faults.cc quorum_rules.cc record_traps.cc
+    checkers/expected_votes.cc checkers/two_sides.cc
     DEPENDS cfs_core totem_core totem_link totem_group totem_doors totem_client votequorum_core votequorum_doors totem_seal)
 target_compile_definitions(quorate_sim PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 

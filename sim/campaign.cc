@@ -82,7 +82,8 @@ bool counts(const Outcome& outcome, const Request& request) {
         return false;
     }
     if (!request.profile.ends_with("files")) {
-        return outcome.deliveries >= kDeliveriesLeast;
+        // The quorum profile has a light load, and some of its clusters have two nodes.
+        return outcome.deliveries >= kDeliveriesLeast / (draws_quorum(request.profile) ? 20 : 1);
     }
     return outcome.files.acknowledged >= kAcknowledgedLeast && outcome.files.crashes > 0 &&
            outcome.files.power_cuts > 0;
@@ -163,6 +164,17 @@ void print_seed(const Request& request, std::uint64_t seed, const Outcome& outco
     std::fflush(stdout);
 }
 
+std::vector<std::string> missing_rows(const Request& request, const Coverage& coverage) {
+    if (request.seeds < kCoverageSeeds) {
+        return {};
+    }
+    // Some features need a cluster that can lose several nodes.
+    if (draws_quorum(request.profile) && request.layer == Layer::kStack && request.nodes >= 5) {
+        return coverage.missing_features();
+    }
+    return request.profile == "full" ? coverage.missing() : std::vector<std::string>{};
+}
+
 int run_file(const Request& request) {
     auto scenario = load_scenario(request.scenario);
     if (!scenario) {
@@ -240,9 +252,10 @@ int run_campaign(const Request& request) {
         }
     }
     print_totals(totals, std::clock() - begin);
-    const auto missing = request.seeds >= kCoverageSeeds && request.profile == "full"
-                             ? totals.coverage.missing()
-                             : std::vector<std::string>{};
+    if (draws_quorum(request.profile)) {
+        print(totals.coverage.features_text());
+    }
+    const auto missing = missing_rows(request, totals.coverage);
     for (const std::string& row : missing) {
         print("never happened: " + row);
     }

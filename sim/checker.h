@@ -11,6 +11,7 @@
 
 #include "sim/file_record.h"
 #include "sim/link_record.h"
+#include "sim/quorum_record.h"
 #include "sim/record.h"
 
 namespace sim {
@@ -66,6 +67,8 @@ class Checker {
     virtual void on(const FrameOpened& /*event*/) {}
     virtual void on(const Gauge& /*event*/) {}
     virtual void on(const QuorumView& /*event*/) {}
+    virtual void on(const ConfigLoaded& /*event*/) {}
+    virtual void on(const QuorumInput& /*event*/) {}
     virtual void on(const SyncWaits& /*event*/) {}
     virtual void on(const Settled& /*event*/) {}
     virtual void on(const NetworksChanged& /*event*/) {}

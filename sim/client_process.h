@@ -44,6 +44,11 @@ class ClientProcess final : private Doors {
     // Hands in what has arrived and what is due; events of the queue come here.
     void run(Instant now, const DaemonState& daemon);
     void submit(Instant now, std::uint32_t count, const DaemonState& daemon);
+    void submit_large(Instant now, std::uint32_t bytes, const DaemonState& daemon) {
+        program_->set_message_bytes(bytes);
+        submit(now, 1, daemon);
+        program_->set_message_bytes(std::nullopt);
+    }
 
     // ---- the daemon's side ----------------------------------------------------------------------
     enum class Asks : std::uint8_t { kOpen, kRequest, kClose };

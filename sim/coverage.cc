@@ -9,6 +9,29 @@ constexpr std::array<const char*, Coverage::kStates> kStateNames = {"operational
 constexpr std::array<const char*, Coverage::kInputs> kInputNames = {
     "token", "data", "merge", "join", "commit", "hold-cancel", "damaged", "wake"};
 constexpr std::array<const char*, Coverage::kFates> kFateNames = {"ignored", "taken", "moves"};
+constexpr std::array<const char*, Coverage::kFeatures> kFeatureNames = {
+    "two_node",
+    "wait_for_all",
+    "wait-cancelled",
+    "last_man_standing",
+    "auto_tie_breaker",
+    "allow_downscale",
+    "expected_votes_tracking",
+    "uneven-votes",
+    "device-decides",
+    "device-lost",
+    "arbiter-slow",
+    "arbiter-unreachable",
+    "reload",
+    "node-added",
+    "node-removed",
+    "votes-changed",
+    "override",
+    "restart-after-override",
+    "command-dropped",
+    "cut-at-record",
+    "largest-message",
+    "overlapping-ring-id-writes"};
 
 // What can happen to each kind of frame in each state: i = ignored, t = taken, m = moves. All else
 // is against the table, and most of it against sim/frame_rules as well.
@@ -83,6 +106,27 @@ void Coverage::add(const Coverage& other) {
     for (std::size_t i = 0; i < kReasons; ++i) {
         reasons.at(i) += other.reasons.at(i);
     }
+    for (std::size_t i = 0; i < kFeatures; ++i) {
+        features.at(i) += other.features.at(i);
+    }
+}
+
+std::string Coverage::features_text() const {
+    std::string out = "features:";
+    for (std::size_t i = 0; i < kFeatures; ++i) {
+        out += std::string(" ") + kFeatureNames.at(i) + "=" + std::to_string(features.at(i));
+    }
+    return out;
+}
+
+std::vector<std::string> Coverage::missing_features() const {
+    std::vector<std::string> out;
+    for (std::size_t i = 0; i < kFeatures; ++i) {
+        if (features.at(i) == 0) {
+            out.emplace_back(kFeatureNames.at(i));
+        }
+    }
+    return out;
 }
 
 std::string Coverage::text() const {

@@ -7,6 +7,7 @@
 #include "sim/file_faults.h"
 #include "sim/options.h"
 #include "sim/profile.h"
+#include "sim/quorum_faults.h"
 #include "sim/random.h"
 #include "totem/core/codec.h"
 #include "totem/core/trace.h"
@@ -318,7 +319,9 @@ Schedule draw_schedule(const Options& options) {
     if (options.flood) {
         draw_flood(options, schedule);
     }
-    if (profile.kinds == kEverything && !options.files.on) {
+    if (draws_quorum(options.profile)) {
+        draw_quorum_faults(options, schedule);
+    } else if (profile.kinds == kEverything && !options.files.on) {
         draw_absences(options, schedule);
     }
     if (profile.kinds == kAmbushes && options.nodes > 2) {

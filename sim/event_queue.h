@@ -14,17 +14,19 @@ using totem::Duration;
 using totem::Instant;
 
 enum class EventKind : std::uint8_t {
-    kArrive,      // node; a = slot of the packet in the network
-    kWake,        // node, life; the node's deadline
-    kRun,         // node, life; go on with what waits in the socket
-    kPersisted,   // node, life; a, b = ring number's low and high half
-    kSubmit,      // node; the application's next message
-    kBoot,        // node, life
-    kFaultBegin,  // a = fault
-    kFaultEnd,    // a = fault
-    kClient,      // node, life; a = client
-    kHangUp,      // node, life; a = client, which the daemon disconnects
-    kPhase,       // a = phase
+    kArrive,         // node; a = slot of the packet in the network
+    kWake,           // node, life; the node's deadline
+    kRun,            // node, life; go on with what waits in the socket
+    kPersisted,      // node, life; a, b = ring number's low and high half
+    kSubmit,         // node; the application's next message
+    kBoot,           // node, life
+    kFaultBegin,     // a = fault
+    kFaultEnd,       // a = fault
+    kClient,         // node, life; a = client
+    kHangUp,         // node, life; a = client, which the daemon disconnects
+    kPhase,          // a = phase
+    kAdministrator,  // its next look at the hosts
+    kDevice,         // the next turn of the quorum device's clients
 };
 
 struct Event {

@@ -2,11 +2,12 @@
 
 #include <algorithm>
 #include <chrono>
-#include <cstring>
 #include <utility>
 #include <variant>
 
+#include "sim/payload.h"
 #include "sim/random.h"
+#include "sim/wire.h"
 
 namespace sim {
 
@@ -14,31 +15,6 @@ namespace {
 
 namespace client = totem::client;
 using std::chrono::milliseconds;
-
-constexpr std::size_t kNumberBytes = 16;
-
-// The sender's own number of a message and a check of its content, at the front of its bytes.
-struct Stamp {
-    std::uint64_t number = 0;
-    std::uint64_t hash = 0;
-};
-
-std::uint64_t content_hash(client::ByteView bytes) {
-    std::uint64_t h = bytes.size();
-    for (std::size_t i = kNumberBytes; i < bytes.size(); i += 64) {
-        h = combine(h, std::to_integer<std::uint64_t>(bytes[i]));
-    }
-    return h;
-}
-
-Stamp read_stamp(client::ByteView bytes) {
-    Stamp stamp;
-    if (bytes.size() >= kNumberBytes) {
-        std::memcpy(&stamp.number, bytes.data(), sizeof(stamp.number));
-        std::memcpy(&stamp.hash, bytes.data() + sizeof(stamp.number), sizeof(stamp.hash));
-    }
-    return stamp;
-}
 
 std::uint64_t hash_members(const std::vector<client::Process>& members) {
     std::uint64_t h = members.size();
@@ -98,14 +74,14 @@ void GroupProgram::step(const GroupWhere& at, const client::Input& input, Doors&
 
 void GroupProgram::hear(const GroupWhere& at, const client::News& news) {
     if (const auto* message = std::get_if<client::Message>(&news)) {
-        const Stamp stamp = read_stamp(message->bytes);
-        const bool intact =
-            message->bytes.size() >= kNumberBytes && stamp.hash == content_hash(message->bytes);
+        if (message->bytes.size() == client::kMessageMax) {
+            recorder_->cover(Feature::kLargestMessage);
+        }
         open_sends_ -= message->own_tag ? 1 : 0;
         recorder_->publish(GroupHeard{at,
                                       {message->sender.node, message->sender.pid},
-                                      stamp.number,
-                                      intact,
+                                      client::field<std::uint64_t>(message->bytes, 0),
+                                      hash_bytes(message->bytes),
                                       message->own_tag.has_value()});
     } else if (const auto* view = std::get_if<client::Membership>(&news)) {
         const std::uint64_t hash =
@@ -137,19 +113,17 @@ std::optional<client::Send> GroupProgram::compose(const GroupWhere& at) {
     const std::uint64_t number = ++numbers_;
     const std::uint64_t key = (std::uint64_t{at.pid} << 32U) | at.where.node;
     const std::uint64_t h = draw(options_->seed, Purpose::kLoad, key, number);
-    std::uint32_t size = kNumberBytes + (load.bytes_max >> below(h, 8));
+    std::uint32_t size = kPayloadMin + (load.bytes_max >> below(h, 8));
     if (chance(mix(h + 2), load.large_per_mille)) {
         size = 2000U << below(mix(h + 3), 4);  // needs several frames
     }
-    composed_.assign(size, static_cast<std::byte>(h & 0xFFU));
-    std::memcpy(composed_.data(), &number, sizeof(number));
-    const std::uint64_t hash = content_hash(composed_);
-    std::memcpy(composed_.data() + sizeof(number), &hash, sizeof(hash));
-    const bool safe = chance(mix(h + 1), load.safe_per_mille);
+    const auto guarantee =
+        chance(mix(h + 1), load.safe_per_mille) ? Guarantee::kSafe : Guarantee::kAgreed;
+    composed_.resize(message_bytes_.value_or(size));
+    fill_payload(composed_, number, h, guarantee);
     ++open_sends_;
-    recorder_->publish(GroupSaid{at, number});
-    return client::Send{number, composed_,
-                        safe ? totem::Guarantee::kSafe : totem::Guarantee::kAgreed};
+    recorder_->publish(GroupSaid{at, number, hash_bytes(composed_)});
+    return client::Send{number, composed_, guarantee};
 }
 
 }  // namespace sim

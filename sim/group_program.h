@@ -23,6 +23,7 @@ class GroupProgram final : public Program {
     void step(const GroupWhere& at, const totem::client::Input& input, Doors& doors) override;
     [[nodiscard]] std::optional<Instant> deadline() const override { return effects_.wake_at; }
     [[nodiscard]] std::optional<totem::client::Send> compose(const GroupWhere& at) override;
+    void set_message_bytes(std::optional<std::uint32_t> bytes) override { message_bytes_ = bytes; }
     [[nodiscard]] const totem::client::GroupClient* client() const override {
         return client_.get();
     }
@@ -37,6 +38,7 @@ class GroupProgram final : public Program {
     std::unique_ptr<totem::client::GroupClient> client_;
     totem::client::Effects effects_;  // of the last step
     totem::client::Bytes composed_;
+    std::optional<std::uint32_t> message_bytes_;
     std::uint64_t numbers_ = 0;
     std::uint64_t open_sends_ = 0;
 };

@@ -6,6 +6,7 @@
 #include "sim/draw_group.h"
 #include "sim/file_faults.h"
 #include "sim/profile.h"
+#include "sim/quorum_faults.h"
 #include "sim/random.h"
 
 namespace sim {
@@ -90,7 +91,8 @@ void draw_votes(Options& options) {
 void draw_flood(Options& options) {
     Draws draws(options.seed, Purpose::kFlood);
     const bool any_fault = find_profile(options.profile)->kinds == kEverything;
-    options.flood = any_fault && options.nodes > 3 && !options.files.on && draws.chance(3);
+    options.flood = any_fault && options.nodes > 3 && !options.files.on &&
+                    !draws_quorum(options.profile) && draws.chance(3);
     if (options.flood) {
         options.ring.window_size = 300;
         options.ring.max_messages = 100;
@@ -193,6 +195,9 @@ Options draw_options(std::uint64_t seed, std::uint32_t nodes, Duration duration,
     if (options.files.on) {
         options.files.cut_at = options.whole_at + settle;
         draw_files(options);
+    }
+    if (draws_quorum(profile) && layer == Layer::kStack) {
+        draw_quorum_options(options);
     }
     return options;
 }

@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 
+#include "sim/cluster_config.h"
 #include "sim/latency.h"
 #include "sim/schedule.h"
 #include "sim/votes.h"
@@ -74,6 +75,7 @@ struct Options {
     Votes votes;
     bool two_node = false;
     bool wait_for_all = false;
+    QuorumOptions quorum;
     std::uint32_t clients = 1;  // of each node
     bool flood = false;         // large windows, and once more to send than the ring carries
     FileLoad files;

@@ -42,7 +42,7 @@ inline constexpr std::uint32_t kDrawnKinds = 20;
 inline constexpr KindMask kEverything =
     kLossy | kDisorder | kSplits | kDeaths | kAmbushes | kStalls | bit(FaultKind::kCorrupt);
 
-inline constexpr std::array<Profile, 15> kProfiles = {{
+inline constexpr std::array<Profile, 17> kProfiles = {{
     {"calm", 0, 0, 0, 1},
     {"loss", kLossy, 2, 12, 1},
     {"disorder", kDisorder | kLossy, 2, 14, 1},
@@ -58,7 +58,14 @@ inline constexpr std::array<Profile, 15> kProfiles = {{
     {"hostile-files", kLossy | kSplits | kDeaths, 1, 12, kDrawnDiskFates},
     {"networks", 0, 0, 0, 1},
     {"sealed-networks", 0, 0, 0, 1},
+    {"quorum", kEverything, 0, 8, kDrawnDiskFates},
+    {"quorum-files", kEverything, 0, 8, kDrawnDiskFates},
 }};
+
+// Every quorum option is drawn, with the faults of quorum_faults.h.
+inline bool draws_quorum(std::string_view profile) noexcept {
+    return profile.starts_with("quorum");
+}
 
 // Nothing but networks fail, and each pair of nodes keeps a working path (network_faults.h).
 inline bool only_network_faults(std::string_view profile) noexcept {

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "sim/cluster_config.h"
 #include "sim/record.h"
 #include "totem/client/group_client.h"
 
@@ -15,9 +16,12 @@ namespace sim {
 
 // What the daemon's host knows of the client that asks.
 struct DaemonState {
-    bool listening = false;      // alive and ready for clients
-    bool stopped = false;        // it tells its clients to send no more messages for now
-    std::uint32_t expected = 0;  // votes, as votequorum has them
+    bool listening = false;  // alive and ready for clients
+    bool stopped = false;    // it tells its clients to send no more messages for now
+    // What cfsd reads from a running daemon.
+    std::uint32_t expected = 0;             // votes of nodes in force, without a device's
+    const ClusterConfig* config = nullptr;  // valid until the daemon's next step
+    std::uint32_t tie_break = 0;            // a node's index
 };
 
 // The way to the daemon. Answers to an action are handed in after the step that asked.
@@ -58,6 +62,8 @@ class Program {
     virtual void look(const DaemonState& /*daemon*/) {}
     // Something to send, when it is one that sends on demand and can; valid until the next step.
     [[nodiscard]] virtual std::optional<totem::client::Send> compose(const GroupWhere& at) = 0;
+    // The size of what it composes from now on; absent: as the load says.
+    virtual void set_message_bytes(std::optional<std::uint32_t> /*bytes*/) {}
 
     [[nodiscard]] virtual const totem::client::GroupClient* client() const = 0;
     // Messages given to the client whose fate is not known yet.

@@ -35,6 +35,8 @@ enum class Purpose : std::uint32_t {
     kHostPause,
     kNetworks,
     kIncarnation,
+    kQuorum,
+    kReload,
 };
 
 constexpr std::uint64_t mix(std::uint64_t x) noexcept {

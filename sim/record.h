@@ -89,6 +89,7 @@ struct Delivered {
     Guarantee guarantee{};
     std::uint64_t hash = 0;
     std::uint32_t size = 0;
+    bool asked_safe = false;  // it ends a message that its caller sent as safe (sim/payload.h)
 };
 struct Configured {
     Where where;
@@ -182,10 +183,11 @@ struct QuorumView {
     Where where;
     bool quorate = false;
     bool synchronising = false;
-    RingId ring;                 // as votequorum names it
-    RingId node_ring;            // as the node's configurations name it
-    NodeMask members = 0;        // of node_ring
-    std::uint32_t expected = 0;  // votes, as the node has it
+    RingId ring;                         // as votequorum names it
+    RingId node_ring;                    // as the node's configurations name it
+    NodeMask members = 0;                // of node_ring
+    std::uint32_t expected = 0;          // votes, as the node has it
+    std::uint32_t highest_expected = 0;  // of any member, as far as the node heeds that
 };
 // A synchronisation waits for the barriers of these nodes.
 struct SyncWaits {
@@ -230,6 +232,7 @@ struct GroupExpelled {
 struct GroupSaid {
     GroupWhere at;
     std::uint64_t number = 0;
+    std::uint64_t content = 0;  // a hash of all its bytes
 };
 // The client did not take the message: it is not on its way, and its number is never heard.
 struct GroupRefused {
@@ -240,8 +243,8 @@ struct GroupHeard {
     GroupWhere at;
     GroupMember sender;
     std::uint64_t number = 0;
-    bool intact = true;
-    bool own = false;  // the client says that it sent this
+    std::uint64_t content = 0;  // as in GroupSaid
+    bool own = false;           // the client says that it sent this
 };
 struct GroupView {
     GroupWhere at;

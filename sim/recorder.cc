@@ -92,6 +92,19 @@ Recorder::Line Recorder::line(const QuorumView& e) {
             e.ring,    e.quorate ? 1U : 0U,
             e.members, pack(e.expected, e.synchronising ? 1U : 0U)};
 }
+Recorder::Line Recorder::line(const ConfigLoaded& e) {
+    return {e.reload ? "reload" : "config",
+            e.where,
+            {},
+            e.config.version,
+            e.config.listed,
+            e.config.total()};
+}
+Recorder::Line Recorder::line(const QuorumInput& e) {
+    constexpr std::array kInputs = {"override",   "cancel-wait", "give-up-votes",
+                                    "clock-jump", "device-vote", "device-vote-expired"};
+    return {kInputs.at(static_cast<std::size_t>(e.kind)), e.where, {}, e.value, 0, 0};
+}
 Recorder::Line Recorder::line(const SyncWaits& e) {
     return {"sync-waits", e.where, {}, e.waiting_for, e.members, 0};
 }

@@ -64,6 +64,7 @@ class Recorder {
     void fate(totem::State state, std::size_t kind, Fate fate) {
         coverage_.add_fate(state, kind, fate);
     }
+    void cover(Feature feature) { ++coverage_.features.at(static_cast<std::size_t>(feature)); }
     // Mixes something that is no event of its own into the run's hash.
     void note(std::uint64_t value) { hash_ = combine(hash_, value); }
     void report(Violation violation) { findings_.report(std::move(violation)); }
@@ -128,6 +129,8 @@ class Recorder {
     static Line line(const FrameOpened& e);
     static Line line(const Gauge& e);
     static Line line(const QuorumView& e);
+    static Line line(const ConfigLoaded& e);
+    static Line line(const QuorumInput& e);
     static Line line(const SyncWaits& e);
     static Line line(const Settled& e);
     static Line line(const NetworksChanged& e);
@@ -168,6 +171,7 @@ class Recorder {
     void observe(const PathReported& event) {
         path_failures_ += event.before == totem::link::PathState::kUp ? 1 : 0;
     }
+    void observe(const ConfigLoaded& event) { everybody_ = event.config.listed; }
     void observe(const Configured& event);
     void observe(const StateChanged& event);
     void observe(const FilesStarted& event) { files_.on(event); }

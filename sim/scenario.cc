@@ -1,15 +1,22 @@
 #include "sim/scenario.h"
 
+#include <algorithm>
+#include <array>
 #include <chrono>
 #include <optional>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 // NOLINTNEXTLINE(cppcoreguidelines-macro-usage): what the library asks
 #define TOML_EXCEPTIONS 0
 #include <toml++/toml.h>
 
 #include "sim/network_faults.h"
+#include "sim/payload.h"
+#include "sim/quorum_rules.h"
+#include "sim/record.h"
+#include "totem/client/messages.h"
 
 namespace sim {
 
@@ -19,6 +26,9 @@ using std::chrono::microseconds;
 using std::chrono::seconds;
 using totem::Result;
 using totem::Unexpected;
+
+// So that no sum of votes wraps.
+constexpr std::uint32_t kQuorumValueMax = 1'000'000;
 
 std::string nodes_array(NodeMask mask) {
     std::string out;
@@ -82,8 +92,183 @@ Result<Fault, std::string> read_fault(const toml::table& table, std::uint32_t ne
     if (fault.kind == FaultKind::kRemoveNetwork && (!fault.network || networks == 1)) {
         return Unexpected{std::string("remove-network must name one of several networks")};
     }
+    if (fault.kind == FaultKind::kLargeMessage &&
+        (fault.value < kPayloadMin || fault.value > totem::client::kMessageMax)) {
+        return Unexpected{"large-message needs a value: its bytes, " + std::to_string(kPayloadMin) +
+                          " to " + std::to_string(totem::client::kMessageMax)};
+    }
+    if (fault.kind == FaultKind::kSetVotes && fault.value > kQuorumValueMax) {
+        return Unexpected{"set-votes needs a value of at most " + std::to_string(kQuorumValueMax)};
+    }
     return fault;
 }
+
+// ---- the table [quorum] -------------------------------------------------------------------------
+
+bool read_value(const toml::node& node, bool& out) {
+    out = node.value_or(false);
+    return node.is_boolean();
+}
+
+bool read_value(const toml::node& node, std::uint32_t& out) {
+    const auto value = node.value_exact<std::int64_t>();
+    out = static_cast<std::uint32_t>(value.value_or(0));
+    return value && *value >= 0 && *value <= kQuorumValueMax;
+}
+
+bool read_value(const toml::node& node, std::vector<std::uint32_t>& out) {
+    const toml::array* const array = node.as_array();
+    return array != nullptr && std::all_of(array->begin(), array->end(), [&out](const auto& each) {
+               return read_value(each, out.emplace_back());
+           });
+}
+
+bool read_ids(const toml::node& node, std::uint32_t nodes, std::vector<NodeId>& out) {
+    std::vector<std::uint32_t> ids;
+    const bool numbers = read_value(node, ids);
+    for (const std::uint32_t id : ids) {
+        out.push_back(NodeId{id});
+    }
+    return numbers &&
+           std::ranges::all_of(ids, [nodes](std::uint32_t id) { return id >= 1 && id <= nodes; });
+}
+
+bool read_votes(const toml::node& node, Options& options) {
+    std::vector<std::uint32_t> votes;
+    if (!read_value(node, votes) || votes.size() != options.nodes) {
+        return false;
+    }
+    for (std::uint32_t index = 0; index < options.nodes; ++index) {
+        options.votes.give(index, votes[index]);
+    }
+    return true;
+}
+
+bool read_unlisted(const toml::node& node, Options& options) {
+    std::vector<NodeId> ids;
+    const bool read = read_ids(node, options.nodes, ids);
+    options.quorum.unlisted = mask_of_ids(ids);
+    return read;
+}
+
+bool read_wait_for_all(const toml::node& node, Options& options) {
+    const bool read = read_value(node, options.wait_for_all);
+    options.quorum.never_wait = !options.wait_for_all;
+    return read;
+}
+
+bool read_window(const toml::node& node, Options& options) {
+    std::uint32_t window = 0;
+    const bool read = read_value(node, window);
+    options.quorum.last_man_standing = std::chrono::milliseconds{window};
+    return read;
+}
+
+bool read_tie_breaker(const toml::node& node, Options& options) {
+    using Kind = votequorum::TieBreaker::Kind;
+    votequorum::TieBreaker& tie_breaker = options.quorum.tie_breaker;
+    const std::string name = node.value_or(std::string());
+    if (name == "lowest" || name == "highest") {
+        tie_breaker.kind = name == "lowest" ? Kind::kLowest : Kind::kHighest;
+        return true;
+    }
+    tie_breaker.kind = Kind::kList;
+    return read_ids(node, options.nodes, tie_breaker.list) && !tie_breaker.list.empty();
+}
+
+struct QuorumKey {
+    std::string_view name;
+    std::string_view must_be;
+    bool (*read)(const toml::node& node, Options& options);
+};
+
+constexpr std::string_view kFlag = "true or false";
+constexpr std::string_view kCount = "a number from 0 to 1000000";
+constexpr std::array<QuorumKey, 9> kQuorumKeys = {{
+    {"votes", "a list with the votes of each node", read_votes},
+    {"unlisted", "a list of node ids", read_unlisted},
+    {"two_node", kFlag,
+     [](const toml::node& node, Options& to) { return read_value(node, to.two_node); }},
+    {"wait_for_all", kFlag, read_wait_for_all},
+    {"last_man_standing_ms", kCount, read_window},
+    {"auto_tie_breaker", "\"lowest\", \"highest\" or a list of node ids", read_tie_breaker},
+    {"downscale_to", kCount,
+     [](const toml::node& node, Options& to) { return read_value(node, to.quorum.downscale_to); }},
+    {"expected_votes_tracking", kFlag,
+     [](const toml::node& node, Options& to) { return read_value(node, to.quorum.tracks_votes); }},
+    {"device_votes", kCount,
+     [](const toml::node& node, Options& to) { return read_value(node, to.quorum.device_votes); }},
+}};
+
+// Replaces the drawn options. The error begins with its line.
+std::optional<std::string> read_quorum(const toml::node& table, Options& options) {
+    const auto line = [](const toml::node& node) {
+        return std::to_string(node.source().begin.line) + ": ";
+    };
+    if (!table.is_table() || options.layer != Layer::kStack) {
+        return line(table) + "quorum must be a table, and needs the layer \"stack\"";
+    }
+    options.votes = {};
+    options.two_node = options.wait_for_all = false;
+    options.quorum = {};
+    for (const auto& [name, value] : *table.as_table()) {
+        const auto* const key = std::ranges::find(kQuorumKeys, name.str(), &QuorumKey::name);
+        if (key == kQuorumKeys.end()) {
+            std::string known;
+            for (const QuorumKey& each : kQuorumKeys) {
+                known.append(known.empty() ? "" : ", ").append(each.name);
+            }
+            return line(value) + "unknown key quorum." + std::string(name.str()) +
+                   "; known: " + known;
+        }
+        if (!key->read(value, options)) {
+            return line(value) + "quorum." + std::string(key->name) + " must be " +
+                   std::string(key->must_be);
+        }
+    }
+    const auto error = quorum_options_error(options);
+    return error ? std::optional(line(table) + *error) : std::nullopt;
+}
+
+std::string format_tie_breaker(const votequorum::TieBreaker& tie_breaker) {
+    using Kind = votequorum::TieBreaker::Kind;
+    if (tie_breaker.kind != Kind::kList) {
+        return tie_breaker.kind == Kind::kLowest ? "\"lowest\"" : "\"highest\"";
+    }
+    std::string ids;
+    for (const NodeId id : tie_breaker.list) {
+        ids += (ids.empty() ? "" : ", ") + std::to_string(totem::raw(id));
+    }
+    return "[" + ids + "]";
+}
+
+std::string format_quorum(const Options& options) {
+    const QuorumOptions& quorum = options.quorum;
+    std::string out = "\n[quorum]\n";
+    const auto add = [&out](bool given, const char* key, const std::string& value) {
+        out += given ? key + (" = " + value) + "\n" : "";
+    };
+    std::string votes;
+    bool uneven = false;
+    for (std::uint32_t node = 0; node < options.nodes; ++node) {
+        votes += (node == 0 ? "" : ", ") + std::to_string(options.votes.of(node));
+        uneven = uneven || options.votes.of(node) != 1;
+    }
+    const auto window = quorum.last_man_standing.count();
+    add(uneven, "votes", "[" + votes + "]");
+    add(quorum.unlisted != 0, "unlisted", nodes_array(quorum.unlisted));
+    add(options.two_node, "two_node", "true");
+    add(options.wait_for_all || quorum.never_wait, "wait_for_all",
+        options.wait_for_all ? "true" : "false");
+    add(window != 0, "last_man_standing_ms", std::to_string(window));
+    add(quorum.tie_breaker.on(), "auto_tie_breaker", format_tie_breaker(quorum.tie_breaker));
+    add(quorum.downscale_to != 0, "downscale_to", std::to_string(quorum.downscale_to));
+    add(quorum.tracks_votes, "expected_votes_tracking", "true");
+    add(quorum.device_votes != 0, "device_votes", std::to_string(quorum.device_votes));
+    return out;
+}
+
+// ---- networks -----------------------------------------------------------------------------------
 
 Result<Networks, std::string> read_networks(const toml::table& table, const Options& options) {
     const auto count = table.contains("networks") ? table["networks"].value_or(std::uint32_t{0})
@@ -132,6 +317,11 @@ Result<Scenario, std::string> load_scenario(const std::string& path) {
         return Unexpected{path + ": " + networks.error()};
     }
     scenario.options.networks = *networks;
+    if (const toml::node* const quorum = table.get("quorum")) {
+        if (const auto error = read_quorum(*quorum, scenario.options)) {
+            return Unexpected{path + ":" + *error};
+        }
+    }
     const auto* faults = table["fault"].as_array();
     if (faults == nullptr) {
         return scenario;
@@ -159,6 +349,9 @@ std::string format_scenario(const Scenario& scenario) {
         out += "networks = " + std::to_string(networks.count) + "\ntransport = \"" +
                (networks.multicast ? "udp" : "udpu") +
                "\"\nlink_layer = " + nodes_array(networks.link_layer) + "\n";
+    }
+    if (options.layer == Layer::kStack) {
+        out += format_quorum(options);
     }
     for (const Fault& fault : scenario.schedule) {
         out += "\n[[fault]]  # " + describe(fault) + "\nkind = \"" +

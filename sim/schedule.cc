@@ -9,12 +9,20 @@ namespace sim {
 namespace {
 
 constexpr std::array<std::string_view, kFaultKinds> kNames = {
-    "loss",          "duplicate",  "reorder",   "latency",      "bandwidth", "cut",
-    "drop-kind",     "crash",      "leave",     "pause",        "slow",      "clock-jump",
-    "slow-disk",     "replay",     "corrupt",   "force-gather", "burst",     "client-crash",
-    "client-pause",  "ambush",     "disk-full", "disk-fails",   "expect",    "foreign",
-    "clock-back",    "host-pause", "mtu",       "no-multicast", "flap",      "interface-down",
-    "remove-network"};
+    "loss",           "duplicate",     "reorder",
+    "latency",        "bandwidth",     "cut",
+    "drop-kind",      "crash",         "leave",
+    "pause",          "slow",          "clock-jump",
+    "slow-disk",      "replay",        "corrupt",
+    "force-gather",   "burst",         "client-crash",
+    "client-pause",   "ambush",        "disk-full",
+    "disk-fails",     "expect",        "foreign",
+    "clock-back",     "host-pause",    "mtu",
+    "no-multicast",   "flap",          "interface-down",
+    "remove-network", "reload",        "add-node",
+    "remove-node",    "set-votes",     "cancel-wait",
+    "device-slow",    "device-cut",    "device-crash",
+    "arbiter-crash",  "cut-at-record", "large-message"};
 
 std::string nodes_text(NodeMask mask) {
     std::string text;

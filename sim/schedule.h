@@ -65,8 +65,25 @@ enum class FaultKind : std::uint8_t {
     kFlap,           // from <-> to; dead and alive in turn, each for `value` milliseconds
     kInterfaceDown,  // from; the node is told at once
     kRemoveNetwork,  // from; a reload removes the network, and another adds it after `lasts`
+    // ---- of administrators (sim/administrator.h); an edit may wait for `lasts`
+    kReload,      // from; reads its host's corosync.conf again
+    kAddNode,     // from
+    kRemoveNode,  // from
+    kSetVotes,    // from; value = its votes in the file
+    kCancelWait,  // from; cancels wait_for_all in its ring
+    // ---- of a quorum device
+    kDeviceSlow,    // from; value = milliseconds between two answers of the arbiter
+    kDeviceCut,     // from; cannot reach the arbiter
+    kDeviceCrash,   // from; the device's client is down
+    kArbiterCrash,  // the arbiter is down
+    // ---- of any node
+    // `value` microseconds after a node of `from` queues a votequorum record, `to` is cut off until
+    // `lasts` is over, and nodes in neither set restart. extra = 1: a record of a synchronisation;
+    // extra = 0: any other.
+    kCutAtRecord,
+    kLargeMessage,  // from; value = bytes of one message that its first client sends
 };
-inline constexpr std::uint32_t kFaultKinds = 31;
+inline constexpr std::uint32_t kFaultKinds = 42;
 
 // It happens to frames on their way.
 [[nodiscard]] constexpr bool is_link_fault(FaultKind kind) noexcept {

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "sim/campaign.h"
+#include "sim/quorum_rules.h"
 
 namespace sim {
 
@@ -73,8 +74,24 @@ class Shrinker {
         for (std::size_t i = 0; i < best_.schedule.size(); ++i) {
             change(i, [](Fault& f) { f.extra = 0; });
             change(i, [](Fault& f) { f.lasts /= 2; });
+            if (best_.schedule[i].kind == FaultKind::kLargeMessage) {
+                change(i, [](Fault& f) { f.value = std::min(f.value, 70'000U); });
+            }
             spare_nodes(i);
         }
+    }
+
+    // Turns off each quorum option that the failure does not need.
+    void drop_options() {
+        change_options([](Options& o) { o.two_node = false; });
+        change_options([](Options& o) { o.quorum.tie_breaker = {}; });
+        change_options([](Options& o) { o.quorum.last_man_standing = {}; });
+        change_options([](Options& o) { o.quorum.downscale_to = 0; });
+        change_options([](Options& o) { o.quorum.tracks_votes = false; });
+        change_options([](Options& o) { o.quorum.device_votes = 0; });
+        change_options([](Options& o) { o.wait_for_all = o.quorum.never_wait = false; });
+        change_options([](Options& o) { o.votes = {}; });
+        change_options([](Options& o) { o.quorum.unlisted = 0; });
     }
 
     [[nodiscard]] const Scenario& best() const { return best_; }
@@ -84,6 +101,15 @@ class Shrinker {
         Scenario next = best_;
         edit(next.schedule[at]);
         if (next.schedule[at] != best_.schedule[at]) {
+            accept(std::move(next));
+        }
+    }
+
+    void change_options(const std::function<void(Options&)>& edit) {
+        Scenario next = best_;
+        edit(next.options);
+        if (format_scenario(next) != format_scenario(best_) &&
+            !quorum_options_error(next.options)) {
             accept(std::move(next));
         }
     }
@@ -137,6 +163,7 @@ int shrink(Scenario scenario, const std::string& out) {
     std::printf("breaks %s with %zu faults\n", target.c_str(), scenario.schedule.size());
     Shrinker shrinker(std::move(scenario), target);
     shrinker.drop_faults();
+    shrinker.drop_options();
     shrinker.simplify_faults();
     const std::string text = "# breaks " + target + "\n" + format_scenario(shrinker.best());
     std::printf("%s", text.c_str());

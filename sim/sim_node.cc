@@ -3,10 +3,11 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
-#include <cstring>
 #include <utility>
 #include <variant>
 
+#include "sim/payload.h"
+#include "sim/quorum_rules.h"
 #include "sim/random.h"
 #include "totem/core/codec.h"
 
@@ -36,6 +37,11 @@ SimNode::SimNode(const Surroundings& world, std::uint32_t index)
       clock_(world.options.clock_ppm.at(index)),
       service_(world.options.service) {
     disk_latency_ = milliseconds{1};
+    host_files_.config = first_config(world.options);
+    // allow_downscale is only safe once all nodes have met, so the run begins after that.
+    host_files_.tracked_votes =
+        world.options.quorum.downscale_to != 0 ? host_files_.config.total() : 0;
+    switched_off_ = (world.options.quorum.unlisted & mask_of(index)) != 0;
     if (world_.options.layer == Layer::kStack) {
         make_clients();
     }
@@ -67,7 +73,8 @@ void SimNode::make_machine() {
         machine_ = std::move(ring);
         return;
     }
-    auto stack = std::make_unique<StackMachine>(config, world_.options, pool_, kTraces);
+    auto stack =
+        std::make_unique<StackMachine>(config, world_.options, host_files_, pool_, kTraces);
     stack_machine_ = stack.get();
     machine_ = std::move(stack);
     if ((world_.options.networks.link_layer & mask_of(index_)) != 0) {
@@ -79,7 +86,7 @@ void SimNode::make_machine() {
 }
 
 void SimNode::boot(Instant now) {
-    if (alive()) {
+    if (alive() || switched_off_) {
         return;
     }
     now_ = now;
@@ -93,6 +100,7 @@ void SimNode::boot(Instant now) {
     configuration_.reset();
     const std::uint64_t stored = memo_.begin(disk_.stored(), wall_clock(now));
     world_.recorder.publish(Started{where(), stored, DiskFate::kKept});
+    world_.recorder.publish(ConfigLoaded{where(), host_files_.config});
     busy_until_ = now;
     start_clients(now);
     step(now, totem::Input{totem::Start{stored}});
@@ -168,6 +176,17 @@ void SimNode::leave(Instant now) {
     }
 }
 
+void SimNode::switch_off(Instant now) {
+    switched_off_ = true;
+    crash(now, DiskFate::kPowerCut, *this);
+}
+
+void SimNode::switch_on(Instant now) {
+    if (std::exchange(switched_off_, false)) {
+        boot(now);
+    }
+}
+
 void SimNode::pause(Instant now) {
     now_ = now;
     ++pauses_;
@@ -228,6 +247,7 @@ void SimNode::heal(Instant now) {
 }
 
 void SimNode::jump_clock(Instant now, Duration ahead) {
+    world_.recorder.publish(QuorumInput{{now, index_, life_}, QuorumInput::Kind::kClockJump});
     clock_.jump(now, ahead);
     armed_.reset();
     arm();
@@ -377,14 +397,11 @@ void SimNode::submit(Instant now, std::uint32_t count) {
         const std::uint64_t number = ++messages_;
         const std::uint64_t h = draw(world_.options.seed, Purpose::kLoad, index_, number);
         std::array<std::byte, 1400> payload{};
-        const std::uint64_t id = mix(h);
-        std::memcpy(payload.data(), &id, sizeof(id));
-        std::memcpy(payload.data() + sizeof(id), &number, sizeof(number));
-        const std::uint32_t size = 16 + (load.bytes_max >> below(h, 8));
-        const bool safe = chance(mix(h + 1), load.safe_per_mille);
-        news = ring_machine_->submit(std::span(payload).first(size),
-                                     safe ? totem::Guarantee::kSafe : totem::Guarantee::kAgreed) ||
-               news;
+        const auto bytes = std::span(payload).first(kPayloadMin + (load.bytes_max >> below(h, 8)));
+        const auto guarantee =
+            chance(mix(h + 1), load.safe_per_mille) ? Guarantee::kSafe : Guarantee::kAgreed;
+        fill_payload(bytes, mix(h), number, guarantee);
+        news = ring_machine_->submit(bytes, guarantee) || news;
     }
     if (news) {
         step(now, totem::Input{totem::Submitted{}});

@@ -68,6 +68,9 @@ class SimNode {
     };
     void lie_in_wait(const Ambush& ambush) { ambush_ = ambush; }
     void leave(Instant now);
+    // A machine that is switched off does not boot until it is switched on.
+    void switch_off(Instant now);
+    void switch_on(Instant now);
     void pause(Instant now);
     void resume(Instant now);
     // The whole host: its clients as well.
@@ -80,6 +83,10 @@ class SimNode {
     void jump_clock(Instant now, Duration ahead);
     void set_clock_back(std::uint32_t ms);  // the wall clock
     void force_gather(Instant now);
+    // These three do nothing unless the daemon runs.
+    void command(Instant now, HostCommand command);
+    void ask_votequorum(Instant now, std::span<const std::byte> request);
+    void submit_large(Instant now, std::uint32_t bytes);
     // Tells the link layer of interfaces and reloads, unless the node is paused.
     void follow_networks(Instant now);
 
@@ -98,6 +105,8 @@ class SimNode {
     [[nodiscard]] totem::State state() const { return machine_->node().state(); }
     [[nodiscard]] const std::optional<Configured>& configuration() const { return configuration_; }
     [[nodiscard]] Disk& disk() noexcept { return disk_; }
+    // The host's corosync.conf, which the daemon reads at its next start or reload.
+    [[nodiscard]] ClusterConfig& config_file() noexcept { return host_files_.config; }
     [[nodiscard]] std::uint32_t life() const noexcept { return life_; }
     // Rings that it installed, over all lives.
     [[nodiscard]] std::uint64_t installs() const noexcept { return installs_; }
@@ -207,6 +216,8 @@ class SimNode {
     std::uint32_t index_;
     NodeClock clock_;
     Disk disk_;
+    HostFiles host_files_;
+    bool switched_off_ = false;
     totem::UsedNumbers memo_;
     std::uint64_t clock_back_ = 0;  // of the wall clock, in its own units
     totem::FramePool pool_;         // before everything that refers to its frames
@@ -266,5 +277,7 @@ class SimNode {
     DiskFate dying_fate_ = DiskFate::kKept;
     const SimNode* dying_beside_ = nullptr;  // whose disks clones are made from then
 };
+
+using SimNodes = std::vector<std::unique_ptr<SimNode>>;
 
 }  // namespace sim

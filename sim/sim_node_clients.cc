@@ -2,7 +2,9 @@
 // clients.
 #include <algorithm>
 
+#include "sim/quorum_rules.h"
 #include "sim/sim_node.h"
+#include "totem/client/cluster_watch.h"
 
 namespace sim {
 
@@ -17,6 +19,24 @@ using totem::group::Notice;
 using totem::group::ServiceId;
 
 ServiceId service_of(client::Door door) { return static_cast<ServiceId>(door); }
+
+std::optional<Feature> feature_of(const Notice& notice) {
+    switch (notice.kind) {
+        case Notice::Kind::kWaitingForAll:
+            return 2 * notice.a > notice.b ? std::optional(Feature::kWaitForAll) : std::nullopt;
+        case Notice::Kind::kWaitForAllCancelled:
+            return Feature::kWaitCancelled;
+        case Notice::Kind::kCommandDropped:
+            return Feature::kCommandDropped;
+        case Notice::Kind::kDeviceLost:
+            return Feature::kDeviceLost;
+        case Notice::Kind::kExpectedFollowed:
+            return notice.text == "allow_downscale" ? Feature::kDownscale
+                                                    : Feature::kLastManStanding;
+        default:
+            return std::nullopt;
+    }
+}
 
 // Nobody listens: connecting fails at once, and nothing else can be under way.
 void turn_away(Instant now, ClientProcess& process) {
@@ -38,7 +58,15 @@ DaemonState SimNode::daemon_state() const {
     const bool critical = stack.send_level() == totem::group::SendLevel::kCritical;
     DaemonState state{.listening = stack.ready(), .stopped = stack.synchronising() || critical};
     if (files_ != nullptr) {
-        state.expected = stack_machine_->votes().ballot().self().expected_votes;
+        const votequorum::Ballot& ballot = stack_machine_->votes().ballot();
+        const ClusterConfig& config = stack_machine_->config();
+        client::VoteInfo info;
+        info.highest_expected = static_cast<std::uint32_t>(ballot.tally().highest_expected);
+        info.device_votes = ballot.device_votes();
+        state.expected = client::node_votes_in_force(info, config.node_votes(),
+                                                     expected_by_file(world_.options, config));
+        state.config = &config;
+        state.tie_break = tie_break_node(world_.options, config);
     }
     return state;
 }
@@ -190,10 +218,12 @@ void SimNode::tell_quorum() {
                     votes.ring(),
                     configuration_ ? configuration_->ring : RingId{},
                     configuration_ ? configuration_->members : 0,
-                    votes.ballot().self().expected_votes};
+                    votes.ballot().self().expected_votes,
+                    static_cast<std::uint32_t>(votes.ballot().tally().highest_expected)};
     const bool same =
         quorum_view_ && quorum_view_->quorate == view.quorate && quorum_view_->ring == view.ring &&
         quorum_view_->node_ring == view.node_ring && quorum_view_->expected == view.expected &&
+        quorum_view_->highest_expected == view.highest_expected &&
         quorum_view_->synchronising == view.synchronising;
     if (!same) {
         quorum_view_ = view;
@@ -226,6 +256,9 @@ void SimNode::notice(const Notice& notice) {
         return;
     }
     watch_gain(notice.kind);
+    if (const auto feature = feature_of(notice)) {
+        world_.recorder.cover(*feature);
+    }
     if (notice.kind == Notice::Kind::kSyncWaiting) {
         SyncWaits event{where(), 0, configuration_ ? configuration_->members : 0, true};
         for (const NodeId id : notice.nodes) {
@@ -243,6 +276,46 @@ void SimNode::notice(const Notice& notice) {
 void SimNode::request_host(const HostRequest& request) {
     if (!dying_ && request.kind == HostRequest::Kind::kStop) {
         world_.recorder.report({"services", "X3", "a service stopped the node", where()});
+    }
+    if (!dying_ && request.kind == HostRequest::Kind::kKeepVotes) {
+        host_files_.tracked_votes = request.votes;
+        world_.recorder.cover(Feature::kVotesTracked);
+    }
+}
+
+void SimNode::command(Instant now, HostCommand command) {
+    if (stack_machine_ == nullptr || paused()) {
+        return;
+    }
+    now_ = now;
+    if (command == HostCommand::kReload) {
+        world_.recorder.publish(ConfigLoaded{where(), host_files_.config, true});
+    } else {
+        world_.recorder.publish(QuorumInput{where(), command == HostCommand::kCancelWait
+                                                         ? QuorumInput::Kind::kCancelWait
+                                                         : QuorumInput::Kind::kLeave});
+    }
+    step(now, totem::group::HostReply{static_cast<std::uint32_t>(command)});
+}
+
+// A client that connects for one request, and does not read the reply.
+void SimNode::ask_votequorum(Instant now, std::span<const std::byte> request) {
+    if (stack_machine_ == nullptr || paused()) {
+        return;
+    }
+    operator_ = totem::group::ConnectionId{++last_connection_};
+    step(now, ClientOpened{ServiceId::kVotequorum, operator_, 1});
+    if (alive()) {
+        step(now, ClientRequest{operator_, request});
+    }
+    if (alive()) {
+        step(now, ClientClosed{operator_});
+    }
+}
+
+void SimNode::submit_large(Instant now, std::uint32_t bytes) {
+    if (stack_machine_ != nullptr) {
+        clients_.front()->submit_large(now, bytes, daemon_state());
     }
 }
 

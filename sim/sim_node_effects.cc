@@ -3,6 +3,7 @@
 #include <utility>
 #include <variant>
 
+#include "sim/payload.h"
 #include "sim/random.h"
 #include "sim/sim_node.h"
 #include "totem/group/perform.h"
@@ -133,6 +134,9 @@ void SimNode::persist(std::uint64_t ring_seq) {
         return;
     }
     memo_.asked = ring_seq;
+    if (!writing_.empty()) {
+        world_.recorder.cover(Feature::kOverlappingWrites);
+    }
     // Writes of one file follow each other.
     const std::uint64_t h = draw(world_.options.seed, Purpose::kDisk,
                                  (std::uint64_t{index_} << 32U) | life_, ++writes_);
@@ -153,9 +157,9 @@ void SimNode::plan_persisted(Instant at, std::uint64_t ring_seq) {
 
 void SimNode::deliver_message(const totem::DeliveredMessage& message) {
     const auto bytes = message.payload.bytes();
-    world_.recorder.publish(Delivered{where(), message.ring, message.seq, message.sender,
-                                      message.guarantee, hash_bytes(bytes),
-                                      static_cast<std::uint32_t>(bytes.size())});
+    world_.recorder.publish(Delivered{
+        where(), message.ring, message.seq, message.sender, message.guarantee, hash_bytes(bytes),
+        static_cast<std::uint32_t>(bytes.size()), has_safe_mark(bytes)});
 }
 
 void SimNode::deliver_configuration(const totem::Configuration& change) {

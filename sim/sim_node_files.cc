@@ -94,15 +94,8 @@ void SimNode::expect_votes(Instant now, std::uint32_t votes) {
     }
     world_.recorder.publish(
         FileVotes{{now, index_, life_}, votes, world_.options.votes_of_all(), true});
-    operator_ = totem::group::ConnectionId{++last_connection_};
-    step(now, totem::group::ClientOpened{totem::group::ServiceId::kVotequorum, operator_, 1});
-    const client::Bytes request = client::votequorum_set_expected(votes);
-    if (alive()) {
-        step(now, totem::group::ClientRequest{operator_, request});
-    }
-    if (alive()) {
-        step(now, totem::group::ClientClosed{operator_});
-    }
+    world_.recorder.publish(QuorumInput{{now, index_, life_}, QuorumInput::Kind::kOverride, votes});
+    ask_votequorum(now, client::votequorum_set_expected(votes));
 }
 
 }  // namespace sim

@@ -22,6 +22,9 @@ World::World(const Options& options, const Schedule& schedule)
       schedule_(expand_flaps(schedule)),
       recorder_(Seq{options.ring.first_seq}, options.nodes, options.votes),
       wire_(options_, queue_),
+      administrator_({options_, queue_, wire_, recorder_}, nodes_),
+      device_({options_, queue_, wire_, recorder_}, nodes_),
+      traps_(nodes_),
       core_(all_nodes(options.nodes)),
       submits_(options.nodes) {
     add_all_checkers(recorder_, options_);
@@ -35,9 +38,7 @@ World::World(const Options& options, const Schedule& schedule)
         next_submit(node);
     }
     for (std::uint32_t i = 0; i < schedule_.size(); ++i) {
-        const Fault& fault = schedule_[i];
-        queue_.push({.at = after(fault.at), .kind = EventKind::kFaultBegin, .a = i});
-        queue_.push({.at = after(fault.at + fault.lasts), .kind = EventKind::kFaultEnd, .a = i});
+        plan_fault(i);
     }
     const auto phase = [this](Duration at, Phase which) {
         queue_.push(
@@ -56,6 +57,20 @@ World::World(const Options& options, const Schedule& schedule)
 
 World::~World() = default;
 
+void World::plan_fault(std::uint32_t index) {
+    const Fault& fault = schedule_[index];
+    queue_.push({.at = after(fault.at), .kind = EventKind::kFaultBegin, .a = index});
+    queue_.push({.at = after(fault.at + fault.lasts), .kind = EventKind::kFaultEnd, .a = index});
+}
+
+void World::spring_traps(std::uint32_t node) {
+    for (const Fault& fault : traps_.after_event(now_, node)) {
+        recorder_.cover(Feature::kCutAtRecord);
+        schedule_.push_back(fault);
+        plan_fault(static_cast<std::uint32_t>(schedule_.size() - 1));
+    }
+}
+
 Outcome World::run() {
     Outcome outcome;
     while (!queue_.empty() && !ended_ && !recorder_.findings().first()) {
@@ -63,6 +78,7 @@ Outcome World::run() {
         now_ = event.at;
         ++outcome.events;
         dispatch(event);
+        spring_traps(event.node);
     }
     outcome.trace_hash = recorder_.hash();
     outcome.rings_installed = recorder_.rings_installed();
@@ -117,6 +133,12 @@ void World::dispatch(const Event& event) {
         case EventKind::kHangUp:
             node.on_hang_up(now_, event.life, event.a);
             return;
+        case EventKind::kAdministrator:
+            administrator_.on_tick(now_);
+            return;
+        case EventKind::kDevice:
+            device_.on_tick(now_);
+            return;
         case EventKind::kPhase:
             enter(static_cast<Phase>(event.a));
             return;
@@ -168,10 +190,13 @@ void World::begin_fault(const Fault& fault) {
         return;
     }
     wire_.network().begin(fault);
+    device_.begin(fault);
+    traps_.begin(fault);
     watch_graph();
     follow_networks();
     for (std::uint32_t node = 0; node < options_.nodes; ++node) {
         if ((fault.from & mask_of(node)) != 0) {
+            administrator_.begin(now_, fault, node);
             begin_node_fault(fault, *nodes_[node], node);
         }
     }
@@ -192,8 +217,8 @@ void World::begin_node_fault(const Fault& fault, SimNode& node, std::uint32_t in
         case FaultKind::kAmbush:
             node.lie_in_wait({static_cast<totem::State>(fault.value % 4), fault.extra});
             return;
-        case FaultKind::kLeave:
-            node.leave(now_);
+        case FaultKind::kLargeMessage:
+            node.submit_large(now_, fault.value);
             return;
         case FaultKind::kPause:
             node.pause(now_);
@@ -239,16 +264,17 @@ void World::end_fault(const Fault& fault) {
         return;
     }
     wire_.network().end(fault);
+    device_.end(fault);
     watch_graph();
     follow_networks();
     for (std::uint32_t node = 0; node < options_.nodes; ++node) {
         if ((fault.from & mask_of(node)) != 0) {
-            end_node_fault(fault, *nodes_[node]);
+            end_node_fault(fault, *nodes_[node], node);
         }
     }
 }
 
-void World::end_node_fault(const Fault& fault, SimNode& node) {
+void World::end_node_fault(const Fault& fault, SimNode& node, std::uint32_t index) {
     switch (fault.kind) {
         case FaultKind::kCrash:
         case FaultKind::kAmbush:
@@ -256,6 +282,7 @@ void World::end_node_fault(const Fault& fault, SimNode& node) {
             node.boot(now_);
             return;
         case FaultKind::kLeave:
+            administrator_.finish_stop(now_, index);
             node.boot(now_);
             return;
         case FaultKind::kPause:

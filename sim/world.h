@@ -12,8 +12,11 @@
 #include <string>
 #include <vector>
 
+#include "sim/administrator.h"
 #include "sim/event_queue.h"
 #include "sim/options.h"
+#include "sim/quorum_device.h"
+#include "sim/record_traps.h"
 #include "sim/recorder.h"
 #include "sim/schedule.h"
 #include "sim/sim_node.h"
@@ -63,12 +66,15 @@ class World {
   private:
     enum class Phase : std::uint8_t { kHeal, kWhole, kEnd, kCut, kProbe };
 
+    // Queues the beginning and the end of a fault of the schedule.
+    void plan_fault(std::uint32_t index);
+    void spring_traps(std::uint32_t node);
     void dispatch(const Event& event);
     void arrive(std::uint32_t node, Packet packet);
     void begin_fault(const Fault& fault);
     void end_fault(const Fault& fault);
     void begin_node_fault(const Fault& fault, SimNode& node, std::uint32_t index);
-    void end_node_fault(const Fault& fault, SimNode& node);
+    void end_node_fault(const Fault& fault, SimNode& node, std::uint32_t index);
     void watch_graph();
     void follow_networks();
     void enter(Phase phase);
@@ -98,7 +104,10 @@ class World {
     EventQueue queue_;
     Recorder recorder_;
     Wire wire_;
-    std::vector<std::unique_ptr<SimNode>> nodes_;
+    SimNodes nodes_;
+    Administrator administrator_;
+    QuorumDevice device_;
+    RecordTraps traps_;
     Instant now_{};
     NodeMask core_;
     NodeMask dead_ = 0;  // for good

@@ -66,7 +66,10 @@ bool World::messages_move() {
 }
 
 void World::heal(NodeMask core) {
-    core_ = core;
+    administrator_.heal(now_);
+    device_.heal();
+    dead_ |= all_nodes(options_.nodes) & ~administrator_.listed();
+    core_ = core & ~dead_;
     healed_at_ = now_;
     stragglers_.clear();
     wire_.network().heal(core);

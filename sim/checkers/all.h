@@ -5,6 +5,7 @@
 #include "sim/checkers/configurations.h"
 #include "sim/checkers/durability.h"
 #include "sim/checkers/exchange.h"
+#include "sim/checkers/expected_votes.h"
 #include "sim/checkers/failover.h"
 #include "sim/checkers/file_authority.h"
 #include "sim/checkers/file_content.h"
@@ -29,9 +30,11 @@
 #include "sim/checkers/stale_quorum.h"
 #include "sim/checkers/token_copies.h"
 #include "sim/checkers/token_order.h"
+#include "sim/checkers/two_sides.h"
 #include "sim/checkers/virtual_synchrony.h"
 #include "sim/options.h"
 #include "sim/profile.h"
+#include "sim/quorum_coverage.h"
 #include "sim/recorder.h"
 
 namespace sim {
@@ -57,6 +60,9 @@ inline void add_all_checkers(Recorder& recorder, const Options& options) {
     recorder.add_checker<Silence>(options.nodes);
     recorder.add_checker<Seal>(options.nodes);
     recorder.add_checker<Quorum>(options);
+    recorder.add_checker<ExpectedVotes>(options);
+    recorder.add_checker<TwoSides>(options);
+    recorder.add_checker<QuorumCoverage>(recorder, options);
     recorder.add_checker<StaleQuorum>(options);
     recorder.add_checker<Groups>();
     recorder.add_checker<ClientQuorum>(options.nodes);

@@ -80,7 +80,10 @@ void Groups::on(const GroupExpelled& event) {
 }
 
 void Groups::on(const GroupSaid& event) {
-    said_[{id_of(event.at.where.node), event.at.pid}].last = event.number;
+    std::vector<std::uint64_t>& contents =
+        said_[{id_of(event.at.where.node), event.at.pid}].contents;
+    contents.resize(event.number);
+    contents.back() = event.content;
 }
 
 void Groups::on(const GroupRefused& event) {
@@ -149,7 +152,8 @@ void Groups::on(const GroupHeard& event) {
         return text(event.sender) + " number " + std::to_string(event.number);
     };
     const auto said = said_.find(event.sender);
-    if (!event.intact || said == said_.end() || event.number > said->second.last) {
+    if (said == said_.end() || event.number == 0 || event.number > said->second.contents.size() ||
+        event.content != said->second.contents[event.number - 1]) {
         violate(event.at, "E8.2", "heard what was never said, or not like this: " + message());
         return;
     }

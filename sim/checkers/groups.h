@@ -70,8 +70,8 @@ class Groups : public Checker {
     };
     // Of a process, over its life.
     struct Said {
-        std::uint64_t last = 0;
-        std::set<std::uint64_t> refused;  // by its own client
+        std::vector<std::uint64_t> contents;  // of each message, from number 1 on
+        std::set<std::uint64_t> refused;      // by its own client
     };
     void check_number(const GroupHeard& event, const Said& said, std::uint64_t& last);
     void follow(const GroupWhere& at, Client& client, std::uint64_t item, bool message);

@@ -7,68 +7,69 @@ namespace sim {
 
 void Quorum::on(const Started& event) {
     nodes_[event.where.node] = {};
-    reached_ &= ~mask_of(event.where.node);
-    waiting_ &= ~mask_of(event.where.node);
+    cancelled_ &= ~mask_of(event.where.node);
+    device_votes_for_ &= ~mask_of(event.where.node);
 }
 
-void Quorum::on(const QuorumView& event) {
-    const Node now{event.quorate, !event.synchronising, event.node_ring, event.members,
-                   event.expected};
-    const Node before = std::exchange(nodes_[event.where.node], now);
-    follow_override(event, before);
-    if (event.quorate) {
-        check_quorate(event, before);
-        check_waiting(event, before);
+void Quorum::on(const QuorumInput& event) {
+    const NodeMask self = mask_of(event.where.node);
+    if (event.kind == QuorumInput::Kind::kCancelWait) {
+        cancelled_ |= nodes_[event.where.node].members;
+        cancelled_in_.insert(nodes_[event.where.node].node_ring);
+    } else if (event.kind == QuorumInput::Kind::kDeviceVote) {
+        device_votes_for_ = event.value != 0 ? device_votes_for_ | self : device_votes_for_ & ~self;
     }
 }
 
-bool Quorum::enough(NodeMask members, std::uint32_t expected) const {
-    const std::uint32_t votes = votes_.of_all(members);
-    return two_node_ ? votes >= 1 : votes * 2 > expected;
+void Quorum::on(const QuorumView& event) {
+    const QuorumView before = std::exchange(nodes_[event.where.node], event);
+    if (event.quorate) {
+        check_quorate(event, before);
+        check_waiting(event, before);
+    } else if (before.quorate && !cancelled_in_.contains(before.node_ring) &&
+               !cancelled_in_.contains(event.node_ring)) {
+        cancelled_ &= ~mask_of(event.where.node);
+    }
 }
 
-bool Quorum::may_gain(const Node& node) const {
-    return !waits_for_all_ || votes_.of_all(node.members) >= node.expected ||
-           brought_.contains(node.ring);
+Quorum::Share Quorum::share(std::uint32_t node, std::uint32_t node_votes,
+                            std::uint32_t expected) const {
+    const ClusterConfig& config = votes_.of(node);
+    const bool device = (device_votes_for_ & mask_of(node)) != 0;
+    const std::uint32_t votes = node_votes + (device ? config.device_votes : 0);
+    if (votes * 2 > expected || (either_of_two(options_, config) && expected <= 2 && votes >= 1)) {
+        return Share::kEnough;
+    }
+    return breaks_ties(options_, config) && votes == expected / 2 ? Share::kTie : Share::kTooFew;
 }
 
-void Quorum::check_waiting(const QuorumView& event, const Node& before) {
+bool Quorum::may_gain(const QuorumView& view) const {
+    const std::uint32_t node = view.where.node;
+    return !waits_for_all(options_) || (view.members & cancelled_) != 0 ||
+           votes_.at_most(node, view.members) + votes_.of(node).device_votes >= view.expected ||
+           quorate_in_.contains(view.node_ring);
+}
+
+bool Quorum::fixed_votes() const {
+    const QuorumOptions& quorum = options_.quorum;
+    return !votes_.edited() && quorum.device_votes == 0 && quorum.downscale_to == 0 &&
+           quorum.last_man_standing.count() == 0 && !quorum.tie_breaker.on();
+}
+
+void Quorum::check_waiting(const QuorumView& event, const QuorumView& before) {
     // In one step the old ring's synchronisation may end and a new ring begin.
-    const bool in_old_ring = event.synchronising && !(before.ring == event.node_ring);
-    if (!before.quorate && !may_gain(in_old_ring ? before : nodes_[event.where.node])) {
+    const bool in_old_ring = event.synchronising && !(before.node_ring == event.node_ring);
+    if (!before.quorate && !may_gain(in_old_ring ? before : event)) {
         violate(event.where, "Q10",
                 "quorate with " + members_text(event.members) +
                     " while it has to wait for all, and nobody there was quorate before");
     }
-    if (event.synchronising) {
-        brought_.insert(event.node_ring);
-    }
+    quorate_in_.insert(event.node_ring);
 }
 
-// Who is not quorate learns from a quorate peer how many votes are expected, fewer likewise.
-void Quorum::follow_override(const QuorumView& event, const Node& before) {
-    const bool other_ring = !(before.ring == event.node_ring);
-    if (other_ring && (event.members & reached_) != 0) {
-        reached_ |= mask_of(event.where.node);
-    }
-    const bool whole = event.members == all_nodes(static_cast<std::uint32_t>(nodes_.size())) &&
-                       !event.synchronising;
-    const bool begins = whole && (other_ring || !before.settled);
-    if (begins && waiting_ == 0 && !overrides_.contains(event.node_ring)) {
-        reached_ &= ~mask_of(event.where.node);
-    }
-    const bool reached = (reached_ & mask_of(event.where.node)) != 0;
-    if (event.expected < total_ && (whole || !reached)) {
-        violate(event.where, "Q9",
-                "expects " + std::to_string(event.expected) + " votes of " +
-                    std::to_string(total_) +
-                    (whole ? " with all nodes there" : ", and no override can have reached it"));
-    }
-}
-
-void Quorum::check_quorate(const QuorumView& event, const Node& before) {
+void Quorum::check_quorate(const QuorumView& event, const QuorumView& before) {
     // In one step the old ring's synchronisation may end and a new ring begin.
-    const bool gained = !before.quorate && before.ring == event.node_ring;
+    const bool gained = !before.quorate && before.node_ring == event.node_ring;
     if (gained && event.synchronising) {
         violate(event.where, "Q16", "quorum gained during a synchronisation");
     }
@@ -77,45 +78,18 @@ void Quorum::check_quorate(const QuorumView& event, const Node& before) {
                 "quorate for ring " + text(event.ring) + " while messages are ordered in " +
                     text(event.node_ring));
     }
-    // Between the configuration and the end of its synchronisation this is Q16, after it Q2.
-    if (!enough(event.members, event.expected)) {
-        violate(event.where, event.synchronising ? "Q16" : "Q2",
-                "quorate with " + members_text(event.members) + ", expecting " +
-                    std::to_string(event.expected) + " votes");
-    }
-    if (event.expected >= total_) {
-        check_exclusive(event);
-    }
-}
-
-void Quorum::check_exclusive(const QuorumView& event) {
-    if (two_node_ || !seen_.insert(event.members).second) {
-        return;
-    }
-    for (const NodeMask other : seen_) {
-        if ((other & event.members) == 0) {
-            violate(
-                event.where, "Q2",
-                "quorate with " + members_text(event.members) + " and with " + members_text(other));
-        }
-    }
-}
-
-void Quorum::on(const FileVotes& event) {
-    if (event.asked && event.expected < event.total) {
-        reached_ |= mask_of(event.where.node) | nodes_[event.where.node].members;
-        waiting_ |= mask_of(event.where.node);
-    }
-}
-
-// A ring that is being synchronised sends nothing of clients; the new ring's first token may leave
-// before anything was told of the ring.
-void Quorum::on(const TokenSent& event) {
-    const NodeMask sender = mask_of(event.where.node);
-    const Node& node = nodes_[event.where.node];
-    if ((waiting_ & sender) != 0 && node.settled && node.ring == event.token->ring) {
-        overrides_.insert(node.ring);
-        waiting_ &= event.backlog == 0 ? ~sender : waiting_;
+    const std::uint32_t node = event.where.node;
+    const Share found = share(node, votes_.at_most(node, event.members), event.expected);
+    const auto evidence = [&event] {
+        return "quorate with " + members_text(event.members) + ", expecting " +
+               std::to_string(event.expected) + " votes";
+    };
+    if (found == Share::kTooFew) {
+        // Between the configuration and the end of its synchronisation this is Q16, after it Q2.
+        const char* const property = event.synchronising ? "Q16" : "Q2";
+        violate(event.where, votes_.of(node).device_votes != 0 ? "Q14" : property, evidence());
+    } else if (found == Share::kTie && !before.quorate && !event.synchronising) {
+        violate(event.where, "Q12", "became " + evidence() + ": a half may only keep quorum");
     }
 }
 
@@ -127,22 +101,36 @@ void Quorum::on(const SyncWaits& event) {
     }
 }
 
-// Long after a heal each node has the quorum that its ring's votes give, neither more nor less.
 void Quorum::on(const Settled& event) {
-    for (std::uint32_t index = 0; index < nodes_.size(); ++index) {
-        const Node& node = nodes_[index];
-        if ((event.members & mask_of(index)) == 0 || node.expected == 0) {
-            continue;
+    for (std::uint32_t node = 0; node < nodes_.size(); ++node) {
+        if ((event.members & mask_of(node)) != 0 && nodes_[node].expected != 0) {
+            check_settled(event, node);
         }
-        // Nobody may want more votes than there are.
-        const bool expected =
-            enough(event.members, std::min(node.expected, total_)) && may_gain(node);
-        if (node.quorate != expected) {
-            violate(event.where, "Q1",
-                    "node " + std::to_string(index + 1) + (node.quorate ? " is" : " is not") +
-                        " quorate in a ring of " + members_text(event.members) +
-                        " long after the heal");
-        }
+    }
+}
+
+// Long after a heal each node has the quorum that its ring's votes give, neither more nor less.
+void Quorum::check_settled(const Settled& event, std::uint32_t node) {
+    const QuorumView& view = nodes_[node];
+    const ClusterConfig& config = votes_.of(node);
+    const std::uint32_t votes = config.votes_of(event.members);
+    // No node may want more votes than there ever were.
+    const std::uint32_t expected =
+        std::min(std::max(view.expected, view.highest_expected), votes_.highest_total());
+    const bool waited_enough = !waits_for_all(options_) ||
+                               votes + config.device_votes >= expected ||
+                               (fixed_votes() && quorate_in_.contains(view.node_ring));
+    bool must = share(node, votes, expected) == Share::kEnough && waited_enough;
+    for (std::uint32_t other = 0; other < nodes_.size(); ++other) {
+        must = must || ((event.members & mask_of(other)) != 0 && nodes_[other].quorate &&
+                        share(other, votes, nodes_[other].expected) == Share::kEnough);
+    }
+    const bool may = share(node, votes, view.expected) != Share::kTooFew;
+    if (view.quorate ? !may : must) {
+        violate(event.where, "Q1",
+                "node " + std::to_string(node + 1) + (view.quorate ? " is" : " is not") +
+                    " quorate in a ring of " + members_text(event.members) +
+                    " long after the heal");
     }
 }
 

@@ -1,69 +1,54 @@
-// Q1, Q2, Q5, Q9, Q10, Q16 and L8: what votequorum says fits the ring, no two disjoint sets are
-// quorate, quorum is gained only after a synchronisation and lost before the new ring speaks; fewer
-// votes are enough only by an administrator's word and until all are back; a synchronisation that
-// waits says for whom (properties.md sections 5 and 6).
+// Q1, Q2, Q5, Q10, Q12, Q14, Q16 and L8: what votequorum says fits the votes of its ring. Quorum is
+// gained only after a synchronisation, and lost before the new ring sends. A synchronisation that
+// waits says for whom.
 //
-// With wait_for_all a node waits from its start, and again whenever it has lost quorum. Hence it
-// may gain quorum only in a ring with all votes, or in one into which a member brought quorum; and
-// there, once all has settled, it must have it.
+// With wait_for_all a node waits from its start, and again whenever it has lost quorum. It may gain
+// quorum only in a ring with all votes, in one with a quorate member, or after a cancellation.
 //
-// A view is judged by the votes that its node expects. Fewer than all are believed only of a node
-// that an override can have reached: one that was in a ring with the operator's node since then, or
-// with such a node. Whoever starts anew, or is in a whole ring that began when the override was no
-// longer under way, has to expect all votes again.
+// A view is judged by the votes that its node expects; ExpectedVotes checks that number.
 #pragma once
 
 #include <set>
 #include <vector>
 
 #include "sim/checker.h"
-#include "sim/options.h"
+#include "sim/checkers/configured_votes.h"
 
 namespace sim {
 
 class Quorum : public Checker {
   public:
     Quorum(Findings& findings, const Options& options)
-        : Checker("quorum", findings),
-          votes_(options.votes),
-          total_(options.votes_of_all()),
-          two_node_(options.two_node),
-          waits_for_all_(options.wait_for_all || options.two_node),
-          nodes_(options.nodes) {}
+        : Checker("quorum", findings), options_(options), votes_(options), nodes_(options.nodes) {}
 
     using Checker::on;
     void on(const Started& event) override;
+    void on(const ConfigLoaded& event) override { votes_.on(event); }
+    void on(const QuorumInput& event) override;
     void on(const QuorumView& event) override;
-    void on(const FileVotes& event) override;
-    void on(const TokenSent& event) override;
     void on(const SyncWaits& event) override;
     void on(const Settled& event) override;
 
   private:
-    struct Node {
-        bool quorate = false;
-        bool settled = false;
-        RingId ring;
-        NodeMask members = 0;
-        std::uint32_t expected = 0;  // 0: it has said nothing yet
-    };
-    [[nodiscard]] bool enough(NodeMask members, std::uint32_t expected) const;
-    [[nodiscard]] bool may_gain(const Node& node) const;
-    void follow_override(const QuorumView& event, const Node& before);
-    void check_quorate(const QuorumView& event, const Node& before);
-    void check_waiting(const QuorumView& event, const Node& before);
-    void check_exclusive(const QuorumView& event);
+    // What the votes of a ring amount to.
+    enum class Share : std::uint8_t { kTooFew, kTie, kEnough };
 
-    Votes votes_;
-    std::uint32_t total_;
-    bool two_node_;
-    bool waits_for_all_;
-    std::vector<Node> nodes_;
-    std::set<RingId> brought_;    // rings into which a member brought quorum
-    std::set<NodeMask> seen_;     // quorate by all votes
-    NodeMask reached_ = 0;        // by an override
-    NodeMask waiting_ = 0;        // nodes that have yet to send an administrator's override
-    std::set<RingId> overrides_;  // rings in which one was sent
+    [[nodiscard]] Share share(std::uint32_t node, std::uint32_t node_votes,
+                              std::uint32_t expected) const;
+    [[nodiscard]] bool may_gain(const QuorumView& view) const;
+    // Only a change of the members can end a quorum.
+    [[nodiscard]] bool fixed_votes() const;
+    void check_quorate(const QuorumView& event, const QuorumView& before);
+    void check_waiting(const QuorumView& event, const QuorumView& before);
+    void check_settled(const Settled& event, std::uint32_t node);
+
+    Options options_;
+    ConfiguredVotes votes_;
+    std::vector<QuorumView> nodes_;  // the last of each; expected 0: none yet
+    std::set<RingId> quorate_in_;    // rings that had a quorate member
+    std::set<RingId> cancelled_in_;  // rings in which wait_for_all was cancelled
+    NodeMask cancelled_ = 0;         // nodes that may have stopped waiting by a cancellation
+    NodeMask device_votes_for_ = 0;
 };
 
 }  // namespace sim

@@ -63,7 +63,7 @@ void SafeDelivery::note_promise(const Delivered& event, Seq base) {
 }
 
 void SafeDelivery::on(const Delivered& event) {
-    if (event.guarantee != Guarantee::kSafe) {
+    if (event.guarantee != Guarantee::kSafe && !event.asked_safe) {
         return;
     }
     const auto* ring = ledger_->find(event.ring);

@@ -1,6 +1,6 @@
 // E7: a message delivered as safe is in the hands of every member, each of them delivers it as well
 // before it goes on to another ring, and in a regular configuration every member has installed it
-// (properties.md section 2; ground truth).
+// (properties.md section 2; ground truth). A message is safe if its caller or its frame says so.
 #pragma once
 
 #include <map>

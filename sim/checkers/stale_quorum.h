@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "sim/checker.h"
-#include "sim/options.h"
+#include "sim/checkers/configured_votes.h"
 
 namespace sim {
 
@@ -22,15 +22,19 @@ class StaleQuorum : public Checker {
   public:
     StaleQuorum(Findings& findings, const Options& options)
         : Checker("stale-quorum", findings),
-          votes_(options.votes),
+          options_(options),
+          votes_(options),
           // A recovery that takes longer than the last token timeout fails. Clocks may be a tenth
           // slow.
           bound_((2 * options.ring.token + options.ring.consensus) * 5 / 4),
-          two_node_(options.two_node),
           nodes_(options.nodes) {}
 
     using Checker::on;
     void on(const Started& event) override { come_or_go(event.where); }
+    void on(const ConfigLoaded& event) override {
+        votes_.on(event);
+        look(event.where.at);
+    }
     void on(const Failed& event) override { come_or_go(event.where); }
     void on(const Paused& event) override { begin_anew(nodes_[event.where.node], event.where.at); }
     void on(const StateChanged& event) override {
@@ -80,22 +84,27 @@ class StaleQuorum : public Checker {
         begin_all_anew(where.at);
         look(where.at);
     }
+    // Even with the device's vote, and with a tie going their way.
+    [[nodiscard]] bool too_few(const QuorumView& view, NodeMask nodes) const {
+        const ClusterConfig& config = votes_.of(view.where.node);
+        const std::uint32_t votes = votes_.at_most(view.where.node, nodes) + config.device_votes;
+        const std::uint32_t needed = view.expected / 2 + (breaks_ties(options_, config) ? 0 : 1);
+        return !either_of_two(options_, config) && votes < needed;
+    }
     void look(Instant at) {
         for (Node& node : nodes_) {
             NodeMask here = 0;
             for (std::uint32_t other = 0; other < nodes_.size(); ++other) {
                 here |= nodes_[other].ring == node.view.node_ring ? mask_of(other) : 0;
             }
-            const std::uint32_t votes = votes_.of_all(here & node.view.members);
-            // Of two nodes each is enough.
-            const bool left = node.view.quorate && !two_node_ && votes * 2 <= node.view.expected;
+            const bool left = node.view.quorate && too_few(node.view, here & node.view.members);
             node.left_since = left ? std::optional(node.left_since.value_or(at)) : std::nullopt;
         }
     }
 
-    Votes votes_;
+    Options options_;
+    ConfiguredVotes votes_;
     Duration bound_;
-    bool two_node_;
     bool stable_ = true;  // as GraphChanged has it
     std::vector<Node> nodes_;
 };

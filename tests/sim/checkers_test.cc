@@ -248,27 +248,27 @@ INSTANTIATE_TEST_SUITE_P(
         Planted{"HeardTwice", "E1.4",
                 [](History& h) {
                     join_group(h);
-                    h.publish(GroupHeard{client_at(1), member(0), 1, true, false});
-                    h.publish(GroupHeard{client_at(1), member(0), 1, true, false});
+                    h.publish(GroupHeard{client_at(1), member(0), 1, 0, false});
+                    h.publish(GroupHeard{client_at(1), member(0), 1, 0, false});
                 }},
         Planted{"NeverSaid", "E8.2",
                 [](History& h) {
                     join_group(h);
-                    h.publish(GroupHeard{client_at(1), member(0), 3, true, false});
+                    h.publish(GroupHeard{client_at(1), member(0), 3, 0, false});
                 }},
         Planted{"OneLeftOut", "E6.3",
                 [](History& h) {
                     join_group(h);
                     h.publish(GroupSaid{client_at(0), 3});
-                    h.publish(GroupHeard{client_at(1), member(0), 1, true, false});
-                    h.publish(GroupHeard{client_at(1), member(0), 3, true, false});
+                    h.publish(GroupHeard{client_at(1), member(0), 1, 0, false});
+                    h.publish(GroupHeard{client_at(1), member(0), 3, 0, false});
                 }},
         Planted{"OwnOneNeitherHeardNorRefused", "E3b",
                 [](History& h) {
                     join_group(h);
                     h.publish(GroupSaid{client_at(0), 3});
-                    h.publish(GroupHeard{client_at(0), member(0), 1, true, true});
-                    h.publish(GroupHeard{client_at(0), member(0), 3, true, true});
+                    h.publish(GroupHeard{client_at(0), member(0), 1, 0, true});
+                    h.publish(GroupHeard{client_at(0), member(0), 3, 0, true});
                 }},
         Planted{"OneLeftOutBesideARefusedOne", "E6.3",
                 [](History& h) {
@@ -276,46 +276,46 @@ INSTANTIATE_TEST_SUITE_P(
                     h.publish(GroupSaid{client_at(0), 3});
                     h.publish(GroupRefused{client_at(0), 3});
                     h.publish(GroupSaid{client_at(0), 4});
-                    h.publish(GroupHeard{client_at(1), member(0), 1, true, false});
-                    h.publish(GroupHeard{client_at(1), member(0), 4, true, false});
+                    h.publish(GroupHeard{client_at(1), member(0), 1, 0, false});
+                    h.publish(GroupHeard{client_at(1), member(0), 4, 0, false});
                 }},
         Planted{"RefusedAndSent", "E8.3",
                 [](History& h) {
                     join_group(h);
                     h.publish(GroupRefused{client_at(0), 2});
-                    h.publish(GroupHeard{client_at(1), member(0), 1, true, false});
-                    h.publish(GroupHeard{client_at(1), member(0), 2, true, false});
+                    h.publish(GroupHeard{client_at(1), member(0), 1, 0, false});
+                    h.publish(GroupHeard{client_at(1), member(0), 2, 0, false});
                 }},
         Planted{"ContentDamaged", "E8.2",
                 [](History& h) {
                     join_group(h);
-                    h.publish(GroupHeard{client_at(1), member(0), 1, false, false});
+                    h.publish(GroupHeard{client_at(1), member(0), 1, 77, false});
                 }},
         Planted{"HeardDifferentNext", "E6.2",
                 [](History& h) {
                     join_group(h);
                     h.publish(GroupSaid{client_at(1), 1});
-                    h.publish(GroupHeard{client_at(0), member(0), 1, true, true});
-                    h.publish(GroupHeard{client_at(0), member(1), 1, true, false});
-                    h.publish(GroupHeard{client_at(1), member(0), 1, true, false});
-                    h.publish(GroupHeard{client_at(1), member(0), 2, true, false});
+                    h.publish(GroupHeard{client_at(0), member(0), 1, 0, true});
+                    h.publish(GroupHeard{client_at(0), member(1), 1, 0, false});
+                    h.publish(GroupHeard{client_at(1), member(0), 1, 0, false});
+                    h.publish(GroupHeard{client_at(1), member(0), 2, 0, false});
                 }},
         Planted{"HeardDifferentAfterAView", "E6.2",
                 [](History& h) {
                     join_group(h);
                     for (std::uint32_t node = 0; node < 2; ++node) {
-                        h.publish(GroupHeard{client_at(node), member(0), 1, true, !node});
+                        h.publish(GroupHeard{client_at(node), member(0), 1, 0, !node});
                         h.publish(GroupView{client_at(node), {member(0), member(1)}, 78});
                     }
-                    h.publish(GroupHeard{client_at(0), member(0), 2, true, true});
+                    h.publish(GroupHeard{client_at(0), member(0), 2, 0, true});
                     h.publish(GroupView{client_at(1), {member(0), member(1)}, 79});
                 }},
         Planted{"HeardInAnotherView", "E8.4",
                 [](History& h) {
                     join_group(h);
-                    h.publish(GroupHeard{client_at(0), member(0), 1, true, true});
+                    h.publish(GroupHeard{client_at(0), member(0), 1, 0, true});
                     h.publish(GroupView{client_at(1), {member(0), member(1), member(2)}, 79});
-                    h.publish(GroupHeard{client_at(1), member(0), 1, true, false});
+                    h.publish(GroupHeard{client_at(1), member(0), 1, 0, false});
                 }},
         Planted{"BeginsARingInAnotherView", "E8.4",
                 [](History& h) {
@@ -329,7 +329,7 @@ INSTANTIATE_TEST_SUITE_P(
                     join_group(h);
                     begin_ring(h, 0);
                     begin_ring(h, 1);
-                    h.publish(GroupHeard{client_at(0), member(0), 1, true, true});
+                    h.publish(GroupHeard{client_at(0), member(0), 1, 0, true});
                     h.publish(GroupView{client_at(1), {member(0), member(1), member(2)}, 79});
                 }},
         Planted{"GhostInANewRing", "E8.4",
@@ -341,7 +341,7 @@ INSTANTIATE_TEST_SUITE_P(
                 [](History& h) {
                     join_group(h);
                     h.publish(GroupView{client_at(1), {member(1)}, 78});
-                    h.publish(GroupHeard{client_at(1), member(0), 1, true, false});
+                    h.publish(GroupHeard{client_at(1), member(0), 1, 0, false});
                 }},
         Planted{"GhostAfterSettling", "E8.4",
                 [](History& h) {
@@ -366,8 +366,8 @@ TEST(Checkers, TakeNoRefusedMessageForALostOne) {
     h.publish(GroupRefused{client_at(0), 3});
     h.publish(GroupRefused{client_at(0), 4});
     for (const std::uint64_t number : {1, 2, 5}) {
-        h.publish(GroupHeard{client_at(0), member(0), number, true, true});
-        h.publish(GroupHeard{client_at(1), member(0), number, true, false});
+        h.publish(GroupHeard{client_at(0), member(0), number, 0, true});
+        h.publish(GroupHeard{client_at(1), member(0), number, 0, false});
     }
     EXPECT_EQ(h.property(), "");
 }
@@ -379,10 +379,10 @@ TEST(Checkers, CompareNoGroupsOverAGap) {
     join_group(h);
     h.publish(GroupView{client_at(0), {member(0), member(1), member(2)}, 78});
     h.publish(GroupSaid{client_at(1), 1});
-    h.publish(GroupHeard{client_at(0), member(1), 1, true, false});
+    h.publish(GroupHeard{client_at(0), member(1), 1, 0, false});
     GroupWhere alone = client_at(1);
     alone.ring = kSecond;
-    h.publish(GroupHeard{alone, member(1), 1, true, true});
+    h.publish(GroupHeard{alone, member(1), 1, 0, true});
     EXPECT_EQ(h.property(), "");
 }
 
@@ -392,9 +392,9 @@ TEST(Checkers, TakeNoJoinForTheBeginningOfARing) {
     h.form();
     join_group(h);
     begin_ring(h, 0);
-    h.publish(GroupHeard{client_at(0), member(0), 1, true, true});
+    h.publish(GroupHeard{client_at(0), member(0), 1, 0, true});
     h.publish(GroupRing{client_at(1), kFirst, 0b111});
-    h.publish(GroupHeard{client_at(1), member(0), 2, true, false});
+    h.publish(GroupHeard{client_at(1), member(0), 2, 0, false});
     EXPECT_EQ(h.property(), "");
 }
 

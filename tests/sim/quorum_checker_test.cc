@@ -89,16 +89,21 @@ void see(History& h, std::uint32_t node, RingId ring, NodeMask members, std::uin
     h.publish(seen);
 }
 
+// The node enters `ring` with its quorum, and keeps it.
+void carry(History& h, std::uint32_t node, RingId ring, NodeMask members, std::uint32_t expected) {
+    for (const bool synchronising : {true, false}) {
+        h.publish(
+            QuorumView{History::at(node), true, synchronising, ring, ring, members, expected});
+    }
+}
+
 constexpr RingId kThird{NodeId{1}, 1032};
 
 // Nodes 1 and 2 were cut off from each other and from node 3; node 1 goes on alone by an
-// administrator's word, which leaves with its next token.
+// administrator's word.
 void override_alone(History& h) {
     see(h, 0, kSecond, 0b001, 3);
-    h.publish(FileVotes{History::at(0), 1, 3, true});
-    totem::OrfToken token;
-    token.ring = kSecond;
-    h.publish(TokenSent{History::at(0), &token, 0});
+    h.publish(QuorumInput{History::at(0), QuorumInput::Kind::kOverride, 1});
     see(h, 0, kSecond, 0b001, 1);
 }
 
@@ -116,8 +121,8 @@ TEST(QuorumChecker, FollowAnOverrideThroughRings) {
     History h;
     h.form();
     override_alone(h);
+    carry(h, 0, kThird, 0b011, 2);
     see(h, 1, kThird, 0b011, 2);
-    see(h, 1, {NodeId{2}, 1036}, 0b010, 2);
     EXPECT_EQ(h.property(), "");
     see(h, 1, {NodeId{1}, 1040}, 0b111, 3);
     EXPECT_EQ(h.property(), "");
@@ -138,7 +143,7 @@ INSTANTIATE_TEST_SUITE_P(
         Planted{"NotByTheVotesInForce", "Q2",
                 [](History& h) {
                     override_alone(h);
-                    see(h, 0, kThird, 0b011, 2);
+                    carry(h, 0, kThird, 0b011, 2);
                     QuorumView half = {History::at(0), true, false, kSecond, kSecond, 0b001, 2};
                     h.publish(half);
                 }},
@@ -153,6 +158,12 @@ INSTANTIATE_TEST_SUITE_P(
                 [](History& h) {
                     override_alone(h);
                     see(h, 2, {NodeId{3}, 1028}, 0b100, 1);
+                }},
+        Planted{"TakesEffectInALaterRing", "Q9",
+                [](History& h) {
+                    see(h, 0, kSecond, 0b001, 3);
+                    h.publish(QuorumInput{History::at(0), QuorumInput::Kind::kOverride, 1});
+                    see(h, 0, kThird, 0b011, 2);
                 }},
         Planted{"OutlivesTheReturnOfAll", "Q9",
                 [](History& h) {
@@ -250,6 +261,90 @@ TEST(QuorumChecker, CountsTheVotesOfEachNode) {
     };
     EXPECT_EQ(quorate(0b001), "");
     EXPECT_EQ(quorate(0b110), "Q2");
+}
+
+// Nodes 1 and 2 are left of three, and expect two votes so long after their ring formed.
+std::string expect_two(const Options& options, Duration later) {
+    History h(options);
+    h.form();
+    see(h, 0, kSecond, 0b111, 3);
+    carry(h, 0, kThird, 0b011, 3);
+    Where where = History::at(0);
+    where.at += later;
+    h.publish(QuorumView{where, true, false, kThird, kThird, 0b011, 2});
+    return h.property();
+}
+
+TEST(ExpectedVotes, FallOnlyAfterTheWindowOfLastManStanding) {
+    Options options;
+    EXPECT_EQ(expect_two(options, 10s), "Q9");
+    options.quorum.last_man_standing = 10s;
+    EXPECT_EQ(expect_two(options, 10s), "");
+    EXPECT_EQ(expect_two(options, 5s), "Q11");
+}
+
+TEST(ExpectedVotes, FallByALeaveDownToTheConfiguredNumber) {
+    const auto lowered = [](std::uint32_t downscale_to, bool leaves) {
+        Options options;
+        options.quorum.downscale_to = downscale_to;
+        History h(options);
+        h.form();
+        see(h, 0, kSecond, 0b111, 3);
+        see(h, 2, kSecond, 0b111, 3);
+        if (leaves) {
+            h.publish(QuorumInput{History::at(2), QuorumInput::Kind::kLeave});
+        }
+        h.publish(QuorumView{History::at(0), true, false, kSecond, kSecond, 0b111, 2});
+        return h.property();
+    };
+    EXPECT_EQ(lowered(2, true), "");
+    EXPECT_EQ(lowered(2, false), "Q13");
+    EXPECT_EQ(lowered(3, true), "Q13");
+}
+
+TEST(QuorumChecker, LetsAHalfKeepQuorumButNotGainIt) {
+    const auto half = [](bool kept) {
+        Options options;
+        options.votes.give(0, 2);
+        options.quorum.tie_breaker.kind = votequorum::TieBreaker::Kind::kLowest;
+        History h(options);
+        h.form();
+        h.publish(QuorumView{History::at(0), kept, true, kSecond, kSecond, 0b001, 4});
+        h.publish(QuorumView{History::at(0), true, false, kSecond, kSecond, 0b001, 4});
+        return h.property();
+    };
+    EXPECT_EQ(half(true), "");
+    EXPECT_EQ(half(false), "Q12");
+}
+
+// Each of `nodes` is alone, and quorate by the two votes of a device that votes for `voted`.
+std::string alone_with_device(NodeMask nodes, NodeMask voted, NodeMask expired = 0) {
+    Options options;
+    options.quorum.device_votes = 2;
+    History h(options);
+    h.form();
+    for (std::uint32_t node = 0; node < 3; ++node) {
+        if ((voted & mask_of(node)) != 0) {
+            h.publish(QuorumInput{History::at(node), QuorumInput::Kind::kDeviceVote, 1});
+        }
+        if ((expired & mask_of(node)) != 0) {
+            h.publish(QuorumInput{History::at(node), QuorumInput::Kind::kVoteExpired});
+        }
+        if ((nodes & mask_of(node)) != 0) {
+            carry(h, node, {id_of(node), 1028}, mask_of(node), 5);
+        }
+    }
+    return h.property();
+}
+
+TEST(QuorumChecker, CountsADeviceOnlyWhereItVotes) {
+    EXPECT_EQ(alone_with_device(0b001, 0b001), "");
+    EXPECT_EQ(alone_with_device(0b001, 0b010), "Q14");
+}
+
+TEST(TwoSides, AreFoundUnlessOneWasPausedBeyondTheArbitersTimeout) {
+    EXPECT_EQ(alone_with_device(0b011, 0b011), "Q15");
+    EXPECT_EQ(alone_with_device(0b011, 0b011, 0b001), "");
 }
 
 }  // namespace

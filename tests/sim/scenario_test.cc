@@ -27,7 +27,38 @@ TEST(Scenario, ReadsBackWhatItWrites) {
     }
 }
 
+TEST(Scenario, ReadsBackQuorumOptionsThatItsSeedWouldNotDraw) {
+    sim::Request request;
+    request.profile = "quorum";
+    for (std::uint64_t seed = 1; seed < 200; ++seed) {
+        sim::Scenario drawn = sim::draw_scenario(request, seed);
+        drawn.options.profile = "calm";
+        const auto read = sim::load_scenario(write_file(sim::format_scenario(drawn)));
+        ASSERT_TRUE(read) << read.error();
+        EXPECT_EQ(read->schedule, drawn.schedule);
+        EXPECT_EQ(sim::format_scenario(*read), sim::format_scenario(drawn));
+    }
+}
+
+TEST(Scenario, NamesTheLineOfAWrongQuorumOption) {
+    const auto error = [](const std::string& lines) {
+        const auto read = sim::load_scenario(write_file("nodes = 3\n[quorum]\n" + lines));
+        return read ? "" : read.error().substr(read.error().find(".toml:") + 6);
+    };
+    EXPECT_EQ(error("two_node = true"), "");
+    EXPECT_EQ(error("two_node = 1"), "3: quorum.two_node must be true or false");
+    EXPECT_EQ(error("votes = [1, 2]"),
+              "3: quorum.votes must be a list with the votes of each node");
+    EXPECT_EQ(error("unlisted = [4]"), "3: quorum.unlisted must be a list of node ids");
+    EXPECT_EQ(error("device_votes = 0.5"),
+              "3: quorum.device_votes must be a number from 0 to 1000000");
+    EXPECT_EQ(error("unlisted = [1, 2, 3]"), "2: at least one listed node must have a vote");
+    EXPECT_TRUE(error("twonode = true").starts_with("3: unknown key quorum.twonode; known: votes"));
+    EXPECT_TRUE(error("two_node = true\ndevice_votes = 1").starts_with("2: a device cannot"));
+}
+
 TEST(Scenario, SaysWhatIsWrong) {
+    EXPECT_FALSE(sim::load_scenario(write_file("[[fault]]\nkind = \"large-message\"")));
     EXPECT_FALSE(sim::load_scenario("no-such-file.toml"));
     EXPECT_FALSE(sim::load_scenario(write_file("seed = ")));
     EXPECT_FALSE(sim::load_scenario(write_file("nodes = 99")));

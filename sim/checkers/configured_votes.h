@@ -1,0 +1,52 @@
+// ConfiguredVotes: which corosync.conf each node has loaded, for the quorum checkers.
+//
+// A node announces its own votes, some time after its reload. So once votes have been edited, only
+// bounds are known for what another node counts.
+#pragma once
+
+#include <algorithm>
+#include <vector>
+
+#include "sim/quorum_record.h"
+#include "sim/quorum_rules.h"
+
+namespace sim {
+
+class ConfiguredVotes {
+  public:
+    explicit ConfiguredVotes(const Options& options)
+        : configs_(options.nodes, first_config(options)),
+          most_(options.votes),
+          least_(options.votes),
+          highest_total_(first_config(options).total()) {}
+
+    void on(const ConfigLoaded& event) {
+        configs_[event.where.node] = event.config;
+        edited_ = edited_ || event.config.version > 1;
+        highest_total_ = std::max(highest_total_, event.config.total());
+        for (std::uint32_t node = 0; node < configs_.size(); ++node) {
+            most_.give(node, std::max(most_.of(node), event.config.votes.of(node)));
+            least_.give(node, std::min(least_.of(node), event.config.votes.of(node)));
+        }
+    }
+
+    [[nodiscard]] const ClusterConfig& of(std::uint32_t node) const { return configs_[node]; }
+    // The votes that `node` may count for `members`, without a device.
+    [[nodiscard]] std::uint32_t at_most(std::uint32_t node, NodeMask members) const {
+        return most_.of_all(members & of(node).listed);
+    }
+    [[nodiscard]] std::uint32_t at_least(std::uint32_t node, NodeMask members) const {
+        return least_.of_all(members & of(node).listed);
+    }
+    [[nodiscard]] std::uint32_t highest_total() const noexcept { return highest_total_; }
+    [[nodiscard]] bool edited() const noexcept { return edited_; }
+
+  private:
+    std::vector<ClusterConfig> configs_;
+    Votes most_;
+    Votes least_;
+    std::uint32_t highest_total_;
+    bool edited_ = false;
+};
+
+}  // namespace sim

@@ -1,0 +1,47 @@
+// Q15: two rings are never quorate at once, unless docs/quorum-options.md says that the
+// options need fencing.
+//
+// A ring counts while all its members are still in it; StaleQuorum judges one that some have left.
+// Exempt are nodes that an administrator's command may have reached, until they restart or all
+// listed nodes meet, and a node that was paused for so long that the arbiter gave its vote away.
+#pragma once
+
+#include <set>
+#include <vector>
+
+#include "sim/checker.h"
+#include "sim/checkers/configured_votes.h"
+
+namespace sim {
+
+class TwoSides : public Checker {
+  public:
+    TwoSides(Findings& findings, const Options& options)
+        : Checker("two-sides", findings),
+          options_(options),
+          votes_(options),
+          needs_fencing_(needs_fencing(options, first_config(options))),
+          nodes_(options.nodes) {}
+
+    using Checker::on;
+    void on(const Started& event) override { forget(event.where.node); }
+    void on(const Failed& event) override { nodes_[event.where.node] = {}; }
+    void on(const ConfigLoaded& event) override;
+    void on(const QuorumInput& event) override;
+    void on(const QuorumView& event) override;
+
+  private:
+    void forget(std::uint32_t node);
+    // Quorate without an exemption, in a synchronised ring that no member has left.
+    [[nodiscard]] bool counts(std::uint32_t node) const;
+
+    Options options_;
+    ConfiguredVotes votes_;
+    bool needs_fencing_;             // under some version of the file
+    std::vector<QuorumView> nodes_;  // the last of each
+    std::set<RingId> commanded_in_;
+    NodeMask commanded_ = 0;
+    NodeMask vote_expired_ = 0;
+};
+
+}  // namespace sim
