@@ -6,7 +6,8 @@ quorate_shell(totem_daemon_lib
     report/network_status.cc report/path_statistics.cc report/path_text.cc preflight.cc
     reloader.cc report/resource_monitor.cc state/ring_number_memo.cc report/ring_watch.cc services.cc slow_work.cc report/statistics.cc
     ipc_services.cc shared_buffers.cc
-    DEPENDS totem_config totem_core totem_doors totem_group totem_host totem_ipc totem_net totem_process totem_seal
+    fetched_config.cc rejoin_agent.cc report/rejoin_text.cc
+    DEPENDS totem_config totem_core totem_doors totem_group totem_host totem_ipc totem_net totem_process totem_rejoin totem_seal
         votequorum_core votequorum_doors Boost::headers)
 target_link_libraries(totem_daemon_lib PRIVATE CLI11::CLI11 spdlog::spdlog fmt::fmt)
 

@@ -92,7 +92,12 @@ Result<Configuration, ConfigurationErrors> load_configuration(const Configuratio
         return Unexpected{
             ConfigurationErrors{{cannot_read(source.path, text.error())}, {}, kExitConfiguration}};
     }
-    config::LoadResult loaded = host::parse_on_host(*text, source.path, source.root);
+    return load_configuration(source, *text);
+}
+
+Result<Configuration, ConfigurationErrors> load_configuration(const ConfigurationSource& source,
+                                                              const std::string& text) {
+    config::LoadResult loaded = host::parse_on_host(text, source.path, source.root);
     std::vector<std::string> unread = add_uidgid_files(source.path, loaded);
     const auto& readable = loaded.config ? loaded.config : loaded.draft;
     config::HostFacts facts = readable ? host::facts_for(*readable) : config::HostFacts{};
@@ -116,8 +121,9 @@ Result<Configuration, ConfigurationErrors> load_configuration(const Configuratio
         return Unexpected{std::move(errors)};
     }
     move_below(source.root, *verdict.config);
-    return Configuration{std::move(*verdict.config), std::move(*verdict.resolved), std::move(facts),
-                         options, std::move(warnings)};
+    return Configuration{std::move(*verdict.config), std::move(*verdict.resolved),
+                         std::move(facts),           options,
+                         std::move(warnings),        text};
 }
 
 Result<net::ClusterKey, std::string> cluster_key(const config::ClusterConfig& cluster,

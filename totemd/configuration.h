@@ -25,6 +25,7 @@ struct Configuration {
     config::HostFacts facts;
     config::ResolveOptions options;
     std::vector<std::string> warnings;
+    std::string text;  // of the file
 };
 
 // All that is wrong, one line each, and the status to end with. What would only be a warning comes
@@ -45,6 +46,9 @@ struct ConfigurationSource {
 
 [[nodiscard]] Result<Configuration, ConfigurationErrors> load_configuration(
     const ConfigurationSource& source);
+// As if the file held `text`.
+[[nodiscard]] Result<Configuration, ConfigurationErrors> load_configuration(
+    const ConfigurationSource& source, const std::string& text);
 
 struct Reloaded {
     Configuration configuration;

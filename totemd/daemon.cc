@@ -160,6 +160,7 @@ std::optional<Failure> Daemon::open_seal() {
     seal_ = std::make_unique<net::PacketSeal>(
         net::PacketSeal::Config{configuration_.resolved.self, true}, keys_.copies(services_.keys()),
         pool_, net::system_random());
+    rejoin_.set_keys(keys_.copies(services_.keys()));
     seal_->set_nodes(node_ids(configuration_.resolved));
     return std::nullopt;
 }
@@ -173,7 +174,7 @@ std::optional<Failure> Daemon::open_link() {
         say(Severity::kNotice, "TOTEM", "secauth: on: every frame is sealed (libsodium AEAD)");
     }
     if (const auto error =
-            link_.configure(link_configs(resolved), driver_.link_listener(), seal_.get())) {
+            link_.configure(rejoin_.links(resolved), driver_.link_listener(), seal_.get())) {
         return Failure{error->text, kExitTotem};
     }
     use_links({});
@@ -202,7 +203,8 @@ void Daemon::tell_of_services(std::string_view what, bool numbers) {
     }
 }
 
-int Daemon::run() {
+std::optional<int> Daemon::run(bool restarted) {
+    restarted_ = restarted;
     for (const int signal : {SIGTERM, SIGINT, SIGQUIT, SIGHUP, SIGUSR2}) {
         signals_.add(signal);
     }
@@ -217,12 +219,13 @@ int Daemon::run() {
                         configuration_.resolved.ring.consensus);
     }
     watch_counters();
+    rejoin_.configure();
     driver_.input(Input(Start{stored_ring_seq_}));
     if (!stopping_) {
         driver_.run();
     }
     leave();
-    return exit_status_;
+    return restart_ ? std::nullopt : std::optional(exit_status_);
 }
 
 // ---- what the driver tells
@@ -235,6 +238,10 @@ void Daemon::on_notice(const group::Notice& notice) {
     if (notice.kind == group::Notice::Kind::kMalformedRequest) {
         statistics_.clients().count_invalid(
             group::ConnectionId{static_cast<std::uint32_t>(notice.a)});
+    }
+    rejoin_.note_members();
+    if (notice.kind == group::Notice::Kind::kConfigVersionTooOld) {
+        restart_ = !stopping_ && rejoin_.restart_helps(restarted_);
     }
     if (notice.kind == group::Notice::Kind::kQuorumGained) {
         id_watch_.on_quorum();
@@ -371,6 +378,7 @@ void Daemon::on_host_request(const group::HostRequest& request) {
             break;
         case group::HostRequest::Kind::kUseKeys:
             say(Severity::kNotice, "TOTEM", keys_.use(services_.keys(), *seal_));
+            rejoin_.set_keys(keys_.copies(services_.keys()));
             break;
         case group::HostRequest::Kind::kKeepVotes:
             votes_->persist(request.votes);
@@ -399,7 +407,7 @@ void Daemon::on_signal(int signal) {
         reopen_logs(std::nullopt);
     } else if (signal == SIGUSR2) {
         dump_state();
-    } else if (!stopping_) {
+    } else if (std::exchange(restart_, false) || !stopping_) {
         say(Severity::kNotice, "MAIN", "Node was shut down by a signal");
         stop(0);
     }
@@ -452,7 +460,10 @@ void Daemon::run_until(std::chrono::milliseconds limit, const std::function<bool
 void Daemon::leave() {
     stopping_ = true;
     process::end_within(kEndAtMost, exit_status_);
-    process::notify_systemd("STOPPING=1\n");
+    rejoin_.stop();
+    if (!restart_) {
+        process::notify_systemd("STOPPING=1\n");
+    }
     say(Severity::kNotice, "SERV", "Unloading all Corosync service engines.");
     server_.withdraw();
     run_until(kCloseClients, [this] { return server_.ended() && services_.groups_left(); });

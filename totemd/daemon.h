@@ -29,6 +29,7 @@
 #include "totemd/driver.h"
 #include "totemd/duplicate_id_watch.h"
 #include "totemd/options.h"
+#include "totemd/rejoin_agent.h"
 #include "totemd/reloader.h"
 #include "totemd/report/flight_recorder.h"
 #include "totemd/report/forming_report.h"
@@ -63,8 +64,9 @@ class Daemon final : private DriverListener {
 
     // Everything that can fail; the ring is not joined yet.
     [[nodiscard]] std::optional<Failure> open();
-    // Joins the ring and runs until told to stop; the exit status.
-    [[nodiscard]] int run();
+    // Joins the ring and runs until told to stop. `restarted`: this process has run one before.
+    // Returns the exit status, or nothing if a new Daemon is to start from the file.
+    [[nodiscard]] std::optional<int> run(bool restarted);
 
   private:
     // DriverListener
@@ -82,7 +84,7 @@ class Daemon final : private DriverListener {
     }
     void before_effects() override;
     [[nodiscard]] bool withholds(const Datagram& datagram) const override {
-        return id_watch_.withholds(datagram);
+        return rejoin_.muted() || id_watch_.withholds(datagram);
     }
     void on_ready() override;
 
@@ -102,6 +104,7 @@ class Daemon final : private DriverListener {
     void on_persisted(std::uint64_t seq, const std::string& problem);
     void give_up_id(const std::string& why);
     void stop(int exit_status);
+    void on_installed(bool needs_restart);
     void leave();
     void run_until(std::chrono::milliseconds limit, const std::function<bool()>& done);
     void reopen_logs(std::optional<std::uint32_t> token);
@@ -161,6 +164,10 @@ class Daemon final : private DriverListener {
     std::set<NodeId> announced_leave_;     // since the last membership
     SlowWork slow_work_;
     Reloader reloader_;
+    RejoinAgent rejoin_{{io_, link_, services_, configuration_, command_line_, log_},
+                        [this](bool needs_restart) { on_installed(needs_restart); }};
+    bool restarted_ = false;
+    bool restart_ = false;  // once it has stopped
     bool stopping_ = false;
     int exit_status_ = 0;
 };

@@ -197,6 +197,15 @@ void Daemon::start_reload(std::uint32_t token) {
     reloader_.start(token);
 }
 
+void Daemon::on_installed(bool needs_restart) {
+    if (!needs_restart) {
+        start_reload(0);
+    } else if (!stopping_) {
+        restart_ = true;
+        stop(0);
+    }
+}
+
 void Daemon::finish_reload(std::uint32_t token, Reloader::Outcome& outcome) {
     constexpr std::uint32_t kDone = 1;
     constexpr std::uint32_t kInvalid = 7;
@@ -209,7 +218,7 @@ void Daemon::finish_reload(std::uint32_t token, Reloader::Outcome& outcome) {
         }
     }
     if (outcome) {  // last of what can fail, since it cannot be undone
-        if (const auto error = link_.configure(link_configs(outcome->configuration.resolved),
+        if (const auto error = link_.configure(rejoin_.links(outcome->configuration.resolved),
                                                driver_.link_listener(), seal_.get())) {
             outcome = Unexpected{ConfigurationErrors{{error->text}, {}}};
         }
@@ -286,6 +295,7 @@ void Daemon::apply(Reloaded fresh) {
         keys_.add(std::move(*fresh.key));
         services_.change_key(keys_.newest());
     }
+    rejoin_.configure();
     ring_watch_.configure(configuration_.resolved.timers);
     driver_.input(Input(Reconfigure{configuration_.resolved.ring}));
 }

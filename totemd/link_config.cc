@@ -4,8 +4,6 @@
 
 namespace totem::daemon {
 
-namespace {
-
 net::IpAddress to_net(const config::IpAddress& address) {
     net::IpAddress result;
     if (address.is_unspecified()) {
@@ -16,6 +14,13 @@ net::IpAddress to_net(const config::IpAddress& address) {
     result.scope = address.scope;
     return result;
 }
+
+config::IpAddress to_config(const net::IpAddress& address) {
+    const bool v4 = address.family == net::IpAddress::Family::kV4;
+    return {v4 ? config::IpAddress::Family::kV4 : config::IpAddress::Family::kV6, address.bytes, 0};
+}
+
+namespace {
 
 net::LinkConfig link_config(const config::ResolvedConfig& resolved, std::size_t index) {
     const config::ResolvedLink& network = resolved.links.at(index);

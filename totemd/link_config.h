@@ -10,6 +10,10 @@
 
 namespace totem::daemon {
 
+[[nodiscard]] net::IpAddress to_net(const config::IpAddress& address);
+// Without the scope.
+[[nodiscard]] config::IpAddress to_config(const net::IpAddress& address);
+
 [[nodiscard]] std::vector<net::LinkConfig> link_configs(const config::ResolvedConfig& resolved);
 // `networks` has been opened from the same configuration.
 [[nodiscard]] link::Config link_layer_config(const config::ResolvedConfig& resolved,

@@ -6,7 +6,9 @@
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <optional>
 #include <string>
+#include <unistd.h>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -70,11 +72,19 @@ int fail(Log& log, const Failure& failure, int line) {
     return say_goodbye(log, failure.exit_code, line);
 }
 
-int run(const CommandLine& line, Configuration configuration, Log& log, Background& background) {
-    auto pid_file = PidFile::acquire(line.pid_path());
-    if (!pid_file) {
-        return fail(log, failure_of(pid_file.error(), line.pid_path()), __LINE__);
+int refuse(Log& log, const ConfigurationErrors& errors) {
+    for (const std::string& warning : errors.warnings) {
+        log.write(Severity::kWarning, "MAIN", warning);
     }
+    for (const std::string& problem : errors.lines) {
+        log.write(Severity::kError, "MAIN", problem);
+    }
+    return say_goodbye(log, errors.exit_code, __LINE__);
+}
+
+// The exit status, or nothing if the daemon wants to be restarted.
+std::optional<int> run_daemon(const CommandLine& line, Configuration configuration, Log& log,
+                              Background& background, bool restarted) {
     // Before the ring id file of corosync is replaced. Daemon::open() reports a bad directory.
     if (const auto directory = state_directory(line, configuration);
         state_directory_problem(directory).empty()) {
@@ -91,8 +101,29 @@ int run(const CommandLine& line, Configuration configuration, Log& log, Backgrou
         log.detach_stderr();
         background.tell(0);
     }
-    const int status = daemon.run();
-    return say_goodbye(log, status, __LINE__);
+    const std::optional<int> status = daemon.run(restarted);
+    return status ? std::optional(say_goodbye(log, *status, __LINE__)) : std::nullopt;
+}
+
+// A restart keeps the process, so that it needs no help from a service manager.
+int run(const CommandLine& line, Configuration configuration, Log& log, Background& background) {
+    auto pid_file = PidFile::acquire(line.pid_path());
+    if (!pid_file) {
+        return fail(log, failure_of(pid_file.error(), line.pid_path()), __LINE__);
+    }
+    auto status = run_daemon(line, std::move(configuration), log, background, false);
+    while (!status) {
+        ::alarm(0);  // set by process::end_within()
+        log.write(Severity::kNotice, "MAIN", "Restarting for the newer corosync.conf");
+        auto fresh = load_configuration(source_of(line));
+        if (!fresh) {
+            return refuse(log, fresh.error());
+        }
+        // start_problems() has found that the log files can be opened.
+        log.configure(fresh->cluster.logging, [](const std::string&) {});
+        status = run_daemon(line, std::move(*fresh), log, background, true);
+    }
+    return *status;
 }
 
 // What is said before the configuration has told where to. A service's stderr may lead nowhere
@@ -131,13 +162,7 @@ int start(const CommandLine& line, Log& log) {
         if (!line.test) {
             to_syslog_too(log);
         }
-        for (const std::string& warning : configuration.error().warnings) {
-            log.write(Severity::kWarning, "MAIN", warning);
-        }
-        for (const std::string& problem : configuration.error().lines) {
-            log.write(Severity::kError, "MAIN", problem);
-        }
-        return say_goodbye(log, configuration.error().exit_code, __LINE__);
+        return refuse(log, configuration.error());
     }
     // Until the log is configured, it writes to stderr only.
     if (line.test || !configuration->cluster.logging.target.to_stderr.value_or(true)) {

@@ -47,6 +47,10 @@ class Services {
     void set_networks(const ipc::NetworkSource& source) noexcept { cfg_door_.set_networks(source); }
     [[nodiscard]] std::vector<group::ServiceId> doors() const;
     [[nodiscard]] bool votes() const noexcept { return voting_ != nullptr; }
+    // Null without a quorum provider.
+    [[nodiscard]] const votequorum::Ballot* ballot() const noexcept {
+        return voting_ ? &voting_->service.ballot() : nullptr;
+    }
     // Of the ring that stands.
     [[nodiscard]] std::span<const NodeId> members() const noexcept { return cpg_.ring_members(); }
 

@@ -11,7 +11,7 @@ quorate_test(daemon_link_watch_test link_watch_test.cc DEPENDS totem_daemon_lib 
 quorate_test(daemon_duplicate_id_test duplicate_id_watch_test.cc DEPENDS totem_daemon_lib totem_net Boost::headers)
 quorate_test(daemon_anticipation_test anticipation_test.cc DEPENDS totem_daemon_lib)
 quorate_test(daemon_driver_test driver_test.cc DEPENDS totem_daemon_lib totem_ipc totem_net Boost::headers)
-quorate_test(daemon_preflight_test preflight_test.cc DEPENDS totem_daemon_lib Boost::headers)
+quorate_test(daemon_preflight_test preflight_test.cc fetched_config_test.cc DEPENDS totem_daemon_lib Boost::headers)
 quorate_test(daemon_client_statistics_test client_statistics_test.cc DEPENDS totem_daemon_lib fmt::fmt)
 quorate_test(daemon_path_statistics_test path_statistics_test.cc DEPENDS totem_daemon_lib)
 quorate_test(daemon_resource_monitor_test resource_monitor_test.cc DEPENDS totem_daemon_lib)

@@ -5,4 +5,5 @@ quorate_shell(totem_seal
 quorate_shell(totem_net
     address.cc interface_watch.cc link_sockets.cc networks.cc peer_table.cc ready_set.cc
     receive_batch.cc send_queue.cc udp_link.cc udp_socket.cc
+    datagram_seal.cc
     DEPENDS totem_seal totem_core Boost::headers Threads::Threads)

@@ -69,6 +69,14 @@ void Networks::queue(const Datagram& datagram) {
     }
 }
 
+void Networks::send_to(LinkId link, const IpAddress& address, std::span<const std::byte> datagram) {
+    for (const Entry& entry : entries_) {
+        if (entry.config.link == link) {
+            entry.link->send_to(address, datagram);
+        }
+    }
+}
+
 // The token is queued last, and should leave after the messages that it announces.
 void Networks::flush() {
     UdpLink* last = nullptr;

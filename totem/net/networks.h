@@ -28,6 +28,7 @@ class Networks {
     // As those of UdpLink, for all links. A datagram for a network that is gone is dropped.
     void queue(const Datagram& datagram);
     void flush();
+    void send_to(LinkId link, const IpAddress& address, std::span<const std::byte> datagram);
     bool receive_now();
 
     // Null when there is no such network.

@@ -42,6 +42,10 @@ std::size_t ReceiveBatch::receive(int fd, int& error) {
 
 IpAddress ReceiveBatch::source(std::size_t i) const { return from_socket_address(sources_.at(i)); }
 
+std::span<const std::byte> ReceiveBatch::peek(std::size_t i) const {
+    return frames_.at(i).bytes().first(std::min<std::size_t>(headers_.at(i).msg_len, kFrameBytes));
+}
+
 FrameRef ReceiveBatch::take(std::size_t i) {
     const std::size_t size = headers_.at(i).msg_len;
     if (size == 0 || (headers_.at(i).msg_hdr.msg_flags & MSG_TRUNC) != 0) {

@@ -10,6 +10,7 @@
 #include <array>
 #include <cstddef>
 #include <memory>
+#include <span>
 #include <sys/socket.h>
 #include <sys/uio.h>
 
@@ -31,6 +32,8 @@ class ReceiveBatch {
 
     // Of datagram i of the batch. An empty frame: the datagram was empty or too long to be held.
     [[nodiscard]] IpAddress source(std::size_t i) const;
+    // Before take(). Only the beginning of a datagram that is longer than a frame of the pool.
+    [[nodiscard]] std::span<const std::byte> peek(std::size_t i) const;
     [[nodiscard]] FrameRef take(std::size_t i);
 
     // Gives the frames kept for the next batch back to the pool.

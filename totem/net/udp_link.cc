@@ -36,13 +36,14 @@ constexpr std::byte kCommitToken{4};
 class UdpLink::Impl : public Readable, public std::enable_shared_from_this<UdpLink::Impl> {
   public:
     Impl(boost::asio::io_context& io, ReadySet& ready, FramePool& pool)
-        : io_(io), ready_(ready), batch_(pool) {}
+        : io_(io), ready_(ready), pool_(pool), batch_(pool) {}
 
     [[nodiscard]] Result<Opened, LinkError> open(const LinkConfig& config, LinkListener& listener,
                                                  PacketSeal* seal);
     void close();
     void queue(const Datagram& datagram);
     void flush();
+    void send_to(IpAddress address, std::span<const std::byte> datagram);
     bool receive(bool tokens);
     void on_readable() override { receive(true); }
     [[nodiscard]] Rank rank() const noexcept override { return Rank::kFirst; }
@@ -97,6 +98,7 @@ class UdpLink::Impl : public Readable, public std::enable_shared_from_this<UdpLi
     PacketSeal* seal_ = nullptr;        // null: frames travel in clear
     boost::asio::io_context& io_;
     ReadySet& ready_;
+    FramePool& pool_;
     Multicasts multicasts_{*this};
     std::uint64_t multicast_read_ = 0;  // the ready set's round
     LinkSockets sockets_;
@@ -245,6 +247,9 @@ void UdpLink::Impl::accept(std::size_t i) {
     Origin origin{batch_.source(i)};
     if (origin.address.without_scope() == config_.local.without_scope()) {
         ++stats_.own_source;
+        return;
+    }
+    if (config_.intercept(origin.address, batch_.peek(i))) {
         return;
     }
     origin.listed = peers_.at(origin.address);
@@ -410,6 +415,20 @@ void UdpLink::Impl::queue(const Datagram& datagram) {
     queue_.add(head, datagram.body, to);
 }
 
+void UdpLink::Impl::send_to(IpAddress address, std::span<const std::byte> datagram) {
+    if (listener_ == nullptr) {
+        return;
+    }
+    FrameRef frame = pool_.allocate(datagram.size());
+    std::ranges::copy(datagram, frame.writable().begin());
+    address.scope = address.is_link_local_v6() ? config_.local.scope : 0;
+    Destination unlisted{to_socket_address(address, config_.port), {}, 0};
+    const PeerTable::Entry* listed = peers_.at(address);
+    queue_.add({}, std::move(frame),
+               listed != nullptr ? targets(listed->node) : std::span(&unlisted, 1));
+    flush();
+}
+
 void UdpLink::Impl::flush() {
     if (seal_ != nullptr && listener_ != nullptr) {
         while (auto copy = seal_->next_reply_copy(config_.link)) {
@@ -455,6 +474,9 @@ Result<UdpLink::Opened, LinkError> UdpLink::open(const LinkConfig& config, LinkL
 void UdpLink::close() { impl_->close(); }
 void UdpLink::queue(const Datagram& datagram) { impl_->queue(datagram); }
 void UdpLink::flush() { impl_->flush(); }
+void UdpLink::send_to(IpAddress address, std::span<const std::byte> datagram) {
+    impl_->send_to(address, datagram);
+}
 bool UdpLink::receive_now() { return impl_->receive(true); }
 void UdpLink::reconfigure(const LinkConfig& config) { impl_->reconfigure(config); }
 std::optional<IpAddress> UdpLink::address_of(NodeId node) const { return impl_->address_of(node); }

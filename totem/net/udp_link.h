@@ -3,7 +3,7 @@
 // The link moves whole frames between the wire and the driver's loop and decides nothing else. It
 // never blocks: what the kernel does not take now is dropped and counted, as the network would drop
 // it, and the ring's retransmission repairs it. Datagrams of sources that are not in the node list
-// are dropped before anybody looks at their bytes, unless a peer's address is to be learnt.
+// are shown to LinkConfig::intercept and then dropped, unless a peer's address is to be learnt.
 //
 // What belongs to one sealed ring is opened and sealed here when a PacketSeal is given, so that the
 // driver sees only authentic plain frames.
@@ -54,6 +54,9 @@ struct LinkConfig {
     // How long a node is not believed after it introduced itself as another; who is another does so
     // again within less.
     std::chrono::milliseconds posing{10000};
+    // Sees each datagram of another host first, listed or not. True: the link drops it.
+    std::function<bool(const IpAddress& source, std::span<const std::byte> datagram)> intercept =
+        [](const IpAddress&, std::span<const std::byte>) { return false; };
 
     // udp only.
     IpAddress group;         // mcastaddr, of the family of `local`
@@ -150,6 +153,8 @@ class UdpLink {
     // Sends everything queued, in the order of queue(), normally with one system call. Also sends
     // this link's copy of the handshake replies to frames that came in on other links of the seal.
     void flush();
+    // Sends `datagram` at once and without the seal, to the link's port at any address.
+    void send_to(IpAddress address, std::span<const std::byte> datagram);
 
     // Hands over now what is readable now, as the ready set would: before a Wake is stepped. True:
     // it was as much as is taken at a time, so there may be more.

@@ -1,0 +1,222 @@
+#!/usr/bin/env python3
+"""A node that missed a change of corosync.conf, and a node that was removed meanwhile."""
+
+import re
+import unittest
+
+import files
+import harness
+from harness import OURS, PEERS, wait_for
+
+CONF = "/etc/corosync/corosync.conf"
+FORMED = "A new membership"
+
+
+class Rejoin(harness.LabTest):
+    def begin(self, daemons=(OURS,) * 4, secauth=True, start=(1, 2), **options):
+        """Version 1 lists nodes 1 to 3. Node 3 is off."""
+        self.lab = self.cluster(list(daemons), secauth=secauth, **options)
+        for node in self.lab.nodes():
+            self.lab.write(node, CONF, self.conf(1))
+        self.lab.start(*start)
+        self.lab.wait_members(start, 15)
+
+    def conf(self, version, listed=(1, 2, 3), totem=""):
+        text = self.lab.conf().replace("totem {\n", "totem {\n  config_version: %d\n%s" % (version, totem))
+        for node in set(self.lab.nodes()) - set(listed):
+            text = re.sub(r"  node \{[^}]*nodeid: %d\n  \}\n" % node, "", text)
+        return text
+
+    def change(self, text, running=(1, 2)):
+        for node in running:
+            self.lab.write(node, CONF, text)
+        self.lab.tool(running[0], "corosync-cfgtool", "-R", check=True)
+        wanted = "= " + re.search(r"config_version: (\d+)", text).group(1)
+        for node in running:
+            wait_for("the reload of node %d" % node,
+                     lambda n=node: wanted in self.lab.tool(n, "corosync-cmapctl", "-g", "totem.config_version"), 10)
+
+    def add_node_4(self, version):
+        text = self.conf(version, (1, 2, 3, 4))
+        self.change(text)
+        self.lab.write(4, CONF, text)
+        self.lab.start(4)
+        self.lab.wait_members([1, 2, 4], 15)
+        return text
+
+    def file(self, node, suffix=""):
+        return self.lab.run(node, "cat", CONF + suffix)
+
+    def gathers(self):
+        text = self.lab.tool(1, "corosync-cmapctl", "-m", "stats", "-g", "stats.srp.gather_entered", check=True)
+        return int(text.split()[-1])
+
+    def joins(self, text, members):
+        """Node 3 starts, and costs the others one membership."""
+        old, before = self.file(3), self.lab.log(1).count(FORMED)
+        self.lab.start(3)
+        self.lab.wait_members(members, 15)
+        self.assertEqual(self.file(3), text)
+        self.assertEqual(self.file(3, ".totemd-old"), old)
+        self.assertEqual(self.lab.log(1).count(FORMED), before + 1)
+
+    def stays_out(self, line):
+        """Node 3 starts and logs `line`. The others do not even gather, for many of its merge periods."""
+        old, before = self.file(3), self.gathers()
+        self.lab.start(3)
+        self.lab.wait_log(3, line)
+
+        def merge_detects():
+            text = self.lab.tool(3, "corosync-cmapctl", "-m", "stats", "-g", "stats.srp.memb_merge_detect_tx")
+            return int(text.split()[-1])
+        wait_for("merge detects of node 3", lambda: merge_detects() >= 3, 15)
+        self.assertEqual(self.gathers(), before)
+        self.assertEqual(self.lab.members(3)[::2], (False, (3,)))
+        self.assertEqual(self.file(3), old)
+
+    def test_a_new_version_a_new_node_and_a_removal(self):
+        self.begin()
+        self.change(self.conf(2))
+        self.joins(self.conf(2), [1, 2, 3])
+        self.lab.wait_log(3, "Installed corosync.conf version 2 from 10.99.0.")
+
+        self.lab.stop(3)
+        self.joins(self.add_node_4(3), [1, 2, 3, 4])
+
+        self.lab.stop(3)
+        self.change(self.conf(4, (1, 2, 4)), (1, 2, 4))
+        self.stays_out(re.compile(r"This node was removed from the cluster: corosync.conf version 4 on node \d "
+                                  r"\S+ has no node 3\. .* Run 'pvecm leave' here"))
+        self.lab.wait_log(1, "10.99.0.3 runs as node 3 with corosync.conf version 3, but version 4 has no node 3")
+
+        self.lab.stop(3)
+        self.change(self.conf(5, (1, 2, 3, 4)).replace("name: node3", "name: successor"), (1, 2, 4))
+        self.stays_out("gives node 3 another name")
+
+    def test_without_secauth_the_log_names_the_command(self):
+        self.begin(secauth=False)
+        text = self.add_node_4(2)
+        self.stays_out("Without secauth the file is not sent. To copy it, run: scp root@10.99.0.1:%s %s && "
+                       "systemctl restart corosync" % (CONF, CONF))
+        self.lab.write(3, CONF, text)
+        self.lab.tool(3, "corosync-cfgtool", "-R", check=True)
+        self.lab.wait_members([1, 2, 3, 4], 15)
+
+    @harness.long_only
+    def test_multicast_ipv6_and_two_networks(self):
+        for options in (dict(transport="udp"), dict(ipv6=True, networks=2)):
+            with self.subTest(**options):
+                self.begin(**options)
+                self.joins(self.add_node_4(2), [1, 2, 3, 4])
+
+    @harness.long_only
+    def test_the_id_was_given_to_another_address(self):
+        """Also where the members accept frames from any address."""
+        self.begin(transport="udp", totem="block_unlisted_ips: no")
+        text = self.conf(2, (1, 2, 4)).replace("nodeid: 4", "nodeid: 3")
+        self.change(self.conf(2, (1, 2)))
+        self.change(text.replace("config_version: 2", "config_version: 3"))
+        self.lab.write(4, CONF, self.file(1))
+        self.lab.start(4)
+        wait_for("the new node 3", lambda: self.lab.members(1)[2] == (1, 2, 3), 15)
+        self.stays_out("gives node 3 another address")
+
+    @harness.long_only
+    def test_no_file_under_an_override(self):
+        self.begin()
+        self.change(self.conf(2))
+        self.lab.stop(2)
+        self.lab.wait_members([1], 15, quorate=False)
+        self.lab.tool(1, "corosync-quorumtool", "-e", "1")
+        self.lab.wait_members([1], 15)
+        self.stays_out("as soon as a node that has it is quorate without an override")
+        self.lab.start(2)
+        self.lab.wait_members([1, 2, 3], 15)
+        self.assertEqual(self.file(3), self.conf(2))
+
+    @harness.long_only
+    def test_a_change_that_needs_a_restart(self):
+        self.begin()
+        text = self.conf(2, totem="  netmtu: 1400\n")
+        self.change(text)
+        self.joins(text, [1, 2, 3])
+        self.lab.wait_log(3, "Restarting for the newer corosync.conf")
+        self.assertIn("= 1400", self.lab.tool(3, "corosync-cmapctl", "-g", "totem.netmtu"))
+        started = harness.now()
+        wait_for("the end of the time that a stop may take", lambda: harness.now() > started + 11, 12)
+        self.lab.wait_members([1, 2, 3], 1)
+        self.lab.stop(3)
+
+    @harness.long_only
+    def test_a_file_that_this_host_cannot_use(self):
+        self.begin()
+        for node in (1, 2):
+            self.lab.run(node, "sh", "-c", "echo 10.99.0.2 only-on-members.invalid >>/etc/hosts")
+        self.lab.write(3, "/etc/nsswitch.conf", "hosts: files\n")
+        self.change(self.conf(2).replace("ring0_addr: 10.99.0.2", "ring0_addr: only-on-members.invalid"))
+        self.stays_out(re.compile("Cannot use corosync.conf version 2 .*only-on-members.invalid"))
+        self.change(self.conf(3))
+        self.lab.wait_members([1, 2, 3], 15)
+
+    @harness.long_only
+    def test_a_node_that_was_cut_off_while_another_was_added(self):
+        self.begin(start=(1, 2, 3))
+        self.lab.lab("partition", "1,2,4", "3")
+        self.lab.wait_members([1, 2], 15)
+        text = self.add_node_4(2)
+        self.lab.lab("heal")
+        self.lab.wait_members([1, 2, 3, 4], 20)
+        self.assertEqual(self.file(3), text)
+
+    @harness.long_only
+    def test_a_local_file_with_a_higher_version_stays(self):
+        self.begin()
+        self.lab.write(3, CONF, self.conf(5))
+        self.lab.start(3)
+        self.lab.wait_members([1, 2, 3], 15)
+        self.assertEqual([self.file(1), self.file(3)], [self.conf(1), self.conf(5)])
+
+    @harness.long_only
+    def test_peers_that_do_not_know_the_frames(self):
+        """They log nothing about them. An outdated node exits as it always did, and names the command."""
+        for daemons, secauth in (([OURS, PEERS, OURS], False), ([OURS] * 3, True)):
+            with self.subTest(secauth=secauth):
+                self.lab = self.cluster(daemons, secauth=secauth)
+                self.lab.programs = dict.fromkeys((1, 2), harness.released())
+                for node in (1, 2, 3):
+                    self.lab.write(node, CONF, self.conf(2))
+                self.lab.start()
+                self.lab.wait_members([1, 2, 3], 15)
+                self.lab.stop(3)
+                self.lab.write(3, CONF, self.conf(1))
+                self.lab.start(3)
+                self.lab.wait_log(3, "To copy it from a NODE that has the higher version, run: scp root@NODE:")
+                wait_for("the exit of node 3", lambda: self.lab.pid(3) is None, 15)
+                for node in (1, 2):
+                    self.assertNotRegex(self.lab.log(node), r"(?i)frames from|malformed|invalid|ignoring|wrong")
+
+
+class WithFiles(files.FilesTest):
+    @harness.long_only
+    def test_the_file_is_changed_in_the_tree(self):
+        self.ring([OURS] * 3, secauth=True, totem="config_version: 1")
+        wait_for("the first corosync.conf", lambda: "corosync.conf" in self.listing(1), 10)
+        self.stop(3)
+        self.lab.stop(3)
+        self.wait_writable([1, 2])
+        text = self.lab.conf().replace("config_version: 1", "config_version: 2\n  netmtu: 1400")
+        self.write(1, "corosync.conf.new", text)
+        self.lab.run(1, "mv", files.MOUNT + "/corosync.conf.new", files.MOUNT + "/corosync.conf")
+        wait_for("the reload", lambda: "= 2" in self.lab.tool(1, "corosync-cmapctl", "-g", "totem.config_version"), 10)
+        self.lab.lab("partition", "1,2", "3")  # so that cfsd is connected when totemd restarts
+        self.lab.start(3)
+        self.start(3)
+        self.wait_status([3], obstacle="no-quorum")
+        self.lab.lab("heal")
+        self.wait_writable([1, 2, 3])
+        self.assertEqual(self.read(3, "corosync.conf"), text)
+        self.assertEqual(self.lab.run(3, "cat", CONF), text)
+
+
+if __name__ == "__main__":
+    unittest.main()

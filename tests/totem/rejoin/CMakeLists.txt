@@ -1,0 +1,1 @@
+quorate_test(totem_rejoin_test messages_test.cc version_check_test.cc DEPENDS totem_rejoin)

@@ -1,0 +1,62 @@
+// The bytes of the messages about corosync.conf, and what other programs make of them.
+#include "totem/rejoin/messages.h"
+
+#include <gtest/gtest.h>
+
+#include "totem/core/codec.h"
+
+namespace totem::rejoin {
+namespace {
+
+std::vector<Message> samples() {
+    const std::vector<NodeId> most(kProcessorsMax, NodeId{9});
+    return {{NodeId{3}, 77, Query{1, 2, std::string(kNameMax, 'n')}},
+            {NodeId{1}, 78, Status{5, true, Listing::kOtherName, 900, 4, most}},
+            {NodeId{3}, 79, PieceRequest{4, 384, "pve3"}},
+            {NodeId{1}, 80, Piece{4, 384, std::string(kPieceMax, '\xff')}}};
+}
+
+TEST(RejoinMessages, SurviveEncodingAndTrailingBytes) {
+    for (const Message& message : samples()) {
+        auto bytes = encode(message);
+        EXPECT_EQ(decode(bytes), message);
+        bytes.push_back(std::byte{1});
+        EXPECT_EQ(decode(bytes), message);
+    }
+}
+
+TEST(RejoinMessages, AreRefusedWhenCutShort) {
+    for (const Message& message : samples()) {
+        const auto bytes = encode(message);
+        for (std::size_t size = 0; size < bytes.size(); ++size) {
+            EXPECT_FALSE(decode(std::span(bytes).first(size))) << size;
+        }
+    }
+}
+
+TEST(RejoinMessages, AreRefusedBeyondTheirLimits) {
+    EXPECT_FALSE(decode(encode({NodeId{3}, 0, Query{1, 2, std::string(kNameMax + 1, 'n')}})));
+    EXPECT_FALSE(decode(encode({NodeId{3}, 0, Piece{1, 2, std::string(kPieceMax + 1, 'n')}})));
+    for (const std::size_t format_or_type : {0U, 1U}) {
+        auto bytes = encode(samples().front());
+        bytes.at(format_or_type) = std::byte{4};
+        EXPECT_FALSE(decode(bytes));
+    }
+}
+
+TEST(RejoinMessages, WithoutSecauthAreAHoldCancelOfNoRing) {
+    const auto message = encode(samples().front());
+    const auto frame = wrap_plain(NodeId{3}, message);
+    const auto as_ring_frame = decode_hold_cancel(frame);
+    ASSERT_TRUE(as_ring_frame);
+    EXPECT_EQ(as_ring_frame->from, NodeId{3});
+    EXPECT_EQ(as_ring_frame->ring, RingId{});
+    EXPECT_TRUE(std::ranges::equal(unwrap_plain(frame), message));
+
+    auto of_a_ring = frame;
+    of_a_ring.at(kFrameHeaderBytes) = std::byte{1};
+    EXPECT_TRUE(unwrap_plain(of_a_ring).empty());
+}
+
+}  // namespace
+}  // namespace totem::rejoin

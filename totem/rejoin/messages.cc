@@ -1,0 +1,179 @@
+#include "totem/rejoin/messages.h"
+
+#include <algorithm>
+#include <array>
+
+#include "totem/core/byte_io.h"
+
+namespace totem::rejoin {
+
+namespace {
+
+constexpr std::uint8_t kFormat = 1;
+constexpr std::size_t kHeadBytes = 14;
+constexpr std::size_t kStatusBytes = 24;
+constexpr std::size_t kMessageMax = kHeadBytes + kStatusBytes + 4 * kProcessorsMax;
+
+// The ring's magic, version 3, type hold cancel.
+constexpr std::array<std::byte, 4> kPlainStart{std::byte{0x70}, std::byte{0xC0}, std::byte{3},
+                                               std::byte{5}};
+constexpr std::size_t kPlainSenderAt = 5;
+constexpr std::size_t kPlainRingAt = 13;
+constexpr std::size_t kPlainBytes = 25;
+
+void write_text(ByteWriter& out, const std::string& text) {
+    out.u16(static_cast<std::uint16_t>(text.size()));
+    for (const char c : text) {
+        out.u8(static_cast<std::uint8_t>(c));
+    }
+}
+
+bool read_text(ByteReader& in, std::size_t most, std::string& text) {
+    const std::size_t size = in.u16();
+    if (size > most || size > in.left()) {
+        return false;
+    }
+    while (text.size() < size) {
+        text += static_cast<char>(in.u8());
+    }
+    return true;
+}
+
+void write(ByteWriter& out, const Query& query) {
+    out.u64(query.cluster);
+    out.u64(query.version);
+    write_text(out, query.name);
+}
+
+void write(ByteWriter& out, const Status& status) {
+    out.u64(status.version);
+    out.u8(status.donor ? 1 : 0);
+    out.u8(static_cast<std::uint8_t>(status.listing));
+    out.u32(status.size);
+    out.u64(status.digest);
+    out.u16(static_cast<std::uint16_t>(status.members.size()));
+    for (const NodeId member : status.members) {
+        out.node(member);
+    }
+}
+
+void write(ByteWriter& out, const PieceRequest& request) {
+    out.u64(request.digest);
+    out.u32(request.offset);
+    write_text(out, request.name);
+}
+
+void write(ByteWriter& out, const Piece& piece) {
+    out.u64(piece.digest);
+    out.u32(piece.offset);
+    write_text(out, piece.text);
+}
+
+bool read(ByteReader& in, Query& query) {
+    if (in.left() < 18) {
+        return false;
+    }
+    query.cluster = in.u64();
+    query.version = in.u64();
+    return read_text(in, kNameMax, query.name);
+}
+
+bool read(ByteReader& in, Status& status) {
+    if (in.left() < kStatusBytes) {
+        return false;
+    }
+    status.version = in.u64();
+    status.donor = in.u8() != 0;
+    status.listing = static_cast<Listing>(in.u8());
+    status.size = in.u32();
+    status.digest = in.u64();
+    const std::size_t count = in.u16();
+    if (status.listing > Listing::kOtherName || count > kProcessorsMax || 4 * count > in.left()) {
+        return false;
+    }
+    while (status.members.size() < count) {
+        status.members.push_back(in.node());
+    }
+    return true;
+}
+
+bool read(ByteReader& in, PieceRequest& request) {
+    if (in.left() < 14) {
+        return false;
+    }
+    request.digest = in.u64();
+    request.offset = in.u32();
+    return read_text(in, kNameMax, request.name);
+}
+
+bool read(ByteReader& in, Piece& piece) {
+    if (in.left() < 14) {
+        return false;
+    }
+    piece.digest = in.u64();
+    piece.offset = in.u32();
+    return read_text(in, kPieceMax, piece.text);
+}
+
+bool read_body(ByteReader& in, std::uint8_t type, Message& message) {
+    switch (type) {
+        case 0:
+            return read(in, message.body.emplace<0>());
+        case 1:
+            return read(in, message.body.emplace<1>());
+        case 2:
+            return read(in, message.body.emplace<2>());
+        case 3:
+            return read(in, message.body.emplace<3>());
+        default:
+            return false;
+    }
+}
+
+}  // namespace
+
+std::vector<std::byte> encode(const Message& message) {
+    std::vector<std::byte> bytes(kMessageMax);
+    ByteWriter out(bytes);
+    out.u8(kFormat);
+    out.u8(static_cast<std::uint8_t>(message.body.index()));
+    out.node(message.sender);
+    out.u64(message.nonce);
+    std::visit([&out](const auto& body) { write(out, body); }, message.body);
+    bytes.resize(bytes.size() - out.left());
+    return bytes;
+}
+
+std::optional<Message> decode(std::span<const std::byte> bytes) {
+    ByteReader in(bytes);
+    if (in.left() < kHeadBytes || in.u8() != kFormat) {
+        return std::nullopt;
+    }
+    const std::uint8_t type = in.u8();
+    Message message;
+    message.sender = in.node();
+    message.nonce = in.u64();
+    if (!read_body(in, type, message)) {
+        return std::nullopt;
+    }
+    return message;
+}
+
+std::vector<std::byte> wrap_plain(NodeId sender, std::span<const std::byte> message) {
+    std::vector<std::byte> frame(kPlainBytes + message.size());
+    std::ranges::copy(kPlainStart, frame.begin());
+    ByteWriter(std::span(frame).subspan(kPlainSenderAt)).node(sender);
+    std::ranges::copy(message, std::span(frame).subspan(kPlainBytes).begin());
+    return frame;
+}
+
+std::span<const std::byte> unwrap_plain(std::span<const std::byte> frame) {
+    if (frame.size() <= kPlainBytes ||
+        !std::ranges::equal(frame.first(kPlainStart.size()), kPlainStart) ||
+        ByteReader(frame.subspan(kPlainRingAt)).ring() != RingId{}) {
+        return {};
+    }
+    return frame.subspan(kPlainBytes);
+}
+
+}  // namespace totem::rejoin

@@ -1,0 +1,47 @@
+// Responder: tells any node of the cluster which version this node runs with, and gives the file
+// to a listed node while this node is quorate without an override.
+//
+// It keeps nothing about a request, so a replayed one costs one answer that nobody waits for.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+
+#include "totem/rejoin/setup.h"
+
+namespace totem::rejoin {
+
+class Responder {
+  public:
+    static constexpr Duration kPeriod = std::chrono::milliseconds(100);
+    // Answers in one period, to each listed node and to all other addresses together.
+    static constexpr unsigned kAnswersToListed = 64;
+    static constexpr unsigned kAnswersToOthers = 16;
+
+    struct Request {
+        Instant now;
+        Endpoint from;
+        Message message;
+    };
+
+    // `setup` must outlive the responder; call reconfigure() after it has changed.
+    explicit Responder(const Setup& setup) : setup_(setup), digest_(digest_of(setup.text)) {}
+    void reconfigure() { digest_ = digest_of(setup_.text); }
+
+    // Ignores messages that are no requests.
+    void answer(const Request& request, const RingState& ring, Effects& out);
+
+  private:
+    [[nodiscard]] bool within_rate(const Request& request);
+    [[nodiscard]] Listing listing_of(const Request& request, const std::string& name) const;
+    void on_query(const Request& request, const Query& query, const RingState& ring, Effects& out);
+    void on_piece_request(const Request& request, const PieceRequest& wanted, Effects& out);
+
+    const Setup& setup_;
+    std::uint64_t digest_;
+    Instant period_began_{};
+    std::map<NodeId, unsigned> answered_;  // in this period; kNoNode counts unlisted addresses
+};
+
+}  // namespace totem::rejoin

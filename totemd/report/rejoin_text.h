@@ -1,0 +1,18 @@
+// The log lines about a node whose corosync.conf is older than that of the others.
+#pragma once
+
+#include <string>
+
+#include "totem/rejoin/setup.h"
+#include "totemd/report/notice_text.h"
+
+namespace totem::daemon {
+
+// `path` is that of this host's corosync.conf.
+[[nodiscard]] LogLine rejoin_line(const rejoin::Notice& notice, const rejoin::Setup& setup,
+                                  const std::string& path);
+
+// The command that replaces the file at `path` with that of the node at `host`.
+[[nodiscard]] std::string copy_command(const std::string& host, const std::string& path);
+
+}  // namespace totem::daemon
