@@ -405,7 +405,7 @@ TEST(Checkers, TakeNoViewForAPlaceInTheOrder) {
     h.form();
     join_group(h);
     const auto hear = [&h](std::uint32_t node, std::uint64_t number) {
-        h.publish(GroupHeard{client_at(node), member(0), number, true, node == 0});
+        h.publish(GroupHeard{client_at(node), member(0), number, 0, node == 0});
     };
     for (std::uint32_t node = 0; node < 2; ++node) {
         hear(node, 1);

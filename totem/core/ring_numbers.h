@@ -62,7 +62,9 @@ class RingNumbers {
         own_ = seq;
         highest_ = std::max(highest_, seq);
     }
-    void persisted(std::uint64_t bound) { durable_ = std::max(durable_, bound); }
+    void persisted(std::uint64_t bound) {
+        durable_ = std::max(durable_, TOTEM_MUTANT(later_write_taken_as_done) ? requested_ : bound);
+    }
 
     // The bound to store now, when the reserve is half used.
     [[nodiscard]] std::optional<std::uint64_t> bound_wanted() {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <utility>
 
 #include "totem/core/check.h"
 #include "totem/core/mutant.h"
@@ -16,6 +17,12 @@ namespace {
 std::uint32_t clamped(Votes votes) {
     return static_cast<std::uint32_t>(
         std::min<Votes>(votes, std::numeric_limits<std::uint32_t>::max()));
+}
+
+void add_once(std::vector<NodeId>& nodes, NodeId node) {
+    if (std::ranges::find(nodes, node) == nodes.end()) {
+        nodes.push_back(node);
+    }
 }
 
 }  // namespace
@@ -72,6 +79,37 @@ void Ballot::admit(std::span<const NodeId> members, const Records& records) {
         if (const auto at = records.find(node); at != records.end()) {
             take_over(at->second);
         }
+    }
+}
+
+void Ballot::assume_completed(std::span<const NodeId> members, const Records& records) {
+    if (!quorate_) {
+        return;
+    }
+    Votes votes = counted_device_votes();
+    bool all_known = true;
+    std::vector<NodeId> voting;
+    for (const NodeId node : members) {
+        const auto record = records.find(node);
+        const auto voter = voters_.find(node);
+        const bool heard = record != records.end();
+        if (!listed(node) || (heard && (record->second.flags & kFlagLeaving) != 0)) {
+            continue;
+        }
+        if (voter == voters_.end()) {
+            all_known = false;
+            continue;
+        }
+        votes += heard ? record->second.votes : voter->second.votes;
+        voting.push_back(node);
+        add_once(quorate_members_, node);
+    }
+    if (!TOTEM_MUTANT(overtaken_votes_forgotten)) {
+        assumed_votes_ = all_known ? votes : std::max<Votes>(votes, all_votes());
+    }
+    const auto decider = all_known ? options_.tie_breaker.among(voting) : std::nullopt;
+    if (!TOTEM_MUTANT(overtaken_decider_forgotten)) {
+        add_once(deciders_, decider.value_or(totem::kNoNode));
     }
 }
 
@@ -172,7 +210,8 @@ void Ballot::reconfigure(const Options& options) {
 
 // At least the votes that are there are expected, and the most ever expected are tracked.
 void Ballot::raise_expected(Verdict& verdict) {
-    if (const Votes total = votes_if_device_votes(); total > self().expected_votes) {
+    const Votes total = std::max(votes_if_device_votes(), std::exchange(assumed_votes_, 0));
+    if (total > self().expected_votes) {
         verdict.expected_raised = clamped(total);
         expect_of_members(*verdict.expected_raised);
     }
@@ -211,6 +250,7 @@ Ballot::Verdict Ballot::decide(Gain gain) {
     quorate_ = quorate;
     if (quorate_ && gain == Gain::kAllowed) {
         quorate_members_ = counted();
+        deciders_ = {options_.tie_breaker.among(quorate_members_).value_or(totem::kNoNode)};
     }
     allow_decrease_ = false;
     heard_quorate_ = heard_quorate_ && gain == Gain::kForbidden;
@@ -230,9 +270,10 @@ bool Ballot::wins_tie(const Tally& now) const {
         const Voter& voter = voters_.at(node);
         gone += counts(node, voter) ? 0 : voter.votes;
     }
-    const auto decider = options_.tie_breaker.among(quorate_members_);
-    return gone < majority(now.highest_expected) && decider &&
-           counts(*decider, voters_.at(*decider));
+    return options_.tie_breaker.on() && gone < majority(now.highest_expected) &&
+           std::ranges::all_of(deciders_, [this](NodeId node) {
+               return node != totem::kNoNode && counts(node, voters_.at(node));
+           });
 }
 
 // A device that votes for a member here may say that its side wins, whatever the votes. Heeded by
@@ -351,6 +392,7 @@ void Ballot::hash(totem::group::StateHash& hasher) const {
     hasher.add(static_cast<std::uint64_t>(options_.tie_breaker.kind));
     hasher.add(options_.last_man_standing ? 1U : 0U).add(options_.allow_downscale ? 1U : 0U);
     hasher.add(std::span(options_.tie_breaker.list)).add(std::span(quorate_members_));
+    hasher.add(std::span(deciders_));
 }
 
 }  // namespace votequorum

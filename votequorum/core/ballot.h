@@ -53,6 +53,11 @@ class Ballot {
     // of itself in it. Whoever said nothing has no vote. The result does not depend on the order in
     // which the records came.
     void admit(std::span<const totem::NodeId> members, const Records& records);
+    // A synchronisation of `members` was overtaken after this node's last barrier, so others may
+    // have completed it and gained quorum. To keep quorum, this node must outweigh them too: it
+    // expects their votes, and wins a tie only if it would also win by that ring. `records` are
+    // those that have arrived.
+    void assume_completed(std::span<const totem::NodeId> members, const Records& records);
     // A member's record outside of a synchronisation.
     void learn(const Nodeinfo& record);
     // The quorum device's votes as `sender`, a known node, tells them.
@@ -138,7 +143,12 @@ class Ballot {
     std::optional<std::uint32_t> tracked_;  // absent: the option is off
     Votes threshold_ = 1;
     bool quorate_ = false;
-    std::vector<totem::NodeId> quorate_members_;  // when it was last decided on a settled ring
+    // Of the last settled ring in which this node was quorate, and of all rings since then that
+    // assume_completed() was told of: their members, and the tie-breaking node of each. kNoNode: no
+    // half can win.
+    std::vector<totem::NodeId> quorate_members_;
+    std::vector<totem::NodeId> deciders_;
+    Votes assumed_votes_ = 0;  // of such a ring, until the next decide()
     bool waiting_ = false;
     bool allow_decrease_ = false;  // the threshold may fall at the next decide()
     // A quorate peer is on this ring; until the next decide() that allows a gain.

@@ -41,6 +41,9 @@ VoteQuorum::VoteQuorum(const Options& options, QuorumService& quorum)
 // ---- configuration changes and their synchronisation --------------------------------------------
 
 void VoteQuorum::on_configuration(const Configuration& change, Outbox& out) {
+    if (std::exchange(barrier_sent_, false)) {
+        ballot_.assume_completed(members_, records_);
+    }
     // A transitional configuration is a part of the members before it.
     somebody_went_ = somebody_went_ || change.members.size() < members_.size();
     window_ends_.reset();
@@ -85,6 +88,7 @@ SyncStep VoteQuorum::sync_step(Outbox& out) {
         TOTEM_CHECK(
             multicast_device_name(DeviceRegistration::Operation::kRegister, device_.name(), out));
     }
+    barrier_sent_ = true;
     return SyncStep::kDone;
 }
 
@@ -110,6 +114,7 @@ void VoteQuorum::sync_abort(Outbox& out) {
 
 void VoteQuorum::on_sync_complete(Outbox& out) {
     phase_ = Phase::kSettled;
+    barrier_sent_ = false;
     tell_of_more_votes(out);
     decide(Report::kAlways, out);
     tell_of_waiting(out);
@@ -303,17 +308,6 @@ void VoteQuorum::apply_deferred(Outbox& out) {
     }
 }
 
-void VoteQuorum::malformed(NodeId sender, Function function, std::string_view what,
-                           Outbox& out) const {
-    Notice notice;
-    notice.kind = Notice::Kind::kMalformedMessage;
-    notice.node = sender;
-    notice.a = static_cast<std::uint64_t>(id());
-    notice.b = static_cast<std::uint64_t>(function);
-    notice.text = std::string(what);
-    out.notice(std::move(notice));
-}
-
 // ---- sending ------------------------------------------------------------------------------------
 
 Nodeinfo VoteQuorum::own_record() const {
@@ -483,7 +477,7 @@ std::uint64_t VoteQuorum::state_hash() const {
         hasher.add(static_cast<std::uint64_t>(command.parameter));
     }
     hasher.add(own_votes_).add(told_expected_).add(more_told_).add(std::uint64_t{rings_});
-    hasher.add(adrift_ ? 1U : 0U).add(somebody_went_ ? 1U : 0U);
+    hasher.add(adrift_ ? 1U : 0U).add(barrier_sent_ ? 1U : 0U).add(somebody_went_ ? 1U : 0U);
     hasher.add(static_cast<std::uint64_t>(presence_));
     hasher.add(window_ends_ ? static_cast<std::uint64_t>(window_ends_->time_since_epoch().count())
                             : 0);

@@ -9,6 +9,7 @@
 //                              then the device's; what the others say is kept aside
 //  activation                  what was kept aside is in force; quorum can still only be lost
 //  synchronisation complete    quorum can be gained; always a report with the new ring's id (Q5)
+//  overtaken after its turn    others may have completed it: Ballot::assume_completed()
 //  others may have a new ring  not quorate until the next configuration (Service::on_adrift)
 //  between                     records and administrators' commands take effect as they are ordered
 //
@@ -216,6 +217,7 @@ class VoteQuorum final : public totem::group::Service {
     Records records_;
     Records device_records_;  // by sender
     std::vector<Reconfigure> deferred_;
+    bool barrier_sent_ = false;  // from then on others can complete it without this node
 
     std::uint32_t own_votes_;      // to be told; in force when the record comes back
     std::uint32_t told_expected_;  // by the configuration or an administrator, whoever was later

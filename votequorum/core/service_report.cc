@@ -55,6 +55,17 @@ void VoteQuorum::tell_of_waiting(Outbox& out) const {
     }
 }
 
+void VoteQuorum::malformed(totem::NodeId sender, Function function, std::string_view what,
+                           Outbox& out) const {
+    Notice notice;
+    notice.kind = Notice::Kind::kMalformedMessage;
+    notice.node = sender;
+    notice.a = static_cast<std::uint64_t>(id());
+    notice.b = static_cast<std::uint64_t>(function);
+    notice.text = std::string(what);
+    out.notice(std::move(notice));
+}
+
 RuntimeKeys VoteQuorum::runtime_keys() const {
     RuntimeKeys keys;
     keys.this_node_id = ballot_.options().self;
