@@ -93,7 +93,7 @@ bool FileModel::empty(const Path& directory) const {
 Errno FileModel::check_directory(cfs::Inode inode) {
     const auto found = find(inode);
     if (found == files_.end()) {
-        return Errno::kNotFound;
+        return Errno::kStale;
     }
     return found->second.is_directory() ? Errno::kOk : Errno::kNotDirectory;
 }
@@ -158,7 +158,7 @@ FileModel::Done FileModel::make(cfs::Inode parent, std::string_view name, Text t
     }
     begin_version();
     File& file = files_[path];
-    file.inode = cfs::Inode{files_[""].version};
+    file.inode = cfs::inode_for(id_);
     file.text = std::move(text);
     stamp(file);
     stamp_directory_of(path);
@@ -330,6 +330,13 @@ FileModel::Done FileModel::edit(cfs::Inode inode, std::optional<std::uint64_t> s
 
 FileModel::Done FileModel::perform(const cfs::Write& change) {
     return edit(change.inode, std::nullopt, pieces_of(change.ranges));
+}
+
+FileModel::Done FileModel::perform(const cfs::Append& change) {
+    const auto found = find(change.inode);
+    const bool file = found != files_.end() && !found->second.is_directory();
+    const std::uint64_t end = file ? found->second.text->size() : 0;
+    return edit(change.inode, std::nullopt, pieces_of({{end, change.data}}));
 }
 
 FileModel::Done FileModel::perform(const cfs::Truncate& change) {

@@ -89,6 +89,7 @@ class FileModel {
     Done perform(const cfs::DiscardChunks& change);
     Done perform(const cfs::SetLimits& change);
     Done perform(const cfs::RenameExclusive& change);
+    Done perform(const cfs::Append& change);
 
     [[nodiscard]] static std::vector<Piece> pieces_of(const cfs::Ranges& ranges);
     [[nodiscard]] Files::iterator find(cfs::Inode inode);

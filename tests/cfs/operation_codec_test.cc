@@ -94,6 +94,8 @@ TEST_F(Corpus, MeansWhatTheTableSays) {
     EXPECT_EQ(exclusive.name, "tmp");
     EXPECT_EQ(exclusive.new_parent, Inode{4});
     EXPECT_EQ(exclusive.new_name, "100.conf");
+    EXPECT_EQ(change<Append>(16).inode, Inode{9});
+    EXPECT_EQ(change<Append>(16).data.size(), 3U);
 }
 
 // ---- what is refused ----------------------------------------------------------------------------
@@ -116,9 +118,9 @@ TEST(OperationCodec, HeaderIsChecked) {
     EXPECT_EQ(error_of({}), DecodeError::kTooShort);
     EXPECT_EQ(error_of(changed(0, 0, 0)), DecodeError::kUnknownFormat);
     EXPECT_EQ(error_of(changed(0, 0, 2)), DecodeError::kUnknownFormat);
-    EXPECT_EQ(error_of(changed(0, 0, 3)), DecodeError::kNewerFormat);
+    EXPECT_EQ(error_of(changed(0, 0, 4)), DecodeError::kNewerFormat);
     EXPECT_EQ(error_of(changed(15, 0, 1)), DecodeError::kUnknownKind);
-    EXPECT_EQ(error_of(changed(15, 0, 3)), DecodeError::kNewerFormat);
+    EXPECT_EQ(error_of(changed(15, 0, 4)), DecodeError::kNewerFormat);
     EXPECT_EQ(error_of(changed(15, 1, 16)), DecodeError::kUnknownKind);
     EXPECT_EQ(error_of(changed(0, 1, 0)), DecodeError::kUnknownKind);
     EXPECT_EQ(error_of(changed(0, 1, 15)), DecodeError::kUnknownKind);

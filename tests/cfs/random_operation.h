@@ -15,7 +15,7 @@ inline void one_operation(Replica& fs, frames::Random& random) {
     const std::string other = "f" + std::to_string(random.below(6));
     const std::string text(1 + random.below(3000) * (1 + random.below(12)),
                            static_cast<char>('a' + random.below(26)));
-    switch (random.below(9)) {
+    switch (random.below(10)) {
         case 0:
             fs.mkdirs("d/" + path);
             break;
@@ -44,6 +44,9 @@ inline void one_operation(Replica& fs, frames::Random& random) {
             break;
         case 6:
             fs.rmdir("d/" + path);
+            break;
+        case 7:
+            fs.append(path, text);
             break;
         default:
             fs.put(path, text);

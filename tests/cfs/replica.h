@@ -72,6 +72,10 @@ class Replica {
         const auto data = bytes_of(text);
         return apply(Write{inode(path), {{offset, data}}}).outcome.error;
     }
+    Errno append(const std::string& path, std::string_view text) {
+        const auto data = bytes_of(text);
+        return apply(Append{inode(path), data}).outcome.error;
+    }
     // A new file with this text.
     Errno put(const std::string& path, std::string_view text) {
         const Errno error = create(path, false);

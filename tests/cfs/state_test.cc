@@ -206,7 +206,7 @@ TEST(State, WhatIsNoTreeIsNotAdopted) {
     const auto orphan = [](Entry& entry) { entry.parent = Inode{99}; };
     const auto misnamed = [](Entry& entry) { entry.name = "a/b"; };
     const auto too_new = [](Entry& entry) { entry.version = 99; };
-    const auto same_inode = [](Entry& entry) { entry.inode = Inode{2}; };
+    const auto same_inode = [](Entry& entry) { entry.inode = entry.parent; };
     const auto same_name = [](Entry& entry) {
         entry.parent = kRootInode;
         entry.name = "d";

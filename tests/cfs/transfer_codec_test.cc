@@ -106,6 +106,7 @@ TEST_F(TransferCorpus, AnswersMeanWhatTheTableSays) {
     EXPECT_TRUE(ranges.ranges[0].listed.empty() && ranges.ranges[0].shares.empty());
     EXPECT_EQ(ranges.ranges[1].listed[0].digest, digest(9));
     EXPECT_EQ(ranges.ranges[2].shares[1], (Summary{9, 0, digest(2)}));
+    EXPECT_EQ(ranges.ranges[2].cuts, std::vector{Inode{8}});
     const EntriesAre& entries = answer<EntriesAre>(7);
     ASSERT_EQ(entries.entries.size(), 3U);
     EXPECT_TRUE(entries.entries[0].entry.is_directory());
@@ -132,8 +133,8 @@ std::optional<DecodeError> changed(std::size_t line, std::size_t at, int value) 
 
 TEST(TransferCodec, HeadIsChecked) {
     EXPECT_EQ(error_of({}), DecodeError::kTooShort);
-    EXPECT_EQ(changed(0, 0, 0), DecodeError::kUnknownFormat);
-    EXPECT_EQ(changed(0, 0, 2), DecodeError::kNewerFormat);
+    EXPECT_EQ(changed(0, 0, 1), DecodeError::kUnknownFormat);
+    EXPECT_EQ(changed(0, 0, 3), DecodeError::kNewerFormat);
     EXPECT_EQ(changed(0, 1, 0), DecodeError::kUnknownKind);
     EXPECT_EQ(changed(0, 1, 6), DecodeError::kUnknownKind);
     EXPECT_EQ(changed(5, 1, 24), DecodeError::kUnknownKind);
@@ -197,25 +198,10 @@ TEST(TransferCodec, FieldsAreChecked) {
     EXPECT_EQ(changed(7, file + 4, 0), DecodeError::kBadRange);  // an empty one
     EXPECT_EQ(changed(9, kBody + 4 + 16, 0), DecodeError::kBadIdentifier);
     EXPECT_EQ(changed(9, kBody + 4 + 36, 15), DecodeError::kUnknownKind);  // recorded as another
-    EXPECT_EQ(changed(9, kBody + 4 + 36, 16), DecodeError::kUnknownKind);
+    EXPECT_EQ(changed(9, kBody + 4 + 36, 17), DecodeError::kUnknownKind);
     EXPECT_EQ(changed(9, kBody + 4 + 45, 99), DecodeError::kUnknownKind);  // no error that we have
     EXPECT_EQ(changed(11, kBody + 4 + 28, 9), DecodeError::kBadRange);     // past the part's end
     EXPECT_EQ(changed(11, kBody + 4 + 32, 0), DecodeError::kBadRange);     // no bytes
-}
-
-TEST(TransferCodec, SharesCoverTheirRange) {
-    for (const std::uint64_t width : {1U, 15U, 16U, 17U, 65U, 100000U}) {
-        const InodeRange range{Inode{5}, Inode{5 + width}};
-        const auto shares = shares_of(range);
-        EXPECT_LE(shares.size(), kShares);
-        Inode at = range.from;
-        for (const InodeRange& share : shares) {
-            EXPECT_EQ(share.from, at);
-            EXPECT_LT(share.from, share.to);
-            at = share.to;
-        }
-        EXPECT_EQ(at, range.to);
-    }
 }
 
 // Whatever decodes has that one encoding.

@@ -317,9 +317,16 @@ TEST(TransferSafety, RangesMustAmountToWhatWasSaid) {
     EXPECT_EQ(problem([](auto& are) { are.ranges.push_back({}); }), TransferProblem::kBadRange);
     EXPECT_EQ(problem([](auto& are) { ++are.ranges[0].shares[3].inodes; }),
               TransferProblem::kBadRange);
-    EXPECT_EQ(problem([](auto& are) { are.ranges[0].shares.pop_back(); }),
+    const auto drop_last = [](RangesAre& are) {
+        are.ranges[0].shares.pop_back();
+        are.ranges[0].cuts.pop_back();
+    };
+    EXPECT_EQ(problem(drop_last), TransferProblem::kBadRange);
+    EXPECT_EQ(problem([](auto& are) { are.ranges[0] = {}; }), TransferProblem::kBadRange);
+    EXPECT_EQ(problem([](auto& are) { are.ranges[0].cuts[3] = are.ranges[0].cuts[2]; }),
               TransferProblem::kBadRange);
-    EXPECT_EQ(problem([](auto& are) { are.ranges[0].shares.clear(); }), TransferProblem::kBadRange);
+    EXPECT_EQ(problem([](auto& are) { are.ranges[0].cuts.back() = Inode{kInodeCeiling}; }),
+              TransferProblem::kBadRange);
     // Moved from one share to another: the sum stays, the list that comes later shows it.
     const auto move = [](RangesAre& are) {
         ++are.ranges[0].shares[0].digest.words[1];

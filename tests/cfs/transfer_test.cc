@@ -185,10 +185,11 @@ TEST(Transfer, CostsAreProportionalToWhatDiffers) {
         donor.mkdir("d" + std::to_string(i));
     }
     for (std::uint64_t i = 0; i < kFiles; ++i) {
-        const Inode directory{2 + i % 100};
+        const Inode directory = donor.inode("d" + std::to_string(i % 100));
         const std::string name = std::to_string(i);
         donor.apply(Create{directory, name, true});
         if (i % 1000 == 0) {
+            donor.life = Life{i + 100};  // each run has its inodes far from those of the others
             stored(donor);
         }
     }
@@ -213,7 +214,9 @@ TEST(Transfer, CostsAreProportionalToWhatDiffers) {
 
     for (const std::uint64_t changes : {1U, 100U}) {
         for (std::uint64_t i = 0; i < changes; ++i) {
-            donor.apply(Truncate{Inode{102 + i * 997}, 7 + changes});
+            const std::uint64_t file = i * 997;
+            donor.truncate("d" + std::to_string(file % 100) + "/" + std::to_string(file),
+                           7 + changes);
         }
         Transfer some(donor.state, copy);
         copy = adopted(copy, some);

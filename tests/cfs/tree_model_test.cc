@@ -79,7 +79,7 @@ class Model {
         if (found != files_.end()) {
             return found->second ? Errno::kNotDirectory : Errno::kOk;
         }
-        return Errno::kNotFound;
+        return Errno::kStale;
     }
     bool empty(const std::string& path) const {
         for (const auto& [other, file] : files_) {

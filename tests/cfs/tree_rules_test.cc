@@ -42,8 +42,7 @@ TEST_F(Rules, CreateStampsEntryDirectoryAndRoot) {
     EXPECT_EQ(applied.outcome.error, Errno::kOk);
     const EntryRef file = fs.entry("d/f");
     EXPECT_EQ(file->version, 3U);
-    EXPECT_EQ(file->inode, Inode{3});
-    EXPECT_EQ(applied.outcome.inode, Inode{3});
+    EXPECT_EQ(applied.outcome.inode, file->inode);
     EXPECT_EQ(applied.outcome.version, 3U);
     EXPECT_EQ(file->writer, NodeId{3});
     EXPECT_EQ(file->mtime, 2000U);
@@ -91,7 +90,7 @@ TEST_F(Rules, CreateRefusals) {
     const Digest before = digest();
     refused(Errno::kExists, fs.create("f"), before);
     refused(Errno::kExists, fs.create("d", false), before);
-    refused(Errno::kNotFound, fs.create("missing/f"), before);
+    refused(Errno::kStale, fs.create("missing/f"), before);
     refused(Errno::kNotDirectory, fs.create("f/g"), before);
     refused(Errno::kExists, fs.create("local"), before);
     refused(Errno::kExists, fs.mkdir(".version"), before);
@@ -115,8 +114,63 @@ TEST_F(Rules, MkdirRefusals) {
     const Digest before = digest();
     refused(Errno::kExists, fs.mkdir("d"), before);
     refused(Errno::kExists, fs.mkdir("f"), before);
-    refused(Errno::kNotFound, fs.mkdir("missing/d"), before);
+    refused(Errno::kStale, fs.mkdir("missing/d"), before);
     refused(Errno::kNotDirectory, fs.mkdir("f/d"), before);
+}
+
+TEST_F(Rules, AnAppendLandsAtTheEndThatTheFileHasThen) {
+    fs.put("f", "one\n");
+    EXPECT_EQ(fs.append("f", "two\n"), Errno::kOk);
+    EXPECT_EQ(fs.text("f"), "one\ntwo\n");
+    fs.truncate("f", 2);
+    EXPECT_EQ(fs.append("f", "ly"), Errno::kOk);
+    EXPECT_EQ(fs.text("f"), "only");
+}
+
+TEST_F(Rules, AnAppendIsWholeOrRefused) {
+    fs.put("f", "1234");
+    fs.mkdir("d");
+    set_limits({.file_bytes_max = 8, .total_bytes_max = 6});
+    const Digest before = digest();
+    refused(Errno::kFileTooBig, fs.append("f", "56789"), before);
+    refused(Errno::kNoSpace, fs.append("f", "567"), before);
+    refused(Errno::kIsDirectory, fs.append("d", "x"), before);
+    refused(Errno::kStale, fs.append("missing", "x"), before);
+}
+
+TEST_F(Rules, AFileOfAnotherHistoryIsStale) {
+    Replica minority;
+    minority.node = NodeId{3};
+    minority.create("mine");
+    minority.mkdir("directory");
+    fs.create("theirs");
+    fs.mkdir("other");
+    const Digest before = digest();
+    const auto data = testing::bytes_of("x");
+    const Inode file = minority.inode("mine");
+    for (const Change& change :
+         {Change{Write{file, {{0, data}}}}, Change{Append{file, data}}, Change{Truncate{file, 1}},
+          Change{SetTime{file, 1}}, Change{Create{minority.inode("directory"), "f", true}}}) {
+        refused(Errno::kStale, fs.apply(change).outcome.error, before);
+    }
+}
+
+// The others lost the create in a power cut and went on; then its sender sends it again.
+TEST_F(Rules, ACreateThatIsSentAgainKeepsItsInode) {
+    const Operation create{{NodeId{3}, Life{9}, 1}, 1000, Create{kRootInode, "mine", true}};
+    const Inode first = State{}.apply(1, create).outcome.inode;
+    fs.create("theirs");
+    EXPECT_NE(fs.inode("theirs"), first);
+    EXPECT_EQ(fs.state.apply(2, create).outcome.inode, first);
+}
+
+TEST(Inodes, OneThatIsInUseIsNotGivenAgain) {
+    Tree tree;
+    const Author author{NodeId{1}, 1000, Inode{kInodeCeiling - 1}};
+    const Inode first = tree.apply(Create{kRootInode, "a", true}, author).inode;
+    const Inode second = tree.apply(Create{kRootInode, "b", true}, author).inode;
+    EXPECT_EQ(first, author.new_inode);
+    EXPECT_EQ(second, Inode{kInodeCeiling / 2});
 }
 
 TEST_F(Rules, WriteAndTruncate) {
@@ -236,7 +290,7 @@ TEST_F(Rules, RenameRefusals) {
     fs.create("f");
     const Digest before = digest();
     refused(Errno::kNotFound, fs.rename("missing", "g"), before);
-    refused(Errno::kNotFound, fs.rename("f", "missing/g"), before);
+    refused(Errno::kStale, fs.rename("f", "missing/g"), before);
     refused(Errno::kNotDirectory, fs.rename("f", "f/g"), before);
     refused(Errno::kIsDirectory, fs.rename("f", "empty"), before);
     refused(Errno::kNotDirectory, fs.rename("empty", "f"), before);

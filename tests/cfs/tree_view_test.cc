@@ -113,8 +113,8 @@ TEST(TreeView, RangesFindWhatDiffers) {
     b.write("77", "x");
     const Inode changed = b.inode("77");
     std::size_t questions = 0;
-    std::uint64_t from = 1;  // the root differs too
-    std::uint64_t to = 1024;
+    std::uint64_t from = raw(a.state.tree().inode_at(1));  // the root differs too
+    std::uint64_t to = from + 1024;
     while (to - from > 1) {
         ++questions;
         const std::uint64_t middle = from + (to - from) / 2;
@@ -132,10 +132,11 @@ TEST(TreeView, RangesAddUp) {
         replica.put(std::to_string(i), std::string(static_cast<std::size_t>(i), 'x'));
     }
     const TreeView& tree = replica.state.tree();
-    for (std::uint64_t middle = 0; middle < 210; middle += 7) {
-        Summary sum = tree.summary(Inode{0}, Inode{middle});
-        sum += tree.summary(Inode{middle}, Inode{100000});
-        EXPECT_EQ(sum, tree.summary()) << middle;
+    for (std::uint64_t rank = 0; rank <= 100; ++rank) {
+        Summary sum = tree.summary(kRootInode, tree.inode_at(rank));
+        EXPECT_EQ(sum.inodes, rank);
+        sum += tree.summary(tree.inode_at(rank), Inode{kInodeCeiling});
+        EXPECT_EQ(sum, tree.summary()) << rank;
     }
     EXPECT_EQ(tree.summary(Inode{5}, Inode{5}), Summary{});
     EXPECT_EQ(tree.summary().bytes, 99U * 100U / 2U);

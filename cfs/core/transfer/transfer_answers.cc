@@ -66,7 +66,7 @@ bool known(Errno error) {
     return false;
 }
 
-// Its count: 0 or more listed; or 0xFF, then as many shares as the range has.
+// Its count: 0 or more listed; or 0xFF, then the count of shares, the shares and the cuts.
 constexpr std::uint8_t kSplit = 0xFF;
 
 void write_range(FieldWriter& out, const RangeIs& value) {
@@ -83,6 +83,9 @@ void write_range(FieldWriter& out, const RangeIs& value) {
     }
     for (const Summary& share : value.shares) {
         write_summary(out, share);
+    }
+    for (const Inode cut : value.cuts) {
+        out.inode(cut);
     }
 }
 
@@ -103,6 +106,9 @@ RangeIs read_range(FieldReader& in) {
         one.size = in.u64();
         one.digest = in.digest();
         range.listed.push_back(one);
+    }
+    for (std::size_t i = 1; i < range.shares.size(); ++i) {
+        range.cuts.push_back(in.inode());
     }
     in.require(
         ascending(range.listed, [](const Listed& a, const Listed& b) { return a.inode < b.inode; }),

@@ -101,7 +101,7 @@ void write_head(FieldWriter& out, std::size_t kind, const TransferHead& head) {
 }
 TransferHead read_head(FieldReader& in, std::uint8_t& kind) {
     const std::uint8_t format = in.u8();
-    in.require(format != 0 || in.error(), DecodeError::kUnknownFormat);
+    in.require(format >= kTransferFormat || in.error(), DecodeError::kUnknownFormat);
     in.require(format <= kTransferFormat, DecodeError::kNewerFormat);
     kind = in.u8();
     in.require(in.number<std::uint16_t>() == 0, DecodeError::kBadFlag);
@@ -138,17 +138,6 @@ Result<Message, DecodeError> finished(FieldReader& in, Message message) {
 }
 
 }  // namespace
-
-std::vector<InodeRange> shares_of(const InodeRange& range) {
-    const std::uint64_t step = (range.width() + kShares - 1) / kShares;
-    std::vector<InodeRange> shares;
-    for (std::uint64_t done = 0; done < range.width(); done += step) {
-        const std::uint64_t width = std::min(step, range.width() - done);
-        const std::uint64_t from = raw(range.from) + done;
-        shares.push_back({Inode{from}, Inode{from + width}});
-    }
-    return shares;
-}
 
 Result<TransferPeek, DecodeError> peek_transfer(Bytes bytes) {
     FieldReader in(bytes);

@@ -26,7 +26,7 @@
 
 namespace cfs {
 
-inline constexpr std::uint8_t kTransferFormat = 1;
+inline constexpr std::uint8_t kTransferFormat = 2;
 // What a message carries at most, and how long it is at most with its head.
 inline constexpr std::size_t kTransferDataMax = std::size_t{256} * 1024;
 // What a list has room for besides its count.
@@ -69,8 +69,6 @@ struct InodeRange {
     [[nodiscard]] constexpr std::uint64_t width() const noexcept { return raw(to) - raw(from); }
     friend constexpr bool operator==(const InodeRange&, const InodeRange&) noexcept = default;
 };
-// The shares of a range, in order; as many as kShares unless it is narrow.
-[[nodiscard]] std::vector<InodeRange> shares_of(const InodeRange& range);
 
 // "What have you there?" Ascending, not overlapping.
 struct AskRanges {
@@ -105,7 +103,7 @@ using TransferQuestion = std::variant<AskSnapshot, AskRanges, AskEntries, AskBlo
 struct SnapshotIs {
     std::uint64_t turn = 0;     // of the epoch, the last one in the snapshot
     Digest state;               // of all of it
-    std::uint64_t version = 0;  // of the tree; no inode is above it
+    std::uint64_t version = 0;  // of the tree
     Summary tree;
     Limits limits;
     std::uint32_t records = 0;
@@ -124,6 +122,9 @@ struct Listed {
 struct RangeIs {
     std::vector<Listed> listed;
     std::vector<Summary> shares;
+    // Where each share but the first begins. Inodes are far from evenly spread, so the donor cuts
+    // the range into shares of equally many entries.
+    std::vector<Inode> cuts;
 };
 struct RangesAre {
     std::vector<RangeIs> ranges;

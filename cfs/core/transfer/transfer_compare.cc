@@ -17,15 +17,23 @@ bool possible(const InodeRange& range, const Summary& summary) {
     return summary.inodes <= range.width() && (summary.inodes != 0 || summary == Summary{});
 }
 
+// Empty unless the cuts ascend within the range.
+std::vector<InodeRange> cut(const InodeRange& range, const std::vector<Inode>& cuts) {
+    std::vector<InodeRange> shares{range};
+    for (const Inode at : cuts) {
+        if (at <= shares.back().from || at >= range.to) {
+            return {};
+        }
+        shares.back().to = at;
+        shares.push_back({at, range.to});
+    }
+    return shares;
+}
+
 }  // namespace
 
-void TreeComparison::begin(const TreeView& own, const Summary& theirs, std::uint64_t version) {
-    const InodeRange all{kRootInode, Inode{version + 1}};
-    classify(own, all, theirs);
-    own.visit_entries(all.to, [this](const EntryRef& entry) {
-        gone_.push_back(entry->inode);
-        return true;
-    });
+void TreeComparison::begin(const TreeView& own, const Summary& theirs) {
+    classify(own, {kRootInode, Inode{kInodeCeiling}}, theirs);
 }
 
 void TreeComparison::classify(const TreeView& own, const InodeRange& range, const Summary& theirs) {
@@ -69,13 +77,14 @@ TreeComparison::Problem TreeComparison::take(const TreeView& own, const AskRange
 
 TreeComparison::Problem TreeComparison::take_shares(const TreeView& own, const Open& open,
                                                     const RangeIs& is) {
-    const std::vector<InodeRange> shares = shares_of(open.range);
+    const std::vector<InodeRange> shares = cut(open.range, is.cuts);
     if (is.shares.size() != shares.size()) {
         return bad(open.range);
     }
     Summary sum;
     for (std::size_t i = 0; i < shares.size(); ++i) {
-        if (!possible(shares[i], is.shares[i])) {
+        // Each share has fewer entries than the range, so that splitting ends.
+        if (!possible(shares[i], is.shares[i]) || is.shares[i].inodes >= open.theirs.inodes) {
             return bad(open.range);
         }
         sum += is.shares[i];

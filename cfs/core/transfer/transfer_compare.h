@@ -20,8 +20,8 @@ class TreeComparison {
   public:
     using Problem = std::optional<TransferError>;
 
-    // The other tree has inodes up to `version`, and amounts to `theirs`.
-    void begin(const TreeView& own, const Summary& theirs, std::uint64_t version);
+    // The other tree amounts to `theirs`.
+    void begin(const TreeView& own, const Summary& theirs);
 
     // What can be asked now: at most kRangesPerQuestion ranges, or nothing.
     [[nodiscard]] std::optional<AskRanges> next();

@@ -89,10 +89,16 @@ TransferDonor::Answer TransferDonor::answer_to(const AskRanges& question) const 
 RangeIs TransferDonor::look(const InodeRange& range) const {
     RangeIs is;
     const TreeView& tree = snapshot_->tree;
-    if (tree.summary(range.from, range.to).inodes > kListedMax) {
-        for (const InodeRange& share : shares_of(range)) {
-            is.shares.push_back(tree.summary(share.from, share.to));
+    const std::uint64_t inodes = tree.summary(range.from, range.to).inodes;
+    if (inodes > kListedMax) {
+        const std::uint64_t before = tree.summary(kRootInode, range.from).inodes;
+        Inode from = range.from;
+        for (std::uint64_t share = 1; share < kShares; ++share) {
+            is.cuts.push_back(tree.inode_at(before + inodes * share / kShares));
+            is.shares.push_back(tree.summary(from, is.cuts.back()));
+            from = is.cuts.back();
         }
+        is.shares.push_back(tree.summary(from, range.to));
         return is;
     }
     tree.visit_entries(range.from, [&](const EntryRef& entry) {

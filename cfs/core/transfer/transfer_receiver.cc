@@ -144,7 +144,7 @@ TransferReceiver::Problem TransferReceiver::begin(const SnapshotIs& is, const Po
     }
     goal_ = TransferGoal{position, is.state, is.turn};
     limits_ = is.limits;
-    comparison_.begin(own_, is.tree, is.version);
+    comparison_.begin(own_, is.tree);
     return std::nullopt;
 }
 

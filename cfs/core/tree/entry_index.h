@@ -23,6 +23,14 @@
 
 namespace cfs {
 
+// splitmix64's finisher: a bijection, so no two inodes have one priority.
+[[nodiscard]] constexpr std::uint64_t scrambled(std::uint64_t x) noexcept {
+    x += 0x9E3779B97F4A7C15U;
+    x = (x ^ (x >> 30U)) * 0xBF58476D1CE4E5B9U;
+    x = (x ^ (x >> 27U)) * 0x94D049BB133111EBU;
+    return x ^ (x >> 31U);
+}
+
 template <typename Order>
 class EntryIndex {
   public:
@@ -57,6 +65,25 @@ class EntryIndex {
             }
         }
         return nullptr;
+    }
+
+    // The entry that has `rank` entries before it; count(total) says how many a Total stands for.
+    template <typename Count>
+    [[nodiscard]] const Entry& at(std::uint64_t rank, Count count) const {
+        const Node* node = root_.get();
+        while (true) {
+            TOTEM_CHECK(node != nullptr);
+            const std::uint64_t before = node->left ? count(node->left->total) : 0;
+            if (rank == before) {
+                return *node->entry;
+            }
+            if (rank < before) {
+                node = node->left.get();
+            } else {
+                rank -= before + 1;
+                node = node->right.get();
+            }
+        }
     }
 
     // Adds the entry, or puts it in the place of the same inode's older version.
@@ -99,12 +126,8 @@ class EntryIndex {
 
     EntryIndex(NodeRef root, std::uint64_t edit) : root_(std::move(root)), edit_(edit) {}
 
-    // splitmix64's finisher: a bijection, so no two inodes have one priority.
     static std::uint64_t priority_of(const Entry& entry) noexcept {
-        std::uint64_t x = raw(entry.inode) + 0x9E3779B97F4A7C15U;
-        x = (x ^ (x >> 30U)) * 0xBF58476D1CE4E5B9U;
-        x = (x ^ (x >> 27U)) * 0x94D049BB133111EBU;
-        return x ^ (x >> 31U);
+        return scrambled(raw(entry.inode));
     }
 
     void own(NodeRef& node) const {

@@ -125,9 +125,16 @@ struct RenameExclusive {
     std::string_view new_name{};
 };
 
+// Writes at the end that the file has at the operation's place in the order: all of `data`, which
+// is not empty, or nothing.
+struct Append {
+    Inode inode{};
+    Bytes data{};
+};
+
 using Change = std::variant<Create, MakeDirectory, Write, Truncate, Rename, Unlink, RemoveDirectory,
                             SetTime, RequestUnlock, Unlock, Chunk, CommitChunks, DiscardChunks,
-                            SetLimits, RenameExclusive>;
+                            SetLimits, RenameExclusive, Append>;
 
 struct Operation {
     OperationId id{};

@@ -1,7 +1,6 @@
 #include "cfs/core/tree/operation_codec.h"
 
 #include <limits>
-#include <type_traits>
 #include <utility>
 
 #include "cfs/core/tree/fields.h"
@@ -37,49 +36,6 @@ Ranges read_ranges(FieldReader& in) {
     }
     return ranges;
 }
-
-class Writer {
-  public:
-    explicit Writer(std::vector<std::byte>& out) noexcept : out_(out) {}
-
-    template <typename Unsigned>
-    void number(Unsigned value) {
-        static_assert(std::is_unsigned_v<Unsigned>);
-        for (std::size_t i = 0; i < sizeof(Unsigned); ++i) {
-            out_.push_back(static_cast<std::byte>((std::uint64_t{value} >> (8 * i)) & 0xFFU));
-        }
-    }
-    void u8(std::uint8_t value) { number(value); }
-    void u32(std::uint32_t value) { number(value); }
-    void u64(std::uint64_t value) { number(value); }
-    void inode(Inode value) { number(raw(value)); }
-
-    void name(std::string_view name) {
-        TOTEM_CHECK(name.size() <= kNameBytesCeiling);
-        number(static_cast<std::uint16_t>(name.size()));
-        for (const char c : name) {
-            out_.push_back(static_cast<std::byte>(c));
-        }
-    }
-
-    void ranges(const Ranges& ranges) {
-        TOTEM_CHECK(!ranges.empty());
-        u32(static_cast<std::uint32_t>(ranges.size()));
-        std::uint64_t end = 0;
-        for (const Range& range : ranges) {
-            TOTEM_CHECK(!range.data.empty() && range.offset >= end);
-            TOTEM_CHECK(range.offset <=
-                        std::numeric_limits<std::uint64_t>::max() - range.data.size());
-            u64(range.offset);
-            u32(static_cast<std::uint32_t>(range.data.size()));
-            out_.insert(out_.end(), range.data.begin(), range.data.end());
-            end = range.offset + range.data.size();
-        }
-    }
-
-  private:
-    std::vector<std::byte>& out_;
-};
 
 void write_ranges(FieldWriter& out, const Ranges& ranges) {
     TOTEM_CHECK(!ranges.empty());
@@ -224,6 +180,19 @@ void read(FieldReader& in, DiscardChunks& value) {
 void write(FieldWriter& out, const SetLimits& value) { out.limits(value.limits); }
 void read(FieldReader& in, SetLimits& value) { value.limits = in.limits(); }
 
+void write(FieldWriter& out, const Append& value) {
+    TOTEM_CHECK(!value.data.empty());
+    out.inode(value.inode);
+    out.u32(static_cast<std::uint32_t>(value.data.size()));
+    out.bytes(value.data);
+}
+void read(FieldReader& in, Append& value) {
+    value.inode = in.inode();
+    const std::uint32_t size = in.u32();
+    in.require(size >= 1, DecodeError::kBadRange);
+    value.data = in.view(size);
+}
+
 // Kinds on the wire are the places in Change, counted from 1: new kinds are added at its end only.
 template <std::size_t kind = 0>
 void read_change(FieldReader& in, std::size_t wanted, Change& change) {
@@ -239,7 +208,11 @@ void read_change(FieldReader& in, std::size_t wanted, Change& change) {
 // The first format that had this kind.
 constexpr std::uint8_t format_of(std::size_t kind) {
     constexpr std::size_t kKindsOfFormat1 = 14;
-    return kind <= kKindsOfFormat1 ? 1 : 2;
+    constexpr std::size_t kKindsOfFormat2 = 15;
+    if (kind <= kKindsOfFormat1) {
+        return 1;
+    }
+    return kind <= kKindsOfFormat2 ? 2 : 3;
 }
 
 }  // namespace

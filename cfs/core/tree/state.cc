@@ -86,7 +86,7 @@ Applied State::apply(std::uint64_t epoch, const Operation& operation) {
 Outcome State::perform(const Operation& operation) {
     // With the planted bug an entry has the time of who applies it, and its own store is the clock.
     const std::uint64_t time = TOTEM_MUTANT(dated_by_each_replica) ? stored_ : operation.time;
-    const Author author{operation.id.node, time};
+    const Author author{operation.id.node, time, inode_for(operation.id)};
     return std::visit(
         [&](const auto& change) -> Outcome {
             using Kind = std::decay_t<decltype(change)>;

@@ -13,6 +13,10 @@ namespace cfs {
 namespace {
 
 constexpr std::uint64_t kFirstVersion = 1;
+// New inodes are in [kNewInodes, 2 * kNewInodes).
+constexpr std::uint64_t kNewInodes = kInodeCeiling / 2;
+
+Inode new_inode(std::uint64_t number) noexcept { return Inode{kNewInodes + number % kNewInodes}; }
 
 // How many entries are met on the way down from the root, itself included.
 std::uint64_t count_reachable(const TreeView& view) {
@@ -55,6 +59,18 @@ const char* to_string(TreeProblem problem) noexcept {
             return "a directory is its own ancestor";
     }
     return "unknown";
+}
+
+Inode inode_for(const OperationId& id) noexcept {
+    return new_inode(scrambled(scrambled(raw(id.life)) + totem::raw(id.node)) + id.number);
+}
+
+// The numbers of two runs may meet, however unlikely; a file that exists keeps its own.
+Inode Tree::unused_inode(Inode wanted) const {
+    while (view_.find(wanted)) {
+        wanted = new_inode(raw(wanted) + 1);
+    }
+    return wanted;
 }
 
 Tree::Tree() {
@@ -257,7 +273,7 @@ TreeProblem Tree::check_entry(const Entry& entry) const {
         return TreeProblem::kBadName;
     }
     const std::uint64_t version = view_.version();
-    const bool old = raw(entry.inode) <= version && entry.version <= version;
+    const bool old = raw(entry.inode) < kInodeCeiling && entry.version <= version;
     return old ? TreeProblem::kNone : TreeProblem::kNewerThanTree;
 }
 

@@ -31,10 +31,19 @@ struct Outcome {
     friend bool operator==(const Outcome&, const Outcome&) = default;
 };
 
+// The inode of the file or directory that this operation creates. It depends on the operation's id
+// alone, not on its place in a history: histories that parted, or one that lost its tail in a power
+// cut, do not give one number to two files, and a create that is sent again keeps its number.
+//
+// Each run of a daemon counts up from its own random start among the 2^50 numbers below
+// kInodeCeiling. Lower numbers are those of earlier versions, which used the tree's version.
+[[nodiscard]] Inode inode_for(const OperationId& id) noexcept;
+
 // Who asked, and when by its clock.
 struct Author {
     NodeId node = totem::kNoNode;
     std::uint64_t time = 0;  // s
+    Inode new_inode{};       // inode_for() the operation
 };
 
 // One inode before and after: null where it was not there.
@@ -50,7 +59,7 @@ enum class TreeProblem : std::uint8_t {
     kTwice,          // an inode, or a name in a directory, is there twice
     kNoParent,       // the parent is missing or a file
     kBadName,        // the name is none
-    kNewerThanTree,  // an inode or a version above the tree's version
+    kNewerThanTree,  // a version above the tree's, or an inode from kInodeCeiling on
     kGuestTwice,     // a guest's id in two places
     kUnreachable,    // a directory that is its own ancestor
 };
@@ -73,6 +82,7 @@ class Tree {
     [[nodiscard]] Outcome apply(const Unlock& change, Author author);
     [[nodiscard]] Outcome apply(const SetLimits& change, Author author);
     [[nodiscard]] Outcome apply(const RenameExclusive& change, Author author);
+    [[nodiscard]] Outcome apply(const Append& change, Author author);
     // The parts of one large write, in order, all or none of them.
     [[nodiscard]] Outcome write_parts(Inode inode, const std::vector<Ranges>& parts, Author author);
 
@@ -102,6 +112,7 @@ class Tree {
     [[nodiscard]] Outcome remove(const EntryRef& entry, Author author);
     [[nodiscard]] Outcome move(const Rename& change, bool exclusive, Author author);
     [[nodiscard]] Outcome change_content(const EntryRef& file, Content content, Author author);
+    [[nodiscard]] Inode unused_inode(Inode wanted) const;
     [[nodiscard]] Errno check_directory(Inode inode) const;
     [[nodiscard]] totem::Result<EntryRef, Errno> removable(Inode parent,
                                                            std::string_view name) const;

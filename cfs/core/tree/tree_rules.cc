@@ -13,7 +13,7 @@ namespace cfs {
 Errno Tree::check_directory(Inode inode) const {
     const EntryRef entry = view_.find(inode);
     if (!entry) {
-        return Errno::kNotFound;
+        return Errno::kStale;
     }
     return entry->is_directory() ? Errno::kOk : Errno::kNotDirectory;
 }
@@ -72,14 +72,16 @@ Outcome Tree::make(Inode parent, std::string_view name, FileType type, Author au
         return refuse(Errno::kNoSpace);
     }
     const Stamp stamp = advance(author);
+    const Inode inode =
+        TOTEM_MUTANT(inode_number_reused) ? Inode{stamp.version} : unused_inode(author.new_inode);
     Entry entry;
-    entry.inode = Inode{stamp.version};
+    entry.inode = inode;
     entry.parent = parent;
     entry.type = type;
     entry.name = name;
     put(nullptr, stamped(std::move(entry), stamp));
     touch(parent, stamp);
-    return {Errno::kOk, Inode{stamp.version}, stamp.version};
+    return {Errno::kOk, inode, stamp.version};
 }
 
 Outcome Tree::apply(const Create& change, Author author) {
@@ -253,6 +255,14 @@ Outcome Tree::write_parts(Inode inode, const std::vector<Ranges>& parts, Author 
 
 Outcome Tree::apply(const Write& change, Author author) {
     return write_parts(change.inode, {change.ranges}, author);
+}
+
+Outcome Tree::apply(const Append& change, Author author) {
+    const EntryRef file = view_.find(change.inode);
+    if (!file) {
+        return refuse(Errno::kStale);
+    }
+    return apply(Write{change.inode, {{file->content.size(), change.data}}}, author);
 }
 
 Outcome Tree::apply(const Truncate& change, Author author) {

@@ -92,6 +92,10 @@ Summary TreeView::summary(Inode from, Inode to) const {
     return total;
 }
 
+Inode TreeView::inode_at(std::uint64_t rank) const {
+    return by_inode_.at(rank, [](const Summary& part) { return part.inodes; }).inode;
+}
+
 std::vector<Guest> TreeView::guests() const {
     std::vector<Guest> found;
     const EntryRef nodes = child(kRootInode, "nodes");

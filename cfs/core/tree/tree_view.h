@@ -92,6 +92,8 @@ class TreeView {
     // Of the inodes in [from, to). Two trees differ in a range exactly when these differ, so
     // halving ranges finds the differences in a number of steps proportional to how many there are.
     [[nodiscard]] Summary summary(Inode from, Inode to) const;
+    // The inode that has `rank` lower ones, which must be less than summary().inodes.
+    [[nodiscard]] Inode inode_at(std::uint64_t rank) const;
 
     [[nodiscard]] const Limits& limits() const noexcept { return limits_; }
     // The version of the tree: the root's.

@@ -12,8 +12,8 @@ namespace cfs {
 
 using totem::NodeId;
 
-// Names a file or directory for its whole life, also across renames. The number of a new one is the
-// version of the tree after the change that made it, so that numbers are unique and grow.
+// Names a file or directory for its whole life, also across renames, and no other one after it:
+// see inode_for() in tree.h.
 enum class Inode : std::uint64_t {};
 inline constexpr Inode kRootInode{0};
 [[nodiscard]] constexpr std::uint64_t raw(Inode inode) noexcept {
