@@ -15,6 +15,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -24,9 +25,11 @@
 
 namespace cfs {
 
-// "QURT", and the version of tables and rows.
+// "QURT", and the version of tables and rows. Format 2 has the tables of format 1, but inode
+// numbers and promise records that a cfsd of format 1 does not know. The first commit upgrades a
+// database, after a backup.
 inline constexpr std::uint32_t kApplicationId = 0x51555254;
-inline constexpr std::uint32_t kStoreFormat = 1;
+inline constexpr std::uint32_t kStoreFormat = 2;
 
 struct SqliteOptions {
     std::string path;              // the database, 0600; its directory must be there
@@ -36,9 +39,13 @@ struct SqliteOptions {
 class SqliteStore final : public Store {
   public:
     // Opens the database, or makes a new one where there is none. Reads all of it once, to see
-    // that it is whole.
+    // that it is whole. It succeeds on a full disk too: see disk_full().
     [[nodiscard]] static totem::Result<std::unique_ptr<SqliteStore>, StoreError> open(
         SqliteOptions options);
+
+    // The disk was too full to open the database for writing. What load() gives may then not be
+    // durable. Each commit tries again, and fails with kNoSpace until there is room.
+    [[nodiscard]] bool disk_full() const noexcept { return disk_full_; }
 
     [[nodiscard]] totem::Result<Loaded, StoreError> load() override;
     [[nodiscard]] totem::Result<Committed, StoreError> commit(const Batch& batch) override;
@@ -51,8 +58,11 @@ class SqliteStore final : public Store {
     [[nodiscard]] totem::Result<std::string, StoreError> backup(std::string_view kind = {});
 
   private:
-    SqliteStore(SqliteOptions options, sqlite::Database database);
+    explicit SqliteStore(SqliteOptions options);
 
+    [[nodiscard]] std::optional<StoreError> open_database();
+    [[nodiscard]] std::optional<StoreError> reopen_if_full();
+    [[nodiscard]] std::optional<StoreError> upgrade_format();
     [[nodiscard]] StoreError error(std::string_view what) const;
     [[nodiscard]] StoreError damaged(std::string_view what) const;
     // Runs `write()` as one transaction.
@@ -64,6 +74,8 @@ class SqliteStore final : public Store {
     EntryRef root_;                   // as the last record has it; null: there is none yet
     std::uint64_t oldest_index_ = 0;  // records before it are deleted
     bool broken_ = false;             // a commit failed: what is on disk is not known
+    bool disk_full_ = false;
+    std::uint64_t format_ = 0;  // of the database, once it is open for writing
 };
 
 }  // namespace cfs

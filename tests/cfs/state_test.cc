@@ -303,5 +303,34 @@ TEST(State, TheTailIsPutAside) {
     EXPECT_EQ(kept, expected);
 }
 
+TEST(SavedChanges, NameEveryRemovedPathInFull) {
+    Replica common;
+    common.mkdirs("dir/sub");
+    common.put("dir/sub/file", "x");
+    common.put("old", "renamed");
+    Replica alone;
+    alone.state = testing::state_of(testing::image_of(common.state));
+    alone.life = Life{99};
+    alone.unlink("dir/sub/file");
+    alone.rmdir("dir/sub");
+    alone.rmdir("dir");
+    alone.rename("old", "new");
+    static_cast<void>(alone.state.take_batch());
+    auto adopted = alone.state.adopt(testing::image_of(common.state));
+    ASSERT_TRUE(adopted.has_value());
+    const Aside aside = make_aside(alone.state.tree(), alone.state.history(),
+                                   adopted->take_batch().changes, common.state.position().index);
+    std::map<std::string, bool> exists;
+    for (const AsideEntry& entry : aside.entries) {
+        exists[entry.path] = entry.entry != nullptr;
+    }
+    const std::map<std::string, bool> expected{{"/dir", false},
+                                               {"/dir/sub", false},
+                                               {"/dir/sub/file", false},
+                                               {"/new", true},
+                                               {"/old", false}};
+    EXPECT_EQ(exists, expected);
+}
+
 }  // namespace
 }  // namespace cfs

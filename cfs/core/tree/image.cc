@@ -1,16 +1,25 @@
 #include "cfs/core/tree/image.h"
 
+#include <map>
+
 namespace cfs {
 
 namespace {
 
-std::string old_path(const TreeView& old, const TreeChange& change) {
-    if (change.before) {
-        return old.path_of(change.inode);
+using AdoptedEntries = std::map<Inode, EntryRef>;  // those that differ from the old tree
+
+std::string adopted_path(const TreeView& old, const AdoptedEntries& adopted, Inode inode) {
+    std::string path;
+    while (inode != kRootInode) {
+        const auto changed = adopted.find(inode);
+        const EntryRef entry = changed != adopted.end() ? changed->second : old.find(inode);
+        if (!entry) {
+            break;
+        }
+        path.insert(0, "/" + entry->name);
+        inode = entry->parent;
     }
-    // What the tail removed is named by where it stood, as far as that is still there.
-    const std::string directory = old.path_of(change.after->parent);
-    return (directory == "/" ? "" : directory) + "/" + change.after->name;
+    return path;
 }
 
 }  // namespace
@@ -26,11 +35,23 @@ Aside make_aside(const TreeView& old, const History& history,
             version = record.outcome.version;
         }
     }
+    AdoptedEntries adopted;
     for (const TreeChange& change : changes) {
-        const bool made = change.before && change.before->version > version;
-        const bool removed = !change.before && change.after && change.after->version <= version;
-        if (change.inode != kRootInode && (made || removed)) {
-            aside.entries.push_back({old_path(old, change), change.before});
+        adopted[change.inode] = change.after;
+    }
+    for (const TreeChange& change : changes) {
+        if (change.inode == kRootInode) {
+            continue;
+        }
+        if (change.before && change.before->version > version) {
+            aside.entries.push_back({old.path_of(change.inode), change.before});
+        }
+        // The adopted state has it as it was, and the tail removed it or renamed it.
+        if (change.after && change.after->version <= version) {
+            std::string path = adopted_path(old, adopted, change.inode);
+            if (!old.resolve(path)) {
+                aside.entries.push_back({std::move(path), nullptr});
+            }
         }
     }
     return aside;

@@ -61,7 +61,8 @@ int write_file(sqlite3_file* file, const void* data, int size, sqlite3_int64 off
     if (self->recorder != nullptr) {
         sqlite3_int64 length = 0;
         real(file)->pMethods->xFileSize(real(file), &length);
-        if (self->recorder->disk_full && offset + size > length) {
+        if (self->recorder->disk_full &&
+            (self->recorder->copy_on_write || offset + size > length)) {
             return SQLITE_FULL;
         }
         const auto* bytes = static_cast<const std::byte*>(data);

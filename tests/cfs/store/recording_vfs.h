@@ -48,6 +48,7 @@ class Recorder {
     // From now on writes that make a file longer fail (SQLITE_FULL), syncs fail (SQLITE_IOERR).
     bool disk_full = false;
     bool syncs_fail = false;
+    bool copy_on_write = false;  // a full disk refuses all writes
 
     // ---- for the file layer ----
     struct Event {

@@ -180,7 +180,7 @@ TEST_F(Opening, AnEmptyFileIsNotTouched) {
 
 TEST_F(Opening, ALaterFormatIsNotTouched) {
     fill();
-    sql("PRAGMA user_version = 2");
+    sql("PRAGMA user_version = 3");
     refused(StoreErrorKind::kNewer);
 }
 
@@ -392,6 +392,28 @@ TEST(SqliteStore, ALogThatCannotBeSyncedIsNotServed) {
     ASSERT_FALSE(next.has_value());
     EXPECT_EQ(next.error().kind, StoreErrorKind::kFailed);
     EXPECT_NE(next.error().text.find("config.db-wal"), std::string::npos) << next.error().text;
+}
+
+TEST(SqliteStore, AFullCopyOnWriteDiskIsReadUntilThereIsRoom) {
+    SqliteDisk disk;
+    auto store = disk.open();
+    Replica replica;
+    replica.put("f", "before");
+    ASSERT_TRUE((*store)->commit(replica.state.take_batch()).has_value());
+    const Digest before = replica.state.digest();
+    const auto killed = disk.after_kill();
+    killed->recorder().disk_full = killed->recorder().copy_on_write = true;
+    auto next = killed->open();
+    ASSERT_TRUE(next.has_value()) << next.error().text;
+    replica.put("g", "after");
+    const Batch batch = replica.state.take_batch();
+    const auto refused = (*next)->commit(batch);
+    ASSERT_FALSE(refused.has_value());
+    EXPECT_EQ(refused.error().kind, StoreErrorKind::kNoSpace) << refused.error().text;
+    EXPECT_EQ(load((*next)->load()->image)->digest(), before);
+    killed->recorder().disk_full = false;
+    ASSERT_TRUE((*next)->commit(batch).has_value());
+    EXPECT_EQ(digest_on(*killed->after_power_cut(killed->moments(), 0)), replica.state.digest());
 }
 
 // ---- what it costs ------------------------------------------------------------------------------

@@ -1,0 +1,279 @@
+#include "cfs/store/sqlite_open.h"
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstdio>
+#include <cstring>
+#include <fcntl.h>
+#include <filesystem>
+#include <optional>
+#include <unistd.h>
+
+#include "cfs/store/sqlite_rows.h"
+#include "cfs/store/sqlite_store.h"
+#include "totem/core/mutant.h"
+
+namespace cfs::sqlite {
+
+namespace {
+
+using totem::Unexpected;
+namespace fs = std::filesystem;
+
+constexpr mode_t kFileMode = 0600;
+
+// Of the header of a sqlite database: where our words stand, big-endian.
+constexpr std::size_t kHeaderBytes = 100;
+constexpr std::size_t kUserVersionAt = 60;
+constexpr std::size_t kApplicationIdAt = 68;
+// NOLINTNEXTLINE(bugprone-string-constructor): its zero at the end belongs to it
+constexpr std::string_view kMagic{"SQLite format 3", 16};
+
+class File {
+  public:
+    File(const std::string& path, int flags) noexcept
+        : fd_(::open(path.c_str(), flags | O_CLOEXEC, kFileMode)) {}
+    File(const File&) = delete;
+    File& operator=(const File&) = delete;
+    File(File&&) = delete;
+    File& operator=(File&&) = delete;
+    ~File() {
+        if (fd_ >= 0) {
+            ::close(fd_);
+        }
+    }
+    [[nodiscard]] int fd() const noexcept { return fd_; }
+    [[nodiscard]] bool is_open() const noexcept { return fd_ >= 0; }
+    [[nodiscard]] bool sync() const noexcept { return ::fsync(fd_) == 0; }
+
+  private:
+    int fd_;
+};
+
+std::string directory_of(const std::string& path) {
+    const std::string parent = fs::path(path).parent_path().string();
+    return parent.empty() ? "." : parent;
+}
+
+bool means_full(int error) { return error == ENOSPC || error == EDQUOT; }
+
+// Whether the disk refuses another file beside `path`.
+bool no_room_for(const std::string& path) {
+    const std::string probe = path + ".probe";
+    const bool full = !create_private_file(probe) && means_full(errno);
+    ::unlink(probe.c_str());
+    return full;
+}
+
+std::uint32_t word_at(const std::array<unsigned char, kHeaderBytes>& header, std::size_t at) {
+    std::uint32_t word = 0;
+    for (std::size_t i = 0; i < sizeof word; ++i) {
+        word = word << 8U | header[at + i];
+    }
+    return word;
+}
+
+// Read without sqlite, which might write to what is not ours (recovery, rollback).
+std::optional<StoreError> check_ours(const std::string& path) {
+    const File file(path, O_RDONLY);
+    if (!file.is_open()) {
+        return system_error(path, "cannot be read");
+    }
+    std::array<unsigned char, kHeaderBytes> header{};
+    const ssize_t got = ::pread(file.fd(), header.data(), header.size(), 0);
+    if (got < 0) {
+        return system_error(path, "cannot be read");
+    }
+    const bool sqlite = got == static_cast<ssize_t>(kHeaderBytes) &&
+                        std::memcmp(header.data(), kMagic.data(), kMagic.size()) == 0;
+    if (!sqlite || word_at(header, kApplicationIdAt) != kApplicationId) {
+        return StoreError{StoreErrorKind::kNotOurs,
+                          path + ": not made by this program, left as it is"};
+    }
+    const std::uint32_t format = word_at(header, kUserVersionAt);
+    if (format > kStoreFormat) {
+        return StoreError{StoreErrorKind::kNewer, path + ": made by a later version (format " +
+                                                      std::to_string(format) + "), left as it is"};
+    }
+    return std::nullopt;
+}
+
+Database open_handle(const std::string& path, int flags) {
+    sqlite3* handle = nullptr;
+    sqlite3_open_v2(path.c_str(), &handle, flags, nullptr);
+    if (handle != nullptr) {
+        sqlite3_extended_result_codes(handle, 1);
+    }
+    return Database(handle);
+}
+
+// sqlite reports a full disk as "unable to open" or as an I/O error, unless a write found it full.
+StoreError open_error(const Database& database, const std::string& path, std::string_view what) {
+    StoreError error = error_of(database, path, what);
+    if (database && error.kind == StoreErrorKind::kFailed) {
+        // Where it cannot create a file, sqlite tries to read it, and then reports that failure.
+        const bool full =
+            means_full(sqlite3_system_errno(database.get())) ||
+            ((sqlite3_errcode(database.get()) & 0xFF) == SQLITE_CANTOPEN && no_room_for(path));
+        error.kind = full ? StoreErrorKind::kNoSpace : error.kind;
+    }
+    return error;
+}
+
+// Small pages: most changes are a row of a hundred bytes, and a page is what is written for it.
+constexpr const char* kNewDatabase =
+    "PRAGMA page_size = 1024;"
+    "PRAGMA application_id = 1364546132;"
+    "PRAGMA user_version = 2;"
+    "PRAGMA journal_mode = WAL;";
+static_assert(kApplicationId == 1364546132 && kStoreFormat == 2);
+
+// Exclusive first: then WAL needs no shared memory, and nobody else gets in. 4096 pages of log are
+// 4 MiB, written over the same place again and again. Debian's sqlite overwrites what is deleted
+// with zeros; FAST does so where it costs no page more, not in the pages that a file's content
+// leaves.
+constexpr const char* kOpened =
+    "PRAGMA locking_mode = EXCLUSIVE;"
+    "PRAGMA journal_mode = WAL;"
+    "PRAGMA synchronous = FULL;"
+    "PRAGMA wal_autocheckpoint = 4096;"
+    "PRAGMA journal_size_limit = 8388608;"
+    "PRAGMA secure_delete = FAST;"
+    "PRAGMA trusted_schema = OFF;"
+    "BEGIN IMMEDIATE; COMMIT;";
+
+// Beside its place, then renamed: a crash leaves no half-made database there.
+std::optional<StoreError> create(const std::string& path) {
+    // sqlite would put a log that is left over into whatever database it finds beside it.
+    if (::access((path + "-wal").c_str(), F_OK) == 0) {
+        return StoreError{
+            StoreErrorKind::kDamaged,
+            path + ": damaged: the database is missing, but its log " + path + "-wal exists"};
+    }
+    const std::string fresh = path + ".new";
+    for (const char* suffix : {"", "-wal", "-shm", "-journal"}) {
+        ::unlink((fresh + suffix).c_str());
+    }
+    if (!create_private_file(fresh)) {
+        return system_error(fresh, "cannot be created");
+    }
+    Database database = open_handle(fresh, SQLITE_OPEN_READWRITE);
+    if (!execute(database, kNewDatabase) || !create_tables(database)) {
+        return open_error(database, fresh, "cannot be created");
+    }
+    database.reset();  // puts the log into the database
+    if (!sync_file(fresh)) {
+        return system_error(fresh, "cannot be synced to disk");
+    }
+    if (std::rename(fresh.c_str(), path.c_str()) != 0 || !sync_entry(path)) {
+        return system_error(path, "cannot be put in place");
+    }
+    return std::nullopt;
+}
+
+// What was read back from the log may be in the system's memory only: its writer may have been
+// killed before it was synced, or a sync may have failed, after which the system takes what it
+// could not write for written. So all of it is written and synced once more before anybody counts
+// on it, over the same bytes, which does no harm to those that are on the disk already. What
+// checkpoints have copied into the database needs no such thing: until its sync has succeeded it is
+// in the log too, and is copied again. Returns sqlite's result code.
+int write_log_again(sqlite3* database) {
+    sqlite3_file* log = nullptr;
+    int code = sqlite3_file_control(database, "main", SQLITE_FCNTL_JOURNAL_POINTER, &log);
+    if (code != SQLITE_OK || log == nullptr || log->pMethods == nullptr) {
+        return code;  // SQLITE_OK: there is none
+    }
+    const sqlite3_io_methods& file = *log->pMethods;
+    sqlite3_int64 size = 0;
+    code = file.xFileSize(log, &size);
+    // sqlite's own pieces are no larger than a page, and what is below takes less than 128 KiB.
+    std::vector<std::byte> piece(std::size_t{64} * 1024);
+    for (sqlite3_int64 at = 0; at < size && code == SQLITE_OK;) {
+        const auto left = static_cast<std::size_t>(size - at);
+        const int bytes = static_cast<int>(std::min(piece.size(), left));
+        code = file.xRead(log, piece.data(), bytes, at);
+        code = code == SQLITE_OK ? file.xWrite(log, piece.data(), bytes, at) : code;
+        at += bytes;
+    }
+    return size == 0 || code != SQLITE_OK ? code : file.xSync(log, SQLITE_SYNC_FULL);
+}
+
+// Opens `path` without a log and without locks.
+Database open_immutable(const std::string& path) {
+    std::string uri = "file:";
+    for (const char c : path) {
+        uri += c == '%' ? "%25" : c == '?' ? "%3F" : c == '#' ? "%23" : std::string(1, c);
+    }
+    return open_handle(uri + "?immutable=1", SQLITE_OPEN_READONLY | SQLITE_OPEN_URI);
+}
+
+bool exists(const std::string& path) { return ::access(path.c_str(), F_OK) == 0; }
+
+}  // namespace
+
+StoreError system_error(const std::string& path, std::string_view what) {
+    const StoreErrorKind kind =
+        means_full(errno) ? StoreErrorKind::kNoSpace : StoreErrorKind::kFailed;
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): glibc's is safe
+    return {kind, path + ": " + std::string(what) + ": " + std::strerror(errno)};
+}
+
+bool sync_entry(const std::string& path) {
+    const File directory(directory_of(path), O_RDONLY | O_DIRECTORY);
+    return directory.is_open() && directory.sync();
+}
+
+bool sync_file(const std::string& path) {
+    const File file(path, O_RDONLY);
+    return file.is_open() && file.sync() && sync_entry(path);
+}
+
+bool create_private_file(const std::string& path) {
+    return File(path, O_RDWR | O_CREAT | O_EXCL).is_open();
+}
+
+totem::Result<Database, StoreError> open_for_writing(const std::string& path) {
+    if (!exists(path)) {
+        if (errno != ENOENT) {
+            return Unexpected{system_error(path, "cannot be accessed")};
+        }
+        if (const auto failed = create(path)) {
+            return Unexpected{*failed};
+        }
+    }
+    if (const auto refused = check_ours(path)) {
+        return Unexpected{*refused};
+    }
+    Database database = open_handle(path, SQLITE_OPEN_READWRITE);
+    if (!database || !execute(database, kOpened)) {
+        return Unexpected{open_error(database, path, "cannot be opened")};
+    }
+    if (TOTEM_MUTANT(log_not_synced)) {
+        static_cast<void>(execute(database, "PRAGMA synchronous = NORMAL;"));
+    }
+    errno = 0;
+    // A copy-on-write filesystem needs room even to write the same bytes again.
+    if (const int code = write_log_again(database.get()); code != SQLITE_OK || !sync_entry(path)) {
+        const bool full = code == SQLITE_FULL || means_full(errno);
+        return Unexpected{StoreError{
+            full ? StoreErrorKind::kNoSpace : StoreErrorKind::kFailed,
+            path + "-wal: cannot be written and synced, so its content may not be on disk"}};
+    }
+    return database;
+}
+
+totem::Result<Database, StoreError> open_for_reading(const std::string& path) {
+    const bool stored = exists(path);
+    Database database = !stored                 ? open_handle(":memory:", SQLITE_OPEN_READWRITE)
+                        : exists(path + "-wal") ? open_handle(path, SQLITE_OPEN_READWRITE)
+                                                : open_immutable(path);
+    if (!database ||
+        !execute(database, "PRAGMA locking_mode = EXCLUSIVE; PRAGMA trusted_schema = OFF;") ||
+        (!stored && !create_tables(database))) {
+        return Unexpected{error_of(database, path, "cannot be opened")};
+    }
+    return database;
+}
+
+}  // namespace cfs::sqlite

@@ -1,0 +1,28 @@
+// Creating and opening the database file, and making files durable.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "cfs/store/sqlite.h"
+
+namespace cfs::sqlite {
+
+// Creates the database if there is none, locks it, and makes what it holds durable. A file that is
+// not ours, or of a later format, is refused untouched. kNoSpace: the disk is too full for this.
+[[nodiscard]] totem::Result<Database, StoreError> open_for_writing(const std::string& path);
+
+// Only after open_for_writing() gave kNoSpace. It needs no room, and what it reads may not be
+// durable. If the database could not be created, the result is an empty one in memory.
+[[nodiscard]] totem::Result<Database, StoreError> open_for_reading(const std::string& path);
+
+// An empty file with mode 0600. False, with errno set, if it exists or cannot be created.
+[[nodiscard]] bool create_private_file(const std::string& path);
+// Syncs the directory of `path`, so that a new or renamed file is there after a crash.
+[[nodiscard]] bool sync_entry(const std::string& path);
+// Syncs the file and its directory.
+[[nodiscard]] bool sync_file(const std::string& path);
+// "PATH: WHAT: the text of errno"
+[[nodiscard]] StoreError system_error(const std::string& path, std::string_view what);
+
+}  // namespace cfs::sqlite
