@@ -8,8 +8,8 @@
 
 #include "totemctl/engine/cfg.h"
 #include "totemctl/engine/quorum_doors.h"
+#include "totemctl/engine/quorum_json.h"
 #include "totemctl/engine/quorum_text.h"
-#include "totemctl/quorum_json.h"
 #include "totemctl/tools.h"
 
 namespace totemctl {

@@ -13,7 +13,9 @@
 
 #include <fmt/format.h>
 
+#include "cfs/daemon/disk_name.h"
 #include "cfs/daemon/exit_codes.h"
+#include "cfs/daemon/shared_store.h"
 #include "cfs/store/sqlite_store.h"
 #include "totem/process/read_file.h"
 
@@ -150,12 +152,14 @@ std::optional<Failure> Daemon::open_all() {
         say(Severity::kWarning, "there is no group www-data: the files belong to group root");
     }
     mount_ = std::make_unique<Mount>(*published_, options);
+    make_control();
     make_group();
     if (auto problem = mount_->start()) {
         return Failure{*problem, kExitStart};
     }
     group_->start(*store_, std::move(*loaded_));
     loaded_.reset();
+    control_->start();
     say(Severity::kNotice, fmt::format("{} is mounted", line_.mount_path()));
     return std::nullopt;
 }
@@ -185,6 +189,11 @@ std::optional<Failure> Daemon::open_store() {
     if (!store) {
         return Failure{with_advice(store.error(), path), kExitStart};
     }
+    disk_full_ = (*store)->disk_full();
+    if (disk_full_) {
+        say(Severity::kError, fmt::format("the disk of {} ({}) is full: starting read-only",
+                                          path.string(), disk_name(path)));
+    }
     opened_ = std::move(*store);
     auto loaded = load_whole(*opened_);
     if (!loaded) {
@@ -211,8 +220,26 @@ void Daemon::decide_mode() {
     }
 }
 
+// The control thread gets one handle of the store, and opened_ becomes the other.
+void Daemon::make_control() {
+    ControlThread::Options options;
+    options.local = local_;
+    options.socket_path = line_.socket_path();
+    options.door_suffix = line_.door_suffix();
+    options.disk = disk_name(line_.database_path());
+    options.keep = [this](NodeId node, Files::Completion completion) {
+        group_->keep(node, std::move(completion));
+    };
+    auto store = std::make_unique<SharedStore>(std::move(opened_));
+    opened_ = std::make_unique<SharedStore>(*store, [this] { control_->changes_were_saved(); });
+    control_ =
+        std::make_unique<ControlThread>(std::move(options), std::move(store), *published_, log_);
+}
+
 void Daemon::make_group() {
     GroupThread::Options options;
+    options.disk_full = disk_full_;
+    options.disk = disk_name(line_.database_path());
     options.local = local_;
     options.life = random_life();
     options.door_suffix = line_.door_suffix();
@@ -298,8 +325,12 @@ int Daemon::stop() {
     totem::process::notify_systemd("STOPPING=1\n");
     begin_to_stop();
     std::vector<std::string> stuck;
+    control_->begin_to_stop();
     if (!group_->stop(leave_at_)) {
         stuck.emplace_back("leaving the group (the ring daemon does not answer)");
+    }
+    if (!control_->stop(leave_at_)) {
+        stuck.emplace_back("answering pvecm (the disk does not answer)");
     }
     if (!store_->stop(std::max(leave_at_, steady_clock::now() + kStoreAtLeast))) {
         stuck.emplace_back("storing the last changes (the disk does not answer)");

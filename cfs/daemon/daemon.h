@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "cfs/daemon/control_thread.h"
 #include "cfs/daemon/group_thread.h"
 #include "cfs/daemon/options.h"
 #include "cfs/daemon/published.h"
@@ -48,6 +49,7 @@ class Daemon {
     [[nodiscard]] std::optional<totem::process::Failure> open_store();
     void decide_mode();
     [[nodiscard]] std::optional<totem::process::Failure> refuse_strange_files() const;
+    void make_control();
     void make_group();
     void on_signal(int signal);
     void begin_to_stop();
@@ -64,8 +66,10 @@ class Daemon {
     std::unique_ptr<Store> opened_;  // until its thread has it
     std::optional<Loaded> loaded_;
     bool local_ = false;
+    bool disk_full_ = false;  // at the start
     std::unique_ptr<Published> published_;
     std::unique_ptr<Mount> mount_;
+    std::unique_ptr<ControlThread> control_;  // the next two threads call it, so it outlives them
     std::unique_ptr<StoreThread> store_;
     std::unique_ptr<GroupThread> group_;
     std::uint64_t rounds_seen_ = 0;

@@ -85,6 +85,10 @@ bool GroupThread::submit(Wish& wish, Files::Completion& completion) {
     return false;
 }
 
+void GroupThread::keep(NodeId node, Files::Completion completion) {
+    static_cast<void>(inbox_.push(KeepAsked{node, std::move(completion)}));
+}
+
 bool GroupThread::stop(std::chrono::steady_clock::time_point deadline) {
     static_cast<void>(inbox_.push(StopAsked{}));
     std::unique_lock lock(mutex_);
@@ -182,6 +186,15 @@ void GroupThread::on(Instant now, StoreThread::Answer& item) {
     std::visit([&](auto& answer) { step(now, std::move(answer)); }, item);
 }
 
+void GroupThread::on(Instant now, KeepAsked& item) {
+    if (!member_ || stopping_) {
+        item.completion({.refusal = Refusal::kNotWritable});
+        return;
+    }
+    waiting_[next_ticket_] = std::move(item.completion);
+    step(now, Keep{next_ticket_++, item.node});
+}
+
 void GroupThread::on(Instant now, StopAsked& /*item*/) {
     if (std::exchange(stopping_, true)) {
         return;
@@ -258,7 +271,10 @@ void GroupThread::perform(Instant now) {
             node.mapped()({answer.refusal, answer.outcome});
         }
     }
-    for (const Notice& notice : effects.notices) {
+    for (Notice& notice : effects.notices) {
+        if (notice.kind == Notice::Kind::kDiskFull) {
+            notice.detail = options_.disk;
+        }
         say(to_line(notice, words_));
     }
     for (const std::string& trouble : effects_.trouble) {
@@ -367,6 +383,9 @@ void GroupThread::become_member(Instant now, NodeId self) {
     first_config_.emplace(options_.first_corosync_conf, self, options_.life);
     step(now, std::move(*loaded_));
     loaded_.reset();
+    if (options_.disk_full) {
+        step(now, StoreFailed{{StoreErrorKind::kNoSpace, options_.disk}});
+    }
 }
 
 void GroupThread::show_cluster() {

@@ -37,6 +37,8 @@ class GroupThread {
   public:
     struct Options {
         bool local = false;
+        bool disk_full = false;  // the store could be opened for reading only
+        std::string disk;        // its name, for the log
         Life life{};
         std::string door_suffix;
         std::string corosync_conf;  // the host's
@@ -66,6 +68,8 @@ class GroupThread {
     // In any thread.
     void stored(StoreThread::Answer answer);
     [[nodiscard]] bool submit(Wish& wish, Files::Completion& completion);
+    // Ends a conflict in favour of `node`'s side; see Keep.
+    void keep(NodeId node, Files::Completion completion);
     // Leaves the group and ends; false when that took longer.
     [[nodiscard]] bool stop(std::chrono::steady_clock::time_point deadline);
     // Grows as long as it is not stuck.
@@ -78,14 +82,20 @@ class GroupThread {
         Wish wish;
         Files::Completion completion;
     };
+    struct KeepAsked {
+        NodeId node;
+        Files::Completion completion;
+    };
     struct StopAsked {};
-    using Item = std::variant<Asked, StoreThread::Answer, StopAsked, HostConfig::Written>;
+    using Item =
+        std::variant<Asked, KeepAsked, StoreThread::Answer, StopAsked, HostConfig::Written>;
 
     void run();
     void wait();
     void do_what_is_due(Instant now);
     void on(Instant now, Asked& item);
     void on(Instant now, StoreThread::Answer& item);
+    void on(Instant now, KeepAsked& item);
     void on(Instant now, StopAsked& item);
     void on(Instant now, HostConfig::Written& item);
     void on_door(Instant now, const totem::client::Input& input);

@@ -31,7 +31,7 @@ Mode mode_of(const ModeFacts& facts) {
     if (facts.asked) {
         return {true, facts.was_in_cluster
                           ? "local mode as asked (-l): changes made now leave /etc/pve when this "
-                            "node rejoins its cluster (see cfsd --asides)"
+                            "node rejoins its cluster (see pvecm conflict show)"
                           : "local mode as asked (-l)"};
     }
     if (facts.host_config || facts.tree_config) {

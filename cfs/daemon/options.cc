@@ -24,7 +24,7 @@ constexpr const char* kUsage =
     "  --database FILE   database (/var/lib/pve-cluster/cfs.db)\n"
     "  --root DIR        prefix for all default paths; connect to totemd --root DIR\n"
     "  -v, --version\n"
-    "saved divergent changes (stop cfsd first):\n"
+    "saved divergent changes (stop cfsd first, or use pvecm conflict):\n"
     "  --asides          list them\n"
     "  --restore ID DIR  copy the files of entry ID into the new directory DIR\n"
     "  --drop ID         delete entry ID\n";
@@ -71,6 +71,10 @@ std::string CommandLine::pid_path() const {
     std::string name = std::filesystem::path(mount_path()).lexically_normal().string();
     std::ranges::replace(name, '/', '-');
     return root + "/run/cfsd" + name + ".pid";
+}
+
+std::string CommandLine::socket_path() const {
+    return std::filesystem::path(pid_path()).replace_extension(".sock");
 }
 
 std::string CommandLine::corosync_conf() const { return root + "/etc/corosync/corosync.conf"; }

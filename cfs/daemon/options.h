@@ -34,6 +34,8 @@ struct CommandLine {
     [[nodiscard]] std::string backup_directory() const;
     // One for each mount point, so that two of them on one are told apart.
     [[nodiscard]] std::string pid_path() const;
+    // The control socket, beside the pid file.
+    [[nodiscard]] std::string socket_path() const;
     [[nodiscard]] std::string corosync_conf() const;
     // Behind the names of the ring daemon's doors, as totemd --root has it.
     [[nodiscard]] std::string door_suffix() const { return totem::ipc::door_suffix(root); }

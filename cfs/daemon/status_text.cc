@@ -66,8 +66,8 @@ std::string text_of(const Notice& notice, const Words& words) {
                 notice.number);
         case Kind::kConflict:
             return fmt::format(
-                "histories that cannot come from one order: {} and {}; their files have diverged, "
-                "so all nodes are read-only. Discard one side as cfsd(8) describes",
+                "the files are read-only: {} and {} both changed them while apart. Compare the "
+                "sides with pvecm conflict show",
                 who, name_or_a_node(NodeId{static_cast<std::uint32_t>(notice.number)}, words));
         case Kind::kForeign:
             return "another configuration filesystem (pmxcfs) runs on " + who +

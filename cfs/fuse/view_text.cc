@@ -40,16 +40,6 @@ Json numbers(const std::vector<NodeId>& nodes) {
     return list;
 }
 
-// Words for programs; to_string() has sentences for people.
-const char* word_of(Obstacle obstacle) {
-    static constexpr std::array<const char*, 19> kWords{
-        "none",         "starting",      "no-quorum",     "foreign",    "exchange",
-        "stalled",      "founding",      "insufficient",  "behind",     "conflict",
-        "voting",       "earlier-votes", "unlisted",      "newer",      "disk-full",
-        "store-failed", "stopped",       "empty-replica", "device-half"};
-    return kWords.at(static_cast<std::size_t>(obstacle));
-}
-
 std::string status_versions_text(const ClusterInfo& cluster) {
     std::string text = "\"kvstore\": {\n";
     const char* between_nodes = "";
@@ -67,6 +57,15 @@ std::string status_versions_text(const ClusterInfo& cluster) {
 }
 
 }  // namespace
+
+const char* word_of(Obstacle obstacle) {
+    static constexpr std::array<const char*, 19> kWords{
+        "none",         "starting",      "no-quorum",     "foreign",    "exchange",
+        "stalled",      "founding",      "insufficient",  "behind",     "conflict",
+        "voting",       "earlier-votes", "unlisted",      "newer",      "disk-full",
+        "store-failed", "stopped",       "empty-replica", "device-half"};
+    return kWords.at(static_cast<std::size_t>(obstacle));
+}
 
 std::string json_quoted(const std::string& text) { return dumped(Json(text), -1); }
 

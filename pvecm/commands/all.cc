@@ -7,7 +7,7 @@ namespace pvecm {
 
 std::span<const Command> commands() {
     static const std::vector<Command> all = [] {
-        std::vector<Command> list;
+        std::vector<Command> list = conflict_commands();
         list.push_back(create_command());
         list.push_back(expected_command());
         list.push_back(help_command());

@@ -1,10 +1,13 @@
 // The tables of the commands, one file each.
 #pragma once
 
+#include <vector>
+
 #include "pvecm/command.h"
 
 namespace pvecm {
 
+[[nodiscard]] std::vector<Command> conflict_commands();
 [[nodiscard]] Command create_command();
 [[nodiscard]] Command expected_command();
 [[nodiscard]] Command help_command();

@@ -22,8 +22,9 @@ namespace {
 
 bool wants(Context& context, const View& view, std::uint32_t votes) {
     context.out
-        << "If these nodes are running but cut off, both partitions will act independently. "
-           "Make sure that they are off.\nExpect "
+        << "If these nodes are running but cut off, both partitions will act independently, "
+           "and only one side's changes to the files will be kept. Make sure that they are "
+           "off.\nExpect "
         << votes_text(votes) << " instead of " << view.sums.highest_expected
         << " until they return? (yes/no) " << std::flush;
     std::string answer;

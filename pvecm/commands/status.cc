@@ -1,39 +1,57 @@
-// `pvecm status`: quorum, votes and members as corosync-quorumtool -siH prints them; and, behind
-// that, whose return ends lowered expected votes.
+// `pvecm status`: quorum, votes and members as corosync-quorumtool -siH prints them. Behind that
+// come lowered expected votes, why the files are read-only, and saved changes.
 //
 // Exit status: 0 quorate, 2 not quorate, 1 no answer, 255 not in a cluster.
 // Source: pvecm.md 4 (status), samples/quorumtool-expected.txt, quorumtool-noprovider.txt.
+#include <nlohmann/json.hpp>
 #include <ostream>
 
 #include "pvecm/commands/all.h"
 #include "pvecm/commands/look.h"
+#include "pvecm/conflict/files_report.h"
 #include "pvecm/lowered_votes.h"
+#include "totemctl/engine/quorum_json.h"
 #include "totemctl/engine/quorum_text.h"
 
 namespace pvecm {
 
 namespace {
 
-int run_status(Context& context, const Values& /*values*/) {
+int run_status(Context& context, const Values& values) {
     const Looked looked = look(context);
-    if (!looked.view) {
-        return looked.exit_code;
+    if (!looked.view && looked.exit_code == kFailed) {
+        return kFailed;
     }
-    const View& view = *looked.view;
-    if (!view.votequorum) {
+    const bool known = looked.view && looked.view->votequorum;
+    if (looked.view && !known) {
         context.err << totemctl::kNoStatus << '\n';
+    }
+    const Cfsd cfsd(context);
+    if (values.flag("json")) {
+        auto json = known ? totemctl::status_json(*looked.view) : nlohmann::ordered_json::object();
+        json["files"] = files_json(cfsd.status());
+        context.out << json_output(json);
+    } else {
+        if (known) {
+            const totemctl::Columns columns{.hexadecimal = true, .numeric = true};
+            context.out << totemctl::status_text(*looked.view, context.host.date(), columns, {})
+                        << lowered_votes_text(*looked.view) << std::flush;
+        }
+        context.out << files_report(cfsd.status(), cfsd.mount());
+    }
+    if (!known) {
         return kRefused;
     }
-    const totemctl::Columns columns{.hexadecimal = true, .numeric = true};
-    context.out << totemctl::status_text(view, context.host.date(), columns, {})
-                << lowered_votes_text(view);
-    return view.quorate ? kDone : kNotQuorate;
+    return looked.view->quorate ? kDone : kNotQuorate;
 }
 
 }  // namespace
 
 Command status_command() {
-    return {"status", "Show quorum, votes and members of the cluster.", {}, run_status};
+    return {"status",
+            "Show quorum, votes and members of the cluster, and any trouble with its files.",
+            {.options = {{"json", Format::kFlag, "Print JSON."}}},
+            run_status};
 }
 
 }  // namespace pvecm

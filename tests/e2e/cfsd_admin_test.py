@@ -152,7 +152,7 @@ class LocalMode(files.FilesTest):
         self.stop(3)
 
     def test_what_was_put_aside(self):
-        """The commands of docs/cfsd.md, in its order."""
+        """With the flags for a stopped cfsd."""
         self.written_alone()
         self.start(3)
         self.wait_writable([1, 2, 3])

@@ -101,8 +101,7 @@ class TwoNodes(chaos.ChaosTest):
 
     def named(self, node):
         """Whether the log of `node` names both as the ones that contradict each other."""
-        return re.search(r"histories that cannot come from one order: (node1 and node2|node2 and "
-                         r"node1);", self.log(node))
+        return re.search(r"read-only: (node1 and node2|node2 and node1) both changed them", self.log(node))
 
     def put_aside(self):
         """Nodes that said how much of theirs is kept elsewhere."""
@@ -139,9 +138,7 @@ class GivingUp(files.FilesTest):
                 self.assertIn("Permission denied", self.cannot_write(node))
                 self.assertEqual(self.read(node, "both"), "of %d" % half[0])
                 self.assertEqual(self.read(node, "only%d" % half[0]), "acknowledged")
-                self.assertRegex(self.log(node), r"histories that cannot come from one order: "
-                                 r"node\d and node\d; their files have diverged, so all nodes are "
-                                 r"read-only\. Discard one side as cfsd\(8\) describes")
+                self.assertRegex(self.log(node), r"read-only: node\d and node\d both changed them while apart")
                 self.assertRegex(self.log(node), r"read-only since \S+: members have conflicting "
                                  r"histories: node\d, node\d")
         # Half a second later the lowered votes end, and for a moment they exchange what they have.

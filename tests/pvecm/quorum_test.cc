@@ -133,8 +133,8 @@ TEST_F(PvecmQuorum, ExpectedAsksWhenNodesAreMissing) {
     EXPECT_EQ(program.err, "Missing: pve2 (node 2, 1 vote), pve3 (node 3, 1 vote)\n");
     EXPECT_EQ(
         program.out,
-        "If these nodes are running but cut off, both partitions will act independently. Make sure "
-        "that they are off.\n"
+        "If these nodes are running but cut off, both partitions will act independently, and only "
+        "one side's changes to the files will be kept. Make sure that they are off.\n"
         "Expect 1 vote instead of 3 until they return? (yes/no) ");
     EXPECT_EQ(program.host.logged,
               std::vector<std::string>{"expected votes set from 3 to 1 by anna (sudo); missing "

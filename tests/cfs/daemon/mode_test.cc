@@ -30,7 +30,7 @@ TEST(Mode, AskedForAlwaysIs) {
     EXPECT_TRUE(mode_of({.asked = true, .host_config = true}).local);
     const cfs::Mode mode = mode_of({.asked = true, .was_in_cluster = true});
     EXPECT_TRUE(mode.local);
-    EXPECT_NE(mode.line.find("--asides"), std::string::npos);
+    EXPECT_NE(mode.line.find("pvecm conflict show"), std::string::npos);
 }
 
 }  // namespace

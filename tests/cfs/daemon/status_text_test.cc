@@ -86,8 +86,8 @@ TEST(StatusText, NoticesNameNodes) {
 // Who says it is not always this node, and node 2 hears it said of itself.
 TEST(StatusText, AConflictNamesBothNodes) {
     EXPECT_EQ(line({Notice::Kind::kConflict, NodeId{2}, 1, ""}),
-              "histories that cannot come from one order: pve2 and pve1; their files have "
-              "diverged, so all nodes are read-only. Discard one side as cfsd(8) describes");
+              "the files are read-only: pve2 and pve1 both changed them while apart. "
+              "Compare the sides with pvecm conflict show");
 }
 
 // Nobody is waited for, somebody has to choose.

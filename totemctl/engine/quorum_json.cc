@@ -1,4 +1,4 @@
-#include "totemctl/quorum_json.h"
+#include "totemctl/engine/quorum_json.h"
 
 #include <algorithm>
 #include <nlohmann/json.hpp>

@@ -1,0 +1,363 @@
+// `pvecm conflict show|keep|restore|dismiss`: compare the sides that wrote while apart, choose one,
+// and deal with the changes that were saved. All of them work on any node.
+//
+// Exit status: 0 done; 1 cfsd refuses or does not answer, or a file was not restored; 255
+// otherwise.
+#include <algorithm>
+#include <cerrno>
+#include <filesystem>
+#include <istream>
+#include <nlohmann/json.hpp>
+#include <ostream>
+#include <sys/stat.h>
+
+#include "pvecm/commands/all.h"
+#include "pvecm/conflict/comparison.h"
+#include "pvecm/conflict/files_report.h"
+#include "pvecm/conflict/restore.h"
+#include "pvecm/system/wait_until.h"
+
+namespace pvecm {
+
+namespace conflict {
+namespace {
+
+namespace control = cfs::control;
+using Json = nlohmann::ordered_json;
+
+struct Run {
+    Context& context;
+    const Values& values;
+    Cfsd cfsd;
+    FilesStatus status;
+
+    [[nodiscard]] int fail(const std::string& text, int exit_code = kRefused) const {
+        context.err << text << '\n';
+        return exit_code;
+    }
+    void print(const std::string& text, const Json& json) const {
+        context.out << (values.flag("json") ? json_output(json) : text);
+    }
+    [[nodiscard]] std::string shown(const std::string& path) const {
+        return printable_path(cfsd.mount() + path);
+    }
+};
+
+// Asks cfsd for its state, and runs `Body` with it.
+template <int (*Body)(Run&)>
+int with_state(Context& context, const Values& values) {
+    Run run{context, values, Cfsd(context), {}};
+    auto reply = run.cfsd.call({.command = std::string(control::kState)});
+    if (!reply) {
+        return run.fail(reply.error().text);
+    }
+    run.status = std::move(reply->state);
+    if (const std::string* id = values.find("set")) {
+        std::erase_if(run.status.saved, [&](const auto& set) { return set.id != *id; });
+        if (run.status.saved.empty()) {
+            return run.fail("no reachable node has the set '" + *id + "': see pvecm conflict show",
+                            kFailed);
+        }
+    }
+    return Body(run);
+}
+
+// ---- show ---------------------------------------------------------------------------------------
+
+std::string describe(const std::optional<control::File>& file) {
+    if (!file) {
+        return "absent";
+    }
+    return file->type == control::kRegular
+               ? std::to_string(file->size) + " bytes, " + file_time_text(file->mtime)
+               : file->type;
+}
+
+Json file_json(const std::optional<control::File>& file) {
+    return file ? Json{{"type", file->type}, {"size", file->size}, {"mtime", file->mtime}} : Json();
+}
+
+std::string show_sides(const Run& run, const SideFiles& files, Json& json) {
+    const auto& sides = run.status.sides;
+    std::string text = run.cfsd.mount() + " is read-only: " + std::to_string(sides.size()) +
+                       " sides changed it while they were apart. These files differ:\n\n";
+    for (const auto& side : sides) {
+        json["sides"].push_back(named_nodes_json(run.status, side));
+    }
+    for (const auto& [path, versions] : files) {
+        text += run.shown(path) + '\n';
+        Json listed = Json::array();
+        for (std::size_t i = 0; i < sides.size(); ++i) {
+            text += "    " + names_of(run.status, sides[i]) + ": " + describe(versions[i]) + '\n';
+            listed.push_back(file_json(versions[i]));
+        }
+        json["differences"].push_back({{"path", path}, {"sides", listed}});
+    }
+    return text + (files.empty() ? "(none)\n" : "") +
+           "\nEach node still shows its own side's files. Choose a side with pvecm conflict keep "
+           "NODE.\nThe changes of the other sides are then saved, and can be restored.\n";
+}
+
+std::string show_set(const Run& run, const control::SavedSet& set,
+                     const std::vector<SavedFile>& files, Json& json) {
+    std::string text = "Set " + set.id + ": " + saved_set_text(run.status, set) + '\n';
+    Json listed = Json::array();
+    for (const SavedFile& saved : files) {
+        std::string current(saved.current);
+        current.resize(SavedFile::kDiffers.size(), ' ');
+        text += "    " + current + "  " + run.shown(saved.file.path) +
+                " (saved: " + describe(saved.file) + ")\n";
+        Json file{{"path", saved.file.path}, {"current", std::string(saved.current)}};
+        file.update(file_json(saved.file));
+        listed.push_back(file);
+    }
+    json["saved"].push_back({{"id", set.id},
+                             {"time", set.time},
+                             {"nodes", named_nodes_json(run.status, set.nodes)},
+                             {"files", listed}});
+    return text + (files.empty() ? "    The previous database is in /var/lib/pve-cluster/backup "
+                                   "there.\n"
+                                 : "");
+}
+
+int show(Run& run) {
+    Json json{{"sides", Json::array()}, {"differences", Json::array()}, {"saved", Json::array()}};
+    std::string text = "There is no conflict.\n";
+    if (!run.status.sides.empty()) {
+        const auto files = compare_sides(run.cfsd, run.status);
+        if (!files) {
+            return run.fail(files.error().text);
+        }
+        text = show_sides(run, *files, json);
+    }
+    int exit_code = kDone;
+    for (const auto& set : run.status.saved) {
+        const auto files = compare_saved(run.cfsd, run.status, set);
+        if (files) {
+            text += '\n' + show_set(run, set, *files, json);
+        } else {
+            exit_code = run.fail("set " + set.id + ": " + files.error().text);
+        }
+    }
+    text +=
+        run.status.saved.empty()
+            ? "No reachable node has saved changes.\n"
+            : "\nBring files back with pvecm conflict restore, then run pvecm conflict dismiss.\n";
+    run.print(text, json);
+    return exit_code;
+}
+
+// ---- keep ---------------------------------------------------------------------------------------
+
+// So that the next command finds what `node` has saved.
+bool has_caught_up(const Run& run, std::uint32_t node) {
+    const auto writable = [&] {
+        const auto reply = run.cfsd.call({std::string(control::kState), node});
+        return reply && reply->state.writable;
+    };
+    return wait_until(writable, std::chrono::seconds(10));
+}
+
+int keep(Run& run) {
+    const std::string& wanted = run.values.text("node");
+    control::Nodes all;
+    for (const auto& side : run.status.sides) {
+        all.insert(all.end(), side.begin(), side.end());
+    }
+    if (all.empty()) {
+        return run.fail("there is no conflict: see pvecm status");
+    }
+    auto node = std::ranges::find(all, wanted, [&](auto id) { return name_of(run.status, id); });
+    if (node == all.end()) {
+        node = std::ranges::find(all, wanted, [](auto id) { return std::to_string(id); });
+    }
+    if (node == all.end()) {
+        return run.fail("'" + wanted + "' is on no side of the conflict: name one of " +
+                            names_of(run.status, all),
+                        kFailed);
+    }
+    if (const auto kept = run.cfsd.call({std::string(control::kKeep), *node}); !kept) {
+        return run.fail(kept.error().text);
+    }
+    const std::string name = name_of(run.status, *node);
+    run.context.host.log("the files of " + name + " were kept in a conflict, by " +
+                         run.context.host.operator_name());
+    for (const std::uint32_t each : all) {
+        if (!has_caught_up(run, each)) {
+            run.context.err << name_of(run.status, each) << " has not caught up yet\n";
+        }
+    }
+    run.print("The cluster continues with the files of " + name +
+                  ".\nThe other changes were saved: see pvecm conflict show.\n",
+              {{"kept", {{"id", *node}, {"name", name}}}});
+    return kDone;
+}
+
+// ---- restore ------------------------------------------------------------------------------------
+
+// "/a/b" for "a/b", "/a/b/" and "/etc/pve/a/b"; empty for the root.
+std::string tree_path(const Run& run, const std::string& typed) {
+    std::string path = (std::filesystem::path("/") / typed / "").lexically_normal();
+    if (path.starts_with(run.cfsd.mount() + '/')) {
+        path.erase(0, run.cfsd.mount().size());
+    }
+    path.pop_back();
+    return path;
+}
+
+bool is_within(const SavedFile& saved, const std::string& path) {
+    return (saved.file.path + '/').starts_with(path + '/');
+}
+
+struct Selection {
+    control::SavedSet set;
+    std::vector<SavedFile> files;
+};
+
+// The files that the command line names, which must all be in one set.
+Cfsd::Result<Selection> select_files(const Run& run) {
+    const auto& typed = run.values.rest();
+    const auto unwanted = [&](const SavedFile& saved) {
+        return !typed.empty() && std::ranges::none_of(typed, [&](const std::string& path) {
+            return is_within(saved, tree_path(run, path));
+        });
+    };
+    Selection selection;
+    for (const auto& set : run.status.saved) {
+        auto files = compare_saved(run.cfsd, run.status, set);
+        if (!files) {
+            return totem::Unexpected{files.error()};
+        }
+        std::erase_if(*files, unwanted);
+        if (!files->empty() && !selection.files.empty()) {
+            return totem::Unexpected{control::Error{"the sets " + selection.set.id + " and " +
+                                                    set.id + " both match: choose one with -set"}};
+        }
+        if (!files->empty()) {
+            selection = {set, std::move(*files)};
+        }
+    }
+    for (const std::string& path : typed) {
+        const auto named = [&](const auto& saved) {
+            return is_within(saved, tree_path(run, path));
+        };
+        if (path.empty() || std::ranges::none_of(selection.files, named)) {
+            return totem::Unexpected{control::Error{
+                "'" + path + "' is not among the saved files: see pvecm conflict show"}};
+        }
+    }
+    return selection;
+}
+
+int restore(Run& run) {
+    const auto selection = select_files(run);
+    if (!selection || selection->files.empty()) {
+        return run.fail(selection ? "no reachable node has saved files" : selection.error().text);
+    }
+    const std::string* to = run.values.find("to");
+    if (to == nullptr && !run.status.writable) {
+        return run.fail(run.cfsd.mount() + " is read-only (" + run.status.reason_text +
+                        "): see pvecm status, or copy the files elsewhere with -to");
+    }
+    if (to != nullptr && ::mkdir(to->c_str(), S_IRWXU) != 0) {
+        const std::string why = std::generic_category().message(errno);
+        return run.fail("-to needs a new directory: '" + *to + "': " + why, kFailed);
+    }
+    const RestoreOptions options{to != nullptr ? *to : run.cfsd.mount(), to != nullptr,
+                                 run.values.flag("force"), [&](const control::File& file) {
+                                     return run.cfsd.read(holder_of(run.status, selection->set),
+                                                          selection->set.id, file);
+                                 }};
+    std::string text;
+    Json json{{"id", selection->set.id}, {"files", Json::array()}};
+    bool complete = true;
+    for (const RestoreResult& each : restore_files(selection->files, options)) {
+        text += each.result + ": " + printable_path(options.directory + each.path) +
+                (each.reason.empty() ? "" : " (" + each.reason + ')') + '\n';
+        json["files"].push_back(
+            {{"path", each.path}, {"result", each.result}, {"reason", each.reason}});
+        complete = complete && each.reason.empty();
+    }
+    run.print(text, json);
+    return complete ? kDone : kRefused;
+}
+
+// ---- dismiss ------------------------------------------------------------------------------------
+
+// Asks first if that would drop a file that the cluster does not have.
+bool may_dismiss(const Run& run) {
+    std::size_t unrestored = 0;
+    for (const auto& set : run.status.saved) {
+        const auto files = compare_saved(run.cfsd, run.status, set);
+        const auto differs = [](const auto& saved) { return saved.current != SavedFile::kSame; };
+        unrestored +=
+            files ? static_cast<std::size_t>(std::ranges::count_if(*files, differs)) : set.files;
+    }
+    if (unrestored == 0) {
+        return true;
+    }
+    run.context.err << "Saved changes that are not in " << run.cfsd.mount() << ": " << unrestored
+                    << ". Delete them? (yes/no) " << std::flush;
+    std::string answer;
+    std::getline(run.context.in, answer);
+    return answer == "yes" || answer == "y";
+}
+
+int dismiss(Run& run) {
+    if (!run.values.flag("yes") && !may_dismiss(run)) {
+        return run.fail("nothing was dismissed (in scripts: pvecm conflict dismiss -yes)", kFailed);
+    }
+    std::string text = run.status.saved.empty() ? "No reachable node has saved changes.\n" : "";
+    Json json{{"dismissed", Json::array()}};
+    int exit_code = kDone;
+    for (const auto& set : run.status.saved) {
+        control::Nodes done;
+        for (const std::uint32_t node : set.nodes) {
+            const auto reply = run.cfsd.call({std::string(control::kDismiss), node, set.id});
+            if (reply) {
+                done.push_back(node);
+            } else {
+                exit_code = run.fail(name_of(run.status, node) + ": " + reply.error().text);
+            }
+        }
+        if (!done.empty()) {
+            text += "Dismissed set " + set.id + " on " + names_of(run.status, done) + ".\n";
+            json["dismissed"].push_back(
+                {{"id", set.id}, {"nodes", named_nodes_json(run.status, done)}});
+        }
+    }
+    run.print(text, json);
+    return exit_code;
+}
+
+std::vector<Command> table() {
+    const Parameter json{"json", Format::kFlag, "Print JSON."};
+    const Parameter set{"set", Format::kText, "Only this set of saved changes."};
+    const Parameter force{"force", Format::kFlag,
+                          "Also replace files that differ, and repeat removals."};
+    const Parameter to{"to", Format::kText, "Copy the files into this new directory instead."};
+    const Parameter yes{"yes", Format::kFlag, "Do not ask about changes that were not restored."};
+    return {{"conflict show",
+             "List the files that differ between the sides of a conflict, and the saved changes.",
+             {.options = {set, json}},
+             with_state<show>},
+            {"conflict keep",
+             "End a conflict with the files of one node's side. The other changes are saved.",
+             {.arguments = {{"node", Format::kText, "Name or id of a node."}}, .options = {json}},
+             with_state<keep>},
+            {"conflict restore",
+             "Bring back all saved files, or the named files and directories.",
+             {.options = {set, force, to, json}, .rest = "path"},
+             with_state<restore>},
+            {"conflict dismiss",
+             "Delete saved changes on all reachable nodes.",
+             {.options = {set, yes, json}},
+             with_state<dismiss>}};
+}
+
+}  // namespace
+}  // namespace conflict
+
+std::vector<Command> conflict_commands() { return conflict::table(); }
+
+}  // namespace pvecm

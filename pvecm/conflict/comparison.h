@@ -1,0 +1,36 @@
+// Compares files: the sides of a conflict with each other, and saved files with the current ones.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "pvecm/cfsd.h"
+
+namespace pvecm {
+
+// By path, what each side has there. Paths that are equal on all sides are left out.
+using SideFiles = std::map<std::string, std::vector<std::optional<cfs::control::File>>>;
+[[nodiscard]] Cfsd::Result<SideFiles> compare_sides(const Cfsd& cfsd, const FilesStatus& status);
+
+struct SavedFile {
+    // How this node's current file relates to the saved one.
+    static constexpr std::string_view kSame = "same";
+    static constexpr std::string_view kMissing = "missing";
+    static constexpr std::string_view kDiffers = "differs";
+    static constexpr std::string_view kPresent = "present";  // the saved change removed it
+
+    cfs::control::File file;
+    std::string_view current;
+};
+
+// The node to ask for a set: this one, if it holds it.
+[[nodiscard]] std::uint32_t holder_of(const FilesStatus& status, const cfs::control::SavedSet& set);
+// Sorted by path.
+[[nodiscard]] Cfsd::Result<std::vector<SavedFile>> compare_saved(const Cfsd& cfsd,
+                                                                 const FilesStatus& status,
+                                                                 const cfs::control::SavedSet& set);
+
+}  // namespace pvecm

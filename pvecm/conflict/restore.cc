@@ -1,0 +1,99 @@
+#include "pvecm/conflict/restore.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdio>
+#include <fcntl.h>
+#include <filesystem>
+#include <fstream>
+#include <system_error>
+#include <unistd.h>
+
+namespace pvecm {
+
+namespace {
+
+// Empty, or why not. Without `replace` it fails if the file has appeared meanwhile.
+std::string put_saved_file(const std::filesystem::path& path, const std::string& content,
+                           bool replace) {
+    const std::string fresh = path.parent_path() / (".restore." + std::to_string(::getpid()));
+    std::ofstream stream(fresh, std::ios::binary);
+    stream << content;
+    stream.close();
+    const unsigned flags = replace ? 0 : RENAME_NOREPLACE;
+    if (stream && ::renameat2(AT_FDCWD, fresh.c_str(), AT_FDCWD, path.c_str(), flags) == 0) {
+        return {};
+    }
+    std::string problem = std::generic_category().message(errno);
+    ::unlink(fresh.c_str());
+    return problem;
+}
+
+std::string write_saved(const SavedFile& saved, const RestoreOptions& options) {
+    const std::filesystem::path path = options.directory + saved.file.path;
+    const bool directory = saved.file.type == cfs::control::kDirectory;
+    std::error_code error;
+    std::filesystem::create_directories(directory ? path : path.parent_path(), error);
+    if (error || directory) {
+        return error ? error.message() : "";
+    }
+    const auto content = options.read(saved.file);
+    return content ? put_saved_file(path, *content, saved.current == SavedFile::kDiffers)
+                   : content.error().text;
+}
+
+// Names come from another node. None may lead out of the directory.
+bool stays_inside(const std::string& path) {
+    return path.starts_with('/') && (path + '/').find("/../") == std::string::npos;
+}
+
+RestoreResult restore_one(const SavedFile& saved, const RestoreOptions& options) {
+    const std::string& path = saved.file.path;
+    const bool removal = saved.file.type == cfs::control::kRemoved;
+    const bool replaces = !options.copy && saved.current != SavedFile::kMissing;
+    if (!stays_inside(path)) {
+        return {path, "failed", "invalid path"};
+    }
+    if (options.copy ? removal : saved.current == SavedFile::kSame) {
+        return {path, "unchanged"};
+    }
+    if (!options.copy && path == "/corosync.conf") {
+        return {path, "skipped", "its version is outdated: copy it with -to, and repeat the edit"};
+    }
+    if (replaces && !options.force) {
+        return {path, "skipped",
+                removal ? "the saved change removes it; -force does that"
+                        : "the current file differs; -force replaces it"};
+    }
+    if (removal) {
+        return std::remove((options.directory + path).c_str()) == 0
+                   ? RestoreResult{path, "removed"}
+                   : RestoreResult{path, "failed", std::generic_category().message(errno)};
+    }
+    const std::string problem = write_saved(saved, options);
+    if (!problem.empty()) {
+        return {path, "failed", problem};
+    }
+    return {path, replaces ? "replaced" : "restored"};
+}
+
+}  // namespace
+
+std::vector<RestoreResult> restore_files(const std::vector<SavedFile>& files,
+                                         const RestoreOptions& options) {
+    std::vector<RestoreResult> results(files.size());
+    // Removals come first, since a guest's id may exist only once, and files before directories.
+    for (std::size_t i = files.size(); i-- > 0;) {
+        if (files[i].file.type == cfs::control::kRemoved) {
+            results[i] = restore_one(files[i], options);
+        }
+    }
+    for (std::size_t i = 0; i < files.size(); ++i) {
+        if (files[i].file.type != cfs::control::kRemoved) {
+            results[i] = restore_one(files[i], options);
+        }
+    }
+    return results;
+}
+
+}  // namespace pvecm

@@ -1,0 +1,152 @@
+// A database of the released cfsd opens whole. tests/data/released/README.md says what it holds.
+#include <filesystem>
+#include <fstream>
+#include <map>
+#include <string>
+
+#include <gtest/gtest.h>
+
+#include "cfs/daemon/config_copy.h"
+#include "cfs/daemon/config_reissue.h"
+#include "cfs/daemon/file_pages.h"
+#include "cfs/daemon/saved_changes.h"
+#include "cfs/daemon/store_thread.h"
+#include "cfs/store/sqlite_store.h"
+
+namespace cfs::released_database {
+namespace {
+
+class ReleasedDatabase : public ::testing::Test {
+  protected:
+    void SetUp() override {
+        ASSERT_NE(::mkdtemp(directory_.data()), nullptr);
+        std::filesystem::copy_file(QUORATE_SOURCE_DIR "/tests/data/released/cfs.db", path());
+        open();
+    }
+    void TearDown() override { std::filesystem::remove_all(directory_); }
+
+    void open() {
+        store_.reset();
+        auto store = SqliteStore::open({path(), backups()});
+        ASSERT_TRUE(store) << store.error().text;
+        store_ = std::move(*store);
+    }
+    [[nodiscard]] std::string path() const { return directory_ + "/cfs.db"; }
+    [[nodiscard]] std::string backups() const { return directory_ + "/backup"; }
+    [[nodiscard]] Store& store() { return *store_; }
+    [[nodiscard]] Loaded loaded() { return load_whole(*store_).value(); }
+
+    // The last byte of user_version, in the header where a released cfsd reads it.
+    static int format_of(const std::string& file) {
+        return std::ifstream(file, std::ios::binary).seekg(63).get();
+    }
+
+  private:
+    std::string directory_ = ::testing::TempDir() + "released-XXXXXX";
+    std::unique_ptr<SqliteStore> store_;
+};
+
+TEST_F(ReleasedDatabase, HasAllItsFilesAndItsHistory) {
+    const Loaded whole = loaded();
+    const TreeView& tree = whole.state.tree();
+    std::string large;
+    for (int line = 1; line <= 9000; ++line) {
+        large += std::to_string(line) + '\n';
+    }
+    large.resize(1000000);
+    const std::map<std::string, std::string> files{
+        {"cluster", "cluster\n"},   {"empty", ""},
+        {"large", large},           {"nodes/node1/qemu-server/100.conf", "memory: 512\n"},
+        {"override", "override\n"}, {"removed", "old\n"},
+        {"replaced", "old\n"}};
+    for (const auto& [name, text] : files) {
+        ASSERT_TRUE(tree.resolve(name)) << name;
+        EXPECT_TRUE(text_of(*tree.resolve(name)) == text) << name;
+    }
+    EXPECT_EQ(tree.summary().inodes, 15U);
+    ASSERT_TRUE(tree.resolve("priv/lock/held"));
+    EXPECT_EQ(tree.resolve("priv/lock/held")->writer, NodeId{3});
+    EXPECT_EQ(whole.state.history().records().front().position.index, 1U);
+    EXPECT_EQ(whole.state.history().records().back().subject, "/override");
+    EXPECT_EQ(whole.promise.epoch, 6U);
+}
+
+TEST_F(ReleasedDatabase, AReplicaStartsFromIt) {
+    Replica replica({.node = NodeId{3}, .life = Life{1}, .local = true});
+    ReplicaEffects effects;
+    replica.step(Instant{}, loaded(), effects);
+    EXPECT_TRUE(replica.writable()) << to_string(replica.status().obstacle);
+    EXPECT_EQ(replica.promised(), 6U);
+}
+
+TEST_F(ReleasedDatabase, TheFirstCommitUpgradesItAfterABackup) {
+    const Loaded before = loaded();
+    EXPECT_EQ(format_of(path()), 1);
+    Batch batch;
+    batch.promise = before.promise;
+    ASSERT_TRUE(store().commit(batch));
+    EXPECT_EQ(format_of(path()), 2);
+    EXPECT_EQ(format_of(std::filesystem::directory_iterator(backups())->path()), 1);
+    open();
+    EXPECT_EQ(loaded().state.digest(), before.state.digest());
+}
+
+TEST_F(ReleasedDatabase, ItsSavedChangesAreListedReadAndDismissed) {
+    SavedChanges saved(store());
+    EXPECT_TRUE(saved.refresh().empty());
+    ASSERT_EQ(saved.sets().size(), 1U);
+    const std::string id = saved.sets().front().id;
+    std::vector<std::string> listed;
+    for (const control::File& file : saved.list({.set = id}).files) {
+        listed.push_back(file.path + ' ' + file.type);
+    }
+    EXPECT_EQ(listed,
+              (std::vector<std::string>{"/alone file", "/removed removed", "/replaced file"}));
+    EXPECT_EQ(saved.read({.set = id, .path = "/replaced"}).data, "new\n");
+    EXPECT_NE(saved.read({.set = id, .path = "/removed"}).error, "");
+    EXPECT_NE(saved.dismiss({.set = "other"}).error, "");
+    EXPECT_EQ(saved.dismiss({.set = id}).error, "");
+    EXPECT_TRUE(store().asides()->empty());
+}
+
+TEST_F(ReleasedDatabase, ItsConfigurationIsReissuedOnce) {
+    State state = loaded().state;
+    const SavedConfig discarded{7, {}};
+    const auto reissue = reissue_config(state.tree(), discarded);
+    ASSERT_TRUE(reissue);
+    const Operation write{{NodeId{3}, Life{1}, 1}, 0, reissue->write.change};
+    ASSERT_EQ(state.apply(7, write).outcome.error, Errno::kOk);
+    EXPECT_EQ(config_version_of(text_of(*state.tree().resolve("corosync.conf"))), 8U);
+    EXPECT_FALSE(reissue_config(state.tree(), discarded));
+}
+
+TEST(ControlProtocol, ALongListComesWholeInPages) {
+    std::vector<AsideEntry> entries(3000);
+    for (std::size_t i = 0; i < entries.size(); ++i) {
+        entries[i].path = "/not UTF-8 \xff " + std::to_string(i);
+    }
+    std::size_t count = 0;
+    std::uint64_t offset = 0;
+    do {
+        const auto page = control::decode_reply(control::encode(list_page(entries, offset)));
+        ASSERT_TRUE(page) << page.error().text;
+        for (const control::File& file : page->files) {
+            ASSERT_EQ(file.path, entries.at(count++).path);
+        }
+        offset = page->next;
+    } while (offset != 0);
+    EXPECT_EQ(count, entries.size());
+}
+
+TEST(ControlProtocol, RefusesOtherFormatsAndCutMessages) {
+    std::string bytes = control::encode(control::Request{"list", 3, "set"});
+    EXPECT_EQ(control::decode_request(bytes)->node, 3U);
+    for (std::size_t size = 0; size < bytes.size(); ++size) {
+        EXPECT_FALSE(control::decode_request(bytes.substr(0, size))) << size;
+    }
+    bytes.front() = 2;
+    EXPECT_NE(control::decode_request(bytes).error().text.find("format 2"), std::string::npos);
+}
+
+}  // namespace
+}  // namespace cfs::released_database

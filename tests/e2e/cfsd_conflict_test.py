@@ -1,0 +1,180 @@
+#!/usr/bin/env python3
+"""Histories that part after an override: which side is kept, what pvecm status says, and pvecm conflict."""
+
+import json
+import os
+import unittest
+
+import files
+import harness
+from files import MOUNT
+from harness import OURS, wait_for
+
+PVECM = os.path.join(harness.BIN, "pvecm")
+HOST_CONF = "/etc/corosync/corosync.conf"
+STATE = "/var/lib/pve-cluster"
+
+
+class AdminTest(files.FilesTest):
+    def attempt(self, node, *words, typed=""):
+        """Exit status and output of pvecm."""
+        done = self.lab.lab("run", str(node), PVECM, *words, check=False, timeout=60, text=True, input=typed,
+                            stdout=harness.subprocess.PIPE, stderr=harness.subprocess.STDOUT)
+        if os.environ.get("QUORATE_SHOW"):  # a transcript, as the guide has one
+            print("node%d# pvecm %s\n%s" % (node, " ".join(words), done.stdout))
+        return done.returncode, done.stdout
+
+    def pvecm(self, node, *words, code=0):
+        status, output = self.attempt(node, *words)
+        self.assertEqual(status, code, output)
+        return output
+
+    def files_status(self, node):
+        return json.loads(self.attempt(node, "status", "--json")[1])["files"]
+
+    def override(self, nodes, quorate=False):
+        self.lab.wait_members(nodes, 20, quorate=quorate)
+        self.pvecm(nodes[0], "expected", str(len(nodes)), "-yes")
+        self.wait_writable(nodes)
+
+    def power_off(self, *nodes):
+        for node in nodes:
+            self.lab.end(node, "cfsd")
+            self.lab.end(node, "totemd")
+        for node in nodes:
+            wait_for("the end of node %d" % node, lambda n=node: not self.pid(n) and not self.lab.pid(n), 5)
+
+    def shut_down(self, node):
+        self.stop(node)
+        self.lab.stop(node)
+
+    def boot(self, *nodes):
+        self.lab.start(*nodes)
+        for node in nodes:
+            self.start(node)
+
+    def heal(self):
+        self.lab.lab("heal")
+        self.lab.wait_members(self.lab.nodes(), 20)
+
+    def assert_nothing_lost(self, **contents):
+        """All nodes write, have these files, and report no trouble."""
+        nodes = self.lab.nodes()
+        self.wait_status(nodes, 25, writable=True, synced=nodes)
+        for node in nodes:
+            self.assertEqual({name: self.read(node, name) for name in contents}, contents)
+            self.assertEqual(self.files_status(node)["saved"], [])
+        self.write(nodes[-1], "after", "x")
+
+
+class BothSidesWrote(AdminTest):
+    LARGE = "".join("line %d\n" % i for i in range(20000))  # several pages of the control protocol
+
+    def write_before(self):
+        self.lab.run(1, "mkdir", MOUNT + "/dir")
+        for name in "both", "same", "dir/removed":
+            self.write(1, name, "before")
+
+    def part(self, halves, **options):
+        self.ring([OURS] * sum(map(len, halves)), token=500, totem="config_version: 1", **options)
+        self.write_before()
+        self.lab.lab("partition", *(",".join(map(str, half)) for half in halves))
+
+    def write_as_loser(self, node):
+        self.write(node, "both", "of the loser")
+        self.lab.run(node, "sh", "-c", "cd %s && mkdir -p new priv/lock/held && rm -r dir" % MOUNT)
+        self.lab.write(node, "/run/large", self.LARGE)
+        self.lab.run(node, "cp", "/run/large", MOUNT + "/new/large file")
+
+    def resolve(self, halves, **options):
+        """The second half is kept. The commands run on a node that holds no saved changes."""
+        losers, winners = halves
+        here = winners[-1]
+        self.part(halves, **options)
+        for half in halves:
+            self.override(half, quorate="quorum" in options)
+        self.write_as_loser(losers[0])
+        self.write(here, "both", "of the winner")
+        self.heal()
+        self.wait_status(self.lab.nodes(), obstacle="conflict")
+        self.assertIn("Permission denied", self.cannot_write(here))
+        wait_for("the sides", lambda: [[node["id"] for node in side] for side in self.files_status(here)["sides"]]
+                 == [losers, winners], 10)
+        self.assertRegex(self.pvecm(here, "status"),
+                         r"Quorate: +Yes\n(.*\n)+/etc/pve is read-only\n(.*\n)+.*pvecm conflict keep NODE\n$")
+        self.assertIn("/etc/pve/both\n    node1", self.pvecm(here, "conflict", "show"))
+        differences = json.loads(self.pvecm(here, "conflict", "show", "--json"))["differences"]
+        self.assertEqual({each["path"]: [side and side["size"] for side in each["sides"]] for each in differences}, {
+            "/both": [12, 13], "/dir": [None, 0], "/dir/removed": [None, 6], "/new": [0, None],
+            "/new/large file": [len(self.LARGE), None], "/priv": [0, None], "/priv/lock": [0, None]})
+        self.assertIn("name one of node1, node2", self.pvecm(here, "conflict", "keep", "node9", code=255))
+        self.pvecm(losers[0], "conflict", "keep", "node%d" % here)
+        for node in self.lab.nodes():
+            self.assertEqual(self.read(node, "both"), "of the winner")
+        self.assertIn("there is no conflict", self.pvecm(here, "conflict", "keep", "1", code=1))
+        self.restore_and_dismiss(here, losers)
+
+    def restore_and_dismiss(self, here, losers):
+        for node in self.lab.nodes():
+            wait_for("saved changes in the status of node %d" % node, lambda n=node: [
+                [holder["id"] for holder in each["nodes"]] for each in self.files_status(n)["saved"]] == [losers], 10)
+        self.assertRegex(self.pvecm(here, "status"), r"Changes were saved aside\n(.*\n)+.*pvecm conflict show.*\n$")
+        self.assertIn("differs  /etc/pve/both", self.pvecm(here, "conflict", "show"))
+        self.assertIn("nothing was dismissed", self.pvecm(here, "conflict", "dismiss", code=255))
+        self.assertIn("not among the saved files", self.pvecm(here, "conflict", "restore", "same", code=1))
+        self.pvecm(here, "conflict", "restore", "-to", "/run/copy", "both")
+        self.assertEqual(self.lab.run(here, "cat", "/run/copy/both"), "of the loser")
+
+        said = self.pvecm(here, "conflict", "restore", code=1)
+        self.assertIn("skipped: /etc/pve/both", said)
+        self.assertEqual(self.read(losers[0], "new/large file"), self.LARGE)
+        self.assertEqual((self.read(here, "both"), self.read(here, "dir/removed")), ("of the winner", "before"))
+        self.assertEqual(self.listing(here, "priv/lock"), [])
+        self.assertEqual(self.pvecm(here, "conflict", "restore", "-force", MOUNT + "/both"),
+                         "replaced: /etc/pve/both\n")
+        self.pvecm(here, "conflict", "restore", "-force", "dir/")
+        self.assertNotIn("dir", self.listing(here))
+        self.pvecm(here, "conflict", "dismiss")
+        wait_for("no saved changes", lambda: not any(self.files_status(n)["saved"] for n in self.lab.nodes()), 5)
+        self.assert_nothing_lost(both="of the loser", same="before")
+        self.assertNotIn("What to do", self.pvecm(here, "status"))
+
+    def test_a_node_wrote_in_local_mode(self):
+        self.ring([OURS] * 3, token=500)
+        self.write_before()
+        self.stop(3)
+        self.start(3, "-l")
+        self.wait_status([3], writable=True, local=True)
+        self.write_as_loser(3)
+        self.stop(3)
+        self.write(1, "both", "of the winner")
+        self.start(3)
+        self.wait_writable([1, 2, 3])
+        self.restore_and_dismiss(1, [3])
+
+
+class FullDisk(AdminTest):
+    def test_cfsd_starts_read_only_and_names_it(self):
+        """With a database, and no room for its log. The same status also tells of a stopped cfsd."""
+        self.lab = self.cluster([OURS])
+        self.addCleanup(self.show_cfsd_logs, self.lab)
+        self.lab.run(1, "sh", "-c", "mkdir -p {0} && mount -t tmpfs -o size=3m,nr_inodes=20 small {0}".format(STATE))
+        self.boot(1)
+        self.wait_writable([1])
+        self.write(1, "a", "before")
+        self.stop(1)
+        self.assertRegex(self.pvecm(1, "status"), r"cfsd is not running\nWhat to do: +systemctl start cfsd\n$")
+        self.lab.run(1, "sh", "-c", "cd %s; cat /dev/zero >full; touch $(seq -f full%%g 20)" % STATE, check=False)
+        self.start(1)
+        self.wait_status([1], obstacle="disk-full")
+        self.wait_log(1, "(small, mounted at %s) is full" % STATE)
+        self.assertEqual(self.read(1, "a"), "before")
+        self.assertIn("No space left on device", self.cannot_write(1))
+        self.assertRegex(self.pvecm(1, "status"), r"the disk is full\nDisk: +small, mounted at %s\nWhat to do" % STATE)
+        self.assertEqual(self.lab.run(1, "stat", "-c", "%a %U", "/run/cfsd.sock"), "600 root\n")
+        self.lab.run(1, "sh", "-c", "rm %s/full*" % STATE)
+        self.assert_nothing_lost(a="before")
+
+
+if __name__ == "__main__":
+    unittest.main()
