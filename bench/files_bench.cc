@@ -1,7 +1,7 @@
 // files_bench: small files on any mount, as careful programs write them.
 //
 //   files_bench DIRECTORY [--seconds S] [--sizes 200,4096,102400] [--writers 1,4,16] [--peer DIR2]
-//   [--pid N] [--own-directories NAME]
+//   [--pid N] [--own-directories NAME] [--calls NAME]
 //
 // Prints one line per measurement: what, size, writers, operations per second, and the median and
 // 99th percentile of one operation in microseconds. `create` is open(O_EXCL), one write, close;
@@ -10,7 +10,8 @@
 // same filesystem mounted on another node): from the return of a replace here until a read there
 // has the new content. With --pid (may be given several times) it also tells what those processes
 // had the kernel write for one replaced file. With --own-directories it measures that alone, in
-// DIRECTORY/NAME, which is made when it is missing and stays.
+// DIRECTORY/NAME, which is made when it is missing and stays. With --calls it likewise measures
+// only single system calls, and files of 64 and 512 KiB that are written in `pieces` of 8 KiB.
 #include <algorithm>
 #include <atomic>
 #include <cerrno>
@@ -22,6 +23,8 @@
 #include <filesystem>
 #include <fstream>
 #include <functional>
+#include <map>
+#include <optional>
 #include <string>
 #include <sys/stat.h>
 #include <system_error>
@@ -73,7 +76,7 @@ class File {
         data.resize(static_cast<std::size_t>(got));
         return data;
     }
-    // What a replicated filesystem has to tell, it tells here.
+    // A filesystem that buffers writes reports their errors here.
     void close() {
         if (::close(std::exchange(fd_, -1)) != 0) {
             fail("close");
@@ -110,6 +113,7 @@ struct Options {
     std::vector<std::size_t> writers{1, 4, 16};
     std::vector<int> pids;
     std::string own_directories;
+    std::string calls;
 };
 
 using Samples = std::vector<double>;  // us
@@ -270,7 +274,56 @@ void visibility(const Options& options, const std::string& place, const std::str
     print({"visible", 200, 1}, Clock::now() - start, std::move(samples));
 }
 
+// Each of these calls is one replicated operation.
+void single_calls(const Options& options, const std::string& place) {
+    const std::string data = content(4096, 0);
+    const std::string path = place + "/first";
+    const std::string moved = place + "/second";
+    std::map<std::string, Samples> samples;
+    const auto timed = [&samples](const char* what, const std::function<void()>& call) {
+        const auto start = Clock::now();
+        call();
+        samples[what].push_back(Microseconds(Clock::now() - start).count());
+    };
+    const auto begin = Clock::now();
+    while (Clock::now() - begin < std::chrono::duration<double>(options.seconds)) {
+        std::optional<File> file;
+        timed("create", [&] { file.emplace(path, O_WRONLY | O_CREAT | O_EXCL); });
+        timed("write", [&] { file->write(data); });
+        file.emplace(path, O_WRONLY | O_APPEND);
+        timed("append", [&] { file->write("one line\n"); });
+        file.reset();
+        timed("rename", [&] { fs::rename(path, moved); });
+        timed("unlink", [&] { fs::remove(moved); });
+        timed("mkdir", [&] { fs::create_directory(path); });
+        fs::remove(path);
+    }
+    const auto took = Clock::now() - begin;
+    for (const auto& [what, times] : samples) {
+        print({what.c_str(), what == "write" ? data.size() : 0, 1}, took, times);
+    }
+}
+
+void in_pieces(const Options& options, const std::string& place, std::size_t bytes) {
+    constexpr std::size_t kPieceBytes = 8192;
+    run({"pieces", bytes, 1}, options.seconds / 2, [&](std::size_t, std::uint64_t number) {
+        File file(place + "/large", O_WRONLY | O_CREAT | O_TRUNC);
+        for (std::size_t done = 0; done < bytes; done += kPieceBytes) {
+            file.write(content(kPieceBytes, number + done));
+        }
+        file.close();
+    });
+}
+
 void measure(const Options& options) {
+    if (!options.calls.empty()) {
+        const std::string kept = options.directory + "/" + options.calls;
+        fs::create_directory(kept);
+        single_calls(options, kept);
+        in_pieces(options, kept, std::size_t{64} * 1024);
+        in_pieces(options, kept, std::size_t{512} * 1024);
+        return;
+    }
     if (!options.own_directories.empty()) {
         const std::string kept = options.directory + "/" + options.own_directories;
         fs::create_directory(kept);
@@ -313,6 +366,7 @@ int main(int argc, char** argv) {
     app.add_option("--pid", options.pids, "daemons whose written bytes are counted");
     app.add_option("--own-directories", options.own_directories,
                    "only writers with directories of their own, in this one");
+    app.add_option("--calls", options.calls, "only single calls and pieces, in this directory");
     CLI11_PARSE(app, argc, argv);
     try {
         measure(options);

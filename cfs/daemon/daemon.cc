@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <csignal>
 #include <cstdlib>
 #include <filesystem>
@@ -16,6 +17,7 @@
 #include "cfs/daemon/disk_name.h"
 #include "cfs/daemon/exit_codes.h"
 #include "cfs/daemon/shared_store.h"
+#include "cfs/fuse/view_text.h"
 #include "cfs/store/sqlite_store.h"
 #include "totem/process/read_file.h"
 
@@ -139,10 +141,11 @@ std::optional<Failure> Daemon::open_all() {
     MountOptions options;
     options.path = line_.mount_path();
     options.started = static_cast<std::uint64_t>(std::time(nullptr));
-    options.on_lost = [this](const std::string& path, int error) {
+    options.on_failed = [this](const std::string& path, int error) {
         say(Severity::kWarning,
-            fmt::format("a process was killed while it wrote to {}, which failed later: {}", path,
-                        std::generic_category().message(error)));
+            fmt::format("writing to {} failed: {}{}", json_quoted(line_.mount_path() + path),
+                        std::generic_category().message(error),
+                        error == ETIMEDOUT ? "; the change may or may not take effect" : ""));
     };
     options.on_ended = [this] { fail(line_.mount_path() + " was unmounted"); };
     // NOLINTNEXTLINE(concurrency-mt-unsafe): nobody else asks

@@ -288,7 +288,11 @@ void GroupThread::perform(Instant now) {
 void GroupThread::show_tree(Instant now) {
     const auto view = member_->replica().shared_snapshot();
     around_.published.publish(view);
-    around_.mount.published(view, effects_.replica.changed);
+    const History& history = member_->replica().state().history();
+    const bool diverged = history.place(shown_position_, shown_state_) != History::Place::kHere;
+    around_.mount.published(view, effects_.replica.changed, diverged);
+    shown_position_ = history.last();
+    shown_state_ = history.records().empty() ? Digest{} : history.records().back().state;
     if (!options_.local) {
         host_config_.look(now, *view, self_);
     }

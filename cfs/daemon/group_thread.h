@@ -133,6 +133,10 @@ class GroupThread {
     std::optional<Instant> storing_since_;
     bool told_of_store_ = false;
 
+    // Of the tree that the mount shows.
+    Position shown_position_;
+    Digest shown_state_;
+
     std::uint64_t next_ticket_ = 1;
     std::map<std::uint64_t, Files::Completion> waiting_;
     Inbox<Item> inbox_;

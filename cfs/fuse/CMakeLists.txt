@@ -1,6 +1,6 @@
 # The kernel's interface to the replicated tree, on libfuse's low-level API.
 quorate_shell(cfs_fuse
-    attributes.cc refusal.cc write_buffer.cc views.cc path_versions.cc view_text.cc
-    open_files.cc notifier.cc server.cc server_attributes.cc server_names.cc server_content.cc
-    server_flush.cc kernel_calls.cc killed.cc pending.cc mount_point.cc mount.cc
+    attributes.cc refusal.cc views.cc path_versions.cc view_text.cc notifier.cc killed.cc mount_point.cc
+    pending.cc inode_table.cc submitter.cc kernel_calls.cc mount.cc
+    name_requests.cc file_requests.cc attribute_requests.cc directory_requests.cc virtual_files.cc
     DEPENDS cfs_core PkgConfig::FUSE Threads::Threads)

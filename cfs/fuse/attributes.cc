@@ -107,10 +107,9 @@ struct stat attributes(const TreeView& view, const Entry& entry, Ownership owner
     return st;
 }
 
-struct stat removed_attributes(const Entry& entry, std::uint64_t size, Ownership ownership) {
-    struct stat st = filled(entry, size, ownership.group);
-    st.st_mode = permissions_of(entry.is_directory(), true, entry.name);
-    st.st_mode |= entry.is_directory() ? S_IFDIR : S_IFREG;
+struct stat removed_attributes(const Entry& entry, mode_t last, Ownership ownership) {
+    struct stat st = filled(entry, entry.content.size(), ownership.group);
+    st.st_mode = last | S_IFREG;
     st.st_nlink = 0;
     return st;
 }

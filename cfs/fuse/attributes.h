@@ -40,9 +40,8 @@ struct Ownership {
 
 // `entry` is in `view`.
 [[nodiscard]] struct stat attributes(const TreeView& view, const Entry& entry, Ownership ownership);
-// The same for a file that was removed while it is open.
-[[nodiscard]] struct stat removed_attributes(const Entry& entry, std::uint64_t size,
-                                             Ownership ownership);
+// The same for a file that was removed, and had these permissions then.
+[[nodiscard]] struct stat removed_attributes(const Entry& entry, mode_t last, Ownership ownership);
 
 // chmod(2) and chown(2) change nothing; they are allowed when they ask for what is shown when
 // writable, or for what pmxcfs allows (0640, below priv 0600, for directories too).

@@ -78,7 +78,7 @@ class Files {
 
     // Asks for a change. Wishes of one thread are sent in the order of their submits. `completion`
     // is called once, in any thread, perhaps before submit() returns; when the daemon stops, wishes
-    // under way are completed as uncertain. Numbers of chunked writes are the mount's alone.
+    // under way are completed as uncertain.
     virtual void submit(Wish wish, Completion completion) = 0;
 
     // More log lines (.debug).

@@ -1,6 +1,7 @@
 #include "cfs/fuse/kernel_calls.h"
 
 #include <cerrno>
+#include <fcntl.h>
 #include <span>
 
 #include "cfs/fuse/server.h"
@@ -14,58 +15,79 @@ constexpr unsigned kTimeGranularity = 1'000'000'000;
 
 Server& server_of(fuse_req_t request) { return *static_cast<Server*>(fuse_req_userdata(request)); }
 
-HandleId handle_of(const fuse_file_info* info) { return HandleId{info != nullptr ? info->fh : 0}; }
+// Null for an inode of the tree.
+const ViewEntry* virtual_file(fuse_ino_t inode) { return find_view(KernelInode{inode}); }
+Inode in_tree(fuse_ino_t inode) { return from_kernel(KernelInode{inode}); }
 
 void on_init(void* /*user*/, fuse_conn_info* connection) {
     // Names are not cached, so attributes that come with a listing would be asked for again anyway.
     connection->want &= ~static_cast<unsigned>(FUSE_CAP_READDIRPLUS | FUSE_CAP_WRITEBACK_CACHE);
     connection->time_gran = kTimeGranularity;
+    connection->max_write = kOperationDataMax;  // the kernel splits a larger write(2)
 }
 
 void on_lookup(fuse_req_t request, fuse_ino_t parent, const char* name) {
-    server_of(request).lookup(request, {KernelInode{parent}, name});
+    const Place place{KernelInode{parent}, name};
+    if (const ViewEntry* file = place.parent == kKernelRoot ? find_view(place.name) : nullptr) {
+        server_of(request).virtual_files.lookup(request, *file);
+    } else {
+        server_of(request).names.lookup(request, place);
+    }
 }
 
 void on_forget(fuse_req_t request, fuse_ino_t inode, std::uint64_t answers) {
-    server_of(request).forget(KernelInode{inode}, answers);
+    server_of(request).inodes.known().forget(KernelInode{inode}, answers);
     fuse_reply_none(request);
 }
 
 void on_forget_many(fuse_req_t request, std::size_t count, fuse_forget_data* all) {
     for (const fuse_forget_data& one : std::span(all, count)) {
-        server_of(request).forget(KernelInode{one.ino}, one.nlookup);
+        server_of(request).inodes.known().forget(KernelInode{one.ino}, one.nlookup);
     }
     fuse_reply_none(request);
 }
 
 void on_getattr(fuse_req_t request, fuse_ino_t inode, fuse_file_info* info) {
-    server_of(request).get_attributes(request, KernelInode{inode}, handle_of(info));
+    if (const ViewEntry* file = virtual_file(inode)) {
+        server_of(request).virtual_files.get_attributes(request, *file, info);
+    } else {
+        server_of(request).attributes.get(request, in_tree(inode));
+    }
 }
 
 void on_setattr(fuse_req_t request, fuse_ino_t inode, struct stat* wanted, int which,
                 fuse_file_info* /*info*/) {
-    server_of(request).set_attributes(request, KernelInode{inode}, *wanted, which);
+    if (const ViewEntry* file = virtual_file(inode)) {
+        server_of(request).virtual_files.set_attributes(request, *file, {*wanted, which});
+    } else {
+        server_of(request).attributes.set(request, in_tree(inode), {*wanted, which});
+    }
 }
 
 void on_readlink(fuse_req_t request, fuse_ino_t inode) {
-    server_of(request).read_link(request, KernelInode{inode});
+    const ViewEntry* file = virtual_file(inode);
+    if (file != nullptr && file->link) {
+        fuse_reply_readlink(request, server_of(request).virtual_files.text(file->kind).c_str());
+    } else {
+        fuse_reply_err(request, EINVAL);
+    }
 }
 
 void on_mknod(fuse_req_t request, fuse_ino_t parent, const char* name, mode_t mode,
               dev_t /*device*/) {
-    server_of(request).make_node(request, {KernelInode{parent}, name}, mode);
+    server_of(request).names.make_node(request, {KernelInode{parent}, name}, mode);
 }
 
 void on_mkdir(fuse_req_t request, fuse_ino_t parent, const char* name, mode_t /*mode*/) {
-    server_of(request).make_directory(request, {KernelInode{parent}, name});
+    server_of(request).names.make_directory(request, {KernelInode{parent}, name});
 }
 
 void on_unlink(fuse_req_t request, fuse_ino_t parent, const char* name) {
-    server_of(request).unlink(request, {KernelInode{parent}, name});
+    server_of(request).names.unlink(request, {KernelInode{parent}, name});
 }
 
 void on_rmdir(fuse_req_t request, fuse_ino_t parent, const char* name) {
-    server_of(request).remove_directory(request, {KernelInode{parent}, name});
+    server_of(request).names.remove_directory(request, {KernelInode{parent}, name});
 }
 
 void on_symlink(fuse_req_t request, const char* /*target*/, fuse_ino_t /*parent*/,
@@ -76,8 +98,8 @@ void on_symlink(fuse_req_t request, const char* /*target*/, fuse_ino_t /*parent*
 // NOLINTNEXTLINE(readability-function-size): the parameters are libfuse's
 void on_rename(fuse_req_t request, fuse_ino_t parent, const char* name, fuse_ino_t new_parent,
                const char* new_name, unsigned flags) {
-    server_of(request).rename(request, {KernelInode{parent}, name},
-                              {KernelInode{new_parent}, new_name}, flags);
+    server_of(request).names.rename(request, {KernelInode{parent}, name},
+                                    {KernelInode{new_parent}, new_name}, flags);
 }
 
 void on_link(fuse_req_t request, fuse_ino_t /*inode*/, fuse_ino_t /*new_parent*/,
@@ -86,53 +108,79 @@ void on_link(fuse_req_t request, fuse_ino_t /*inode*/, fuse_ino_t /*new_parent*/
 }
 
 void on_open(fuse_req_t request, fuse_ino_t inode, fuse_file_info* info) {
-    server_of(request).open(request, KernelInode{inode}, *info);
+    if (const ViewEntry* file = virtual_file(inode)) {
+        server_of(request).virtual_files.open(request, *file, *info);
+    } else {
+        server_of(request).files.open(request, in_tree(inode), *info);
+    }
 }
 
 void on_create(fuse_req_t request, fuse_ino_t parent, const char* name, mode_t /*mode*/,
                fuse_file_info* info) {
-    server_of(request).create(request, {KernelInode{parent}, name}, *info);
+    server_of(request).files.create(request, {KernelInode{parent}, name}, *info);
 }
 
-void on_read(fuse_req_t request, fuse_ino_t /*inode*/, std::size_t size, off_t offset,
+void on_read(fuse_req_t request, fuse_ino_t inode, std::size_t size, off_t offset,
              fuse_file_info* info) {
-    server_of(request).read(request, handle_of(info), size, static_cast<std::uint64_t>(offset));
+    const auto from = static_cast<std::uint64_t>(offset);
+    if (virtual_file(inode) != nullptr) {
+        server_of(request).virtual_files.read(request, *info, size, from);
+    } else {
+        server_of(request).files.read(request, in_tree(inode), size, from);
+    }
 }
 
 // NOLINTNEXTLINE(readability-function-size): the parameters are libfuse's
-void on_write(fuse_req_t request, fuse_ino_t /*inode*/, const char* data, std::size_t size,
+void on_write(fuse_req_t request, fuse_ino_t inode, const char* data, std::size_t size,
               off_t offset, fuse_file_info* info) {
-    server_of(request).write(request, handle_of(info), std::as_bytes(std::span(data, size)),
-                             static_cast<std::uint64_t>(offset));
+    const auto from = static_cast<std::uint64_t>(offset);
+    if (const ViewEntry* file = virtual_file(inode)) {
+        server_of(request).virtual_files.write(request, *file, {data, size}, from);
+    } else {
+        // These are the flags that the descriptor has now: fcntl(2) can change them.
+        const bool append = (info->flags & O_APPEND) != 0;
+        server_of(request).files.write(request, in_tree(inode),
+                                       {from, std::as_bytes(std::span(data, size))}, append);
+    }
 }
 
-void on_flush(fuse_req_t request, fuse_ino_t /*inode*/, fuse_file_info* info) {
-    server_of(request).flush(request, handle_of(info));
+void on_fsync(fuse_req_t request, fuse_ino_t inode, int /*data_only*/, fuse_file_info* /*info*/) {
+    if (virtual_file(inode) != nullptr) {
+        fuse_reply_err(request, 0);
+    } else {
+        server_of(request).files.sync(request, in_tree(inode));
+    }
 }
 
-void on_fsync(fuse_req_t request, fuse_ino_t /*inode*/, int /*data_only*/, fuse_file_info* info) {
-    server_of(request).sync(request, handle_of(info));
-}
-
-void on_release(fuse_req_t request, fuse_ino_t /*inode*/, fuse_file_info* info) {
-    server_of(request).release(handle_of(info));
+void on_release(fuse_req_t request, fuse_ino_t inode, fuse_file_info* info) {
+    if (virtual_file(inode) != nullptr) {
+        server_of(request).virtual_files.release(*info);
+    } else {
+        server_of(request).files.release(in_tree(inode), *info);
+    }
     fuse_reply_err(request, 0);
 }
 
 void on_opendir(fuse_req_t request, fuse_ino_t inode, fuse_file_info* info) {
-    server_of(request).open_directory(request, KernelInode{inode}, *info);
+    server_of(request).directories.open(request, in_tree(inode), *info);
 }
 
 void on_readdir(fuse_req_t request, fuse_ino_t /*inode*/, std::size_t size, off_t offset,
                 fuse_file_info* info) {
-    server_of(request).read_directory(request, handle_of(info), size,
-                                      static_cast<std::uint64_t>(offset));
+    server_of(request).directories.read(request, *info, size, static_cast<std::uint64_t>(offset));
 }
 
-void on_statfs(fuse_req_t request, fuse_ino_t /*inode*/) { server_of(request).statistics(request); }
+void on_releasedir(fuse_req_t request, fuse_ino_t /*inode*/, fuse_file_info* info) {
+    server_of(request).directories.release(*info);
+    fuse_reply_err(request, 0);
+}
 
-// What is not in here the kernel does alone (locks, seeking), or refuses as it should (extended
-// attributes: ENOTSUP).
+void on_statfs(fuse_req_t request, fuse_ino_t /*inode*/) {
+    server_of(request).attributes.statistics(request);
+}
+
+// What is not in here the kernel does alone (locks, seeking), refuses as it should (extended
+// attributes: ENOTSUP), or asks for only once (flush).
 fuse_lowlevel_ops make_calls() {
     fuse_lowlevel_ops calls{};
     calls.init = on_init;
@@ -153,12 +201,11 @@ fuse_lowlevel_ops make_calls() {
     calls.create = on_create;
     calls.read = on_read;
     calls.write = on_write;
-    calls.flush = on_flush;
     calls.fsync = on_fsync;
     calls.release = on_release;
     calls.opendir = on_opendir;
     calls.readdir = on_readdir;
-    calls.releasedir = on_release;
+    calls.releasedir = on_releasedir;
     calls.statfs = on_statfs;
     return calls;
 }

@@ -51,8 +51,8 @@ std::string absolute(const std::string& path) {
 Mount::Mount(Files& files, MountOptions options)
     : options_(std::move(options)),
       notifier_(std::make_unique<Notifier>()),
-      server_(std::make_shared<Server>(
-          files, *notifier_, Server::Options{options_.group, options_.started, options_.on_lost})) {
+      server_(std::make_shared<Server>(files, options_)) {
+    server_->submitter.set_owner(server_);
     options_.path = absolute(options_.path);
 }
 
@@ -100,7 +100,8 @@ void Mount::run() {
     fuse_buf buffer{};
     std::array<pollfd, 2> polled{{{fuse_session_fd(session_), POLLIN, 0}, {wake_, POLLIN, 0}}};
     while (fuse_session_exited(session_) == 0) {
-        const int ready = ::poll(polled.data(), polled.size(), server_->let_killed_go());
+        const int ready =
+            ::poll(polled.data(), polled.size(), server_->submitter.pending().let_killed_go());
         if (ready == 0) {
             continue;
         }
@@ -131,7 +132,7 @@ void Mount::stop() {
     if (stopping_.exchange(true)) {
         return;
     }
-    server_->close();
+    server_->submitter.pending().close(ETIMEDOUT);
     if (session_ != nullptr) {
         notifier_->stop();
         const std::uint64_t one = 1;
@@ -145,12 +146,22 @@ void Mount::stop() {
     }
 }
 
-void Mount::published(std::shared_ptr<const TreeView> view, const std::vector<Changed>& changed) {
-    server_->published(std::move(view), changed);
+// The files before their versions: a client that sees a new version must not cache old content.
+void Mount::published(std::shared_ptr<const TreeView> view, const std::vector<Changed>& changed,
+                      bool diverged) {
+    notifier_->forget(server_->inodes.publish(view, changed, diverged));
+    server_->virtual_files.publish(std::move(view), changed);
 }
 
-void Mount::status_changed() { server_->status_changed(); }
+// Modes show whether the node is writable.
+void Mount::status_changed() {
+    std::vector<Notifier::Forget> forget;
+    for (const Inode inode : server_->inodes.open_inodes()) {
+        forget.push_back({to_kernel(inode)});
+    }
+    notifier_->forget(forget);
+}
 
-std::string Mount::text(ViewKind kind) { return server_->text(kind); }
+std::string Mount::text(ViewKind kind) { return server_->virtual_files.text(kind); }
 
 }  // namespace cfs

@@ -24,7 +24,7 @@ struct fuse_session;
 namespace cfs {
 
 class Notifier;
-class Server;
+struct Server;
 
 struct MountOptions {
     std::string path{};         // absolute
@@ -32,8 +32,9 @@ struct MountOptions {
     std::uint64_t started = 0;  // when the daemon was, s, wall clock
     bool allow_other = true;    // users but the one who runs this
     MountPointRules rules{};
-    // A killed process did not hear that what it wrote to the file failed so. Any thread.
-    std::function<void(const std::string& path, int error)> on_lost{};
+    // A write failed, or the cluster refused another change or left its result open. `path` is
+    // from the root of the mount. Called in any thread.
+    std::function<void(const std::string& path, int error)> on_failed{};
     // Somebody unmounted it while it was running. Called in the mount's thread.
     std::function<void()> on_ended{};
 };
@@ -55,8 +56,10 @@ class Mount {
     void stop();
 
     // In the daemon's one thread, in order. `view` is what Files::snapshot() gives from now on, and
-    // `changed` what differs from the one before.
-    void published(std::shared_ptr<const TreeView> view, const std::vector<Changed>& changed);
+    // `changed` what differs from the one before. `diverged`: the one before is no earlier state of
+    // this history, so the files that only it had are stale, also for those who have them open.
+    void published(std::shared_ptr<const TreeView> view, const std::vector<Changed>& changed,
+                   bool diverged);
     void status_changed();
 
     // What a virtual file shows now. Any thread.

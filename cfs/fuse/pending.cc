@@ -9,7 +9,7 @@ namespace cfs {
 namespace {
 
 // Who is killed while it waits is seen at once, since the kernel tells. Not so who is killed later
-// than another signal came (it tells once), and who writes out its files at its end.
+// than another signal came (it tells once).
 constexpr std::chrono::milliseconds kLook{30};
 
 }  // namespace

@@ -20,9 +20,4 @@ int errno_of(const Done& done) noexcept {
     return EIO;
 }
 
-bool may_be_repeated(const Done& done) noexcept {
-    return done.refusal == Refusal::kNotWritable || done.refusal == Refusal::kBusy ||
-           done.refusal == Refusal::kDiskFull;
-}
-
 }  // namespace cfs

@@ -9,34 +9,43 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <string>
+#include <sys/types.h>
+#include <utility>
 
 #include "cfs/core/tree/entry.h"
 
 namespace cfs {
 
+struct RemovedFile {
+    EntryRef entry{};
+    mode_t permissions = 0;
+    std::string path{};
+};
+
 class RemovedFiles {
   public:
-    void add(const EntryRef& entry) {
-        entries_.push_back(entry);
-        bytes_ += entry->content.size();
-        while (entries_.size() > kEntriesMax || bytes_ > kBytesMax) {
-            bytes_ -= entries_.front()->content.size();
-            entries_.pop_front();
+    void add(RemovedFile file) {
+        bytes_ += file.entry->content.size();
+        files_.push_back(std::move(file));
+        while (files_.size() > 1 && (files_.size() > kEntriesMax || bytes_ > kBytesMax)) {
+            bytes_ -= files_.front().entry->content.size();
+            files_.pop_front();
         }
     }
     // Null when it is not known any more.
-    [[nodiscard]] EntryRef find(Inode inode) const {
-        const auto found =
-            std::find_if(entries_.rbegin(), entries_.rend(),
-                         [&](const EntryRef& entry) { return entry->inode == inode; });
-        return found == entries_.rend() ? nullptr : *found;
+    [[nodiscard]] const RemovedFile* find(Inode inode) const {
+        const auto found = std::find_if(files_.rbegin(), files_.rend(), [&](const auto& file) {
+            return file.entry->inode == inode;
+        });
+        return found == files_.rend() ? nullptr : &*found;
     }
 
   private:
     static constexpr std::size_t kEntriesMax = 64;
     static constexpr std::uint64_t kBytesMax = std::uint64_t{8} << 20U;
 
-    std::deque<EntryRef> entries_;
+    std::deque<RemovedFile> files_;
     std::uint64_t bytes_ = 0;
 };
 

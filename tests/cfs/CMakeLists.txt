@@ -47,7 +47,7 @@ quorate_test(cfs_member_test
     DEPENDS cfs_test_cluster totem_doors votequorum_doors)
 # The kernel's interface: its parts alone, and on real mounts (which needs root).
 quorate_test(cfs_fuse_test
-    fuse/write_buffer_test.cc fuse/attributes_test.cc fuse/view_text_test.cc
+    fuse/attributes_test.cc fuse/view_text_test.cc
     fuse/known_inodes_test.cc fuse/killed_test.cc
     DEPENDS cfs_fuse)
 add_library(cfs_fake_files STATIC fuse/fake_files.cc)

@@ -71,7 +71,7 @@ class Log {
     std::mutex mutex_;
 };
 
-// Writes all of a file; what close says decides.
+// Writes all of a file; what write says decides.
 Result put(const std::string& path, const std::string& content, int more_flags = 0) {
     const int file = ::open(path.c_str(), O_CREAT | O_WRONLY | O_CLOEXEC | more_flags, 0640);
     if (file < 0) {
@@ -79,11 +79,8 @@ Result put(const std::string& path, const std::string& content, int more_flags =
     }
     const auto written = ::pwrite(file, content.data(), content.size(), 0);
     const int error = written < 0 ? errno : EIO;
-    const bool whole = written == static_cast<ssize_t>(content.size());
-    if (::close(file) != 0) {
-        return {errno, whole};
-    }
-    return whole ? Result{} : Result{error, false};
+    ::close(file);
+    return written == static_cast<ssize_t>(content.size()) ? Result{} : Result{error, true};
 }
 
 // As careful programs write: beside it, then over it. What rename says decides.

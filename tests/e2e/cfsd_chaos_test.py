@@ -5,6 +5,7 @@ QUORATE_FULL=1: all rounds. QUORATE_ROUNDS=N: as many. QUORATE_SEED=N: the fault
 run; its times differ, so the outcome may.
 """
 
+import json
 import os
 import time
 import unittest
@@ -12,10 +13,12 @@ import unittest
 import chaos
 import files
 import harness
+import shell_appends
 
 # With 3 nodes, and as many with 5.
 ROUNDS = int(os.environ.get("QUORATE_ROUNDS", "200" if harness.FULL else "10"))
 POWER_CUTS = 20 if harness.FULL else 3
+OVERRIDES = 20 if harness.FULL else 2
 
 
 class Storm(chaos.ChaosTest):
@@ -115,6 +118,67 @@ class PowerCuts(chaos.ChaosTest):
             time.sleep(self.random.uniform(0, 0.3))
             self.all_well()
         self.judge("3 nodes, %d power cuts" % POWER_CUTS)
+
+
+class Overrides(chaos.ChaosTest):
+    """One node is made to write alone. Whatever leaves the files is shown by pvecm status and can be restored."""
+
+    def pvecm(self, node, *words, check=True):
+        self.tell("pvecm %s on %d" % (" ".join(words), node))
+        return self.lab.run(node, os.path.join(harness.BIN, "pvecm"), *words, check=check)
+
+    def override(self, node):
+        self.lab.wait_members([node], 20, quorate=False)
+        self.pvecm(node, "expected", "1", "-yes")
+        self.wait_writable([node])
+        time.sleep(self.random.uniform(0.1, 0.5))
+
+    def part(self):
+        alone = self.random.choice(self.lab.nodes())
+        others = [(n, k) for n in self.lab.nodes() for k in chaos.KINDS if n != alone]
+        if self.random.random() < 0.6:
+            self.cut([alone])
+        else:
+            self.kill_at_once(others)
+        self.override(alone)
+        victims = self.random.choice(([], [(alone, "cfsd")], [(alone, k) for k in chaos.KINDS], others))
+        self.kill_at_once(victims)
+        self.revive(self.random.choice((victims, others)))
+        time.sleep(self.random.uniform(0, 1.5))
+
+    def reunite(self):
+        nodes = self.lab.nodes()
+        self.heal()
+        self.revive(self.dead)
+
+        def settled():
+            statuses = [self.status(node) for node in nodes]
+            if all(status.get("obstacle") == "conflict" for status in statuses):
+                self.pvecm(self.random.choice(nodes), "conflict", "keep", str(self.random.choice(nodes)))
+            return all(status.get("writable") and status["synced"] == nodes for status in statuses)
+        harness.wait_for("one history", settled, 40)
+        self.must_live()
+
+    def restore_what_is_shown(self, node):
+        for saved in json.loads(self.pvecm(node, "status", "--json"))["files"]["saved"]:
+            directory = "/run/saved-%s-%d" % (saved["id"], chaos.clock())
+            # A set without files has nothing to restore; a line that is missing fails the test.
+            self.pvecm(node, "conflict", "restore", "-set", str(saved["id"]), "-to", directory, check=False)
+            self.saved.update(self.lines_below(node, directory))
+
+    def test_overrides_and_restarts(self):
+        self.storm(3, only_shells=True)
+        self.saved = set()
+        for _ in range(OVERRIDES):
+            self.part()
+            self.reunite()
+            told, node = self.told_to_shells(), self.random.choice(self.lab.nodes())
+            harness.wait_for("every acknowledged line, in the files or among the saved changes", lambda: (
+                self.restore_what_is_shown(node) or
+                not shell_appends.lost(told, [*self.lines_below(node, chaos.APPENDS), *self.saved])), 15)
+            self.pvecm(node, "conflict", "dismiss", "-yes", check=False)
+        self.stop_writers()
+        self.judge_shells("3 nodes, %d overrides" % OVERRIDES, self.saved)
 
 
 if __name__ == "__main__":

@@ -8,11 +8,13 @@ import time
 
 import files
 import harness
+import shell_appends
 import write_history
 from harness import OURS, wait_for
 
 KINDS = ("totemd", "cfsd")
 WRITERS = 16
+APPENDS = files.MOUNT + "/appends"
 # Prints {path: digest} of what is below the argument, without what the mount makes up.
 WALKER = """
 import hashlib, json, os, sys
@@ -36,8 +38,8 @@ def sufficient(nodes, count):
 
 
 class ChaosTest(files.FilesTest):
-    def storm(self, count, **options):
-        """A cluster of `count` with writers on every node and nothing wrong yet."""
+    def storm(self, count, only_shells=False, **options):
+        """A cluster of `count` with writers and appending shells on every node, and nothing wrong yet."""
         self.seed = harness.seed()
         self.random = random.Random(self.seed)
         self.ring([OURS] * count, token=options.pop("token", 500), **options)
@@ -46,7 +48,9 @@ class ChaosTest(files.FilesTest):
         self.addCleanup(self.keep_evidence)
         for name in ("", "/shared", "/claims", *("/w%d" % i for i in range(WRITERS))):
             self.lab.run(1, "mkdir", files.MOUNT + "/chaos" + name)
-        self.start_writers()
+        self.start_shells()
+        if not only_shells:
+            self.start_writers()
 
     def tell(self, text):
         self.story.append("%.3f %s" % (clock() / 1e9, text))
@@ -69,6 +73,37 @@ class ChaosTest(files.FilesTest):
 
     # ---- writers ---------------------------------------------------------------------------
 
+    def start_shells(self):
+        self.lab.run(1, "mkdir", APPENDS)
+        self.shell_logs = [os.path.join(self.lab.state, "log", "shell%d" % n) for n in self.lab.nodes()]
+        for node, log in zip(self.lab.nodes(), self.shell_logs):
+            open(log, "w").close()
+            self.writers.append(self.lab.popen(node, "sh", "-c", shell_appends.SCRIPT, "sh", str(node),
+                                               APPENDS, log))
+
+    def told_to_shells(self):
+        told = {}
+        for log in self.shell_logs:
+            with open(log) as file:
+                told.update(shell_appends.read_log(file.read()))
+        return told
+
+    def lines_below(self, node, directory):
+        script = 'find "$0" -type f -name "lines*" | sort -V | xargs -r cat'
+        return self.lab.run(node, "sh", "-c", script, directory).splitlines()
+
+    def judge_shells(self, name, saved=()):
+        """After the writers' end. `saved`: lines that could be restored."""
+        found = {}
+        wait_for("equal appends", lambda: found.update({n: self.lines_below(n, APPENDS) for n in self.lab.nodes()})
+                 or all(lines == found[1] for lines in found.values()), 10)
+        told = self.told_to_shells()
+        violations = shell_appends.violations(told, found[1], saved)
+        harness.record("cfsd chaos", name, "%d of %d appends acknowledged, %d of them only saved, %d violations" % (
+            sum(told.values()), len(told), len(shell_appends.lost(told, found[1])), len(violations)))
+        self.assertEqual(violations, [], "\n".join(violations[:20]))
+        self.assertGreater(sum(told.values()), 10)
+
     def start_writers(self):
         nodes = self.lab.nodes()
         pause_us = 5000
@@ -85,7 +120,7 @@ class ChaosTest(files.FilesTest):
             for n in nodes), 20)
 
     def stop_writers(self):
-        for path in self.logs.values():
+        for path in [*self.logs.values(), *self.shell_logs]:
             with open(path + ".stop", "w"):
                 pass
         wait_for("the writers' end", lambda: all(w.poll() is not None for w in self.writers), 40)
@@ -204,4 +239,5 @@ class ChaosTest(files.FilesTest):
                            write_history.ACKNOWLEDGED, write_history.REFUSED,
                            write_history.UNCERTAIN)), len(trees[1]), len(violations)))
         self.assertEqual(violations, [], "\n".join(violations[:20]))
+        self.judge_shells(name)
         return counts

@@ -3,6 +3,7 @@
 
 import unittest
 
+import shell_appends
 import write_history
 from write_history import Cut, EMPTY, content, digest
 
@@ -92,6 +93,22 @@ class Judge(unittest.TestCase):
         self.wrong("in a minority", OWN, there, cuts=[Cut([1], 45, 65)])
         self.fine(OWN, there, cuts=[Cut([2], 45, 65)])
         self.fine(OWN, there, cuts=[Cut([1], 55, 65), Cut([1], 45, 55)])
+
+
+class ShellAppends(unittest.TestCase):
+    TOLD = shell_appends.read_log("1 1 0\n1 2 2\n1 3 0\n1 4")
+
+    def test_a_failed_append_may_be_there_or_not(self):
+        self.assertEqual(shell_appends.violations(self.TOLD, ["1 1", "1 3"]), [])
+        self.assertEqual(shell_appends.violations(self.TOLD, ["1 1", "1 2", "1 3"]), [])
+
+    def test_an_acknowledged_one_is_there_or_saved(self):
+        self.assertEqual(shell_appends.violations(self.TOLD, ["1 1"]), ["'1 3' was acknowledged and is lost"])
+        self.assertEqual(shell_appends.violations(self.TOLD, ["1 1"], ["1 3"]), [])
+
+    def test_torn_repeated_and_swapped_lines_are_found(self):
+        for lines in ["1 1", "1 3", "3"], ["1 1", "1 3", "1 3"], ["1 3", "1 1"]:
+            self.assertEqual(len(shell_appends.violations(self.TOLD, lines)), 1, lines)
 
 
 if __name__ == "__main__":

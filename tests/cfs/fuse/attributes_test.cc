@@ -80,9 +80,9 @@ TEST(Attributes, SizesLinksAndTimes) {
     EXPECT_EQ(root.st_nlink, 2U + 3U);  // priv, nodes, sub
     EXPECT_EQ(root.st_mtim.tv_sec, 0);
     EXPECT_EQ(attributes(tree.state.tree(), *tree.entry("nodes/n1"), ownership).st_nlink, 5U);
-    const struct stat gone = removed_attributes(*tree.entry("user.cfg"), 7, ownership);
+    const struct stat gone = removed_attributes(*tree.entry("user.cfg"), 0640, ownership);
     EXPECT_EQ(gone.st_nlink, 0U);
-    EXPECT_EQ(gone.st_size, 7);
+    EXPECT_EQ(gone.st_mode, S_IFREG | 0640U);
 }
 
 TEST(Attributes, NumbersOfTheKernelAreTheTreesButForTwo) {
@@ -133,9 +133,6 @@ TEST(Refusal, IsTheErrnoOfWhatBecameOfIt) {
     EXPECT_EQ(of(Refusal::kBusy), EBUSY);
     EXPECT_EQ(of(Refusal::kDiskFull), ENOSPC);
     EXPECT_EQ(of(Refusal::kUncertain), ETIMEDOUT);
-    EXPECT_TRUE(may_be_repeated({Refusal::kBusy, {}}));
-    EXPECT_FALSE(may_be_repeated({Refusal::kUncertain, {}}));
-    EXPECT_FALSE(may_be_repeated({Refusal::kNone, {Errno::kNoSpace, {}, 0}}));
 }
 
 TEST(Views, AreFoundByNameAndNumber) {

@@ -3,6 +3,8 @@
 #include <future>
 #include <utility>
 
+#include "cfs/core/replica/replica_changes.h"
+
 namespace cfs::testing {
 
 namespace {
@@ -59,10 +61,6 @@ bool FakeFiles::writable() const {
 
 bool FakeFiles::accepting() const {
     const std::lock_guard lock(mutex_);
-    if (asked_left_ && *asked_left_ == 0) {
-        return false;
-    }
-    asked_left_ = asked_left_ ? std::optional(*asked_left_ - 1) : std::nullopt;
     return accepting_;
 }
 
@@ -76,11 +74,6 @@ void FakeFiles::exchange() {
     if (mount_ != nullptr) {
         mount_->status_changed();
     }
-}
-
-void FakeFiles::lose_after(std::size_t asked) {
-    const std::lock_guard lock(mutex_);
-    asked_left_ = asked;
 }
 
 Status FakeFiles::status() const {
@@ -159,7 +152,6 @@ void FakeFiles::set_writable(bool writable) {
         const std::lock_guard lock(mutex_);
         writable_ = writable;
         accepting_ = writable;
-        asked_left_.reset();
     }
     const std::lock_guard lock(attached_);
     if (mount_ != nullptr) {
@@ -188,15 +180,19 @@ void FakeFiles::set_delay(std::chrono::microseconds delay) {
     delay_ = delay;
 }
 
-void FakeFiles::refuse_after(std::size_t applied, Refusal refusal) {
+void FakeFiles::refuse(Refusal refusal) {
     const std::lock_guard lock(mutex_);
-    before_refusing_ = applied;
     refusal_ = refusal;
 }
 
-std::uint64_t FakeFiles::parts_bytes() const {
-    const std::lock_guard lock(mutex_);
-    return parts_bytes_;
+void FakeFiles::adopt_other_history(const std::string& name) {
+    State other;
+    other.apply(1, {{NodeId{3}, Life{8}, 1}, 5000, Create{kRootInode, name, true}});
+    static_cast<void>(other.take_batch());
+    std::vector<Changed> changed;
+    compare_trees(state_.tree(), other.tree(), changed);
+    state_ = std::move(other);
+    publish(changed, true);
 }
 
 std::vector<std::size_t> FakeFiles::kinds() const {
@@ -207,18 +203,20 @@ std::vector<std::size_t> FakeFiles::kinds() const {
 Done FakeFiles::apply(const Asked& asked) {
     const OperationId id{asked.node, Life{7}, ++last_number_[asked.node]};
     const Applied applied = state_.apply(1, {id, asked.wish.time, asked.wish.change});
-    const std::vector<Changed> changed = changed_of(state_.take_batch());
+    publish(changed_of(state_.take_batch()), false);
+    return {Refusal::kNone, applied.outcome};
+}
+
+void FakeFiles::publish(const std::vector<Changed>& changed, bool diverged) {
     auto view = std::make_shared<const TreeView>(state_.snapshot());
     {
         const std::lock_guard lock(mutex_);
         view_ = view;
-        parts_bytes_ = state_.parts().bytes();
     }
     const std::lock_guard lock(attached_);
     if (mount_ != nullptr) {
-        mount_->published(view, changed);
+        mount_->published(view, changed, diverged);
     }
-    return {Refusal::kNone, applied.outcome};
 }
 
 void FakeFiles::run() {
@@ -234,9 +232,7 @@ void FakeFiles::run() {
         const Asked asked = std::move(queue_.front());
         queue_.pop_front();
         const auto delay = delay_;
-        const bool refused = asked.node == kHere && before_refusing_ == 0;
-        const Refusal refusal = refused ? refusal_ : Refusal::kNone;
-        before_refusing_ -= before_refusing_ != 0 && asked.node == kHere ? 1 : 0;
+        const Refusal refusal = asked.node == kHere ? refusal_ : Refusal::kNone;
         lock.unlock();
         if (delay.count() != 0) {
             std::this_thread::sleep_for(delay);

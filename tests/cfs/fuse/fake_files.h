@@ -10,7 +10,6 @@
 #include <map>
 #include <memory>
 #include <mutex>
-#include <optional>
 #include <string>
 #include <thread>
 #include <vector>
@@ -52,8 +51,6 @@ class FakeFiles : public Files {
     [[nodiscard]] Inode inode(const std::string& path) const;
 
     void set_writable(bool writable);
-    // It is asked so often more whether it accepts changes, and does not any more.
-    void lose_after(std::size_t asked);
     // Members exchange what they have: wishes wait until release(), and modes are as they were.
     void exchange();
     // Wishes wait until release().
@@ -64,11 +61,10 @@ class FakeFiles : public Files {
     // Every wish takes so long.
     void set_delay(std::chrono::microseconds delay);
     // The next wishes are answered so, and not applied; none of them any more with kNone.
-    void refuse(Refusal refusal) { refuse_after(0, refusal); }
-    // The same, once so many more were applied.
-    void refuse_after(std::size_t applied, Refusal refusal);
-    // Of chunked writes that were not committed.
-    [[nodiscard]] std::uint64_t parts_bytes() const;
+    void refuse(Refusal refusal);
+    // The node takes the history of others, who have created this file and nothing else. No wish
+    // may be under way.
+    void adopt_other_history(const std::string& name);
     // Kinds of the wishes so far, as places in Change.
     [[nodiscard]] std::vector<std::size_t> kinds() const;
 
@@ -81,6 +77,7 @@ class FakeFiles : public Files {
 
     void run();
     Done apply(const Asked& asked);
+    void publish(const std::vector<Changed>& changed, bool diverged);
 
     mutable std::mutex mutex_;
     std::condition_variable changed_;
@@ -89,18 +86,15 @@ class FakeFiles : public Files {
     bool held_ = false;
     bool writable_ = true;
     bool accepting_ = true;
-    mutable std::optional<std::size_t> asked_left_;
     bool debug_ = false;
     Refusal refusal_ = Refusal::kNone;
-    std::size_t before_refusing_ = 0;
-    std::uint64_t parts_bytes_ = 0;
     std::chrono::microseconds delay_{0};
     std::vector<std::size_t> kinds_;
     std::shared_ptr<const TreeView> view_;
     std::mutex attached_;  // guards mount_ and its use: who detaches it may destroy it next
     Mount* mount_ = nullptr;
 
-    State state_;  // the thread's alone
+    State state_;  // the thread's alone while it has wishes
     std::map<NodeId, std::uint64_t> last_number_;
     std::thread thread_;
 };

@@ -118,8 +118,8 @@ TEST_F(MountCluster, RefusalsHaveTheirErrno) {
                 {Refusal::kUncertain, ETIMEDOUT}};
     for (const auto& row : rows) {
         Open file(at("f"), O_RDWR);
-        EXPECT_EQ(file.write("x"), 0);
         files.refuse(row.refusal);
+        EXPECT_EQ(file.write("x"), row.error);
         EXPECT_EQ(mkdir("d"), row.error);
         EXPECT_EQ(put(at("new"), "x"), row.error);
         EXPECT_EQ(unlink("f"), row.error);
@@ -127,31 +127,43 @@ TEST_F(MountCluster, RefusalsHaveTheirErrno) {
         EXPECT_EQ(truncate("f", 1), row.error);
         EXPECT_EQ(set_mtime("f", 1), row.error);
         EXPECT_EQ(Open(at("f"), O_RDWR | O_TRUNC).error(), row.error);
-        EXPECT_EQ(file.close(), row.error);
+        EXPECT_EQ(file.close(), 0);
         files.refuse(Refusal::kNone);
     }
     EXPECT_EQ(get(at("f")), "text");
 }
 
-// What certainly did not happen is tried again; what perhaps happened is not sent twice.
-TEST_F(MountCluster, AFailedSyncIsToldAndTheDataKeptWhileThatIsSafe) {
-    put(at("f"), "....");
-    Open file(at("f"), O_RDWR);
-    EXPECT_EQ(file.pwrite("ab", 0), 0);
-    files.refuse(Refusal::kNotWritable);
-    EXPECT_EQ(errno_of_call([&] { return ::fsync(file.fd()); }), EACCES);
-    EXPECT_EQ(errno_of_call([&] { return ::fsync(file.fd()); }), EACCES) << "told again";
-    EXPECT_EQ(file.pwrite("c", 2), 0);
-    files.refuse(Refusal::kNone);
-    EXPECT_EQ(::fsync(file.fd()), 0);
-    EXPECT_EQ(get(at("f")), "abc.");
-    EXPECT_EQ(file.pwrite("X", 0), 0);
+// Shells ignore the result of close(2), and a forked child would take it from its parent.
+TEST_F(MountCluster, AFailedWriteIsToldByWriteItselfAndLoggedWithItsPath) {
+    mkdir("d");
+    put(at("d/f"), "old");
+    Open file(at("d/f"), O_WRONLY | O_APPEND);
     files.refuse(Refusal::kUncertain);
-    EXPECT_EQ(errno_of_call([&] { return ::fsync(file.fd()); }), ETIMEDOUT);
+    EXPECT_EQ(file.write("x"), ETIMEDOUT);
+    EXPECT_EQ(file.write("x"), ETIMEDOUT);
+    EXPECT_EQ(mkdir("d/e"), ETIMEDOUT);
+    EXPECT_EQ(failures(), (Failures{{"/d/f", ETIMEDOUT}, {"/d/e", ETIMEDOUT}})) << "no repeats";
     files.refuse(Refusal::kNone);
     const std::size_t asked = files.kinds().size();
+    EXPECT_EQ(as_user(0, 0, [&] { return file.close(); }), 0);
+    EXPECT_EQ(::fsync(file.fd()), 0);
     EXPECT_EQ(file.close(), 0);
-    EXPECT_EQ(files.kinds().size(), asked);
+    EXPECT_EQ(files.kinds().size(), asked) << "nothing is sent again";
+    EXPECT_EQ(get(at("d/f")), "old");
+}
+
+TEST_F(MountCluster, ADescriptorOfAFileTakenFromTheHistoryIsStale) {
+    const Open file(at("mine"), O_RDWR | O_CREAT);
+    const Open appending(at("mine"), O_WRONLY | O_APPEND);
+    EXPECT_EQ(file.write("mine"), 0);
+    files.adopt_other_history("theirs");
+    EXPECT_EQ(file.write("x"), ESTALE);
+    EXPECT_EQ(appending.write("x"), ESTALE);
+    EXPECT_EQ(errno_of_call([&] { return ::ftruncate(file.fd(), 1); }), ESTALE);
+    EXPECT_EQ(errno_of_call([&] { return ::fsync(file.fd()); }), ESTALE);
+    EXPECT_EQ(file.read_all(), "!" + std::to_string(ESTALE));
+    EXPECT_EQ(get(at("theirs")), "");
+    EXPECT_EQ(failures(), (Failures{{"/mine", ESTALE}}));
 }
 
 TEST_F(MountCluster, AChangeThatWaitsBlocksNothingElse) {
@@ -168,10 +180,8 @@ TEST_F(MountCluster, AChangeThatWaitsBlocksNothingElse) {
     EXPECT_EQ(get(at("g")), "text");
     EXPECT_EQ(list(point).size(), 2U + cfs::views().size() + 3U);
     Open file(at("g"), O_RDWR);
-    EXPECT_EQ(file.write("more"), 0);
-    EXPECT_EQ(file.read_all(), "more");
     remote_write("g", "TEXT+");  // of another node, while ours wait
-    EXPECT_EQ(file.read_all(), "more+");
+    EXPECT_EQ(file.read_all(), "TEXT+");
     EXPECT_EQ(get(at("g")), "TEXT+");
     EXPECT_EQ(closed, -1);
     EXPECT_EQ(made, -1);

@@ -23,20 +23,43 @@ class MountContent : public Mounted {
     }
 };
 
-TEST_F(MountContent, WritesAreReadByTheWriterAtOnceAndByOthersAfterClose) {
-    Open file(at("f"), O_RDWR | O_CREAT | O_EXCL);
-    ASSERT_EQ(file.error(), 0);
-    EXPECT_EQ(file.write("hello"), 0);
-    EXPECT_EQ(file.read_all(), "hello");
-    EXPECT_EQ(file.stat().st_size, 5);
-    EXPECT_EQ(get(at("f")), "");
-    EXPECT_EQ(::fsync(file.fd()), 0);
-    EXPECT_EQ(get(at("f")), "hello");
-    EXPECT_EQ(file.pwrite("HE", 0), 0);
-    EXPECT_EQ(file.pwrite("!!", 8), 0);
-    EXPECT_EQ(file.close(), 0);
-    EXPECT_EQ(get(at("f")), std::string("HEllo\0\0\0!!", 10));
-    EXPECT_EQ(count(Write{}), 2U) << "one operation each";
+TEST_F(MountContent, AWriteIsInTheTreeWhenItReturns) {
+    for (const int flags : {0, O_SYNC, O_DSYNC}) {
+        Open file(at("f"), O_RDWR | O_CREAT | O_TRUNC | flags);
+        EXPECT_EQ(file.write("hello"), 0);
+        EXPECT_EQ(files.content("f"), "hello");
+        EXPECT_EQ(file.stat().st_size, 5);
+        EXPECT_EQ(file.pwrite("!!", 8), 0);
+        EXPECT_EQ(files.content("f"), std::string("hello\0\0\0!!", 10));
+    }
+}
+
+TEST_F(MountContent, EachCallIsOneOperation) {
+    {
+        const Open file(at("tmp"), O_WRONLY | O_CREAT | O_TRUNC);
+        EXPECT_EQ(file.write(std::string(4096, 'x')), 0);
+        EXPECT_EQ(::ftruncate(file.fd(), 4000), 0);
+        EXPECT_EQ(::fsync(file.fd()), 0);
+    }
+    EXPECT_EQ(rename("tmp", "f"), 0);
+    EXPECT_EQ(files.kinds(), (std::vector{Change{Create{}}.index(), Change{Write{}}.index(),
+                                          Change{Truncate{}}.index(), Change{Rename{}}.index()}));
+}
+
+TEST_F(MountContent, WhoTakesALockNextReadsWhatWasWrittenUnderIt) {
+    put(at("f"), "old");
+    Open a(at("f"), O_RDWR);
+    Open b(at("f"), O_RDWR);
+    ASSERT_EQ(::flock(a.fd(), LOCK_EX), 0);
+    EXPECT_EQ(a.write("of A"), 0);
+    ASSERT_EQ(::flock(a.fd(), LOCK_UN), 0);
+    ASSERT_EQ(::flock(b.fd(), LOCK_EX), 0);
+    EXPECT_EQ(b.stat().st_size, 4);
+    EXPECT_EQ(b.read_all(), "of A");
+    EXPECT_EQ(b.write("of B"), 0);
+    EXPECT_EQ(b.close(), 0);
+    EXPECT_EQ(a.close(), 0);
+    EXPECT_EQ(get(at("f")), "of B");
 }
 
 TEST_F(MountContent, TruncateAppendAndHoles) {
@@ -96,154 +119,34 @@ TEST_F(MountContent, TheTotalIsLimited) {
     EXPECT_EQ(put(at("g"), "x"), ENOSPC);
     EXPECT_EQ(unlink("f"), 0);
     EXPECT_EQ(put(at("g"), "x"), 0);
-    // Another node may have filled it since the write was taken in.
-    Open late(at("g"), O_RDWR);
-    EXPECT_EQ(late.write(std::string(9000, 'y')), 0);
-    remote_put("h", std::string(9000, 'z'));
-    EXPECT_EQ(late.close(), ENOSPC);
-    EXPECT_EQ(get(at("g")), "x");
 }
 
-TEST_F(MountContent, LargeWritesGoInParts) {
+TEST_F(MountContent, ALargeWriteIsSeveralOperations) {
     std::string text;
     for (int i = 0; text.size() < 700000; ++i) {
         text += std::to_string(i) + ' ';
     }
-    put(at("f"), "old");
-    Open reader(at("f"), O_RDONLY);
-    Open writer(at("f"), O_RDWR);
-    EXPECT_EQ(writer.write(text), 0);
-    EXPECT_EQ(writer.read_all(), text);
+    const Open writer(at("f"), O_RDWR | O_CREAT);
+    EXPECT_EQ(::write(writer.fd(), text.data(), text.size()), static_cast<ssize_t>(text.size()));
+    EXPECT_EQ(count(Write{}), 3U);
+    EXPECT_EQ(files.content("f"), text);
+    EXPECT_EQ(put(at("g"), text.substr(0, std::size_t{252} * 1024), O_CREAT | O_APPEND), 0);
+    EXPECT_EQ(count(Append{}), 1U);
+}
+
+TEST_F(MountContent, AnAppendLandsBehindWhatAnotherNodeAppendedMeanwhile) {
+    put(at("f"), "0");
     files.hold();
-    int error = -1;
-    std::thread closer([&] { error = writer.close(); });
-    files.await_waiting(4);
-    EXPECT_EQ(reader.read_all(), "old");
+    auto mine = std::async(std::launch::async, [&] { return put(at("f"), "mine", O_APPEND); });
+    files.await_waiting(1);
+    files.remote(Append{files.inode("f"), std::as_bytes(std::span("theirs", 6))});
     files.release();
-    closer.join();
-    EXPECT_EQ(error, 0);
-    EXPECT_EQ(count(Chunk{}), 3U);
-    EXPECT_EQ(count(CommitChunks{}), 1U);
-    EXPECT_EQ(get(at("f")), text);
-    EXPECT_EQ(reader.read_all(), text);
-}
-
-TEST_F(MountContent, PartsOfAWriteThatFailedAreForgotten) {
-    Open file(at("f"), O_RDWR | O_CREAT);
-    EXPECT_EQ(file.write(std::string(600000, 'x')), 0);
-    files.hold();
-    int error = -1;
-    std::thread syncer([&] { error = errno_of_call([&] { return ::fsync(file.fd()); }); });
-    files.await_waiting(4);
-    files.refuse_after(2, Refusal::kNotWritable);
-    files.release();
-    syncer.join();
-    EXPECT_EQ(error, EACCES);
-    EXPECT_GT(files.parts_bytes(), 0U);
-    files.refuse(Refusal::kNone);
-    EXPECT_EQ(file.close(), 0) << "it was certain that nothing happened: it is tried again";
-    EXPECT_EQ(get(at("f")), std::string(600000, 'x'));
-    EXPECT_EQ(files.parts_bytes(), 0U);
-}
-
-TEST_F(MountContent, TruncateOfADirtyHandle) {
-    Open file(at("f"), O_RDWR | O_CREAT);
-    EXPECT_EQ(file.write("0123456789"), 0);
-    EXPECT_EQ(::ftruncate(file.fd(), 4), 0);
-    EXPECT_EQ(file.read_all(), "0123");
-    EXPECT_EQ(get(at("f")), "0123");
-    EXPECT_EQ(file.pwrite("ab", 6), 0);
-    EXPECT_EQ(::ftruncate(file.fd(), 7), 0);
-    EXPECT_EQ(file.close(), 0);
-    EXPECT_EQ(get(at("f")), std::string("0123\0\0a", 7));
-}
-
-// As cp -p and tar do it: the time that was set must not be undone by the flush.
-TEST_F(MountContent, ATimeSetOnADirtyHandleStays) {
-    Open file(at("f"), O_RDWR | O_CREAT);
-    EXPECT_EQ(file.write("text"), 0);
-    const std::array<timespec, 2> times{{{55, 0}, {55, 0}}};
-    EXPECT_EQ(::futimens(file.fd(), times.data()), 0);
-    EXPECT_EQ(file.close(), 0);
-    EXPECT_EQ(stat_of(at("f")).st_mtim.tv_sec, 55);
-    EXPECT_EQ(get(at("f")), "text");
-}
-
-TEST_F(MountContent, WhatWasWrittenBeforeATruncatingOpenDoesNotComeBack) {
-    put(at("f"), "0123456789");
-    Open early(at("f"), O_RDWR);
-    Open appending(at("f"), O_RDWR | O_APPEND);
-    EXPECT_EQ(early.pwrite("old", 4), 0);
-    EXPECT_EQ(appending.write("end"), 0);
-    Open late(at("f"), O_RDWR | O_TRUNC);
-    ASSERT_EQ(late.error(), 0);
-    EXPECT_EQ(get(at("f")), "");
-    EXPECT_EQ(late.write("new"), 0);
-    EXPECT_EQ(late.close(), 0);
-    EXPECT_EQ(early.close(), 0);
-    EXPECT_EQ(appending.close(), 0);
-    EXPECT_EQ(get(at("f")), "new");
-}
-
-// As careless programs replace a file: nobody may see the name without the content, and a node
-// that dies before the close must not leave it so.
-TEST_F(MountContent, ARenamedFileHasWhatWasWrittenToIt) {
-    put(at("f"), "old");
-    Open file(at("tmp"), O_RDWR | O_CREAT);
-    EXPECT_EQ(file.write("new"), 0);
-    EXPECT_EQ(rename("tmp", "f"), 0);
-    EXPECT_EQ(get(at("f")), "new");
-    EXPECT_EQ(count(Write{}), 2U);
-    EXPECT_EQ(file.write(" and more"), 0);
-    EXPECT_EQ(file.close(), 0);
-    EXPECT_EQ(get(at("f")), "new and more");
-}
-
-TEST_F(MountContent, WhatCannotBeStoredIsNotRenamedOverTheOld) {
-    put(at("f"), "old");
-    Open file(at("tmp"), O_RDWR | O_CREAT);
-    EXPECT_EQ(file.write("new"), 0);
-    remote_put("other", "text");
-    Limits limits;
-    limits.total_bytes_max = 8;
-    files.remote(SetLimits{limits});
-    EXPECT_EQ(rename("tmp", "f"), ENOSPC);
-    EXPECT_EQ(get(at("f")), "old");
-    EXPECT_EQ(file.close(), ENOSPC) << "its writer is told as well";
-    EXPECT_EQ(rename("tmp", "f"), 0);
-}
-
-TEST_F(MountContent, TwoHandlesOfOneFile) {
-    put(at("f"), "..........");
-    Open a(at("f"), O_RDWR);
-    Open b(at("f"), O_RDWR);
-    EXPECT_EQ(a.pwrite("AAAA", 0), 0);
-    EXPECT_EQ(b.pwrite("BBBB", 2), 0);
-    EXPECT_EQ(a.read_all(), "AAAA......");
-    EXPECT_EQ(b.read_all(), "..BBBB....");
-    EXPECT_EQ(a.close(), 0);
-    EXPECT_EQ(b.read_all(), "AABBBB....");
-    EXPECT_EQ(b.close(), 0);
-    EXPECT_EQ(get(at("f")), "AABBBB....");
-}
-
-TEST_F(MountContent, ADuplicateFlushesWhatTheOtherWrote) {
-    Open file(at("f"), O_RDWR | O_CREAT);
-    EXPECT_EQ(file.write("text"), 0);
-    EXPECT_EQ(::close(::dup(file.fd())), 0);
-    EXPECT_EQ(get(at("f")), "text");
-    EXPECT_EQ(file.write(" and more"), 0);
-    EXPECT_EQ(file.close(), 0);
-    EXPECT_EQ(get(at("f")), "text and more");
-}
-
-// As `sync FILE` does, with a descriptor of its own.
-TEST_F(MountContent, SyncStoresWhatOthersWrote) {
-    Open writer(at("f"), O_RDWR | O_CREAT);
-    EXPECT_EQ(writer.write("text"), 0);
-    const Open other(at("f"), O_RDONLY);
-    EXPECT_EQ(::fsync(other.fd()), 0);
-    EXPECT_EQ(get(at("f")), "text");
+    EXPECT_EQ(mine.get(), 0);
+    EXPECT_EQ(get(at("f")), "0theirsmine");
+    const Open later(at("f"), O_WRONLY);
+    ASSERT_EQ(::fcntl(later.fd(), F_SETFL, O_APPEND), 0);
+    EXPECT_EQ(later.write("!"), 0);
+    EXPECT_EQ(get(at("f")), "0theirsmine!");
 }
 
 TEST_F(MountContent, AppendsOfManyAreAllThere) {
@@ -275,7 +178,7 @@ TEST_F(MountContent, AnAppendingHandleIgnoresOffsets) {
     remote_write("f", "ONE AND A HALF ");
     EXPECT_EQ(file.write("three"), 0);
     EXPECT_EQ(file.close(), 0);
-    EXPECT_EQ(get(at("f")), "ONE AND A HALF twothree");
+    EXPECT_EQ(get(at("f")), "ONE AND A HALF three");
 }
 
 // cfs.md 11 row 17: nothing is hidden in the tree for an open file that was removed.
@@ -313,53 +216,62 @@ TEST_F(MountContent, WhoHasItOpenKeepsWhatWasReplaced) {
     EXPECT_EQ(reader.read_all(), "old");
 }
 
-TEST_F(MountContent, WhatAnotherNodeRemovedCannotBeWrittenAndTheWriterIsTold) {
+TEST_F(MountContent, WhatAnotherNodeRemovedCannotBeWritten) {
     put(at("f"), "old");
-    Open written(at("f"), O_RDWR);
-    EXPECT_EQ(written.write("lost"), 0);
+    const Open file(at("f"), O_RDWR);
+    files.refuse(Refusal::kBusy);
+    EXPECT_EQ(unlink("f"), EBUSY) << "so it is not this node that removes it";
+    files.refuse(Refusal::kNone);
     files.remote(Unlink{kRootInode, "f"});
-    EXPECT_EQ(written.close(), ESTALE);
-    // Removed while the write was on its way.
+    EXPECT_EQ(file.write("lost"), ESTALE);
+    EXPECT_EQ(errno_of_call([&] { return ::ftruncate(file.fd(), 1); }), ESTALE);
+    EXPECT_EQ(file.read_all(), "old");
+    // Removed while the write is on its way.
     put(at("g"), "old");
-    Open sent(at("g"), O_RDWR);
-    EXPECT_EQ(sent.write("lost"), 0);
     files.hold();
-    int error = -1;
-    std::thread closer([&] { error = sent.close(); });
+    auto sent = std::async(std::launch::async, [&] { return put(at("g"), "lost", 0); });
     files.await_waiting(1);
     files.remote(Unlink{kRootInode, "g"});
     files.release();
-    closer.join();
-    EXPECT_EQ(error, ESTALE);
-    // Removed here: as everywhere.
-    put(at("h"), "old");
-    Open own(at("h"), O_RDWR);
-    EXPECT_EQ(own.write("mine"), 0);
-    EXPECT_EQ(unlink("h"), 0);
-    EXPECT_EQ(own.read_all(), "mine");
-    EXPECT_EQ(own.close(), 0);
+    EXPECT_EQ(sent.get(), ESTALE);
+    EXPECT_EQ(failures().back(), (std::pair{std::string("/g"), ESTALE}));
 }
 
-// A removal that was refused in the middle, by a quorum that was lost between two questions about
-// it, must not make a later removal by another node look like one of this node's.
-TEST_F(MountContent, ARefusedRemovalIsForgotten) {
-    std::size_t refusals = 0;
-    for (std::size_t asked = 0; asked < 12; ++asked) {
-        put(at("f"), "old");
-        files.lose_after(asked);
-        const int error = unlink("f");
-        files.set_writable(true);
-        if (error == 0) {
-            break;
-        }
-        ++refusals;
-        EXPECT_EQ(error, EACCES);
-        Open written(at("f"), O_RDWR);
-        EXPECT_EQ(written.write("lost"), 0);
-        files.remote(Unlink{kRootInode, "f"});
-        EXPECT_EQ(written.close(), ESTALE) << "lost after " << asked << " questions";
+// The kernel checks permissions between looking a name up and opening what it found.
+TEST_F(MountContent, AReplacedFileKeepsItsMode) {
+    mkdir("priv");
+    for (const auto& [path, mode] : {std::pair{"f", 0640U}, std::pair{"priv/f", 0600U}}) {
+        put(at(path), "old");
+        const Open old(at(path), O_RDONLY);
+        put(at("new"), "new");
+        EXPECT_EQ(rename("new", path), 0);
+        struct statx fresh {};
+        ASSERT_EQ(::statx(old.fd(), "", AT_EMPTY_PATH | AT_STATX_FORCE_SYNC, STATX_MODE, &fresh),
+                  0);
+        EXPECT_EQ(fresh.stx_mode & ALLPERMS, mode);
     }
-    EXPECT_GT(refusals, 0U);
+}
+
+TEST_F(MountContent, AnotherUserCanAlwaysReadAFileThatIsReplaced) {
+    put(at("f"), "first");
+    std::atomic<bool> stop{false};
+    std::thread replacer([&] {
+        while (!stop) {
+            put(at("f.new"), "text");
+            rename("f.new", "f");
+        }
+    });
+    const std::string path = at("f");
+    const auto read_often = [&path] {
+        int error = 0;
+        for (int i = 0; i < 2000 && error == 0; ++i) {
+            error = Open(path, O_RDONLY).error();
+        }
+        return error;
+    };
+    EXPECT_EQ(as_user(33, kGroup, read_often), 0);
+    stop = true;
+    replacer.join();
 }
 
 // The kernel looks a name up and opens what it found in two steps.
@@ -422,20 +334,18 @@ TEST_F(MountContent, MappingsLocksAndFallocate) {
 TEST_F(MountContent, SeekingKnowsWhatWasWritten) {
     Open file(at("f"), O_RDWR | O_CREAT);
     EXPECT_EQ(file.write("12345"), 0);
-    stat_of(at("f"));  // tells the kernel the size that others see
     EXPECT_EQ(::lseek(file.fd(), 0, SEEK_END), 5);
     EXPECT_EQ(::lseek(file.fd(), -2, SEEK_END), 3);
 }
 
-// As processes do that inherited it: each writes, and closes its own copy. What one of them wrote
-// may be sent by the end of another's flush.
+// As processes do that inherited it: each writes, and closes its own copy.
 TEST_F(MountContent, ManyWritersOfOneDescriptor) {
     for (const int flags : {0, O_APPEND}) {
         const Open file(at("f"), O_WRONLY | O_CREAT | O_TRUNC | flags);
         std::vector<std::thread> writers;
         for (int i = 0; i < 8; ++i) {
             writers.emplace_back([&] {
-                for (int k = 0; k < 500; ++k) {
+                for (int k = 0; k < 100; ++k) {
                     ASSERT_EQ(file.write("line\n"), 0);
                     const int copy = ::dup(file.fd());
                     ASSERT_EQ(::close(copy), 0);
@@ -445,7 +355,7 @@ TEST_F(MountContent, ManyWritersOfOneDescriptor) {
         for (std::thread& writer : writers) {
             writer.join();
         }
-        EXPECT_EQ(get(at("f")).size(), 8U * 500 * 5) << flags;
+        EXPECT_EQ(get(at("f")).size(), 8U * 100 * 5) << flags;
     }
 }
 

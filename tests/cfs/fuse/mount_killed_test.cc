@@ -61,28 +61,7 @@ class Child {
     int status_ = 0;
 };
 
-class MountKilled : public Mounted {
-  protected:
-    // A process that has written `text` and neither closed the file nor ended.
-    [[nodiscard]] std::unique_ptr<Child> writer(const std::string& name, const std::string& text,
-                                                int flags = 0) const {
-        int ends[2];
-        EXPECT_EQ(::pipe(ends), 0);
-        auto child = std::make_unique<Child>([&] {
-            const Open file(at(name), O_WRONLY | flags);
-            const char error = static_cast<char>(file.write(text));
-            EXPECT_EQ(::write(ends[1], &error, 1), 1);
-            ::pause();
-            return 0;
-        });
-        char error = -1;
-        EXPECT_EQ(::read(ends[0], &error, 1), 1);
-        EXPECT_EQ(error, 0);
-        ::close(ends[0]);
-        ::close(ends[1]);
-        return child;
-    }
-};
+class MountKilled : public Mounted {};
 
 TEST_F(MountKilled, WhoeverWaitsGoesAndWhatWasAskedForHappens) {
     for (const char* name : {"f", "g", "h", "i"}) {
@@ -139,65 +118,16 @@ TEST_F(MountKilled, WhoGoesOnAfterASignalHearsWhatHappened) {
     files.release();
 }
 
-TEST_F(MountKilled, WhatItHadWrittenIsStoredAfterItsEnd) {
-    put(at("f"), "old");
-    put(at("log"), "0");
-    const auto first = writer("f", "n");
-    const auto second = writer("log", "a", O_APPEND);
-    const auto third = writer("log", "b", O_APPEND);
-    files.hold();
-    EXPECT_TRUE(first->is_gone_after(SIGKILL));
-    EXPECT_TRUE(second->is_gone_after(SIGKILL));
-    EXPECT_TRUE(third->is_gone_after(SIGTERM));
-    EXPECT_EQ(get(at("f")), "old");
-    files.release();
-    EXPECT_TRUE(soon([&] { return files.content("f") == "nld"; }));
-    EXPECT_TRUE(soon([&] { return files.content("log").size() == 3; }));
-    EXPECT_EQ(get(at("log")), "0ab") << "each at the end as it was when its turn came";
-}
-
-// Who waits for the end of a process relies on what it wrote.
-TEST_F(MountKilled, WhoEndsByItselfEndsWhenWhatItWroteIsStored) {
+TEST_F(MountKilled, AWriteThatFailsAfterItsCallerWasKilledIsLogged) {
     put(at("f"), "old");
     files.hold();
-    Child child([&] {
-        std::thread([] { ::pause(); }).detach();  // it is killed, the process is not
-        const int file = ::open(at("f").c_str(), O_WRONLY);
-        return ::write(file, "n", 1) == 1 ? 3 : 4;
-    });
-    files.await_waiting(1);
-    std::this_thread::sleep_for(kWhile);
-    EXPECT_TRUE(child.runs());
-    files.release();
-    EXPECT_EQ(child.result(), 3);
-    EXPECT_EQ(get(at("f")), "nld");
-}
-
-TEST_F(MountKilled, WhatFailsAfterItsEndIsSaid) {
-    put(at("f"), "old");
-    const auto child = writer("f", "n");
-    files.hold();
-    EXPECT_TRUE(child->is_gone_after(SIGKILL));
-    files.refuse(Refusal::kNotWritable);
-    files.release();
-    auto said = lost.get_future();
-    ASSERT_EQ(said.wait_for(std::chrono::seconds(10)), std::future_status::ready);
-    EXPECT_EQ(said.get(), (std::pair{std::string("/f"), EACCES}));
-    EXPECT_EQ(get(at("f")), "old");
-}
-
-// A process that has the file from the killed one, as children of a shell have it.
-TEST_F(MountKilled, WhoElseHasTheFileOpenHearsOfIt) {
-    put(at("f"), "old");
-    Open file(at("f"), O_WRONLY);
-    EXPECT_EQ(file.write("n"), 0);
-    files.hold();
-    Child child([&] { return ::fsync(file.fd()); });
+    Child child([&] { return put(at("f"), "n", 0); });
     files.await_waiting(1);
     EXPECT_TRUE(child.is_gone_after(SIGKILL));
-    files.refuse(Refusal::kUncertain);
+    files.refuse(Refusal::kNotWritable);
     files.release();
-    EXPECT_EQ(errno_of_call([&] { return ::fsync(file.fd()); }), ETIMEDOUT);
+    EXPECT_TRUE(soon([&] { return failures() == Failures{{"/f", EACCES}}; }));
+    EXPECT_EQ(get(at("f")), "old");
 }
 
 }  // namespace

@@ -135,7 +135,10 @@ void Mounted::SetUp() {
     options.path = point;
     options.group = kGroup;
     options.started = 4711;
-    options.on_lost = [this](const std::string& path, int error) { lost.set_value({path, error}); };
+    options.on_failed = [this](const std::string& path, int error) {
+        const std::lock_guard lock(mutex_);
+        failures_.emplace_back(path, error);
+    };
     mount = std::make_unique<Mount>(files, options);
     const auto problem = mount->start();
     ASSERT_FALSE(problem) << *problem;
@@ -147,6 +150,11 @@ void Mounted::TearDown() {
     files.attach(nullptr);
     EXPECT_FALSE(mounted_type(point));
     EXPECT_EQ(::rmdir(point.c_str()), 0);
+}
+
+Mounted::Failures Mounted::failures() {
+    const std::lock_guard lock(mutex_);
+    return failures_;
 }
 
 int Mounted::mkdir(const std::string& path) const {

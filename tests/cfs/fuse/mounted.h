@@ -7,6 +7,7 @@
 #include <functional>
 #include <future>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <sys/stat.h>
 #include <sys/types.h>
@@ -82,12 +83,18 @@ class Mounted : public ::testing::Test {
     // As another node.
     void remote_put(const std::string& path, const std::string& text);
     void remote_write(const std::string& path, const std::string& text);
+    // What MountOptions::on_failed was told.
+    using Failures = std::vector<std::pair<std::string, int>>;
+    [[nodiscard]] Failures failures();
 
     static constexpr gid_t kGroup = 33;
     std::string point = new_directory();
     FakeFiles files;
-    std::promise<std::pair<std::string, int>> lost;  // MountOptions::on_lost
     std::unique_ptr<Mount> mount;
+
+  private:
+    std::mutex mutex_;
+    Failures failures_;
 };
 
 }  // namespace cfs::testing

@@ -6,7 +6,7 @@
 
 #include <gtest/gtest.h>
 
-#include "cfs/fuse/open_files.h"
+#include "cfs/fuse/directory_requests.h"
 #include "tests/cfs/replica.h"
 
 namespace cfs {
@@ -172,7 +172,7 @@ TEST(Listing, IsInOrderAndHasTheViewsInTheRoot) {
     tree.create("zz");
     tree.create(".a");
     std::string names;
-    for (const Listed& one : list_directory(tree.state.tree(), *tree.entry(""))) {
+    for (const DirectoryEntry& one : list_directory(tree.state.tree(), *tree.entry(""))) {
         names += one.name + ' ';
     }
     EXPECT_EQ(

@@ -1,0 +1,161 @@
+#include "cfs/fuse/file_requests.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <fcntl.h>
+#include <span>
+#include <utility>
+#include <vector>
+
+namespace cfs {
+
+namespace {
+
+bool reads(const fuse_file_info& info) { return (info.flags & O_ACCMODE) != O_WRONLY; }
+bool writes(const fuse_file_info& info) { return (info.flags & O_ACCMODE) != O_RDONLY; }
+bool truncates(const fuse_file_info& info) { return (info.flags & O_TRUNC) != 0; }
+
+// Reads and writes bypass the kernel's pages, which another node's change would make stale. The
+// handle says only whether the descriptor reads.
+fuse_file_info opened(fuse_file_info info) {
+    info.direct_io = 1;
+    info.fh = reads(info) ? 1 : 0;
+    return info;
+}
+
+// What fits below the limit of a file's size; empty when nothing does. An append is not cut, since
+// only the cluster knows where it lands, and half a record is worse than none.
+Bytes fitting(const FoundInode& file, Range range, bool append) {
+    const std::uint64_t size = file.entry->content.size();
+    const std::uint64_t most = std::max(file.view->limits().file_bytes_max, size);
+    if (append) {
+        const bool fits = file.presence == Presence::kInTree || range.data.size() <= most - size;
+        return fits ? range.data : Bytes{};
+    }
+    const std::uint64_t room = most - std::min(most, range.offset);
+    return range.data.first(std::min<std::uint64_t>(range.data.size(), room));
+}
+
+}  // namespace
+
+// ---- opening and closing ------------------------------------------------------------------------
+
+void FileRequests::create(fuse_req_t request, Place place, const fuse_file_info& info) {
+    const auto answer = [this, info](Ticket ticket, Inode inode) {
+        answer_create(ticket, inode, info);
+    };
+    const auto created = [this, info, answer](Ticket ticket, Inode inode) {
+        const EntryRef file = context_.inodes.view()->find(inode);
+        if (truncates(info) && file && file->content.size() != 0) {
+            // Another node created it first, and wrote.
+            context_.submitter.submit(ticket, Truncate{inode, 0}, {answer});
+        } else {
+            answer(ticket, inode);
+        }
+    };
+    const bool exclusive = (info.flags & O_EXCL) != 0;
+    context_.submitter.submit(request, Create{from_kernel(place.parent), place.name, exclusive},
+                              {created});
+}
+
+void FileRequests::answer_create(Ticket ticket, Inode inode, const fuse_file_info& info) {
+    context_.submitter.pending().answer(ticket, [&](fuse_req_t request) {
+        KnownInodes& known = context_.inodes.known();
+        known.add(to_kernel(inode));
+        const FoundInode file = context_.inodes.open(inode, reads(info));
+        if (!file.entry) {
+            known.forget(to_kernel(inode), 1);
+            fuse_reply_err(request, ESTALE);
+            return;
+        }
+        const fuse_entry_param entry = context_.entry_reply(file);
+        const fuse_file_info handle = opened(info);
+        if (fuse_reply_create(request, &entry, &handle) == -ENOENT) {
+            known.forget(to_kernel(inode), 1);  // the kernel did not take it
+            release(inode, handle);
+        }
+    });
+}
+
+void FileRequests::open(fuse_req_t request, Inode inode, const fuse_file_info& info) {
+    const bool changes = writes(info) || truncates(info);
+    if (changes && context_.inodes.find(inode).presence != Presence::kInTree) {
+        fuse_reply_err(request, ESTALE);  // the kernel looks the path up again
+    } else if (changes && !context_.files.accepting()) {
+        context_.submitter.refuse(request, inode, EACCES);
+    } else if (truncates(info)) {
+        const auto truncated = [this, info](Ticket ticket, Inode file) {
+            context_.submitter.pending().answer(
+                ticket, [&](fuse_req_t waiting) { reply_open(waiting, file, info); });
+        };
+        context_.submitter.submit(request, Truncate{inode, 0}, {truncated});
+    } else {
+        reply_open(request, inode, info);
+    }
+}
+
+void FileRequests::reply_open(fuse_req_t request, Inode inode, const fuse_file_info& info) {
+    if (!context_.inodes.open(inode, reads(info)).entry) {
+        fuse_reply_err(request, ESTALE);
+        return;
+    }
+    const fuse_file_info handle = opened(info);
+    if (fuse_reply_open(request, &handle) == -ENOENT) {
+        release(inode, handle);  // the kernel did not take it
+    }
+}
+
+void FileRequests::release(Inode inode, const fuse_file_info& info) {
+    context_.inodes.close(inode, info.fh != 0);
+}
+
+// ---- reading and writing ------------------------------------------------------------------------
+
+void FileRequests::read(fuse_req_t request, Inode inode, std::size_t size, std::uint64_t offset) {
+    const EntryRef file = context_.inodes.find(inode).entry;
+    if (!file) {
+        fuse_reply_err(request, ESTALE);
+        return;
+    }
+    const std::uint64_t end = file->content.size();
+    std::vector<char> bytes(std::min<std::uint64_t>(size, end - std::min(end, offset)));
+    file->content.read(offset, std::as_writable_bytes(std::span(bytes)));
+    fuse_reply_buf(request, bytes.data(), bytes.size());
+}
+
+void FileRequests::write(fuse_req_t request, Inode inode, Range range, bool append) {
+    const FoundInode file = context_.inodes.find(inode);
+    if (file.presence != Presence::kInTree && file.presence != Presence::kUnlinked) {
+        context_.submitter.refuse(request, inode, ESTALE);
+        return;
+    }
+    range.data = fitting(file, range, append);
+    if (range.data.empty()) {
+        context_.submitter.refuse(request, inode, EFBIG);
+    } else if (file.presence == Presence::kInTree) {
+        write_through(request, inode, range, append);
+    } else {
+        context_.inodes.change_unlinked(inode, [&](const Content& content) {
+            return content.written({{append ? content.size() : range.offset, range.data}});
+        });
+        fuse_reply_write(request, range.data.size());
+    }
+}
+
+void FileRequests::write_through(fuse_req_t request, Inode inode, Range range, bool append) {
+    const auto ended = [this, inode] { context_.inodes.set_writing(inode, false); };
+    const auto written = [this, ended, size = range.data.size()](Ticket ticket, Inode /*inode*/) {
+        ended();
+        context_.submitter.pending().answer(
+            ticket, [size](fuse_req_t waiting) { fuse_reply_write(waiting, size); });
+    };
+    context_.inodes.set_writing(inode, true);
+    Change change = append ? Change(Append{inode, range.data}) : Change(Write{inode, {range}});
+    context_.submitter.submit(request, std::move(change), {written, ended});
+}
+
+void FileRequests::sync(fuse_req_t request, Inode inode) {
+    fuse_reply_err(request, context_.inodes.find(inode).entry ? 0 : ESTALE);
+}
+
+}  // namespace cfs

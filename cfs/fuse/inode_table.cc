@@ -1,0 +1,179 @@
+#include "cfs/fuse/inode_table.h"
+
+#include <utility>
+
+namespace cfs {
+
+struct stat FoundInode::attributes(Ownership ownership) const {
+    return presence == Presence::kInTree ? cfs::attributes(*view, *entry, ownership)
+                                         : removed_attributes(*entry, last_permissions, ownership);
+}
+
+ViewRef InodeTable::view() const {
+    const std::lock_guard lock(mutex_);
+    return view_;
+}
+
+FoundInode InodeTable::find(Inode inode) const {
+    const std::lock_guard lock(mutex_);
+    return find_locked(inode);
+}
+
+FoundInode InodeTable::find_locked(Inode inode) const {
+    if (EntryRef entry = view_->find(inode)) {
+        return {Presence::kInTree, std::move(entry), view_};
+    }
+    if (const auto open = open_.find(inode); open != open_.end()) {
+        const OpenFile& file = open->second;
+        return {file.presence, file.removed.entry, view_, file.removed.permissions};
+    }
+    if (const RemovedFile* removed = removed_.find(inode)) {
+        return {Presence::kRemoved, removed->entry, view_, removed->permissions};
+    }
+    return {Presence::kStale, nullptr, view_};
+}
+
+std::string InodeTable::path_of(Inode inode) const {
+    const std::lock_guard lock(mutex_);
+    const auto open = open_.find(inode);
+    const bool removed = open != open_.end() && open->second.presence != Presence::kInTree;
+    return removed ? open->second.removed.path : view_->path_of(inode);
+}
+
+// ---- open files ---------------------------------------------------------------------------------
+
+FoundInode InodeTable::open(Inode inode, bool reads) {
+    const std::lock_guard lock(mutex_);
+    FoundInode found = find_locked(inode);
+    if (found.presence == Presence::kStale) {
+        return found;
+    }
+    OpenFile& file = open_[inode];
+    if (file.descriptors == 0 && found.presence == Presence::kRemoved) {
+        file.presence = found.presence;
+        file.removed = *removed_.find(inode);
+    }
+    file.descriptors += 1;
+    file.readers += reads ? 1 : 0;
+    return found;
+}
+
+void InodeTable::close(Inode inode, bool reads) {
+    const std::lock_guard lock(mutex_);
+    const auto open = open_.find(inode);
+    if (open == open_.end()) {
+        return;
+    }
+    open->second.readers -= reads ? 1 : 0;
+    if (--open->second.descriptors == 0) {
+        open_.erase(open);
+    }
+}
+
+void InodeTable::set_writing(Inode inode, bool writing) {
+    const std::lock_guard lock(mutex_);
+    if (const auto open = open_.find(inode); open != open_.end()) {
+        open->second.writing = writing;
+    }
+}
+
+void InodeTable::set_unlinked(Inode inode) {
+    const std::lock_guard lock(mutex_);
+    const auto open = open_.find(inode);
+    if (open != open_.end() && open->second.presence == Presence::kRemoved) {
+        open->second.presence = Presence::kUnlinked;
+    }
+}
+
+void InodeTable::change_unlinked(Inode inode,
+                                 const std::function<Content(const Content&)>& change) {
+    const std::lock_guard lock(mutex_);
+    const auto open = open_.find(inode);
+    if (open != open_.end() && open->second.presence == Presence::kUnlinked) {
+        EntryRef& entry = open->second.removed.entry;
+        Entry changed = *entry;
+        changed.content = change(entry->content);
+        entry = sealed(std::move(changed));
+    }
+}
+
+std::vector<Inode> InodeTable::open_inodes() const {
+    const std::lock_guard lock(mutex_);
+    std::vector<Inode> all;
+    all.reserve(open_.size());
+    for (const auto& [inode, file] : open_) {
+        all.push_back(inode);
+    }
+    return all;
+}
+
+// ---- a new tree ---------------------------------------------------------------------------------
+
+std::vector<Notifier::Forget> InodeTable::publish(ViewRef view, const std::vector<Changed>& changed,
+                                                  bool diverged) {
+    std::vector<Notifier::Forget> forget;
+    const std::lock_guard lock(mutex_);
+    for (const Changed& change : changed) {
+        const EntryRef before = view_->find(change.inode);
+        const EntryRef after = view->find(change.inode);
+        if (change.inode != kRootInode && (before || after)) {
+            follow(before, after, diverged);
+            invalidate(before, after, forget);
+        }
+    }
+    std::swap(view_, view);  // the old tree is freed after the lock is released
+    return forget;
+}
+
+void InodeTable::follow(const EntryRef& before, const EntryRef& after, bool diverged) {
+    const Entry& entry = before ? *before : *after;
+    const auto open = open_.find(entry.inode);
+    if (after && open != open_.end()) {
+        // Perhaps again: its removal may have been in a history that was given up.
+        open->second.presence = Presence::kInTree;
+        open->second.removed = {};
+    }
+    if (after || entry.is_directory()) {
+        return;
+    }
+    RemovedFile removed{diverged ? nullptr : before, permissions(*view_, entry, true),
+                        view_->path_of(entry.inode)};
+    if (open != open_.end()) {
+        open->second.presence = diverged ? Presence::kStale : Presence::kRemoved;
+        open->second.removed = removed;
+    }
+    if (!diverged) {
+        removed_.add(std::move(removed));
+    }
+}
+
+// Every look at a path brings new attributes. So only what is reached through a descriptor needs
+// to be dropped, or what was looked up and is about to be opened.
+void InodeTable::invalidate(const EntryRef& before, const EntryRef& after,
+                            std::vector<Notifier::Forget>& out) const {
+    const auto add = [&](Inode inode, bool pages) {
+        if (known_.contains(to_kernel(inode))) {
+            out.push_back({to_kernel(inode), pages});
+        }
+    };
+    const Entry& entry = before ? *before : *after;
+    const bool moved =
+        !before || !after || before->parent != after->parent || before->name != after->name;
+    if (entry.is_directory()) {
+        for (const EntryRef& side : {before, after}) {
+            if (side && moved) {
+                add(side->parent, false);  // its link count
+            }
+        }
+        return;
+    }
+    const auto open = open_.find(entry.inode);
+    const bool is_open = open != open_.end();
+    if (is_open && open->second.readers != 0) {
+        add(entry.inode, true);
+    } else if (is_open ? !open->second.writing : !moved) {
+        add(entry.inode, false);
+    }
+}
+
+}  // namespace cfs

@@ -1,0 +1,116 @@
+#include "cfs/fuse/name_requests.h"
+
+#include <cerrno>
+#include <cstdio>
+#include <utility>
+
+#include "cfs/fuse/views.h"
+
+namespace cfs {
+
+namespace {
+
+bool is_virtual(Place place) {
+    return find_view(place.parent) != nullptr ||
+           (place.parent == kKernelRoot && find_view(place.name) != nullptr);
+}
+
+}  // namespace
+
+// False, and nothing is answered, when the inode is stale. It counts as known before it is read,
+// so that no change after that goes unreported.
+bool NameRequests::reply_entry(fuse_req_t request, Inode inode) {
+    KnownInodes& known = context_.inodes.known();
+    known.add(to_kernel(inode));
+    const FoundInode found = context_.inodes.find(inode);
+    if (!found.entry) {
+        known.forget(to_kernel(inode), 1);
+        return false;
+    }
+    const fuse_entry_param entry = context_.entry_reply(found);
+    if (fuse_reply_entry(request, &entry) != 0) {
+        known.forget(to_kernel(inode), 1);  // the kernel did not take it
+    }
+    return true;
+}
+
+void NameRequests::lookup(fuse_req_t request, Place place) {
+    while (true) {
+        const ViewRef view = context_.inodes.view();
+        const EntryRef child = view->child(from_kernel(place.parent), place.name);
+        if (!child) {
+            const bool too_long = place.name.size() > view->limits().name_bytes_max;
+            fuse_reply_err(request, too_long ? ENAMETOOLONG : ENOENT);
+            return;
+        }
+        // Else it has just been removed, and another may have taken its name.
+        if (reply_entry(request, child->inode)) {
+            return;
+        }
+    }
+}
+
+void NameRequests::make(fuse_req_t request, Change change) {
+    const auto made = [this](Ticket ticket, Inode inode) {
+        context_.submitter.pending().answer(ticket, [&](fuse_req_t waiting) {
+            if (!reply_entry(waiting, inode)) {
+                fuse_reply_err(waiting, ESTALE);  // another node has removed it already
+            }
+        });
+    };
+    context_.submitter.submit(request, std::move(change), {made});
+}
+
+void NameRequests::make_node(fuse_req_t request, Place place, mode_t mode) {
+    if (S_ISREG(mode)) {
+        make(request, Create{from_kernel(place.parent), place.name, true});
+    } else {
+        fuse_reply_err(request, EPERM);
+    }
+}
+
+void NameRequests::make_directory(fuse_req_t request, Place place) {
+    make(request, MakeDirectory{from_kernel(place.parent), place.name});
+}
+
+// `place` is the name whose file goes. The kernel holds that file's lock until the answer, so no
+// write arrives between its removal from the tree and set_unlinked().
+void NameRequests::remove(fuse_req_t request, Place place, Change change) {
+    if (is_virtual(place)) {
+        fuse_reply_err(request, EACCES);
+        return;
+    }
+    const EntryRef file = context_.inodes.view()->child(from_kernel(place.parent), place.name);
+    const auto removed = [this, file](Ticket ticket, Inode /*inode*/) {
+        if (file) {
+            context_.inodes.set_unlinked(file->inode);
+        }
+        context_.submitter.pending().answer_error(ticket, 0);
+    };
+    context_.submitter.submit(request, std::move(change), {removed});
+}
+
+void NameRequests::unlink(fuse_req_t request, Place place) {
+    remove(request, place, Unlink{from_kernel(place.parent), place.name});
+}
+
+void NameRequests::remove_directory(fuse_req_t request, Place place) {
+    remove(request, place, RemoveDirectory{from_kernel(place.parent), place.name});
+}
+
+void NameRequests::rename(fuse_req_t request, Place from, Place to, unsigned flags) {
+    const Inode parent = from_kernel(from.parent);
+    const Inode new_parent = from_kernel(to.parent);
+    if (flags != 0 && flags != RENAME_NOREPLACE) {
+        fuse_reply_err(request, EINVAL);
+    } else if (is_virtual(from)) {
+        fuse_reply_err(request, EACCES);
+    } else if (flags == RENAME_NOREPLACE) {
+        // The kernel has seen that the name is free, but another node may take it meanwhile.
+        remove(request, to, RenameExclusive{parent, from.name, new_parent, to.name});
+    } else {
+        remove(request, to, Rename{parent, from.name, new_parent, to.name});
+    }
+}
+
+}  // namespace cfs

@@ -1,0 +1,63 @@
+// Submits changes for requests of the kernel, and answers those requests whose change failed.
+//
+// A request waits here without blocking the mount's loop. Its callbacks run in whichever thread
+// learns the result, also when its caller was killed meanwhile.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <utility>
+
+#include "cfs/fuse/files.h"
+#include "cfs/fuse/inode_table.h"
+#include "cfs/fuse/pending.h"
+
+namespace cfs {
+
+// s.
+[[nodiscard]] std::uint64_t wall_clock() noexcept;
+
+class Submitter {
+  public:
+    using FailureLog = std::function<void(const std::string& path, int error)>;
+    struct Then {
+        // Answers the request through pending(). `inode` is what the change made or changed.
+        std::function<void(Ticket ticket, Inode inode)> succeeded;
+        std::function<void()> failed{};  // before the error is answered
+    };
+
+    Submitter(Files& files, const InodeTable& inodes, FailureLog log)
+        : files_(files), inodes_(inodes), log_(std::move(log)) {}
+
+    // `owner` holds everything that callbacks use. Once it is gone, results are ignored.
+    void set_owner(std::weak_ptr<void> owner) { owner_ = std::move(owner); }
+
+    // Names and data in `change` are copied.
+    void submit(fuse_req_t request, Change change, Then then);
+    // A further change for a request that waits already.
+    void submit(Ticket ticket, Change change, Then then);
+    // Fails a request for a change of `inode` that cannot be submitted, and logs that.
+    void refuse(fuse_req_t request, Inode inode, int error);
+
+    [[nodiscard]] Pending& pending() { return pending_; }
+
+  private:
+    void fail(Ticket ticket, const Change& change, const Done& done);
+    void log(const std::string& path, int error);
+
+    Files& files_;
+    const InodeTable& inodes_;
+    const FailureLog log_;
+    std::weak_ptr<void> owner_;
+    Pending pending_;
+
+    std::mutex mutex_;
+    std::pair<std::string, int> last_logged_;
+    std::chrono::steady_clock::time_point logged_at_{};
+};
+
+}  // namespace cfs

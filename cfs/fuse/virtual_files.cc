@@ -1,0 +1,147 @@
+#include "cfs/fuse/virtual_files.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <fcntl.h>
+#include <optional>
+#include <utility>
+
+#include "cfs/fuse/view_text.h"
+
+namespace cfs {
+
+// ---- what they show -----------------------------------------------------------------------------
+
+void VirtualFiles::publish(ViewRef view, const std::vector<Changed>& changed) {
+    const std::lock_guard lock(mutex_);
+    versions_.on_published(*view_, *view, changed);
+    std::swap(view_, view);  // the old tree is freed after the lock is released
+}
+
+std::string VirtualFiles::text(ViewKind kind) {
+    Files& files = context_.files;
+    switch (kind) {
+        case ViewKind::kVersion: {
+            const ClusterInfo cluster = files.cluster();
+            const std::lock_guard lock(mutex_);
+            return version_text(started_, cluster, versions_);
+        }
+        case ViewKind::kMembers:
+            return members_text(files.node_name(), files.cluster());
+        case ViewKind::kGuests: {
+            const std::lock_guard lock(mutex_);
+            return guests_text(*view_, versions_);
+        }
+        case ViewKind::kClusterLog: {
+            const std::string log = files.cluster_log();
+            return log.empty() ? empty_log_text() : log;
+        }
+        case ViewKind::kMetrics:
+            return files.metrics();
+        case ViewKind::kDebug:
+            return files.debug() ? "1\n" : "0\n";
+        case ViewKind::kLimits:
+            return limits_text(context_.inodes.view()->limits());
+        case ViewKind::kStatus:
+            return status_text(files.status(), *context_.inodes.view(),
+                               [&files](Instant instant) { return files.date_and_time(instant); });
+        default:
+            return link_target(kind, files.node_name());
+    }
+}
+
+// ---- attributes ---------------------------------------------------------------------------------
+
+struct stat VirtualFiles::attributes_of(const ViewEntry& file) {
+    return view_attributes(file, text(file.kind).size(), started_, context_.ownership());
+}
+
+// The kernel caches nothing of them, so nothing has to be invalidated.
+void VirtualFiles::lookup(fuse_req_t request, const ViewEntry& file) {
+    fuse_entry_param entry{};
+    entry.ino = raw(kernel_inode(file.kind));
+    entry.attr = attributes_of(file);
+    fuse_reply_entry(request, &entry);
+}
+
+void VirtualFiles::get_attributes(fuse_req_t request, const ViewEntry& file,
+                                  const fuse_file_info* info) {
+    struct stat attributes = attributes_of(file);
+    if (const auto open = open_.find(info != nullptr ? info->fh : 0); open != open_.end()) {
+        attributes.st_size = static_cast<off_t>(open->second.size());
+    }
+    fuse_reply_attr(request, &attributes, 0);
+}
+
+void VirtualFiles::set_attributes(fuse_req_t request, const ViewEntry& file,
+                                  const WantedAttributes& wanted) {
+    const struct stat attributes = attributes_of(file);
+    const bool other_mode = wanted.has(FUSE_SET_ATTR_MODE) &&
+                            (wanted.values.st_mode & ALLPERMS) != (attributes.st_mode & ALLPERMS);
+    if (other_mode || !wanted.keeps_owner(context_.group)) {
+        fuse_reply_err(request, EPERM);
+    } else if (wanted.sets_size() && (!file.writable || wanted.values.st_size != 0)) {
+        fuse_reply_err(request, EIO);
+    } else if (wanted.sets_time()) {
+        fuse_reply_err(request, EACCES);
+    } else {
+        fuse_reply_attr(request, &attributes, 0);
+    }
+}
+
+// ---- content ------------------------------------------------------------------------------------
+
+void VirtualFiles::open(fuse_req_t request, const ViewEntry& file, fuse_file_info info) {
+    if ((info.flags & O_TRUNC) != 0 && !file.writable) {
+        fuse_reply_err(request, EIO);
+        return;
+    }
+    info.fh = ++last_handle_;
+    info.direct_io = 1;
+    open_[info.fh] = text(file.kind);
+    if (fuse_reply_open(request, &info) == -ENOENT) {
+        release(info);  // the kernel did not take it
+    }
+}
+
+void VirtualFiles::read(fuse_req_t request, const fuse_file_info& info, std::size_t size,
+                        std::uint64_t offset) {
+    const auto open = open_.find(info.fh);
+    if (open == open_.end()) {
+        fuse_reply_err(request, EBADF);
+        return;
+    }
+    const std::string_view all = open->second;
+    const std::string_view part = all.substr(std::min<std::uint64_t>(offset, all.size()), size);
+    fuse_reply_buf(request, part.data(), part.size());
+}
+
+void VirtualFiles::write(fuse_req_t request, const ViewEntry& file, std::string_view text,
+                         std::uint64_t offset) {
+    if (file.kind == ViewKind::kLimits) {
+        write_limits(request, text, offset);
+        return;
+    }
+    const auto on = file.kind == ViewKind::kDebug ? parse_debug(text, offset) : std::nullopt;
+    if (!on) {
+        fuse_reply_err(request, EIO);
+        return;
+    }
+    context_.files.set_debug(*on);
+    fuse_reply_write(request, text.size());
+}
+
+void VirtualFiles::write_limits(fuse_req_t request, std::string_view text, std::uint64_t offset) {
+    const auto limits = parse_limits(text, offset, context_.inodes.view()->limits());
+    if (!limits) {
+        fuse_reply_err(request, EINVAL);
+        return;
+    }
+    const auto in_force = [this, size = text.size()](Ticket ticket, Inode /*inode*/) {
+        context_.submitter.pending().answer(
+            ticket, [size](fuse_req_t waiting) { fuse_reply_write(waiting, size); });
+    };
+    context_.submitter.submit(request, SetLimits{*limits}, {in_force});
+}
+
+}  // namespace cfs

@@ -1,0 +1,117 @@
+#!/usr/bin/env python3
+"""A write's result is the truth: on a node that is cut off, is killed, shares a file, or runs out of disk."""
+
+import errno
+import os
+import subprocess
+import time
+import unittest
+
+import files
+import harness
+from files import MOUNT
+from harness import OURS
+
+PVECM = os.path.join(harness.BIN, "pvecm")
+
+# Opens PATH with the named FLAGS. For each line of input it writes that, lets a child close the file, and prints
+# the errno of the write.
+HOLDER = """
+import os, sys
+file = os.open(sys.argv[1], sum(getattr(os, flag) for flag in sys.argv[2:]))
+print('open', flush=True)
+for line in sys.stdin:
+    error = 0
+    try:
+        os.write(file, line.encode())
+    except OSError as failure:
+        error = failure.errno
+    if os.fork() == 0:
+        os._exit(0)
+    os.wait()
+    print(error, flush=True)
+"""
+
+
+class Writes(files.FilesTest):
+    def hold(self, node, name, *flags):
+        holder = self.lab.popen(node, "python3", "-c", HOLDER, MOUNT + "/" + name, "O_WRONLY", "O_CREAT", *flags,
+                                stdin=subprocess.PIPE)
+        self.addCleanup(holder.stdin.close)
+        self.assertEqual(holder.stdout.readline().strip(), "open")
+        return holder
+
+    def write_through(self, holder, line):
+        print(line, file=holder.stdin, flush=True)
+        return int(holder.stdout.readline())
+
+    def appends_of_two_nodes_are_all_there(self):
+        script = 'for i in $(seq 200); do echo "node$0 line $i" >>%s/log || exit; done' % MOUNT
+        harness.finish([self.lab.popen(node, "sh", "-c", script, str(node)) for node in (1, 2)], 60)
+        lines = self.read(3, "log").splitlines()
+        self.assertEqual(len(lines), 400)
+        for name in "node1", "node2":
+            self.assertEqual([line for line in lines if line.startswith(name)],
+                             ["%s line %d" % (name, i) for i in range(1, 201)])
+
+    def a_write_survives_the_death_of_cfsd(self):
+        self.assertEqual(self.write_through(self.hold(1, "synced", "O_SYNC"), "stored"), 0)
+        self.kill(1)
+        self.assertEqual(self.read(2, "synced"), "stored\n")
+        self.start(1)
+        self.wait_status([1, 2, 3], writable=True, synced=[1, 2, 3])
+
+    def a_write_that_is_cut_off_fails(self):
+        self.write(1, "cut", "before\n")
+        holder = self.hold(1, "forked")
+        self.lab.lab("partition", "1", "2,3")
+        start = time.monotonic()
+        shell = self.lab.popen(1, "sh", "-c", "echo x >>%s/cut" % MOUNT)
+        self.assertIn(self.write_through(holder, "x"), (errno.ETIMEDOUT, errno.EACCES))
+        self.assertNotEqual(shell.wait(30), 0)
+        self.assertLess(time.monotonic() - start, 8, "the ring notices after about 3.5 s")
+        for name in "cut", "forked":
+            self.wait_log(1, 'writing to "%s/%s" failed: ' % (MOUNT, name))
+
+    def a_file_of_the_discarded_side_is_stale(self):
+        """Node 1 is still cut off."""
+        self.lab.wait_members([1], 15, quorate=False)
+        self.lab.run(1, PVECM, "expected", "1", "-yes")
+        self.wait_writable([1, 2, 3])
+        holder = self.hold(1, "minority")
+        self.write(2, "majority", "kept")
+        self.lab.lab("heal")
+        self.wait_status([1, 2, 3], 30, writable=True, synced=[1, 2, 3])
+        self.assertEqual(self.write_through(holder, "overwritten"), errno.ESTALE)
+        self.assertEqual(self.read(1, "majority"), "kept")
+        self.assertEqual(self.read(1, "cut"), "before\n")
+
+    def test_three_nodes(self):
+        self.ring([OURS] * 3)
+        self.appends_of_two_nodes_are_all_there()
+        self.a_write_survives_the_death_of_cfsd()
+        self.a_write_that_is_cut_off_fails()
+        self.a_file_of_the_discarded_side_is_stale()
+
+    def test_a_full_disk_gives_the_true_result(self):
+        self.lab = self.cluster([OURS] * 3)
+        self.addCleanup(self.show_cfsd_logs, self.lab)
+        state = os.path.dirname(files.DATABASE)
+        self.lab.run(3, "sh", "-c", "mkdir -p %s && mount -t tmpfs -o size=3m tmpfs %s" % (state, state))
+        self.lab.start()
+        for node in 1, 2, 3:
+            self.start(node)
+        self.wait_status([1, 2, 3], 30, writable=True, synced=[1, 2, 3])
+        holder = self.hold(3, "log", "O_APPEND")
+        self.lab.run(3, "sh", "-c", "head -c 100M /dev/zero >%s/other" % state, check=False)
+        start = time.monotonic()
+        line, written = "x" * 20000, 0
+        while (error := self.write_through(holder, line)) == 0:
+            written += len(line) + 1
+        self.assertEqual(error, errno.ENOSPC)
+        self.assertLess(time.monotonic() - start, 8)
+        self.assertEqual(len(self.read(1, "log")), written)
+
+
+if __name__ == "__main__":
+    unittest.main()
