@@ -3,4 +3,5 @@ quorate_test(pvecm_test
     config_text_test.cc create_networks_test.cc create_test.cc parameters_test.cc program_test.cc quorum_test.cc
     remote_test.cc
     config_change_test.cc
+    files_report_test.cc
     DEPENDS pvecm_commands)

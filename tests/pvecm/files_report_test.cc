@@ -1,0 +1,61 @@
+// What pvecm status says about the files, and how saved files are put back.
+#include "pvecm/conflict/files_report.h"
+
+#include <gtest/gtest.h>
+
+#include "pvecm/conflict/restore.h"
+#include "tests/pvecm/fakes.h"
+
+namespace pvecm_test::files_report {
+namespace {
+
+using pvecm::SavedFile;
+
+TEST(FilesReport, FollowsTheClassicStatusAndKeepsItsExitStatus) {
+    Program program;
+    program.configured();
+    ASSERT_EQ(program.run({"status"}), 0);
+    const std::string classic = program.out;
+    const std::string path = program.directory / "pve/.status";
+    write_file(path, R"({"writable": true, "obstacle": "none"})");
+    ASSERT_EQ(program.run({"status"}), 0);
+    EXPECT_EQ(program.out, classic);
+    write_file(path, R"({"writable": false, "obstacle": "insufficient", "waiting_for": [2]})");
+    ASSERT_EQ(program.run({"status"}), 0);
+    EXPECT_TRUE(program.out.starts_with(classic));
+    EXPECT_NE(program.out.find("Waiting for:      node 2\nWhat to do: "), std::string::npos);
+    write_file(path, "{");
+    ASSERT_EQ(program.run({"status", "--json"}), 0);
+    EXPECT_NE(program.out.find(R"("reason": "no-answer")"), std::string::npos) << program.out;
+}
+
+TEST(FilesReport, LeavesOutSetsWithoutFiles) {
+    pvecm::FilesStatus status{.writable = true, .saved = {{"abc", 0, 0, {2}}}};
+    EXPECT_EQ(pvecm::files_report(status, "/etc/pve"), "");
+    status.saved.front().files = 1;
+    EXPECT_NE(pvecm::files_report(status, "/etc/pve").find("1 file on node 2"), std::string::npos);
+}
+
+TEST(FilesReport, EscapesControlCharactersInNames) {
+    EXPECT_EQ(pvecm::printable_path("/a b\n\x1b[2J"), "/a b\\x0a\\x1b[2J");
+}
+
+TEST(RestoreFiles, NeverReplacesAFileThatAppearedMeanwhile) {
+    const Directory directory;
+    write_file(directory / "tree/a", "newer");
+    const pvecm::RestoreOptions options{
+        .directory = directory / "tree",
+        .read = [](const auto& /*file*/) { return std::string("saved"); }};
+    const auto results = pvecm::restore_files({{{"/../outside", "file"}, SavedFile::kMissing},
+                                               {{"/a", "file"}, SavedFile::kMissing},
+                                               {{"/b/c", "file"}, SavedFile::kMissing}},
+                                              options);
+    ASSERT_EQ(results.size(), 3U);
+    EXPECT_EQ(results[0].result + results[1].result + results[2].result, "failedfailedrestored");
+    EXPECT_EQ(directory.files(), (std::vector<std::string>{"tree/a", "tree/b/c"}));
+    EXPECT_EQ(read_file(directory / "tree/a"), "newer");
+    EXPECT_EQ(read_file(directory / "tree/b/c"), "saved");
+}
+
+}  // namespace
+}  // namespace pvecm_test::files_report
