@@ -9,7 +9,8 @@ quorate_shell(pvecm_commands
     commands/remote.cc remote/channel.cc remote/message.cc remote/remote_host.cc remote/requests.cc system/child_process.cc
     cluster_lock.cc config_change.cc
     commands/conflict.cc conflict/comparison.cc conflict/files_report.cc conflict/restore.cc
-    DEPENDS cfs_control totem_config totem_core totem_host totem_process totem_seal totemctl_engine)
+    commands/preflight.cc preflight/agent.cc preflight/networks.cc preflight/prober.cc preflight/session.cc preflight/verdict.cc
+    DEPENDS cfs_control totem_config totem_core totem_host totem_net totem_process totem_seal totemctl_engine)
 find_package(nlohmann_json REQUIRED)
 target_link_libraries(pvecm_commands PRIVATE nlohmann_json::nlohmann_json)
 

@@ -13,6 +13,7 @@ std::span<const Command> commands() {
         list.push_back(help_command());
         list.push_back(keygen_command());
         list.push_back(nodes_command());
+        list.push_back(preflight_command());
         list.push_back(remote_command());
         list.push_back(status_command());
         std::ranges::sort(list, {}, &Command::name);

@@ -13,6 +13,7 @@ namespace pvecm {
 [[nodiscard]] Command help_command();
 [[nodiscard]] Command keygen_command();
 [[nodiscard]] Command nodes_command();
+[[nodiscard]] Command preflight_command();
 [[nodiscard]] Command remote_command();
 [[nodiscard]] Command status_command();
 

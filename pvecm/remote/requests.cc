@@ -4,6 +4,8 @@
 #include <ostream>
 #include <string>
 
+#include "pvecm/preflight/agent.h"
+
 namespace pvecm {
 
 namespace {
@@ -15,6 +17,8 @@ Reply answer_host_name(Context& context, const Message& /*request*/, Channel& /*
 Reply dispatch_request(Context& context, const Message& request, Channel& caller) {
     static const std::map<std::string, RequestHandler> handlers{
         {"host-name", answer_host_name},
+        {"preflight-interfaces", preflight::answer_interfaces},
+        {"preflight-probe", preflight::answer_probe},
     };
     const auto found = handlers.find(request.text("request"));
     if (found == handlers.end()) {

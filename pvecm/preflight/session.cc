@@ -1,0 +1,151 @@
+#include "pvecm/preflight/session.h"
+
+#include <algorithm>
+#include <chrono>
+#include <sstream>
+#include <thread>
+#include <utility>
+
+#include "pvecm/preflight/agent.h"
+
+namespace pvecm::preflight {
+
+namespace {
+
+constexpr unsigned kRounds = 8;
+// A probe that takes longer counts as lost.
+constexpr std::chrono::milliseconds kLastArrival{250};
+
+}  // namespace
+
+std::optional<std::string> Session::connect(const std::string& own_name,
+                                            const std::vector<std::string>& peers) {
+    auto error = add(RemoteHost::local(own_name));
+    for (auto peer = peers.begin(); !error && peer != peers.end(); ++peer) {
+        error = add(RemoteHost::connect(*peer));
+    }
+    if (!error && hosts_.size() < 2) {
+        return "name at least one machine other than this one";
+    }
+    return error;
+}
+
+std::optional<std::string> Session::add(totem::Result<RemoteHost, std::string> host) {
+    if (!host) {
+        return host.error();
+    }
+    const Reply reply = host->call("preflight-interfaces");
+    if (!reply) {
+        return reply.error();
+    }
+    if (std::ranges::count(descriptions_, *reply) != 0) {
+        return std::nullopt;
+    }
+    Machine machine{reply->text("name"), {}};
+    if (std::ranges::count(machines_, machine.name, &Machine::name) != 0) {
+        return host->name() + " has the host name '" + machine.name +
+               "', like another machine. Every node needs a name of its own";
+    }
+    std::istringstream words(reply->text("interfaces"));
+    totem::config::HostInterface one;
+    for (std::string text; words >> one.name >> text >> one.prefix;) {
+        if (const auto address = totem::config::IpAddress::parse(text)) {
+            one.address = *address;
+            machine.interfaces.push_back(one);
+        }
+    }
+    hosts_.push_back(std::move(*host));
+    machines_.push_back(std::move(machine));
+    descriptions_.push_back(*reply);
+    return std::nullopt;
+}
+
+std::optional<std::string> Session::ask_all(const std::string& request, Message arguments) {
+    for (std::size_t i = 0; i < hosts_.size(); ++i) {
+        arguments.set("self", std::to_string(i));
+        if (auto error = hosts_[i].send(request, arguments)) {
+            return error;
+        }
+    }
+    replies_.clear();
+    for (RemoteHost& host : hosts_) {
+        Reply reply = host.receive();
+        if (!reply) {
+            return reply.error();
+        }
+        replies_.push_back(std::move(*reply));
+    }
+    return std::nullopt;
+}
+
+std::optional<std::string> Session::open_sockets(Survey& survey, std::uint64_t token) {
+    Message request{{"token", std::to_string(token)}, {"mtu", std::to_string(survey.mtu)}};
+    for (std::size_t i = 0; i < survey.networks.size(); ++i) {
+        const Network& network = survey.networks[i];
+        std::string words = std::to_string(network.port) + ' ' + std::to_string(network.ttl);
+        for (const totem::config::IpAddress& address : network.addresses) {
+            words.append(" ").append(address.to_string());
+        }
+        request.set("network." + std::to_string(i), words);
+    }
+    if (auto error = ask_all("preflight-probe", request)) {
+        return error;
+    }
+    Message ports;
+    for (std::size_t i = 0; i < survey.networks.size(); ++i) {
+        std::string words;
+        for (const Message& reply : replies_) {
+            const std::uint64_t port = reply.number("port." + std::to_string(i)).value_or(0);
+            survey.networks[i].ports.push_back(static_cast<std::uint16_t>(port));
+            words += std::to_string(port) + ' ';
+        }
+        ports.set("ports." + std::to_string(i), words);
+    }
+    return ask_all("ports", ports);
+}
+
+std::optional<std::string> Session::measure(Survey& survey, const Run& run) {
+    if (auto error = open_sockets(survey, run.token)) {
+        return error;
+    }
+    const unsigned late = (run.long_seconds + 9) / 10;
+    std::vector<std::string> rounds(kRounds, "round");
+    rounds.insert(rounds.end(), run.long_seconds - late, "early");
+    rounds.insert(rounds.end(), late, "late");
+    survey.sent.unicast = kRounds * kProbesPerRound;
+    survey.sent.multicast = kRounds * kProbesPerRound;
+    survey.sent.long_early = (run.long_seconds - late) * kProbesPerLongRound;
+    survey.sent.long_late = late * kProbesPerLongRound;
+    for (std::size_t i = 0; i < rounds.size(); ++i) {
+        run.progress(static_cast<double>(i) / static_cast<double>(rounds.size()));
+        if (auto error = ask_all(rounds[i])) {
+            return error;
+        }
+    }
+    run.progress(1);
+    std::this_thread::sleep_for(kLastArrival);
+    return collect(survey);
+}
+
+std::optional<std::string> Session::collect(Survey& survey) {
+    if (auto error = ask_all("report")) {
+        return error;
+    }
+    const std::size_t count = hosts_.size();
+    for (std::size_t i = 0; i < survey.networks.size(); ++i) {
+        auto& arrivals = survey.networks[i].arrivals;
+        arrivals.assign(count, std::vector<Arrivals>(count));
+        for (std::size_t pair = 0; pair < count * count; ++pair) {
+            const std::size_t from = pair / count;
+            const std::size_t to = pair % count;
+            std::istringstream words(
+                replies_[to].text(std::to_string(i) + '.' + std::to_string(from)));
+            Arrivals& got = arrivals[from][to];
+            words >> got.unicast >> got.multicast >> got.long_early >> got.long_late >>
+                got.largest >> got.delay_ns;
+        }
+    }
+    return std::nullopt;
+}
+
+}  // namespace pvecm::preflight
