@@ -208,6 +208,12 @@ LogLine version_too_old(const Notice& notice) {
                 notice.a, notice.b)};
 }
 
+LogLine malformed_message(const Notice& notice) {
+    return {Severity::kWarning, "TOTEM",
+            fmt::format("Malformed message of node {} dropped (service {}, function {}): {}",
+                        raw(notice.node), notice.a, notice.b, notice.text)};
+}
+
 LogLine key_change_waiting(const Notice& notice) {
     return {Severity::kWarning, "TOTEM",
             fmt::format("The change of the key waits for nodes {}, which have not reloaded a "
@@ -290,10 +296,7 @@ std::vector<LogLine> to_lines(const Notice& notice) {
         case Notice::Kind::kConfigVersionTooOld:
             return {version_too_old(notice)};
         case Notice::Kind::kMalformedMessage:
-            return {
-                {Severity::kWarning, "TOTEM",
-                 fmt::format("Malformed message of node {} dropped (service {}, function {}): {}",
-                             raw(notice.node), notice.a, notice.b, notice.text)}};
+            return {malformed_message(notice)};
         case Notice::Kind::kMalformedRequest:
             return {{Severity::kWarning, "MAIN",
                      fmt::format("Malformed request {} on connection {}: {}", notice.b, notice.a,
