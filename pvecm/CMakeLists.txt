@@ -10,9 +10,13 @@ quorate_shell(pvecm_commands
     cluster_lock.cc config_change.cc
     commands/conflict.cc conflict/comparison.cc conflict/files_report.cc conflict/restore.cc
     commands/preflight.cc preflight/agent.cc preflight/networks.cc preflight/prober.cc preflight/session.cc preflight/verdict.cc
+    commands/add.cc commands/delnode.cc commands/leave.cc commands/updatecerts.cc
+    membership/join.cc membership/join_checks.cc membership/local_state.cc membership/node_directory.cc
+    membership/node_entry.cc membership/node_list.cc membership/sponsor.cc membership/udp_probe.cc
     DEPENDS cfs_control totem_config totem_core totem_host totem_net totem_process totem_seal totemctl_engine)
 find_package(nlohmann_json REQUIRED)
 target_link_libraries(pvecm_commands PRIVATE nlohmann_json::nlohmann_json)
+target_compile_definitions(pvecm_commands PRIVATE QUORATE_RELEASE="${PROJECT_VERSION}")
 
 add_executable(pvecm main.cc client_doors.cc system_host.cc system/system_daemons.cc)
 target_link_libraries(pvecm PRIVATE pvecm_commands totem_host quorate_options)

@@ -89,6 +89,19 @@ std::optional<ClusterError> ClientDoors::reload() {
     return explained(totemctl::failed("Could not reload the configuration", error));
 }
 
+std::optional<ClusterError> ClientDoors::kill_node(totem::NodeId node) {
+    totemctl::Cfg cfg;
+    const auto kill = [&] {
+        return ::corosync_cfg_kill_node(cfg.handle(), totem::raw(node), "Removed by pvecm delnode");
+    };
+    cs_error_t error = cfg.open();
+    error = error == CS_OK ? totemctl::patiently(kill) : error;
+    if (error != CS_OK) {
+        return ClusterError{totemctl::failed("Could not kill node", error).text};
+    }
+    return std::nullopt;
+}
+
 std::string ClientDoors::name_of(const std::string& address) {
     return totemctl::name_of_address(address);
 }

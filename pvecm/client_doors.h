@@ -11,6 +11,7 @@ class ClientDoors final : public Cluster {
     [[nodiscard]] std::optional<ClusterError> set_expected(std::uint32_t votes) override;
     [[nodiscard]] totem::Result<MapKeys, ClusterError> keys(const std::string& prefix) override;
     [[nodiscard]] std::optional<ClusterError> reload() override;
+    [[nodiscard]] std::optional<ClusterError> kill_node(totem::NodeId node) override;
     [[nodiscard]] std::string name_of(const std::string& address) override;
 };
 

@@ -40,6 +40,8 @@ class Cluster {
     [[nodiscard]] virtual totem::Result<MapKeys, ClusterError> keys(const std::string& prefix) = 0;
     // Makes all members read their configuration and key again. The error is this node's.
     [[nodiscard]] virtual std::optional<ClusterError> reload() = 0;
+    // Ends the ring daemon of another member; empty when the request is sent.
+    [[nodiscard]] virtual std::optional<ClusterError> kill_node(totem::NodeId node) = 0;
     // The name that the resolver has for a numeric address, else the address.
     [[nodiscard]] virtual std::string name_of(const std::string& address) = 0;
 };

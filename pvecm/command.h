@@ -36,7 +36,10 @@ struct Context {
     std::string lock_path = "/var/lock/pvecm.lock";
     // The cluster's copy, while its files are mounted.
     std::string shared_config_path = "/etc/pve/corosync.conf";
-    std::string cfsd_socket{};  // empty: there is none
+    std::string cfsd_socket{};         // empty: there is none
+    std::string var_lib = "/var/lib";  // holds the daemons' state directories
+    bool interactive = false;          // `in` is a terminal
+    bool packaged = false;             // installed from the Debian package
 };
 
 struct Command {

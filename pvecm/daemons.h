@@ -8,9 +8,10 @@
 namespace pvecm {
 
 enum class Daemon : std::uint8_t {
-    kRing,     // totemd
-    kFiles,    // cfsd
-    kQdevice,  // corosync-qdevice
+    kRing,        // totemd
+    kFiles,       // cfsd
+    kLocalFiles,  // cfsd in local mode, which systemd never runs
+    kQdevice,     // corosync-qdevice
 };
 
 // Each change returns its error, if any, and does nothing if it is in effect already.

@@ -1,6 +1,7 @@
 // pvecm: makes, shows and repairs a cluster. Real machine, real cluster engine, real files.
 #include <iostream>
 #include <string>
+#include <unistd.h>
 #include <vector>
 
 #include "cfs/control/protocol.h"
@@ -25,6 +26,8 @@ int main(int argc, char** argv) {
                            .config = config,
                            .daemons = daemons};
     context.cfsd_socket = cfs::control::kDefaultSocket;
+    context.interactive = ::isatty(STDIN_FILENO) != 0;
+    context.packaged = pvecm::is_packaged();
     const int status = pvecm::run_program(context, words);
     std::cout.flush();
     return std::cout ? status : pvecm::kFailed;

@@ -18,7 +18,53 @@ std::string option(const char* head, unsigned number, const char* tail = "_addr"
     return head + std::to_string(number) + tail;
 }
 
-Result<IpAddress, std::string> resolve(Host& host, const std::string& text) {
+Result<Texts, std::string> addresses(Host& host, const std::string& node_name,
+                                     const Values& values) {
+    auto texts = given_addresses(values);
+    if (!texts || texts->contains(0)) {
+        return texts;
+    }
+    if (texts->empty() || values.find("ring1_addr") != nullptr ||
+        values.find("bindnet0_addr") != nullptr) {
+        const auto own = resolve_address(host, node_name);
+        if (!own) {
+            return Unexpected{own.error() +
+                              "\nEnter the address of this node in /etc/hosts, or give it: "
+                              "-ring0_addr ADDRESS"};
+        }
+        texts->emplace(0, own->to_string());
+    }
+    return texts;
+}
+
+// totemd binds to the nodelist's address, and warns of a bindnetaddr that points elsewhere.
+Result<IpAddress, std::string> bind_address(Host& host, unsigned number, const IpAddress& address,
+                                            const Values& values, std::ostream& notes) {
+    const auto* given = values.find(option("bindnet", number));
+    if (given == nullptr) {
+        return address;
+    }
+    auto subnet = resolve_address(host, *given);
+    if (!subnet) {
+        return subnet;
+    }
+    if (subnet->family != address.family) {
+        return Unexpected{option("ring ", number, " addresses must be from same IP family!")};
+    }
+    if (std::ranges::any_of(host.facts_for({}).interfaces, [&](const auto& one) {
+            return one.address == address && address.same_network(*subnet, one.prefix);
+        })) {
+        return subnet;
+    }
+    notes << "ignoring -" << option("bindnet", number) << ' ' << *given << ": "
+          << address.to_string() << " is not this node's address in that subnet. -"
+          << option("ring", number) << " selects the address\n";
+    return address;
+}
+
+}  // namespace
+
+Result<IpAddress, std::string> resolve_address(Host& host, const std::string& text) {
     if (const auto numeric = IpAddress::parse(text)) {
         return *numeric;
     }
@@ -53,52 +99,6 @@ Result<Texts, std::string> given_addresses(const Values& values) {
     return texts;
 }
 
-Result<Texts, std::string> addresses(Host& host, const std::string& node_name,
-                                     const Values& values) {
-    auto texts = given_addresses(values);
-    if (!texts || texts->contains(0)) {
-        return texts;
-    }
-    if (texts->empty() || values.find("ring1_addr") != nullptr ||
-        values.find("bindnet0_addr") != nullptr) {
-        const auto own = resolve(host, node_name);
-        if (!own) {
-            return Unexpected{own.error() +
-                              "\nEnter the address of this node in /etc/hosts, or give it: "
-                              "-ring0_addr ADDRESS"};
-        }
-        texts->emplace(0, own->to_string());
-    }
-    return texts;
-}
-
-// totemd binds to the nodelist's address, and warns of a bindnetaddr that points elsewhere.
-Result<IpAddress, std::string> bind_address(Host& host, unsigned number, const IpAddress& address,
-                                            const Values& values, std::ostream& notes) {
-    const auto* given = values.find(option("bindnet", number));
-    if (given == nullptr) {
-        return address;
-    }
-    auto subnet = resolve(host, *given);
-    if (!subnet) {
-        return subnet;
-    }
-    if (subnet->family != address.family) {
-        return Unexpected{option("ring ", number, " addresses must be from same IP family!")};
-    }
-    if (std::ranges::any_of(host.facts_for({}).interfaces, [&](const auto& one) {
-            return one.address == address && address.same_network(*subnet, one.prefix);
-        })) {
-        return subnet;
-    }
-    notes << "ignoring -" << option("bindnet", number) << ' ' << *given << ": "
-          << address.to_string() << " is not this node's address in that subnet. -"
-          << option("ring", number) << " selects the address\n";
-    return address;
-}
-
-}  // namespace
-
 Result<std::vector<NewNetwork>, std::string> networks_of(Host& host, const std::string& node_name,
                                                          const Values& values,
                                                          std::ostream& notes) {
@@ -118,7 +118,7 @@ Result<std::vector<NewNetwork>, std::string> networks_of(Host& host, const std::
     std::vector<NewNetwork> networks;
     std::vector<IpAddress> resolved;
     for (const auto& [number, text] : *texts) {
-        const auto address = resolve(host, text);
+        const auto address = resolve_address(host, text);
         const auto bind = address ? bind_address(host, number, *address, values, notes) : address;
         if (!bind) {
             return Unexpected{bind.error()};

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <iosfwd>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -11,6 +12,14 @@
 #include "totem/core/result.h"
 
 namespace pvecm {
+
+// A numeric address, or the first address of a name that is not a loopback address.
+[[nodiscard]] totem::Result<totem::config::IpAddress, std::string> resolve_address(
+    Host& host, const std::string& text);
+
+// The values of -ringN_addr and -linkN, by network.
+[[nodiscard]] totem::Result<std::map<unsigned, std::string>, std::string> given_addresses(
+    const Values& values);
 
 // Network 0 defaults to the address of `node_name`, unless only -linkN options name the networks.
 // An option that is ignored gets a line in `notes`. The error is a text for the user.

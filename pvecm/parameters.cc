@@ -101,6 +101,8 @@ std::string check(const Parameter& parameter, const std::string& value) {
         case Format::kFlag:
             return has_word(kYes, value) || has_word(kNo, value) ? std::string{}
                                                                  : not_of_type("boolean", value);
+        case Format::kNodeName:
+            return is_node_name(value) ? std::string{} : not_like("node name");
         case Format::kClusterName:
             return check_cluster_name(value);
         case Format::kAddress:

@@ -23,6 +23,7 @@ enum class Format : std::uint8_t {
     kText,
     kInteger,      // decimal, from `minimum` to `maximum`
     kFlag,         // stands alone, or with 0, 1, yes, no, on, off, true, false
+    kNodeName,     // see is_node_name()
     kClusterName,  // a node name of at most 15 characters
     kAddress,      // an IP address or a host name
     kLink,         // see address_of_link()

@@ -13,6 +13,7 @@ std::string type_text(const Parameter& parameter) {
         case Format::kWord:
             return '<' + std::string{parameter.words} + '>';
         case Format::kText:
+        case Format::kNodeName:
         case Format::kClusterName:
         case Format::kAddress:
         case Format::kLink:

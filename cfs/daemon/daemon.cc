@@ -14,6 +14,7 @@
 
 #include <fmt/format.h>
 
+#include "cfs/core/replica/messages.h"
 #include "cfs/daemon/disk_name.h"
 #include "cfs/daemon/exit_codes.h"
 #include "cfs/daemon/shared_store.h"
@@ -136,6 +137,7 @@ std::optional<Failure> Daemon::open_all() {
         return failure;
     }
     decide_mode();
+    warn_of_dangling_links();
     published_ = std::make_unique<Published>(host_name(), loaded_->state.snapshot(),
                                              [this](bool on) { set_debug(on); });
     MountOptions options;
@@ -216,6 +218,8 @@ void Daemon::decide_mode() {
     facts.host_config = ::access(line_.corosync_conf().c_str(), F_OK) == 0;
     facts.tree_config = loaded_->state.tree().child(kRootInode, "corosync.conf") != nullptr;
     facts.was_in_cluster = loaded_->state.position().epoch != 0 || loaded_->promise.epoch != 0;
+    const auto record = decode_promise_record(loaded_->promise.record);
+    facts.written_locally = record && record->branch;
     const Mode mode = mode_of(facts);
     local_ = mode.local;
     if (!mode.line.empty()) {
@@ -237,6 +241,18 @@ void Daemon::make_control() {
     opened_ = std::make_unique<SharedStore>(*store, [this] { control_->changes_were_saved(); });
     control_ =
         std::make_unique<ControlThread>(std::move(options), std::move(store), *published_, log_);
+}
+
+void Daemon::warn_of_dangling_links() {
+    const auto& tree = loaded_->state.tree();
+    const EntryRef nodes = tree.child(kRootInode, "nodes");
+    if (nodes && nodes->is_directory() && !tree.child(nodes->inode, host_name())) {
+        say(Severity::kWarning,
+            fmt::format("{}/nodes/{} does not exist, so the links local, qemu-server, lxc and "
+                        "openvz lead nowhere. If this host was renamed, change its name back; "
+                        "otherwise run pvecm updatecerts",
+                        line_.mount_path(), host_name()));
+    }
 }
 
 void Daemon::make_group() {

@@ -48,6 +48,7 @@ class Daemon {
     [[nodiscard]] std::optional<totem::process::Failure> lock();
     [[nodiscard]] std::optional<totem::process::Failure> open_store();
     void decide_mode();
+    void warn_of_dangling_links();
     [[nodiscard]] std::optional<totem::process::Failure> refuse_strange_files() const;
     void make_control();
     void make_group();
@@ -86,10 +87,11 @@ struct Mode {
     std::string line;
 };
 struct ModeFacts {
-    bool asked = false;           // -l
-    bool host_config = false;     // the host has a corosync.conf
-    bool tree_config = false;     // the tree has one
-    bool was_in_cluster = false;  // the history has an epoch, or one was promised
+    bool asked = false;            // -l
+    bool host_config = false;      // the host has a corosync.conf
+    bool tree_config = false;      // the tree has one
+    bool was_in_cluster = false;   // the history has an epoch, or one was promised
+    bool written_locally = false;  // since it was last in a cluster
 };
 [[nodiscard]] Mode mode_of(const ModeFacts& facts);
 

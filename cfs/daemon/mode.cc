@@ -37,7 +37,8 @@ Mode mode_of(const ModeFacts& facts) {
     if (facts.host_config || facts.tree_config) {
         return {};
     }
-    if (facts.was_in_cluster) {
+    // A node is separated by removing both copies of corosync.conf, the tree's in local mode.
+    if (facts.was_in_cluster && !facts.written_locally) {
         return {
             false,
             "there is no corosync.conf, but the database belongs to a cluster: read-only until the "

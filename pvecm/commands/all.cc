@@ -8,7 +8,13 @@ namespace pvecm {
 std::span<const Command> commands() {
     static const std::vector<Command> all = [] {
         std::vector<Command> list = conflict_commands();
+        std::vector<Command> list;
+        list.push_back(add_command());
+        list.push_back(addnode_command());
         list.push_back(create_command());
+        list.push_back(delnode_command());
+        list.push_back(leave_command());
+        list.push_back(updatecerts_command());
         list.push_back(expected_command());
         list.push_back(help_command());
         list.push_back(keygen_command());

@@ -8,7 +8,12 @@
 namespace pvecm {
 
 [[nodiscard]] std::vector<Command> conflict_commands();
+[[nodiscard]] Command add_command();
+[[nodiscard]] Command addnode_command();
 [[nodiscard]] Command create_command();
+[[nodiscard]] Command delnode_command();
+[[nodiscard]] Command leave_command();
+[[nodiscard]] Command updatecerts_command();
 [[nodiscard]] Command expected_command();
 [[nodiscard]] Command help_command();
 [[nodiscard]] Command keygen_command();

@@ -5,7 +5,10 @@
 //
 // Source: pvecm.md 3 and 4 (create), section 5 for the texts about addresses.
 #include <algorithm>
+#include <cerrno>
+#include <cstdio>
 #include <filesystem>
+#include <fstream>
 #include <ostream>
 #include <string>
 #include <system_error>
@@ -15,6 +18,7 @@
 #include "pvecm/config_text.h"
 #include "pvecm/key_file.h"
 #include "pvecm/local_lock.h"
+#include "pvecm/membership/local_state.h"
 #include "pvecm/network_options.h"
 #include "pvecm/new_cluster.h"
 #include "pvecm/new_file.h"
@@ -28,20 +32,18 @@ namespace {
 using totem::Result;
 using totem::Unexpected;
 
-Result<NewCluster, std::string> plan(Host& host, const Values& values, std::ostream& notes) {
-    const std::string host_name = host.host_name();
+Result<NewCluster, std::string> plan(Context& context, const Values& values) {
+    if (const auto error = membership::check_host_name(context)) {
+        return Unexpected{*error};
+    }
     NewCluster cluster;
     cluster.name = values.text("clustername");
-    cluster.node = host_name.substr(0, host_name.find('.'));
+    cluster.node = membership::local_node_name(context);
     cluster.nodeid = values.number("nodeid", 1);
     cluster.votes = values.number("votes", 1);
-    if (!is_node_name(cluster.node)) {
-        return Unexpected{"the host name '" + host_name +
-                          "' is not a valid node name: use only letters, digits and inner hyphens"};
-    }
     const auto* transport = values.find("transport");
     cluster.transport = transport != nullptr ? *transport : "udpu";
-    auto networks = networks_of(host, cluster.node, values, notes);
+    auto networks = networks_of(context.host, cluster.node, values, context.err);
     if (!networks) {
         return Unexpected{networks.error()};
     }
@@ -106,6 +108,50 @@ int fail(Context& context, const std::string& text) {
     return kFailed;
 }
 
+// Its cfsd would give the new cluster the configuration of the old one.
+membership::Error check_no_earlier_cluster(Context& context, bool may_mount) {
+    bool found = false;
+    const auto look_in_files = [&] {
+        std::error_code unreadable;
+        found = std::filesystem::exists(context.shared_config_path, unreadable);
+    };
+    look_in_files();
+    if (auto error =
+            may_mount ? membership::with_files_mounted(context, look_in_files) : std::nullopt) {
+        return error;
+    }
+    if (found) {
+        return "cluster config '" + context.shared_config_path +
+               "' already exists\nThis node has the files of an earlier cluster. To keep them and "
+               "start a new one, run 'pvecm leave' first";
+    }
+    return std::nullopt;
+}
+
+// cfsd copies the host's corosync.conf only into a tree that was never written.
+membership::Error share_config(Context& context, const std::string& text) {
+    const std::string temporary = context.shared_config_path + ".pvecm-new";
+    std::ofstream file(temporary);
+    file << text;
+    file.close();
+    if (!file || std::rename(temporary.c_str(), context.shared_config_path.c_str()) != 0) {
+        return "cannot write '" + context.shared_config_path + "' - " +
+               std::generic_category().message(errno);
+    }
+    return std::nullopt;
+}
+
+membership::Error start_new_cluster(Context& context, const std::string& text) {
+    context.out << "Restart corosync and cluster filesystem\n" << std::flush;
+    remove_file(membership::LocalState::journal_path(context));
+    auto error = membership::stop_daemons(context);
+    error = error ? error : membership::start_daemons(context);
+    error = error ? error : membership::wait_writable(context);
+    error = error ? error : share_config(context, text);
+    const std::string name = membership::local_node_name(context);
+    return error ? error : membership::make_node_directory(context, name);
+}
+
 int run_create(Context& context, const Values& values) {
     const auto lock = LocalLock::take(context.lock_path);
     if (!lock) {
@@ -114,15 +160,14 @@ int run_create(Context& context, const Values& values) {
     if (context.config.exists()) {
         return fail(context, "cluster config '" + context.config.path() + "' already exists");
     }
-    // Its cfsd would give the new cluster the configuration of the old one.
-    std::error_code unreadable;
-    if (std::filesystem::exists(context.shared_config_path, unreadable)) {
-        return fail(context,
-                    "cluster config '" + context.shared_config_path +
-                        "' already exists\nThis node has the files of an earlier cluster. To start "
-                        "a new one, stop cfsd and move /var/lib/pve-cluster/cfs.db* away");
+    // Scripts for an installation from source edit the file and then start the daemons themselves.
+    const bool start = values.find("start") != nullptr
+                           ? values.flag("start")
+                           : context.packaged || context.daemons.is_running(Daemon::kFiles);
+    if (const auto error = check_no_earlier_cluster(context, start)) {
+        return fail(context, *error);
     }
-    const auto cluster = plan(context.host, values, context.err);
+    const auto cluster = plan(context, values);
     if (!cluster) {
         return fail(context, cluster.error());
     }
@@ -132,6 +177,13 @@ int run_create(Context& context, const Values& values) {
     }
     if (const auto problem = write(context, text); !problem.empty()) {
         return fail(context, problem);
+    }
+    if (start) {
+        const auto error = start_new_cluster(context, text);
+        return error ? fail(context, *error +
+                                         "\nThe configuration is written. To start again: "
+                                         "pvecm leave, then pvecm create")
+                     : kDone;
     }
     context.out << "Next: systemctl enable totemd cfsd && systemctl restart totemd cfsd, then "
                    "pvecm status\n";
@@ -143,30 +195,33 @@ int run_create(Context& context, const Values& values) {
 Command create_command() {
     constexpr const char* kLink = "Address of this node on that network.";
     constexpr const char* kSubnet = "Subnet of that network; the node's address when not given.";
-    return {"create",
-            "Write the configuration and the key of a new cluster with this node in it.",
-            {.arguments = {{"clustername", Format::kClusterName, "The name of the cluster."}},
-             .options = {{"bindnet0_addr", Format::kAddress, kSubnet},
-                         {"bindnet1_addr", Format::kAddress, kSubnet},
-                         {"link0", Format::kLink, kLink},
-                         {"link1", Format::kLink, kLink},
-                         {"link2", Format::kLink, kLink},
-                         {"link3", Format::kLink, kLink},
-                         {"link4", Format::kLink, kLink},
-                         {"link5", Format::kLink, kLink},
-                         {"link6", Format::kLink, kLink},
-                         {"link7", Format::kLink, kLink},
-                         {"nodeid", Format::kInteger, "Id of this node; 1 when not given.", 1},
-                         {"ring0_addr", Format::kAddress,
-                          "Address of this node; what its name resolves to when not given."},
-                         {"ring1_addr", Format::kAddress, "Address on a second network."},
-                         {"rrp_mode", Format::kWord,
-                          "With several networks, only passive (the default) is supported.", 0, 0,
-                          "none|active|passive"},
-                         {"transport", Format::kWord,
-                          "udp for multicast; udpu (unicast) when not given.", 0, 0, "udp|udpu"},
-                         {"votes", Format::kInteger, "Votes of this node; 1 when not given.", 1}}},
-            run_create};
+    return {
+        "create",
+        "Make a new cluster with this node in it.",
+        {.arguments = {{"clustername", Format::kClusterName, "The name of the cluster."}},
+         .options = {{"bindnet0_addr", Format::kAddress, kSubnet},
+                     {"bindnet1_addr", Format::kAddress, kSubnet},
+                     {"link0", Format::kLink, kLink},
+                     {"link1", Format::kLink, kLink},
+                     {"link2", Format::kLink, kLink},
+                     {"link3", Format::kLink, kLink},
+                     {"link4", Format::kLink, kLink},
+                     {"link5", Format::kLink, kLink},
+                     {"link6", Format::kLink, kLink},
+                     {"link7", Format::kLink, kLink},
+                     {"nodeid", Format::kInteger, "Id of this node; 1 when not given.", 1},
+                     {"ring0_addr", Format::kAddress,
+                      "Address of this node; what its name resolves to when not given."},
+                     {"ring1_addr", Format::kAddress, "Address on a second network."},
+                     {"rrp_mode", Format::kWord,
+                      "With several networks, only passive (the default) is supported.", 0, 0,
+                      "none|active|passive"},
+                     {"start", Format::kFlag,
+                      "Start the daemons. The default with the Debian package, or if cfsd runs."},
+                     {"transport", Format::kWord,
+                      "udp for multicast; udpu (unicast) when not given.", 0, 0, "udp|udpu"},
+                     {"votes", Format::kInteger, "Votes of this node; 1 when not given.", 1}}},
+        run_create};
 }
 
 }  // namespace pvecm

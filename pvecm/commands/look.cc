@@ -3,6 +3,8 @@
 #include <ostream>
 #include <utility>
 
+#include "pvecm/membership/node_directory.h"
+
 namespace pvecm {
 
 Looked look(Context& context) {
@@ -18,6 +20,9 @@ Looked look(Context& context) {
     }
     for (const std::string& complaint : view->complaints) {
         context.err << complaint << '\n';
+    }
+    if (const auto renamed = membership::check_not_renamed(context, *view)) {
+        context.err << "warning: " << *renamed << '\n';
     }
     return {std::move(*view), kDone};
 }

@@ -31,7 +31,11 @@ int run_remote(Context& context, const Values& /*values*/) {
 }  // namespace
 
 Command remote_command() {
-    return {"remote", "Internal: answer pvecm on another machine, over ssh.", {}, run_remote};
+    return {.name = "remote",
+            .description = "Answer pvecm on another machine, over ssh.",
+            .parameters = {},
+            .run = run_remote,
+            .hidden = true};
 }
 
 }  // namespace pvecm

@@ -29,7 +29,7 @@ std::string login_failure(const std::string& host, std::optional<int> status) {
         return "pvecm is not installed on '" + host + "'";
     }
     return "cannot run pvecm on '" + host + "'. Check that 'ssh root@" + host +
-           " pvecm help remote' works";
+           " pvecm help add' works";
 }
 
 }  // namespace

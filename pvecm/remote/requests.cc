@@ -4,6 +4,7 @@
 #include <ostream>
 #include <string>
 
+#include "pvecm/membership/sponsor.h"
 #include "pvecm/preflight/agent.h"
 
 namespace pvecm {
@@ -16,6 +17,9 @@ Reply answer_host_name(Context& context, const Message& /*request*/, Channel& /*
 
 Reply dispatch_request(Context& context, const Message& request, Channel& caller) {
     static const std::map<std::string, RequestHandler> handlers{
+        {"cluster-info", membership::answer_cluster_info},
+        {"join", membership::answer_join},
+        {"withdraw", membership::answer_withdraw},
         {"host-name", answer_host_name},
         {"preflight-interfaces", preflight::answer_interfaces},
         {"preflight-probe", preflight::answer_probe},

@@ -34,7 +34,7 @@ DaemonNames names_of(Daemon daemon) {
     if (daemon == Daemon::kRing) {
         return {"totemd", "corosync", "/run/corosync.pid"};
     }
-    if (daemon == Daemon::kFiles) {
+    if (daemon == Daemon::kFiles || daemon == Daemon::kLocalFiles) {
         return {"cfsd", "cfsd", "/run/cfsd.pid"};
     }
     return {"corosync-qdevice", "corosync-qdevice", "/run/corosync-qdevice/corosync-qdevice.pid"};
@@ -77,10 +77,14 @@ bool has_ended(pid_t pid) {
     return name_end == std::string::npos || line.substr(name_end + 2, 1) == "Z";
 }
 
+std::filesystem::path own_directory() {
+    std::error_code ignored;
+    return std::filesystem::read_symlink("/proc/self/exe", ignored).parent_path();
+}
+
 // Prefers the program that was built or installed together with this pvecm.
 std::string path_of(const std::string& program) {
-    std::error_code ignored;
-    const auto here = std::filesystem::read_symlink("/proc/self/exe", ignored).parent_path();
+    const auto here = own_directory();
     for (const auto& path : {here / program, here.parent_path() / "sbin" / program}) {
         if (::access(path.c_str(), X_OK) == 0) {
             return path;
@@ -132,7 +136,7 @@ std::string lines_from(const std::string& path, off_t offset) {
     return text;
 }
 
-std::optional<std::string> start_directly(const DaemonNames& names) {
+std::optional<std::string> start_directly(const DaemonNames& names, const char* options) {
     const std::filesystem::path log_path = "/var/log/corosync/" + names.program + ".log";
     // systemd would make these.
     std::error_code ignored;
@@ -149,7 +153,7 @@ std::optional<std::string> start_directly(const DaemonNames& names) {
     const off_t log_start = ::lseek(log.get(), 0, SEEK_END);
     const FileDescriptor nothing(::open("/dev/null", O_RDONLY | O_CLOEXEC));
     ReadinessSocket socket;
-    auto child = ChildProcess::start({path_of(names.program), "-f"},
+    auto child = ChildProcess::start({path_of(names.program), options},
                                      {.in = nothing.get(),
                                       .out = log.get(),
                                       .err = log.get(),
@@ -168,6 +172,10 @@ std::optional<std::string> start_directly(const DaemonNames& names) {
 
 }  // namespace
 
+bool is_packaged() {
+    return ::access((own_directory() / "../share/quorate/packaged").c_str(), F_OK) == 0;
+}
+
 bool SystemDaemons::is_running(Daemon daemon) { return pid_of(names_of(daemon)).has_value(); }
 
 std::optional<std::string> SystemDaemons::start(Daemon daemon) {
@@ -175,8 +183,8 @@ std::optional<std::string> SystemDaemons::start(Daemon daemon) {
         return std::nullopt;
     }
     const DaemonNames names = names_of(daemon);
-    if (!systemd_runs()) {
-        return start_directly(names);
+    if (daemon == Daemon::kLocalFiles || !systemd_runs()) {
+        return start_directly(names, daemon == Daemon::kLocalFiles ? "-fl" : "-f");
     }
     // Clears the unit's start rate limit, which repeated joins can reach. It fails if the unit is
     // not loaded, and then there is nothing to clear.

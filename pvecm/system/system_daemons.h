@@ -15,4 +15,7 @@ class SystemDaemons final : public Daemons {
     [[nodiscard]] std::optional<std::string> set_enabled(Daemon daemon, bool enabled) override;
 };
 
+// Whether this program came with the Debian package, which ships share/quorate/packaged.
+[[nodiscard]] bool is_packaged();
+
 }  // namespace pvecm

@@ -31,6 +31,8 @@ class Machines(harness.Cluster):
         try:
             subprocess.run([os.path.join(harness.SOURCE, "packaging", "unpack-peer"), SSH, "sshd"], check=True)
             programs = [os.path.join(harness.BIN, name) for name in ("totemd", "cfsd", "pvecm", "totemctl")]
+            os.symlink(programs[1], os.path.join(self.state, "pmxcfs"))
+            programs.append(os.path.join(self.state, "pmxcfs"))
             subprocess.run([SETUP, SSH, *programs], check=True, env=dict(os.environ, QUORATE_LAB=self.state))
         except BaseException:
             self.close()
@@ -63,6 +65,17 @@ class Machines(harness.Cluster):
         child: subprocess.Popen[str] = self.popen(node, "env", "PATH=" + PATH, "HOME=/root", *command,
                                                   stdin=subprocess.DEVNULL)
         return child
+
+    def links(self, node: int) -> list[str]:
+        """The options that give the node's address on every network."""
+        return [word for k in self.networks for word in ("-link%d" % k, self.address(node, k))]
+
+    def form(self, nodes: Iterable[int] = (), name: str = "lab") -> None:
+        """Makes a cluster of `nodes`, or of all machines, with pvecm create and pvecm add."""
+        first, *others = list(nodes) or self.nodes()
+        self.pvecm(first, "create", name, "-start", *self.links(first))
+        for node in others:
+            self.pvecm(node, "add", self.address(first), *self.links(node))
 
     def start_daemons(self, node: int, programs: Iterable[str] = ("totemd", "cfsd")) -> None:
         """Starts them as a boot would, without waiting for them."""

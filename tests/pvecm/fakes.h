@@ -82,6 +82,10 @@ class FakeCluster final : public pvecm::Cluster {
     std::optional<pvecm::ClusterError> reload() override { return std::nullopt; }
     pvecm::MapKeys map;
 
+    std::optional<pvecm::ClusterError> kill_node(totem::NodeId node) override {
+        killed.push_back(node);
+        return std::nullopt;
+    }
     std::string name_of(const std::string& address) override { return "host-" + address; }
 
     pvecm::View view = view_of({1, 2, 3}, 3, 9);
@@ -89,6 +93,7 @@ class FakeCluster final : public pvecm::Cluster {
     std::string down;                  // why it does not answer
     std::string refusal;               // why it does not set expected votes
     std::optional<std::uint32_t> set_to;
+    std::vector<totem::NodeId> killed;
     int looks = 0;
 };
 
@@ -213,6 +218,7 @@ class Program {
                                .key_path = directory / "etc/authkey",
                                .lock_path = directory / "lock",
                                .shared_config_path = directory / "pve/corosync.conf"};
+        context.var_lib = directory / "var";
         const int status = pvecm::run_program(context, words);
         out = out_stream.str();
         err = err_stream.str();

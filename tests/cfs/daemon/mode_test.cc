@@ -26,6 +26,12 @@ TEST(Mode, FilesOfAClusterStayReadOnlyWithoutConfiguration) {
     EXPECT_NE(mode.line.find("read-only"), std::string::npos);
 }
 
+TEST(Mode, ASeparatedNodeStaysLocal) {
+    EXPECT_TRUE(mode_of({.was_in_cluster = true, .written_locally = true}).local);
+    EXPECT_FALSE(
+        mode_of({.host_config = true, .was_in_cluster = true, .written_locally = true}).local);
+}
+
 TEST(Mode, AskedForAlwaysIs) {
     EXPECT_TRUE(mode_of({.asked = true, .host_config = true}).local);
     const cfs::Mode mode = mode_of({.asked = true, .was_in_cluster = true});

@@ -1,0 +1,108 @@
+// `pvecm add HOST` joins this node to HOST's cluster. `pvecm addnode NODE`, on a member, only lists
+// a node.
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <ostream>
+#include <utility>
+
+#include "pvecm/commands/all.h"
+#include "pvecm/local_lock.h"
+#include "pvecm/membership/join.h"
+#include "pvecm/membership/sponsor.h"
+#include "pvecm/network_options.h"
+
+namespace pvecm {
+
+namespace {
+
+using membership::exit_status;
+
+totem::Result<membership::NewNode, std::string> node_of_options(std::string name,
+                                                                const Values& values) {
+    auto addresses = given_addresses(values);
+    if (!addresses) {
+        return totem::Unexpected{addresses.error()};
+    }
+    const auto number = [&](const char* option) {
+        return values.find(option) != nullptr ? std::optional{values.number(option)} : std::nullopt;
+    };
+    return membership::NewNode{std::move(name), number("nodeid"), number("votes"),
+                               std::move(*addresses)};
+}
+
+int run_add(Context& context, const Values& values) {
+    if (values.find("fingerprint") != nullptr) {
+        context.err << "ignoring -fingerprint: ssh checks the host key\n";
+    }
+    if (const auto error = membership::check_host_name(context)) {
+        return exit_status(context, error);
+    }
+    const auto node = node_of_options(membership::local_node_name(context), values);
+    const auto lock = node ? LocalLock::take(context.lock_path) : totem::Unexpected{node.error()};
+    if (!lock) {
+        return exit_status(context, lock.error());
+    }
+    const bool json = values.flag("json");
+    membership::Join join(context, {values.text("hostname"), *node, values.flag("force")},
+                          json ? context.err : context.out);
+    const auto error = join.run();
+    if (!error && json) {
+        const nlohmann::json result{
+            {"cluster", join.cluster_name()}, {"name", node->name}, {"nodeid", join.node_id()}};
+        context.out << result.dump(2, ' ', false, nlohmann::json::error_handler_t::replace) << '\n';
+    }
+    return exit_status(context, error);
+}
+
+int run_addnode(Context& context, const Values& values) {
+    auto node = node_of_options(values.text("node"), values);
+    if (!node) {
+        return exit_status(context, node.error());
+    }
+    if (node->addresses.empty() || values.find("ring1_addr") != nullptr) {
+        const auto* address = values.find("new_node_ip");
+        node->addresses.emplace(0, address != nullptr ? *address : node->name);
+    }
+    return exit_status(context, membership::add_node(context, *node, values.flag("force")));
+}
+
+// The options of both commands, with `own` in their places.
+std::vector<Parameter> options_of_new_node(std::vector<Parameter> own) {
+    for (const char* link :
+         {"link0", "link1", "link2", "link3", "link4", "link5", "link6", "link7"}) {
+        own.push_back({link, Format::kLink, "Address of the new node on that network."});
+    }
+    own.push_back({"nodeid", Format::kInteger, "Its id; the lowest free one when not given.", 1});
+    own.push_back({"ring0_addr", Format::kAddress, "The same as link0."});
+    own.push_back({"ring1_addr", Format::kAddress, "The same as link1."});
+    own.push_back({"votes", Format::kInteger, "Its votes; 1 when not given."});
+    std::ranges::sort(own, {}, &Parameter::name);
+    return own;
+}
+
+}  // namespace
+
+Command add_command() {
+    return {"add",
+            "Join this node to a cluster. Its files in /etc/pve are backed up and replaced.",
+            {.arguments = {{"hostname", Format::kAddress, "A node of the cluster, for ssh."}},
+             .options = options_of_new_node(
+                 {{"fingerprint", Format::kText, "Ignored: ssh checks the host key."},
+                  {"force", Format::kFlag, "Join despite failed checks, or as a listed node."},
+                  {"json", Format::kFlag, "Print the result as JSON, and the steps on stderr."},
+                  {"use_ssh", Format::kFlag, "Ignored: ssh is always used."}})},
+            run_add};
+}
+
+Command addnode_command() {
+    return {"addnode",
+            "Only enter a node in the node list. To join one, run pvecm add on it.",
+            {.arguments = {{"node", Format::kNodeName, "The name of the new node."}},
+             .options = options_of_new_node(
+                 {{"apiversion", Format::kInteger, "Ignored."},
+                  {"force", Format::kFlag, "Accept a node that is listed with the same values."},
+                  {"new_node_ip", Format::kAddress, "Its address, if no link is given."}})},
+            run_addnode};
+}
+
+}  // namespace pvecm

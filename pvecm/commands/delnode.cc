@@ -1,0 +1,118 @@
+// `pvecm delnode NODE` removes another node from the cluster.
+#include <algorithm>
+#include <filesystem>
+#include <ostream>
+#include <system_error>
+
+#include "pvecm/commands/all.h"
+#include "pvecm/membership/node_entry.h"
+#include "pvecm/membership/node_list.h"
+#include "pvecm/system/wait_until.h"
+
+namespace pvecm {
+
+namespace membership {
+namespace {
+
+bool has_directory(const Context& context, const std::string& name) {
+    std::error_code ignored;
+    return is_node_name(name) && std::filesystem::exists(node_directory(context, name), ignored);
+}
+
+bool wants_directory_removed(Context& context, const Values& values, const std::string& name) {
+    if (values.find("purge") != nullptr || !has_directory(context, name)) {
+        return values.flag("purge");
+    }
+    const std::size_t files = count_node_files(context, name);
+    const std::string what = node_directory(context, name).string() + " with its " +
+                             std::to_string(files) + (files == 1 ? " file" : " files");
+    if (context.interactive && !values.flag("yes")) {
+        return user_agrees(context, "Also delete " + what + '?');
+    }
+    if (files != 0) {
+        context.err << "keeping " << what << ". To delete it: pvecm delnode " << name
+                    << " -purge\n";
+    }
+    return false;
+}
+
+Error confirm_is_off(Context& context, const Values& values, const std::string& name) {
+    if (values.flag("yes") ||
+        user_agrees(context, "The cluster has no quorum without " + name +
+                                 ". If that node is only cut off, both sides may act "
+                                 "independently.\nIs it off, or separated?")) {
+        return std::nullopt;
+    }
+    return "cluster not ready - no quorum?\nIf " + name +
+           " is off or separated, remove it with: pvecm delnode " + name + " -yes";
+}
+
+// After an override, the reload brings back the votes of the nodes that are still missing.
+Error wait_for_rest(Context& context, std::uint32_t removed) {
+    std::optional<View> view;
+    const auto gone = [&] {
+        auto now = context.cluster.look();
+        view = now ? std::optional{std::move(*now)} : std::nullopt;
+        return view && !is_member(*view, removed) &&
+               view->sums.highest_expected == view->configured_votes;
+    };
+    static_cast<void>(wait_until(gone, std::chrono::seconds{15}));
+    if (view && !view->quorate) {
+        context.err << "the node is removed, but the cluster has no quorum: see pvecm status\n";
+        return std::nullopt;
+    }
+    return wait_writable(context);
+}
+
+Error delete_node(Context& context, const Values& values) {
+    const auto view = view_of_cluster(context);
+    const auto file = view ? read_shared_config(context) : totem::Unexpected{view.error()};
+    if (!file) {
+        return file.error();
+    }
+    const std::string& given = values.text("node");
+    const auto* node = find_node(file->config, given);
+    const std::uint32_t id = node != nullptr ? id_of(context.host, file->config, *node) : 0;
+    const std::string name = node != nullptr && !node->name.empty() ? node->name : given;
+    if (totem::NodeId{id} == view->self || name == local_node_name(context)) {
+        return "Cannot delete myself from cluster!\nUse 'pvecm leave', or run this on another node";
+    }
+    // What a node that left, or an interrupted run, may have left behind.
+    const bool remains = has_directory(context, name) ||
+                         std::ranges::count(view->listed, name, &ListedNode::name) != 0;
+    if (node == nullptr && !remains) {
+        return "Node/IP: " + given + " is not a known host of the cluster.";
+    }
+    const bool is_off = node != nullptr && only_missing_node(*view, id);
+    if (Error error = is_off ? confirm_is_off(context, values, name) : std::nullopt) {
+        return error;
+    }
+    const bool purge = wants_directory_removed(context, values, name);
+    if (Error error = remove_node(context, {name, is_off, purge})) {
+        return error;
+    }
+    if (!file->config.quorum.device.model.empty()) {
+        context.err << "the quorum device was set up for the old node list: remove it, and set it "
+                       "up again if the number of nodes is even\n";
+    }
+    return wait_for_rest(context, id);
+}
+
+int run_delnode(Context& context, const Values& values) {
+    return exit_status(context, delete_node(context, values));
+}
+
+}  // namespace
+}  // namespace membership
+
+Command delnode_command() {
+    return {"delnode",
+            "Remove another node from the cluster.",
+            {.arguments = {{"node", Format::kAddress, "The name or an address of the node."}},
+             .options = {{"purge", Format::kFlag, "Also delete /etc/pve/nodes/NODE."},
+                         {"yes", Format::kFlag,
+                          "Ask nothing. If only this node is missing for quorum, it is off."}}},
+            membership::run_delnode};
+}
+
+}  // namespace pvecm

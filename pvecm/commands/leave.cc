@@ -1,0 +1,161 @@
+// `pvecm leave` separates this node from its cluster. It keeps its files.
+#include <algorithm>
+#include <filesystem>
+#include <ostream>
+#include <system_error>
+
+#include "pvecm/cfsd.h"
+#include "pvecm/commands/all.h"
+#include "pvecm/config_change.h"
+#include "pvecm/local_lock.h"
+#include "pvecm/membership/local_state.h"
+#include "pvecm/membership/node_entry.h"
+#include "pvecm/membership/node_list.h"
+#include "pvecm/membership/sponsor.h"
+#include "pvecm/new_file.h"
+#include "pvecm/system/wait_until.h"
+
+namespace pvecm {
+
+namespace membership {
+namespace {
+
+// Whether the others know that this node is gone. Without quorum it cannot tell them.
+totem::Result<bool, std::string> leave_node_list(Context& context) {
+    const auto view = context.cluster.look();
+    const auto file = read_shared_config(context);
+    if (!view || !file) {
+        return false;
+    }
+    const auto& config = file->config;
+    const auto self = std::ranges::find_if(config.nodes, [&](const auto& node) {
+        return totem::NodeId{id_of(context.host, config, node)} == view->self;
+    });
+    if (self == config.nodes.end() || config.nodes.size() == 1) {
+        return true;
+    }
+    if (!Cfsd(context).status().writable || view->members.size() == 1) {
+        return false;
+    }
+    context.out << "removing this node from the node list\n" << std::flush;
+    const std::string name = self->name.empty() ? self->addresses.front().text : self->name;
+    if (const Error error = remove_node(context, {name})) {
+        return totem::Unexpected{*error};
+    }
+    // The others drop this node when they reload. If it stopped before that, the last node of two
+    // would have no quorum in between.
+    const auto alone = [&] {
+        const auto now = context.cluster.look();
+        return !now || now->members.size() == 1;
+    };
+    static_cast<void>(wait_until(alone, std::chrono::seconds{20}));
+    return true;
+}
+
+Error remove_cluster_files(Context& context, bool purge) {
+    namespace fs = std::filesystem;
+    std::error_code error;
+    fs::remove(context.shared_config_path, error);
+    if (error) {
+        return "cannot remove '" + context.shared_config_path + "' - " + error.message();
+    }
+    // cfsd stays in local mode only after a write in it, and the file may have been absent.
+    const std::string marker = mount_of(context) / ".pvecm-leave";
+    fs::create_directory(marker, error);
+    fs::remove(marker, error);
+    std::vector<std::string> others;
+    for (fs::directory_iterator at(mount_of(context) / "nodes", error), end; purge && at != end;
+         at.increment(error)) {
+        others.push_back(at->path().filename());
+    }
+    std::erase(others, local_node_name(context));
+    Error failure;
+    for (const std::string& name : others) {
+        failure = failure ? failure : remove_node_directory(context, name);
+    }
+    return failure ? failure : make_node_directory(context, local_node_name(context));
+}
+
+// The host's corosync.conf goes last, so that an interrupted run can be repeated.
+Error separate(Context& context, const LocalState& state, bool purge) {
+    context.out << "stopping cfsd and totemd\n" << std::flush;
+    Error error;
+    if (context.daemons.is_running(Daemon::kQdevice)) {
+        error = context.daemons.set_enabled(Daemon::kQdevice, false);
+        error = error ? error : context.daemons.stop(Daemon::kQdevice);
+    }
+    error = error ? error : stop_daemons(context);
+    if (error) {
+        return error;
+    }
+    const auto backup = state.new_backup_path("before-leave");
+    context.out << "backup old database to '" << backup.string() << "'\n" << std::flush;
+    error = state.back_up(backup);
+    error = error ? error : context.daemons.start(Daemon::kLocalFiles);
+    error = error ? error : wait_writable(context);
+    error = error ? error : remove_cluster_files(context, purge);
+    error = error ? error : context.daemons.stop(Daemon::kLocalFiles);
+    error = error ? error : state.remove_configuration();
+    if (error) {
+        return error;
+    }
+    remove_file(LocalState::journal_path(context));
+    context.out << "starting cfsd\n" << std::flush;
+    error = context.daemons.start(Daemon::kFiles);
+    return error ? error : wait_writable(context);
+}
+
+Error leave_cluster(Context& context, const Values& values) {
+    std::error_code ignored;
+    bool in_cluster = context.config.exists() ||
+                      std::filesystem::exists(LocalState::journal_path(context), ignored);
+    const auto look_in_files = [&] {
+        in_cluster = std::filesystem::exists(context.shared_config_path, ignored);
+    };
+    if (Error error = in_cluster ? std::nullopt : with_files_mounted(context, look_in_files)) {
+        return error;
+    }
+    if (!in_cluster) {
+        return view_of_cluster(context).error();
+    }
+    const std::string name = local_node_name(context);
+    if (context.interactive && !values.flag("yes") &&
+        !user_agrees(context,
+                     "Separate " + name + " from its cluster? It keeps a copy of the files.")) {
+        return "nothing was changed";
+    }
+    const auto text = read_text(context.config.path());
+    const auto file = text ? parse_config(*text) : totem::Unexpected{text.error()};
+    const std::string key_path = file ? key_path_of(context, file->config) : "";
+    const auto unlisted = leave_node_list(context);
+    if (!unlisted) {
+        return unlisted.error();
+    }
+    const LocalState state(context, key_path.empty() ? context.key_path : key_path);
+    if (Error error = separate(context, state, values.flag("purge"))) {
+        return error;
+    }
+    context.out << "successfully separated node '" << name << "' from the cluster.\n";
+    if (!*unlisted) {
+        context.out << "If the cluster still lists it, run there: pvecm delnode " << name << '\n';
+    }
+    return std::nullopt;
+}
+
+int run_leave(Context& context, const Values& values) {
+    const auto lock = LocalLock::take(context.lock_path);
+    return exit_status(context, lock ? leave_cluster(context, values) : lock.error());
+}
+
+}  // namespace
+}  // namespace membership
+
+Command leave_command() {
+    return {"leave",
+            "Separate this node from its cluster. It keeps a writable copy of the files.",
+            {.options = {{"purge", Format::kFlag, "Delete the other nodes' directories from it."},
+                         {"yes", Format::kFlag, "Do not ask for confirmation."}}},
+            membership::run_leave};
+}
+
+}  // namespace pvecm

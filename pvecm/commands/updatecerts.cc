@@ -1,0 +1,42 @@
+// `pvecm updatecerts` makes this node's directories in /etc/pve. There are no certificates.
+#include "pvecm/cfsd.h"
+#include "pvecm/commands/all.h"
+#include "pvecm/membership/node_directory.h"
+
+namespace pvecm {
+
+namespace {
+
+int run_updatecerts(Context& context, const Values& values) {
+    const FilesStatus files = Cfsd(context).status();
+    if (files.reason == kCfsdUnused || files.reason == kCfsdNotRunning) {
+        return membership::exit_status(context, "pve configuration filesystem not mounted");
+    }
+    if (!files.writable) {
+        return values.flag("silent")
+                   ? kDone
+                   : membership::exit_status(context, "no quorum - unable to update files");
+    }
+    auto error = membership::check_host_name(context);
+    if (!error && context.config.exists()) {
+        const auto view = context.cluster.look();
+        error = view ? membership::check_not_renamed(context, *view) : std::nullopt;
+    }
+    const std::string name = membership::local_node_name(context);
+    return membership::exit_status(context,
+                                   error ? error : membership::make_node_directory(context, name));
+}
+
+}  // namespace
+
+Command updatecerts_command() {
+    return {"updatecerts",
+            "Make this node's directories in /etc/pve.",
+            {.options = {{"force", Format::kFlag, "Ignored."},
+                         {"silent", Format::kFlag,
+                          "Do nothing, without an error, if there is no quorum."},
+                         {"unmerge-known-hosts", Format::kFlag, "Ignored."}}},
+            run_updatecerts};
+}
+
+}  // namespace pvecm

@@ -1,0 +1,274 @@
+#include "pvecm/membership/join.h"
+
+#include <filesystem>
+#include <ostream>
+#include <system_error>
+
+#include "pvecm/cfsd.h"
+#include "pvecm/config_change.h"
+#include "pvecm/membership/sponsor.h"
+#include "pvecm/new_file.h"
+#include "pvecm/system/wait_until.h"
+
+namespace pvecm::membership {
+
+namespace {
+
+constexpr std::chrono::seconds kQuorumTimeout{45};
+// Longer than the member waits for its locks, a reload and writable files.
+constexpr std::chrono::minutes kMemberTimeout{4};
+
+}  // namespace
+
+void Join::step(const std::string& line) { steps_ << line << '\n' << std::flush; }
+
+LocalState Join::local_state() const {
+    const std::string key_path = journal_.text("key_path");
+    return {context_, key_path.empty() ? context_.key_path : key_path};
+}
+
+Error Join::run() {
+    Error error = load_journal();
+    error = error || journal_.has("cluster") ? error : check_before_login();
+    error = error ? error : log_in();
+    error = error ? error : resume_or_begin();
+    if (error) {
+        return error;
+    }
+    if (const Error failure = finish()) {
+        return undo(*failure);
+    }
+    static_cast<void>(member_->call("done"));  // the end of the session releases the locks too
+    remove_file(LocalState::journal_path(context_));
+    step("successfully added node '" + options_.node.name + "' to cluster.");
+    return std::nullopt;
+}
+
+Error Join::load_journal() {
+    const std::string path = LocalState::journal_path(context_);
+    std::error_code ignored;
+    if (!std::filesystem::exists(path, ignored)) {
+        return std::nullopt;
+    }
+    const auto text = read_text(path);
+    const auto journal = text ? Message::decode(*text) : std::nullopt;
+    if (!journal || journal->text("format") != "1") {
+        return "cannot read the progress of an earlier join in '" + path + "'. Remove that file";
+    }
+    if (journal->has("installed") && !context_.config.exists()) {
+        remove_file(path);  // the node was separated by hand since
+    } else {
+        journal_ = *journal;
+    }
+    return std::nullopt;
+}
+
+Error Join::save_journal() {
+    return overwrite_file(LocalState::journal_path(context_), 0600, journal_.encode());
+}
+
+// Before ssh asks for a password.
+Error Join::check_before_login() {
+    Problems problems = old_state_problems(context_);
+    const Problems addresses = address_problems(context_, options_.node);
+    problems.insert(problems.end(), addresses.begin(), addresses.end());
+    return judge(context_, problems, options_.force && addresses.empty());
+}
+
+Error Join::log_in() {
+    step("Establishing ssh connection with host '" + options_.host + '\'');
+    auto member = RemoteHost::connect(options_.host);
+    if (!member) {
+        return member.error();
+    }
+    member_.emplace(std::move(*member));
+    auto cluster = ask_cluster_info(*member_);
+    if (!cluster) {
+        return cluster.error();
+    }
+    cluster_ = std::move(*cluster);
+    return std::nullopt;
+}
+
+Error Join::resume_or_begin() {
+    if (!journal_.has("cluster")) {
+        return begin(false);
+    }
+    if (journal_.text("cluster") != cluster_name() || journal_.text("name") != options_.node.name) {
+        return "the join of '" + journal_.text("name") + "' to cluster '" +
+               journal_.text("cluster") + "' was interrupted. Finish it with 'pvecm add " +
+               journal_.text("host") + "', or give it up with 'pvecm leave'";
+    }
+    if (find_node(cluster_.file.config, options_.node.name) != nullptr) {
+        step("Resuming the interrupted join");
+        Message request = journal_;
+        request.set("resume", "1");
+        return ask_to_join(std::move(request));
+    }
+    Error error;
+    if (journal_.has("installed") && Cfsd(context_).status().writable) {
+        remove_file(LocalState::journal_path(context_));  // it works, in a cluster of that name
+    } else {
+        step("Undoing the interrupted join");
+        error = restore_local_state();
+    }
+    journal_ = {};
+    error = error ? error : check_before_login();
+    return error ? error : begin(true);
+}
+
+Error Join::ask_to_join(Message request) {
+    const Reply offer = member_->call("join", std::move(request), kMemberTimeout);
+    if (!offer) {
+        return "An error occurred on the cluster node " + offer.error() + "\nCluster join aborted!";
+    }
+    offer_ = *offer;
+    node_id_ = static_cast<std::uint32_t>(offer_.number("nodeid").value_or(0));
+    return std::nullopt;
+}
+
+Error Join::begin(bool was_interrupted) {
+    step("Checking this node against cluster '" + cluster_name() + '\'');
+    Error error = add_default_address(context_, cluster_, options_.node);
+    error = error ? error : judge(context_, address_problems(context_, options_.node), false);
+    error =
+        error ? error : judge(context_, cluster_problems(cluster_, options_.host), options_.force);
+    Message request = to_message(options_.node);
+    if (was_interrupted || options_.force) {
+        request.set("force", "1");  // the interrupted request may have arrived only now
+    }
+    error = error ? error : ask_to_join(std::move(request));
+    if (error) {
+        return error;
+    }
+    const auto resolved = resolve_here(context_, offer_.text("config"));
+    if (!resolved || resolved->self != totem::NodeId{node_id_}) {
+        return "totemd would not start as the new node here: " +
+               (resolved ? "this host has the address of another node" : resolved.error());
+    }
+    for (const auto& [network, address] : options_.node.addresses) {
+        step("Testing UDP on ring " + std::to_string(network) + ", from and to " + address);
+    }
+    error =
+        judge(context_, network_problems(*member_, cluster_.member_id, *resolved), options_.force);
+    if (error) {
+        return error;
+    }
+    journal_ = to_message(options_.node);
+    journal_.set("format", "1");
+    journal_.set("cluster", cluster_name());
+    journal_.set("host", options_.host);
+    journal_.set("key_path", key_path_of(context_, cluster_.file.config));
+    journal_.set("backup", local_state().new_backup_path("before-join"));
+    journal_.set("added", offer_.text("listed") == "1" ? "0" : "1");
+    journal_.set("ring_ran", context_.daemons.is_running(Daemon::kRing) ? "1" : "0");
+    journal_.set("files_ran", context_.daemons.is_running(Daemon::kFiles) ? "1" : "0");
+    return save_journal();
+}
+
+Error Join::finish() {
+    step("Request addition of this node");
+    const Reply files = member_->call("commit", {}, kMemberTimeout);
+    if (!files) {
+        return files.error();
+    }
+    step("Join request OK, finishing setup locally");
+    // The configuration or the key may have changed since an interrupted run installed them.
+    const auto config = read_text(context_.config.path());
+    const auto key = read_text(journal_.text("key_path"));
+    const bool current = journal_.has("installed") && config && *config == files->text("config") &&
+                         (key ? *key : "") == files->text("key");
+    if (Error error = current ? std::nullopt : install(*files)) {
+        return error;
+    }
+    step("starting totemd and cfsd");
+    Error error = start_daemons(context_);
+    error = error ? error : wait_for_cluster();
+    return error ? error : make_node_directory(context_, options_.node.name);
+}
+
+Error Join::install(const Message& files) {
+    step("stopping pve-cluster service");
+    Error error = stop_daemons(context_);
+    if (!error && !journal_.has("installed")) {
+        const LocalState state = local_state();
+        step("backup old database to '" + journal_.text("backup") + '\'');
+        error = state.back_up(journal_.text("backup"));
+        error = error ? error : state.remove_configuration();
+        error = error ? error : state.remove_database();
+    }
+    if (error) {
+        return error;
+    }
+    step("writing the cluster's key and corosync.conf");
+    if (const std::string path = journal_.text("key_path"); !path.empty()) {
+        error = overwrite_file(path, 0400, files.text("key"));
+    }
+    // A file that holds the key must be private.
+    const unsigned mode = cluster_.file.config.totem.key.empty() ? 0644 : 0600;
+    error = error ? error : overwrite_file(context_.config.path(), mode, files.text("config"));
+    if (error) {
+        return error;
+    }
+    journal_.set("installed", "1");
+    return save_journal();
+}
+
+Error Join::wait_for_cluster() {
+    steps_ << "waiting for quorum..." << std::flush;
+    const auto joined = [&] {
+        const auto view = context_.cluster.look();
+        return view && view->quorate && is_member(*view, cluster_.member_id);
+    };
+    const bool quorate = wait_until(joined, kQuorumTimeout);
+    step(quorate ? "OK" : "failed");
+    if (!quorate) {
+        return "this node did not form a quorate ring with " + options_.host +
+               ". 'pvecm preflight' tests the network to all nodes";
+    }
+    steps_ << "waiting for the cluster's files..." << std::flush;
+    Error error = wait_writable(context_);
+    step(error ? "failed" : "OK");
+    return error;
+}
+
+Error Join::undo(const std::string& why) {
+    context_.err << why << '\n';
+    static_cast<void>(member_->call("done"));
+    Error error;
+    if (journal_.text("added") == "1") {
+        // While the connection is lost, the local state stays, so that a later run can finish.
+        if (const auto reachable = ask_cluster_info(*member_); !reachable) {
+            error = reachable.error();
+        }
+        step(error ? "The join cannot be undone now" : "Undoing the join");
+        error = error ? error : stop_daemons(context_);
+        const Reply reply =
+            error ? totem::Unexpected{*error} : member_->call("withdraw", journal_, kMemberTimeout);
+        error = reply ? std::nullopt : Error{reply.error()};
+    }
+    error = error ? error : restore_local_state();
+    if (!error) {
+        return "Cluster join aborted! This node and the node list are as they were";
+    }
+    return *error + "\nThe cluster may count this node's vote already, and lack quorum without " +
+           "it. Repeat 'pvecm add " + options_.host + "' to finish the join";
+}
+
+Error Join::restore_local_state() {
+    Error error = stop_daemons(context_);
+    error = error ? error : local_state().restore(journal_.text("backup"));
+    if (error) {
+        return error;
+    }
+    remove_file(LocalState::journal_path(context_));
+    if (journal_.text("ring_ran") == "1") {
+        error = context_.daemons.start(Daemon::kRing);
+    }
+    if (!error && journal_.text("files_ran") == "1") {
+        error = context_.daemons.start(Daemon::kFiles);
+    }
+    return error;
+}
+
+}  // namespace pvecm::membership

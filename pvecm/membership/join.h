@@ -1,0 +1,70 @@
+// Join: the joining node's side of `pvecm add`. sponsor.h is the member's side.
+//
+// It checks both sides, writes a journal, has the member list the node, backs up and replaces the
+// local state, starts the daemons, and waits. Each step can be repeated. A later run that finds the
+// journal finishes the join if the cluster lists the node, and otherwise restores the backup and
+// starts again. A step that fails undoes the join on both sides.
+#pragma once
+
+#include <cstdint>
+#include <iosfwd>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "pvecm/command.h"
+#include "pvecm/membership/join_checks.h"
+#include "pvecm/membership/local_state.h"
+#include "pvecm/remote/remote_host.h"
+
+namespace pvecm::membership {
+
+class Join {
+  public:
+    struct Options {
+        std::string host;  // a member of the cluster
+        NewNode node;
+        bool force = false;
+    };
+
+    // Writes a line to `steps` before each step.
+    Join(Context& context, Options options, std::ostream& steps)
+        : context_(context), options_(std::move(options)), steps_(steps) {}
+
+    [[nodiscard]] Error run();
+
+    // After a successful run().
+    [[nodiscard]] const std::string& cluster_name() const {
+        return cluster_.file.config.totem.cluster_name;
+    }
+    [[nodiscard]] std::uint32_t node_id() const { return node_id_; }
+
+  private:
+    Error load_journal();
+    Error save_journal();
+    Error check_before_login();
+    Error log_in();
+    Error resume_or_begin();
+    Error begin(bool was_interrupted);
+    Error ask_to_join(Message request);
+    Error finish();
+    Error install(const Message& files);
+    Error wait_for_cluster();
+    Error undo(const std::string& why);
+    Error restore_local_state();
+    [[nodiscard]] LocalState local_state() const;
+    void step(const std::string& line);
+
+    Context& context_;
+    Options options_;
+    std::ostream& steps_;
+    std::optional<RemoteHost> member_;
+    ClusterInfo cluster_;
+    std::uint32_t node_id_ = 0;
+    Message offer_;  // the reply to "join"
+    // Empty, or the request for the member plus: format, cluster, host, backup, key_path, and the
+    // flags added (by this join), ring_ran, files_ran (before it) and installed.
+    Message journal_;
+};
+
+}  // namespace pvecm::membership

@@ -1,0 +1,184 @@
+#include "pvecm/membership/join_checks.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <filesystem>
+#include <ostream>
+#include <system_error>
+#include <utility>
+
+#include "pvecm/config_change.h"
+#include "pvecm/membership/local_state.h"
+#include "pvecm/membership/sponsor.h"
+#include "pvecm/membership/udp_probe.h"
+#include "pvecm/network_options.h"
+
+namespace pvecm::membership {
+
+using totem::Unexpected;
+using totem::config::IpAddress;
+
+namespace {
+
+constexpr std::int64_t kClockDifferenceMaxMs = 10'000;
+
+std::string blocked_path(const totem::config::ResolvedLink& link, const IpAddress& from,
+                         const IpAddress& to) {
+    return "ring" + std::to_string(static_cast<unsigned>(link.number)) + ": UDP from " +
+           from.to_string() + " does not reach " + to.to_string() + " port " +
+           std::to_string(link.port) + ". Check the address and the firewalls";
+}
+
+}  // namespace
+
+totem::Result<ClusterInfo, std::string> ask_cluster_info(RemoteHost& member) {
+    const std::int64_t before = clock_milliseconds();
+    const Reply reply = member.call("cluster-info");
+    const std::int64_t after = std::max(before, clock_milliseconds());
+    auto file = reply ? parse_config(reply->text("config")) : Unexpected{reply.error()};
+    if (!file) {
+        return Unexpected{file.error()};
+    }
+    const auto theirs = static_cast<std::int64_t>(reply->number("time").value_or(0));
+    return ClusterInfo{std::move(*file),
+                       static_cast<std::uint32_t>(reply->number("nodeid").value_or(0)),
+                       reply->text("release"), theirs - std::clamp(theirs, before, after)};
+}
+
+Problems old_state_problems(Context& context) {
+    Problems problems;
+    std::error_code ignored;
+    if (std::filesystem::exists(context.key_path, ignored)) {
+        problems.push_back("authentication key '" + context.key_path + "' already exists");
+    }
+    if (context.config.exists()) {
+        problems.push_back("cluster config '" + context.config.path() + "' already exists");
+    }
+    const Error unreadable = with_files_mounted(context, [&] {
+        if (std::filesystem::exists(context.shared_config_path, ignored)) {
+            problems.push_back("cluster config '" + context.shared_config_path +
+                               "' already exists");
+        }
+        const auto guests = read_text(mount_of(context) / ".vmlist");
+        if (guests && guests->find("\"ids\"") != std::string::npos) {
+            problems.emplace_back("this host already contains virtual guests");
+        }
+    });
+    if (unreadable) {
+        problems.push_back("cannot look for guests on this host: " + *unreadable);
+    }
+    if (context.daemons.is_running(Daemon::kRing)) {
+        problems.emplace_back("corosync is already running, is this node already in a cluster?!");
+    }
+    return problems;
+}
+
+Problems address_problems(Context& context, const NewNode& node) {
+    Problems problems;
+    const auto interfaces = context.host.facts_for({}).interfaces;
+    for (const auto& [network, text] : node.addresses) {
+        const std::string ring = "ring" + std::to_string(network) + ": cannot use ";
+        const auto address = resolve_address(context.host, text);
+        if (!address) {
+            problems.push_back(ring);
+            problems.back().append("'").append(text).append("': ").append(address.error());
+        } else if (std::ranges::count(interfaces, *address,
+                                      &totem::config::HostInterface::address) != 1) {
+            problems.push_back(ring + "IP '" + address->to_string() +
+                               "', it must be configured exactly once on local node!");
+        }
+    }
+    return problems;
+}
+
+Problems cluster_problems(const ClusterInfo& cluster, const std::string& member) {
+    Problems problems;
+    if (cluster.release != release_of_pvecm()) {
+        problems.push_back("this node has Quorate " + release_of_pvecm() + " and " + member +
+                           " has " + cluster.release + ". Install the same release on both");
+    }
+    if (std::abs(cluster.clock_ahead_ms) > kClockDifferenceMaxMs) {
+        problems.push_back("this node's clock is " +
+                           std::to_string((std::abs(cluster.clock_ahead_ms) + 500) / 1000) +
+                           (cluster.clock_ahead_ms > 0 ? " s behind" : " s ahead of") +
+                           " that of " + member + ". Synchronise the clocks");
+    }
+    if (!cluster.file.config.quorum.device.model.empty()) {
+        problems.emplace_back(
+            "the cluster has a quorum device. Run 'pvecm qdevice remove' there first");
+    }
+    return problems;
+}
+
+Problems network_problems(RemoteHost& member, std::uint32_t member_id,
+                          const totem::config::ResolvedConfig& config) {
+    const std::string token = "pvecm add probe " + std::to_string(clock_milliseconds()) + ' ';
+    if (const Error error = member.send("probe", {{"token", token}})) {
+        return {*error};
+    }
+    const auto here = silent_networks(config, totem::NodeId{member_id}, token);
+    const Reply there = member.receive();
+    if (!here || !there) {
+        return {here ? there.error() : here.error()};
+    }
+    const auto peer =
+        std::ranges::find(config.nodes, totem::NodeId{member_id}, &totem::config::ResolvedNode::id);
+    Problems problems;
+    for (std::size_t i = 0; i < config.links.size(); ++i) {
+        const auto& link = config.links[i];
+        const auto network = static_cast<unsigned>(link.number);
+        if (there->text("silent").find(std::to_string(network)) != std::string::npos) {
+            problems.push_back(blocked_path(link, link.local, peer->addresses[i]));
+        }
+        if (std::ranges::count(*here, network) != 0) {
+            problems.push_back(blocked_path(link, peer->addresses[i], link.local));
+        }
+    }
+    return problems;
+}
+
+Error add_default_address(Context& context, const ClusterInfo& cluster, NewNode& node) {
+    const auto& nodes = cluster.file.config.nodes;
+    const auto member =
+        std::ranges::find(nodes, cluster.member_id, &totem::config::NodeConfig::nodeid);
+    const auto model = member != nodes.end() ? member : nodes.begin();
+    if (model == nodes.end() || model->addresses.empty() ||
+        node.addresses.contains(model->addresses.front().link)) {
+        return std::nullopt;
+    }
+    const auto& first = model->addresses.front();
+    const auto theirs = resolve_address(context.host, first.text);
+    std::vector<IpAddress> nearby;
+    for (const auto& interface : context.host.facts_for({}).interfaces) {
+        if (theirs && interface.address.same_network(*theirs, interface.prefix)) {
+            nearby.push_back(interface.address);
+        }
+    }
+    auto own = resolve_address(context.host, node.name);
+    if (nearby.size() == 1) {
+        own = nearby.front();
+    }
+    if (!own) {
+        return own.error() + "\nEnter the address of this node in /etc/hosts, or give it: -link" +
+               std::to_string(first.link) + " ADDRESS";
+    }
+    node.addresses.emplace(first.link, own->to_string());
+    return std::nullopt;
+}
+
+Error judge(Context& context, const Problems& problems, bool force) {
+    if (problems.empty()) {
+        return std::nullopt;
+    }
+    std::string text = "detected the following error(s):\n";
+    for (const std::string& problem : problems) {
+        text += "* " + problem + '\n';
+    }
+    if (!force) {
+        return text + "Check if node may join a cluster failed!";
+    }
+    context.err << text << "WARNING : detected error but forced to continue!\n";
+    return std::nullopt;
+}
+
+}  // namespace pvecm::membership

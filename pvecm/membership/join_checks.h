@@ -1,0 +1,44 @@
+// What `pvecm add` checks on the joining node before anything is written.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "pvecm/command.h"
+#include "pvecm/membership/node_entry.h"
+#include "pvecm/membership/node_list.h"
+#include "pvecm/remote/remote_host.h"
+
+namespace pvecm::membership {
+
+using Problems = std::vector<std::string>;
+
+// The member's answer to "cluster-info".
+struct ClusterInfo {
+    ConfigFile file;
+    std::uint32_t member_id = 0;
+    std::string release;
+    std::int64_t clock_ahead_ms = 0;  // the member's, beyond what the round trip explains
+};
+[[nodiscard]] totem::Result<ClusterInfo, std::string> ask_cluster_info(RemoteHost& member);
+
+// Signs that this node has, or had, a cluster or guests of its own.
+[[nodiscard]] Problems old_state_problems(Context& context);
+// Each address must be configured exactly once on this host.
+[[nodiscard]] Problems address_problems(Context& context, const NewNode& node);
+// Releases, clocks and the quorum device.
+[[nodiscard]] Problems cluster_problems(const ClusterInfo& cluster, const std::string& member);
+// Runs the step "probe" with the member. `config` is the file with this node in it.
+[[nodiscard]] Problems network_problems(RemoteHost& member, std::uint32_t member_id,
+                                        const totem::config::ResolvedConfig& config);
+
+// For the cluster's first network: the host name's address, unless another address of this host
+// shares a subnet with the member and that one does not.
+[[nodiscard]] Error add_default_address(Context& context, const ClusterInfo& cluster,
+                                        NewNode& node);
+
+// The error for `problems`. With `force` they are printed as warnings instead.
+[[nodiscard]] Error judge(Context& context, const Problems& problems, bool force);
+
+}  // namespace pvecm::membership

@@ -1,0 +1,61 @@
+// What ties this machine to a cluster: corosync.conf, the key, totemd's state and the database.
+//
+// A backup is a directory of /var/lib/pve-cluster/backup with a copy of each. It gets its name only
+// when it is complete. The daemons must be stopped while any of this is copied or removed.
+#pragma once
+
+#include <filesystem>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "pvecm/command.h"
+#include "pvecm/membership/node_directory.h"
+
+namespace pvecm::membership {
+
+class LocalState {
+  public:
+    LocalState(const Context& context, std::filesystem::path key_path);
+
+    // Where a `pvecm add` keeps its progress until it is done.
+    [[nodiscard]] static std::filesystem::path journal_path(const Context& context);
+
+    // An unused name such as ".../backup/before-join-1767225600".
+    [[nodiscard]] std::filesystem::path new_backup_path(const std::string& reason) const;
+    // Does nothing if the backup exists.
+    [[nodiscard]] Error back_up(const std::filesystem::path& backup) const;
+    // Replaces the present state. Does nothing if the backup does not exist.
+    [[nodiscard]] Error restore(const std::filesystem::path& backup) const;
+
+    [[nodiscard]] bool has_database() const;
+    [[nodiscard]] Error remove_database() const;
+    // Everything but the database. corosync.conf goes last.
+    [[nodiscard]] Error remove_configuration() const;
+
+  private:
+    struct Item {
+        std::filesystem::path path;
+        std::filesystem::path in_backup;
+    };
+    // `ring_state` is the directory whose listing names totemd's files.
+    [[nodiscard]] std::vector<Item> configuration(const std::filesystem::path& ring_state) const;
+    [[nodiscard]] std::vector<Item> everything(const std::filesystem::path& ring_state) const;
+
+    std::filesystem::path config_;
+    std::filesystem::path key_;
+    std::filesystem::path ring_directory_;
+    std::filesystem::path files_directory_;
+};
+
+[[nodiscard]] Error stop_daemons(Context& context);
+// Starts totemd and cfsd, now and at boot.
+[[nodiscard]] Error start_daemons(Context& context);
+// Calls `read` while this node's files are mounted. If cfsd is stopped, it runs in local mode for
+// that time. Without a database there are no files, and no call.
+[[nodiscard]] Error with_files_mounted(Context& context, const std::function<void()>& read);
+
+// Atomic and durable. Makes missing directories.
+[[nodiscard]] Error overwrite_file(const std::string& path, unsigned mode, const std::string& text);
+
+}  // namespace pvecm::membership

@@ -1,0 +1,113 @@
+#include "pvecm/membership/node_directory.h"
+
+#include <chrono>
+#include <istream>
+#include <ostream>
+#include <system_error>
+
+#include "pvecm/cfsd.h"
+#include "pvecm/system/wait_until.h"
+
+namespace pvecm::membership {
+
+namespace fs = std::filesystem;
+
+int exit_status(Context& context, const Error& error) {
+    if (error) {
+        context.err << *error << '\n';
+    }
+    return error ? kFailed : kDone;
+}
+
+bool user_agrees(Context& context, const std::string& question) {
+    if (!context.interactive) {
+        return false;
+    }
+    context.out << question << " (yes/no) " << std::flush;
+    std::string answer;
+    std::getline(context.in, answer);
+    return answer == "yes" || answer == "y";
+}
+
+std::string local_node_name(Context& context) {
+    const std::string host_name = context.host.host_name();
+    return host_name.substr(0, host_name.find('.'));
+}
+
+Error check_host_name(Context& context) {
+    if (is_node_name(local_node_name(context))) {
+        return std::nullopt;
+    }
+    return "the host name '" + context.host.host_name() +
+           "' is not a valid node name: use only letters, digits and inner hyphens";
+}
+
+Error check_not_renamed(Context& context, const View& view) {
+    const std::string host = local_node_name(context);
+    std::string listed;
+    for (const ListedNode& node : view.listed) {
+        listed = node.id == view.self ? node.name : listed;
+    }
+    std::error_code ignored;
+    if (!is_node_name(listed) || listed == host ||
+        !fs::exists(node_directory(context, listed), ignored)) {
+        return std::nullopt;
+    }
+    return "this host is named '" + host + "', but the cluster knows it as '" + listed +
+           "', and its files are in " + node_directory(context, listed).string() +
+           ". Change the host name back. To rename a node: pvecm leave, rename the host, pvecm add";
+}
+
+fs::path mount_of(const Context& context) {
+    return fs::path{context.shared_config_path}.parent_path();
+}
+
+fs::path node_directory(const Context& context, const std::string& name) {
+    return mount_of(context) / "nodes" / name;
+}
+
+Error make_node_directory(const Context& context, const std::string& name) {
+    const fs::path own = node_directory(context, name);
+    for (const fs::path& path : {mount_of(context) / "priv/lock", own / "lxc", own / "openvz",
+                                 own / "priv", own / "qemu-server"}) {
+        std::error_code error;
+        fs::create_directories(path, error);
+        if (error) {
+            return "cannot create directory '" + path.string() + "' - " + error.message();
+        }
+    }
+    return std::nullopt;
+}
+
+std::size_t count_node_files(const Context& context, const std::string& name) {
+    std::size_t count = 0;
+    std::error_code error;
+    for (fs::recursive_directory_iterator at(node_directory(context, name), error), end; at != end;
+         at.increment(error)) {
+        count += at->is_directory(error) ? 0U : 1U;
+    }
+    return count;
+}
+
+Error remove_node_directory(const Context& context, const std::string& name) {
+    const fs::path path = node_directory(context, name);
+    std::error_code error;
+    fs::remove_all(path, error);
+    return error ? Error{"cannot remove '" + path.string() + "' - " + error.message()}
+                 : std::nullopt;
+}
+
+Error wait_writable(const Context& context) {
+    const Cfsd cfsd(context);
+    FilesStatus status;
+    const auto writable = [&] {
+        status = cfsd.status();
+        return status.writable;
+    };
+    if (wait_until(writable, std::chrono::seconds{60})) {
+        return std::nullopt;
+    }
+    return cfsd.mount() + " did not become writable: " + status.reason_text;
+}
+
+}  // namespace pvecm::membership

@@ -1,0 +1,38 @@
+// A node's directory /etc/pve/nodes/NAME, into which the links local, qemu-server, lxc and openvz
+// point. NAME is the host name up to its first dot.
+#pragma once
+
+#include <cstddef>
+#include <filesystem>
+#include <optional>
+#include <string>
+
+#include "pvecm/command.h"
+
+namespace pvecm::membership {
+
+// What went wrong, for stderr and without the last line end; none on success.
+using Error = std::optional<std::string>;
+
+// Prints the error, if any, and returns the exit status.
+[[nodiscard]] int exit_status(Context& context, const Error& error);
+// Asks at a terminal; false without one.
+[[nodiscard]] bool user_agrees(Context& context, const std::string& question);
+
+[[nodiscard]] std::string local_node_name(Context& context);
+// An error unless the host name can name a node.
+[[nodiscard]] Error check_host_name(Context& context);
+// An error if the node list has this node under another name, which has a directory.
+[[nodiscard]] Error check_not_renamed(Context& context, const View& view);
+
+[[nodiscard]] std::filesystem::path mount_of(const Context& context);
+[[nodiscard]] std::filesystem::path node_directory(const Context& context, const std::string& name);
+// Makes the node's directory with its subdirectories, and priv/lock.
+[[nodiscard]] Error make_node_directory(const Context& context, const std::string& name);
+[[nodiscard]] std::size_t count_node_files(const Context& context, const std::string& name);
+[[nodiscard]] Error remove_node_directory(const Context& context, const std::string& name);
+
+// Waits until the files are writable. The error says why they are not.
+[[nodiscard]] Error wait_writable(const Context& context);
+
+}  // namespace pvecm::membership

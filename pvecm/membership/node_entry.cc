@@ -1,0 +1,197 @@
+#include "pvecm/membership/node_entry.h"
+
+#include <algorithm>
+#include <cctype>
+#include <vector>
+
+#include "pvecm/membership/node_directory.h"
+
+namespace pvecm::membership {
+
+using totem::Unexpected;
+using totem::config::ClusterConfig;
+using totem::config::ConfigEditor;
+using totem::config::IpAddress;
+using totem::config::NodeConfig;
+
+namespace {
+
+std::vector<IpAddress> addresses_of(Host& host, const std::string& text) {
+    if (const auto numeric = IpAddress::parse(text)) {
+        return {*numeric};
+    }
+    auto found = host.look_up(text);
+    std::erase_if(found, [](const IpAddress& one) { return one.is_loopback(); });
+    return found;
+}
+
+bool same_address(Host& host, const std::string& one, const std::string& other) {
+    const auto ours = addresses_of(host, one);
+    return one == other ||
+           std::ranges::find_first_of(ours, addresses_of(host, other)) != ours.end();
+}
+
+bool same_name(const std::string& one, const std::string& other) {
+    return std::ranges::equal(one, other, [](unsigned char a, unsigned char b) {
+        return std::tolower(a) == std::tolower(b);
+    });
+}
+
+// Older files name a node only by its first address.
+const std::string& name_in_list(const NodeConfig& node) {
+    return node.name.empty() && !node.addresses.empty() ? node.addresses.front().text : node.name;
+}
+
+std::string missing_network(unsigned network) {
+    const std::string number = std::to_string(network);
+    return "corosync: ring " + number + " interface configured but 'ring" + number +
+           "_addr' parameter not defined!\nGive the new node's address on that network: -link" +
+           number + " ADDRESS";
+}
+
+std::string surplus_network(unsigned network) {
+    const std::string number = std::to_string(network);
+    return "corosync: using 'ring" + number + "_addr' parameter needs a configured ring " + number +
+           " interface!";
+}
+
+Error check_networks(Host& host, const NodeConfig& model, const NewNode& node) {
+    for (const auto& address : model.addresses) {
+        if (!node.addresses.contains(address.link)) {
+            return missing_network(address.link);
+        }
+    }
+    for (const auto& [network, text] : node.addresses) {
+        if (std::ranges::count(model.addresses, network, &totem::config::RingAddress::link) == 0) {
+            return surplus_network(network);
+        }
+        const auto found = addresses_of(host, text);
+        if (found.empty() || found.front().is_loopback() || !found.front().is_host()) {
+            return "ring" + std::to_string(network) + ": cannot use '" + text +
+                   "': it is no address at which the cluster can reach a node";
+        }
+    }
+    return std::nullopt;
+}
+
+Error check_distinct(Host& host, const NodeConfig& other, const NewNode& node) {
+    for (const auto& mine : node.addresses) {
+        if (std::ranges::any_of(other.addresses, [&](const auto& theirs) {
+                return same_address(host, mine.second, theirs.text);
+            })) {
+            return "corosync: address '" + mine.second + "' already defined by node '" +
+                   name_in_list(other) + '\'';
+        }
+    }
+    return std::nullopt;
+}
+
+bool same_entry(Host& host, const NodeConfig& listed, const NewNode& node) {
+    return name_in_list(listed) == node.name &&
+           node.votes.value_or(listed.quorum_votes) == listed.quorum_votes &&
+           std::ranges::all_of(listed.addresses, [&](const auto& address) {
+               const auto given = node.addresses.find(address.link);
+               return given != node.addresses.end() &&
+                      same_address(host, given->second, address.text);
+           });
+}
+
+void adjust_quorum(ConfigEditor& editor, const ClusterConfig& config, std::int64_t votes) {
+    if (const auto expected = config.quorum.expected_votes) {
+        editor.set("quorum.expected_votes",
+                   std::to_string(std::max<std::int64_t>(1, *expected + votes)));
+    }
+    if (config.nodes.size() == 2) {
+        editor.remove_key("quorum.two_node");
+    }
+}
+
+}  // namespace
+
+std::uint32_t id_of(Host& host, const ClusterConfig& config, const NodeConfig& node) {
+    if (node.nodeid != 0 || node.addresses.empty()) {
+        return node.nodeid;
+    }
+    const auto found = addresses_of(host, node.addresses.front().text);
+    const auto v4 = std::ranges::find_if(found, &IpAddress::is_v4);
+    const std::uint32_t mask = config.totem.clear_node_high_bit ? 0x7fffffffU : 0xffffffffU;
+    return v4 == found.end() ? 0 : v4->v4_value() & mask;
+}
+
+totem::Result<Placement, std::string> place_node(Host& host, const ClusterConfig& config,
+                                                 const NewNode& node, bool accept_listed) {
+    if (config.nodes.empty() || config.nodes_are_members) {
+        return Unexpected<std::string>{
+            "the cluster's corosync.conf has no nodelist: add one first"};
+    }
+    Error error = check_networks(host, config.nodes.front(), node);
+    const NodeConfig* listed = nullptr;
+    std::map<std::uint32_t, std::string> taken;
+    for (const NodeConfig& other : config.nodes) {
+        if (same_name(name_in_list(other), node.name)) {
+            listed = &other;
+            continue;
+        }
+        error = error ? error : check_distinct(host, other, node);
+        taken.emplace(id_of(host, config, other), name_in_list(other));
+    }
+    if (!error && node.id && taken.contains(*node.id)) {
+        error = "nodeid " + std::to_string(*node.id) + " is already used by node '" +
+                taken.at(*node.id) + "'. Without -nodeid, the lowest free id is used";
+    }
+    if (error) {
+        return Unexpected{*error};
+    }
+    if (listed == nullptr) {
+        std::uint32_t lowest = 1;
+        while (taken.contains(lowest)) {
+            ++lowest;
+        }
+        return Placement{node.id.value_or(lowest), false};
+    }
+    const std::uint32_t id = id_of(host, config, *listed);
+    const std::string refusal = "can't add existing node '" + name_in_list(*listed) + "'\n";
+    if (node.id.value_or(id) != id || !same_entry(host, *listed, node)) {
+        return Unexpected{refusal + "Its entry has other values. Rename the new host, or remove " +
+                          "the old entry: pvecm delnode " + name_in_list(*listed)};
+    }
+    if (!accept_listed) {
+        return Unexpected{refusal + "If this is the same machine, give -force"};
+    }
+    return Placement{id, true};
+}
+
+void add_entry(ConfigEditor& editor, const ClusterConfig& config, const NewNode& node,
+               std::uint32_t id) {
+    const std::uint32_t votes = node.votes.value_or(1);
+    std::vector<ConfigEditor::KeyValue> keys{{"name", node.name},
+                                             {"nodeid", std::to_string(id)},
+                                             {"quorum_votes", std::to_string(votes)}};
+    for (const auto& [network, text] : node.addresses) {
+        keys.push_back({"ring" + std::to_string(network) + "_addr", text});
+    }
+    editor.add_node(keys);
+    adjust_quorum(editor, config, votes);
+}
+
+void remove_entry(ConfigEditor& editor, const ClusterConfig& config, const NodeConfig& node) {
+    editor.remove_node(node.pos);
+    adjust_quorum(editor, config, -std::int64_t{node.quorum_votes});
+}
+
+const NodeConfig* find_node(const ClusterConfig& config, const std::string& name_or_address) {
+    const auto numeric = IpAddress::parse(name_or_address);
+    const auto matches = [&](const auto& address) {
+        return address.text == name_or_address ||
+               (numeric && numeric == IpAddress::parse(address.text));
+    };
+    auto found = std::ranges::find(config.nodes, name_or_address, &NodeConfig::name);
+    if (found == config.nodes.end()) {
+        found = std::ranges::find_if(config.nodes, [&](const NodeConfig& node) {
+            return std::ranges::any_of(node.addresses, matches);
+        });
+    }
+    return found == config.nodes.end() ? nullptr : &*found;
+}
+
+}  // namespace pvecm::membership

@@ -1,0 +1,46 @@
+// A node's entry in the node list: whether a new one fits, and the edits that add or remove one.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "pvecm/host.h"
+#include "totem/config/cluster_config.h"
+#include "totem/config/editor.h"
+#include "totem/core/result.h"
+
+namespace pvecm::membership {
+
+struct NewNode {
+    std::string name;
+    std::optional<std::uint32_t> id = {};            // default: the lowest free one
+    std::optional<std::uint32_t> votes = {};         // default: 1
+    std::map<unsigned, std::string> addresses = {};  // by network; numeric or host names
+};
+
+struct Placement {
+    std::uint32_t id = 0;
+    bool listed = false;  // the list has this very entry already
+};
+
+// Where `node` goes in the list. `accept_listed` allows a node that is listed with the same values.
+[[nodiscard]] totem::Result<Placement, std::string> place_node(
+    Host& host, const totem::config::ClusterConfig& config, const NewNode& node,
+    bool accept_listed);
+
+// Both also adjust quorum.expected_votes and quorum.two_node, where the file has them.
+void add_entry(totem::config::ConfigEditor& editor, const totem::config::ClusterConfig& config,
+               const NewNode& node, std::uint32_t id);
+void remove_entry(totem::config::ConfigEditor& editor, const totem::config::ClusterConfig& config,
+                  const totem::config::NodeConfig& node);
+
+// The node with this name, or else with this address; nullptr if there is none.
+[[nodiscard]] const totem::config::NodeConfig* find_node(const totem::config::ClusterConfig& config,
+                                                         const std::string& name_or_address);
+// Its nodeid, or the id that follows from its IPv4 address.
+[[nodiscard]] std::uint32_t id_of(Host& host, const totem::config::ClusterConfig& config,
+                                  const totem::config::NodeConfig& node);
+
+}  // namespace pvecm::membership

@@ -1,0 +1,290 @@
+#include "pvecm/membership/sponsor.h"
+
+#include <chrono>
+#include <limits>
+#include <optional>
+#include <ostream>
+#include <utility>
+
+#include "pvecm/config_change.h"
+#include "pvecm/membership/node_list.h"
+#include "pvecm/membership/udp_probe.h"
+#include "pvecm/system/wait_until.h"
+
+namespace pvecm::membership {
+
+using totem::Result;
+using totem::Unexpected;
+
+namespace {
+
+// Longer than the joining node waits for quorum and files.
+constexpr std::chrono::minutes kJoinStepTimeout{5};
+
+// The request comes from another machine, and its values go into corosync.conf.
+Result<NewNode, std::string> node_of_request(const Message& request) {
+    NewNode node{request.text("name")};
+    bool valid = is_node_name(node.name);
+    for (const auto& [field, value] :
+         {std::pair{"nodeid", &node.id}, std::pair{"votes", &node.votes}}) {
+        const auto number = request.number(field);
+        if (number && *number <= std::numeric_limits<std::uint32_t>::max()) {
+            *value = static_cast<std::uint32_t>(*number);
+        }
+        valid = valid && request.has(field) == value->has_value();
+    }
+    for (unsigned network = 0; network <= totem::config::kLinkMax; ++network) {
+        const std::string text = request.text("ring" + std::to_string(network));
+        if (!text.empty()) {
+            valid = valid && address_of_link(text) == text;
+            node.addresses.emplace(network, text);
+        }
+    }
+    if (!valid || node.id == 0U) {
+        return Unexpected<std::string>{"the request has an invalid name, address or number"};
+    }
+    return node;
+}
+
+// One node's admission. Nothing is written before commit().
+class Admission {
+  public:
+    // What to do about a node that is listed with the same values.
+    enum class IfListed : std::uint8_t { kRefuse, kAccept, kAcceptIfOffline, kResume };
+
+    Admission(Context& context, NewNode node) : context_(context), node_(std::move(node)) {}
+
+    [[nodiscard]] Reply prepare(IfListed if_listed) {
+        auto lock = lock_node_list(context_);
+        const auto view = view_of_cluster(context_);
+        const auto file = view ? read_shared_config(context_) : Unexpected{view.error()};
+        const auto placement =
+            file ? place_node(context_.host, file->config, node_, if_listed != IfListed::kRefuse)
+                 : Unexpected{file.error()};
+        if (!placement) {
+            return Unexpected{placement.error()};
+        }
+        placement_ = *placement;
+        text_ = file->text;
+        // A listed node changes nothing, and the cluster may need its vote.
+        const bool needs_lock = !placement_.listed || (if_listed != IfListed::kResume &&
+                                                       !only_missing_node(*view, placement_.id));
+        if (lock) {
+            lock_.emplace(std::move(*lock));
+        } else if (needs_lock) {
+            return Unexpected{lock.error()};
+        }
+        const Error error = !placement_.listed                        ? edit()
+                            : if_listed == IfListed::kAcceptIfOffline ? check_offline()
+                                                                      : std::nullopt;
+        if (error) {
+            return Unexpected{*error};
+        }
+        return Message{{"config", text_},
+                       {"nodeid", std::to_string(placement_.id)},
+                       {"listed", placement_.listed ? "1" : "0"}};
+    }
+
+    [[nodiscard]] Reply probe(const std::string& token) {
+        const auto resolved = resolve_here(context_, text_);
+        const auto silent = resolved
+                                ? silent_networks(*resolved, totem::NodeId{placement_.id}, token)
+                                : Unexpected{resolved.error()};
+        if (!silent) {
+            return Unexpected{silent.error()};
+        }
+        std::string digits;
+        for (const unsigned network : *silent) {
+            digits += std::to_string(network);
+        }
+        return Message{{"silent", digits}};
+    }
+
+    [[nodiscard]] Reply commit() {
+        const auto file = parse_config(text_);
+        const std::string key_path = file ? key_path_of(context_, file->config) : "";
+        const auto key = key_path.empty() ? std::string{} : read_text(key_path);
+        if (!key) {
+            return Unexpected{key.error()};
+        }
+        if (change_) {
+            const auto written = change_->commit();
+            change_.reset();
+            if (!written) {
+                return Unexpected{written.error()};
+            }
+            text_ = written->text;
+            context_.host.log("adding node " + node_.name + " to cluster");
+        }
+        if (const Error error = wait_for_reload(context_)) {
+            return Unexpected{*error};
+        }
+        return Message{{"config", text_}, {"key", *key}};
+    }
+
+    [[nodiscard]] bool listed() const { return placement_.listed; }
+
+    // An interrupted join cannot release the lock if the cluster lost quorum by it.
+    void clear_stale_lock() {
+        if (!lock_) {
+            static_cast<void>(lock_node_list(context_, std::chrono::seconds{0}));
+        }
+    }
+
+  private:
+    Error edit() {
+        if (Error error = wait_for_reload(context_)) {
+            return error;
+        }
+        auto change = ConfigChange::begin(context_);
+        if (!change || change->text() != text_) {
+            return change ? "corosync.conf was changed meanwhile: repeat the command"
+                          : change.error();
+        }
+        add_entry(change->editor(), change->config(), node_, placement_.id);
+        const auto preview = change->preview();
+        if (!preview) {
+            return preview.error();
+        }
+        text_ = preview->text;
+        change_.emplace(std::move(*change));
+        return std::nullopt;
+    }
+
+    // A node that has just been switched off is a member until the token times out.
+    Error check_offline() {
+        const auto offline = [&] {
+            const auto view = context_.cluster.look();
+            return view && !is_member(*view, placement_.id);
+        };
+        if (wait_until(offline, std::chrono::seconds{10})) {
+            return std::nullopt;
+        }
+        return "can't add existing node '" + node_.name + "'\nIt is online in this cluster";
+    }
+
+    Context& context_;
+    NewNode node_;
+    Placement placement_;
+    std::string text_;
+    std::optional<ClusterLock> lock_;
+    std::optional<ConfigChange> change_;
+};
+
+}  // namespace
+
+Message to_message(const NewNode& node) {
+    Message message{{"name", node.name}};
+    if (node.id) {
+        message.set("nodeid", std::to_string(*node.id));
+    }
+    if (node.votes) {
+        message.set("votes", std::to_string(*node.votes));
+    }
+    for (const auto& [network, text] : node.addresses) {
+        message.set("ring" + std::to_string(network), text);
+    }
+    return message;
+}
+
+std::string release_of_pvecm() { return QUORATE_RELEASE; }
+
+std::int64_t clock_milliseconds() {
+    const auto now = std::chrono::system_clock::now().time_since_epoch();
+    return std::chrono::duration_cast<std::chrono::milliseconds>(now).count();
+}
+
+std::string key_path_of(const Context& context, const totem::config::ClusterConfig& config) {
+    const auto& totem = config.totem;
+    if (!totem.secauth || (totem.keyfile.empty() && !totem.key.empty())) {
+        return {};
+    }
+    return totem.keyfile.empty() ? context.key_path : totem.keyfile;
+}
+
+Result<totem::config::ResolvedConfig, std::string> resolve_here(Context& context,
+                                                                const std::string& text) {
+    auto file = candidate_of(context, text, "corosync.conf");
+    auto verdict = totem::config::examine(std::move(file.loaded), file.facts, resolve_options());
+    if (verdict.resolved) {
+        return std::move(*verdict.resolved);
+    }
+    std::string lines;
+    for (const auto& problem : verdict.problems) {
+        lines += (lines.empty() ? "" : "\n") + to_string(problem);
+    }
+    return Unexpected{lines};
+}
+
+Reply answer_cluster_info(Context& context, const Message& /*request*/, Channel& /*caller*/) {
+    const auto view = view_of_cluster(context);
+    const auto file = view ? read_shared_config(context) : Unexpected{view.error()};
+    if (!file) {
+        return Unexpected{file.error()};
+    }
+    return Message{{"config", file->text},
+                   {"nodeid", std::to_string(totem::raw(view->self))},
+                   {"time", std::to_string(clock_milliseconds())},
+                   {"release", release_of_pvecm()}};
+}
+
+Reply answer_join(Context& context, const Message& request, Channel& caller) {
+    using IfListed = Admission::IfListed;
+    auto node = node_of_request(request);
+    if (!node) {
+        return Unexpected{node.error()};
+    }
+    Admission admission(context, std::move(*node));
+    const IfListed forced = request.has("force") ? IfListed::kAcceptIfOffline : IfListed::kRefuse;
+    Reply reply = admission.prepare(request.has("resume") ? IfListed::kResume : forced);
+    if (!reply) {
+        return reply;
+    }
+    while (!caller.send(reply ? *reply : Message{{"error", reply.error()}})) {
+        const auto step = caller.receive(kJoinStepTimeout);
+        const std::string name = step ? step->text("request") : "";
+        if (name == "probe") {
+            reply = admission.probe(step->text("token"));
+        } else if (name == "commit") {
+            reply = admission.commit();
+        } else if (name == "done") {
+            admission.clear_stale_lock();
+            return Message{};
+        } else {
+            break;
+        }
+    }
+    return Unexpected<std::string>{"the join was interrupted"};
+}
+
+Reply answer_withdraw(Context& context, const Message& request, Channel& /*caller*/) {
+    const auto node = node_of_request(request);
+    if (!node) {
+        return Unexpected{node.error()};
+    }
+    const Removal removal{node->name, true, count_node_files(context, node->name) == 0};
+    if (const Error error = remove_node(context, removal)) {
+        return Unexpected{*error};
+    }
+    return Message{};
+}
+
+Error add_node(Context& context, const NewNode& node, bool force) {
+    using IfListed = Admission::IfListed;
+    Admission admission(context, node);
+    if (const Reply reply = admission.prepare(force ? IfListed::kAccept : IfListed::kRefuse);
+        !reply) {
+        return reply.error();
+    }
+    if (admission.listed()) {
+        context.out << "forcing overwrite of configured node '" << node.name << "'\n";
+        return std::nullopt;
+    }
+    if (Error error = make_node_directory(context, node.name)) {
+        return error;
+    }
+    const Reply reply = admission.commit();
+    return reply ? std::nullopt : Error{reply.error()};
+}
+
+}  // namespace pvecm::membership

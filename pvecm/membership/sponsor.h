@@ -1,0 +1,39 @@
+// The member's side of `pvecm add`: the requests with which it answers the joining node.
+//
+//   cluster-info   -> config, nodeid, time (ms since 1970), release
+//   join           name, nodeid, votes, ringN, resume, force -> config (as it will be), nodeid,
+//                  listed. Writes nothing, but holds the locks for these steps:
+//     probe          token -> silent (the digits of the networks on which nothing arrived)
+//     commit         -> config, key. The node is listed, and the members have reloaded
+//     done           releases the locks, as does the end of the session
+//   withdraw       name: removes a node whose join failed, and whose daemons are stopped
+#pragma once
+
+#include <string>
+
+#include "pvecm/membership/node_entry.h"
+#include "pvecm/remote/requests.h"
+#include "totem/config/resolve.h"
+
+namespace pvecm::membership {
+
+[[nodiscard]] Reply answer_cluster_info(Context& context, const Message& request, Channel& caller);
+[[nodiscard]] Reply answer_join(Context& context, const Message& request, Channel& caller);
+[[nodiscard]] Reply answer_withdraw(Context& context, const Message& request, Channel& caller);
+
+// `pvecm addnode`: a join without a joining node.
+[[nodiscard]] std::optional<std::string> add_node(Context& context, const NewNode& node,
+                                                  bool force);
+
+// What both sides need.
+[[nodiscard]] Message to_message(const NewNode& node);
+[[nodiscard]] std::string release_of_pvecm();
+[[nodiscard]] std::int64_t clock_milliseconds();
+// Empty if the cluster uses no key file.
+[[nodiscard]] std::string key_path_of(const Context& context,
+                                      const totem::config::ClusterConfig& config);
+// What totemd would run with on this host, or the problems that would keep it from starting.
+[[nodiscard]] totem::Result<totem::config::ResolvedConfig, std::string> resolve_here(
+    Context& context, const std::string& text);
+
+}  // namespace pvecm::membership
