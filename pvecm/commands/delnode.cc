@@ -47,16 +47,23 @@ Error confirm_is_off(Context& context, const Values& values, const std::string& 
            " is off or separated, remove it with: pvecm delnode " + name + " -yes";
 }
 
-// After an override, the reload brings back the votes of the nodes that are still missing.
 Error wait_for_rest(Context& context, std::uint32_t removed) {
     std::optional<View> view;
-    const auto gone = [&] {
+    bool reloaded = false;
+    const auto settled = [&] {
         auto now = context.cluster.look();
         view = now ? std::optional{std::move(*now)} : std::nullopt;
-        return view && !is_member(*view, removed) &&
-               view->sums.highest_expected == view->configured_votes;
+        if (!view || is_member(*view, removed)) {
+            return false;
+        }
+        // The votes of a node that was still a member at the reload stay expected until the next.
+        if (!reloaded && view->sums.highest_expected > view->configured_votes) {
+            reloaded = !context.cluster.reload();
+        }
+        return view->sums.highest_expected == view->configured_votes;
     };
-    static_cast<void>(wait_until(gone, std::chrono::seconds{15}));
+    static_cast<void>(wait_until(settled, std::chrono::seconds{15}));
+    // After an override, the reload brings back the votes of the nodes that are still missing.
     if (view && !view->quorate) {
         context.err << "the node is removed, but the cluster has no quorum: see pvecm status\n";
         return std::nullopt;

@@ -42,8 +42,11 @@ totem::Result<bool, std::string> leave_node_list(Context& context) {
     if (const Error error = remove_node(context, {name})) {
         return totem::Unexpected{*error};
     }
-    // The others drop this node when they reload. If it stopped before that, the last node of two
-    // would have no quorum in between.
+    // A node that is still a member when the others reload stays in their expected votes, so it
+    // stops at once. But the last node of two would then have no quorum until it has reloaded.
+    if (config.nodes.size() > 2) {
+        return true;
+    }
     const auto alone = [&] {
         const auto now = context.cluster.look();
         return !now || now->members.size() == 1;

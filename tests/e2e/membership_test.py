@@ -30,8 +30,8 @@ class Membership(machines.MachinesTest):
         shared = lab.run(nodes[0], "cat", SHARED_CONF)
         self.assertEqual(sorted(re.findall(r"^\s+name: (\S+)", shared, re.M)), names)
         for node in nodes:
-            self.assertEqual(lab.run(node, "cat", CONF), shared)
-        self.assertIn("Expected votes:   %d\n" % len(nodes), lab.pvecm(nodes[-1], "status"))
+            wait_for("the cluster's corosync.conf on node%d" % node, lambda: lab.run(node, "cat", CONF) == shared, 10)
+        harness.wait_text("pvecm status", lambda: lab.pvecm(nodes[-1], "status"), "Expected votes:   %d\n" % len(nodes))
 
     def assert_refused(self, lab, node, words, text):
         status, out, err = lab.attempt(node, "pvecm", *words)
@@ -142,6 +142,8 @@ class Life(Membership):
         for node in (3, 1, 2):
             lab.start_daemons(node, ["cfsd", "totemd"])
         self.assert_cluster(lab, [1, 2, 3])
+        lab.pvecm(3, "leave")
+        self.assert_cluster(lab, [1, 2])
 
 
 @harness.long_only
@@ -204,6 +206,22 @@ class Failures(Membership):
         self.assert_cluster(lab, [1])
         self.assert_alone(lab, 2)
         self.assertEqual(lab.run(2, "cat", "/etc/pve/lxc/100.conf"), "guest\n")
+
+    def test_the_password_and_the_host_key_are_asked_for_once(self):
+        lab = self.machines(2)
+        lab.form([1])
+        lab.shell(1, """
+            sed -i "s|^root:[^:]*:|root:$(perl -e 'print crypt("made up", q($6$salt))'):|" /etc/shadow
+            sed -i 's/^PasswordAuthentication no/PasswordAuthentication yes/' /etc/ssh/sshd_config
+            rm /etc/ssh/root_key.pub
+            pkill -HUP -x sshd""")
+        wait_for("sshd", lambda: lab.run(1, "grep", "-c", "listening on 0", "/var/log/sshd.log") == "2\n", 10)
+        lab.run(2, "rm", "/etc/ssh/known_hosts")
+        self.assert_refused(lab, 2, ["add", "node1"], "Host key verification failed")
+        lab.write(2, "/run/tools/answer", '#!/bin/sh\ncase $1 in *password*) echo "made up" ;; *) echo yes ;; esac |'
+                                          'tee -a /run/answers\n', "755")
+        lab.shell(2, "SSH_ASKPASS=/run/tools/answer SSH_ASKPASS_REQUIRE=force pvecm add node1")
+        self.assertEqual(lab.run(2, "cat", "/run/answers"), "yes\nmade up\n")
 
     def test_add_killed_after_each_step(self):
         lab = self.machines(2)

@@ -12,6 +12,7 @@ import unittest
 
 import files
 import harness
+import machines
 from harness import wait_for
 
 PROMPT = re.compile(r"^(?:node(\d))# (.*)$")
@@ -107,6 +108,19 @@ class Readme(files.FilesTest):
             target = folder + os.path.basename(source)
             self.lab.run(int(name[-1]), "sh", "-c",
                          "echo %s | base64 -d >%s && chmod %s %s" % (coded, target, mode, target))
+
+
+class Guide(machines.MachinesTest):
+    @harness.long_only
+    def test_create_add_remove_separate(self):
+        lab = self.machines(2)
+        lab.start_daemons(1, ["cfsd"])  # as the package does
+        lab.wait_writable([1])
+        with open(os.path.join(harness.SOURCE, "docs/guide.md")) as file:
+            blocks = console_blocks(file.read())[:4]
+        for node, command, output in [step for block in blocks for step in steps(block)]:
+            wanted, said = (re.sub(r"-\d{10}'", "'", text) for text in ("\n".join(output), lab.shell(node, command)))
+            self.assertEqual([line.rstrip() for line in said.splitlines()], wanted.splitlines(), command)
 
 
 if __name__ == "__main__":
