@@ -8,7 +8,6 @@ namespace pvecm {
 std::span<const Command> commands() {
     static const std::vector<Command> all = [] {
         std::vector<Command> list = conflict_commands();
-        std::vector<Command> list;
         list.push_back(add_command());
         list.push_back(addnode_command());
         list.push_back(create_command());
