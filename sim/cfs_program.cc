@@ -308,7 +308,7 @@ void CfsProgram::look_around(const Where& where, std::uint32_t caller) {
 }
 
 void CfsProgram::let_callers_act(const Where& where) {
-    while (const auto act = callers_.act(where.at, *readers_tree_)) {
+    while (const auto act = callers_.act(where.at, *readers_tree_, shown_)) {
         look_around(where, act->caller);
         if (act->wish) {
             recorder_->publish(FileAsked{where, act->ticket, act->wish});

@@ -6,7 +6,6 @@
 #include <cstring>
 #include <string>
 #include <string_view>
-#include <tuple>
 #include <utility>
 
 #include "sim/random.h"
@@ -16,25 +15,17 @@ namespace sim {
 namespace {
 
 using std::chrono::milliseconds;
-using std::chrono::seconds;
 
 constexpr std::uint32_t kDirectories = 3;
 constexpr std::uint32_t kFiles = 4;
 constexpr std::uint32_t kLocks = 2;
 constexpr std::uint32_t kGuests = 2;
+constexpr const char* kLockDirectory = "/priv/lock";
 // The time between two tries of a probe.
 constexpr milliseconds kProbeAgain{200};
 
 std::string numbered(const char* stem, std::uint32_t number) {
     return stem + std::to_string(number);
-}
-
-// A directory or file of the few, by number; the root's own are among them.
-cfs::Inode some_directory(std::uint64_t h, const cfs::TreeView& tree) {
-    const std::uint32_t number = below(h, kDirectories + 1);
-    const cfs::EntryRef found =
-        number == kDirectories ? nullptr : tree.child(cfs::kRootInode, numbered("d", number));
-    return found && found->is_directory() ? found->inode : cfs::kRootInode;
 }
 
 // Of something new: now and then one that nothing may have there.
@@ -80,7 +71,10 @@ std::optional<Instant> FileCallers::due() const {
     return due;
 }
 
-std::optional<FileCallers::Act> FileCallers::act(Instant now, const cfs::TreeView& tree) {
+std::optional<FileCallers::Act> FileCallers::act(Instant now, const cfs::TreeView& tree,
+                                                 const FilePlace& place) {
+    tree_ = &tree;
+    place_ = place;
     for (std::uint32_t i = 0; i < callers_.size(); ++i) {
         Caller& caller = callers_[i];
         const bool probes = i + 1 == callers_.size();
@@ -92,11 +86,13 @@ std::optional<FileCallers::Act> FileCallers::act(Instant now, const cfs::TreeVie
         caller.due = now + std::max(Duration{milliseconds{1}}, sample(think, mix(h)));
         Act act{i, 0, nullptr};
         wish_ = std::make_shared<FileWish>();
-        std::optional<cfs::Change> change;
+        Request change;
         if (probes) {
             change = probe_file();
+        } else if (now < idle_until_) {
+            change = use_lock(mix(h + 2));
         } else if (!reads_only_ && chance(mix(h + 1), 700)) {
-            change = choose(caller, mix(h + 2), tree);
+            change = choose(caller, mix(h + 2));
         }
         if (change) {
             caller.ticket = kTickets * (node_ + 1) + ++tickets_;
@@ -120,49 +116,91 @@ std::optional<std::uint32_t> FileCallers::answered(Instant now, const cfs::Answe
     if (&*found == &callers_.back()) {
         probes_done_ = done ? probes_ : probes_done_;
         found->due = now + kProbeAgain;
-    } else if (found->parts > 0 && done && found->part <= found->parts) {
+    } else if (!done) {
+        found->replace = Replace::kNone;
+    } else if (found->replace != Replace::kNone) {
         found->due = now;
-    } else {
-        found->parts = 0;
+    }
+    const auto descriptor = std::exchange(found->in_use, std::nullopt);
+    if (descriptor && answer.outcome.error == cfs::Errno::kStale) {
+        found->descriptors.at(*descriptor).reset();
     }
     return static_cast<std::uint32_t>(found - callers_.begin());
 }
 
+// ---- paths and bytes ----------------------------------------------------------------------------
+
+// Null when nothing is there. Otherwise the request notes which file the caller means by its inode.
+cfs::EntryRef FileCallers::open(const std::string& path) {
+    cfs::EntryRef entry = tree_->resolve(path);
+    if (entry) {
+        wish_->opened.push_back({entry->inode, place_, path});
+    }
+    return entry;
+}
+
+// One of the few that exists, or the root.
+std::string FileCallers::some_directory(std::uint64_t h) const {
+    std::string path = numbered("/d", below(h, kDirectories + 1));
+    const cfs::EntryRef found = tree_->resolve(path);
+    return found && found->is_directory() ? path : "";
+}
+
+// Makes the first missing directory on the way to `path`.
+FileCallers::Request FileCallers::make_missing(const std::string& path) {
+    for (std::size_t begin = 0; begin < path.size();) {
+        const std::size_t end = std::min(path.find('/', begin + 1), path.size());
+        if (!tree_->resolve(path.substr(0, end))) {
+            wish_->name = path.substr(begin + 1, end - begin - 1);
+            return cfs::MakeDirectory{open(path.substr(0, begin))->inode, wish_->name};
+        }
+        begin = end;
+    }
+    return std::nullopt;
+}
+
+// The bytes begin with the ticket that this request will get.
+cfs::Bytes FileCallers::data(std::uint64_t h, std::uint32_t bytes) {
+    const std::uint64_t ticket = kTickets * (node_ + 1) + tickets_ + 1;
+    wish_->data.assign(sizeof(ticket) + bytes, static_cast<std::byte>(h & 0xFFU));
+    std::memcpy(wish_->data.data(), &ticket, sizeof(ticket));
+    return wish_->data;
+}
+
+// ---- calls --------------------------------------------------------------------------------------
+
 cfs::Change FileCallers::probe_file() {
     wish_->name = numbered("probe", node_);
-    return cfs::Create{cfs::kRootInode, wish_->name, false};
+    return cfs::Create{open("")->inode, wish_->name, false};
 }
 
-cfs::Ranges FileCallers::data(std::uint64_t h, std::uint64_t offset, std::uint32_t bytes) {
-    // No two writes of a run have the same bytes: the ticket that this wish gets stands in front.
-    const std::uint64_t ticket = kTickets * (node_ + 1) + tickets_ + 1;
-    wish_->data.assign(std::max<std::size_t>(bytes, sizeof(ticket)),
-                       static_cast<std::byte>(h & 0xFFU));
-    std::memcpy(wish_->data.data(), &ticket, sizeof(ticket));
-    return {{offset, wish_->data}};
-}
-
-std::optional<cfs::Change> FileCallers::choose(Caller& caller, std::uint64_t h,
-                                               const cfs::TreeView& tree) {
-    if (caller.parts > 0) {
-        return go_on_writing(caller, h);
-    }
+FileCallers::Request FileCallers::choose(Caller& caller, std::uint64_t h) {
     const std::uint32_t what = below(h, 100);
-    if (what < 45) {
-        return change_file(caller, mix(h), tree);
+    if (caller.replace != Replace::kNone || what < 6) {
+        return replace_file(caller, mix(h));
     }
-    if (what < 76) {
-        return change_names(mix(h), tree);
+    if (what < 32) {
+        return open_and_change(caller, mix(h));
     }
-    if (what < 84) {
-        return move_guest(mix(h), tree);
+    if (what < 52) {
+        return use_descriptor(caller, mix(h));
     }
-    return what < 98 ? use_lock(mix(h), tree) : set_limits(mix(h));
+    if (what < 78) {
+        return change_names(mix(h));
+    }
+    if (what < 86) {
+        return move_guest(mix(h));
+    }
+    if (what < 98) {
+        const Request missing = make_missing(kLockDirectory);
+        return missing ? missing : use_lock(mix(h));
+    }
+    return set_limits(mix(h));
 }
 
-cfs::Change FileCallers::change_names(std::uint64_t h, const cfs::TreeView& tree) {
-    const cfs::Inode directory = some_directory(mix(h + 1), tree);
-    const cfs::Inode other = some_directory(mix(h + 2), tree);
+cfs::Change FileCallers::change_names(std::uint64_t h) {
+    const cfs::Inode directory = open(some_directory(mix(h + 1)))->inode;
+    const cfs::Inode other = open(some_directory(mix(h + 2)))->inode;
     const std::uint32_t what = below(h, 100);
     if (what < 40) {
         wish_->name = some_name(mix(h + 3));
@@ -181,100 +219,112 @@ cfs::Change FileCallers::change_names(std::uint64_t h, const cfs::TreeView& tree
     }
     wish_->name = numbered("d", below(mix(h + 6), kDirectories));
     if (what < 91) {
-        return cfs::MakeDirectory{cfs::kRootInode, wish_->name};
+        return cfs::MakeDirectory{open("")->inode, wish_->name};
     }
     if (what < 94) {
         wish_->other_name = numbered("d", below(mix(h + 7), kDirectories));
         return cfs::Rename{directory, wish_->name, other, wish_->other_name};
     }
-    return cfs::RemoveDirectory{cfs::kRootInode, wish_->name};
+    return cfs::RemoveDirectory{open("")->inode, wish_->name};
 }
 
-std::optional<cfs::Change> FileCallers::change_file(Caller& caller, std::uint64_t h,
-                                                    const cfs::TreeView& tree) {
+// Creates the file if it is missing. Half of the time the descriptor stays open.
+cfs::Change FileCallers::open_and_change(Caller& caller, std::uint64_t h) {
     wish_->name = numbered("f", below(mix(h + 1), kFiles));
-    const cfs::Inode directory = some_directory(mix(h + 2), tree);
-    const cfs::EntryRef file = tree.child(directory, wish_->name);
+    const std::string directory = some_directory(mix(h + 2));
+    const cfs::EntryRef file = open(directory + "/" + wish_->name);
     if (!file || file->is_directory()) {
-        return cfs::Create{directory, wish_->name, false};
+        return cfs::Create{open(directory)->inode, wish_->name, false};
     }
+    const auto slots = static_cast<std::uint32_t>(caller.descriptors.size());
+    if (const std::uint32_t slot = below(mix(h + 3), 2 * slots); slot < slots) {
+        caller.descriptors.at(slot) = wish_->opened.back();
+    }
+    return change_content(file->inode, mix(h + 4));
+}
+
+FileCallers::Request FileCallers::use_descriptor(Caller& caller, std::uint64_t h) {
+    const std::size_t slot = below(h, static_cast<std::uint32_t>(caller.descriptors.size()));
+    const auto& descriptor = caller.descriptors.at(slot);
+    if (!descriptor) {
+        return open_and_change(caller, mix(h));
+    }
+    caller.in_use = slot;
+    wish_->opened.push_back(*descriptor);
+    return change_content(descriptor->inode, mix(h));
+}
+
+cfs::Change FileCallers::change_content(cfs::Inode file, std::uint64_t h) {
     const std::uint32_t what = below(h, 100);
     if (what < 15) {
-        return cfs::Truncate{file->inode, below(mix(h + 3), 3000)};
+        return cfs::Truncate{file, below(mix(h + 1), 3000)};
     }
     if (what < 20) {
-        return cfs::SetTime{file->inode, below(mix(h + 3), 1000)};
+        return cfs::SetTime{file, below(mix(h + 1), 1000)};
     }
-    if (what < 30) {
-        caller.large = file->inode;
-        caller.parts = 2 + below(mix(h + 3), 3);
-        caller.part = 0;
-        caller.write = ++writes_;
-        return go_on_writing(caller, h);
+    if (what < 60) {
+        return cfs::Append{file, data(h, below(mix(h + 1), 80))};
     }
-    const std::uint32_t bytes = 8 + (options_->files.bytes_max >> below(mix(h + 4), 6));
-    return cfs::Write{file->inode, data(h, below(mix(h + 5), 4) * std::uint64_t{700}, bytes)};
+    const std::uint32_t bytes = 2 * options_->files.bytes_max >> below(mix(h + 1), 7);
+    return cfs::Write{file, {{below(mix(h + 2), 4) * std::uint64_t{700}, data(h, bytes)}}};
 }
 
-cfs::Change FileCallers::go_on_writing(Caller& caller, std::uint64_t h) {
-    const std::uint32_t part = caller.part++;
-    if (part == caller.parts) {
-        return cfs::CommitChunks{caller.large, caller.write, caller.parts};
+// All nodes use the same name for the temporary file, as careless programs do.
+FileCallers::Request FileCallers::replace_file(Caller& caller, std::uint64_t h) {
+    wish_->name = "new";
+    const Replace call = std::exchange(caller.replace, Replace::kNone);
+    if (call == Replace::kNone) {
+        caller.directory = some_directory(h);
+        caller.replace = Replace::kWrite;
+        return cfs::Create{open(caller.directory)->inode, wish_->name, false};
     }
-    const std::uint32_t bytes = 2 * options_->files.bytes_max;
-    return cfs::Chunk{caller.write, part, data(h, part * std::uint64_t{bytes}, bytes)};
-}
-
-// Down to the directory at `path`. The first one that is missing is what to make instead.
-std::optional<cfs::Change> FileCallers::descend(const cfs::TreeView& tree, std::string_view path,
-                                                cfs::EntryRef& directory) {
-    directory = tree.find(cfs::kRootInode);
-    for (auto [name, rest] = cfs::split_first(path); !name.empty();
-         std::tie(name, rest) = cfs::split_first(rest)) {
-        const cfs::EntryRef next = tree.child(directory->inode, name);
-        if (!next) {
-            wish_->name = name;
-            return cfs::MakeDirectory{directory->inode, wish_->name};
-        }
-        directory = next;
+    const cfs::EntryRef file = open(caller.directory + "/" + wish_->name);
+    if (!file) {
+        return std::nullopt;
     }
-    return std::nullopt;
+    if (call == Replace::kWrite) {
+        caller.replace = Replace::kRename;
+        return cfs::Write{file->inode, {{0, data(h, below(h, options_->files.bytes_max))}}};
+    }
+    const cfs::Inode directory = open(caller.directory)->inode;
+    wish_->other_name = numbered("f", below(h, kFiles));
+    return cfs::Rename{directory, wish_->name, directory, wish_->other_name};
 }
 
 // Few guests on two nodes, each of which may be of either type: they are made, moved and removed.
-std::optional<cfs::Change> FileCallers::move_guest(std::uint64_t h, const cfs::TreeView& tree) {
-    const auto place = [](std::uint64_t choice) {
-        return numbered("nodes/n", below(choice, 2)) +
+cfs::Change FileCallers::move_guest(std::uint64_t h) {
+    const auto directory = [](std::uint64_t choice) {
+        return numbered("/nodes/n", below(choice, 2)) +
                (chance(mix(choice), 500) ? "/lxc" : "/qemu-server");
     };
-    cfs::EntryRef from;
-    cfs::EntryRef to;
-    if (auto missing = descend(tree, place(mix(h + 1)), from)) {
-        return missing;
+    for (const std::uint64_t choice : {mix(h + 1), mix(h + 2)}) {
+        if (const Request missing = make_missing(directory(choice))) {
+            return *missing;
+        }
     }
-    if (auto missing = descend(tree, place(mix(h + 2)), to)) {
-        return missing;
-    }
+    const cfs::Inode from = open(directory(mix(h + 1)))->inode;
+    const cfs::Inode to = open(directory(mix(h + 2)))->inode;
     wish_->name = numbered("10", below(mix(h + 3), kGuests)) + ".conf";
     wish_->other_name = numbered("10", below(mix(h + 4), kGuests)) + ".conf";
     switch (below(h, 4)) {
         case 0:
-            return cfs::Unlink{from->inode, wish_->name};
+            return cfs::Unlink{from, wish_->name};
         case 1:
-            return cfs::Create{from->inode, wish_->name, true};
+            return cfs::Create{from, wish_->name, true};
         default:
-            return cfs::Rename{from->inode, wish_->name, to->inode,
+            return cfs::Rename{from, wish_->name, to,
                                chance(mix(h + 5), 800) ? wish_->name : wish_->other_name};
     }
 }
 
-std::optional<cfs::Change> FileCallers::use_lock(std::uint64_t h, const cfs::TreeView& tree) {
-    cfs::EntryRef locks;
-    if (auto missing = descend(tree, "priv/lock", locks)) {
-        return missing;
+FileCallers::Request FileCallers::use_lock(std::uint64_t h) {
+    const cfs::EntryRef locks = open(kLockDirectory);
+    if (!locks) {
+        return std::nullopt;
     }
+    wish_->lock = true;
     wish_->name = numbered("l", below(mix(h + 1), kLocks));
-    const cfs::EntryRef lock = tree.child(locks->inode, wish_->name);
+    const cfs::EntryRef lock = open(std::string(kLockDirectory) + "/" + wish_->name);
     if (!lock) {
         return cfs::MakeDirectory{locks->inode, wish_->name};
     }
@@ -291,7 +341,7 @@ std::optional<cfs::Change> FileCallers::use_lock(std::uint64_t h, const cfs::Tre
 }
 
 // Sometimes so low that writes are refused, never so low that a probe is.
-std::optional<cfs::Change> FileCallers::set_limits(std::uint64_t h) {
+cfs::Change FileCallers::set_limits(std::uint64_t h) {
     cfs::Limits limits;
     if (chance(h, 600)) {
         limits.file_bytes_max = 500 + below(mix(h + 1), 4000);

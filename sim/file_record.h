@@ -24,9 +24,18 @@ struct FilePlace {
     friend bool operator==(const FilePlace&, const FilePlace&) = default;
 };
 
+// What a caller means by an inode: the file that was at `path` in the state `place`.
+struct OpenFile {
+    cfs::Inode inode{};
+    FilePlace place;
+    std::string path;  // "" is the root
+};
+
 // What a caller wants done, and what the views in it point into.
 struct FileWish {
     cfs::Change change{};
+    std::vector<OpenFile> opened;  // for each inode in `change`
+    bool lock = false;             // it takes, renews or releases a lock
     std::string name, other_name;
     std::vector<std::byte> data;
 };

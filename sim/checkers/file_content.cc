@@ -18,6 +18,9 @@ constexpr std::size_t kStatesMax = 8192;
 
 // Which promise a wrong answer breaks first.
 const char* property_of(const cfs::Record& record, cfs::Errno right) {
+    if (right == cfs::Errno::kStale && record.outcome.error != right) {
+        return "S20";
+    }
     if (record.subject.starts_with("/priv/lock/")) {
         return "S12";
     }
@@ -58,6 +61,23 @@ std::optional<cfs::Change> FileContent::change_of(const cfs::Record& record) con
     return wish->what->change;
 }
 
+// The files that were at the paths when the caller opened them, perhaps in another history.
+FileModel::Meant FileContent::meant_by(const cfs::Record& record) {
+    FileModel::Meant meant;
+    const FileLedger::Wish* const wish = ledger_->wish(record.time);
+    if (wish == nullptr || wish->what == nullptr) {
+        return meant;
+    }
+    for (const OpenFile& opened : wish->what->opened) {
+        const State* const then = state_at(opened.place);
+        if (const auto file =
+                then != nullptr ? then->files.identity_at(opened.path) : std::nullopt) {
+            meant.emplace_back(opened.inode, *file);
+        }
+    }
+    return meant;
+}
+
 void FileContent::on(const FileApplied& event) {
     const cfs::Record& record = *event.record;
     const State* const before = ledger_->fresh() ? state_at(event.before) : nullptr;
@@ -66,7 +86,8 @@ void FileContent::on(const FileApplied& event) {
         return;
     }
     State next{before->files, {}, {}};
-    next.outcome = next.files.apply({record.id, record.time, *change});
+    next.outcome =
+        next.files.apply({record.id, record.time, *change}, meant_by(record), record.outcome.inode);
     if (!(next.outcome == record.outcome)) {
         violate(event.where, property_of(record, next.outcome.error),
                 "operation " + std::to_string(record.kind) + " on " + record.subject + " at " +

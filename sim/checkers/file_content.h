@@ -1,5 +1,5 @@
-// S3, S4, S11, S12, S14 and S15: every operation has the answer, and every replica and every reader
-// the tree, that a plain model of files comes to by the same operations in the same order
+// S3, S4, S11, S12, S14, S15, S20: every operation has the answer, and every replica and every
+// reader the tree, that a plain model of files comes to by the same operations in the same order
 // (properties.md section 7; file_model.h).
 //
 // The other checkers compare replicas with each other, by digests that these make themselves: what
@@ -38,6 +38,7 @@ class FileContent : public Checker {
     // Absent where nobody knows what led to it.
     [[nodiscard]] State* state_at(const FilePlace& place);
     [[nodiscard]] std::optional<cfs::Change> change_of(const cfs::Record& record) const;
+    [[nodiscard]] FileModel::Meant meant_by(const cfs::Record& record);
 
     const FileLedger* ledger_;
     std::map<FileLedger::Ref, State> states_;

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <iterator>
 #include <regex>
 #include <span>
 #include <string_view>
@@ -54,19 +53,12 @@ const char* difference_of(const FileModel::File& file, const cfs::Entry& entry) 
 
 }  // namespace
 
-std::vector<FileModel::Piece> FileModel::pieces_of(const cfs::Ranges& ranges) {
-    std::vector<Piece> pieces;
-    for (const cfs::Range& range : ranges) {
-        std::string text(range.data.size(), '\0');
-        std::ranges::copy(range.data, std::as_writable_bytes(std::span(text)).begin());
-        pieces.push_back({range.offset, std::make_shared<const std::string>(std::move(text))});
-    }
-    return pieces;
-}
-
 FileModel::FileModel() { files_[""] = File{}; }
 
-cfs::Outcome FileModel::apply(const cfs::Operation& operation) {
+cfs::Outcome FileModel::apply(const cfs::Operation& operation, const Meant& meant,
+                              cfs::Inode created) {
+    meant_ = &meant;
+    created_ = created;
     id_ = operation.id;
     time_ = operation.time;
     const Done done =
@@ -76,9 +68,17 @@ cfs::Outcome FileModel::apply(const cfs::Operation& operation) {
 
 // ---- what is where ------------------------------------------------------------------------------
 
+std::optional<FileModel::Identity> FileModel::identity_at(const Path& path) const {
+    const auto found = files_.find(path);
+    return found == files_.end() ? std::nullopt : std::optional(found->second.identity);
+}
+
 FileModel::Files::iterator FileModel::find(cfs::Inode inode) {
-    return std::ranges::find_if(files_,
-                                [&](const auto& each) { return each.second.inode == inode; });
+    const auto meant = std::ranges::find(*meant_, inode, &Meant::value_type::first);
+    return std::ranges::find_if(files_, [&](const auto& each) {
+        const File& file = each.second;
+        return meant == meant_->end() ? file.inode == inode : file.identity == meant->second;
+    });
 }
 
 Path FileModel::path_in(cfs::Inode directory, std::string_view name) {
@@ -158,7 +158,8 @@ FileModel::Done FileModel::make(cfs::Inode parent, std::string_view name, Text t
     }
     begin_version();
     File& file = files_[path];
-    file.inode = cfs::inode_for(id_);
+    file.identity = time_;
+    file.inode = created_;
     file.text = std::move(text);
     stamp(file);
     stamp_directory_of(path);
@@ -299,9 +300,9 @@ Errno FileModel::check_size(const File& file, std::uint64_t size) const {
     return total > limits_.total_bytes_max ? Errno::kNoSpace : Errno::kOk;
 }
 
-// As long as `size` says, or longer when a piece ends behind it; what nobody wrote is zeros.
+// As long as `size` says, or longer when a range ends behind it; what nobody wrote is zeros.
 FileModel::Done FileModel::edit(cfs::Inode inode, std::optional<std::uint64_t> size,
-                                const std::vector<Piece>& pieces) {
+                                const cfs::Ranges& ranges) {
     const auto found = find(inode);
     if (found == files_.end()) {
         return {Errno::kStale};
@@ -311,16 +312,17 @@ FileModel::Done FileModel::edit(cfs::Inode inode, std::optional<std::uint64_t> s
         return {Errno::kIsDirectory};
     }
     std::uint64_t bytes = size.value_or(file.text->size());
-    for (const Piece& piece : pieces) {
-        bytes = std::max(bytes, piece.offset + piece.text->size());
+    for (const cfs::Range& range : ranges) {
+        bytes = std::max(bytes, range.offset + range.data.size());
     }
     if (const Errno error = check_size(file, bytes); error != Errno::kOk) {
         return {error};
     }
     std::string text = *file.text;
     text.resize(bytes, '\0');
-    for (const Piece& piece : pieces) {
-        text.replace(piece.offset, piece.text->size(), *piece.text);
+    for (const cfs::Range& range : ranges) {
+        const auto target = std::as_writable_bytes(std::span(text)).subspan(range.offset);
+        std::ranges::copy(range.data, target.begin());
     }
     file.text = std::make_shared<const std::string>(std::move(text));
     begin_version();
@@ -329,46 +331,18 @@ FileModel::Done FileModel::edit(cfs::Inode inode, std::optional<std::uint64_t> s
 }
 
 FileModel::Done FileModel::perform(const cfs::Write& change) {
-    return edit(change.inode, std::nullopt, pieces_of(change.ranges));
+    return edit(change.inode, std::nullopt, change.ranges);
 }
 
 FileModel::Done FileModel::perform(const cfs::Append& change) {
     const auto found = find(change.inode);
     const bool file = found != files_.end() && !found->second.is_directory();
     const std::uint64_t end = file ? found->second.text->size() : 0;
-    return edit(change.inode, std::nullopt, pieces_of({{end, change.data}}));
+    return edit(change.inode, std::nullopt, {{end, change.data}});
 }
 
 FileModel::Done FileModel::perform(const cfs::Truncate& change) {
     return edit(change.inode, change.size, {});
-}
-
-// Parts come one after the other or not at all. All together may have 32 MiB, which no caller of
-// the simulator reaches.
-FileModel::Done FileModel::perform(const cfs::Chunk& change) {
-    const WriteName name{id_.node, id_.life, change.write};
-    Parts& parts = parts_[name];
-    if (change.sequence != parts.count) {
-        parts_.erase(name);
-        return {Errno::kInvalid};
-    }
-    ++parts.count;
-    std::ranges::move(pieces_of(change.ranges), std::back_inserter(parts.pieces));
-    return {};
-}
-
-FileModel::Done FileModel::perform(const cfs::CommitChunks& change) {
-    const Parts parts = std::exchange(parts_[{id_.node, id_.life, change.write}], {});
-    parts_.erase({id_.node, id_.life, change.write});
-    const bool whole = parts.count != 0 && parts.count == change.count;
-    return whole ? edit(change.inode, std::nullopt, parts.pieces) : Done{Errno::kInvalid};
-}
-
-FileModel::Done FileModel::perform(const cfs::DiscardChunks& change) {
-    std::erase_if(parts_, [&](const auto& each) {
-        return each.first.node == change.node && each.first.life != change.kept;
-    });
-    return {};
 }
 
 // ---- times, locks, limits -----------------------------------------------------------------------

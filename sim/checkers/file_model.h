@@ -4,6 +4,9 @@
 // the words for operations and their answers: so a mistake that every replica makes alike is a
 // difference from it. It may be slow, since an operation is done here once in a run, not once a
 // node.
+//
+// A file's identity is the request that created it. Inode numbers are only labels, which the model
+// learns from the replicas' replies: it never computes one, and never trusts one to be unique.
 #pragma once
 
 #include <cstdint>
@@ -24,7 +27,10 @@ class FileModel {
     // "" is the root, then "/a", "/a/b".
     using Path = std::string;
     using Text = std::shared_ptr<const std::string>;  // shared by the states in which it is there
+    // The ticket of the request that created a file; the root's is 0.
+    using Identity = std::uint64_t;
     struct File {
+        Identity identity = 0;
         cfs::Inode inode{};
         std::uint64_t version = 1;
         cfs::NodeId writer = totem::kNoNode;
@@ -38,7 +44,12 @@ class FileModel {
     // The root alone.
     FileModel();
 
-    cfs::Outcome apply(const cfs::Operation& operation);
+    // The files that the caller meant by the inodes in an operation. An inode that is missing here
+    // means whichever file has that label.
+    using Meant = std::vector<std::pair<cfs::Inode, Identity>>;
+    // If the operation creates a file, that gets the label `created`.
+    cfs::Outcome apply(const cfs::Operation& operation, const Meant& meant, cfs::Inode created);
+    [[nodiscard]] std::optional<Identity> identity_at(const Path& path) const;
     // The first thing that is not as here; empty when all is. What has not changed since it was
     // found the same is told by its digest.
     [[nodiscard]] std::string difference(const cfs::TreeView& tree);
@@ -50,21 +61,6 @@ class FileModel {
     struct Done {
         cfs::Errno error = cfs::Errno::kOk;
         cfs::Inode inode{};
-    };
-    struct Piece {
-        std::uint64_t offset = 0;
-        Text text;
-    };
-    // Of a write that is not committed yet.
-    struct Parts {
-        std::uint32_t count = 0;
-        std::vector<Piece> pieces;
-    };
-    struct WriteName {
-        cfs::NodeId node = totem::kNoNode;
-        cfs::Life life{};
-        std::uint64_t write = 0;
-        friend auto operator<=>(const WriteName&, const WriteName&) = default;
     };
     struct Move {
         cfs::Inode parent{};
@@ -84,14 +80,15 @@ class FileModel {
     Done perform(const cfs::SetTime& change);
     Done perform(const cfs::RequestUnlock& change);
     Done perform(const cfs::Unlock& change);
-    Done perform(const cfs::Chunk& change);
-    Done perform(const cfs::CommitChunks& change);
-    Done perform(const cfs::DiscardChunks& change);
     Done perform(const cfs::SetLimits& change);
     Done perform(const cfs::RenameExclusive& change);
     Done perform(const cfs::Append& change);
+    // No caller sends the other kinds, and a replica's own leave the files as they are.
+    template <typename Other>
+    Done perform(const Other& /*change*/) {
+        return {};
+    }
 
-    [[nodiscard]] static std::vector<Piece> pieces_of(const cfs::Ranges& ranges);
     [[nodiscard]] Files::iterator find(cfs::Inode inode);
     [[nodiscard]] cfs::Errno check_directory(cfs::Inode inode);
     [[nodiscard]] cfs::Errno check_name(std::string_view name) const;
@@ -104,8 +101,7 @@ class FileModel {
     Done make(cfs::Inode parent, std::string_view name, Text text);
     Done remove(cfs::Inode parent, std::string_view name, bool directory);
     Done move(const Move& change);
-    Done edit(cfs::Inode inode, std::optional<std::uint64_t> size,
-              const std::vector<Piece>& pieces);
+    Done edit(cfs::Inode inode, std::optional<std::uint64_t> size, const cfs::Ranges& ranges);
     Done erase(const Path& path);
     void begin_version();
     void stamp(File& file);
@@ -113,8 +109,9 @@ class FileModel {
 
     Files files_;
     cfs::Limits limits_;
-    std::map<WriteName, Parts> parts_;
-    // Whose turn it is.
+    // Valid within apply().
+    const Meant* meant_ = nullptr;
+    cfs::Inode created_{};
     cfs::OperationId id_;
     std::uint64_t time_ = 0;
 };

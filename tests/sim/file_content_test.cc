@@ -28,7 +28,7 @@ TEST(FileModel, AgreesWithTheTreeWhateverCallersDo) {
     for (std::uint32_t turn = 1; turn <= 30'000; ++turn) {
         const Instant now{turn * 1ms};
         const std::uint32_t node = turn % 3;
-        const auto act = nodes[node].act(now, seen);
+        const auto act = nodes[node].act(now, seen, {});
         if (!act || !act->wish) {
             continue;
         }
@@ -39,7 +39,8 @@ TEST(FileModel, AgreesWithTheTreeWhateverCallersDo) {
             static_cast<void>(state.take_batch());
             seen = state.snapshot();
         }
-        ASSERT_EQ(model.apply(operation), outcome) << state.history().records().back().subject;
+        ASSERT_EQ(model.apply(operation, {}, outcome.inode), outcome)
+            << state.history().records().back().subject;
         ASSERT_EQ(model.difference(state.tree()), "");
         answers.insert(outcome.error);
         nodes[node].answered(now, {act->ticket, {}, outcome, 1});
@@ -65,9 +66,11 @@ class WorkingReplica : public FileTale {
         other_ = perform(cfs::Create{cfs::kRootInode, "other", true});
     }
     cfs::Inode perform(const cfs::Change& asked) { return perform(asked, asked); }
-    cfs::Inode perform(const cfs::Change& asked, const cfs::Change& done) {
+    cfs::Inode perform(const cfs::Change& asked, const cfs::Change& done,
+                       std::vector<OpenFile> opened = {}) {
         auto wish = std::make_shared<FileWish>();
         wish->change = asked;
+        wish->opened = std::move(opened);
         const std::uint64_t ticket = ask(0, wish);
         const cfs::OperationId id{id_of(0), cfs::Life{1}, ticket};
         const cfs::Inode inode = state_.apply(1, {id, ticket, done}).outcome.inode;
@@ -97,6 +100,28 @@ TEST(FileContent, IsSilentWhenWhatWasAskedForIsDone) {
     h.look();
     h.settle();
     EXPECT_EQ(h.property(), "");
+}
+
+TEST(FileContent, FollowsAnOpenFileThroughARename) {
+    WorkingReplica h;
+    const OpenFile descriptor{h.file(), h.place(0), "/file"};
+    const cfs::Append line{h.file(), kBytes};
+    h.perform(cfs::Rename{cfs::kRootInode, "file", cfs::kRootInode, "other"});
+    h.perform(line, line, {descriptor});
+    h.perform(cfs::Unlink{cfs::kRootInode, "other"});
+    h.perform(line, line, {descriptor});
+    h.settle();
+    EXPECT_EQ(h.property(), "");
+}
+
+// The descriptor of a file that is gone has the number that another file has now.
+TEST(FileContent, CatchesAWriteThatReachesAnotherFileThanWasOpened) {
+    WorkingReplica h;
+    const OpenFile descriptor{h.other(), h.place(0), "/file"};
+    const cfs::Append line{h.other(), kBytes};
+    h.perform(cfs::Unlink{cfs::kRootInode, "file"});
+    h.perform(line, line, {descriptor});
+    EXPECT_EQ(h.property(), "S20");
 }
 
 struct PlantedInContent {
@@ -129,6 +154,12 @@ INSTANTIATE_TEST_SUITE_P(
                                        cfs::Truncate{h.other(), kBytes.size()});
                              h.look();
                          }},
+        PlantedInContent{
+            "AppendedAtAnOldEnd", "S3",
+            [](WorkingReplica& h) {
+                h.perform(cfs::Append{h.file(), kBytes}, cfs::Write{h.file(), {{0, kBytes}}});
+                h.settle();
+            }},
         PlantedInContent{"CutToAnotherSize", "S3",
                          [](WorkingReplica& h) {
                              h.perform(cfs::Truncate{h.file(), 3}, cfs::Truncate{h.file(), 4});
