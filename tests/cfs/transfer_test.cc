@@ -1,5 +1,6 @@
 // One replica catches up with another: what is asked, what it costs, what comes out.
 #include <algorithm>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -61,6 +62,29 @@ TEST(Transfer, ATailIsUndoneAndCanBePutAside) {
     EXPECT_EQ(aside.tail.size(), 5U);
     EXPECT_EQ(aside.entries.size(), 4U);
     EXPECT_EQ(beside.text("mine"), "2");  // the old state is as it was
+}
+
+TEST(Transfer, ARemovalIsSavedAlthoughTheOtherSideChangedTheFile) {
+    Replica donor = with_files(10);
+    Replica beside = copy_of(donor);
+    const std::uint64_t common = donor.state.position().index;
+    donor.put("f1", "theirs");
+    donor.put("f2", "theirs");
+    donor.rename("f3", "moved by them");
+    EXPECT_EQ(beside.unlink("f1"), Errno::kOk);
+    beside.rename("f2", "moved");
+    stored(beside);
+    Transfer transfer(donor.state, beside.state);
+    State next = adopted(beside.state, transfer);
+    const Aside aside =
+        make_aside(beside.state.tree(), beside.state.history(), next.take_batch().changes, common);
+    std::set<std::string> removed;
+    for (const AsideEntry& each : aside.entries) {
+        if (!each.entry) {
+            removed.insert(each.path);
+        }
+    }
+    EXPECT_EQ(removed, (std::set<std::string>{"/f1", "/f2"}));
 }
 
 TEST(Transfer, EqualTreesCostTheHistoryOnly) {
