@@ -10,6 +10,7 @@ quorate_shell(quorate_sim
     checkers/safe_delivery.cc checkers/virtual_synchrony.cc
     administrator.cc arbiter.cc quorum_coverage.cc quorum_device.cc quorum_faults.cc quorum_rules.cc record_traps.cc
     checkers/expected_votes.cc checkers/two_sides.cc
+    override_faults.cc checkers/file_sides.cc
     DEPENDS cfs_core totem_core totem_link totem_group totem_doors totem_client votequorum_core votequorum_doors totem_seal)
 target_compile_definitions(quorate_sim PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 

@@ -141,6 +141,10 @@ void print_totals(const Totals& totals, std::clock_t took) {
               ", states adopted " + std::to_string(files.adoptions) + ", tails put aside " +
               std::to_string(files.asides) + ", power cuts of all " +
               std::to_string(files.power_cuts));
+        print("files: writes acknowledged under overrides " +
+              std::to_string(files.overridden_writes) + ", sides chosen " +
+              std::to_string(files.choices) + ", seeds that lost too many disks " +
+              std::to_string(files.exceptions));
     }
     print(totals.coverage.text());
 }

@@ -9,6 +9,7 @@
 
 #include "cfs/core/replica/replica_changes.h"
 #include "sim/random.h"
+#include "totem/client/cluster_watch.h"
 #include "totem/core/check.h"
 
 namespace sim {
@@ -56,7 +57,8 @@ CfsProgram::CfsProgram(const Options& options, Recorder& recorder, std::uint32_t
       node_(node),
       clock_(options.clock_ppm.at(node)),
       disk_latency_(options.files.disk_latency),
-      callers_(options, node) {}
+      callers_(options, node),
+      chooser_(options, node) {}
 
 std::uint64_t CfsProgram::next_draw() {
     return draw(options_->seed, Purpose::kFileDisk, node_, ++draws_);
@@ -75,12 +77,12 @@ void CfsProgram::start(const GroupWhere& at) {
     member_ = std::make_unique<cfs::Member>(options);
     inputs_.clear();
     wake_at_.reset();
-    expected_ = options_->votes_of_all();
+    votes_read_ = {};
+    chooser_.see(at.where.at, {});
     callers_.start(at.where.at);
     readers_tree_ = member_->replica().shared_snapshot();
     load(at);
     shown_ = seen_;
-    inputs_.emplace_back(cfs::VotingIs{voting()});
 }
 
 // Opens the disk and hands the replica what is on it.
@@ -130,28 +132,33 @@ FilePlace CfsProgram::durable_place(std::uint64_t& promise) const {
     return place;
 }
 
-cfs::Voting CfsProgram::voting() const {
-    cfs::Voting voting;
-    for (std::uint32_t node = 0; node < options_->nodes; ++node) {
-        voting.voters.push_back({id_of(node), options_->votes.of(node)});
-    }
-    voting.tie_break = id_of(0);
-    voting.expected = expected_;
-    return voting;
-}
-
 // ---- steps --------------------------------------------------------------------------------------
 
-// What the node's ring daemon says besides: how many votes are expected.
+// The node list and the votes, which cfsd reads from its ring daemon.
 void CfsProgram::look(const DaemonState& daemon) {
-    if (!daemon.listening || member_ == nullptr) {
+    if (!daemon.listening || member_ == nullptr || daemon.config == nullptr ||
+        daemon.expected == 0) {
         return;
     }
-    if (daemon.expected != 0 && daemon.expected != expected_) {
-        expected_ = daemon.expected;
-        inputs_.emplace_back(cfs::VotingIs{voting()});
-        recorder_->publish(FileVotes{where_, expected_, options_->votes_of_all()});
+    const ClusterConfig& config = *daemon.config;
+    const std::pair read{config.version, daemon.expected};
+    if (std::exchange(votes_read_, read) == read) {
+        return;
     }
+    client::Cluster cluster;
+    for (std::uint32_t node = 0; node < options_->nodes; ++node) {
+        if ((config.listed & mask_of(node)) != 0) {
+            client::ConfiguredNode& listed = cluster.nodes.emplace_back();
+            listed.node = id_of(node);
+            listed.votes = config.votes.of(node);
+        }
+    }
+    cluster.tie_break = id_of(daemon.tie_break);
+    cluster.device = config.device_votes != 0;
+    cluster.expected_votes = daemon.expected;
+    inputs_.emplace_back(cfs::VotingIs{cfs::voting_of(cluster)});
+    recorder_->publish(
+        FileVotes{where_, daemon.expected, config.node_votes(), false, &config, daemon.tie_break});
 }
 
 void CfsProgram::step(const GroupWhere& at, const client::Input& input, Doors& doors) {
@@ -192,8 +199,7 @@ void CfsProgram::perform(const GroupWhere& at, Doors& doors) {
     wake_at_ = effects_.wake_at;
     cfs::ReplicaEffects& effects = effects_.replica;
     if (effects.commit && effects.commit->adoption) {
-        const auto& promise = effects.commit->promise;
-        watch_adoption(at.where, promise ? promise->epoch : member_->replica().promised());
+        watch_adoption(at.where, *effects.commit);
     }
     members_ = mask_of_ids(member_->replica().status().members);
     watch_state(at.where);
@@ -202,6 +208,7 @@ void CfsProgram::perform(const GroupWhere& at, Doors& doors) {
     }
     if (effects.status_changed) {
         recorder_->publish(FileStatus{at.where, &member_->replica().status()});
+        chooser_.see(at.where.at, member_->replica().status());
     }
     show(effects.published);
     for (const cfs::Answer& each : effects.answers) {
@@ -256,7 +263,7 @@ void CfsProgram::watch_state(const Where& where) {
 // for the first time. Of a state that is not what its last record says nobody was in any. The view
 // is that before the step: in one step the replica may hear the last of a state, and then of a new
 // view.
-void CfsProgram::watch_adoption(const Where& where, std::uint64_t epoch) {
+void CfsProgram::watch_adoption(const Where& where, const cfs::Batch& batch) {
     const cfs::Replica& replica = member_->replica();
     const auto& records = replica.state().history().records();
     FilePlace adopted = last_of(replica.state());
@@ -267,7 +274,8 @@ void CfsProgram::watch_adoption(const Where& where, std::uint64_t epoch) {
     if (known != records.rend()) {
         adopted = {known->position, known->state};
     }
-    recorder_->publish(FileAdopted{where, seen_, adopted, members_, epoch});
+    const std::uint64_t epoch = batch.promise ? batch.promise->epoch : replica.promised();
+    recorder_->publish(FileAdopted{where, seen_, adopted, members_, epoch, &batch});
     seen_ = adopted;
 }
 
@@ -308,6 +316,10 @@ void CfsProgram::look_around(const Where& where, std::uint32_t caller) {
 }
 
 void CfsProgram::let_callers_act(const Where& where) {
+    if (const auto kept = chooser_.choose(where.at, member_->replica().status())) {
+        recorder_->publish(FileSideChosen{where, totem::raw(*kept) - 1});
+        inputs_.emplace_back(cfs::Keep{SideChooser::kTicket, *kept});
+    }
     while (const auto act = callers_.act(where.at, *readers_tree_, shown_)) {
         look_around(where, act->caller);
         if (act->wish) {
@@ -319,6 +331,9 @@ void CfsProgram::let_callers_act(const Where& where) {
 }
 
 void CfsProgram::answer(const Where& where, const cfs::Answer& answer) {
+    if (answer.ticket == SideChooser::kTicket) {
+        return;
+    }
     recorder_->publish(
         FileAnswered{where, answer.ticket, answer.refusal, answer.outcome, answer.epoch});
     // The first that a caller does is to look for what it was told.
@@ -350,9 +365,9 @@ std::optional<Instant> CfsProgram::deadline() const {
         return std::nullopt;
     }
     std::optional<Instant> due = callers_.due();
-    if (wake_at_) {
-        const Instant wake = clock_.world(*wake_at_);
-        due = due ? std::min(*due, wake) : wake;
+    const auto wake = wake_at_ ? std::optional(clock_.world(*wake_at_)) : std::nullopt;
+    for (const auto& other : {wake, chooser_.due()}) {
+        due = other && (!due || *other < *due) ? other : due;
     }
     if (!inputs_.empty()) {
         due = Instant{};

@@ -10,6 +10,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "cfs/core/replica/member.h"
 #include "sim/file_callers.h"
@@ -18,6 +19,7 @@
 #include "sim/options.h"
 #include "sim/program.h"
 #include "sim/recorder.h"
+#include "sim/side_chooser.h"
 #include "sim/store_disk.h"
 
 namespace sim {
@@ -64,7 +66,7 @@ class CfsProgram final : public Program {
     void run(const GroupWhere& at, Doors& doors);
     void perform(const GroupWhere& at, Doors& doors);
     void watch_state(const Where& where);
-    void watch_adoption(const Where& where, std::uint64_t epoch);
+    void watch_adoption(const Where& where, const cfs::Batch& batch);
     void answer(const Where& where, const cfs::Answer& answer);
     void check_forgotten();
     void show(bool published);
@@ -72,7 +74,6 @@ class CfsProgram final : public Program {
     void let_callers_act(const Where& where);
     [[nodiscard]] std::uint64_t next_draw();
     [[nodiscard]] FilePlace durable_place(std::uint64_t& promise) const;
-    [[nodiscard]] cfs::Voting voting() const;
 
     const Options* options_;
     Recorder* recorder_;
@@ -81,16 +82,18 @@ class CfsProgram final : public Program {
     StoreDisk disk_;
     Duration disk_latency_;
     FileCallers callers_;
+    SideChooser chooser_;
     std::unique_ptr<cfs::Member> member_;
     cfs::MemberEffects effects_;
     std::deque<cfs::ReplicaInput> inputs_;  // to be handed in next
     std::optional<Instant> wake_at_;        // the member's deadline, in the node's time
     FilePlace seen_;                        // of the state, as told to the recorder
     std::shared_ptr<const cfs::TreeView> readers_tree_;
-    FilePlace shown_;             // the last one at which the state had that tree
-    NodeMask members_ = 0;        // of the group, as the last step left them
-    Where where_;                 // of the present life
-    std::uint32_t expected_ = 0;  // votes in force, as told to the replica
+    FilePlace shown_;       // the last one at which the state had that tree
+    NodeMask members_ = 0;  // of the group, as the last step left them
+    Where where_;           // of the present life
+    // The configuration version and the votes in force that the replica was given last.
+    std::pair<std::uint32_t, std::uint32_t> votes_read_;
     DiskFate fate_ = DiskFate::kKept;
     const StoreDisk* clone_of_ = nullptr;
     std::uint64_t draws_ = 0;

@@ -99,6 +99,7 @@ class Checker {
     virtual void on(const FileNotice& /*event*/) {}
     virtual void on(const FileRead& /*event*/) {}
     virtual void on(const FileVotes& /*event*/) {}
+    virtual void on(const FileSideChosen& /*event*/) {}
     virtual void on(const FilesWoke& /*event*/) {}
     virtual void on(const FilesDue& /*event*/) {}
     virtual void on(const FilesSettled& /*event*/) {}

@@ -4,6 +4,8 @@
 #include <array>
 #include <chrono>
 
+#include "sim/file_record.h"
+#include "sim/override_faults.h"
 #include "sim/random.h"
 #include "totem/core/codec.h"
 
@@ -13,8 +15,6 @@ namespace {
 
 using std::chrono::microseconds;
 using std::chrono::milliseconds;
-
-constexpr std::uint32_t kCfsd = 2;
 
 Duration some_while(Draws& draws) {
     constexpr std::array<std::uint32_t, 6> kMost = {2, 20, 200, 1000, 4000, 12000};
@@ -145,6 +145,7 @@ void draw_files(Options& options) {
     Draws draws(options.seed, Purpose::kFiles);
     FileLoad& files = options.files;
     files.stores_forget = options.profile == "hostile-files";
+    files.overrides = options.profile == "override-files" || options.profile == "quorum-files";
     options.clients = 3;  // the load on the ring, the cfsd, and a foreign one when a fault says so
     options.load.every *= 4;
     files.callers = draws.between(1, 2);
@@ -169,7 +170,7 @@ void draw_file_faults(const Options& options, Schedule& schedule) {
         fault.at += microseconds{draws.below(1000)};
         schedule.push_back(fault);
     };
-    const std::uint32_t count = draws.between(1, 8);
+    const std::uint32_t count = draws.between(1, options.files.overrides ? 4 : 8);
     for (std::uint32_t i = 0; i < count; ++i) {
         add(one_fault(draws, options));
     }
@@ -190,7 +191,7 @@ void draw_file_faults(const Options& options, Schedule& schedule) {
     if (options.files.stores_forget && draws.chance(500)) {
         add(override_of(draws, options));
     }
-    if (draws.chance(200) && options.nodes > 1) {
+    if (draws.chance(200) && options.nodes > 1 && !options.files.overrides) {
         add(long_cut(draws, options));
     }
     // None is too few to prove anything. Not at the beginning, when it may not have started yet.
@@ -199,6 +200,9 @@ void draw_file_faults(const Options& options, Schedule& schedule) {
     schedule.push_back(crash);
     if (options.files.stores_forget) {
         add_stranger(options, schedule);
+    }
+    if (options.files.overrides) {
+        draw_override_faults(options, schedule);
     }
 }
 

@@ -10,7 +10,12 @@
 namespace sim {
 
 FileLedger::FileLedger(std::uint32_t nodes, const Votes& votes)
-    : nodes_(nodes), votes_(votes), steps_(1), branches_(1), replicas_(nodes) {}
+    : nodes_(nodes), votes_(votes), steps_(1), branches_(1), replicas_(nodes) {
+    for (Replica& replica : replicas_) {
+        replica.quorum = {votes, all_nodes(nodes), votes.of_all(all_nodes(nodes))};
+        replica.promised_by = replica.quorum;
+    }
+}
 
 std::optional<FileLedger::Ref> FileLedger::find(const FilePlace& place) const {
     if (place.position == cfs::Position{}) {
@@ -35,6 +40,28 @@ bool FileLedger::follows(Ref later, Ref earlier) const {
         later = branches_[step(later).branch].from;
     }
     return step(later).branch == branch && step(later).place.position.index >= index;
+}
+
+FileLedger::Ref FileLedger::fork(Ref a, Ref b) const {
+    while (a != b) {
+        Ref& later = a > b ? a : b;
+        later = step(later).parent;
+    }
+    return a;
+}
+
+std::vector<FileLedger::Ref> FileLedger::side(Ref own, Ref other) const {
+    std::vector<Ref> steps;
+    for (const Ref end = fork(own, other); own != end; own = step(own).parent) {
+        steps.push_back(own);
+    }
+    return steps;
+}
+
+bool FileLedger::parted_by_override(Ref a, Ref b) const {
+    const auto overridden = [this](Ref ref) { return step(ref).overridden; };
+    return std::ranges::any_of(side(a, b), overridden) ||
+           std::ranges::any_of(side(b, a), overridden);
 }
 
 // The step from a place to the next one, when it is not there yet.
@@ -68,44 +95,50 @@ void FileLedger::on(const FilesStarted& event) {
 void FileLedger::on(const FilesFailed& event) {
     Replica& replica = replicas_.at(event.where.node);
     replica.alive = false;
+    replica.writable = false;
     // Of a stranger's disk an earlier state may come back.
     replica.strange =
         event.fate == DiskFate::kStranger || (replica.strange && !find(event.durable));
     if (replica.strange) {
         strange_.push_back(event.durable);
     }
-    replica.durable = known(event.durable);
+    const Ref held = std::exchange(replica.durable, known(event.durable));
     replica.promise = replica.strange ? 0 : event.promise;  // to nobody here
-    if (event.fate != DiskFate::kKept) {
-        cut_since_ |= mask_of(event.where.node);
-        weigh_loss(mask_of(event.where.node));
+    cut_since_ |= event.fate == DiskFate::kKept ? 0 : mask_of(event.where.node);
+    if (forgets_numbers(event.fate) || event.fate == DiskFate::kRestored) {
+        replica.forgotten.push_back(held);
+        replica.commits = 0;
+        weigh_loss(replica);
     }
 }
 
-// What is acknowledged, and every promise that opened an epoch, must be known to a node of any set
-// that may decide.
-void FileLedger::weigh_loss(NodeMask node) {
+// What is acknowledged, and the promise that opened the last epoch, must be known to a node of any
+// set that may decide. An emptied replica knows that it has forgotten, so one such node is enough.
+// A replica with an older or another node's disk cannot know, and votes.
+void FileLedger::weigh_loss(const Replica& loser) {
     const NodeMask everybody = all_nodes(nodes_);
     NodeMask promised = 0;
     std::uint64_t opened = 0;
     for (const auto& [number, epoch] : epochs_) {
-        opened = sufficient(epoch.promised) ? number : opened;
+        opened = loser.quorum.majority(epoch.promised) ? number : opened;
     }
     for (std::uint32_t other = 0; other < nodes_; ++other) {
         promised |= replicas_[other].promise >= opened ? mask_of(other) : 0;
     }
-    const bool remembered =
-        !sufficient(everybody & ~holders(acknowledged_)) && !sufficient(everybody & ~promised);
-    const bool lost = (!remembered || undecided(everybody)) && (node & everybody) != 0;
-    trusted_ = trusted_ && !lost;
-    disks_lost_ = disks_lost_ || lost;
+    const bool emptied = !excuses_ && loser.durable == kRoot && loser.promise == 0;
+    const auto remembered = [&](NodeMask by) {
+        return emptied ? by != 0 : !loser.quorum.majority(everybody & ~by);
+    };
+    trusted_ = trusted_ && remembered(holders(acknowledged_)) && remembered(promised) &&
+               !undecided(everybody);
+    ever_distrusted_ = ever_distrusted_ || !trusted_;
 }
 
 void FileLedger::on(const FileAsked& event) {
     Wish& wish = wishes_[event.ticket];
     wish.what = event.what;
     wish.node = event.where.node;
-    wish.acknowledged_before = step(acknowledged_).place.position.index;
+    wish.acknowledged_before = acknowledged_;
 }
 
 void FileLedger::on(const FileAnswered& event) {
@@ -119,12 +152,52 @@ void FileLedger::on(const FileAnswered& event) {
     }
     ++acknowledgements_;
     last_acknowledger_ = event.where.node;
-    acknowledged_epoch_ = std::max(acknowledged_epoch_, event.epoch);
     const auto ref = turn(found->second, event.where.node);
-    if (ref && follows(*ref, acknowledged_)) {
-        acknowledged_ = *ref;
-        acknowledged_in_[event.epoch] = *ref;
+    if (!ref) {
+        return;
+    }
+    Step& done = steps_[static_cast<std::size_t>(*ref)];
+    done.acknowledged = true;
+    if (done.overridden || overrides(event.where.node)) {
+        overridden_writes_ += done.write ? 1 : 0;
+    } else {
+        done.committed = event.where.at;
+        commit(*ref, event);
+    }
+}
+
+void FileLedger::commit(Ref ref, const FileAnswered& event) {
+    const bool other_side = event.epoch > acknowledged_epoch_ && !related(ref, acknowledged_) &&
+                            may_lack(ref, acknowledged_);
+    acknowledged_epoch_ = std::max(acknowledged_epoch_, event.epoch);
+    if (follows(ref, acknowledged_) || other_side) {
+        acknowledged_ = ref;
+        acknowledged_in_[event.epoch] = ref;
         cut_since_ = 0;
+    }
+}
+
+bool FileLedger::may_lack(Ref state, Ref acknowledged) const {
+    const auto must_stay = [this](Ref ref) {
+        return step(ref).write && step(ref).committed && former_holders(ref) == 0 && !rejected(ref);
+    };
+    return parted_by_override(state, acknowledged) &&
+           std::ranges::none_of(side(acknowledged, state), must_stay);
+}
+
+bool FileLedger::rejected(Ref ref) const {
+    return std::ranges::any_of(rejections_, [&](const Rejection& each) {
+        return follows(each.other, ref) && !follows(each.kept, ref);
+    });
+}
+
+void FileLedger::on(const FileSideChosen& event) {
+    ++choices_;
+    const NodeMask shown = replicas_.at(event.where.node).quorum.group;
+    for (std::uint32_t node = 0; node < nodes_; ++node) {
+        if ((shown & mask_of(node)) != 0) {
+            rejections_.push_back({replicas_.at(event.kept).applied, replicas_[node].applied});
+        }
     }
 }
 
@@ -158,11 +231,17 @@ void FileLedger::on(const FileApplied& event) {
         return;
     }
     Step& made = steps_[static_cast<std::size_t>(ref)];
+    const FileQuorum& quorum = replicas_.at(event.where.node).quorum;
     made.kind = record.kind;
+    made.version = record.outcome.version;
+    made.overridden = overrides(event.where.node);
+    made.majority = !made.overridden || quorum.majority(quorum.group);
     begin(record.position, made.parent);
     const std::uint64_t ticket = ticket_of(record.kind, record.time);
     if (const auto wish = wishes_.find(ticket); wish != wishes_.end()) {
+        const WishRef& what = wish->second.what;
         made.ticket = ticket;
+        made.write = !what || (!what->lock && made.version != step(made.parent).version);
         wish->second.applied.push_back(ref);
     }
 }
@@ -176,22 +255,37 @@ void FileLedger::on(const FileStored& event) {
     Replica& replica = replicas_.at(event.where.node);
     replica.durable = known(event.durable);
     replica.strange = replica.strange && strange(event.durable);
+    replica.commits += replica.writable ? 1 : 0;
     if (replica.promise != event.promise) {
+        replica.promised_by = replica.quorum;
         replica.promise = event.promise;
         epochs_[event.promise].promised |= mask_of(event.where.node);
     }
 }
 
+void FileLedger::on(const FileStatus& event) {
+    Replica& replica = replicas_.at(event.where.node);
+    replica.quorum.group = mask_of_ids(event.status->members);
+    replica.writable = event.status->obstacle == cfs::Obstacle::kNone;
+}
+
 void FileLedger::on(const FileVotes& event) {
-    const bool lowered = event.expected < event.total;
-    const NodeMask node = mask_of(event.where.node);
-    lowered_ = lowered ? lowered_ | node : lowered_ & ~node;
-    trusted_ = trusted_ && !lowered;
+    if (event.asked) {
+        return;
+    }
+    FileQuorum& quorum = replicas_.at(event.where.node).quorum;
+    quorum.expected = event.expected;
+    quorum.tie_break = event.tie_break;
+    if (event.config != nullptr) {
+        quorum.votes = event.config->votes;
+        quorum.listed = event.config->listed;
+        quorum.device = event.config->device_votes != 0;
+    }
+    trusted_ = trusted_ && !(excuses_ && quorum.lowered());
 }
 
 // Nodes say where they are one after the other at one instant, perhaps in the middle of something.
 void FileLedger::on(const FilesSettled& event) {
-    agreed_anew_ = false;
     const auto place = find(event.place);
     if (settled_at_ != event.where.at) {
         settled_at_ = event.where.at;
@@ -203,19 +297,18 @@ void FileLedger::on(const FilesSettled& event) {
         return;
     }
     settled_on_ = follows(*place, *settled_on_) ? *settled_on_ : *place;
-    settled_ |= mask_of(event.where.node);
-    if (!trusted_ && lowered_ == 0 && settled_ == all_nodes(nodes_)) {
+    settled_ |= overrides(event.where.node) ? 0 : mask_of(event.where.node);
+    if (!trusted_ && (replicas_.at(event.where.node).quorum.listed & ~settled_) == 0) {
         trust_again(*settled_on_);
     }
 }
 
 void FileLedger::trust_again(Ref settled) {
     trusted_ = true;
-    agreed_anew_ = !std::exchange(disks_lost_, false);
     acknowledged_ = settled;
     acknowledged_in_ = {{acknowledged_epoch_, settled}};
     for (auto& [ticket, wish] : wishes_) {
-        wish.acknowledged_before = 0;  // an index of another history, perhaps
+        wish.acknowledged_before = kRoot;  // it may have been in another history
     }
 }
 
@@ -237,11 +330,33 @@ NodeMask FileLedger::holders(Ref ref) const {
     return mask;
 }
 
-// The lowest node breaks a tie: said here anew, not by what is under test.
-bool FileLedger::sufficient(NodeMask nodes) const {
-    const std::uint32_t votes = votes_.of_all(nodes & all_nodes(nodes_));
-    const std::uint32_t total = votes_.of_all(all_nodes(nodes_));
-    return votes * 2 > total || (votes * 2 == total && (nodes & mask_of(0)) != 0);
+NodeMask FileLedger::former_holders(Ref ref) const {
+    const auto had = [&](Ref held) { return follows(held, ref); };
+    NodeMask mask = 0;
+    for (std::uint32_t node = 0; node < nodes_; ++node) {
+        mask |= std::ranges::any_of(replicas_[node].forgotten, had) ? mask_of(node) : 0;
+    }
+    return mask;
+}
+
+// An epoch keeps the votes that it was promised by, even when the node's votes have changed since.
+bool FileLedger::overrides(std::uint32_t node) const {
+    return replicas_.at(node).quorum.overrides() || replicas_.at(node).promised_by.overrides();
+}
+
+bool FileLedger::may_suffice(std::uint32_t node, NodeMask nodes) const {
+    const Replica& replica = replicas_.at(node);
+    return replica.quorum.may_suffice(nodes) || replica.promised_by.may_suffice(nodes);
+}
+
+// The first commit that ends on a writable node may have begun before its epoch opened.
+bool FileLedger::must_suffice(std::uint32_t node, NodeMask nodes) const {
+    const FileQuorum& quorum = replicas_.at(node).quorum;
+    NodeMask counted = 0;
+    for (std::uint32_t other = 0; other < nodes_; ++other) {
+        counted |= replicas_[other].commits > 1 ? mask_of(other) : 0;
+    }
+    return (quorum.listed & ~nodes) == 0 || quorum.must_suffice(nodes & counted);
 }
 
 bool FileLedger::undecided(NodeMask nodes) const {

@@ -1,5 +1,6 @@
 // Ground truth about the replicated filesystem: every state that any replica was ever in, as a tree
-// of places; where each replica and each disk is in it; what was asked and acknowledged.
+// of places; where each replica and each disk is in it; what was asked and acknowledged, and by
+// which votes.
 //
 // No node knows this; only the world does. Checkers ask it.
 #pragma once
@@ -11,6 +12,7 @@
 #include <optional>
 #include <vector>
 
+#include "sim/file_quorum.h"
 #include "sim/file_record.h"
 #include "sim/votes.h"
 
@@ -18,7 +20,7 @@ namespace sim {
 
 class FileLedger {
   public:
-    // A place in the tree; kRoot is the empty tree.
+    // A place in the tree; kRoot is the empty tree. A place has a higher number than its parent.
     enum class Ref : std::uint32_t {};
     static constexpr Ref kRoot{0};
 
@@ -28,13 +30,20 @@ class FileLedger {
         std::uint32_t branch = 0;  // steps without a sibling between them share one
         std::uint64_t ticket = 0;  // its operation's; 0: no caller's
         std::uint8_t kind = 0;
+        std::uint64_t version = 1;  // of the tree
+        bool write = false;         // a caller's operation that changed the tree, and not a lock
+        bool overridden = false;    // first applied under FileQuorum::overrides()
+        bool majority = false;      // first applied in a group that was a majority
+        bool acknowledged = false;
+        // When it was acknowledged without an override; absent: never.
+        std::optional<Instant> committed{};
     };
     struct Wish {
         WishRef what;
         std::uint32_t node = 0;
-        std::uint64_t acknowledged_before = 0;  // index of the last one then
-        std::optional<cfs::Refusal> refusal;    // answered so
-        std::vector<Ref> applied;               // where it had its turn: once in every branch
+        Ref acknowledged_before = kRoot;      // acknowledged() when it was asked
+        std::optional<cfs::Refusal> refusal;  // answered so
+        std::vector<Ref> applied;             // where it had its turn: once in every branch
     };
     struct Replica {
         bool alive = false;
@@ -42,6 +51,12 @@ class FileLedger {
         Ref durable = kRoot;        // on its disk
         std::uint64_t promise = 0;  // on its disk
         bool strange = false;       // its disk is that of another cluster
+        FileQuorum quorum;          // now
+        FileQuorum promised_by;     // when it stored its promise
+        bool writable = false;
+        // Commits that it ended while writable, since its disk was new.
+        std::uint64_t commits = 0;
+        std::vector<Ref> forgotten;  // what its disk held each time that it was lost or replaced
     };
     struct Epoch {
         Ref parent = kRoot;     // of its first operation
@@ -50,6 +65,9 @@ class FileLedger {
 
     FileLedger(std::uint32_t nodes, const Votes& votes);
 
+    // For the profiles that do not judge overrides and emptied disks: either ends trusted().
+    void excuse_overrides() { excuses_ = true; }
+
     void on(const FilesStarted& event);
     void on(const FilesFailed& event);
     void on(const FileAsked& event);
@@ -57,7 +75,9 @@ class FileLedger {
     void on(const FileApplied& event);
     void on(const FileAdopted& event);
     void on(const FileStored& event);
+    void on(const FileStatus& event);
     void on(const FileVotes& event);
+    void on(const FileSideChosen& event);
     void on(const FilesSettled& event);
 
     // ---- the tree of places --------------------------------------------------------------------
@@ -67,6 +87,12 @@ class FileLedger {
     // Whether `later` is `earlier` or comes after it.
     [[nodiscard]] bool follows(Ref later, Ref earlier) const;
     [[nodiscard]] bool related(Ref a, Ref b) const { return follows(a, b) || follows(b, a); }
+    // The last place that both histories have.
+    [[nodiscard]] Ref fork(Ref a, Ref b) const;
+    // The steps that the history of `own` has and that of `other` lacks, the last one first.
+    [[nodiscard]] std::vector<Ref> side(Ref own, Ref other) const;
+    // One of the two histories has a step made under an override that the other lacks.
+    [[nodiscard]] bool parted_by_override(Ref a, Ref b) const;
     // Whether the step that was published last was new, and began a new epoch.
     [[nodiscard]] bool fresh() const noexcept { return fresh_; }
     [[nodiscard]] bool began_epoch() const noexcept { return began_epoch_; }
@@ -90,34 +116,50 @@ class FileLedger {
     }
     [[nodiscard]] const std::map<std::uint64_t, Wish>& wishes() const noexcept { return wishes_; }
     [[nodiscard]] const Epoch* epoch(std::uint64_t number) const;
-    // Who holds it on stable storage.
+    // The disks that hold it, and those that did until they were lost or replaced.
     [[nodiscard]] NodeMask holders(Ref ref) const;
-    // By the votes as configured.
-    [[nodiscard]] bool sufficient(NodeMask nodes) const;
+    [[nodiscard]] NodeMask former_holders(Ref ref) const;
 
-    // The furthest place that was acknowledged, and the epoch in which that was.
+    // ---- votes ---------------------------------------------------------------------------------
+    // The node acts under lowered votes, or as a half with a quorum device.
+    [[nodiscard]] bool overrides(std::uint32_t node) const;
+    // Whether `nodes` may be a replica quorum for this node.
+    [[nodiscard]] bool may_suffice(std::uint32_t node, NodeMask nodes) const;
+    // Whether this node must become writable in a quorate ring of `nodes`. A new or emptied replica
+    // need not count, unless all nodes are there.
+    [[nodiscard]] bool must_suffice(std::uint32_t node, NodeMask nodes) const;
+
+    // ---- what must stay ------------------------------------------------------------------------
+    // The furthest place that was acknowledged without an override, and the epoch of that.
     [[nodiscard]] Ref acknowledged() const noexcept { return acknowledged_; }
-    // The furthest one that was acknowledged in this epoch or in those before it.
+    // The furthest one that was acknowledged so in this epoch or in those before it.
     [[nodiscard]] Ref acknowledged_by(std::uint64_t epoch) const;
+    // Whether a majority may be in the history of `state`, which lacks `acknowledged`. It may when
+    // an override parted the two, and every write that it lacks was acknowledged under an override,
+    // lost one of its disks, or was rejected by an administrator.
+    [[nodiscard]] bool may_lack(Ref state, Ref acknowledged) const;
+    // An administrator was shown a history with this step, and chose one without it.
+    [[nodiscard]] bool rejected(Ref ref) const;
     [[nodiscard]] std::uint64_t acknowledged_epoch() const noexcept { return acknowledged_epoch_; }
     [[nodiscard]] std::uint64_t acknowledgements() const noexcept { return acknowledgements_; }
+    [[nodiscard]] std::uint64_t overridden_writes() const noexcept { return overridden_writes_; }
+    [[nodiscard]] std::size_t choices() const noexcept { return choices_; }
     [[nodiscard]] std::uint32_t last_acknowledger() const noexcept { return last_acknowledger_; }
     [[nodiscard]] std::size_t epochs() const noexcept { return epochs_.size(); }
     // Every node lost its power since then.
     [[nodiscard]] bool power_cut_since() const noexcept;
-    // False from when an administrator lowered the votes, or so many disks lost what was on them
-    // that the rest are sufficient without any that has what was promised and acknowledged. Then
-    // nobody can promise anything of what went before (properties.md Q9). True again when all nodes
-    // have settled on one state by the votes as configured: that counts as acknowledged then.
+    // False once disks have forgotten more than any protocol can make up for (docs/properties.md,
+    // "Exceptions"). True again when all nodes have settled on one state without an override: that
+    // state counts as acknowledged then.
     [[nodiscard]] bool trusted() const noexcept { return trusted_; }
-    // Whether the last event made it true again, and all that was lost before was lost by votes.
-    [[nodiscard]] bool agreed_anew() const noexcept { return agreed_anew_; }
+    [[nodiscard]] bool ever_distrusted() const noexcept { return ever_distrusted_; }
 
   private:
     Ref put(const FilePlace& before, const FilePlace& after);
     Ref known(const FilePlace& place);
     Epoch& begin(const cfs::Position& position, Ref parent);
-    void weigh_loss(NodeMask node);
+    void commit(Ref ref, const FileAnswered& event);
+    void weigh_loss(const Replica& loser);
     void trust_again(Ref settled);
 
     std::uint32_t nodes_;
@@ -134,16 +176,22 @@ class FileLedger {
     std::vector<Replica> replicas_;
     std::map<std::uint64_t, Wish> wishes_;
     std::map<std::uint64_t, Epoch> epochs_;
+    struct Rejection {
+        Ref kept = kRoot;
+        Ref other = kRoot;
+    };
+    std::vector<Rejection> rejections_;
+    std::size_t choices_ = 0;
     Ref acknowledged_ = kRoot;
     std::map<std::uint64_t, Ref> acknowledged_in_;  // the furthest of each epoch
     std::uint64_t acknowledged_epoch_ = 0;
     std::uint64_t acknowledgements_ = 0;
+    std::uint64_t overridden_writes_ = 0;  // acknowledged ones
     std::uint32_t last_acknowledger_ = 0;
     NodeMask cut_since_ = 0;  // the power of these
+    bool excuses_ = false;
     bool trusted_ = true;
-    bool disks_lost_ = false;  // why it is not
-    bool agreed_anew_ = false;
-    NodeMask lowered_ = 0;  // nodes that have lowered votes
+    bool ever_distrusted_ = false;
     Instant settled_at_;
     NodeMask settled_ = 0;           // nodes that have said at that instant where they are
     std::optional<Ref> settled_on_;  // what all of them have; absent: they are in several histories

@@ -11,9 +11,13 @@
 #include <vector>
 
 #include "cfs/core/replica/replica.h"
+#include "sim/cluster_config.h"
 #include "sim/record.h"
 
 namespace sim {
+
+// Which of a node's clients its cfsd is.
+inline constexpr std::uint32_t kCfsd = 2;
 
 // Tickets begin above every time that a replica's own operations carry.
 inline constexpr std::uint64_t kTickets = std::uint64_t{1} << 32U;
@@ -88,6 +92,8 @@ struct FileAdopted {
     FilePlace after;
     NodeMask members = 0;     // of its view
     std::uint64_t epoch = 0;  // that it takes part in with it
+    // What it stores; valid while the event is published. Null: not known.
+    const cfs::Batch* batch = nullptr;
 };
 // A commit ended: what the disk holds on stable storage.
 struct FileStored {
@@ -121,7 +127,14 @@ struct FileVotes {
     Where where;
     std::uint32_t expected = 0;
     std::uint32_t total = 0;
-    bool asked = false;  // by the administrator, here and now
+    bool asked = false;                     // by the administrator, here and now
+    const ClusterConfig* config = nullptr;  // valid while the event is published; null: as before
+    std::uint32_t tie_break = 0;
+};
+// In a conflict, an administrator on this node chose the side of node `kept`.
+struct FileSideChosen {
+    Where where;
+    std::uint32_t kept = 0;
 };
 // A cfsd that stood still runs again.
 struct FilesWoke {

@@ -46,6 +46,7 @@ struct FileLoad {
     // What a crash does to a node's ring id file it does to its files as well; otherwise these are
     // as a power cut leaves them.
     bool stores_forget = false;
+    bool overrides = false;  // the faults of override_faults.h are drawn
 };
 
 struct Networks {

@@ -42,7 +42,7 @@ inline constexpr std::uint32_t kDrawnKinds = 20;
 inline constexpr KindMask kEverything =
     kLossy | kDisorder | kSplits | kDeaths | kAmbushes | kStalls | bit(FaultKind::kCorrupt);
 
-inline constexpr std::array<Profile, 17> kProfiles = {{
+inline constexpr std::array<Profile, 18> kProfiles = {{
     {"calm", 0, 0, 0, 1},
     {"loss", kLossy, 2, 12, 1},
     {"disorder", kDisorder | kLossy, 2, 14, 1},
@@ -56,6 +56,7 @@ inline constexpr std::array<Profile, 17> kProfiles = {{
     {"files", kEverything, 3, 24, kDrawnDiskFates},
     {"sealed-files", kEverything, 3, 24, kDrawnDiskFates},
     {"hostile-files", kLossy | kSplits | kDeaths, 1, 12, kDrawnDiskFates},
+    {"override-files", kLossy | kSplits | kDeaths | kStalls, 0, 6, 2},
     {"networks", 0, 0, 0, 1},
     {"sealed-networks", 0, 0, 0, 1},
     {"quorum", kEverything, 0, 8, kDrawnDiskFates},

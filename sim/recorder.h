@@ -27,7 +27,9 @@ struct FilesDone {
     std::uint64_t epochs = 0;
     std::uint64_t adoptions = 0;
     std::uint64_t asides = 0;
-    bool trusted = true;  // FileLedger::trusted()
+    std::uint64_t overridden_writes = 0;
+    std::uint64_t choices = 0;
+    std::uint64_t exceptions = 0;  // runs in which FileLedger::trusted() was false at some time
 
     void add(const FilesDone& other);
 };
@@ -71,6 +73,8 @@ class Recorder {
     // Every line of the trace as it happens, for a person who replays a run.
     void set_log(std::function<void(const std::string&)> log) { log_ = std::move(log); }
 
+    void excuse_overrides() { files_.excuse_overrides(); }
+
     [[nodiscard]] Findings& findings() noexcept { return findings_; }
     [[nodiscard]] const Ledger& ledger() const noexcept { return ledger_; }
     [[nodiscard]] const FileLedger& files() const noexcept { return files_; }
@@ -91,7 +95,9 @@ class Recorder {
                 .epochs = files_.epochs(),
                 .adoptions = adoptions_,
                 .asides = asides_,
-                .trusted = files_.trusted()};
+                .overridden_writes = files_.overridden_writes(),
+                .choices = files_.choices(),
+                .exceptions = files_.ever_distrusted() ? 1U : 0U};
     }
     // The last events, oldest first.
     [[nodiscard]] std::vector<std::string> recent() const;
@@ -157,6 +163,7 @@ class Recorder {
     static Line line(const FileNotice& e);
     static Line line(const FileRead& e);
     static Line line(const FileVotes& e);
+    static Line line(const FileSideChosen& e);
     static Line line(const FilesWoke& e);
     static Line line(const FilesDue& e);
     static Line line(const FilesSettled& e);
@@ -190,6 +197,8 @@ class Recorder {
         files_.on(event);
     }
     void observe(const FileStored& event) { files_.on(event); }
+    void observe(const FileStatus& event) { files_.on(event); }
+    void observe(const FileSideChosen& event) { files_.on(event); }
     void observe(const FileVotes& event) { files_.on(event); }
     void observe(const FilesSettled& event) { files_.on(event); }
     void remember(const Line& line);

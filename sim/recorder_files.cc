@@ -73,6 +73,9 @@ Recorder::Line Recorder::line(const FileRead& e) {
 Recorder::Line Recorder::line(const FileVotes& e) {
     return {"votes", e.where, {}, e.expected, e.total, 0};
 }
+Recorder::Line Recorder::line(const FileSideChosen& e) {
+    return {"keep", e.where, {}, e.kept + 1U, 0, 0};
+}
 Recorder::Line Recorder::line(const FilesWoke& e) { return {"cfs-woke", e.where, {}, 0, 0, 0}; }
 Recorder::Line Recorder::line(const FilesDue& e) {
     return {

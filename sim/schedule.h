@@ -82,8 +82,10 @@ enum class FaultKind : std::uint8_t {
     // extra = 0: any other.
     kCutAtRecord,
     kLargeMessage,  // from; value = bytes of one message that its first client sends
+    // ---- of nodes with a cfsd
+    kIdle,  // from; its callers only read and use locks, even beyond a heal
 };
-inline constexpr std::uint32_t kFaultKinds = 42;
+inline constexpr std::uint32_t kFaultKinds = 43;
 
 // It happens to frames on their way.
 [[nodiscard]] constexpr bool is_link_fault(FaultKind kind) noexcept {

@@ -39,7 +39,6 @@ struct Surroundings {
 // The clients of a node with files: a plain one, one of the group of another configuration
 // filesystem, which runs only when a fault says so, and the cfsd.
 inline constexpr std::uint32_t kForeigner = 1;
-inline constexpr std::uint32_t kCfsd = 2;
 
 class SimNode {
   public:

@@ -28,6 +28,9 @@ World::World(const Options& options, const Schedule& schedule)
       core_(all_nodes(options.nodes)),
       submits_(options.nodes) {
     add_all_checkers(recorder_, options_);
+    if (!options_.files.overrides) {
+        recorder_.excuse_overrides();
+    }
     for (std::uint32_t node = 0; node < options_.nodes; ++node) {
         nodes_.push_back(
             std::make_unique<SimNode>(Surroundings{options_, queue_, wire_, recorder_}, node));
@@ -359,6 +362,8 @@ void World::begin_file_fault(const Fault& fault, SimNode& node) {
         node.files()->disk().set_full(true);
     } else if (fault.kind == FaultKind::kDiskFails) {
         node.files()->fail_disk();
+    } else if (fault.kind == FaultKind::kIdle) {
+        node.files()->callers().idle_until(now_ + fault.lasts);
     } else if (fault.kind == FaultKind::kForeign) {
         node.start_client(now_, kForeigner);
     }

@@ -95,7 +95,7 @@ class World {
     void cut_power_of_all();
     void probe_files();
     void check_files(std::uint32_t node, NodeMask members, bool quiet);
-    [[nodiscard]] bool should_write(const SimNode& node, NodeMask members) const;
+    [[nodiscard]] bool should_write(std::uint32_t node, NodeMask members) const;
     [[nodiscard]] FilesDone told_of_files() const;
     [[nodiscard]] static Instant after(Duration since_start) { return Instant{since_start}; }
 

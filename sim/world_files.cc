@@ -13,7 +13,9 @@ void FilesDone::add(const FilesDone& other) {
     epochs += other.epochs;
     adoptions += other.adoptions;
     asides += other.asides;
-    trusted = trusted && other.trusted;
+    overridden_writes += other.overridden_writes;
+    choices += other.choices;
+    exceptions += other.exceptions;
 }
 
 FilesDone World::told_of_files() const {
@@ -33,10 +35,11 @@ void World::cut_power_of_all() {
         node->crash(now_, DiskFate::kPowerCut, *node);
     }
     ended_by_cuts_ += recorder_.files_done().crashes - crashes;
-    const NodeMask last = mask_of(recorder_.files().last_acknowledger());
+    const std::uint32_t last = recorder_.files().last_acknowledger();
+    const NodeMask rest = all_nodes(options_.nodes) & ~dead_ & ~mask_of(last);
     if (options_.files.acknowledger_stays_down &&
-        recorder_.files().sufficient(all_nodes(options_.nodes) & ~last)) {
-        dead_ = last;
+        recorder_.files().replica(last).quorum.majority(rest)) {
+        dead_ |= mask_of(last);
     }
 }
 
@@ -52,16 +55,17 @@ const SimNode& World::stranger() {
     return *former_->nodes_.front();
 }
 
-bool World::should_write(const SimNode& node, NodeMask members) const {
-    return node.stack() != nullptr && node.stack()->votes().ballot().quorate() &&
-           recorder_.files().sufficient(members) && !recorder_.files().undecided(members);
+bool World::should_write(std::uint32_t node, NodeMask members) const {
+    const StackMachine* const stack = nodes_[node]->stack();
+    return stack != nullptr && stack->votes().ballot().quorate() &&
+           recorder_.files().must_suffice(node, members) && !recorder_.files().undecided(members);
 }
 
 void World::probe_files() {
     for (std::uint32_t node = 0; node < options_.nodes; ++node) {
         SimNode& found = *nodes_[node];
         const NodeMask members = (core_ & mask_of(node)) != 0 ? core_ : mask_of(node);
-        if ((dead_ & mask_of(node)) == 0 && should_write(found, members)) {
+        if ((dead_ & mask_of(node)) == 0 && should_write(node, members)) {
             found.files()->callers().probe(now_);
             found.client(kCfsd).poke(now_);
         }
@@ -76,7 +80,7 @@ void World::check_files(std::uint32_t node, NodeMask members, bool quiet) {
     }
     const Where where{now_, node, found.life()};
     const cfs::Replica* const replica = found.files()->replica();
-    const bool enough = should_write(found, members);
+    const bool enough = should_write(node, members);
     recorder_.publish(FilesDue{.where = where,
                                .members = members,
                                .enough = enough,

@@ -14,6 +14,7 @@
 #include "sim/checkers/file_history.h"
 #include "sim/checkers/file_liveness.h"
 #include "sim/checkers/file_order.h"
+#include "sim/checkers/file_sides.h"
 #include "sim/checkers/file_transfer.h"
 #include "sim/checkers/gauges.h"
 #include "sim/checkers/groups.h"
@@ -73,6 +74,7 @@ inline void add_all_checkers(Recorder& recorder, const Options& options) {
     recorder.add_checker<FileAuthority>(recorder.files());
     recorder.add_checker<FileContent>(recorder.files());
     recorder.add_checker<FileTransfer>(recorder.files());
+    recorder.add_checker<FileSides>(recorder.files(), options.nodes);
     recorder.add_checker<FileFailStop>(options.nodes);
     recorder.add_checker<FileLiveness>(recorder.files(), options.nodes);
 }

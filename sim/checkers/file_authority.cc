@@ -1,6 +1,5 @@
 #include "sim/checkers/file_authority.h"
 
-#include <algorithm>
 #include <string>
 
 namespace sim {
@@ -9,7 +8,7 @@ void FileAuthority::check_epoch(const Where& where, const cfs::Position& positio
                                 const char* what) {
     const FileLedger::Epoch* const epoch = ledger_->epoch(position.epoch);
     const NodeMask promised = epoch == nullptr ? 0 : epoch->promised;
-    if (ledger_->trusted() && !ledger_->sufficient(promised)) {
+    if (ledger_->trusted() && !ledger_->may_suffice(where.node, promised)) {
         violate(where, "S8",
                 what + text(position) + ": only " + members_text(promised) +
                     " have promised that epoch on stable storage");
@@ -22,8 +21,10 @@ void FileAuthority::on(const FileApplied& event) {
     }
 }
 
+// A state that a replica was seen to reach was judged then, by the votes of that time.
 void FileAuthority::on(const FileStored& event) {
-    if (event.durable.position.epoch != 0 && !ledger_->strange(event.durable)) {
+    const bool applied = ledger_->step(ledger_->replica(event.where.node).durable).kind != 0;
+    if (event.durable.position.epoch != 0 && !applied && !ledger_->strange(event.durable)) {
         check_epoch(event.where, event.durable.position, "stored ");
     }
 }
@@ -39,8 +40,8 @@ void FileAuthority::on(const FileAnswered& event) {
     if (event.epoch == 0) {
         violate(event.where, "S5", evidence + " outside of an epoch");
     }
-    const NodeMask holders = ledger_->holders(ref);
-    if (!ledger_->sufficient(holders)) {
+    const NodeMask holders = ledger_->holders(ref) | ledger_->former_holders(ref);
+    if (!ledger_->may_suffice(event.where.node, holders)) {
         violate(event.where, "S18",
                 evidence + ", on stable storage of " + members_text(holders) + " only");
     }
@@ -51,38 +52,13 @@ void FileAuthority::on(const FileStatus& event) {
     if (status.obstacle != cfs::Obstacle::kNone || status.local) {
         return;
     }
+    if (status.override_epoch && !ledger_->overrides(event.where.node)) {
+        violate(event.where, "Q9", "an override that no administrator or quorum device allowed");
+    }
     const NodeMask synced = mask_of_ids(status.synced);
-    if (!status.override_epoch && !ledger_->sufficient(synced)) {
+    if (!ledger_->may_suffice(event.where.node, synced)) {
         violate(event.where, "Q6", "writable with the replicas of " + members_text(synced));
     }
-    if (status.override_epoch && ledger_->trusted()) {
-        violate(event.where, "Q9", "an override that no administrator made");
-    }
-}
-
-void FileAuthority::on(const FileNotice& event) {
-    told_ = told_ || event.kind == cfs::Notice::Kind::kTailAside ||
-            event.kind == cfs::Notice::Kind::kConflict;
-}
-
-void FileAuthority::on(const FilesSettled& event) {
-    if (!ledger_->agreed_anew()) {
-        return;
-    }
-    const FileLedger::Ref settled = ledger_->acknowledged();
-    const auto given_up = std::ranges::count_if(ledger_->wishes(), [&](const auto& each) {
-        const FileLedger::Wish& wish = each.second;
-        return wish.refusal == cfs::Refusal::kNone &&
-               std::ranges::none_of(wish.applied, [&](FileLedger::Ref ref) {
-                   return ledger_->related(settled, ref);
-               });
-    });
-    if (given_up != 0 && !told_) {
-        violate(event.where, "Q9",
-                std::to_string(given_up) +
-                    " acknowledged wishes were given up after an override, and nobody was told");
-    }
-    told_ = false;
 }
 
 }  // namespace sim

@@ -111,6 +111,33 @@ void FileContent::on(const FileAnswered& event) {
     }
 }
 
+void FileContent::on(const FileAdopted& event) {
+    if (event.batch == nullptr) {
+        return;
+    }
+    const auto& records = event.batch->records;
+    const FilePlace place =
+        records.empty() ? FilePlace{} : FilePlace{records.back().position, records.back().state};
+    const auto before = ledger_->find(event.before);
+    const auto after = ledger_->find(place);
+    if (!before || !after || ledger_->follows(*after, *before)) {
+        return;
+    }
+    const State* const own = state_at(event.before);
+    const State* const fork = state_at(ledger_->step(ledger_->fork(*before, *after)).place);
+    const State* const adopted = state_at(place);
+    if (own == nullptr || fork == nullptr || adopted == nullptr) {
+        return;
+    }
+    const cfs::Aside saved = event.batch->aside.value_or(cfs::Aside{});
+    const std::string missing = own->files.unsaved({fork->files, adopted->files}, saved.entries);
+    if (!missing.empty()) {
+        violate(
+            event.where, "S21",
+            missing + " at " + text(event.before) + " is neither in " + text(place) + " nor saved");
+    }
+}
+
 // The first tree at a place is compared whole, those after it by its digest.
 void FileContent::on(const FileRead& event) {
     State* const state = event.tree == nullptr ? nullptr : state_at(event.place);

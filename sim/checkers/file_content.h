@@ -4,6 +4,9 @@
 //
 // The other checkers compare replicas with each other, by digests that these make themselves: what
 // all of them do wrong alike is seen here only.
+//
+// S21: a replica that takes another history saves, in the same commit, each file as its own history
+// had changed it.
 #pragma once
 
 #include <map>
@@ -26,6 +29,7 @@ class FileContent : public Checker {
     using Checker::on;
     void on(const FileApplied& event) override;
     void on(const FileAnswered& event) override;
+    void on(const FileAdopted& event) override;
     void on(const FileRead& event) override;
     void on(const FilesSettled& event) override;
 

@@ -45,7 +45,9 @@ class FileConvergence : public Checker {
         cfs::OperationId operation;
     };
     void agree(const Where& where, const FilePlace& place, const cfs::OperationId& operation) {
-        if (ledger_->strange(place)) {
+        // An override's epoch may have the same number as one on another side.
+        const auto ref = ledger_->find(place);
+        if (ledger_->strange(place) || (ref && ledger_->step(*ref).overridden)) {
             return;
         }
         const auto& [there, added] = steps_.emplace(place.position, Step{place.digest, operation});

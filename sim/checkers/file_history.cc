@@ -4,8 +4,12 @@
 
 namespace sim {
 
-void FileHistory::lost(const Where& where, const char* property, const std::string& how) {
-    if (ledger_->trusted()) {
+// What a node does under an override is judged when the sides meet (file_sides.h).
+void FileHistory::lost(const Where& where, std::optional<Ref> state, const char* property,
+                       const std::string& how) {
+    const bool allowed = ledger_->overrides(where.node) ||
+                         (state && ledger_->may_lack(*state, ledger_->acknowledged()));
+    if (ledger_->trusted() && !allowed) {
         const FilePlace& place = ledger_->step(ledger_->acknowledged()).place;
         violate(where, property,
                 "acknowledged in epoch " + std::to_string(ledger_->acknowledged_epoch()) + ": " +
@@ -25,7 +29,7 @@ void FileHistory::on(const FileAnswered& event) {
         if (!ref) {
             violate(event.where, "S4", ticket + " acknowledged and not applied here");
         } else if (!ledger_->related(*ref, ledger_->acknowledged())) {
-            lost(event.where, event.epoch < ledger_->acknowledged_epoch() ? "Q4" : "S3",
+            lost(event.where, ref, event.epoch < ledger_->acknowledged_epoch() ? "Q4" : "S3",
                  ticket + " acknowledged beside it");
         }
     } else if (event.refusal != cfs::Refusal::kUncertain && !wish->applied.empty()) {
@@ -63,7 +67,7 @@ void FileHistory::on(const FileApplied& event) {
     const Ref acknowledged = ledger_->acknowledged();
     if (record.position.epoch >= ledger_->step(acknowledged).place.position.epoch &&
         !ledger_->related(ref, acknowledged)) {
-        lost(event.where, ledger_->power_cut_since() ? "S9" : "S3",
+        lost(event.where, ref, ledger_->power_cut_since() ? "S9" : "S3",
              text(record.position) + " does not follow it");
     }
 }
@@ -74,7 +78,7 @@ void FileHistory::on(const FilesSettled& event) {
     const bool there = ref && (event.quiet ? ledger_->follows(*ref, acknowledged)
                                            : ledger_->related(*ref, acknowledged));
     if (!there) {
-        lost(event.where, ledger_->power_cut_since() ? "S9" : "S3",
+        lost(event.where, ref, ledger_->power_cut_since() ? "S9" : "S3",
              "not in the state long after the heal");
     }
 }

@@ -21,7 +21,8 @@ class FileHistory : public Checker {
   private:
     using Ref = FileLedger::Ref;
     void check_wish(const Where& where, Ref ref, const FileLedger::Wish& wish);
-    void lost(const Where& where, const char* property, const std::string& how);
+    void lost(const Where& where, std::optional<Ref> state, const char* property,
+              const std::string& how);
 
     const FileLedger* ledger_;
 };

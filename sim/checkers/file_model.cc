@@ -38,6 +38,16 @@ std::string guest_of(const Path& path) {
                                                                                : std::string();
 }
 
+bool same_content(const FileModel::File& a, const FileModel::File& b) {
+    return a.is_directory() || b.is_directory() ? a.text == b.text : *a.text == *b.text;
+}
+
+bool same_content(const FileModel::File& file, const cfs::Entry& entry) {
+    std::string text(entry.content.size(), '\0');
+    entry.content.read(0, std::as_writable_bytes(std::span(text)));
+    return entry.is_directory() == file.is_directory() && text == (file.text ? *file.text : "");
+}
+
 // Null when there is none.
 const char* difference_of(const FileModel::File& file, const cfs::Entry& entry) {
     if (entry.is_directory() != file.is_directory()) {
@@ -46,9 +56,7 @@ const char* difference_of(const FileModel::File& file, const cfs::Entry& entry) 
     if (entry.version != file.version || entry.writer != file.writer || entry.mtime != file.mtime) {
         return "another version, writer or time";
     }
-    std::string text(entry.content.size(), '\0');
-    entry.content.read(0, std::as_writable_bytes(std::span(text)));
-    return text == (file.text ? *file.text : "") ? nullptr : "other bytes";
+    return same_content(file, entry) ? nullptr : "other bytes";
 }
 
 }  // namespace
@@ -68,9 +76,14 @@ cfs::Outcome FileModel::apply(const cfs::Operation& operation, const Meant& mean
 
 // ---- what is where ------------------------------------------------------------------------------
 
-std::optional<FileModel::Identity> FileModel::identity_at(const Path& path) const {
+const FileModel::File* FileModel::at(const Path& path) const {
     const auto found = files_.find(path);
-    return found == files_.end() ? std::nullopt : std::optional(found->second.identity);
+    return found == files_.end() ? nullptr : &found->second;
+}
+
+std::optional<FileModel::Identity> FileModel::identity_at(const Path& path) const {
+    const File* const file = at(path);
+    return file == nullptr ? std::nullopt : std::optional(file->identity);
 }
 
 FileModel::Files::iterator FileModel::find(cfs::Inode inode) {
@@ -414,6 +427,36 @@ std::string FileModel::whole_difference(const cfs::TreeView& tree) {
         file.compared.reset();
     }
     return difference(tree);
+}
+
+std::string FileModel::unsaved(const Parting& parting,
+                               const std::vector<cfs::AsideEntry>& saved) const {
+    for (const auto& [path, file] : files_) {
+        const auto is_there = [&own = file](const File* other) {
+            return other != nullptr && same_content(own, *other);
+        };
+        const auto has_it = [&name = path, &own = file](const cfs::AsideEntry& each) {
+            return each.path == name && each.entry && same_content(own, *each.entry);
+        };
+        if (!among_locks(path) && !is_there(parting.fork.at(path)) &&
+            !is_there(parting.adopted.at(path)) && std::ranges::none_of(saved, has_it)) {
+            return "the content of " + path;
+        }
+    }
+    for (const auto& [path, file] : parting.fork.files_) {
+        // A directory that the other side has used since has to stay.
+        const File* const back = parting.adopted.at(path);
+        const bool undone = at(path) == nullptr && back != nullptr &&
+                            back->identity == file.identity &&
+                            (!file.is_directory() || back->version == file.version);
+        const auto has_it = [&name = path](const cfs::AsideEntry& each) {
+            return each.path == name && !each.entry;
+        };
+        if (!among_locks(path) && undone && std::ranges::none_of(saved, has_it)) {
+            return "the removal of " + path;
+        }
+    }
+    return {};
 }
 
 }  // namespace sim

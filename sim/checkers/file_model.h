@@ -18,6 +18,7 @@
 #include <utility>
 #include <vector>
 
+#include "cfs/core/tree/image.h"
 #include "cfs/core/tree/tree.h"
 
 namespace sim {
@@ -55,6 +56,14 @@ class FileModel {
     [[nodiscard]] std::string difference(const cfs::TreeView& tree);
     // Likewise, with every byte looked at again.
     [[nodiscard]] std::string whole_difference(const cfs::TreeView& tree);
+    // These files were changed since `fork`, and are now replaced by `adopted`. The first change,
+    // locks apart, that is neither there nor among `saved`; empty when there is none.
+    struct Parting {
+        const FileModel& fork;
+        const FileModel& adopted;
+    };
+    [[nodiscard]] std::string unsaved(const Parting& parting,
+                                      const std::vector<cfs::AsideEntry>& saved) const;
 
   private:
     using Files = std::map<Path, File>;
@@ -89,6 +98,7 @@ class FileModel {
         return {};
     }
 
+    [[nodiscard]] const File* at(const Path& path) const;
     [[nodiscard]] Files::iterator find(cfs::Inode inode);
     [[nodiscard]] cfs::Errno check_directory(cfs::Inode inode);
     [[nodiscard]] cfs::Errno check_name(std::string_view name) const;

@@ -31,10 +31,15 @@ class FileOrder : public Checker {
             ledger_->fresh() ? ledger_->wish(ticket_of(event.record->kind, event.record->time))
                              : nullptr;
         const cfs::Position& at = event.record->position;
-        if (wish != nullptr && at.index <= wish->acknowledged_before && ledger_->trusted()) {
+        if (wish == nullptr || !ledger_->trusted()) {
+            return;
+        }
+        const FileLedger::Ref ref = ledger_->replica(event.where.node).applied;
+        const std::uint64_t before = ledger_->step(wish->acknowledged_before).place.position.index;
+        if (at.index <= before && !ledger_->parted_by_override(ref, wish->acknowledged_before)) {
             violate(event.where, "S4",
                     "wish " + std::to_string(event.record->time) + " at " + text(at) +
-                        ", asked for when index " + std::to_string(wish->acknowledged_before) +
+                        ", asked for when index " + std::to_string(before) +
                         " had been acknowledged");
         }
     }

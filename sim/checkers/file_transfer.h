@@ -35,20 +35,23 @@ class FileTransfer : public Checker {
         if (!ledger_->trusted()) {
             return;
         }
-        if (!ledger_->sufficient(event.members)) {
+        if (!ledger_->may_suffice(event.where.node, event.members)) {
             violate(event.where, "S7",
                     text(event.after) + " adopted in a view of " + members_text(event.members));
         }
         const NodeMask self = mask_of(event.where.node);
         const bool silent = (silent_ & self) != 0;
         silent_ &= ~self;
-        if (event.after.position < event.before.position && !silent) {
+        // Between the sides of an override, writes decide (file_sides.h).
+        const bool parted = before && ledger_->parted_by_override(*before, *after);
+        if (event.after.position < event.before.position && !silent && !parted) {
             violate(event.where, "S7", text(event.before) + " given up for " + text(event.after));
         }
         // Who was cut off may still end what it began in its own epoch, as far as that came;
         // nothing follows from it, and it will be put aside.
         const auto acknowledged = ledger_->acknowledged_by(event.epoch);
-        if (before && !ledger_->related(*after, acknowledged)) {
+        if (before && !ledger_->related(*after, acknowledged) &&
+            !ledger_->overrides(event.where.node) && !ledger_->may_lack(*after, acknowledged)) {
             violate(event.where, "S7",
                     text(event.after) + " adopted in epoch " + std::to_string(event.epoch) +
                         " beside the acknowledged " + text(ledger_->step(acknowledged).place));

@@ -68,7 +68,7 @@ TEST(FileCheckers, LetWhoWasSilentGiveUpMore) {
 }
 
 // Node 3 writes alone by an administrator's word; what it wrote is put aside when it returns.
-TEST(FileCheckers, TrustAgainWhatAllHaveSettledOnAfterAnOverride) {
+TEST(FileCheckers, JudgeByTheNodeListAgainAfterAnOverride) {
     FileTale h;
     h.form_files();
     h.vote(1);
@@ -269,16 +269,6 @@ INSTANTIATE_TEST_SUITE_P(
                            status.override_epoch = true;
                            h.publish(FileStatus{FileTale::at(0), &status});
                        }},
-        PlantedInFiles{"OverrideGivenUpSilently", "Q9",
-                       [](FileTale& h) {
-                           h.vote(1);
-                           static_cast<void>(h.write(2, 0b100));
-                           h.vote(3);
-                           h.open(3, 0b011);
-                           static_cast<void>(h.write(0, 0b011));
-                           h.adopt(2, h.place(0));
-                           h.settle();
-                       }},
         PlantedInFiles{"OutsideOfAnEpoch", "S5",
                        [](FileTale& h) {
                            const std::uint64_t ticket = h.ask(0);
@@ -313,8 +303,7 @@ INSTANTIATE_TEST_SUITE_P(
             }}),
     [](const auto& bug) { return bug.param.name; });
 
-// After an administrator lowered the votes nothing is promised of two histories.
-TEST(FileCheckers, ForgiveWhatAnOverrideDoes) {
+TEST(FileCheckers, AllowTwoHistoriesUnderAnOverride) {
     FileTale h;
     h.form_files();
     h.publish(FileVotes{FileTale::at(2), 1, 3});

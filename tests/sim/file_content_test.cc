@@ -83,6 +83,17 @@ class WorkingReplica : public FileTale {
     void look() { look(state_.tree()); }
     void settle() { publish(FilesSettled{at(0), 0b111, place(0), true, &state_.tree()}); }
 
+    // Node 1 goes back to an earlier state, and saves these entries.
+    void go_back(const FilePlace& earlier, std::vector<cfs::AsideEntry> saved) {
+        cfs::Batch batch;
+        cfs::Record& last = batch.records.emplace_back();
+        last.position = earlier.position;
+        last.state = earlier.digest;
+        batch.aside.emplace().entries = std::move(saved);
+        publish(FileNotice{at(1), cfs::Notice::Kind::kMemberSilent, id_of(0)});
+        publish(FileAdopted{at(0), place(0), earlier, 0b111, 1, &batch});
+    }
+
     [[nodiscard]] cfs::TreeView snapshot() { return state_.snapshot(); }
     [[nodiscard]] cfs::Inode file() const { return file_; }
     [[nodiscard]] cfs::Inode other() const { return other_; }
@@ -122,6 +133,21 @@ TEST(FileContent, CatchesAWriteThatReachesAnotherFileThanWasOpened) {
     h.perform(cfs::Unlink{cfs::kRootInode, "file"});
     h.perform(line, line, {descriptor});
     EXPECT_EQ(h.property(), "S20");
+}
+
+TEST(FileContent, WantsEachDroppedChangeSaved) {
+    const auto verdict = [](bool content, bool removal) {
+        WorkingReplica h;
+        const FilePlace fork = h.place(0);
+        h.perform(cfs::Truncate{h.file(), 3});
+        h.perform(cfs::Unlink{cfs::kRootInode, "other"});
+        h.go_back(fork, {{content ? "/file" : "/a", h.snapshot().find(h.file())},
+                         {removal ? "/other" : "/b", nullptr}});
+        return h.property();
+    };
+    EXPECT_EQ(verdict(true, true), "");
+    EXPECT_EQ(verdict(false, true), "S21");
+    EXPECT_EQ(verdict(true, false), "S21");
 }
 
 struct PlantedInContent {

@@ -1,0 +1,107 @@
+#include "sim/checkers/file_sides.h"
+
+#include <algorithm>
+#include <string>
+
+namespace sim {
+
+FileSides::Side FileSides::side(Ref own, Ref other) const {
+    Side side;
+    for (const Ref ref : ledger_->side(own, other)) {
+        const FileLedger::Step& step = ledger_->step(ref);
+        side.wrote = side.wrote || step.write;
+        side.majority = side.majority || step.majority;
+        side.committed = step.write && step.committed ? step.committed : side.committed;
+    }
+    return side;
+}
+
+// Histories without a common operation are those of two clusters: the majority's is taken.
+bool FileSides::other_cluster_wins(std::uint32_t node, Ref before, Ref after) const {
+    if (after == FileLedger::kRoot || ledger_->fork(before, after) != FileLedger::kRoot) {
+        return false;
+    }
+    const Ref first = ledger_->side(after, before).back();
+    return ledger_->replica(node).quorum.majority(ledger_->holders(first) |
+                                                  ledger_->former_holders(first));
+}
+
+void FileSides::on(const FileAdopted& event) {
+    const auto before = ledger_->find(event.before);
+    const auto after = ledger_->find(event.after);
+    if (!before || !after || ledger_->follows(*after, *before)) {
+        return;
+    }
+    nodes_[event.where.node].left.push_back({*before, event.where.at});
+    if (!ledger_->trusted() || other_cluster_wins(event.where.node, *before, *after)) {
+        return;
+    }
+    const Side winner = side(*after, *before);
+    for (const Ref ref : ledger_->side(*before, *after)) {
+        const FileLedger::Step& lost = ledger_->step(ref);
+        const bool later = event.after.position.epoch > lost.place.position.epoch;
+        const bool beaten = winner.wrote && winner.majority && (!lost.committed || later);
+        if (!lost.write || !lost.acknowledged || beaten || ledger_->rejected(ref)) {
+            continue;
+        }
+        const char* const why =
+            winner.majority ? "whose majority is of an earlier epoch" : "which had no majority";
+        violate(event.where, "S22",
+                "the acknowledged write at " + text(lost.place) + " is dropped for " +
+                    text(event.after) + ", " + (winner.wrote ? why : "which wrote nothing"));
+        return;
+    }
+}
+
+// Where the members are, and where they have been since then.
+std::vector<FileSides::Ref> FileSides::histories(NodeMask members, Instant since) const {
+    std::vector<Ref> places;
+    for (std::uint32_t node = 0; node < nodes_.size(); ++node) {
+        if ((members & mask_of(node)) == 0) {
+            continue;
+        }
+        places.push_back(ledger_->replica(node).applied);
+        for (const Left& left : nodes_[node].left) {
+            if (left.at >= since) {
+                places.push_back(left.place);
+            }
+        }
+    }
+    return places;
+}
+
+// A majority's write after `since` may have followed the conflict that a slow node reports now.
+bool FileSides::needs_choice(Ref a, Ref b, Instant since) const {
+    if (ledger_->related(a, b)) {
+        return false;
+    }
+    const auto undecided = [since](const Side& side) {
+        return side.wrote && (!side.committed || *side.committed > since);
+    };
+    return ledger_->fork(a, b) == FileLedger::kRoot ||
+           (undecided(side(a, b)) && undecided(side(b, a)));
+}
+
+void FileSides::on(const FileStatus& event) {
+    Node& node = nodes_[event.where.node];
+    if (std::exchange(node.writable, event.status->obstacle == cfs::Obstacle::kNone)) {
+        node.read_only_since = event.where.at;
+    }
+    const bool conflict = event.status->obstacle == cfs::Obstacle::kConflict;
+    if (std::exchange(node.conflict, conflict) || !conflict || !ledger_->trusted()) {
+        return;
+    }
+    const NodeMask members = mask_of_ids(event.status->members);
+    const std::vector<Ref> places = histories(members, node.read_only_since);
+    const bool needed = std::ranges::any_of(places, [&](Ref a) {
+        return std::ranges::any_of(places,
+                                   [&](Ref b) { return needs_choice(a, b, node.read_only_since); });
+    });
+    if (!needed) {
+        violate(event.where, "S23",
+                "a conflict among " + members_text(members) +
+                    ", although no two sides wrote without a majority");
+    }
+}
+
+}  // namespace sim

@@ -1,0 +1,57 @@
+// S22 and S23: where an override has parted histories, writes decide. An acknowledged write leaves
+// the tree only for a side that wrote and had a majority, or by an administrator's choice; and the
+// replicas ask for a choice only when two sides wrote and neither had a majority.
+//
+// What a side did is read from the ledger: who acknowledged what, under which votes. A replica
+// cannot tell which of its stored writes were acknowledged, so any stored write may justify what it
+// does, while only an acknowledged one binds it.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "sim/checker.h"
+#include "sim/file_ledger.h"
+
+namespace sim {
+
+class FileSides : public Checker {
+  public:
+    FileSides(Findings& findings, const FileLedger& ledger, std::uint32_t nodes)
+        : Checker("file-sides", findings), ledger_(&ledger), nodes_(nodes) {}
+
+    using Checker::on;
+    void on(const FileAdopted& event) override;
+    void on(const FileStatus& event) override;
+
+  private:
+    using Ref = FileLedger::Ref;
+    // What one history has done since it parted from another.
+    struct Side {
+        bool wrote = false;
+        bool majority = false;               // at some time
+        std::optional<Instant> committed{};  // when a majority first acknowledged a write
+    };
+    // A state that a replica left for another history.
+    struct Left {
+        Ref place{};
+        Instant at{};
+    };
+    struct Node {
+        std::vector<Left> left;
+        bool writable = false;
+        bool conflict = false;
+        Instant read_only_since{};
+    };
+
+    [[nodiscard]] Side side(Ref own, Ref other) const;
+    [[nodiscard]] bool other_cluster_wins(std::uint32_t node, Ref before, Ref after) const;
+    [[nodiscard]] std::vector<Ref> histories(NodeMask members, Instant since) const;
+    [[nodiscard]] bool needs_choice(Ref a, Ref b, Instant since) const;
+
+    const FileLedger* ledger_;
+    std::vector<Node> nodes_;
+};
+
+}  // namespace sim

@@ -1,0 +1,121 @@
+// The file checkers under overrides and emptied disks: which side may win, and when the replicas
+// may ask for a choice.
+#include <cstdint>
+#include <memory>
+
+#include "tests/sim/file_history.h"
+
+namespace sim {
+namespace {
+
+class PartedCluster : public FileTale {
+  public:
+    PartedCluster() { form_files(); }
+
+    // The node opens an epoch under an override, which ends after `act`.
+    template <typename Act>
+    void alone(std::uint32_t node, std::uint64_t epoch, Act act) {
+        publish(FileVotes{at(node), 1, 3});
+        open(epoch, mask_of(node));
+        act();
+        publish(FileVotes{at(node), 3, 3});
+    }
+    void write_alone(std::uint32_t node, std::uint64_t epoch) {
+        alone(node, epoch, [&] { write(node, mask_of(node)); });
+    }
+    // `nodes` take a lock, which is no write.
+    void lock(std::uint32_t caller, NodeMask nodes) {
+        auto request = std::make_shared<FileWish>();
+        request->lock = true;
+        request->change = cfs::DiscardChunks{};
+        const std::uint64_t ticket = ask(caller, request);
+        for (std::uint32_t node = 0; node < 3; ++node) {
+            if ((nodes & mask_of(node)) != 0) {
+                apply(node, ticket);
+                store(node);
+            }
+        }
+        answer(caller, ticket);
+    }
+    void report_conflict(std::uint32_t node) {
+        cfs::Status status;
+        status.obstacle = cfs::Obstacle::kConflict;
+        status.members = {id_of(0), id_of(1), id_of(2)};
+        publish(FileStatus{at(node), &status});
+    }
+};
+
+TEST(FileSides, AMajorityThatWroteWins) {
+    PartedCluster h;
+    h.write_alone(2, 5);
+    h.open(2, 0b011);
+    h.write(0, 0b011);
+    h.adopt(2, h.place(0));
+    EXPECT_EQ(h.property(), "");
+}
+
+TEST(FileSides, AnOverrideDoesNotBeatAMajorityThatWrote) {
+    PartedCluster h;
+    h.write_alone(2, 5);
+    h.open(2, 0b011);
+    h.write(0, 0b011);
+    h.adopt(0, h.place(2));
+    EXPECT_EQ(h.property(), "S7");
+}
+
+TEST(FileSides, TheOnlySideThatWroteWinsOverLocks) {
+    PartedCluster h;
+    h.write_alone(2, 2);
+    h.open(3, 0b011);
+    h.lock(0, 0b011);
+    h.adopt(0, h.place(2));
+    h.adopt(1, h.place(2));
+    h.open(4);
+    h.write(0);
+    h.settle();
+    EXPECT_EQ(h.property(), "");
+}
+
+TEST(FileSides, AnIdleMajorityDoesNotWin) {
+    PartedCluster h;
+    h.write_alone(2, 2);
+    h.open(3, 0b011);
+    h.lock(0, 0b011);
+    ASSERT_EQ(h.property(), "");
+    h.adopt(2, h.place(0));
+    EXPECT_EQ(h.property(), "S22");
+}
+
+TEST(FileSides, TwoOverridesThatWroteNeedAChoice) {
+    for (const bool chosen : {true, false}) {
+        PartedCluster h;
+        h.write_alone(2, 2);
+        h.write_alone(0, 3);
+        h.report_conflict(0);
+        ASSERT_EQ(h.property(), "");
+        h.publish(FileSideChosen{FileTale::at(0), chosen ? 0U : 2U});
+        h.adopt(2, h.place(0));
+        EXPECT_EQ(h.property(), chosen ? "" : "S22");
+    }
+}
+
+TEST(FileSides, OneSideThatWroteIsNoConflict) {
+    PartedCluster h;
+    h.write_alone(2, 2);
+    h.alone(0, 3, [&] { h.lock(0, 0b001); });
+    ASSERT_EQ(h.property(), "");
+    h.report_conflict(0);
+    EXPECT_EQ(h.property(), "S23");
+}
+
+TEST(FileSides, AnEmptiedDiskExcusesNothingWhileAnotherHasTheWrite) {
+    PartedCluster h;
+    h.write(0, 0b011);
+    h.publish(FilesFailed{FileTale::at(1), DiskFate::kLost, {}, 0});
+    h.open(2, 0b110);
+    h.apply(2, h.ask(2));
+    EXPECT_EQ(h.property(), "S3");
+}
+
+}  // namespace
+}  // namespace sim
