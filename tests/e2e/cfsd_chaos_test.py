@@ -154,7 +154,8 @@ class Overrides(chaos.ChaosTest):
         def settled():
             statuses = [self.status(node) for node in nodes]
             if all(status.get("obstacle") == "conflict" for status in statuses):
-                self.pvecm(self.random.choice(nodes), "conflict", "keep", str(self.random.choice(nodes)))
+                self.pvecm(self.random.choice(nodes), "conflict", "keep", str(self.random.choice(nodes)),
+                           check=False)  # the members may have changed since
             return all(status.get("writable") and status["synced"] == nodes for status in statuses)
         harness.wait_for("one history", settled, 40)
         self.must_live()
