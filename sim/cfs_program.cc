@@ -210,7 +210,7 @@ void CfsProgram::perform(const GroupWhere& at, Doors& doors) {
         recorder_->publish(FileStatus{at.where, &member_->replica().status()});
         chooser_.see(at.where.at, member_->replica().status());
     }
-    show(effects.published);
+    show(effects);
     for (const cfs::Answer& each : effects.answers) {
         answer(at.where, each);
     }
@@ -298,14 +298,16 @@ void CfsProgram::check_forgotten() {
 // Readers have the tree that was handed to them last, as in cfsd, whatever the state is by now. How
 // far that brings them is read off the tree itself: refusals change none, so these are seen as soon
 // as they are there. A state from the disk may be older than what readers keep.
-void CfsProgram::show(bool published) {
+// Another history may have the same tree, which is then not handed over again.
+void CfsProgram::show(const cfs::ReplicaEffects& effects) {
     const cfs::Replica& replica = member_->replica();
-    if (published) {
+    if (effects.published) {
         check_forgotten();
         readers_tree_ = replica.shared_snapshot();
     }
     const FilePlace now = last_of(replica.state());
-    if ((published || now.position > shown_.position) &&
+    const bool adopted = effects.commit && effects.commit->adoption;
+    if ((effects.published || adopted || now.position > shown_.position) &&
         readers_tree_->summary() == replica.state().tree().summary()) {
         shown_ = now;
     }

@@ -69,7 +69,7 @@ class CfsProgram final : public Program {
     void watch_adoption(const Where& where, const cfs::Batch& batch);
     void answer(const Where& where, const cfs::Answer& answer);
     void check_forgotten();
-    void show(bool published);
+    void show(const cfs::ReplicaEffects& effects);
     void look_around(const Where& where, std::uint32_t caller);
     void let_callers_act(const Where& where);
     [[nodiscard]] std::uint64_t next_draw();

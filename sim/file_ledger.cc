@@ -303,7 +303,11 @@ void FileLedger::on(const FilesSettled& event) {
     }
 }
 
+// The last operations may not be on the disks yet.
 void FileLedger::trust_again(Ref settled) {
+    while ((settled_ & ~holders(settled)) != 0) {
+        settled = step(settled).parent;
+    }
     trusted_ = true;
     acknowledged_ = settled;
     acknowledged_in_ = {{acknowledged_epoch_, settled}};

@@ -1,7 +1,9 @@
-// S17 and S9 at one disk: a replica whose store refused acknowledges and stores nothing until it
-// has begun anew; what was on stable storage is there after a power cut (properties.md section 7).
+// S17: a replica whose store failed applies, stores and acknowledges nothing until it is restarted.
+// One whose disk is full acknowledges no request that came after that. It may still follow the
+// others to learn the results of earlier requests; S18 checks that a quorum has stored those.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <vector>
 
@@ -13,11 +15,16 @@ namespace sim {
 class FileFailStop : public Checker {
   public:
     FileFailStop(Findings& findings, std::uint32_t nodes)
-        : Checker("file-fail-stop", findings), failed_(nodes) {}
+        : Checker("file-fail-stop", findings), failed_(nodes), asked_before_(nodes) {}
 
     using Checker::on;
     void on(const FilesStarted& event) override { failed_[event.where.node].reset(); }
     void on(const FileStoreFailed& event) override { failed_[event.where.node] = event.kind; }
+    void on(const FileAsked& event) override {
+        if (!failed_[event.where.node]) {
+            asked_before_[event.where.node] = event.ticket;
+        }
+    }
     // With room again it may go on; after a failure only a new life does.
     void on(const FileStored& event) override {
         auto& failed = failed_[event.where.node];
@@ -27,14 +34,18 @@ class FileFailStop : public Checker {
         failed.reset();
     }
     void on(const FileAnswered& event) override {
-        if (event.refusal == cfs::Refusal::kNone && failed_[event.where.node]) {
+        const auto& failed = failed_[event.where.node];
+        const bool earlier = failed == cfs::StoreErrorKind::kNoSpace &&
+                             event.ticket <= asked_before_[event.where.node];
+        if (event.refusal == cfs::Refusal::kNone && failed && !earlier) {
             violate(
                 event.where, "S17",
                 "wish " + std::to_string(event.ticket) + " acknowledged after the store failed");
         }
     }
     void on(const FileApplied& event) override {
-        if (failed_[event.where.node]) {
+        const auto& failed = failed_[event.where.node];
+        if (failed && failed != cfs::StoreErrorKind::kNoSpace) {
             violate(event.where, "S17",
                     "applied " + text(event.record->position) + " after the store failed");
         }
@@ -42,6 +53,7 @@ class FileFailStop : public Checker {
 
   private:
     std::vector<std::optional<cfs::StoreErrorKind>> failed_;
+    std::vector<std::uint64_t> asked_before_;  // each node's last ticket before the failure
 };
 
 }  // namespace sim

@@ -281,12 +281,13 @@ INSTANTIATE_TEST_SUITE_P(
         PlantedInFiles{
             "AcknowledgedByAFullDisk", "S17",
             [](FileTale& h) {
+                h.publish(FileStoreFailed{FileTale::at(0), cfs::StoreErrorKind::kNoSpace});
                 const std::uint64_t ticket = h.ask(0);
-                for (std::uint32_t node = 0; node < 3; ++node) {
+                h.apply(0, ticket);
+                for (std::uint32_t node = 1; node < 3; ++node) {
                     h.apply(node, ticket);
                     h.store(node);
                 }
-                h.publish(FileStoreFailed{FileTale::at(0), cfs::StoreErrorKind::kNoSpace});
                 h.answer(0, ticket);
             }},
         PlantedInFiles{
