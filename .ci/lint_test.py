@@ -66,6 +66,14 @@ class Lint(unittest.TestCase):
         for name, (_, finding) in planted.items():
             self.assertRegex(output, name + r":\d+.*" + finding)
 
+    def test_files_that_share_a_run_are_judged_apart(self):
+        clash = "namespace {\nint helper() { return 1; }\n}  // namespace\nint %s() { return helper(); }\n"
+        self.write({"totem/a.cc": clash % "a", "totem/b.cc": "int b() { return 2; }\n", "totem/c.cc": clash % "c",
+                    "totem/d.cc": "int d(bool set) {\n    const int zero = set ? 1 : 0;\n    return 1 / zero;\n}\n"})
+        output = self.lint(1)
+        self.assertRegex(output, r"totem/d.cc:3:.*clang-analyzer-core.DivideZero")
+        self.assertIn("3 clean, 0 cached, 1 failed", output)
+
     def test_exempt_files_and_types_in_tests_do_not_count(self):
         self.write({"totem/new.cc": '#include "totem/old.h"\nint use() { return BadName() + first(nullptr); }\n',
                     "totem/alone.h": "#pragma once\n#include <cstddef>\nusing Size = std::size_t;\n",
