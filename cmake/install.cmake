@@ -6,10 +6,12 @@ endif()
 include(GNUInstallDirs)
 
 set(QUORATE_UNIT_DIR lib/systemd/system CACHE PATH "Where systemd's units go, below the prefix")
-foreach(unit totemd cfsd)
+foreach(unit totemd cfsd wait-quorum)
     configure_file(packaging/systemd/${unit}.service.in packaging/${unit}.service @ONLY)
     install(FILES ${CMAKE_BINARY_DIR}/packaging/${unit}.service DESTINATION ${QUORATE_UNIT_DIR})
 endforeach()
+install(FILES packaging/systemd/quorum.target DESTINATION ${QUORATE_UNIT_DIR})
+install(FILES packaging/completion/pvecm DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions)
 install(TARGETS totemd cfsd totemctl RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})
 install(TARGETS pvecm RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 # Where the daemons look, whatever the prefix is; made here, as the configuration is copied into the

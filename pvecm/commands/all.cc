@@ -21,6 +21,10 @@ std::span<const Command> commands() {
         list.push_back(preflight_command());
         list.push_back(remote_command());
         list.push_back(status_command());
+        list.push_back(apiver_command());
+        list.push_back(complete_command());
+        list.push_back(mtunnel_command());
+        list.push_back(wait_quorum_command());
         std::ranges::sort(list, {}, &Command::name);
         return list;
     }();

@@ -21,5 +21,9 @@ namespace pvecm {
 [[nodiscard]] Command preflight_command();
 [[nodiscard]] Command remote_command();
 [[nodiscard]] Command status_command();
+[[nodiscard]] Command apiver_command();
+[[nodiscard]] Command complete_command();
+[[nodiscard]] Command mtunnel_command();
+[[nodiscard]] Command wait_quorum_command();
 
 }  // namespace pvecm

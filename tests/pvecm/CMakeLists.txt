@@ -4,4 +4,5 @@ quorate_test(pvecm_test
     remote_test.cc
     config_change_test.cc
     files_report_test.cc
+    small_commands_test.cc
     DEPENDS pvecm_commands)
