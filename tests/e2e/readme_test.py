@@ -2,7 +2,7 @@
 
 A line `nodeN# COMMAND` of a console block runs on machine N; what follows until the next prompt is its
 input, if it is a here-document, and else its output. Only what a lab has not is done in another way:
-services are started by hand, and files are copied without ssh.
+services are started by hand.
 """
 
 import os
@@ -10,7 +10,6 @@ import re
 import subprocess
 import unittest
 
-import files
 import harness
 import machines
 from harness import wait_for
@@ -47,16 +46,15 @@ def without_varying(text):
     return [line.rstrip() for line in VARYING.sub(r"\1\2", LOG_TIME.sub("", text)).splitlines()]
 
 
-class Readme(files.FilesTest):
+class Readme(machines.MachinesTest):
     def test_three_machines(self):
-        self.lab = self.cluster([harness.OURS] * 3)
-        self.addCleanup(self.show_cfsd_logs, self.lab)
-        for node in self.lab.nodes():
-            self.lab.run(node, "sh", "-c", "rm -f /etc/corosync/*")
+        self.lab = self.machines(3)
+        self.lab.start_daemons(1, ["cfsd"])  # as the package does
+        self.lab.wait_writable([1])
         with open(os.path.join(harness.SOURCE, "docs/install.md")) as file:
             blocks = console_blocks(file.read())
-        self.assertGreaterEqual(len(blocks), 4)
-        self.running = set()
+        self.assertGreaterEqual(len(blocks), 3)
+        self.running = set(self.lab.nodes())
         for block in blocks:
             for node, command, output in steps(block):
                 self.step(node, command, output)
@@ -71,43 +69,24 @@ class Readme(files.FilesTest):
     def step(self, node, command, output):
         words = command.split()
         if words[0] == "systemctl":
-            self.systemctl(node, *[word for word in words[1:] if word != "--now"])
-        elif words[0] == "scp":
-            self.copy(node, words[2:-1], words[-1])
+            self.systemctl(node, *words[1:])
         else:
-            if "/etc/pve" in command and len(self.running) == 3:
-                self.wait_writable(self.lab.nodes())
-            path = "PATH=%s:$PATH\n" % harness.BIN
-            said = self.lab.run(node, "bash", "-c", path + command, check=False)
-            self.assertEqual(without_varying("\n".join(output)), without_varying(said),
+            _, out, err = self.lab.attempt(node, "bash", "-c", command)
+            self.assertEqual(without_varying("\n".join(output)), without_varying(out + err),
                              "what node%d# %s prints" % (node, command))
 
     def systemctl(self, node, what, *services):
-        for service in services:
-            if what == "stop" and service == "totemd":
-                self.lab.stop(node)
-                self.running.discard(node)
-            elif what == "stop":
-                self.stop(node)
-            elif service == "totemd":
-                self.lab.start(node)
-                self.running.add(node)
-            else:
-                self.start(node)
+        if what == "start":
+            self.lab.start_daemons(node, services)
+            self.running.add(node)
+        else:
+            self.lab.stop_daemons(node, services)
+            self.running.discard(node)
         if len(self.running) == len(self.lab.nodes()):
-            self.lab.wait_members(self.lab.nodes(), 15)
-        elif what == "stop" and len(self.running) == 1:
+            self.lab.wait_writable(self.lab.nodes())
+        elif len(self.running) == 1:
             wait_for("the last node alone",
-                     lambda: [self.lab.members(n)[0] for n in self.running] == [False], 20)
-
-    def copy(self, node, sources, destination):
-        name, folder = destination.split(":")
-        for source in sources:
-            mode = self.lab.run(node, "stat", "-c", "%a", source).strip()
-            coded = self.lab.run(node, "base64", "-w0", source)
-            target = folder + os.path.basename(source)
-            self.lab.run(int(name[-1]), "sh", "-c",
-                         "echo %s | base64 -d >%s && chmod %s %s" % (coded, target, mode, target))
+                     lambda: [self.lab.files_status(n)["obstacle"] for n in self.running] == ["no-quorum"], 20)
 
 
 class Guide(machines.MachinesTest):

@@ -22,11 +22,11 @@ def name_of(pid):
 class Machine:
     """A copy of this machine with the programs of this build installed, booted by systemd."""
 
-    def __init__(self):
+    def __init__(self, install=True):
         self.state = tempfile.mkdtemp(prefix="quorate-booted-")
         self.console = open(self.state + ".log", "w+")
         self.child = subprocess.Popen(
-            [os.path.join(harness.SOURCE, "tests", "e2e", "booted"), self.state, harness.BUILD],
+            [os.path.join(harness.SOURCE, "tests", "e2e", "booted"), self.state, harness.BUILD if install else ""],
             stdin=subprocess.DEVNULL, stdout=self.console, stderr=subprocess.STDOUT)
 
     def boot(self):
