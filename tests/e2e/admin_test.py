@@ -164,6 +164,7 @@ class KeyChange(Admin):
         cluster.start(3)
         cluster.wait_members((1, 2, 3), 10)
 
+    @harness.long_only
     def test_a_node_without_the_new_key_is_waited_for(self):
         """Nobody is cut off: the change goes on when the last node has the key."""
         cluster = self.ring(3, secauth=True)
@@ -220,6 +221,7 @@ class Telling(Admin):
         wait_for("what was asked for again", lambda: re.search(
             r"Retransmit List: [0-9a-f]+", cluster.log(1) + cluster.log(2)), 5)
 
+    @harness.long_only
     def test_a_daemon_that_stood_still(self):
         cluster = self.ring(2, token=2000)
         cluster.signal(2, signal.SIGSTOP)
@@ -287,6 +289,7 @@ class Ending(Admin):
         for child in (load, watch):
             child.kill()
 
+    @harness.long_only
     def test_when_the_clients_thread_hangs(self):
         cluster = self.ring(3, token=10000)
         freeze = cluster.popen(3, sys.executable, "-c", FREEZE, str(cluster.pid(3)), "totemd-clients")
@@ -363,6 +366,7 @@ print(*sorted(kinds))
     def test_of_another_member(self):
         self.check(2)
 
+    @harness.long_only
     def test_sealed(self):
         self.check(1, secauth=True)
 

@@ -96,6 +96,7 @@ class Cluster(files.FilesTest):
         self.all_killed_come_back()
         self.stops_in_time()
 
+    @harness.long_only
     def test_on_corosync(self):
         self.ring([PEERS] * 3)
         self.written_is_everywhere()

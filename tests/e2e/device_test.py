@@ -96,6 +96,7 @@ class Device(files.FilesTest):
             self.assertIn(" Qdevice \n", cluster.tool(node, "corosync-quorumtool", "-s"))
         self.check_deaths(cluster)
 
+    @harness.long_only
     def test_either_node_dies_beside_corosync(self):
         self.check_deaths(self.pair((OURS, PEERS)))
 
@@ -139,6 +140,7 @@ class Device(files.FilesTest):
         self.start_arbiter(cluster)
         self.wait_votes(cluster, 1, 2, seconds=60)
 
+    @harness.long_only
     def test_device_dies(self):
         """Its vote is gone after quorum.device.timeout, on its node alone."""
         cluster = self.pair()
@@ -151,6 +153,7 @@ class Device(files.FilesTest):
         self.start_device(cluster, 1)
         self.wait_votes(cluster, 1, 3)
 
+    @harness.long_only
     def test_device_and_node_die(self):
         """The survivor waits for its device, and not for ever."""
         cluster = self.pair(quorum=DEVICE.replace("votes: 1", "votes: 1\n  sync_timeout: 3000"))

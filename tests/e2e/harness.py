@@ -131,7 +131,11 @@ class Cluster:
 
     def lab(self, *words, **options):
         env = dict(os.environ, QUORATE_LAB=self.state)
-        return subprocess.run([LAB, *words], env=env, check=options.pop("check", True), **options)
+        command = [LAB, *words]
+        if words[0] == "run":  # the same without a shell, since tests poll with it
+            with open(os.path.join(self.state, "node%s.pid" % words[1])) as pid:
+                command = ["nsenter", "-t", pid.read().strip(), "-n", "-m", "-p", "-u", "-i", "--", *words[2:]]
+        return subprocess.run(command, env=env, check=options.pop("check", True), **options)
 
     def run(self, node, *command, check=True, timeout=30):
         """Output of `command` on machine `node`."""

@@ -208,6 +208,7 @@ class Hostile(harness.LabTest):
             self.stands("any, stranger, " + transport, cluster, [self.throw(cluster, 4, "any")])
             cluster.close()
 
+    @harness.long_only
     def test_any_frames_on_a_sealed_ring(self):
         for transport in TRANSPORTS:
             cluster = self.ring(transport=transport, secauth=True)

@@ -97,6 +97,7 @@ class Load(harness.LabTest):
                            self.all_sizes(cluster, LOSSY, ((1024 * 1024, LOSSY_LARGE),)))
         self.each_ring(body, **LOSSY_RING)
 
+    @harness.long_only
     def test_loss_5(self):
         self.lossy(5)
 
@@ -136,6 +137,7 @@ class Load(harness.LabTest):
                            (MESSAGES, time.monotonic() - started, percent))
         self.each_ring(body, cells, **options)
 
+    @harness.long_only
     def test_kills(self):
         self.kills(0)
 

@@ -160,6 +160,7 @@ class Quorum(Pvecm):
     def test_on_totemd(self):
         self.check_expected(harness.OURS)
 
+    @harness.long_only
     def test_on_corosync(self):
         self.check_expected(harness.PEERS)
 
@@ -182,6 +183,7 @@ class NoEngine(Pvecm):
             self.assertTrue(err.startswith("Cannot initialize CMAP service\n"), err)
             self.assertIn("systemctl status totemd", err)
 
+    @harness.long_only
     def test_stopped(self):
         """It does not wait without end for a daemon that hangs."""
         cluster = self.cluster([harness.OURS])

@@ -193,6 +193,7 @@ class Stall(harness.LabTest):
             self.log_until(cluster, "is written again; lines lost: ")
         self.undisturbed("log disk full", cluster, fault, (1, 2, 3), 5)
 
+    @harness.long_only
     def test_full_disk_below_the_state(self):
         """A member goes on, also through changes of the membership; one that begins says why not."""
         cluster = self.ring()
@@ -226,6 +227,7 @@ class Stall(harness.LabTest):
         cluster.wait_log(1, re.compile(r"No space left on device.*overwritten in place"))
         self.assertGreater(int(cluster.run(1, "od", "-An", "-tu8", DISK + "/ringid_1")), int(before))
 
+    @harness.long_only
     def test_restart_with_a_ring_id_file_that_cannot_be_written(self):
         """As on a full copy-on-write file system. Node 1 uses reserved ring numbers, and no others."""
         cluster = self.ring_with_full_state_directory()
@@ -339,6 +341,7 @@ class Stall(harness.LabTest):
         cluster.stop(2)
         cluster.wait_members((1, 3), 5)
 
+    @harness.long_only
     def test_client_that_announces_what_it_does_not_send(self):
         cluster = self.ring()
 
@@ -361,6 +364,7 @@ class Stall(harness.LabTest):
                        cluster.memory(2))
         self.assertLess(cluster.memory(2)[1], 400)
 
+    @harness.long_only
     def test_client_that_takes_its_memory_away(self):
         cluster = self.ring()
 

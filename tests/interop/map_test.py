@@ -193,6 +193,7 @@ class Changes(Maps):
         same("three members again", "highest_node_id", 3)
         same("what was told last", "ev_barrier", 2)
 
+    @harness.long_only
     def test_votes_change_while_nobody_asks(self):
         """By an order on another node, which changes neither members nor quorum."""
         cluster = self.ring(harness.OURS)
@@ -204,6 +205,7 @@ class Changes(Maps):
         for tracker in trackers:
             self.hear(tracker, "ev_barrier (u32) = 4")
 
+    @harness.long_only
     def test_notifyd(self):
         """corosync-notifyd tells the same of clients, nodes and quorum, whichever daemon it asks."""
         cluster = self.ring(harness.OURS)

@@ -107,6 +107,7 @@ class MixedRing(harness.LabTest):
                 cluster.start(victim)
                 cluster.wait_members(cluster.nodes(), 10)
 
+    @harness.long_only
     def test_leave_each_side(self):
         for cluster in self.each_ring(SOME_RINGS):
             for leaver in cluster.nodes():
@@ -118,6 +119,7 @@ class MixedRing(harness.LabTest):
                 cluster.start(leaver)
                 cluster.wait_members(cluster.nodes(), 10)
 
+    @harness.long_only
     def test_auto_tie_breaker(self):
         """Both kinds give quorum to the same half, although no half has a majority."""
         cluster = self.cluster([harness.OURS, harness.PEERS] * 2, token=500,
