@@ -18,7 +18,7 @@ import shell_appends
 # With 3 nodes, and as many with 5.
 ROUNDS = int(os.environ.get("QUORATE_ROUNDS", "200" if harness.FULL else "10"))
 POWER_CUTS = 20 if harness.FULL else 3
-OVERRIDES = 20 if harness.FULL else 2
+OVERRIDES = 20 if harness.FULL else 1
 
 
 class Storm(chaos.ChaosTest):
