@@ -8,6 +8,18 @@
 
 namespace sim {
 
+namespace {
+
+void switch_on(Instant now, const SimNodes& nodes, NodeMask which) {
+    for (std::uint32_t index = 0; index < nodes.size(); ++index) {
+        if ((which & mask_of(index)) != 0) {
+            nodes[index]->switch_on(now);
+        }
+    }
+}
+
+}  // namespace
+
 Administrator::Administrator(const Surroundings& world, const SimNodes& nodes)
     : world_(world),
       nodes_(&nodes),
@@ -75,12 +87,18 @@ void Administrator::heal(Instant now) {
         finish_stop(now, index);
     }
     send_file(now, outdated());
+    switch_on(now, *nodes_, config_.listed);
 }
 
 void Administrator::on_tick(Instant now) {
     tick_planned_ = false;
     for (std::uint32_t index = 0; index < hosts_.size(); ++index) {
         tend(now, index);
+    }
+    // An added node starts once the others have reloaded.
+    if (std::ranges::none_of(hosts_, [](const Host& host) { return host.reload_at.has_value(); })) {
+        const bool removing = !edits_.empty() && edits_.front().kind == FaultKind::kRemoveNode;
+        switch_on(now, *nodes_, config_.listed & ~(removing ? mask_of(edits_.front().node) : 0));
     }
     const bool busy = outdated() != 0 || std::ranges::any_of(hosts_, [](const Host& host) {
                           return host.reload_at || host.stop_by;
@@ -190,7 +208,6 @@ bool Administrator::try_edit(Instant now, const Edit& edit) {
     send_file(now, editors);
     if (edit.kind == FaultKind::kAddNode) {
         node(edit.node).config_file() = config_;
-        node(edit.node).switch_on(now);
     }
     return true;
 }

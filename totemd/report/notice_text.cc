@@ -193,6 +193,12 @@ LogLine wait_for_all_line(const Notice& notice) {
     return {Severity::kNotice, "VOTEQ", "All cluster members have been seen"};
 }
 
+LogLine dropped_command_line() {
+    return {Severity::kWarning, "VOTEQ",
+            "A command to change votes or to stop waiting had no effect, because the membership "
+            "changed first. Check the members and repeat it if needed."};
+}
+
 LogLine device_line(const Notice& notice) {
     return {Severity::kInfo, "VOTEQ",
             notice.kind == Notice::Kind::kDeviceLost
@@ -273,9 +279,7 @@ std::vector<LogLine> to_lines(const Notice& notice) {
         case Notice::Kind::kWaitForAllCancelled:
             return {wait_for_all_line(notice)};
         case Notice::Kind::kCommandDropped:
-            return {{Severity::kWarning, "VOTEQ",
-                     "A command to change votes or to stop waiting had no effect, because the "
-                     "membership changed first. Check the members and repeat it if needed."}};
+            return {dropped_command_line()};
         case Notice::Kind::kMoreExpected:
         case Notice::Kind::kExpectedFollowed:
             return {expected_line(notice)};

@@ -19,6 +19,16 @@ std::uint32_t clamped(Votes votes) {
         std::min<Votes>(votes, std::numeric_limits<std::uint32_t>::max()));
 }
 
+// The device of a node that has just started votes only after its first synchronisations, and so
+// after the record of a quorate member that would have ended its waiting.
+bool device_votes_beside_quorum(const Ballot& ballot) {
+    return (ballot.device_flags(ballot.options().self) & kFlagDeviceVotes) != 0 &&
+           std::ranges::any_of(ballot.voters(), [&ballot](const auto& entry) {
+               return entry.second.state == VoterState::kMember && ballot.listed(entry.first) &&
+                      (entry.second.flags & kFlagQuorate) != 0;
+           });
+}
+
 void add_once(std::vector<NodeId>& nodes, NodeId node) {
     if (std::ranges::find(nodes, node) == nodes.end()) {
         nodes.push_back(node);
@@ -102,14 +112,17 @@ void Ballot::assume_completed(std::span<const NodeId> members, const Records& re
         }
         votes += heard ? record->second.votes : voter->second.votes;
         voting.push_back(node);
-        add_once(quorate_members_, node);
     }
     if (!TOTEM_MUTANT(overtaken_votes_forgotten)) {
         assumed_votes_ = all_known ? votes : std::max<Votes>(votes, all_votes());
     }
     const auto decider = all_known ? options_.tie_breaker.among(voting) : std::nullopt;
-    if (!TOTEM_MUTANT(overtaken_decider_forgotten)) {
-        add_once(deciders_, decider.value_or(totem::kNoNode));
+    if (TOTEM_MUTANT(overtaken_tie_forgotten)) {
+        return;
+    }
+    add_once(deciders_, decider.value_or(totem::kNoNode));
+    for (const NodeId node : voting) {
+        add_once(quorate_members_, node);
     }
 }
 
@@ -230,7 +243,8 @@ Ballot::Verdict Ballot::decide(Gain gain) {
     const bool enough = now.total + (TOTEM_MUTANT(quorum_of_half) ? 1 : 0) >= threshold_ ||
                         wins_tie(now) || wins_by_device();
     // It is the nodes that are waited for; their device can neither stand in for one nor be missed.
-    const bool complete = (heard_quorate_ && !TOTEM_MUTANT(waits_beside_quorum)) ||
+    const bool beside_quorum = heard_quorate_ || device_votes_beside_quorum(*this);
+    const bool complete = (beside_quorum && !TOTEM_MUTANT(waits_beside_quorum)) ||
                           votes_if_device_votes() >= now.highest_expected ||
                           TOTEM_MUTANT(waits_for_nobody);
     if (gain == Gain::kAllowed && enough && complete) {
