@@ -14,6 +14,8 @@ quorate_shell(pvecm_commands
     membership/join.cc membership/join_checks.cc membership/local_state.cc membership/node_directory.cc
     membership/node_entry.cc membership/node_list.cc membership/sponsor.cc membership/udp_probe.cc
     commands/apiver.cc commands/complete.cc commands/mtunnel.cc commands/wait_quorum.cc
+    change/links.cc change/report.cc change/review.cc commands/config.cc commands/link.cc
+    change/node_sessions.cc change/qdevice_tools.cc commands/qdevice.cc commands/rotate_key.cc
     DEPENDS cfs_control totem_config totem_core totem_host totem_net totem_process totem_seal totemctl_engine)
 find_package(nlohmann_json REQUIRED)
 target_link_libraries(pvecm_commands PRIVATE nlohmann_json::nlohmann_json)

@@ -8,6 +8,7 @@
 #include <system_error>
 #include <utility>
 
+#include "totem/host/config_check.h"
 #include "totem/host/history.h"
 #include "totem/net/packet_seal.h"
 #include "totem/process/read_file.h"
@@ -59,6 +60,28 @@ config::Candidate candidate_of(Context& context, const std::string& text,
         file.facts = context.host.facts_for(*file.loaded.draft);
     }
     return file;
+}
+
+config::Verdict examine_successor(Context& context, const std::string& present,
+                                  const std::string& text, const std::string& file_name) {
+    const auto examine = [&](const config::Candidate& file) {
+        return totem::host::examine_on_host(file, resolve_options(),
+                                            {context.config.path(), context.key_path});
+    };
+    const config::Candidate file = candidate_of(context, text, file_name);
+    config::Verdict verdict = examine(file);
+    if (!verdict.problems.empty() && !present.empty()) {
+        verdict.problems = new_problems(
+            verdict.problems, examine(candidate_of(context, present, file_name)).problems);
+    }
+    const std::string name = totem_of(present).cluster_name;
+    if (const auto& draft = file.loaded.draft;
+        draft && !name.empty() && draft->totem.cluster_name != name) {
+        verdict.problems.push_back(
+            {config::Stage::kTotem, file_name, draft->line_of("totem.cluster_name"),
+             "totem.cluster_name must stay '" + name + "': a cluster cannot be renamed"});
+    }
+    return verdict;
 }
 
 config::ResolveOptions resolve_options() { return {.seal_bytes = totem::net::kSealBytes}; }
@@ -145,17 +168,10 @@ std::string ConfigChange::start_from(const std::string& text, const std::string&
 }
 
 std::string ConfigChange::objections(const std::string& text) const {
-    const auto problems_of = [&](const std::string& one) {
-        return examine_for_cluster(candidate_of(*context_, one, file_name_), resolve_options())
-            .problems;
-    };
     std::string lines;
-    for (const auto& problem : new_problems(problems_of(text), problems_of(host_text_))) {
+    for (const auto& problem :
+         examine_successor(*context_, host_text_, text, file_name_).problems) {
         lines += (lines.empty() ? "" : "\n") + to_string(problem);
-    }
-    const std::string name = totem_of(host_text_).cluster_name;
-    if (lines.empty() && !name.empty() && totem_of(text).cluster_name != name) {
-        return "totem.cluster_name must stay '" + name + "': a cluster cannot be renamed";
     }
     return lines;
 }

@@ -23,6 +23,11 @@ namespace pvecm {
 // Parses `text` and looks up its names on this host. `file_name` names it in problems.
 [[nodiscard]] totem::config::Candidate candidate_of(Context& context, const std::string& text,
                                                     const std::string& file_name);
+// Judges `text` as the successor of this host's file `present`. Problems that both have are left
+// out.
+[[nodiscard]] totem::config::Verdict examine_successor(Context& context, const std::string& present,
+                                                       const std::string& text,
+                                                       const std::string& file_name);
 // The options with which totemd resolves a file.
 [[nodiscard]] totem::config::ResolveOptions resolve_options();
 // A file's content, or "cannot read 'PATH' - REASON".

@@ -157,6 +157,7 @@ std::optional<Failure> Daemon::open_seal() {
     }
     keys_.add(std::move(*key));
     services_.start_with_key(keys_.newest());
+    show_keys(services_.keys(), services_.map());
     seal_ = std::make_unique<net::PacketSeal>(
         net::PacketSeal::Config{configuration_.resolved.self, true}, keys_.copies(services_.keys()),
         pool_, net::system_random());
@@ -379,6 +380,7 @@ void Daemon::on_host_request(const group::HostRequest& request) {
         case group::HostRequest::Kind::kUseKeys:
             say(Severity::kNotice, "TOTEM", keys_.use(services_.keys(), *seal_));
             rejoin_.set_keys(keys_.copies(services_.keys()));
+            show_keys(services_.keys(), services_.map());
             break;
         case group::HostRequest::Kind::kKeepVotes:
             votes_->persist(request.votes);

@@ -3,14 +3,17 @@
 #include <algorithm>
 #include <cerrno>
 #include <charconv>
+#include <filesystem>
 #include <span>
 #include <system_error>
 #include <vector>
 
 #include "totem/config/load.h"
-#include "totem/config/quorum_check.h"
+#include "totem/host/config_check.h"
 #include "totem/host/config_file.h"
+#include "totem/host/facts.h"
 #include "totem/host/history.h"
+#include "totem/net/packet_seal.h"
 #include "totem/process/read_file.h"
 
 namespace cfs {
@@ -33,25 +36,23 @@ std::optional<std::uint64_t> version_in(const config::LoadResult& loaded) {
     return loaded.draft->totem.config_version;
 }
 
-// All that the ring daemon would refuse, whoever reads it.
-std::vector<config::Problem> problems_in(const config::LoadResult& loaded) {
-    config::Report report{"corosync.conf"};
-    report.merge(loaded.problems, {});
-    if (loaded.draft) {
-        config::check_quorum(*loaded.draft, true, report);
-    }
-    report.sort();
-    return report.problems();
+std::vector<config::Problem> problems_in(const config::LoadResult& loaded, const CopyTarget& to) {
+    const config::Candidate file{
+        loaded, loaded.draft ? totem::host::facts_for(*loaded.draft) : config::HostFacts{}};
+    const std::string key = std::filesystem::path{to.path}.replace_filename("authkey");
+    return totem::host::examine_on_host(file, {totem::net::kSealBytes, to.self},
+                                        {to.path, key, to.root})
+        .problems;
 }
 
 // The first that is wrong with `wanted` and not with `present`, and how many more there are; empty:
 // nothing.
-std::string worse(const config::LoadResult& wanted, const config::LoadResult& present) {
-    const std::vector<config::Problem> known = problems_in(present);
-    std::vector<config::Problem> fresh = problems_in(wanted);
-    std::erase_if(fresh, [&](const config::Problem& each) {
-        return std::ranges::any_of(known, [&](const auto& old) { return old.text == each.text; });
-    });
+std::string worse(const config::LoadResult& wanted, const config::LoadResult& present,
+                  const CopyTarget& to) {
+    std::vector<config::Problem> fresh = problems_in(wanted, to);
+    if (!fresh.empty()) {
+        fresh = new_problems(fresh, problems_in(present, to));
+    }
     if (fresh.empty()) {
         return {};
     }
@@ -71,16 +72,19 @@ std::string strange_cluster(const config::LoadResult& tree, const config::LoadRe
                : "of cluster '" + theirs + "', and this node is in '" + ours + "'";
 }
 
-// What keeps `wanted` from the place of `present`, from which it differs; empty: nothing.
-std::string why_not(const config::LoadResult& wanted, const config::LoadResult& present) {
+// Why `wanted` is no successor of `present`, from which it differs; empty: it is one.
+std::string out_of_line(const config::LoadResult& wanted, const config::LoadResult& present,
+                        bool same_version_counts) {
     const std::uint64_t version = version_in(present).value_or(0);
+    const std::uint64_t fresh = version_in(wanted).value_or(0);
     if (const std::string other = strange_cluster(wanted, present); !other.empty()) {
         return "it is " + other;
     }
-    if (wanted.draft && version_in(wanted).value_or(0) <= version) {
-        return "its totem.config_version must be above " + std::to_string(version);
+    if (wanted.draft && (fresh < version || (fresh == version && !same_version_counts))) {
+        return "its totem.config_version must be above " + std::to_string(version) +
+               ". pvecm config apply FILE raises it";
     }
-    return worse(wanted, present);
+    return {};
 }
 
 }  // namespace
@@ -100,15 +104,16 @@ std::string strange_cluster(std::string_view tree, std::string_view host) {
                            config::parse(host, "corosync.conf"));
 }
 
-ConfigCopied copy_config(const std::string& path, std::string_view text, const std::string& root) {
+ConfigCopied copy_config(const CopyTarget& to, std::string_view text) {
+    const std::string& path = to.path;
     const auto there = totem::process::read_file(path);
     if (!there && there.error() != ENOENT) {
         errno = there.error();
         return {0, false, problem("cannot read", path)};
     }
-    const auto wanted = totem::host::parse_on_host(text, "corosync.conf", root);
+    const auto wanted = totem::host::parse_on_host(text, "corosync.conf", to.root);
     const auto present =
-        there ? totem::host::parse_on_host(*there, path, root) : config::LoadResult{};
+        there ? totem::host::parse_on_host(*there, path, to.root) : config::LoadResult{};
     const std::uint64_t version = version_in(present).value_or(0);
     const std::uint64_t fresh = version_in(wanted).value_or(0);
     if (wanted.draft && fresh == 0) {
@@ -119,10 +124,17 @@ ConfigCopied copy_config(const std::string& path, std::string_view text, const s
     if (there && *there == text) {
         return {version, false, {}};
     }
-    const std::string refused = there || !wanted.draft ? why_not(wanted, present) : std::string();
-    if (!refused.empty()) {
-        return {version, false,
-                "corosync.conf in the tree is not used, " + path + " stays as it is: " + refused};
+    // The host may have copied a file that was still being written.
+    const bool is_copy = there && (*there == to.last_copy || text.starts_with(*there));
+    const std::string unused =
+        "corosync.conf in the tree is not used, " + path + " stays as it is: ";
+    if (const auto why = there ? out_of_line(wanted, present, is_copy) : ""; !why.empty()) {
+        return {version, false, unused + why};
+    }
+    if (const auto why = there || !wanted.draft ? worse(wanted, present, to) : ""; !why.empty()) {
+        return {.version = version,
+                .problem = unused + why + ". To go back: pvecm config apply " + path,
+                .retry = wanted.config.has_value()};
     }
     std::string wrong = totem::host::replace_config_file(path, text, "cfsd");
     const bool replaced = wrong.empty();

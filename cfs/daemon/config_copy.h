@@ -1,10 +1,8 @@
 // The host's corosync.conf, replaced by a newer text from the tree.
 //
-// What is there is kept whatever happens: a text that the ring daemon would refuse, as far as the
-// text alone shows that, replaces nothing, and one that does replace it is durable under another
-// name first. Judged is only what is new: what is wrong with the present file as well is none of
-// our business, since a ring daemon may run with it that takes more than ours (corosync with knet).
-// What only the host could tell, names and interfaces, is not judged, so that all nodes agree.
+// A text with which totemd could not start on this host replaces nothing. Only new problems count:
+// the ring daemon may accept more than totemd does, as corosync accepts knet. The file that is
+// replaced is kept under another name.
 //
 // Source: cfs.md 4.3.
 #pragma once
@@ -32,12 +30,19 @@ struct ConfigCopied {
     std::uint64_t version = 0;  // that the host's file has now
     bool replaced = false;
     std::string problem;  // one line; empty: all is well
+    bool retry = false;   // the problem may pass by itself, such as a name that does not resolve
 };
-// Replaces the file at `path` if `text` is newer; another text that is not is a problem, since
-// somebody means it to count, or will change it without knowing what the host's says. Blocks as
-// long as the disk does. The texts are read as totemd reads them with its state directory below
-// `root`.
-[[nodiscard]] ConfigCopied copy_config(const std::string& path, std::string_view text,
-                                       const std::string& root);
+
+struct CopyTarget {
+    std::string path;
+    std::string root = {};  // totemd's files lie below it
+    NodeId self = totem::kNoNode;
+    // The tree's text that the host took last. A text of the same version may replace it.
+    std::string last_copy = {};
+};
+
+// Replaces the host's file if `text` is newer. Any other text that differs from it is a problem.
+// Blocks as long as the disk and the resolver do.
+[[nodiscard]] ConfigCopied copy_config(const CopyTarget& to, std::string_view text);
 
 }  // namespace cfs

@@ -294,7 +294,14 @@ void GroupThread::show_tree(Instant now) {
     shown_position_ = history.last();
     shown_state_ = history.records().empty() ? Digest{} : history.records().back().state;
     if (!options_.local) {
-        host_config_.look(now, *view, self_);
+        bool renamed = false;
+        for (const Changed& change : effects_.replica.changed) {
+            if (change.name_after == "corosync.conf" && change.parent_after == kRootInode) {
+                renamed = !change.name_before.empty() && (change.name_before != change.name_after ||
+                                                          change.parent_before != kRootInode);
+            }
+        }
+        host_config_.look(now, *view, self_, renamed);
     }
 }
 

@@ -2,7 +2,8 @@
 // reads.
 //
 // A copy in the tree with a higher config_version replaces the host's (config_copy.h), in a thread
-// of its own. Then the ring daemons are asked to read their files again, by the node that
+// of its own: at once if it arrived by a rename, otherwise after a second without change, since it
+// may be half-written. Then the ring daemons are asked to read their files again, by the node that
 // made the change, once the others have had a second to write theirs; and by any other node that
 // finds its ring daemon still on an old version some seconds later.
 //
@@ -41,7 +42,8 @@ class HostConfig {
     HostConfig& operator=(HostConfig&&) = delete;
 
     // Whenever something was published. Cheap when the file is as before.
-    void look(Instant now, const TreeView& tree, NodeId self);
+    // `renamed`: the last change to the file was a rename.
+    void look(Instant now, const TreeView& tree, NodeId self, bool renamed = false);
     void on_written(Instant now, const Written& written);
     // The version that the ring daemon runs with.
     void on_running(Instant now, std::uint64_t version);
@@ -59,12 +61,18 @@ class HostConfig {
     struct Shared;
 
     void plan(Instant at);
+    void start_copy();
 
     std::shared_ptr<Shared> shared_;
     std::uint64_t seen_version_ = 0;  // of the tree's entry
     bool mine_ = false;               // this node made the change
     std::uint64_t host_version_ = 0;  // config_version of the host's file, once it was replaced
     std::uint64_t running_version_ = 0;
+    bool same_version_ = false;  // the ring daemon's version cannot tell whether it has reloaded
+    bool looked_ = false;
+    NodeId self_ = totem::kNoNode;
+    EntryRef waiting_;  // the tree's file, to be copied at `copy_at_`
+    std::optional<Instant> copy_at_;
     std::optional<Instant> ask_at_;
     Asking asking_ = Asking::kNo;
     totem::client::Bytes request_;

@@ -10,6 +10,14 @@ std::span<const Command> commands() {
         std::vector<Command> list = conflict_commands();
         list.push_back(add_command());
         list.push_back(addnode_command());
+        list.push_back(config_apply_command());
+        list.push_back(config_check_command());
+        list.push_back(link_add_command());
+        list.push_back(link_move_command());
+        list.push_back(link_remove_command());
+        list.push_back(qdevice_remove_command());
+        list.push_back(qdevice_setup_command());
+        list.push_back(rotate_key_command());
         list.push_back(create_command());
         list.push_back(delnode_command());
         list.push_back(leave_command());

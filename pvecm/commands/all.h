@@ -10,6 +10,14 @@ namespace pvecm {
 [[nodiscard]] std::vector<Command> conflict_commands();
 [[nodiscard]] Command add_command();
 [[nodiscard]] Command addnode_command();
+[[nodiscard]] Command config_apply_command();
+[[nodiscard]] Command config_check_command();
+[[nodiscard]] Command link_add_command();
+[[nodiscard]] Command link_move_command();
+[[nodiscard]] Command link_remove_command();
+[[nodiscard]] Command qdevice_remove_command();
+[[nodiscard]] Command qdevice_setup_command();
+[[nodiscard]] Command rotate_key_command();
 [[nodiscard]] Command create_command();
 [[nodiscard]] Command delnode_command();
 [[nodiscard]] Command leave_command();

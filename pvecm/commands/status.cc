@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <ostream>
 
+#include "pvecm/change/review.h"
 #include "pvecm/commands/all.h"
 #include "pvecm/commands/look.h"
 #include "pvecm/conflict/files_report.h"
@@ -37,7 +38,11 @@ int run_status(Context& context, const Values& values) {
             context.out << totemctl::status_text(*looked.view, context.host.date(), columns, {})
                         << lowered_votes_text(*looked.view) << std::flush;
         }
-        context.out << files_report(cfsd.status(), cfsd.mount());
+        const FilesStatus files = cfsd.status();
+        if (files.reason != kCfsdNotRunning && files.reason != kCfsdNoAnswer) {
+            context.out << unused_config_text(context);
+        }
+        context.out << files_report(files, cfsd.mount());
     }
     if (!known) {
         return kRefused;

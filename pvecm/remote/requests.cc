@@ -4,6 +4,7 @@
 #include <ostream>
 #include <string>
 
+#include "pvecm/change/node_sessions.h"
 #include "pvecm/membership/sponsor.h"
 #include "pvecm/preflight/agent.h"
 
@@ -23,6 +24,9 @@ Reply dispatch_request(Context& context, const Message& request, Channel& caller
         {"host-name", answer_host_name},
         {"preflight-interfaces", preflight::answer_interfaces},
         {"preflight-probe", preflight::answer_probe},
+        {"key", answer_key_step},
+        {"node-identity", answer_node_identity},
+        {"qdevice", answer_qdevice_step},
     };
     const auto found = handlers.find(request.text("request"));
     if (found == handlers.end()) {

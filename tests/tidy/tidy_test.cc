@@ -49,7 +49,7 @@ const std::vector<Room>& rooms() {
         {"cfs/fuse", {"totem/core", "cfs/core"}},
         {"cfs/daemon",
          {"totem/core", "totem/config", "totem/host", "totem/process", "totem/client", "totem/ipc",
-          "cfs/core", "cfs/store", "cfs/fuse", "cfs/control"}},
+          "totem/net", "cfs/core", "cfs/store", "cfs/fuse", "cfs/control"}},
         {"cfs/control", {"totem/core"}},
         {"totem/net", {"totem/core"}},
         {"totem/ipc", {"totem/core", "totem/group", "totem/client"}},

@@ -21,5 +21,5 @@ quorate_core(totem_config
     schema.cc
     syntax.cc
     timers.cc
-    editor.cc review.cc
+    differences.cc editor.cc review.cc
     DEPENDS totem_core)

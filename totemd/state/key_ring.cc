@@ -7,6 +7,15 @@
 
 namespace totem::daemon {
 
+void show_keys(const group::KeyRotation::Keys& names, group::CmapStore& map) {
+    const auto id = [](group::KeyName name) {
+        return std::to_string(static_cast<std::uint32_t>(name));
+    };
+    map.set_internal(
+        "runtime.seal.key_ids",
+        group::CmapValue::text(id(names.sends) + (names.also ? ' ' + id(*names.also) : "")));
+}
+
 void KeyRing::add(net::ClusterKey key) {
     if (keys_.empty()) {
         used_.sends = name_of(key);

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "totem/group/cmap_store.h"
 #include "totem/group/key_rotation.h"
 #include "totem/net/packet_seal.h"
 
@@ -14,6 +15,10 @@ namespace totem::daemon {
 [[nodiscard]] inline group::KeyName name_of(const net::ClusterKey& key) {
     return group::KeyName{static_cast<std::uint32_t>(key.id())};
 }
+
+// Sets runtime.seal.key_ids: the id of the key that is sent with, and during a change a blank and
+// the id of the other one that is accepted.
+void show_keys(const group::KeyRotation::Keys& names, group::CmapStore& map);
 
 class KeyRing {
   public:

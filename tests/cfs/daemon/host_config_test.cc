@@ -84,6 +84,10 @@ class HostConfigTest : public ::testing::Test {
         written_ = {};
         auto future = written_.get_future();
         host_->look(now, state_.tree(), NodeId{1});
+        EXPECT_EQ(future.wait_for(milliseconds(5)), std::future_status::timeout)
+            << "it may be half-written";
+        now += seconds(1);
+        static_cast<void>(wake());
         HostConfig::Written written = future.get();
         host_->on_written(now, written);
         return written;
@@ -113,12 +117,14 @@ TEST_F(HostConfigTest, ReadsTwoNetworksWithoutTransportAsTotemdDoes) {
         "totem {\nversion: 2\ncluster_name: testcl\nconfig_version: 6\nsecauth: on\n"
         "rrp_mode: passive\n}\n"
         "nodelist {\nnode {\nnodeid: 1\nring0_addr: 10.81.0.11\nring1_addr: 10.82.0.11\n}\n}\n";
+    std::ofstream(directory_ + "/authkey") << std::string(256, 'k');
+    ::chmod((directory_ + "/authkey").c_str(), 0400);
     on_host(conf(5));
-    EXPECT_TRUE(cfs::copy_config(path_, old_style, directory_).replaced);
+    EXPECT_TRUE(cfs::copy_config({path_, directory_}, old_style).replaced);
     on_host(conf(5));
     std::filesystem::create_directories(directory_ + "/var/lib/corosync");
     std::ofstream(directory_ + "/var/lib/corosync/ringid_1") << std::string(8, '\0');
-    EXPECT_NE(cfs::copy_config(path_, old_style, directory_).problem.find("means knet"),
+    EXPECT_NE(cfs::copy_config({path_, directory_}, old_style).problem.find("means knet"),
               std::string::npos);
     EXPECT_EQ(file(), conf(5));
 }
@@ -126,11 +132,12 @@ TEST_F(HostConfigTest, ReadsTwoNetworksWithoutTransportAsTotemdDoes) {
 TEST_F(HostConfigTest, OnlyANewerOneReplaces) {
     on_host(conf(5));
     EXPECT_EQ(in_tree(conf(5), 2).problem, "") << "the same";
-    for (const std::string& other : {conf(5, "# other\n"), conf(4)}) {
+    for (const std::string& other : {conf(4)}) {
         const auto kept = in_tree(other, 2);
         EXPECT_FALSE(kept.replaced);
         EXPECT_EQ(kept.problem, "corosync.conf in the tree is not used, " + path_ +
-                                    " stays as it is: its totem.config_version must be above 5");
+                                    " stays as it is: its totem.config_version must be above 5"
+                                    ". pvecm config apply FILE raises it");
     }
     EXPECT_EQ(file(), conf(5));
     EXPECT_FALSE(in_tree("totem {\n  version: 2\n}\n", 2).problem.empty()) << "no version, no copy";
@@ -142,6 +149,23 @@ TEST_F(HostConfigTest, OnlyANewerOneReplaces) {
     ASSERT_EQ(::stat(path_.c_str(), &status), 0);
     EXPECT_EQ(status.st_mode & 0777U, 0644U);
     EXPECT_EQ(files(), 2) << "it and the former one";
+}
+
+TEST_F(HostConfigTest, TheSameVersionReplacesACopyButNoEditByHand) {
+    EXPECT_TRUE(in_tree(conf(5, "# half\n"), 2).replaced);
+    EXPECT_TRUE(in_tree(conf(5, "# whole\n"), 2).replaced);
+    on_host(conf(5, "# by hand\n"));
+    EXPECT_FALSE(in_tree(conf(5, "# later\n"), 2).replaced);
+    EXPECT_EQ(file(), conf(5, "# by hand\n"));
+}
+
+TEST_F(HostConfigTest, AFileThatNamesAMissingKeyOrLogDirectoryReplacesNothing) {
+    on_host(conf(5));
+    for (const char* more :
+         {"totem {\nsecauth: on\n}\n", "logging {\nto_logfile: yes\nlogfile: /no/such/log\n}\n"}) {
+        EXPECT_TRUE(in_tree(conf(6, more), 2).retry) << more;
+        EXPECT_EQ(file(), conf(5));
+    }
 }
 
 // The files of an earlier cluster are still there when its node becomes part of another.

@@ -1,0 +1,129 @@
+#include "pvecm/change/node_sessions.h"
+
+#include <algorithm>
+
+#include "pvecm/change/review.h"
+
+namespace pvecm {
+
+namespace config = totem::config;
+using totem::Result;
+using totem::Unexpected;
+
+namespace {
+
+Result<std::string, std::string> ssh_target(Host& host, const config::ResolvedNode& node,
+                                            const std::string& network) {
+    if (network.empty()) {
+        const auto found =
+            node.name.empty() ? std::vector<config::IpAddress>{} : host.look_up(node.name);
+        const bool named =
+            std::ranges::any_of(found, [](const auto& one) { return !one.is_loopback(); });
+        return named ? node.name : node.address.to_string();
+    }
+    const auto slash = std::min(network.find('/'), network.size() - 1);
+    const auto subnet = config::IpAddress::parse(network.substr(0, slash));
+    const auto prefix = parse_decimal(network.substr(slash + 1));
+    if (!subnet || !prefix || *prefix > (subnet->is_v4() ? 32U : 128U)) {
+        return Unexpected{"network: '" + network + "' is not a CIDR such as 192.0.2.0/24"};
+    }
+    const auto found = std::ranges::find_if(node.addresses, [&](const auto& one) {
+        return one.same_network(*subnet, static_cast<unsigned>(*prefix));
+    });
+    if (found == node.addresses.end()) {
+        return Unexpected{"node " + label_of(node) + " has no ring address in " + network};
+    }
+    return found->to_string();
+}
+
+}  // namespace
+
+Result<config::ClusterConfig, std::string> installed_config(Context& context) {
+    const auto text = read_text(context.config.path());
+    if (!text) {
+        return Unexpected{context.config.exists() ? text.error()
+                                                  : "Node not in a cluster. Aborting."};
+    }
+    auto loaded = candidate_of(context, *text, context.config.path()).loaded;
+    if (!loaded.config) {
+        return Unexpected{to_string(loaded.problems.front())};
+    }
+    return std::move(*loaded.config);
+}
+
+Result<ClusterNodes, std::string> ClusterNodes::read(Context& context) {
+    auto installed = installed_config(context);
+    if (!installed) {
+        return Unexpected{installed.error()};
+    }
+    const auto view = context.cluster.look();
+    if (!view) {
+        return Unexpected{view.error().text};
+    }
+    auto options = resolve_options();
+    options.local_node = view->self;
+    auto resolved = resolve(*installed, context.host.facts_for(*installed), options);
+    if (!resolved.config) {
+        return Unexpected{to_string(resolved.problems.front())};
+    }
+    ClusterNodes cluster{std::move(*installed), std::move(resolved.config->nodes), {}};
+    std::ranges::stable_partition(cluster.nodes,
+                                  [&](const auto& node) { return node.id == view->self; });
+    for (const config::ResolvedNode& node : cluster.nodes) {
+        cluster.offline = is_member(*view, node.id) ? cluster.offline : label_of(node);
+    }
+    return cluster;
+}
+
+std::string ClusterNodes::offline_error() const {
+    return offline.empty() ? offline
+                           : "All nodes must be online! Node " + offline + " is offline, aborting.";
+}
+
+Result<NodeSessions, std::string> NodeSessions::open(Context& context, const ClusterNodes& cluster,
+                                                     const std::string& network) {
+    NodeSessions sessions;
+    for (const config::ResolvedNode& node : cluster.nodes) {
+        const auto target = ssh_target(context.host, node, network);
+        if (!target) {
+            return Unexpected{target.error()};
+        }
+        auto host = sessions.hosts_.empty() ? RemoteHost::local(label_of(node))
+                                            : RemoteHost::connect(*target);
+        const Reply identity = host ? host->call("node-identity") : Unexpected{host.error()};
+        if (!identity) {
+            return Unexpected{identity.error()};
+        }
+        if (identity->text("cluster") != cluster.config.totem.cluster_name ||
+            identity->number("id") != raw(node.id)) {
+            return Unexpected{"ssh to " + *target + " reaches a machine that is not node " +
+                              label_of(node) + " of this cluster"};
+        }
+        sessions.hosts_.push_back(std::move(*host));
+    }
+    return sessions;
+}
+
+Result<std::vector<Message>, std::string> NodeSessions::call_all(std::string_view request,
+                                                                 const Message& arguments) {
+    std::vector<Message> replies;
+    for (RemoteHost& host : hosts_) {
+        Reply reply = host.call(request, arguments);
+        if (!reply) {
+            return Unexpected{reply.error()};
+        }
+        replies.push_back(std::move(*reply));
+    }
+    return replies;
+}
+
+Reply answer_node_identity(Context& context, const Message& /*request*/, Channel& /*caller*/) {
+    const auto cluster = ClusterNodes::read(context);
+    if (!cluster) {
+        return Unexpected{cluster.error()};
+    }
+    return Message{{"cluster", cluster->config.totem.cluster_name},
+                   {"id", std::to_string(raw(cluster->nodes.front().id))}};
+}
+
+}  // namespace pvecm

@@ -1,0 +1,50 @@
+// NodeSessions: a session with pvecm on every node of the cluster, this one first.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "pvecm/command.h"
+#include "pvecm/remote/remote_host.h"
+
+namespace pvecm {
+
+// The cluster as this node's file and ring daemon show it.
+struct ClusterNodes {
+    totem::config::ClusterConfig config;
+    std::vector<totem::config::ResolvedNode> nodes;  // this one first
+    std::string offline;                             // the name of one such node, if any
+
+    [[nodiscard]] static totem::Result<ClusterNodes, std::string> read(Context& context);
+    // The error for a command that needs all nodes; empty if they are online.
+    [[nodiscard]] std::string offline_error() const;
+};
+
+// This node's corosync.conf.
+[[nodiscard]] totem::Result<totem::config::ClusterConfig, std::string> installed_config(
+    Context& context);
+
+class NodeSessions {
+  public:
+    // Logs in with the caller's ssh: to a node's address in `network` (a CIDR) if that is given,
+    // otherwise to its name if that resolves, otherwise to its first address.
+    [[nodiscard]] static totem::Result<NodeSessions, std::string> open(
+        Context& context, const ClusterNodes& cluster, const std::string& network = {});
+
+    [[nodiscard]] std::vector<RemoteHost>& hosts() { return hosts_; }
+    // One node after the other, until the first error.
+    [[nodiscard]] totem::Result<std::vector<Message>, std::string> call_all(
+        std::string_view request, const Message& arguments = {});
+
+  private:
+    std::vector<RemoteHost> hosts_;
+};
+
+// Requests that `pvecm remote` answers. Those for the key and the quorum device have a field
+// "step".
+[[nodiscard]] Reply answer_node_identity(Context& context, const Message& request, Channel& caller);
+[[nodiscard]] Reply answer_key_step(Context& context, const Message& request, Channel& caller);
+[[nodiscard]] Reply answer_qdevice_step(Context& context, const Message& request, Channel& caller);
+
+}  // namespace pvecm

@@ -1,0 +1,141 @@
+// Also answers the quorum device's requests on a node (node_sessions.h).
+#include "pvecm/change/qdevice_tools.h"
+
+#include <filesystem>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "pvecm/change/node_sessions.h"
+#include "pvecm/config_change.h"
+#include "pvecm/new_file.h"
+
+namespace pvecm {
+
+using totem::Unexpected;
+
+namespace {
+
+constexpr const char* kDeviceDirectory = "/etc/corosync/qdevice";
+constexpr const char* kDeviceStore = "/etc/corosync/qdevice/net/nssdb";
+constexpr const char* kDeviceTool = "corosync-qdevice-net-certutil";
+
+// The scripts are fixed; their data arrives on stdin.
+constexpr std::string_view kScriptHead = R"(set -e
+db=/etc/corosync/qnetd/nssdb
+fail() { echo "$1" >&2; exit 1; }
+quiet() { out=$("$@" 2>&1 </dev/null) || fail "$out"; }
+command -v corosync-qnetd-certutil >/dev/null || fail "install the package corosync-qnetd there"
+)";
+constexpr std::string_view kAuthorityScript = R"(
+test -e $db/qnetd-cacert.crt || quiet corosync-qnetd-certutil -i
+corosync-qnetd-tool -s >/dev/null 2>&1 || fail "corosync-qnetd is not running: start it there"
+cat $db/qnetd-cacert.crt
+)";
+constexpr std::string_view kSignScript = R"(
+read -r name
+request=$(mktemp)
+trap 'rm -f "$request"' EXIT
+cat >"$request"
+rm -f "$db/cluster-$name.crt"
+quiet corosync-qnetd-certutil -s -c "$request" -n "$name"
+cat "$db/cluster-$name.crt"
+)";
+
+totem::Result<std::string, std::string> run_on_arbiter(const std::string& host,
+                                                       std::string_view script,
+                                                       const std::string& input) {
+    const totem::net::FileDescriptor in(::memfd_create("in", MFD_CLOEXEC));
+    const totem::net::FileDescriptor out(::memfd_create("out", MFD_CLOEXEC));
+    if (!out.valid() || ::pwrite(in.get(), input.data(), input.size(), 0) != std::ssize(input)) {
+        return Unexpected<std::string>{"cannot create a temporary file"};
+    }
+    auto child = ChildProcess::start({"ssh", "-T", "-o", "ConnectTimeout=10", "-l", "root", "--",
+                                      host, std::string{kScriptHead} + std::string{script}},
+                                     {.in = in.get(), .out = out.get()});
+    if (!child) {
+        return Unexpected{child.error()};
+    }
+    if (child->wait(std::chrono::minutes{5}) != 0) {
+        return Unexpected{"preparing the qnetd server " + host + " over ssh failed"};
+    }
+    return read_text("/proc/self/fd/" + std::to_string(out.get()));
+}
+
+// Runs the node's tool with `input` as its -c file, and returns the store's file `result`, if any.
+Reply run_device_tool(std::vector<std::string> words, const std::string& input,
+                      const std::string& result) {
+    const std::string file = std::string{kDeviceDirectory} + "/pvecm-input";
+    words.insert(words.begin(), kDeviceTool);
+    if (!input.empty()) {
+        remove_file(file);
+        if (auto error = create_file(file, 0600, std::as_bytes(std::span{input}))) {
+            return Unexpected{std::move(*error)};
+        }
+        words.insert(words.end(), {"-c", file});
+    }
+    auto data = run_to_end(words, std::chrono::seconds{50});
+    remove_file(file);
+    if (data && !result.empty()) {
+        data = read_text(std::string{kDeviceStore} + '/' + result);
+    }
+    return data ? Reply{Message{{"data", *data}}} : Unexpected{data.error()};
+}
+
+Reply device_state() {
+    if (!run_to_end({kDeviceTool, "-h"}, std::chrono::seconds{10})) {
+        return Unexpected<std::string>{"install the package corosync-qdevice there"};
+    }
+    return ::access(kDeviceStore, F_OK) == 0 ? Message{{"store", "1"}} : Message{};
+}
+
+Reply remove_device(Daemons& daemons) {
+    // Without its package, the unit is unknown and there is nothing to disable.
+    auto error = daemons.stop(Daemon::kQdevice);
+    error = error || !device_state() ? error : daemons.set_enabled(Daemon::kQdevice, false);
+    std::error_code code;
+    if (!error &&
+        std::filesystem::remove_all(kDeviceDirectory, code) == static_cast<std::uintmax_t>(-1)) {
+        error = std::string{"cannot remove "} + kDeviceDirectory + " - " + code.message();
+    }
+    return error ? Reply{Unexpected{*error}} : Message{};
+}
+
+}  // namespace
+
+totem::Result<std::string, std::string> qnetd_authority(const std::string& host) {
+    return run_on_arbiter(host, kAuthorityScript, {});
+}
+
+totem::Result<std::string, std::string> qnetd_sign(const std::string& host,
+                                                   const std::string& cluster_name,
+                                                   const std::string& request) {
+    return run_on_arbiter(host, kSignScript, cluster_name + '\n' + request);
+}
+
+Reply answer_qdevice_step(Context& context, const Message& request, Channel& /*caller*/) {
+    const std::string step = request.text("step");
+    const std::string data = request.text("data");
+    if (step == "state") {
+        return device_state();
+    }
+    if (step == "remove") {
+        return remove_device(context.daemons);
+    }
+    if (step == "init" || step == "import") {
+        return run_device_tool({step == "init" ? "-i" : "-m"}, data, {});
+    }
+    if (step == "request") {
+        return run_device_tool({"-r", "-n", data}, {}, "qdevice-net-node.crq");
+    }
+    if (step == "export") {
+        return run_device_tool({"-M"}, data, "qdevice-net-node.p12");
+    }
+    if (step != "start") {
+        return Unexpected{"unknown step '" + step + '\''};
+    }
+    auto error = context.daemons.start(Daemon::kQdevice);
+    error = error ? error : context.daemons.set_enabled(Daemon::kQdevice, true);
+    return error ? Reply{Unexpected{*error}} : Message{};
+}
+
+}  // namespace pvecm

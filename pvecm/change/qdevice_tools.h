@@ -1,0 +1,18 @@
+// The certificate tools of corosync-qnetd, run over ssh. The arbiter needs no pvecm.
+#pragma once
+
+#include <string>
+
+#include "totem/core/result.h"
+
+namespace pvecm {
+
+// Creates the arbiter's certificate authority if it has none, and returns its certificate. Fails if
+// corosync-qnetd is not running.
+[[nodiscard]] totem::Result<std::string, std::string> qnetd_authority(const std::string& host);
+// The cluster's certificate for a signing request.
+[[nodiscard]] totem::Result<std::string, std::string> qnetd_sign(const std::string& host,
+                                                                 const std::string& cluster_name,
+                                                                 const std::string& request);
+
+}  // namespace pvecm

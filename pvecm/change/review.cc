@@ -1,0 +1,160 @@
+#include "pvecm/change/review.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <iterator>
+
+#include "pvecm/remote/message.h"
+#include "pvecm/system/wait_until.h"
+#include "totem/host/config_file.h"
+
+namespace pvecm {
+
+namespace config = totem::config;
+
+namespace {
+
+std::string text_or_empty(const std::string& path) {
+    const auto text = read_text(path);
+    return text ? *text : std::string{};
+}
+
+std::uint64_t version_of(const std::string& text) {
+    const auto loaded = config::parse(text, "corosync.conf");
+    return loaded.draft ? loaded.draft->totem.config_version : 0;
+}
+
+// 0 if the ring daemon does not answer or has no such key.
+std::uint64_t map_number(Context& context, const std::string& key) {
+    const auto keys = context.cluster.keys(key);
+    return keys && keys->contains(key) ? parse_decimal(keys->at(key)).value_or(0) : 0;
+}
+
+// After a refused reload, the ring daemon still runs with the file that cfsd has replaced.
+std::string running_text(Context& context, const std::string& installed) {
+    const std::uint64_t running = map_number(context, "totem.config_version");
+    const std::string former =
+        text_or_empty(totem::host::backup_path(context.config.path(), "cfsd"));
+    return running != 0 && running != version_of(installed) && running == version_of(former)
+               ? former
+               : installed;
+}
+
+bool unchanged_for(const std::string& path, std::chrono::seconds time) {
+    std::error_code error;
+    const auto written = std::filesystem::last_write_time(path, error);
+    return !error && std::filesystem::file_time_type::clock::now() - written > time;
+}
+
+}  // namespace
+
+bool ConfigReview::needs_restart() const {
+    return std::ranges::count(comparison.differences, config::Difference::Effect::kRestart,
+                              &config::Difference::effect) != 0;
+}
+
+ConfigReview review_config(Context& context, const std::string& text,
+                           const std::string& file_name) {
+    const std::string installed = text_or_empty(context.config.path());
+    config::Verdict verdict = examine_successor(context, installed, text, file_name);
+    const config::Candidate file = candidate_of(context, text, file_name);
+    // A problem that the installed file has too does not stop a change, but it is shown.
+    const config::Verdict alone = examine_successor(context, {}, text, file_name);
+    for (const auto& problem : new_problems(alone.problems, verdict.problems)) {
+        verdict.warnings.push_back(
+            {problem.file, problem.line,
+             "totemd would not start, as with the installed file: " + problem.text});
+    }
+    ConfigReview review{verdict.problems, verdict.warnings, false, {}};
+    const config::Verdict running = examine_for_cluster(
+        candidate_of(context, running_text(context, installed), context.config.path()),
+        resolve_options());
+    if (!review.problems.empty() || !verdict.config || !running.config) {
+        return review;
+    }
+    std::vector<totem::NodeId> members;
+    if (const auto view = context.cluster.look()) {
+        std::ranges::transform(view->members, std::back_inserter(members), &Member::id);
+    }
+    review.compared = true;
+    review.comparison = compare_configs({*running.config, *running.resolved}, *verdict.config,
+                                        file.facts, resolve_options(), members);
+    return review;
+}
+
+std::vector<config::ResolvedNode> nodes_of(Context& context, const std::string& text) {
+    const auto verdict =
+        examine_for_cluster(candidate_of(context, text, "corosync.conf"), resolve_options());
+    return verdict.resolved ? verdict.resolved->nodes : std::vector<config::ResolvedNode>{};
+}
+
+std::string label_of(const config::ResolvedNode& node) {
+    return node.name.empty() ? node.address_text : node.name;
+}
+
+bool is_member(const View& view, totem::NodeId node) {
+    return std::ranges::find(view.members, node, &Member::id) != view.members.end();
+}
+
+std::vector<NodeUptake> uptake_of(Context& context, const WrittenConfig& written, bool wait) {
+    // Longer than cfsd takes to repeat a reload that a node has missed.
+    constexpr std::chrono::seconds kTimeout{15};
+    const auto nodes = nodes_of(context, written.text);
+    std::vector<NodeUptake> found;
+    const auto settled = [&] {
+        const auto view = context.cluster.look();
+        found.clear();
+        for (const config::ResolvedNode& node : nodes) {
+            NodeUptake& one = found.emplace_back(NodeUptake{label_of(node), raw(node.id)});
+            if (view && is_member(*view, node.id)) {
+                one.version = map_number(
+                    context, "runtime.members." + std::to_string(one.id) + ".config_version");
+                one.state = one.version >= written.version ? NodeUptake::State::kApplied
+                                                           : NodeUptake::State::kNotApplied;
+            }
+        }
+        return all_members_applied(found);
+    };
+    static_cast<void>(wait_until(settled, wait ? kTimeout : std::chrono::seconds{0}));
+    return found;
+}
+
+bool all_members_applied(const std::vector<NodeUptake>& nodes) {
+    return std::ranges::count(nodes, NodeUptake::State::kApplied, &NodeUptake::state) != 0 &&
+           std::ranges::count(nodes, NodeUptake::State::kNotApplied, &NodeUptake::state) == 0;
+}
+
+std::string unused_config_text(Context& context) {
+    const std::string path = context.config.path();
+    const std::string shared = text_or_empty(context.shared_config_path);
+    const std::string installed = text_or_empty(path);
+    if (shared.empty()) {
+        return {};
+    }
+    const std::string head = "\nConfiguration is not in use\n---------------------------\n";
+    if (shared == installed) {
+        const std::uint64_t running = map_number(context, "totem.config_version");
+        if (running == 0 || running >= version_of(installed) ||
+            !unchanged_for(path, std::chrono::seconds{10})) {
+            return {};
+        }
+        return head + "Version " + std::to_string(version_of(installed)) +
+               " is installed, but this node still runs with version " + std::to_string(running) +
+               ".\nSee why: pvecm config check " + path + "\nGo back: pvecm config apply " +
+               totem::host::backup_path(path, "cfsd") + '\n';
+    }
+    std::string why;
+    for (const auto& problem :
+         examine_successor(context, installed, shared, context.shared_config_path).problems) {
+        why += to_string(problem) + '\n';
+    }
+    if (why.empty() && version_of(shared) < version_of(installed)) {
+        why = "its config_version is below " + std::to_string(version_of(installed)) +
+              ". To use it: pvecm config apply " + context.shared_config_path + '\n';
+    }
+    return why.empty() ? why
+                       : head + "This node has rejected " + context.shared_config_path + ":\n" +
+                             why + "Go back: pvecm config apply " + path + '\n';
+}
+
+}  // namespace pvecm

@@ -1,0 +1,50 @@
+// What a new corosync.conf would do to the running cluster, and whether the nodes took it.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "pvecm/command.h"
+#include "pvecm/config_change.h"
+#include "totem/config/differences.h"
+
+namespace pvecm {
+
+struct ConfigReview {
+    std::vector<totem::config::Problem> problems;
+    std::vector<totem::config::Warning> warnings;
+    bool compared = false;  // false: there are problems, or no usable file to compare with
+    totem::config::Comparison comparison;
+
+    [[nodiscard]] bool needs_restart() const;
+};
+
+// Compares `text` with the file that this node runs with.
+[[nodiscard]] ConfigReview review_config(Context& context, const std::string& text,
+                                         const std::string& file_name);
+
+struct NodeUptake {
+    enum class State : std::uint8_t { kApplied, kNotApplied, kOffline };
+    std::string name;
+    std::uint32_t id = 0;
+    State state = State::kOffline;
+    std::uint64_t version = 0;  // that it runs with; 0 if it is offline
+};
+
+// The nodes of `written`. With `wait`, it first gives every member time to reload.
+[[nodiscard]] std::vector<NodeUptake> uptake_of(Context& context, const WrittenConfig& written,
+                                                bool wait = true);
+[[nodiscard]] bool all_members_applied(const std::vector<NodeUptake>& nodes);
+
+// The nodes of a file, with their ids and addresses; none if this node cannot resolve it.
+[[nodiscard]] std::vector<totem::config::ResolvedNode> nodes_of(Context& context,
+                                                                const std::string& text);
+[[nodiscard]] std::string label_of(const totem::config::ResolvedNode& node);
+[[nodiscard]] bool is_member(const View& view, totem::NodeId node);
+
+// A block for `pvecm status` if the cluster's file is not the one in use; otherwise empty. It reads
+// the mount, so cfsd must be answering.
+[[nodiscard]] std::string unused_config_text(Context& context);
+
+}  // namespace pvecm

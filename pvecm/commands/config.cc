@@ -1,0 +1,88 @@
+// `pvecm config check FILE` and `pvecm config apply FILE`.
+//
+// Exit status: 0; 1 if a member has not applied a file that was written; 255 for a problem.
+#include <ostream>
+
+#include "pvecm/change/report.h"
+#include "pvecm/commands/all.h"
+
+namespace pvecm {
+
+namespace {
+
+int run_config_check(Context& context, const Values& values) {
+    const std::string& path = values.text("file");
+    const auto text = read_text(path);
+    if (!text) {
+        return refuse_change(context, text.error());
+    }
+    const ConfigReport report{review_config(context, *text, path)};
+    context.out << report_text(report, values.flag("json"));
+    if (!report.review.problems.empty()) {
+        return kFailed;
+    }
+    if (!values.flag("json")) {
+        context.out << (report.review.compared
+                            ? "The file has no problems.\n"
+                            : "This node has no usable configuration to compare the file with.\n");
+    }
+    return kDone;
+}
+
+int run_config_apply(Context& context, const Values& values) {
+    const std::string& path = values.text("file");
+    const auto text = read_text(path);
+    if (!text) {
+        return refuse_change(context, text.error());
+    }
+    ConfigReport report{review_config(context, *text, path)};
+    const bool live = report.review.comparison.refusals.empty();
+    if (!report.review.problems.empty() || (!live && !values.flag("force"))) {
+        context.out << report_text(report, values.flag("json"));
+        return refuse_change(
+            context,
+            live ? "Nothing was changed."
+                 : "Nothing was changed. pvecm link move changes addresses without a restart. "
+                   "To install the file and then restart every node, give -force");
+    }
+    auto change = ConfigChange::replace(context, *text, path);
+    if (!change) {
+        return refuse_change(context, change.error());
+    }
+    const auto written = change->commit();
+    if (!written) {
+        return refuse_change(context, written.error());
+    }
+    report.version = written->version;
+    report.nodes = uptake_of(context, *written, live);
+    context.out << report_text(report, values.flag("json"));
+    if (report.review.needs_restart() && !values.flag("json")) {
+        context.out
+            << "Some changes need a restart. On each node in turn: systemctl restart totemd\n";
+    }
+    return !live || all_members_applied(report.nodes) ? kDone : kRefused;
+}
+
+constexpr Parameter kConfigFile{"file", Format::kText, "A whole corosync.conf."};
+constexpr Parameter kConfigJson{"json", Format::kFlag, "Print the result as JSON."};
+
+}  // namespace
+
+Command config_check_command() {
+    return {"config check",
+            "Show a file's problems, and whether each change is live or needs a restart.",
+            {.arguments = {kConfigFile}, .options = {kConfigJson}},
+            run_config_check};
+}
+
+Command config_apply_command() {
+    return {
+        "config apply",
+        "Make a file the cluster's configuration, with a higher version.",
+        {.arguments = {kConfigFile},
+         .options = {{"force", Format::kFlag, "Install a file that running nodes would refuse."},
+                     kConfigJson}},
+        run_config_apply};
+}
+
+}  // namespace pvecm
