@@ -85,7 +85,8 @@ class Machines(harness.Cluster):
     def stop_daemons(self, node: int, programs: Iterable[str] = ("cfsd", "totemd"), signal: str = "TERM") -> None:
         """With signal="KILL", this is a power failure."""
         for program in programs:
-            self.run(node, "pkill", "-" + signal, "-x", program, check=False)
+            for pid in self.run(node, "pgrep", "-x", program, check=False).split():
+                self.run(node, "kill", "-" + signal, pid, check=False)
             wait_for("the end of %s on node%d" % (program, node), lambda: not self.runs(node, program), 15)
 
     def runs(self, node: int, program: str) -> bool:

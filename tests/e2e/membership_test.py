@@ -214,7 +214,7 @@ class Failures(Membership):
             sed -i "s|^root:[^:]*:|root:$(perl -e 'print crypt("made up", q($6$salt))'):|" /etc/shadow
             sed -i 's/^PasswordAuthentication no/PasswordAuthentication yes/' /etc/ssh/sshd_config
             rm /etc/ssh/root_key.pub
-            pkill -HUP -x sshd""")
+            kill -HUP $(pgrep -o -x sshd)""")
         wait_for("sshd", lambda: lab.run(1, "grep", "-c", "listening on 0", "/var/log/sshd.log") == "2\n", 10)
         lab.run(2, "rm", "/etc/ssh/known_hosts")
         self.assert_refused(lab, 2, ["add", "node1"], "Host key verification failed")
@@ -228,7 +228,7 @@ class Failures(Membership):
         lab.form([1])
         lab.start_daemons(2, ["cfsd"])
         lab.wait_writable([2])
-        # Each step begins by writing a line, and the journal and the files are written too.
+        # Takes minutes. Each step begins by writing a line, and the journal and the files are written too.
         count = 3
         while self.killed_at(lab, 2, "write", count, "add", "node1"):
             status, out, err = lab.attempt(2, "pvecm", "add", "node1")

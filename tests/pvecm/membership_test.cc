@@ -1,0 +1,58 @@
+// Where a new node goes in the node list, and what keeps it from joining.
+#include <string>
+
+#include <gtest/gtest.h>
+
+#include "pvecm/membership/join_checks.h"
+#include "pvecm/membership/sponsor.h"
+#include "tests/pvecm/fakes.h"
+
+namespace membership_test {
+
+namespace membership = pvecm::membership;
+
+constexpr const char* kTwoNodes =
+    "totem {\n  version: 2\n  transport: udpu\n}\n"
+    "nodelist {\n  node {\n    name: uno\n    nodeid: 1\n    ring0_addr: 10.0.0.1\n  }\n"
+    "  node {\n    name: tres\n    nodeid: 3\n    ring0_addr: 10.0.0.3\n  }\n}\n"
+    "quorum {\n  provider: corosync_votequorum\n  expected_votes: 2\n  two_node: 1\n}\n";
+
+// The id, or the first line of the error.
+std::string placed(const std::string& name, const std::string& address, bool accept_listed) {
+    pvecm_test::FakeHost host;
+    const auto place = membership::place_node(host, membership::parse_config(kTwoNodes)->config,
+                                              {name, {}, {}, {{0, address}}}, accept_listed);
+    return place ? std::to_string(place->id) : place.error().substr(0, place.error().find('\n'));
+}
+
+TEST(NodeEntry, ANewNodeGetsTheLowestFreeId) { EXPECT_EQ(placed("dos", "10.0.0.2", false), "2"); }
+
+TEST(NodeEntry, AListedNodeIsAcceptedOnlyWithTheSameValues) {
+    EXPECT_EQ(placed("tres", "10.0.0.3", true), "3");
+    EXPECT_EQ(placed("tres", "10.0.0.3", false), "can't add existing node 'tres'");
+    EXPECT_EQ(placed("tres", "10.0.0.4", true), "can't add existing node 'tres'");
+    EXPECT_EQ(placed("TRES", "10.0.0.4", false), "can't add existing node 'tres'");
+}
+
+TEST(NodeEntry, AThirdNodeRaisesTheExpectedVotesAndEndsTwoNode) {
+    totem::config::ConfigEditor editor{kTwoNodes};
+    membership::add_entry(editor, membership::parse_config(kTwoNodes)->config,
+                          {"dos", {}, {}, {{0, "10.0.0.2"}}}, 2);
+    const auto edited = membership::parse_config(editor.text().value());
+    EXPECT_EQ(edited->config.nodes.size(), 3U);
+    EXPECT_EQ(edited->config.quorum.expected_votes, 3U);
+    EXPECT_FALSE(edited->config.quorum.two_node);
+}
+
+TEST(JoinChecks, AnotherReleaseAndAWrongClockAreNamed) {
+    membership::ClusterInfo cluster{{}, 1, membership::release_of_pvecm(), 10'000};
+    EXPECT_TRUE(membership::cluster_problems(cluster, "uno").empty());
+    cluster.release = "0.0.1";
+    cluster.clock_ahead_ms = 60'000;
+    const auto problems = membership::cluster_problems(cluster, "uno");
+    ASSERT_EQ(problems.size(), 2U);
+    EXPECT_NE(problems[0].find("uno has 0.0.1"), std::string::npos);
+    EXPECT_EQ(problems[1], "this node's clock is 60 s behind that of uno. Synchronise the clocks");
+}
+
+}  // namespace membership_test
