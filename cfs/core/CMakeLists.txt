@@ -1,14 +1,22 @@
 # The replicated tree and what the replicas agree on. Nothing but the standard library.
+set(replica_sources
+    replica/acceptor.cc replica/callers.cc replica/catch_up.cc replica/donor.cc replica/earlier_votes.cc
+    replica/election.cc replica/exchange.cc replica/group.cc replica/lineage.cc replica/lock_timers.cc
+    replica/member.cc replica/messages.cc replica/obstacle.cc replica/ordering.cc replica/pending_operations.cc
+    replica/promise_record.cc replica/proposer.cc replica/replica.cc replica/replica_changes.cc replica/replica_turns.cc
+    replica/resolution.cc replica/status_tracker.cc replica/storage.cc replica/voting.cc replica/wire_fields.cc)
 quorate_core(cfs_core
     tree/name.cc tree/operation_codec.cc tree/digest.cc tree/content.cc tree/entry.cc tree/tree_view.cc tree/tree.cc tree/tree_rules.cc
-    tree/history.cc tree/parts.cc tree/image.cc tree/state.cc replica/lock_timers.cc
+    tree/history.cc tree/parts.cc tree/image.cc tree/state.cc
     transfer/transfer_error.cc transfer/transfer_codec.cc transfer/transfer_answers.cc transfer/transfer_donor.cc transfer/transfer_compare.cc
     transfer/transfer_fetch.cc transfer/transfer_rest.cc transfer/transfer_receiver.cc
-    replica/voting.cc replica/earlier_votes.cc replica/messages.cc replica/replica.cc replica/replica_machine.cc replica/replica_exchange.cc replica/replica_conflict.cc replica/replica_order.cc
-    replica/replica_catch_up.cc replica/replica_store.cc replica/replica_callers.cc replica/replica_status.cc replica/replica_turns.cc
-    replica/replica_wishes.cc replica/replica_changes.cc replica/member.cc
+   
+    ${replica_sources}
     DEPENDS totem_client totem_core)
-# These are built again with planted bugs, each in the place of one of the library's.
-file(GLOB replica_sources CONFIGURE_DEPENDS replica/replica*.cc replica/earlier_votes.cc)
-set_source_files_properties(${replica_sources} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-set_target_properties(cfs_core PROPERTIES QUORATE_REPLICA_SOURCES "${replica_sources}")
+# One object for the replica and one for the rest. A test builds the replica again with planted bugs, and links
+# that in place of the library's.
+get_target_property(all_sources cfs_core SOURCES)
+set_source_files_properties(${all_sources} PROPERTIES UNITY_GROUP tree)
+set_source_files_properties(${replica_sources} PROPERTIES UNITY_GROUP replica)
+list(TRANSFORM replica_sources PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
+set_target_properties(cfs_core PROPERTIES UNITY_BUILD_MODE GROUP QUORATE_REPLICA_SOURCES "${replica_sources}")

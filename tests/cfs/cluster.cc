@@ -183,7 +183,7 @@ bool Cluster::quorate(const Ring& ring) const {
 // The group as it is now, at this place of the order.
 void Cluster::announce(Ring& ring) {
     Event event;
-    event.view = View{ring.id, {}, {}};
+    event.view = View{ring.id, {}, {}, {ring.nodes.begin(), ring.nodes.end()}};
     for (const NodeId id : ring.nodes) {
         const Node& each = nodes_.at(id);
         if (each.joined) {

@@ -29,6 +29,7 @@ struct ClusterOptions {
     bool always_quorate = false;  // as two_node or an override makes votequorum say
     milliseconds disk{1};         // what a commit takes
     bool batches = false;         // a replica reads all messages that are there in one step
+    bool overrides = false;       // histories may diverge, so one position may have two states
 };
 
 class Cluster {
@@ -98,6 +99,8 @@ class Cluster {
     // Makes the file /NAME, which nobody else makes. The ticket.
     std::uint64_t make(std::uint32_t node, const std::string& name);
     std::uint64_t submit(std::uint32_t node, Change change, std::string subject = {});
+    // Chooses the side of `kept` in a conflict. The ticket.
+    std::uint64_t keep(std::uint32_t node, NodeId kept);
     void input(std::uint32_t node, ReplicaInput input);
 
     [[nodiscard]] Node& node(std::uint32_t id) { return nodes_.at(NodeId{id}); }

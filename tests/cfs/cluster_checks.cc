@@ -1,6 +1,6 @@
 #include <algorithm>
 
-#include "cfs/core/replica/messages.h"
+#include "cfs/core/replica/promise_record.h"
 #include "tests/cfs/cluster.h"
 
 namespace cfs::testing {
@@ -10,7 +10,10 @@ namespace {
 // By which the node promised the epoch that it is in: not those that it has heard of since.
 Voting votes_of_epoch(const Cluster::Node& node) {
     const auto record = decode_promise_record(node.durable_promise.record);
-    if (!record || record->override_epoch || record->earlier.entries().empty()) {
+    if (record && record->override_epoch) {
+        return record->terms.quorum;
+    }
+    if (!record || record->earlier.entries().empty()) {
         return node.voting;
     }
     return std::ranges::max(record->earlier.entries(), {}, &EarlierVotes::Entry::epoch).voting;
@@ -28,6 +31,13 @@ std::uint64_t Cluster::submit(std::uint32_t id, Change change, std::string subje
     const std::uint64_t ticket = ++tickets_;
     asked_[ticket] = {NodeId{id}, std::move(subject), std::nullopt};
     step(node(id), Submit{ticket, 1000 + ticket, std::move(change)});
+    return ticket;
+}
+
+std::uint64_t Cluster::keep(std::uint32_t id, NodeId kept) {
+    const std::uint64_t ticket = ++tickets_;
+    asked_[ticket] = {NodeId{id}, {}, std::nullopt};
+    step(node(id), Keep{ticket, kept});
     return ticket;
 }
 
@@ -62,7 +72,7 @@ void Cluster::check_history(Node& node) {
     for (auto record = records.rbegin();
          record != records.rend() && record->position.index > node.checked; ++record) {
         const auto [at, fresh] = state_at_.emplace(record->position, record->state);
-        if (!fresh && at->second != record->state) {
+        if (!fresh && !options.overrides && at->second != record->state) {
             fail("S1: two states at one position");
         }
     }
@@ -83,15 +93,20 @@ bool Cluster::all_writable() {
 bool Cluster::can_go_on(const std::vector<std::uint32_t>& nodes) {
     std::vector<EarlierVotes> promised;
     EarlierVotes last;
+    std::uint32_t newcomers = 0;  // as bits; they count for no majority
     for (const std::uint32_t id : nodes) {
-        promised.push_back(decode_promise_record(node(id).durable_promise.record)->earlier);
+        const auto record = decode_promise_record(node(id).durable_promise.record);
+        promised.push_back(record->earlier);
+        newcomers |= node(id).durable_promise.epoch == 0 || record->newcomer
+                         ? 1U << (promised.size() - 1)
+                         : 0;
         last.merge(promised.back().last_opened());
     }
     for (std::uint32_t some = 1; some < 1U << nodes.size(); ++some) {
         std::vector<NodeId> chosen;
         EarlierVotes votes = last;
         for (std::size_t i = 0; i < nodes.size(); ++i) {
-            if ((some >> i & 1U) != 0) {
+            if (((some & ~newcomers) >> i & 1U) != 0) {
                 chosen.push_back(NodeId{nodes[i]});
                 votes.merge(promised[i]);
             }

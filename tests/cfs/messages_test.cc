@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "cfs/core/replica/promise_record.h"
 #include "cfs/core/replica/replica_turns.h"
 #include "cfs/core/tree/fields.h"
 #include "tests/cfs/cluster.h"
@@ -27,8 +28,13 @@ std::vector<Message> one_of_each(const std::vector<std::byte>& payload) {
     const Voting three = cfs::testing::equal_votes({1, 2, 3});
     cfs::EarlierVotes votes({2, three, {three}}, {{2, three, {three}}});
     votes.add(5, cfs::testing::equal_votes({2, 3, 4}));
-    const cfs::Hello hello{cfs::ViewName{7},   2,           cfs::Life{9}, 3,    point(3, 4),
-                           cfs::VotingName{5}, EpochName{}, true,         votes};
+    cfs::Lineage lineage;
+    lineage.add({EpochName{3}, cfs::kFirstSuccession, cfs::VotingName{5}, three}, {2, 3}, true);
+    lineage.add({EpochName{5}, {}, cfs::VotingName{5}, three}, {3, 4}, true);
+    const cfs::HistoryReport history{point(3, 4), cfs::Position{2, 3}, EpochName{3}, true, lineage};
+    const cfs::HistoryChoice choice{3, lineage.last_write(), {cfs::WriteMark{}}};
+    const cfs::Hello hello{cfs::ViewName{7}, 2,      cfs::Life{9}, 3, cfs::VotingName{5}, votes,
+                           history,          choice, true};
     return {
         hello,
         cfs::Propose{cfs::StageName{7}, 8, point(3, 4), cfs::testing::equal_votes({1, 2}), {}},
@@ -38,6 +44,8 @@ std::vector<Message> one_of_each(const std::vector<std::byte>& payload) {
         cfs::Operate{EpochName{6}, {payload, {}, payload}},
         Progress{EpochName{6}, 10, 11, 9},
         cfs::Conflict{cfs::StageName{7}, NodeId{2}},
+        cfs::Choose{cfs::StageName{7}, NodeId{2}},
+        cfs::Transfer{payload, lineage},
         cfs::Transfer{payload}};
 }
 
@@ -61,8 +69,8 @@ TEST(Messages, AreRefusedWithTheReason) {
         EXPECT_FALSE(decoded.has_value());
         return decoded ? DecodeError::kTooLong : decoded.error();
     };
-    EXPECT_EQ(refused([](auto& b) { b[0] = std::byte{6}; }), DecodeError::kNewerFormat);
-    EXPECT_EQ(refused([](auto& b) { b[0] = std::byte{4}; }), DecodeError::kUnknownFormat);
+    EXPECT_EQ(refused([](auto& b) { b[0] = std::byte{7}; }), DecodeError::kNewerFormat);
+    EXPECT_EQ(refused([](auto& b) { b[0] = std::byte{5}; }), DecodeError::kUnknownFormat);
     EXPECT_EQ(refused([](auto& b) { b[0] = std::byte{0}; }), DecodeError::kUnknownFormat);
     EXPECT_EQ(refused([](auto& b) { b[1] = std::byte{0}; }), DecodeError::kUnknownKind);
     EXPECT_EQ(refused([](auto& b) { b[1] = std::byte{99}; }), DecodeError::kUnknownKind);
@@ -83,7 +91,7 @@ TEST(Messages, ThePromiseRecordComesBack) {
     EXPECT_EQ(*cfs::decode_promise_record({}), cfs::PromiseRecord{});
     auto first = encode(plain);  // as in the first databases, without votes
     first[0] = std::byte{1};
-    first.resize(first.size() - 24);
+    first.resize(11);
     EXPECT_EQ(*cfs::decode_promise_record(first), plain);
     auto second = first;  // those did not say by which others the votes were asked
     second[0] = std::byte{2};
@@ -95,13 +103,17 @@ TEST(Messages, ThePromiseRecordComesBack) {
     }
     const cfs::EarlierVotes votes_then({3}, {{4, Voting{{{NodeId{7}, 1}}, NodeId{1}, 1}}});
     EXPECT_EQ(cfs::decode_promise_record(second)->earlier, votes_then);
-    auto third = encode(branch);  // those did not know whose files these are
+    auto fourth = encode(branch);  // those had no lineage
+    fourth[0] = std::byte{4};
+    fourth.resize(fourth.size() - (encode(plain).size() - 35));
+    EXPECT_EQ(*cfs::decode_promise_record(fourth), branch);
+    auto third = fourth;  // those did not know whose files these are
     third[0] = std::byte{3};
     third.resize(third.size() - 8);
     EXPECT_EQ(cfs::decode_promise_record(third)->earlier, votes);
     EXPECT_EQ(cfs::decode_promise_record(third)->origin, EpochName{});
     auto later = encode(plain);
-    later[0] = std::byte{5};
+    later[0] = std::byte{6};
     EXPECT_EQ(cfs::decode_promise_record(later).error(), DecodeError::kNewerFormat);
 }
 

@@ -99,8 +99,8 @@ TEST(ReplicaCatchUp, ATailIsPutAside) {
     cluster.check_final();
 }
 
-// Nobody has reached the point where its branch began, so nobody could give that back to it.
-TEST(ReplicaCatchUp, ABranchFromWhereNobodyElseIsStopsThemAndIsNamed) {
+// No other member has the writes from before local mode.
+TEST(ReplicaCatchUp, ABranchIsKeptIfItAloneHasTheClustersFiles) {
     RunningCluster cluster;
     cluster.make(1, "shared");
     cluster.run(10ms);
@@ -113,12 +113,9 @@ TEST(ReplicaCatchUp, ABranchFromWhereNobodyElseIsStopsThemAndIsNamed) {
     }
     cluster.start(3);
     cluster.run(2s);
-    for (const std::uint32_t id : {1U, 2U, 3U}) {
-        EXPECT_EQ(cluster.status(id).obstacle, Obstacle::kConflict);
-        EXPECT_EQ(cluster.status(id).waiting_for, std::vector{NodeId{3}});
-    }
-    EXPECT_EQ(cluster.refusal(cluster.make(1, "a")), Refusal::kNotWritable);
-    EXPECT_TRUE(cluster.has(3, "branch"));
+    EXPECT_TRUE(cluster.all_writable());
+    EXPECT_TRUE(cluster.has(1, "shared"));
+    EXPECT_TRUE(cluster.has(1, "branch"));
 }
 
 // So many operations passed between two tries that nobody knows any more whether the first one was
@@ -130,7 +127,7 @@ TEST(ReplicaCatchUp, ARetryThatTheHistoryHasForgottenIsUncertain) {
     cluster.run(1ms);
     cluster.split({{1, 2}, {3}});
     cluster.node(3).inbox.clear();
-    cluster.node(3).deaf = false;
+    cluster.node(3).paused = true;  // else it would give the write up at once
     cluster.run(300ms);
     ASSERT_TRUE(cluster.has(1, "old"));
     for (std::size_t i = 0; i < cfs::kHistoryMin + cfs::kHistoryStep + 100; ++i) {
@@ -142,6 +139,7 @@ TEST(ReplicaCatchUp, ARetryThatTheHistoryHasForgottenIsUncertain) {
     cluster.run(200ms);
     ASSERT_FALSE(cluster.answer(ticket).has_value());
     cluster.heal();
+    cluster.node(3).paused = cluster.node(3).deaf = false;
     cluster.run(2s);
     EXPECT_TRUE(cluster.all_writable());
     EXPECT_EQ(cluster.refusal(ticket), Refusal::kUncertain);

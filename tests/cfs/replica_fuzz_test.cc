@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "cfs/core/replica/messages.h"
+#include "cfs/core/replica/promise_record.h"
 #include "tests/cfs/cluster.h"
 #include "tests/cfs/draws.h"
 

@@ -5,7 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "cfs/core/replica/messages.h"
-#include "cfs/core/replica/replica_wishes.h"
+#include "cfs/core/replica/pending_operations.h"
 #include "tests/cfs/running_cluster.h"
 
 namespace {
@@ -128,8 +128,8 @@ TEST(ReplicaRefusal, AWriteIsUncertainAfterTenSecondsInAnEpochThatStandsStill) {
 
 // Else a later epoch is given an operation for its sake that nobody asked for.
 TEST(ReplicaRefusal, WhatAnEarlierEpochHadIsFoundOutInEachAnew) {
-    cfs::Wishes wishes;
-    cfs::Wish wish;
+    cfs::PendingOperations wishes;
+    cfs::PendingOperation wish;
     wish.earlier = true;
     wishes.add(std::move(wish));
     wishes.begin_epoch();

@@ -238,14 +238,14 @@ TEST(Replica, WhoNeedsAnOperationOfTheNewEpochWritesItItself) {
     EXPECT_TRUE(cluster.done(second));
 }
 
-TEST(Replica, AWriteIsUncertainAfterTenSecondsWithoutAnEpoch) {
+TEST(Replica, AWriteIsUncertainAsSoonAsItsNodeKnowsThatItIsCutOff) {
     RunningCluster cluster;
     cluster.node(1).deaf = true;
     const auto ticket = cluster.make(1, "a");
     cluster.run(5ms);
     cluster.split({{1}, {2, 3}});
     cluster.node(1).deaf = false;
-    cluster.run(9990ms);
+    cluster.run(190ms);
     EXPECT_FALSE(cluster.answer(ticket).has_value());
     cluster.run(20ms);
     EXPECT_EQ(cluster.refusal(ticket), Refusal::kUncertain);
@@ -317,7 +317,7 @@ TEST(Replica, SaysNothingInAnEpochThatItHasNotPromised) {
     ASSERT_TRUE(hello);
     const cfs::Propose proposal{cfs::name_of(hello->view, hello->round),
                                 hello->promised + 1,
-                                hello->last,
+                                hello->history.last,
                                 cluster.options.voting,
                                 {}};
     const cfs::EpochName name = cfs::name_of(proposal, NodeId{2});

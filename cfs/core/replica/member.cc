@@ -107,11 +107,13 @@ void Member::hear(Instant now, const std::vector<client::News>& news, MemberEffe
             on(now, *membership, out);
         } else if (const auto* ring = std::get_if<client::RingChanged>(&each)) {
             ring_ = ring->ring;
+            ring_nodes_ = ring->members;
             show_view(now, out);
         } else if (const auto* message = std::get_if<client::Message>(&each)) {
             heard_.push_back({message->sender, {message->bytes.begin(), message->bytes.end()}});
         } else if (const auto* quorum = std::get_if<client::QuorumChanged>(&each)) {
-            drive(now, QuorumIs{quorum->quorate && !TOTEM_MUTANT(quorum_gained_unheard)}, out);
+            had_quorum_ = quorum->notification.quorate;
+            drive(now, TOTEM_MUTANT(quorum_gained_unheard) ? QuorumIs{} : this->quorum(), out);
         } else if (const auto* watched = std::get_if<client::WatchedAre>(&each)) {
             drive(now, foreign_of(*watched), out);
         } else if (std::holds_alternative<client::Expelled>(each)) {
@@ -143,9 +145,11 @@ void Member::show_view(Instant now, MemberEffects& out) {
     }
     take_heard(now, out);
     drive(now, client::Forget{}, out);  // whatever it is, it names a view that is gone
-    drive(now, View{*ring_, members_, self}, out);
-    drive(now, QuorumIs{client_.quorate()}, out);
+    drive(now, View{*ring_, members_, self, ring_nodes_}, out);
+    drive(now, quorum(), out);
 }
+
+QuorumIs Member::quorum() const { return {client_.quorate(), had_quorum_ && !client_.quorate()}; }
 
 void Member::open(Instant now, MemberEffects& out) {
     if (local_ || stopping_) {

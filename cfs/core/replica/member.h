@@ -57,6 +57,7 @@ class Member {
     void on(Instant now, const totem::client::Membership& news, MemberEffects& out);
     void on_client_stopped(Instant now, MemberEffects& out);
     void show_view(Instant now, MemberEffects& out);
+    [[nodiscard]] QuorumIs quorum() const;
     void open(Instant now, MemberEffects& out);
     void leave(Instant now, MemberEffects& out);
     void take_heard(Instant now, MemberEffects& out);
@@ -77,6 +78,8 @@ class Member {
     bool wanted_ = false;    // to be opened (again)
     bool stopping_ = false;  // for good
     std::optional<RingId> ring_;
+    std::vector<NodeId> ring_nodes_;
+    bool had_quorum_ = false;  // by votequorum's last notification, for whichever ring
     std::vector<Process> members_;
     std::optional<Instant> client_wake_;
     std::optional<Instant> replica_wake_;

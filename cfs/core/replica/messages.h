@@ -1,4 +1,4 @@
-// What replicas say to each other, and what each of them keeps of its promise, as bytes.
+// What replicas say to each other, as bytes.
 //
 // Little-endian, one encoding per message, a format version first. Decoding trusts nothing: it
 // checks form; whether a message means anything here and now is the replica's business.
@@ -13,6 +13,8 @@
 #include <vector>
 
 #include "cfs/core/replica/earlier_votes.h"
+#include "cfs/core/replica/lineage.h"
+#include "cfs/core/replica/names.h"
 #include "cfs/core/replica/voting.h"
 #include "cfs/core/tree/digest.h"
 #include "cfs/core/tree/operation.h"
@@ -22,26 +24,12 @@
 
 namespace cfs {
 
-inline constexpr std::uint8_t kMessageFormat = 5;
-// Epochs and positions beyond it are taken for damage: nothing counts that far.
-inline constexpr std::uint64_t kNumberCeiling = std::uint64_t{1} << 62U;
+inline constexpr std::uint8_t kMessageFormat = 6;
 // Of one transfer message; a piece of state and its head.
 inline constexpr std::size_t kCarriedBytesMax = std::size_t{512} * 1024;
 
-// Names of what replicas refer to: digests of 64 bits over what they name.
-enum class ViewName : std::uint64_t {};   // ring and members
-enum class StageName : std::uint64_t {};  // a view's how-many-th exchange
-enum class EpochName : std::uint64_t {};  // a proposal: stage, number, parent, votes, proposer
-enum class VotingName : std::uint64_t {};
 [[nodiscard]] VotingName name_of(const Voting& voting) noexcept;
 [[nodiscard]] StageName name_of(ViewName view, std::uint32_t round) noexcept;
-
-// A point of the one order: a position and the digest of the state there.
-struct Point {
-    Position position;
-    Digest state;
-    friend bool operator==(const Point&, const Point&) = default;
-};
 
 // "This is what I have." Of a round above the present one: "let us begin again."
 struct Hello {
@@ -49,12 +37,11 @@ struct Hello {
     std::uint32_t round = 0;
     Life life{};
     std::uint64_t promised = 0;  // no epoch up to it
-    Point last;                  // where a branch began, if there is one
     VotingName voting{};         // of this member's configuration
-    EpochName override_epoch{};  // promised last, by lowered votes; 0: it was not
-    bool branch = false;         // written in local mode since `last`: cannot propose
-    EarlierVotes earlier;        // as known here
-    EpochName origin{};          // of what it has; 0: not known
+    EarlierVotes earlier{};      // as known here
+    HistoryReport history{};
+    HistoryChoice choice{};       // the latest that it has stored
+    bool may_use_device = false;  // it may be part of a device half
     friend bool operator==(const Hello&, const Hello&) = default;
 };
 
@@ -63,19 +50,27 @@ struct Propose {
     std::uint64_t epoch = 0;
     Point parent;
     Voting voting;
-    EarlierVotes earlier;  // it opens with a set that is sufficient by all these too
-    EpochName origin{};    // of the parent; 0: this epoch is one
+    EarlierVotes earlier;         // it opens with a set that is sufficient by all these too
+    EpochName origin{};           // of the parent; 0: this epoch is one
+    Lineage lineage{};            // of the parent
+    SuccessionName succession{};  // that the epoch belongs to; 0: it is not regular
+    bool device_half = false;     // half of the votes suffice, with a quorum device
+    // The states that lose against the parent. A member with one of them promises first, and
+    // adopts the parent once the epoch is open.
+    std::vector<Digest> yielding{};
+    HistoryChoice choice{};  // the latest; a new one has this epoch's number
     friend bool operator==(const Propose&, const Propose&) = default;
 };
-[[nodiscard]] EpochName name_of(const Propose& proposal, NodeId proposer) noexcept;
+[[nodiscard]] EpochName name_of(const Propose& proposal, NodeId proposer);
 // The origin of an epoch is the first one of its cluster's files: where two have different ones,
 // their files have nothing to do with each other.
-[[nodiscard]] EpochName origin_of(const Propose& proposal, NodeId proposer) noexcept;
+[[nodiscard]] EpochName origin_of(const Propose& proposal, NodeId proposer);
 // The earlier votes with those of the proposal; lowered ones bind nobody afterwards.
 [[nodiscard]] EarlierVotes votes_after(const Propose& proposal);
 
 struct Promised {
     EpochName epoch{};
+    bool newcomer = false;  // its promise proves nothing about earlier epochs
     friend bool operator==(const Promised&, const Promised&) = default;
 };
 
@@ -102,27 +97,21 @@ struct Conflict {
 // A question or answer of a state transfer, which says itself whose it is.
 struct Transfer {
     Bytes bytes;
+    std::optional<Lineage> lineage{};  // of the snapshot, with the first answer
 };
 
-using Message = std::variant<Hello, Propose, Promised, Operate, Progress, Conflict, Transfer>;
+// An administrator ends the conflict of this round: the side of member `kept` wins.
+struct Choose {
+    StageName stage{};
+    NodeId kept = totem::kNoNode;
+    friend bool operator==(const Choose&, const Choose&) = default;
+};
+
+using Message =
+    std::variant<Hello, Propose, Promised, Operate, Progress, Conflict, Transfer, Choose>;
 
 [[nodiscard]] std::vector<std::byte> encode(const Message& message);
 // Views in the result point into `bytes`.
 [[nodiscard]] totem::Result<Message, DecodeError> decode_message(Bytes bytes);
-
-inline constexpr std::uint8_t kRecordFormat = 4;  // of a PromiseRecord
-
-// What a replica must not forget besides the number of its promise (Promise::record).
-struct PromiseRecord {
-    EpochName epoch{};
-    bool override_epoch = false;
-    std::optional<Point> branch;  // where local mode began to write on a cluster's history
-    EarlierVotes earlier;         // with the epoch's own
-    EpochName origin{};           // 0: not known, as in records of earlier formats
-    friend bool operator==(const PromiseRecord&, const PromiseRecord&) = default;
-};
-[[nodiscard]] std::vector<std::byte> encode(const PromiseRecord& record);
-// No bytes at all are the record of who never promised.
-[[nodiscard]] totem::Result<PromiseRecord, DecodeError> decode_promise_record(Bytes bytes);
 
 }  // namespace cfs

@@ -1,10 +1,382 @@
+// Replica::Machine owns the parts of a replica, hands each its inputs, and runs them in one order.
+//
+// A handler only notes what has become true. Then pump() does all that has become possible and
+// finds the one deadline. So nothing depends on which of several inputs of a step came first.
 #include "cfs/core/replica/replica.h"
 
+#include <algorithm>
 #include <utility>
+#include <variant>
 
-#include "cfs/core/replica/replica_machine.h"
+#include "cfs/core/replica/acceptor.h"
+#include "cfs/core/replica/chooser.h"
+#include "cfs/core/replica/donor.h"
+#include "cfs/core/replica/ordering.h"
+#include "cfs/core/replica/status_tracker.h"
+#include "totem/core/mutant.h"
 
 namespace cfs {
+
+class Replica::Machine {
+  public:
+    explicit Machine(const ReplicaOptions& options) : context_(options) {}
+
+    void step(Instant now, ReplicaInput& input, ReplicaEffects& out) {
+        context_.begin_step(now, out);
+        std::visit([this](auto& value) { on(value); }, input);
+        pump();
+    }
+
+    [[nodiscard]] const Status& status() const noexcept { return tracker_.status(); }
+    [[nodiscard]] const auto& tree() const noexcept { return publisher_.tree(); }
+    [[nodiscard]] const replication::Storage& storage() const noexcept { return storage_; }
+
+  private:
+    enum class Phase : std::uint8_t {
+        kStarting,   // no state yet
+        kRunning,    // with a state and a store that works
+        kDraining,   // the disk is full; it stays in the group for the results of sent operations
+        kDiskFull,   // out of the group, trying to store a probe
+        kReloading,  // there is room again, and the state comes from the store
+        kFailed,     // the store is of no use any more
+        kStopped,
+    };
+    // The pause before a probe doubles so often at most, while the disk has room only for probes.
+    static constexpr std::uint32_t kProbeDoublingsMax = 5;
+
+    void on(Loaded& input);
+    void on(const View& input);
+    void on(const ViewLost& /*input*/) { leave_view(); }
+    void on(const Delivered& input);
+    void on(const AllDelivered& input) {
+        std::ranges::for_each(input.messages, [this](const Delivered& each) { on(each); });
+    }
+    void on(const QuorumIs& input) { group_.on(input); }
+    void on(VotingIs& input);
+    void on(ForeignAre& input) { group_.on(input); }
+    void on(const Submit& input) { callers_.submit(input, obstacle()); }
+    void on(const Keep& input) { chooser_.on(input, status(), exchange_.facts()); }
+    void on(const Stored& input);
+    void on(const StoreFailed& input);
+    void on(const Stop& input);
+    void on(const Tick& /*input*/) {}
+
+    void handle(NodeId sender, const Hello& hello);
+    void handle(NodeId sender, const Propose& message) { exchange_.on(sender, message); }
+    void handle(NodeId sender, const Conflict& message) { exchange_.on(sender, message); }
+    void handle(NodeId sender, const Choose& message) { exchange_.on(sender, message); }
+    void handle(NodeId sender, const Promised& promised);
+    void handle(NodeId sender, const Operate& operate);
+    void handle(NodeId sender, const Progress& progress);
+    void handle(NodeId sender, const Transfer& transfer);
+    void unreadable(NodeId sender, DecodeError error);
+
+    void pump();
+    void agree_on_epoch();
+    void run_epoch();
+    void handle_full_disk();
+    [[nodiscard]] Obstacle obstacle();
+    [[nodiscard]] bool cut_off(Obstacle obstacle) const;
+    void end_epoch();
+    void leave_view();
+    void leave_group(Phase phase, Obstacle why);
+    void met_newer_format(NodeId node, std::string detail);
+    void store_failed(const std::string& text);
+
+    Phase phase_ = Phase::kStarting;
+    bool newer_record_ = false;     // the promise record is of a later format
+    Instant disk_deadline_;         // of draining, then of the next probe
+    std::uint32_t full_again_ = 0;  // successful probes since anything else was stored
+
+    replication::Context context_;
+    replication::CurrentEpoch epoch_;
+    replication::Group group_{context_};
+    replication::Publisher publisher_{context_};
+    replication::Storage storage_{context_, publisher_, epoch_};
+    replication::Callers callers_{context_, storage_, publisher_, epoch_};
+    replication::Donor donor_{context_, storage_};
+    replication::CatchUp catch_up_{context_, storage_, callers_};
+    replication::Exchange exchange_{context_, group_, storage_, epoch_};
+    replication::Proposer proposer_{context_, group_, storage_, exchange_};
+    replication::Acceptor acceptor_{context_, group_, storage_, exchange_, catch_up_};
+    replication::Ordering ordering_{context_, storage_, publisher_, callers_, catch_up_};
+    replication::Chooser chooser_{context_, storage_};
+    replication::StatusTracker tracker_{context_,
+                                        {&group_, &exchange_, &proposer_, &catch_up_, &epoch_}};
+};
+
+// ---- one step -----------------------------------------------------------------------------------
+
+void Replica::Machine::pump() {
+    if (phase_ == Phase::kRunning && !newer_record_) {
+        agree_on_epoch();
+    }
+    if (phase_ == Phase::kRunning || phase_ == Phase::kDraining) {
+        run_epoch();
+    }
+    handle_full_disk();
+    const Obstacle now = obstacle();
+    if (now == Obstacle::kNone && epoch_) {
+        callers_.submit_bookkeeping();
+        callers_.send();
+    }
+    if (cut_off(now)) {
+        callers_.fail_all(now);
+    }
+    callers_.fail_overdue(now);
+    publisher_.publish(storage_.state(), now == Obstacle::kNone);
+    tracker_.update(now, now == Obstacle::kDiskFull ? std::optional(disk_deadline_) : std::nullopt);
+    chooser_.step(status(), exchange_.name());
+}
+
+void Replica::Machine::agree_on_epoch() {
+    exchange_.send_hello();
+    if (epoch_) {
+        acceptor_.step(*epoch_);
+    } else {
+        proposer_.step();
+    }
+    exchange_.ask_for_next_round();
+}
+
+void Replica::Machine::run_epoch() {
+    donor_.drop_unused_snapshots();
+    const bool open = epoch_ && epoch_->open;
+    const bool active = open && group_.may_act();
+    if (active) {
+        ordering_.apply_ordered(*epoch_);
+    }
+    if (open) {
+        ordering_.watch_lagging_members(*epoch_);
+    }
+    if (phase_ == Phase::kRunning) {
+        storage_.commit();
+    }
+    if (active) {
+        ordering_.report_progress(*epoch_);
+    }
+    if (active || context_.options().local) {
+        callers_.answer_durable();
+    }
+}
+
+Obstacle Replica::Machine::obstacle() {
+    switch (phase_) {
+        case Phase::kStarting:
+            return tracker_.obstacle(Obstacle::kStarting);
+        case Phase::kRunning:
+            return tracker_.obstacle(newer_record_ ? Obstacle::kNewer : Obstacle::kNone);
+        case Phase::kFailed:
+            return tracker_.obstacle(Obstacle::kStoreFailed);
+        case Phase::kStopped:
+            return tracker_.obstacle(Obstacle::kStopped);
+        default:
+            return tracker_.obstacle(Obstacle::kDiskFull);
+    }
+}
+
+// Whether sent operations can get no result before the network heals or an administrator acts.
+bool Replica::Machine::cut_off(Obstacle obstacle) const {
+    return !TOTEM_MUTANT(callers_wait_for_ever) &&
+           (obstacle == Obstacle::kNoQuorum || obstacle == Obstacle::kConflict ||
+            obstacle == Obstacle::kDeviceHalf ||
+            (obstacle == Obstacle::kInsufficient && group_.is_cut_off()));
+}
+
+void Replica::Machine::end_epoch() {
+    catch_up_.end_epoch();
+    donor_.end_epoch();
+    callers_.end_epoch();
+    proposer_.begin_round();
+    epoch_.reset();
+}
+
+void Replica::Machine::leave_view() {
+    end_epoch();
+    group_.leave();
+}
+
+void Replica::Machine::leave_group(Phase phase, Obstacle why) {
+    const bool member = phase_ == Phase::kRunning || phase_ == Phase::kDraining;
+    context_.out().leave = (member && !context_.options().local) || phase == Phase::kStopped;
+    phase_ = phase;
+    leave_view();
+    callers_.fail_all(why);
+}
+
+// ---- the group ----------------------------------------------------------------------------------
+
+void Replica::Machine::on(const View& input) {
+    if (context_.options().local || (phase_ != Phase::kRunning && phase_ != Phase::kDraining)) {
+        return;
+    }
+    end_epoch();
+    group_.enter(input);
+    exchange_.begin_round(0);
+}
+
+void Replica::Machine::on(VotingIs& input) {
+    if (group_.voting() != input.voting) {
+        group_.set_voting(std::move(input.voting));
+        exchange_.votes_changed();
+    }
+}
+
+void Replica::Machine::on(const Delivered& input) {
+    const NodeId sender = input.sender.node;
+    if (newer_record_ || group_.newer_format() || !group_.nodes().contains(sender)) {
+        return;
+    }
+    const auto message = decode_message(input.bytes);
+    if (!message) {
+        unreadable(sender, message.error());
+        return;
+    }
+    group_.understood(sender);
+    std::visit([&](const auto& value) { handle(sender, value); }, *message);
+}
+
+// A member that has used this format in this view uses no other. That would be damage.
+void Replica::Machine::unreadable(NodeId sender, DecodeError error) {
+    const bool first = !group_.is_understood(sender);
+    if (first && error == DecodeError::kNewerFormat) {
+        met_newer_format(sender, "a message");
+    } else if (first && error == DecodeError::kUnknownFormat) {
+        context_.malformed(sender, "it seems to run an older cfsd; upgrade it");
+    } else {
+        context_.malformed(sender, to_string(error));
+    }
+}
+
+void Replica::Machine::met_newer_format(NodeId node, std::string detail) {
+    group_.met_newer_format();
+    end_epoch();
+    context_.notify(Notice::Kind::kNewerFormat, node, 0, std::move(detail));
+}
+
+void Replica::Machine::handle(NodeId sender, const Hello& hello) {
+    if (exchange_.asks_for_next_round(hello)) {
+        end_epoch();
+    }
+    exchange_.on(sender, hello);
+}
+
+void Replica::Machine::handle(NodeId sender, const Promised& promised) {
+    if (epoch_ && acceptor_.on(sender, promised, *epoch_)) {
+        callers_.epoch_opened();
+    }
+}
+
+void Replica::Machine::handle(NodeId sender, const Operate& operate) {
+    if (epoch_ && !ordering_.on(sender, operate, *epoch_)) {
+        met_newer_format(sender, "an operation");
+    }
+}
+
+void Replica::Machine::handle(NodeId sender, const Progress& progress) {
+    if (epoch_) {
+        ordering_.on(sender, progress, *epoch_);
+    }
+}
+
+void Replica::Machine::handle(NodeId sender, const Transfer& transfer) {
+    const auto peek = peek_transfer(transfer.bytes);
+    if (!peek) {
+        context_.malformed(sender, to_string(peek.error()));
+        return;
+    }
+    if (!epoch_) {
+        return;
+    }
+    if (!epoch_->open && sender == epoch_->proposer) {
+        epoch_->active = context_.now();  // it is helping a member to promise
+    }
+    if (!peek->is_question) {
+        catch_up_.on_answer(sender, peek->head, transfer);
+    } else if (peek->head.donor == context_.self() && peek->head.id.asker == sender) {
+        donor_.answer(*epoch_, peek->head, transfer.bytes);
+    }
+}
+
+// ---- the store ----------------------------------------------------------------------------------
+
+void Replica::Machine::on(Loaded& input) {
+    if (phase_ != Phase::kStarting && phase_ != Phase::kReloading) {
+        return;
+    }
+    const auto record = decode_promise_record(input.promise.record);
+    if (!record && record.error() != DecodeError::kNewerFormat) {
+        store_failed(std::string("invalid epoch record in the database: ") +
+                     to_string(record.error()));
+        return;
+    }
+    const bool again = std::exchange(phase_, Phase::kRunning) == Phase::kReloading;
+    newer_record_ = !record;
+    storage_.load(input, record ? *record : PromiseRecord{}, again);
+    if (newer_record_) {
+        context_.notify(Notice::Kind::kNewerFormat, context_.self(), 0,
+                        "the epoch record in the database");
+    }
+    if (again) {
+        ++full_again_;
+        context_.notify(Notice::Kind::kDiskRoom, context_.self());
+        context_.out().join = !context_.options().local;
+    }
+}
+
+void Replica::Machine::on(const Stored& input) {
+    const auto done = storage_.stored(input, phase_ == Phase::kRunning);
+    if (done == replication::Storage::Done::kBatch) {
+        full_again_ = 0;
+    } else if (done == replication::Storage::Done::kProbe && phase_ == Phase::kDiskFull) {
+        phase_ = Phase::kReloading;
+        context_.out().reload = true;
+    }
+}
+
+void Replica::Machine::on(const StoreFailed& input) {
+    storage_.failed();
+    if (phase_ == Phase::kFailed || phase_ == Phase::kStopped ||
+        TOTEM_MUTANT(store_error_ignored)) {
+        return;
+    }
+    if (input.error.kind != StoreErrorKind::kNoSpace || phase_ == Phase::kReloading) {
+        store_failed(input.error.text);
+    } else if (phase_ == Phase::kDiskFull) {
+        disk_deadline_ = context_.now() + context_.options().room_probe *
+                                              (1U << std::min(full_again_, kProbeDoublingsMax));
+    } else if (std::exchange(phase_, Phase::kDraining) != Phase::kDraining) {
+        disk_deadline_ = context_.now() + context_.options().repeat;
+        context_.notify(Notice::Kind::kDiskFull, context_.self());
+    }
+}
+
+// The state is ahead of the disk, and is loaded again when there is room. Each return changes the
+// group for all members, so a disk with room only for the probe is tried more and more rarely.
+void Replica::Machine::handle_full_disk() {
+    if (phase_ == Phase::kDraining &&
+        (!callers_.awaits_results() || !context_.before(disk_deadline_))) {
+        leave_group(Phase::kDiskFull, Obstacle::kDiskFull);
+        disk_deadline_ = context_.now() + context_.options().room_probe *
+                                              (1U << std::min(full_again_, kProbeDoublingsMax));
+    }
+    if (phase_ == Phase::kDiskFull && !storage_.busy() && !context_.before(disk_deadline_)) {
+        storage_.commit_probe();
+    }
+}
+
+void Replica::Machine::store_failed(const std::string& text) {
+    context_.notify(Notice::Kind::kStoreFailed, context_.self(), 0, text);
+    leave_group(Phase::kFailed, Obstacle::kStoreFailed);
+}
+
+void Replica::Machine::on(const Stop& /*input*/) {
+    if (phase_ != Phase::kStopped) {
+        leave_group(Phase::kStopped, Obstacle::kStopped);
+    }
+}
+
+// ---- Replica ------------------------------------------------------------------------------------
 
 Replica::Replica(ReplicaOptions options) : machine_(std::make_unique<Machine>(options)) {}
 Replica::~Replica() = default;
@@ -16,9 +388,9 @@ void Replica::step(Instant now, ReplicaInput input, ReplicaEffects& out) {
 }
 
 const Status& Replica::status() const noexcept { return machine_->status(); }
-const TreeView& Replica::snapshot() const noexcept { return *machine_->snapshot(); }
-std::shared_ptr<const TreeView> Replica::shared_snapshot() const { return machine_->snapshot(); }
-const State& Replica::state() const noexcept { return machine_->state(); }
-std::uint64_t Replica::promised() const noexcept { return machine_->promised(); }
+const TreeView& Replica::snapshot() const noexcept { return *machine_->tree(); }
+std::shared_ptr<const TreeView> Replica::shared_snapshot() const { return machine_->tree(); }
+const State& Replica::state() const noexcept { return machine_->storage().state(); }
+std::uint64_t Replica::promised() const noexcept { return machine_->storage().stored_promise(); }
 
 }  // namespace cfs

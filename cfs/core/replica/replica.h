@@ -262,7 +262,7 @@ class Replica {
     [[nodiscard]] std::uint64_t promised() const noexcept;
 
   private:
-    class Machine;  // replica_machine.h
+    class Machine;  // replica.cc
     std::unique_ptr<Machine> machine_;
 };
 

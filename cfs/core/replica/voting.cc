@@ -32,6 +32,14 @@ bool Voting::sufficient(std::span<const NodeId> nodes) const {
     return votes * 2 > expected || (expected != 0 && votes * 2 == expected && present(tie_break));
 }
 
+bool Voting::is_half(std::span<const NodeId> nodes) const {
+    std::uint64_t votes = 0;
+    for (const Voter& each : voters) {
+        votes += std::ranges::find(nodes, each.node) != nodes.end() ? each.votes : 0;
+    }
+    return votes != 0 && !lowered() && votes * 2 == expected;
+}
+
 Voting voting_of(const totem::client::Cluster& cluster) {
     Voting voting;
     for (const totem::client::ConfiguredNode& node : cluster.nodes) {

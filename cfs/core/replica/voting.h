@@ -35,6 +35,8 @@ struct Voting {
     [[nodiscard]] bool listed(NodeId node) const noexcept;
     // Nodes that are not listed have no vote; each counts once. `nodes` in any order.
     [[nodiscard]] bool sufficient(std::span<const NodeId> nodes) const;
+    // Whether they have exactly half of the configured votes, and no override is in force.
+    [[nodiscard]] bool is_half(std::span<const NodeId> nodes) const;
     friend bool operator==(const Voting&, const Voting&) = default;
 };
 

@@ -1,5 +1,5 @@
-// What callers of this node want done and have not been answered: in the order in which they asked,
-// which is the order in which it is sent, in every epoch anew until it is answered.
+// PendingOperations: operations submitted on this node that have no reply yet, in the order of
+// submission. Each new epoch resends them under their original ids.
 //
 // Source: docs/replication.md, "Not writable, and why".
 #pragma once
@@ -19,7 +19,7 @@
 
 namespace cfs {
 
-struct Wish {
+struct PendingOperation {
     std::optional<std::uint64_t> ticket;  // absent: this replica's own, nobody waits for it
     OperationId id;
     std::vector<std::byte> operation;
@@ -32,40 +32,41 @@ struct Wish {
     bool earlier = false;               // it was an earlier epoch that had it first
 };
 
-class Wishes {
+class PendingOperations {
   public:
-    [[nodiscard]] bool empty() const noexcept { return wishes_.empty(); }
-    [[nodiscard]] std::size_t size() const noexcept { return wishes_.size(); }
+    [[nodiscard]] bool empty() const noexcept { return pending_.empty(); }
+    [[nodiscard]] std::size_t size() const noexcept { return pending_.size(); }
     [[nodiscard]] std::size_t bytes() const noexcept { return bytes_; }
 
-    void add(Wish wish);
+    void add(PendingOperation pending);
     // By the number of its operation; null when it was answered.
-    [[nodiscard]] Wish* find(std::uint64_t number);
-    [[nodiscard]] std::deque<Wish>& all() noexcept { return wishes_; }
+    [[nodiscard]] PendingOperation* find(std::uint64_t number);
+    [[nodiscard]] std::deque<PendingOperation>& all() noexcept { return pending_; }
+    [[nodiscard]] const std::deque<PendingOperation>& all() const noexcept { return pending_; }
 
     // Another epoch: all is to be sent again.
     void begin_epoch();
 
-    // Takes out those that `gone(wish)` is true for, calling `taken(wish)` in order.
+    // Takes out those that `gone(pending)` is true for, calling `taken(pending)` in order.
     template <typename Gone, typename Taken>
     void take_if(const Gone& gone, const Taken& taken) {
-        if (std::ranges::none_of(wishes_, gone)) {
+        if (std::ranges::none_of(pending_, gone)) {
             return;
         }
-        std::deque<Wish> kept;
-        for (Wish& wish : wishes_) {
-            if (gone(wish)) {
-                bytes_ -= wish.operation.size();
-                taken(wish);
+        std::deque<PendingOperation> kept;
+        for (PendingOperation& pending : pending_) {
+            if (gone(pending)) {
+                bytes_ -= pending.operation.size();
+                taken(pending);
             } else {
-                kept.push_back(std::move(wish));
+                kept.push_back(std::move(pending));
             }
         }
-        wishes_ = std::move(kept);
+        pending_ = std::move(kept);
     }
 
   private:
-    std::deque<Wish> wishes_;  // ascending by number
+    std::deque<PendingOperation> pending_;  // ascending by number
     std::size_t bytes_ = 0;
 };
 

@@ -1,0 +1,37 @@
+// Acceptor: decides whether this replica promises the proposed epoch, and when the epoch opens.
+#pragma once
+
+#include <cstdint>
+
+#include "cfs/core/replica/catch_up.h"
+#include "cfs/core/replica/exchange.h"
+
+namespace cfs::replication {
+
+class Acceptor {
+  public:
+    Acceptor(Context& context, Group& group, Storage& storage, Exchange& exchange,
+             CatchUp& catch_up)
+        : context_(&context),
+          group_(&group),
+          storage_(&storage),
+          exchange_(&exchange),
+          catch_up_(&catch_up) {}
+
+    void step(Epoch& epoch);
+    // Returns whether this promise opens the epoch.
+    bool on(NodeId sender, const Promised& promised, Epoch& epoch);
+
+  private:
+    [[nodiscard]] bool accepts_votes(const Epoch& epoch);
+    void follow_up(Epoch& epoch);
+    void join_with_other_state(Epoch& epoch);
+
+    Context* context_;
+    Group* group_;
+    Storage* storage_;
+    Exchange* exchange_;
+    CatchUp* catch_up_;
+};
+
+}  // namespace cfs::replication

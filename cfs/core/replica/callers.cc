@@ -1,0 +1,301 @@
+#include "cfs/core/replica/callers.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "cfs/core/tree/operation_codec.h"
+#include "totem/core/check.h"
+#include "totem/core/mutant.h"
+
+namespace cfs::replication {
+
+namespace {
+
+// On their way to the group at a time.
+constexpr std::size_t kFlightMax = 256;
+constexpr std::size_t kFlightBytesMax = std::size_t{4} << 20U;
+// Of operations that travel in one message; a larger one travels alone.
+constexpr std::size_t kTogetherBytes = std::size_t{64} * 1024;
+// This replica's own operations (unlocks) at a time.
+constexpr std::size_t kOwnMax = 64;
+
+Refusal refusal_for(Obstacle obstacle) {
+    return obstacle == Obstacle::kDiskFull ? Refusal::kDiskFull : Refusal::kNotWritable;
+}
+
+bool lets_callers_wait(Obstacle obstacle) {
+    return obstacle == Obstacle::kNone || obstacle == Obstacle::kExchange;
+}
+
+}  // namespace
+
+PendingOperation Callers::make(const Change& change, std::uint64_t time) {
+    PendingOperation pending;
+    pending.since = context_->now();
+    pending.id = {context_->self(), context_->options().life, ++number_};
+    encode(Operation{pending.id, time, change}, pending.operation);
+    return pending;
+}
+
+void Callers::submit(const Submit& input, Obstacle obstacle) {
+    const ReplicaOptions& options = context_->options();
+    const bool busy =
+        pending_.size() >= options.wishes_max || pending_.bytes() > options.buffered_bytes_max;
+    if (busy || !lets_callers_wait(obstacle)) {
+        PendingOperation refused;
+        refused.ticket = input.ticket;
+        answer(refused, lets_callers_wait(obstacle) ? Refusal::kBusy : refusal_for(obstacle));
+        return;
+    }
+    PendingOperation pending = make(input.change, input.time);
+    pending.ticket = input.ticket;
+    if (options.local) {
+        apply_local(pending);
+    }
+    pending_.add(std::move(pending));
+}
+
+void Callers::submit_own(const Change& change, std::uint64_t time) {
+    const auto own = std::ranges::count_if(
+        pending_.all(), [](const PendingOperation& pending) { return !pending.ticket; });
+    if (static_cast<std::size_t>(own) < kOwnMax) {
+        pending_.add(make(change, time));
+    }
+}
+
+// In local mode the order is that of submission, and `turn` is the operation's index.
+void Callers::apply_local(PendingOperation& pending) {
+    const auto operation = decode_operation(pending.operation);
+    TOTEM_CHECK(operation.has_value());
+    pending.outcome = storage_->apply(*operation).outcome;
+    pending.turn = storage_->state().position().index;
+    pending.sent = true;
+    const auto* const request = std::get_if<RequestUnlock>(&operation->change);
+    if (request != nullptr && publisher_->has_expired(*request)) {
+        const OperationId own{context_->self(), context_->options().life, ++number_};
+        storage_->apply({own, operation->time, Unlock{request->inode, request->version}});
+    }
+}
+
+void Callers::end_epoch() {
+    if (*epoch_ && (*epoch_)->open) {
+        timeouts_from_ = context_->now();
+    }
+    pending_.begin_epoch();
+}
+
+PendingOperation* Callers::find(const OperationId& id) {
+    const bool own = id.node == context_->self() && id.life == context_->options().life;
+    return own ? pending_.find(id.number) : nullptr;
+}
+
+void Callers::delivered(const OperationId& id, std::uint64_t turn) {
+    PendingOperation* const pending = find(id);
+    if (pending != nullptr && pending->turn == 0) {
+        pending->turn = turn;
+    }
+}
+
+void Callers::applied(const Turns::Turn& turn, const Applied& applied) {
+    PendingOperation* const pending = find(turn.id);
+    if (pending != nullptr && pending->turn == turn.number) {
+        pending->outcome = applied.outcome;
+        pending->forgotten = applied.turn == Applied::Turn::kForgotten;
+        pending->earlier = applied.turn == Applied::Turn::kRepeated &&
+                           applied.position.epoch != (*epoch_)->proposal.epoch;
+    }
+}
+
+void Callers::adopted(std::uint64_t turn) {
+    const History& history = storage_->state().history();
+    for (PendingOperation& pending : pending_.all()) {
+        if (pending.turn == 0 || pending.turn > turn || pending.outcome) {
+            continue;
+        }
+        switch (history.known(pending.id)) {
+            case History::Known::kRepeated:
+                pending.outcome = history.record(pending.id).outcome;
+                pending.earlier =
+                    history.record(pending.id).position.epoch != (*epoch_)->proposal.epoch;
+                break;
+            case History::Known::kForgotten:
+                pending.outcome = Outcome{Errno::kStale, {}, storage_->state().tree().version()};
+                pending.forgotten = true;
+                break;
+            case History::Known::kNew:
+                pending.turn = 0;
+                pending.out.reset();
+                break;
+        }
+    }
+}
+
+// In the order of asking; none while they gather.
+std::vector<PendingOperation*> Callers::due_to_send() {
+    // What is not ordered yet is held by every member, and who cannot hold it gives up following.
+    // So all members together keep to half of what one can hold.
+    const std::size_t held = (*epoch_)->turns.held_bytes();
+    const std::size_t senders = (*epoch_)->turns.synced().size();
+    std::vector<PendingOperation*> due;
+    std::size_t underway = 0;
+    std::size_t flying = 0;
+    std::size_t bytes = 0;
+    std::size_t due_bytes = 0;
+    for (PendingOperation& pending : pending_.all()) {
+        if (pending.turn != 0) {
+            underway += pending.earlier ? 0 : 1;  // that one may wait for what is sent now
+            continue;
+        }
+        flying += 1;
+        bytes += pending.operation.size();
+        const bool alone = flying == 1 && held == 0;  // then it may be as large as it is
+        const bool much = held + senders * bytes > context_->options().buffered_bytes_max / 2;
+        if (flying > kFlightMax || bytes > kFlightBytesMax || (much && !alone)) {
+            break;
+        }
+        if (pending.out && context_->now() < *pending.out + context_->options().repeat) {
+            context_->wake_at(*pending.out + context_->options().repeat);
+            underway += 1;
+        } else {
+            due.push_back(&pending);
+            due_bytes += pending.operation.size();
+        }
+    }
+    if (!due.empty() && due_bytes < kTogetherBytes &&
+        !gathering_.complete(context_->now(), due.size(), underway)) {
+        if (due.size() >= underway) {  // else answers will bring it on
+            context_->wake_at(gathering_.until());
+        }
+        due.clear();
+    }
+    return due;
+}
+
+void Callers::send() {
+    if (pending_.empty()) {
+        return;
+    }
+    Operate together{(*epoch_)->terms.name, {}};
+    std::size_t bytes = 0;
+    for (PendingOperation* const pending : due_to_send()) {
+        if (pending->sent && TOTEM_MUTANT(retry_applied_twice)) {
+            auto operation = decode_operation(pending->operation);
+            operation->id.number = pending->id.number = ++number_;
+            std::vector<std::byte> again;
+            encode(*operation, again);
+            pending->operation = std::move(again);
+        }
+        if (bytes != 0 && bytes + pending->operation.size() > kTogetherBytes) {
+            context_->send(together);
+            together.operations.clear();
+            bytes = 0;
+        }
+        pending->out = context_->now();
+        pending->sent = true;
+        together.operations.emplace_back(pending->operation);
+        bytes += pending->operation.size();
+    }
+    if (bytes != 0) {
+        gathering_.sent();
+        context_->send(together);
+        context_->wake_at(context_->now() + context_->options().repeat);
+    }
+}
+
+// What an earlier epoch ordered is safe only behind an operation of this one. Without it, an absent
+// node may have a later position than all members, and win the next proposal (Raft, section 5.4.2).
+// So the proposer writes one, and so does a member whose callers wait for it. Nothing precedes
+// epoch 0. The same operation discards the unfinished large writes of earlier runs of this daemon.
+void Callers::submit_bookkeeping() {
+    Epoch& epoch = **epoch_;
+    const NodeId self = context_->self();
+    const Life life = context_->options().life;
+    const bool renew = epoch.renewed == 0 && !epoch.renewal_asked &&
+                       !TOTEM_MUTANT(ack_of_earlier_epoch) &&
+                       ((epoch.proposer == self && epoch.proposal.parent.position.epoch != 0) ||
+                        std::ranges::any_of(pending_.all(), &PendingOperation::earlier));
+    const bool discard =
+        !std::exchange(parts_discarded_, true) &&
+        std::ranges::any_of(storage_->state().parts().all(), [&](const Part& part) {
+            return part.id.node == self && part.id.life != life;
+        });
+    if (renew || discard) {
+        epoch.renewal_asked = true;
+        submit_own(DiscardChunks{self, life}, storage_->state().history().records().back().time);
+    }
+}
+
+bool Callers::is_durable(const PendingOperation& pending) const {
+    if (!pending.outcome) {
+        return false;
+    }
+    if (context_->options().local) {
+        return pending.turn <= storage_->stored_index();
+    }
+    const Epoch& epoch = **epoch_;
+    if (TOTEM_MUTANT(ack_on_delivery) || TOTEM_MUTANT(ack_without_majority)) {
+        return TOTEM_MUTANT(ack_on_delivery) || pending.turn <= epoch.stored;
+    }
+    const bool sure = !pending.earlier || TOTEM_MUTANT(ack_of_earlier_epoch) ||
+                      (epoch.renewed != 0 && epoch.turns.settled(epoch.renewed));
+    return sure && epoch.turns.settled(pending.turn);
+}
+
+void Callers::answer_durable() {
+    const Instant now = context_->now();
+    pending_.take_if([&](const PendingOperation& pending) { return is_durable(pending); },
+                     [&](const PendingOperation& pending) {
+                         if (pending.ticket) {
+                             gathering_.answered(now, now - pending.out.value_or(now));
+                         }
+                         answer(pending, pending.forgotten ? Refusal::kUncertain : Refusal::kNone,
+                                *pending.outcome);
+                     });
+}
+
+void Callers::fail_overdue(Obstacle obstacle) {
+    const bool timed = !context_->options().local && !TOTEM_MUTANT(callers_wait_for_ever);
+    const auto end = [&](const PendingOperation& pending) {
+        return std::max(pending.since, timeouts_from_) + context_->options().uncertain;
+    };
+    pending_.take_if(
+        [&](const PendingOperation& pending) {
+            return (timed && context_->now() >= end(pending)) ||
+                   (!pending.sent && !lets_callers_wait(obstacle));
+        },
+        [&](const PendingOperation& pending) {
+            answer(pending, pending.sent ? Refusal::kUncertain : refusal_for(obstacle));
+        });
+    if (timed && !pending_.empty()) {
+        context_->wake_at(end(pending_.all().front()));
+    }
+}
+
+// In local mode, what a full disk did not take has not happened.
+void Callers::fail_all(Obstacle obstacle) {
+    const bool undone = context_->options().local && obstacle == Obstacle::kDiskFull;
+    pending_.take_if(
+        [](const PendingOperation&) { return true; },
+        [&](const PendingOperation& pending) {
+            answer(pending, pending.sent && !undone ? Refusal::kUncertain : refusal_for(obstacle));
+        });
+}
+
+bool Callers::awaits_results() const {
+    return std::ranges::any_of(pending_.all(), [](const PendingOperation& pending) {
+        return pending.ticket && pending.out;
+    });
+}
+
+void Callers::answer(const PendingOperation& pending, Refusal refusal, Outcome outcome) {
+    if (!pending.ticket) {
+        return;
+    }
+    const std::uint64_t epoch = *epoch_ && (*epoch_)->open ? (*epoch_)->proposal.epoch : 0;
+    context_->out().answers.push_back({*pending.ticket, refusal, outcome, epoch});
+    if (refusal == Refusal::kUncertain) {
+        context_->notify(Notice::Kind::kUncertain, context_->self(), pending.id.number);
+    }
+}
+
+}  // namespace cfs::replication

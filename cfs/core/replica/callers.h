@@ -1,0 +1,61 @@
+// Callers: the operations submitted on this node. It queues, sends, answers and gives them up.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "cfs/core/replica/pending_operations.h"
+#include "cfs/core/replica/replica_gathering.h"
+#include "cfs/core/replica/storage.h"
+
+namespace cfs::replication {
+
+class Callers {
+  public:
+    Callers(Context& context, Storage& storage, const Publisher& publisher, CurrentEpoch& epoch)
+        : context_(&context), storage_(&storage), publisher_(&publisher), epoch_(&epoch) {}
+
+    void submit(const Submit& input, Obstacle obstacle);
+    // An operation of the replica itself. No caller waits for it, so it may be dropped.
+    void submit_own(const Change& change, std::uint64_t time);
+
+    void epoch_opened() { timeouts_from_ = context_->now(); }
+    // Before the epoch is dropped.
+    void end_epoch();
+    void delivered(const OperationId& id, std::uint64_t turn);
+    void applied(const Turns::Turn& turn, const Applied& applied);
+    // The adopted state includes the epoch's operations up to this log index.
+    void adopted(std::uint64_t turn);
+
+    // Answers what is durable: in local mode, or in an open epoch with quorum.
+    void answer_durable();
+    // For a writable replica in a group.
+    void submit_bookkeeping();
+    void send();
+
+    // Fails what has waited too long, and what cannot be sent because of the obstacle.
+    void fail_overdue(Obstacle obstacle);
+    // Fails all. What was sent is uncertain; the rest gets the obstacle's refusal.
+    void fail_all(Obstacle obstacle);
+    [[nodiscard]] bool awaits_results() const;
+
+  private:
+    [[nodiscard]] PendingOperation make(const Change& change, std::uint64_t time);
+    [[nodiscard]] PendingOperation* find(const OperationId& id);
+    void apply_local(PendingOperation& pending);
+    [[nodiscard]] std::vector<PendingOperation*> due_to_send();
+    [[nodiscard]] bool is_durable(const PendingOperation& pending) const;
+    void answer(const PendingOperation& pending, Refusal refusal, Outcome outcome = {});
+
+    Context* context_;
+    Storage* storage_;
+    const Publisher* publisher_;
+    CurrentEpoch* epoch_;
+    PendingOperations pending_;
+    Gathering gathering_;
+    std::uint64_t number_ = 0;  // of the last operation
+    Instant timeouts_from_;     // when an epoch last opened or ended
+    bool parts_discarded_ = false;
+};
+
+}  // namespace cfs::replication

@@ -1,0 +1,213 @@
+#include "cfs/core/replica/catch_up.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "cfs/core/replica/resolution.h"
+#include "cfs/core/replica/wire_fields.h"
+#include "totem/core/mutant.h"
+
+namespace cfs::replication {
+
+namespace {
+
+// The index of the last operation that both histories still have; 0: none.
+std::uint64_t last_common(const History& mine, const History& other) {
+    const auto& records = mine.records();
+    const auto found = std::find_if(records.rbegin(), records.rend(), [&](const Record& record) {
+        return other.place(record.position, record.state) == History::Place::kHere;
+    });
+    return found == records.rend() ? 0 : found->position.index;
+}
+
+bool remembers(const History& history, std::uint64_t index) {
+    return history.records().empty() || history.records().front().position.index <= index;
+}
+
+// No state of an epoch has operations of a later one, and before its first it is the parent.
+bool plausible(const Propose& proposal, const TransferGoal& goal) {
+    if (goal.turn == 0) {
+        return Point{goal.position, goal.state} == proposal.parent;
+    }
+    return goal.position >= proposal.parent.position && goal.position.epoch <= proposal.epoch &&
+           goal.position.index < wire::kNumberCeiling;
+}
+
+std::string summary_of(const TransferProgress& progress) {
+    return std::to_string(progress.entries) + " entries and " + std::to_string(progress.blocks) +
+           " blocks fetched, " + std::to_string(progress.gone) + " removed, " +
+           std::to_string(progress.answer_bytes) + " bytes";
+}
+
+}  // namespace
+
+std::optional<NodeId> CatchUp::donor() const {
+    return receiver_ ? std::optional(receiver_->donor()) : std::nullopt;
+}
+
+// Before the epoch is open, only the proposer is known to have the parent. Afterwards the synced
+// members have it, except those that yield.
+std::optional<NodeId> CatchUp::next_donor(const Epoch& epoch) const {
+    const auto usable = [&](NodeId node) {
+        return node != context_->self() && !failed_donors_.contains(node);
+    };
+    if (usable(epoch.proposer) &&
+        (!epoch.open || epoch.yields || epoch.turns.synced(epoch.proposer))) {
+        return epoch.proposer;
+    }
+    const std::vector<NodeId> synced = epoch.turns.synced();
+    const auto found = std::ranges::find_if(synced, usable);
+    return epoch.open && found != synced.end() ? std::optional(*found) : std::nullopt;
+}
+
+void CatchUp::step(Epoch& epoch) {
+    const ReplicaOptions& options = context_->options();
+    if (receiver_ && !receiver_->done() && context_->now() >= donor_heard_ + options.donor_wait) {
+        give_up_donor("no reply");
+    }
+    if (!receiver_ && !begin_transfer(epoch)) {
+        return;
+    }
+    if (receiver_->done()) {
+        adopt(epoch);
+        return;
+    }
+    if (context_->now() >= asked_at_ + options.repeat) {
+        ask(true);
+    }
+    context_->waits_until(donor_heard_ + options.donor_wait);
+    context_->wake_at(asked_at_ + options.repeat);
+}
+
+bool CatchUp::begin_transfer(const Epoch& epoch) {
+    if (!next_donor(epoch) && epoch.open) {
+        failed_donors_.clear();  // each of them once more
+        tried_all_ = true;
+    }
+    const auto donor = next_donor(epoch);
+    if (!donor) {
+        return false;
+    }
+    const TransferId id{context_->self(), context_->options().life, ++transfers_};
+    receiver_.emplace(id, *donor, storage_->state().snapshot(), std::exchange(fetched_, {}));
+    lineage_.reset();
+    donor_heard_ = context_->now();
+    ask(false);
+    return true;
+}
+
+void CatchUp::ask(bool again) {
+    asked_at_ = context_->now();
+    std::vector<std::vector<std::byte>> questions;
+    if (again) {
+        receiver_->ask_again(questions);
+    } else {
+        receiver_->ask(questions);
+    }
+    for (const auto& question : questions) {
+        context_->send(Transfer{question});
+    }
+}
+
+void CatchUp::on_answer(NodeId sender, const TransferHead& head, const Transfer& transfer) {
+    if (!receiver_ || head.id != receiver_->id() || sender != receiver_->donor()) {
+        return;
+    }
+    const auto taken = receiver_->take(transfer.bytes);
+    if (!taken) {
+        give_up_donor(to_string(taken.error()));
+    } else if (*taken == TransferReceiver::Taken::kTaken) {
+        lineage_ = transfer.lineage ? transfer.lineage : lineage_;
+        donor_heard_ = context_->now();
+        ask(false);
+    }
+}
+
+void CatchUp::give_up_donor(const std::string& why) {
+    const NodeId donor = receiver_->donor();
+    context_->notify(Notice::Kind::kMemberSilent, donor, 0,
+                     "state transfer from it failed: " + why);
+    failed_donors_.insert(donor);
+    drop_transfer();
+    context_->wake_at(context_->now() + context_->options().repeat);
+}
+
+void CatchUp::drop_transfer() {
+    if (receiver_) {
+        fetched_ = receiver_->take_cache();
+        receiver_.reset();
+    }
+}
+
+void CatchUp::end_epoch() {
+    drop_transfer();
+    failed_donors_.clear();
+    tried_all_ = false;
+}
+
+std::optional<Aside> CatchUp::changes_to_save(const Adoption& next, EpochName origin) const {
+    const HistoryReport own = storage_->report();
+    const HistoryReport theirs{{next.state.position(), {}}, {}, origin, false, next.lineage};
+    const History& history = storage_->state().history();
+    const bool loses_writes = !covers(theirs, own);
+    std::uint64_t common = last_common(history, next.state.history());
+    if (common == own.last.position.index) {
+        return std::nullopt;
+    }
+    if (common == 0 && loses_writes && related(own, theirs)) {
+        common = fork_of(own.lineage, theirs.lineage).index;
+    }
+    // After a long absence, an unacknowledged tail cannot be told from a part of the history.
+    const bool long_absence =
+        common == 0 && !loses_writes && !remembers(next.state.history(), own.last.position.index);
+    Aside aside = long_absence
+                      ? Aside{}
+                      : make_aside(storage_->state().tree(), history, next.batch.changes, common);
+    const bool forgotten_writes = loses_writes && !remembers(history, common + 1);
+    if (!long_absence && !forgotten_writes && std::ranges::none_of(aside.tail, is_write)) {
+        return std::nullopt;
+    }
+    // An adopted history without operations has no time.
+    const auto& adopted = next.state.history().records();
+    aside.time = (adopted.empty() ? history.records() : adopted).back().time;
+    aside.reason =
+        "adopted the state of node " + std::to_string(raw(receiver_->donor())) +
+        (long_absence ? " after a long absence: the old database is in the backup directory" : "");
+    return aside;
+}
+
+// The old state stays until the store is free to take the new one in one transaction.
+void CatchUp::adopt(Epoch& epoch) {
+    const TransferGoal goal = *receiver_->goal();
+    if (goal.turn < epoch.turns.forgotten() || goal.turn > epoch.turns.received()) {
+        drop_transfer();  // too old: the operations after it were not kept
+        context_->wake_at(context_->now() + context_->options().repeat);
+        return;
+    }
+    if (!lineage_ || !plausible(epoch.proposal, goal)) {
+        give_up_donor("its state does not belong to the current epoch");
+        return;
+    }
+    if (!storage_->idle()) {
+        return;
+    }
+    auto state = storage_->state().adopt(receiver_->image());
+    if (!state) {
+        give_up_donor(to_string(state.error()));
+        fetched_ = {};
+        return;
+    }
+    Adoption next{std::move(*state), {}, *lineage_, summary_of(receiver_->progress())};
+    next.batch = next.state.take_batch();
+    next.batch.aside = changes_to_save(next, epoch.origin);
+    epoch.applied = goal.turn + (TOTEM_MUTANT(turn_after_transfer_lost) ? 1 : 0);
+    epoch.following = epoch.promise_wanted = true;
+    epoch.renewed = goal.position.epoch == epoch.proposal.epoch ? goal.turn : 0;
+    epoch.turns.forget(goal.turn);
+    receiver_.reset();
+    fetched_ = {};
+    storage_->adopt(std::move(next));
+    callers_->adopted(goal.turn);
+}
+
+}  // namespace cfs::replication

@@ -1,0 +1,53 @@
+// CatchUp: fetches the epoch's state from a donor, and adopts it. Writes of this replica that the
+// adopted history lacks are saved in the same transaction.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "cfs/core/replica/callers.h"
+#include "cfs/core/replica/storage.h"
+#include "cfs/core/transfer/transfer_receiver.h"
+
+namespace cfs::replication {
+
+class CatchUp {
+  public:
+    CatchUp(Context& context, Storage& storage, Callers& callers)
+        : context_(&context), storage_(&storage), callers_(&callers) {}
+
+    // While this replica needs the epoch's state.
+    void step(Epoch& epoch);
+    void on_answer(NodeId sender, const TransferHead& head, const Transfer& transfer);
+    // The next step starts another transfer, with what this one has fetched.
+    void drop_transfer();
+    void end_epoch();
+
+    [[nodiscard]] std::optional<NodeId> donor() const;
+    [[nodiscard]] bool has_tried_all_donors() const noexcept { return tried_all_; }
+
+  private:
+    [[nodiscard]] std::optional<NodeId> next_donor(const Epoch& epoch) const;
+    [[nodiscard]] bool begin_transfer(const Epoch& epoch);
+    void ask(bool again);
+    void give_up_donor(const std::string& why);
+    void adopt(Epoch& epoch);
+    [[nodiscard]] std::optional<Aside> changes_to_save(const Adoption& next,
+                                                       EpochName origin) const;
+
+    Context* context_;
+    Storage* storage_;
+    Callers* callers_;
+    std::optional<TransferReceiver> receiver_;
+    std::optional<Lineage> lineage_;  // of the receiver's goal
+    TransferCache fetched_;           // by earlier transfers
+    std::uint64_t transfers_ = 0;
+    Instant donor_heard_;
+    Instant asked_at_;
+    std::set<NodeId> failed_donors_;  // in this epoch
+    bool tried_all_ = false;
+};
+
+}  // namespace cfs::replication

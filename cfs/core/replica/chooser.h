@@ -1,0 +1,89 @@
+// Chooser: carries an administrator's Keep to the members, and answers it once this replica is
+// writable again.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <utility>
+
+#include "cfs/core/replica/context.h"
+#include "cfs/core/replica/election.h"
+#include "cfs/core/replica/storage.h"
+
+namespace cfs::replication {
+
+class Chooser {
+  public:
+    Chooser(Context& context, const Storage& storage) : context_(&context), storage_(&storage) {}
+
+    void on(const Keep& input, const Status& status, const RoundFacts& facts) {
+        const Side* const side = side_of(status, input.node);
+        if (request_) {
+            reply(input.ticket, Refusal::kBusy, Errno::kOk);
+        } else if (side == nullptr) {
+            reply(input.ticket, Refusal::kNone,
+                  status.sides.empty() ? Errno::kInvalid : Errno::kNotFound);
+        } else {
+            const auto member = std::ranges::find_if(side->nodes, [&](NodeId node) {
+                return facts.heard.at(node).history.last.position == side->position;
+            });
+            const NodeId node = member != side->nodes.end() ? *member : input.node;
+            request_ = {input, side->position, facts.heard.at(node).history.last,
+                        context_->now() + context_->options().uncertain};
+        }
+    }
+
+    // The choice is sent again in each round that still has the conflict.
+    void step(const Status& status, StageName round) {
+        if (!request_) {
+            return;
+        }
+        const bool writable = status.obstacle == Obstacle::kNone && !storage_->adopting();
+        if (writable || !context_->before(request_->deadline)) {
+            reply(request_->input.ticket,
+                  writable && was_kept() ? Refusal::kNone : Refusal::kUncertain, Errno::kOk);
+            request_.reset();
+            return;
+        }
+        if (std::exchange(request_->round, round) != round) {
+            request_->message = {};
+        }
+        const Side* const side = side_of(status, request_->input.node);
+        if (side != nullptr && side->position == request_->position &&
+            context_->due(request_->message)) {
+            context_->send(Choose{round, request_->input.node});
+        }
+    }
+
+  private:
+    struct Request {
+        Keep input;
+        Position position;  // of the side that the administrator saw
+        Point state;
+        Instant deadline;
+        StageName round{};
+        Resend message{};
+    };
+
+    static const Side* side_of(const Status& status, NodeId node) {
+        const auto found = std::ranges::find_if(status.sides, [&](const Side& side) {
+            return std::ranges::count(side.nodes, node) != 0;
+        });
+        return found == status.sides.end() ? nullptr : &*found;
+    }
+    [[nodiscard]] bool was_kept() const {
+        const Point& state = request_->state;
+        return storage_->state().history().place(state.position, state.state) !=
+               History::Place::kOther;
+    }
+    void reply(std::uint64_t ticket, Refusal refusal, Errno error) {
+        context_->out().answers.push_back({ticket, refusal, {error, {}, 0}, 0});
+    }
+
+    Context* context_;
+    const Storage* storage_;
+    std::optional<Request> request_;
+};
+
+}  // namespace cfs::replication

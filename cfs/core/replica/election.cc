@@ -1,0 +1,250 @@
+#include "cfs/core/replica/election.h"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "totem/core/hash.h"
+#include "totem/core/mutant.h"
+
+namespace cfs::replication {
+
+namespace {
+
+bool among(const std::vector<NodeId>& nodes, NodeId node) {
+    return std::ranges::find(nodes, node) != nodes.end();
+}
+
+bool satisfies_earlier_votes(const Propose& proposal, const std::vector<NodeId>& nodes) {
+    if (!proposal.device_half) {
+        return proposal.earlier.sufficient(nodes);
+    }
+    return std::ranges::all_of(proposal.earlier.entries(), [&](const EarlierVotes::Entry& each) {
+        return each.voting == proposal.voting || each.voting.sufficient(nodes);
+    });
+}
+
+}  // namespace
+
+Voting quorum_of(const Propose& proposal, NodeId proposer) {
+    Voting quorum = proposal.voting;
+    quorum.tie_break = proposal.device_half ? proposer : quorum.tie_break;
+    return quorum;
+}
+
+bool waives_earlier_votes(const Voting& voting) {
+    return voting.lowered() || voting.voters.size() == 1;
+}
+
+bool opens(const Propose& proposal, const std::vector<NodeId>& nodes,
+           const std::vector<NodeId>& newcomers) {
+    const Voting& voting = proposal.voting;
+    const auto suffice = [&](const std::vector<NodeId>& some) {
+        return voting.sufficient(some) || (proposal.device_half && voting.is_half(some));
+    };
+    if (!suffice(nodes) || !satisfies_earlier_votes(proposal, nodes)) {
+        return false;
+    }
+    const bool all = std::ranges::all_of(voting.voters, [&](const Voter& each) {
+        return each.votes == 0 || among(nodes, each.node);
+    });
+    if (all || voting.lowered() || TOTEM_MUTANT(empty_replica_votes)) {
+        return true;
+    }
+    // A quorum by all earlier votes has every acknowledged write, so a node being added counts.
+    std::vector<NodeId> proven = nodes;
+    std::erase_if(proven, [&](NodeId node) { return among(newcomers, node); });
+    const bool earlier_known = !proposal.device_half && !proposal.earlier.opened().asked.empty();
+    return satisfies_earlier_votes(proposal, proven) && (earlier_known || suffice(proven));
+}
+
+Election::Election(const RoundFacts& facts, Voting voting, bool device_half) : facts_(&facts) {
+    rules_ = {voting, {}, facts.kept, !facts.contradicting.empty()};
+    terms_.voting = std::move(voting);
+    terms_.device_half = device_half;
+    const VotingName votes = name_of(terms_.voting);
+    std::vector<NodeId> nodes;
+    for (const auto& [node, said] : facts.heard) {
+        if (said.voting == votes && terms_.voting.listed(node)) {
+            nodes.push_back(node);
+            reports_.emplace(node, said.history);
+            const bool later = said.choice.epoch > rules_.earlier_choice.epoch;
+            rules_.earlier_choice = later ? said.choice : rules_.earlier_choice;
+        }
+    }
+    resolution_ = resolve(reports_, rules_);
+    terms_.origin = find_origin();
+    voters_ = without_overtaken(nodes);
+    voters_ = terms_.voting.sufficient(voters_) ? voters_ : nodes;
+    terms_.earlier = binding_votes();
+    std::ranges::copy_if(nodes, std::back_inserter(newcomers_), [&](NodeId node) {
+        return hello(node).history.newcomer || of_other_cluster(node);
+    });
+    // A member that is left out keeps its say only about writes under an override.
+    const auto left_out = std::erase_if(reports_, [&](const auto& each) {
+        const WriteMark write = each.second.lineage.last_write();
+        return !among(voters_, each.first) && (write.regular() || !write.exists());
+    });
+    if (left_out != 0) {
+        resolution_ = resolve(reports_, rules_);
+    }
+}
+
+// Of the winner's files. If no member has any, an absent node may have some of the last epoch.
+EpochName Election::find_origin() const {
+    std::tuple<bool, bool, std::uint64_t, std::uint64_t, EpochName> best{};
+    for (const auto& [node, said] : facts_->heard) {
+        const bool files = said.history.last.position.index != 0;
+        if (terms_.voting.listed(node) && said.history.origin != EpochName{}) {
+            best =
+                std::max(best, {files && node == resolution_.winner, files,
+                                said.earlier.opened().epoch, said.promised, said.history.origin});
+        }
+    }
+    return std::get<EpochName>(best);
+}
+
+bool Election::of_other_cluster(NodeId node) const {
+    return !related(hello(node).history, {Point{{0, 1}, {}}, {}, terms_.origin});
+}
+
+// Leaves out members that have promised by votes which the present nodes cannot satisfy. The rest
+// needs no word from them, as if they were still away, and they join once the epoch is open. A
+// member that is left out may have been needed by others, so those are checked again.
+std::vector<NodeId> Election::without_overtaken(const std::vector<NodeId>& nodes) const {
+    if (waives_earlier_votes(terms_.voting)) {
+        return nodes;
+    }
+    EarlierVotes last;
+    for (const NodeId node : nodes) {
+        last.merge(of_other_cluster(node) ? EarlierVotes{} : hello(node).earlier.last_opened());
+    }
+    std::vector<NodeId> rest = nodes;
+    for (std::size_t before = 0; before != rest.size();) {
+        const std::vector<NodeId> present = rest;
+        before = present.size();
+        std::erase_if(rest, [&](NodeId node) {
+            const EarlierVotes& earlier = hello(node).earlier;
+            // What was acknowledged by unknown votes may be nowhere else.
+            const bool needed =
+                earlier.opened().epoch == last.opened().epoch && earlier.opened().asked.empty();
+            EarlierVotes votes = last;
+            votes.merge(earlier);
+            return !needed && !of_other_cluster(node) && !votes.sufficient(present);
+        });
+    }
+    return rest;
+}
+
+EarlierVotes Election::last_opened() const {
+    EarlierVotes votes;
+    for (const auto& [node, said] : facts_->heard) {
+        if (terms_.voting.listed(node) && !of_other_cluster(node)) {
+            votes.merge(said.earlier.last_opened());
+        }
+    }
+    return votes;
+}
+
+EarlierVotes Election::binding_votes() const {
+    if (waives_earlier_votes(terms_.voting)) {
+        return {};
+    }
+    EarlierVotes votes = last_opened();
+    const VotingName present = name_of(terms_.voting);
+    for (const auto& [node, said] : facts_->heard) {
+        const bool overtaken = said.voting == present && !among(voters_, node);
+        if (terms_.voting.listed(node) && !overtaken && !of_other_cluster(node)) {
+            votes.merge(said.earlier);
+        }
+    }
+    // This spares the member that asked for the round another one. It may have gone silent since.
+    EarlierVotes all = votes;
+    all.merge(facts_->earlier);
+    return all.sufficient(voters_) ? all : votes;
+}
+
+bool Election::may_open(const std::vector<NodeId>& nodes) const {
+    return (opens(terms_, nodes, newcomers_) && barred_from_half().empty()) ||
+           TOTEM_MUTANT(adoption_without_majority);
+}
+
+std::vector<NodeId> Election::barred_from_half() const {
+    std::vector<NodeId> nodes;
+    std::ranges::copy_if(voters_, std::back_inserter(nodes), [&](NodeId node) {
+        return terms_.device_half && !hello(node).may_use_device;
+    });
+    return nodes;
+}
+
+std::vector<NodeId> Election::ahead_with_other_votes() const {
+    std::vector<NodeId> nodes;
+    const VotingName votes = name_of(terms_.voting);
+    for (const auto& [node, said] : facts_->heard) {
+        if (said.voting != votes && terms_.voting.listed(node) && !said.history.branch &&
+            !of_other_cluster(node) &&
+            (resolution_.winner == totem::kNoNode ||
+             !supersedes(hello(resolution_.winner).history, said.history))) {
+            nodes.push_back(node);
+        }
+    }
+    return nodes;
+}
+
+Resolution Election::resolution_without(const std::vector<NodeId>& silent) const {
+    if (silent.empty()) {
+        return resolution_;
+    }
+    if (!resolution_.sides.empty()) {
+        return {};  // an administrator's choice is not passed over
+    }
+    Reports rest = reports_;
+    std::erase_if(rest, [&](const auto& each) { return among(silent, each.first); });
+    return resolve(rest, rules_);
+}
+
+// A succession goes on if the epoch's quorum meets those of its earlier epochs: by the same votes,
+// or through a quorum of both.
+SuccessionName Election::succession_after(const HistoryReport& parent) const {
+    if (terms_.voting.lowered() || terms_.device_half) {
+        return {};
+    }
+    if (parent.lineage.successions.empty()) {
+        return kFirstSuccession;
+    }
+    const Lineage::Succession& last = parent.lineage.successions.back();
+    const VotingName votes = name_of(terms_.voting);
+    const EarlierVotes opened = last_opened();
+    const bool joint = last.last == parent.last.position && !opened.opened().asked.empty() &&
+                       opened.sufficient(voters_);
+    if (joint || last.votes == votes || last.votes == VotingName{}) {
+        return last.name;
+    }
+    totem::Hasher name;
+    name.add(parent.last.state.words.front());
+    name.add(static_cast<std::uint64_t>(votes));
+    return SuccessionName{name.value() | 2U};  // neither none nor the first
+}
+
+Propose Election::proposal(const HistoryReport& own, const std::vector<NodeId>& silent,
+                           std::uint64_t epoch) const {
+    Propose made = terms_;
+    made.epoch = epoch;
+    made.parent = own.last;
+    made.lineage = own.lineage;
+    made.succession = succession_after(own);
+    const bool chosen = !resolution_.sides.empty();
+    made.choice = chosen ? HistoryChoice{epoch, own.lineage.last_write()} : rules_.earlier_choice;
+    for (const auto& [node, report] : reports_) {
+        const bool loses = report.branch || rules_.contradiction || !supersedes(own, report);
+        if (loses && report.last != own.last && !among(silent, node)) {
+            made.yielding.push_back(report.last.state);
+        }
+        if (chosen && !covers(own, report)) {
+            made.choice.dropped.push_back(report.lineage.last_write());
+        }
+    }
+    return made;
+}
+
+}  // namespace cfs::replication

@@ -1,0 +1,160 @@
+#include "cfs/core/replica/exchange.h"
+
+#include <algorithm>
+#include <iterator>
+
+namespace cfs::replication {
+
+namespace {
+
+// An epoch that does not open is given up after donor_wait, doubled in each round up to so often.
+constexpr std::uint32_t kRoundDoublingsMax = 4;
+
+}  // namespace
+
+void Exchange::begin_round(std::uint32_t number) {
+    election_.reset();
+    round_ = {};
+    round_.number = number;
+    round_.name = name_of(group_->view_name(), number);
+    round_.since = context_->now();
+}
+
+const Election& Exchange::election() const {
+    if (!election_) {
+        election_.emplace(round_.facts, group_->voting(), group_->is_device_half());
+    }
+    return *election_;
+}
+
+std::vector<NodeId> Exchange::unheard() const {
+    std::vector<NodeId> nodes;
+    std::ranges::copy_if(group_->nodes(), std::back_inserter(nodes),
+                         [&](NodeId node) { return !round_.facts.heard.contains(node); });
+    return nodes;
+}
+
+bool Exchange::may_use_device() const {
+    return group_->kept_quorum() || storage_->record().device_half;
+}
+
+Hello Exchange::own_hello() const {
+    return {group_->view_name(),       round_.number,
+            context_->options().life,  storage_->promised(),
+            name_of(group_->voting()), storage_->record().earlier,
+            storage_->report(),        storage_->record().choice,
+            may_use_device()};
+}
+
+void Exchange::send_hello() {
+    if (group_->joined() && !group_->newer_format() && context_->due(round_.hello)) {
+        context_->send(own_hello());
+    }
+}
+
+bool Exchange::asks_for_next_round(const Hello& hello) const {
+    return hello.view == group_->view_name() && hello.round == round_.number + 1;
+}
+
+void Exchange::on(NodeId sender, const Hello& hello) {
+    if (asks_for_next_round(hello)) {
+        begin_round(hello.round);
+        if (group_->listed(sender)) {
+            round_.facts.promised = hello.promised;
+            round_.facts.earlier = hello.earlier;
+        }
+        return;
+    }
+    if (hello.view != group_->view_name() || hello.round != round_.number) {
+        return;
+    }
+    election_.reset();
+    round_.facts.heard.insert_or_assign(sender, hello);
+    if (sender == context_->self()) {
+        // It may be the request for this round, which another member had begun already.
+        round_.hello.back = round_.hello.at.has_value();
+    } else if (group_->listed(sender) && contradicts(hello.history) &&
+               context_->due(round_.conflict)) {
+        context_->send(Conflict{round_.name, sender});
+    }
+}
+
+// One regular epoch has one order, unless a disk was copied or rolled back. The member that is
+// ahead can check that.
+bool Exchange::contradicts(const HistoryReport& other) const {
+    const HistoryReport own = storage_->report();
+    const auto [mine, theirs] = shared_succession(own.lineage, other.lineage);
+    return related(own, other) && theirs.last.index != 0 && mine.last == own.last.position &&
+           theirs.last == other.last.position && mine.last.epoch == theirs.last.epoch &&
+           theirs.last <= mine.last &&
+           storage_->state().history().place(theirs.last, other.last.state) ==
+               History::Place::kOther;
+}
+
+void Exchange::on(NodeId sender, const Conflict& conflict) {
+    if (conflict.stage != round_.name || !group_->nodes().contains(conflict.other)) {
+        return;
+    }
+    election_.reset();
+    round_.conflict.back = round_.conflict.back || sender == context_->self();
+    round_.facts.contradicting.insert({sender, conflict.other});
+}
+
+void Exchange::on(NodeId sender, const Choose& choose) {
+    if (choose.stage == round_.name && !*epoch_ && group_->listed(sender)) {
+        election_.reset();
+        round_.facts.kept = choose.kept;
+    }
+}
+
+void Exchange::on(NodeId sender, const Propose& proposal) {
+    const bool undecided =
+        !round_.facts.contradicting.empty() && round_.facts.kept == totem::kNoNode;
+    if (proposal.stage != round_.name || *epoch_ || undecided || !proposal.voting.listed(sender) ||
+        !group_->listed(sender)) {
+        return;
+    }
+    Epoch& epoch = epoch_->emplace();
+    epoch.proposal = proposal;
+    epoch.proposer = sender;
+    epoch.origin = origin_of(proposal, sender);
+    epoch.terms = {name_of(proposal, sender), proposal.succession, name_of(proposal.voting),
+                   quorum_of(proposal, sender)};
+    epoch.turns = Turns(epoch.terms.quorum);
+    std::erase_if(epoch.terms.quorum.voters,
+                  [&](const Voter& each) { return !group_->nodes().contains(each.node); });
+    epoch.active = context_->now();
+    epoch.following = storage_->here() == proposal.parent;
+    epoch.yields = std::ranges::count(proposal.yielding, storage_->here().state) != 0;
+}
+
+void Exchange::votes_changed() {
+    election_.reset();
+    round_.restart_wanted = round_.hello.at.has_value();
+}
+
+void Exchange::ask_for_next_round() {
+    if (!group_->may_act() || !round_.hello.back || !group_->listed(context_->self())) {
+        return;
+    }
+    const ReplicaOptions& options = context_->options();
+    const CurrentEpoch& epoch = *epoch_;
+    if (epoch && !epoch->open && epoch->proposal.voting == group_->voting()) {
+        const auto timeout =
+            options.donor_wait * (1U << std::min(round_.number, kRoundDoublingsMax));
+        if (!context_->waits_until(epoch->active + timeout)) {
+            want_next_round();
+        }
+    }
+    if (!round_.restart_wanted ||
+        (restarted_at_ && context_->before(*restarted_at_ + options.repeat))) {
+        return;
+    }
+    restarted_at_ = context_->now();
+    Hello hello = own_hello();
+    hello.round += 1;
+    context_->send(hello);
+    context_->wake_at(context_->now() + options.repeat);
+}
+
+}  // namespace cfs::replication

@@ -1,0 +1,67 @@
+// Exchange: the rounds of a view, in which members report their histories and find conflicts.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "cfs/core/replica/context.h"
+#include "cfs/core/replica/election.h"
+#include "cfs/core/replica/epoch.h"
+#include "cfs/core/replica/group.h"
+#include "cfs/core/replica/storage.h"
+
+namespace cfs::replication {
+
+class Exchange {
+  public:
+    Exchange(Context& context, const Group& group, const Storage& storage, CurrentEpoch& epoch)
+        : context_(&context), group_(&group), storage_(&storage), epoch_(&epoch) {}
+
+    // The caller has ended the epoch.
+    void begin_round(std::uint32_t number);
+    // Whether the Hello asks for the next round.
+    [[nodiscard]] bool asks_for_next_round(const Hello& hello) const;
+    void on(NodeId sender, const Hello& hello);
+    void on(NodeId sender, const Propose& proposal);
+    void on(NodeId sender, const Conflict& conflict);
+    void on(NodeId sender, const Choose& choose);
+    void votes_changed();
+
+    void send_hello();
+    // This round cannot lead anywhere.
+    void want_next_round() { round_.restart_wanted = true; }
+    void ask_for_next_round();
+
+    [[nodiscard]] StageName name() const noexcept { return round_.name; }
+    [[nodiscard]] Instant since() const noexcept { return round_.since; }
+    [[nodiscard]] bool next_round_wanted() const noexcept { return round_.restart_wanted; }
+    [[nodiscard]] const RoundFacts& facts() const noexcept { return round_.facts; }
+    [[nodiscard]] const Election& election() const;
+    // The members whose Hello is missing.
+    [[nodiscard]] std::vector<NodeId> unheard() const;
+    [[nodiscard]] bool may_use_device() const;
+
+  private:
+    struct Round {
+        std::uint32_t number = 0;
+        StageName name{};
+        Instant since;
+        RoundFacts facts;
+        Resend hello, conflict;
+        bool restart_wanted = false;
+    };
+
+    [[nodiscard]] Hello own_hello() const;
+    [[nodiscard]] bool contradicts(const HistoryReport& other) const;
+
+    Context* context_;
+    const Group* group_;
+    const Storage* storage_;
+    CurrentEpoch* epoch_;
+    Round round_;
+    mutable std::optional<Election> election_;  // computed on demand, dropped at each new fact
+    std::optional<Instant> restarted_at_;
+};
+
+}  // namespace cfs::replication

@@ -1,0 +1,74 @@
+#include "cfs/core/replica/group.h"
+
+#include <algorithm>
+
+#include "totem/core/hash.h"
+
+namespace cfs::replication {
+
+void Group::enter(const View& view) {
+    totem::Hasher name;
+    name.add(view.ring);
+    std::set<NodeId> on_ring(view.ring_nodes.begin(), view.ring_nodes.end());
+    nodes_.clear();
+    for (const Process& each : view.members) {
+        name.add(each.node);
+        name.add(std::uint64_t{each.pid});
+        on_ring.insert(each.node);
+        if (std::ranges::count(view.members, each.node, &Process::node) == 1) {
+            nodes_.insert(each.node);
+        }
+    }
+    std::erase_if(unmet_, [&](const auto& each) { return !on_ring.contains(each.first); });
+    for (const NodeId node : on_ring) {
+        if (!std::ranges::binary_search(ring_nodes_, node)) {
+            unmet_.emplace(node, context_->now());
+        }
+    }
+    if (ring_ != view.ring) {
+        quorum_ = {false, quorum_.quorate || quorum_.pending};
+    }
+    ring_ = view.ring;
+    ring_nodes_.assign(on_ring.begin(), on_ring.end());
+    view_name_ = ViewName{name.value()};
+    view_since_ = context_->now();
+    newer_format_ = false;
+    understood_.clear();
+}
+
+void Group::leave() {
+    ring_.reset();
+    ring_nodes_.clear();
+    nodes_.clear();
+    unmet_.clear();
+    quorum_ = {};
+    kept_quorum_ = false;
+}
+
+void Group::on(const QuorumIs& input) {
+    quorum_ = ring_ ? input : QuorumIs{};
+    kept_quorum_ = kept_quorum_ && (quorum_.quorate || quorum_.pending);
+}
+
+void Group::on(ForeignAre& input) {
+    if (foreign_ == input.nodes) {
+        return;
+    }
+    foreign_ = std::move(input.nodes);
+    for (const NodeId node : foreign_) {
+        context_->notify(Notice::Kind::kForeign, node);
+    }
+}
+
+void Group::shares_epoch(const Voting& votes, const std::vector<NodeId>& synced) {
+    kept_quorum_ = kept_quorum_ || (quorum_.quorate && !votes.lowered());
+    for (const NodeId node : synced) {
+        unmet_.erase(node);
+    }
+}
+
+bool Group::is_device_half() const { return voting_.has_device() && voting_.is_half(ring_nodes_); }
+
+bool Group::is_cut_off() const { return !voting_.sufficient(ring_nodes_) && !is_device_half(); }
+
+}  // namespace cfs::replication

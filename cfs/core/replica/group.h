@@ -1,0 +1,74 @@
+// Group: what a replica knows of its surroundings: the members, the ring, quorum and the votes.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "cfs/core/replica/context.h"
+#include "cfs/core/replica/names.h"
+#include "cfs/core/replica/voting.h"
+
+namespace cfs::replication {
+
+class Group {
+  public:
+    explicit Group(Context& context) : context_(&context) {}
+
+    void enter(const View& view);
+    void leave();
+    void on(const QuorumIs& input);
+    void on(ForeignAre& input);
+    void set_voting(Voting voting) { voting_ = std::move(voting); }
+    // The member has sent a message in this replica's format.
+    void understood(NodeId node) { understood_.insert(node); }
+    // A member uses a later format, so the order of this view is not known here.
+    void met_newer_format() { newer_format_ = true; }
+    // This replica is synced in an open epoch, with these members.
+    void shares_epoch(const Voting& votes, const std::vector<NodeId>& synced);
+
+    [[nodiscard]] bool joined() const { return nodes_.contains(context_->self()); }
+    [[nodiscard]] ViewName view_name() const noexcept { return view_name_; }
+    [[nodiscard]] Instant view_since() const noexcept { return view_since_; }
+    // The members that take part: those with exactly one process in the group.
+    [[nodiscard]] const std::set<NodeId>& nodes() const noexcept { return nodes_; }
+    [[nodiscard]] const Voting& voting() const noexcept { return voting_; }
+    [[nodiscard]] bool listed(NodeId node) const { return voting_.listed(node); }
+    [[nodiscard]] const QuorumIs& quorum() const noexcept { return quorum_; }
+    [[nodiscard]] const std::vector<NodeId>& foreign() const noexcept { return foreign_; }
+    [[nodiscard]] bool newer_format() const noexcept { return newer_format_; }
+    [[nodiscard]] bool is_understood(NodeId node) const { return understood_.contains(node); }
+    // Whether the replica may propose, promise, order and acknowledge.
+    [[nodiscard]] bool may_act() const {
+        return quorum_.quorate && foreign_.empty() && !newer_format_ && joined();
+    }
+
+    // Whether a quorum device is configured and the ring has exactly half of the votes.
+    [[nodiscard]] bool is_device_half() const;
+    // Whether the ring is too small for a replica quorum, whichever cfsd runs on it.
+    [[nodiscard]] bool is_cut_off() const;
+    // Whether quorum has lasted since this replica was in an open epoch without an override.
+    [[nodiscard]] bool kept_quorum() const noexcept { return kept_quorum_; }
+    // The nodes that have not shared an epoch with this one since they joined the ring, and when
+    // they joined it.
+    [[nodiscard]] const std::map<NodeId, Instant>& unmet() const noexcept { return unmet_; }
+
+  private:
+    Context* context_;
+    std::optional<RingId> ring_;
+    std::vector<NodeId> ring_nodes_;
+    ViewName view_name_{};
+    Instant view_since_;
+    std::set<NodeId> nodes_;
+    std::set<NodeId> understood_;
+    std::map<NodeId, Instant> unmet_;
+    bool newer_format_ = false;
+    QuorumIs quorum_;
+    bool kept_quorum_ = false;
+    Voting voting_;
+    std::vector<NodeId> foreign_;
+};
+
+}  // namespace cfs::replication

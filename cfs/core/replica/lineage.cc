@@ -1,0 +1,136 @@
+#include "cfs/core/replica/lineage.h"
+
+#include <algorithm>
+#include <string_view>
+#include <type_traits>
+#include <variant>
+
+#include "cfs/core/tree/operation.h"
+
+namespace cfs {
+
+namespace {
+
+// Whether the record is of one of these kinds of change.
+template <typename... Kinds>
+bool has_kind(const Record& record) {
+    return ((record.kind == Change{Kinds{}}.index() + 1) || ...);
+}
+
+bool names_a_lock(std::string_view path) {
+    constexpr std::string_view kLocks = "/priv/lock";
+    return path == kLocks || (path.starts_with(kLocks) && path.rfind('/') == kLocks.size());
+}
+
+template <typename Item>
+void append_bounded(std::vector<Item>& items, Item item, std::size_t most) {
+    if (items.size() >= most) {
+        items.erase(items.begin());
+    }
+    items.push_back(std::move(item));
+}
+
+}  // namespace
+
+bool is_write(const Record& record) {
+    if (record.outcome.error != Errno::kOk ||
+        has_kind<RequestUnlock, Unlock, DiscardChunks>(record)) {
+        return false;
+    }
+    return !has_kind<MakeDirectory, RemoveDirectory, SetTime>(record) ||
+           !names_a_lock(record.subject);
+}
+
+void Lineage::add(const EpochTerms& terms, const Position& position, bool write) {
+    if (terms.succession == SuccessionName{}) {
+        if (!write) {
+            return;
+        }
+        if (overrides.empty() || overrides.back().epoch != terms.name) {
+            append_bounded(overrides, {terms.name, {}}, kOverridesMax);
+            override_quorum = terms.quorum;
+        }
+        overrides.back().last_write = position;
+        return;
+    }
+    if (successions.empty() || successions.back().name != terms.succession) {
+        append_bounded(successions, {terms.succession, {}, {}, {}}, kSuccessionsMax);
+    }
+    Succession& current = successions.back();
+    current.votes = terms.votes;
+    current.last = position;
+    if (write) {
+        if (current.last_write.epoch != position.epoch) {
+            regular_quorum = terms.quorum;
+        }
+        current.last_write = position;
+    }
+}
+
+WriteMark Lineage::last_write() const {
+    WriteMark last;
+    for (const Succession& each : successions) {
+        if (each.last_write.index != 0) {
+            last = {each.name, {}, each.last_write};
+        }
+    }
+    if (!overrides.empty() && overrides.back().last_write.index >= last.position.index) {
+        last = {{}, overrides.back().epoch, overrides.back().last_write};
+    }
+    return last;
+}
+
+const Lineage::Succession* Lineage::find(SuccessionName name) const {
+    const auto found = std::ranges::find(successions, name, &Succession::name);
+    return found == successions.end() ? nullptr : &*found;
+}
+
+bool Lineage::reaches(const WriteMark& write) const {
+    if (!write.exists()) {
+        return true;
+    }
+    if (write.regular()) {
+        const Succession* const own = find(write.succession);
+        return own != nullptr && own->last >= write.position;
+    }
+    return std::ranges::any_of(overrides, [&](const Override& each) {
+        return each.epoch == write.epoch && each.last_write.index >= write.position.index;
+    });
+}
+
+std::uint64_t Lineage::regular_epoch() const {
+    return successions.empty() ? 0 : successions.back().last.epoch;
+}
+
+std::pair<Lineage::Succession, Lineage::Succession> shared_succession(const Lineage& a,
+                                                                      const Lineage& b) {
+    for (auto own = a.successions.rbegin(); own != a.successions.rend(); ++own) {
+        if (const Lineage::Succession* const other = b.find(own->name)) {
+            return {*own, *other};
+        }
+    }
+    // A history without any regular epoch stands at the start of the first succession.
+    const auto first = [](const Lineage& lineage) {
+        const Lineage::Succession* const found = lineage.find(kFirstSuccession);
+        return found != nullptr ? *found : Lineage::Succession{};
+    };
+    if (a.successions.empty() || b.successions.empty()) {
+        return {first(a), first(b)};
+    }
+    return {};
+}
+
+Position fork_of(const Lineage& a, const Lineage& b) {
+    const auto [of_a, of_b] = shared_succession(a, b);
+    Position fork = std::min(of_a.last, of_b.last);
+    for (const Lineage::Override& own : a.overrides) {
+        const auto other = std::ranges::find(b.overrides, own.epoch, &Lineage::Override::epoch);
+        if (other != b.overrides.end()) {
+            const Position both = std::min(own.last_write, other->last_write);
+            fork = both.index > fork.index ? both : fork;
+        }
+    }
+    return fork;
+}
+
+}  // namespace cfs

@@ -1,0 +1,108 @@
+// Lineage: where a history's writes were made, in a size that does not grow with the history.
+//
+// Two replicas compare lineages to learn whether one has writes that the other lacks, however long
+// ago they parted. An epoch is regular if it had a replica quorum by the configured votes. Regular
+// epochs whose quorums intersect form a succession, in which a later position includes every
+// acknowledged write of an earlier one. So a succession needs only its last position. Every other
+// epoch with a write is listed by name: overrides, halves with a quorum device, and local mode.
+//
+// Source: docs/replication.md, "Diverged histories".
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "cfs/core/replica/names.h"
+#include "cfs/core/replica/voting.h"
+#include "cfs/core/tree/history.h"
+
+namespace cfs {
+
+// The succession of a cluster's first regular epoch.
+inline constexpr SuccessionName kFirstSuccession{1};
+// A lineage keeps so many of each. A write in a forgotten one counts as missing, which is safe.
+inline constexpr std::size_t kSuccessionsMax = 8;
+inline constexpr std::size_t kOverridesMax = 64;
+
+// Whether the operation changed files. Refusals, locks and cfsd's bookkeeping do not.
+[[nodiscard]] bool is_write(const Record& record);
+
+// What a lineage needs to know of the epoch in which an operation is applied.
+struct EpochTerms {
+    EpochName name{};
+    SuccessionName succession{};  // 0: the epoch is not regular
+    VotingName votes{};
+    Voting quorum{};  // its votes, of the members of its view only; no voters: not known
+    friend bool operator==(const EpochTerms&, const EpochTerms&) = default;
+};
+
+// Identifies a write across histories.
+struct WriteMark {
+    SuccessionName succession{};  // 0: not in a regular epoch
+    EpochName epoch{};            // 0: in a regular epoch
+    Position position{};          // index 0: there is no write
+
+    [[nodiscard]] bool exists() const noexcept { return position.index != 0; }
+    [[nodiscard]] bool regular() const noexcept { return succession != SuccessionName{}; }
+    friend bool operator==(const WriteMark&, const WriteMark&) = default;
+};
+
+struct Lineage {
+    struct Succession {
+        SuccessionName name{};
+        VotingName votes{};  // of its last epoch; 0: not known
+        Position last{};     // its last operation
+        Position last_write{};
+        friend bool operator==(const Succession&, const Succession&) = default;
+    };
+    struct Override {
+        EpochName epoch{};
+        Position last_write{};
+        friend bool operator==(const Override&, const Override&) = default;
+    };
+
+    std::vector<Succession> successions{};  // oldest first
+    std::vector<Override> overrides{};      // oldest first
+    Voting regular_quorum{};                // of the last regular epoch with a write
+    Voting override_quorum{};               // of the last of `overrides`
+
+    // Adds the next operation.
+    void add(const EpochTerms& terms, const Position& position, bool write);
+
+    [[nodiscard]] WriteMark last_write() const;
+    [[nodiscard]] const Succession* find(SuccessionName name) const;
+    // Whether this history has the write, or has shown that it was never acknowledged.
+    [[nodiscard]] bool reaches(const WriteMark& write) const;
+    // The number of the last regular epoch with an operation; 0: none.
+    [[nodiscard]] std::uint64_t regular_epoch() const;
+    friend bool operator==(const Lineage&, const Lineage&) = default;
+};
+
+// How far each history got in the last succession that both know. Empty values if there is none.
+[[nodiscard]] std::pair<Lineage::Succession, Lineage::Succession> shared_succession(
+    const Lineage& a, const Lineage& b);
+// The last position that both lineages know. No write up to it is missing from either.
+[[nodiscard]] Position fork_of(const Lineage& a, const Lineage& b);
+
+// What a replica tells the others about its history.
+struct HistoryReport {
+    Point last{};
+    std::optional<Position> branch{};  // operations after it were made in local mode
+    EpochName origin{};                // the first epoch of its cluster; 0: not known
+    bool newcomer = false;             // its database has never been in an open epoch
+    Lineage lineage{};
+    friend bool operator==(const HistoryReport&, const HistoryReport&) = default;
+};
+
+// An administrator's choice between histories, as every promise since then has stored it.
+struct HistoryChoice {
+    std::uint64_t epoch = 0;  // that was proposed with it; 0: there has been none
+    WriteMark kept{};
+    std::vector<WriteMark> dropped{};  // the last writes of the members that lost
+    friend bool operator==(const HistoryChoice&, const HistoryChoice&) = default;
+};
+
+}  // namespace cfs

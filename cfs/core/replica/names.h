@@ -1,0 +1,25 @@
+// Names that replicas refer to, and a point of a history.
+#pragma once
+
+#include <cstdint>
+
+#include "cfs/core/tree/digest.h"
+#include "cfs/core/tree/types.h"
+
+namespace cfs {
+
+// Each name is a 64-bit hash of what it names.
+enum class ViewName : std::uint64_t {};   // the ring and the group's members
+enum class StageName : std::uint64_t {};  // an exchange round of a view
+enum class EpochName : std::uint64_t {};  // a proposal and its proposer; 0: none
+enum class VotingName : std::uint64_t {};
+enum class SuccessionName : std::uint64_t {};  // see lineage.h; 0: none
+
+// A position and the digest of the state there.
+struct Point {
+    Position position;
+    Digest state;
+    friend bool operator==(const Point&, const Point&) = default;
+};
+
+}  // namespace cfs

@@ -1,0 +1,41 @@
+// Ordering: gives delivered operations their log index, applies those that a replica quorum has
+// received, and reports this replica's progress.
+#pragma once
+
+#include "cfs/core/replica/callers.h"
+#include "cfs/core/replica/catch_up.h"
+#include "cfs/core/replica/storage.h"
+
+namespace cfs::replication {
+
+class Ordering {
+  public:
+    Ordering(Context& context, Storage& storage, const Publisher& publisher, Callers& callers,
+             CatchUp& catch_up)
+        : context_(&context),
+          storage_(&storage),
+          publisher_(&publisher),
+          callers_(&callers),
+          catch_up_(&catch_up) {}
+
+    // Returns false at an operation of a later format, which other members may have counted.
+    [[nodiscard]] bool on(NodeId sender, const Operate& operate, Epoch& epoch);
+    void on(NodeId sender, const Progress& progress, Epoch& epoch);
+
+    // For an open epoch.
+    void apply_ordered(Epoch& epoch);
+    void watch_lagging_members(Epoch& epoch);
+    void report_progress(Epoch& epoch);
+
+  private:
+    void receive(const OperationId& id, Bytes bytes, Epoch& epoch);
+    void answer_unlock(const Operation& operation, const Epoch& epoch);
+
+    Context* context_;
+    Storage* storage_;
+    const Publisher* publisher_;
+    Callers* callers_;
+    CatchUp* catch_up_;
+};
+
+}  // namespace cfs::replication

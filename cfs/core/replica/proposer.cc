@@ -1,0 +1,113 @@
+#include "cfs/core/replica/proposer.h"
+
+#include <algorithm>
+
+namespace cfs::replication {
+
+// A node that has just come may have written under an override. Its cfsd is usually a moment later
+// than its ring daemon, and the half with the tie-break node would go on with older files.
+std::vector<NodeId> Proposer::awaited_by_half() const {
+    std::vector<NodeId> nodes;
+    if (!group_->voting().is_half(exchange_->election().voters())) {
+        return nodes;
+    }
+    for (const auto& [node, since] : group_->unmet()) {
+        if (group_->listed(node) && !exchange_->facts().heard.contains(node) &&
+            context_->waits_until(since + context_->options().half_wait)) {
+            nodes.push_back(node);
+        }
+    }
+    return nodes;
+}
+
+bool Proposer::ready() {
+    const ReplicaOptions& options = context_->options();
+    const std::vector<NodeId> unheard = exchange_->unheard();
+    if (!group_->may_act() || !group_->listed(options.node) ||
+        (!unheard.empty() && context_->waits_until(exchange_->since() + options.hello_wait))) {
+        return false;
+    }
+    // Such a member mostly learns a moment after the ring has changed that its override has ended.
+    const Election& election = exchange_->election();
+    const std::vector<NodeId> ahead = election.ahead_with_other_votes();
+    if (!ahead.empty() && context_->waits_until(exchange_->since() + options.votes_wait)) {
+        return false;
+    }
+    const Resolution& resolution = election.resolution();
+    round_.conflict = resolution.winner == totem::kNoNode && !resolution.sides.empty();
+    if (round_.conflict) {
+        log_conflict();
+        return false;
+    }
+    if (!election.may_open(election.voters()) || !awaited_by_half().empty()) {
+        return false;
+    }
+    name_silent(unheard, "it did not report its state in time");
+    name_silent(ahead, "it has newer files, but different votes configured");
+    return true;
+}
+
+void Proposer::log_conflict() {
+    std::vector<Side> sides = exchange_->election().resolution().sides;
+    std::erase_if(sides, [](const Side& side) { return !side.wrote; });
+    if (!sides.empty() && !std::exchange(round_.conflict_logged, true)) {
+        context_->notify(Notice::Kind::kConflict, sides.back().nodes.front(),
+                         raw(sides.front().nodes.front()));
+    }
+}
+
+void Proposer::name_silent(const std::vector<NodeId>& nodes, const std::string& why) {
+    for (const NodeId node : nodes) {
+        if (round_.named.insert(node).second) {
+            context_->notify(Notice::Kind::kMemberSilent, node, 0, why);
+        }
+    }
+}
+
+void Proposer::step() {
+    round_.conflict = false;
+    if (!ready()) {
+        round_.ready_since.reset();
+        return;
+    }
+    round_.ready_since = round_.ready_since.value_or(context_->now());
+    std::vector<NodeId> silent;
+    for (Instant end = *round_.ready_since;;) {
+        const NodeId next = exchange_->election().resolution_without(silent).winner;
+        if (next == context_->self()) {
+            propose(silent);
+            return;
+        }
+        end += context_->options().proposal_wait;
+        if (next == totem::kNoNode || context_->waits_until(end)) {
+            return;
+        }
+        silent.push_back(next);
+    }
+}
+
+void Proposer::propose(const std::vector<NodeId>& silent) {
+    const Election& election = exchange_->election();
+    std::vector<NodeId> rest = election.voters();
+    std::erase_if(rest, [&](NodeId node) { return std::ranges::count(silent, node) != 0; });
+    if (!election.may_open(rest)) {
+        // Perhaps only a silent member's promise binds the rest. They start again without it.
+        if (group_->voting().sufficient(rest)) {
+            exchange_->want_next_round();
+        }
+        return;
+    }
+    name_silent(silent, "it did not propose an epoch in time");
+    if (!context_->due(round_.proposal)) {
+        return;
+    }
+    std::uint64_t highest = std::max(storage_->promised(), exchange_->facts().promised);
+    for (const auto& [node, hello] : exchange_->facts().heard) {
+        highest = std::max(highest, hello.promised);
+    }
+    Propose proposal = election.proposal(storage_->report(), silent, highest + 1);
+    proposal.stage = exchange_->name();
+    context_->send(proposal);
+}
+
+}  // namespace cfs::replication

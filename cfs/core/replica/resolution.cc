@@ -1,0 +1,341 @@
+#include "cfs/core/replica/resolution.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "totem/core/mutant.h"
+
+namespace cfs::replication {
+
+namespace {
+
+using Nodes = std::vector<NodeId>;
+
+bool has_operations(const HistoryReport& report) { return report.last.position.index != 0; }
+
+// Orders histories that have the same writes: the later regular epoch, then the later position.
+bool ranks_above(const HistoryReport& a, const HistoryReport& b) {
+    if (TOTEM_MUTANT(longest_index_wins)) {
+        return a.last.position.index > b.last.position.index;
+    }
+    const auto [of_a, of_b] = shared_succession(a.lineage, b.lineage);
+    return std::pair(of_a.last.epoch, a.last.position) >
+           std::pair(of_b.last.epoch, b.last.position);
+}
+
+template <typename Wanted>
+Nodes members_where(const Reports& reports, const Wanted& wanted) {
+    Nodes nodes;
+    for (const auto& [node, report] : reports) {
+        if (wanted(report)) {
+            nodes.push_back(node);
+        }
+    }
+    return nodes;
+}
+
+// The highest rank, and the lowest id on a tie. A member that ran in local mode comes last.
+NodeId best_of(const Reports& reports, const Nodes& nodes) {
+    const auto best = std::ranges::min_element(nodes, [&](NodeId x, NodeId y) {
+        const HistoryReport& a = reports.at(x);
+        const HistoryReport& b = reports.at(y);
+        return a.branch.has_value() == b.branch.has_value() ? ranks_above(a, b) : !a.branch;
+    });
+    return best == nodes.end() ? totem::kNoNode : *best;
+}
+
+// Compares the histories of one set of members.
+class Comparison {
+  public:
+    Comparison(const Reports& reports, const ResolutionRules& rules)
+        : reports_(&reports), rules_(&rules) {
+        const bool choice_applies = std::ranges::any_of(reports, [&](const auto& each) {
+            return has_operations(each.second) && !lost_earlier_choice(each.second) &&
+                   each.second.lineage.reaches(rules.earlier_choice.kept);
+        });
+        contenders_ = members_where(reports, [&](const HistoryReport& report) {
+            return !choice_applies || !lost_earlier_choice(report);
+        });
+        find_writers();
+    }
+
+    // The members that have all writes of the side that wins; absent in a conflict.
+    [[nodiscard]] std::optional<Nodes> winners() const {
+        if (writers_.empty()) {
+            return contenders_;
+        }
+        const auto winner = std::ranges::find_if(writers_, [&](NodeId node) {
+            return std::ranges::all_of(
+                writers_, [&](NodeId other) { return other == node || had_majority(node, other); });
+        });
+        if (winner == writers_.end()) {
+            return std::nullopt;
+        }
+        Nodes nodes = contenders_;
+        std::erase_if(nodes, [&](NodeId node) { return !covers(of(node), of(*winner)); });
+        return nodes;
+    }
+
+    // A member belongs to the one writer that has its writes. The rest form a side without writes.
+    [[nodiscard]] std::vector<Side> sides() const {
+        std::map<NodeId, Nodes> by_writer;
+        for (const NodeId node : members_where(*reports_, has_operations)) {
+            Nodes covering = writers_;
+            std::erase_if(covering, [&](NodeId writer) { return !covers(of(writer), of(node)); });
+            const bool writer = std::ranges::count(writers_, node) != 0;
+            const NodeId only = covering.size() == 1 ? covering.front() : totem::kNoNode;
+            by_writer[writer ? node : only].push_back(node);
+        }
+        std::vector<Side> sides;
+        sides.reserve(by_writer.size());
+        for (const auto& [writer, nodes] : by_writer) {
+            const bool wrote = writer != totem::kNoNode;
+            sides.push_back(describe(wrote ? writer : best_of(*reports_, nodes), nodes, wrote));
+        }
+        return sides;
+    }
+
+    // The member whose history stands for the side.
+    [[nodiscard]] NodeId representative(const Side& side) const {
+        const auto writer = std::ranges::find_first_of(side.nodes, writers_);
+        return writer != side.nodes.end() ? *writer : best_of(*reports_, side.nodes);
+    }
+
+  private:
+    [[nodiscard]] const HistoryReport& of(NodeId node) const { return reports_->at(node); }
+
+    [[nodiscard]] bool lost_earlier_choice(const HistoryReport& report) const {
+        const HistoryChoice& choice = rules_->earlier_choice;
+        return report.lineage.regular_epoch() <= choice.epoch &&
+               std::ranges::count(choice.dropped, report.lineage.last_write()) != 0;
+    }
+
+    // Whether the nodes that may have the write are a quorum of its epoch.
+    [[nodiscard]] bool maybe_acknowledged(const HistoryReport& owner,
+                                          const WriteMark& write) const {
+        const Voting& quorum =
+            write.regular() ? owner.lineage.regular_quorum : owner.lineage.override_quorum;
+        Nodes holders;
+        for (const Voter& voter : quorum.voters) {
+            const auto member = reports_->find(voter.node);
+            if (member == reports_->end() || member->second.newcomer ||
+                !related(member->second, owner) || member->second.lineage.reaches(write)) {
+                holders.push_back(voter.node);
+            }
+        }
+        return quorum.voters.empty() || quorum.sufficient(holders);
+    }
+
+    // Whether `other` shows that the last write of `owner` was never acknowledged. Then another
+    // member has every acknowledged write of `owner`.
+    [[nodiscard]] bool refutes(const HistoryReport& other, const HistoryReport& owner) const {
+        const WriteMark write = owner.lineage.last_write();
+        const Lineage::Succession* const theirs = other.lineage.find(write.succession);
+        if (theirs != nullptr && theirs->last > owner.lineage.find(write.succession)->last &&
+            theirs->last_write < write.position) {
+            return true;  // a later regular epoch went on without it
+        }
+        const std::uint64_t epoch = owner.last.position.epoch;
+        const bool went_on = other.last.position.epoch > epoch || !covers(owner, other);
+        return went_on && write.position.epoch == epoch && !maybe_acknowledged(owner, write);
+    }
+
+    [[nodiscard]] bool claims_writes(const HistoryReport& report) const {
+        return report.lineage.last_write().exists() &&
+               std::ranges::none_of(contenders_, [&](NodeId other) {
+                   return related(of(other), report) && refutes(of(other), report);
+               });
+    }
+
+    // One member for each side that has writes which no other side has.
+    void find_writers() {
+        Nodes claimants = contenders_;
+        std::erase_if(claimants, [&](NodeId node) { return !claims_writes(of(node)); });
+        while (!claimants.empty()) {
+            const NodeId next = best_of(*reports_, claimants);
+            std::erase(claimants, next);
+            if (std::ranges::none_of(writers_,
+                                     [&](NodeId writer) { return covers(of(writer), of(next)); })) {
+                std::erase_if(writers_,
+                              [&](NodeId writer) { return covers(of(next), of(writer)); });
+                writers_.push_back(next);
+            }
+        }
+    }
+
+    // Whether `node` had a majority by the votes at its fork from `other`, and later than `other`.
+    [[nodiscard]] bool had_majority(NodeId node, NodeId other) const {
+        if (!related(of(node), of(other))) {
+            return false;
+        }
+        const auto [own, theirs] = shared_succession(of(node).lineage, of(other).lineage);
+        return own.last.epoch > theirs.last.epoch ||
+               (own.last_write > theirs.last &&
+                maybe_acknowledged(of(node), {own.name, {}, own.last_write}));
+    }
+
+    [[nodiscard]] Side describe(NodeId node, const Nodes& nodes, bool wrote) const {
+        Side side{nodes, of(node).last.position, of(node).last.position, wrote, false};
+        for (const NodeId other : writers_) {
+            if (other != node) {
+                const Position fork = related(of(node), of(other))
+                                          ? fork_of(of(node).lineage, of(other).lineage)
+                                          : Position{};
+                side.fork = fork.index < side.fork.index ? fork : side.fork;
+                side.majority = side.majority || had_majority(node, other);
+            }
+        }
+        return side;
+    }
+
+    const Reports* reports_;
+    const ResolutionRules* rules_;
+    Nodes contenders_;  // all members but those that an administrator has ruled out
+    Nodes writers_;
+};
+
+// The conflict, and its end if an administrator has chosen one of the sides.
+template <typename Representative>
+Resolution conflict_of(std::vector<Side> sides, NodeId kept, const Representative& representative) {
+    std::ranges::sort(sides, {}, [](const Side& side) { return side.nodes.front(); });
+    const auto chosen = std::ranges::find_if(
+        sides, [&](const Side& side) { return std::ranges::count(side.nodes, kept) != 0; });
+    const NodeId winner = chosen == sides.end() ? totem::kNoNode : representative(*chosen);
+    return {winner, std::move(sides)};
+}
+
+Resolution conflict_of(const Comparison& comparison, NodeId kept) {
+    return conflict_of(comparison.sides(), kept,
+                       [&](const Side& side) { return comparison.representative(side); });
+}
+
+// After a disk was copied or rolled back, lineages prove nothing. Each state is a side.
+Resolution conflict_of_states(const Reports& reports, NodeId kept) {
+    std::vector<Side> sides;
+    for (const NodeId node : members_where(reports, has_operations)) {
+        const Point& last = reports.at(node).last;
+        const auto same = std::ranges::find_if(
+            sides, [&](const Side& side) { return reports.at(side.nodes.front()).last == last; });
+        if (same == sides.end()) {
+            sides.push_back({{node}, last.position, {}, true, false});
+        } else {
+            same->nodes.push_back(node);
+        }
+    }
+    return conflict_of(std::move(sides), kept, [](const Side& side) { return side.nodes.front(); });
+}
+
+// Drops the members of other clusters, if one cluster's members have a strict majority of all
+// votes. Two clusters cannot both have that.
+void keep_majority_origin(Reports& reports, Voting voting) {
+    voting.expected = voting.total();
+    voting.tie_break = totem::kNoNode;
+    const auto majority = std::ranges::find_if(reports, [&](const auto& each) {
+        const EpochName origin = each.second.origin;
+        return origin != EpochName{} &&
+               voting.sufficient(members_where(reports, [&](const HistoryReport& report) {
+                   return has_operations(report) && report.origin == origin;
+               }));
+    });
+    if (majority != reports.end()) {
+        const HistoryReport ours = majority->second;
+        std::erase_if(reports, [&](const auto& each) { return !related(each.second, ours); });
+    }
+}
+
+// The histories as they were before local mode.
+Reports without_branches(Reports reports) {
+    for (auto& [node, report] : reports) {
+        if (report.branch) {
+            const Position base = *report.branch;
+            report.last.position = base;
+            std::erase_if(report.lineage.overrides, [&](const Lineage::Override& each) {
+                return each.last_write.index > base.index;
+            });
+        }
+    }
+    return reports;
+}
+
+// For the planted bugs that let positions decide where writes should.
+std::optional<NodeId> planted_winner(const Reports& reports) {
+    const auto latest = std::ranges::max_element(reports, {}, [](const auto& each) {
+        const Position& last = each.second.last.position;
+        return TOTEM_MUTANT(longest_index_wins) ? Position{0, last.index} : last;
+    });
+    const HistoryReport& report = latest->second;
+    const bool regular = report.lineage.regular_epoch() == report.last.position.epoch;
+    if (TOTEM_MUTANT(longest_index_wins) || TOTEM_MUTANT(origins_ignored) ||
+        (regular ? TOTEM_MUTANT(idle_majority_wins) : TOTEM_MUTANT(override_epoch_wins))) {
+        return latest->first;
+    }
+    return std::nullopt;
+}
+
+}  // namespace
+
+// A replica without operations has nothing of any cluster, whatever it once promised.
+bool related(const HistoryReport& a, const HistoryReport& b) {
+    const auto known = [](const HistoryReport& report) {
+        return has_operations(report) && report.origin != EpochName{};
+    };
+    return !known(a) || !known(b) || a.origin == b.origin || TOTEM_MUTANT(origins_ignored);
+}
+
+bool covers(const HistoryReport& history, const HistoryReport& other) {
+    const WriteMark write = other.lineage.last_write();
+    if (!write.exists()) {
+        return true;
+    }
+    if (!related(history, other) || !history.lineage.reaches(write)) {
+        return false;
+    }
+    // A write that one epoch went on without may have been acknowledged in a still later one.
+    const Lineage::Succession* const own = history.lineage.find(write.succession);
+    return own == nullptr || own->last_write >= write.position ||
+           own->last >= other.lineage.find(write.succession)->last;
+}
+
+bool supersedes(const HistoryReport& history, const HistoryReport& other) {
+    return related(history, other) && covers(history, other) && !ranks_above(other, history);
+}
+
+Resolution resolve(const Reports& reports, const ResolutionRules& rules) {
+    if (reports.empty()) {
+        return {};
+    }
+    if (rules.contradiction) {
+        return conflict_of_states(reports, rules.kept);
+    }
+    if (const auto winner = planted_winner(reports)) {
+        return {*winner, {}};
+    }
+    Reports members = reports;
+    keep_majority_origin(members, rules.voting);
+    const Reports bases = without_branches(members);
+    const Comparison comparison(bases, rules);
+    const auto winners = comparison.winners();
+    if (!winners) {
+        return conflict_of(comparison, rules.kept);
+    }
+    // What was written in local mode is taken only if no other member has the cluster's files.
+    Nodes holders;
+    Reports branches;
+    for (const NodeId node : *winners) {
+        const HistoryReport& report = members.at(node);
+        if (report.branch) {
+            branches.emplace(node, report);
+        } else if (!report.newcomer || has_operations(report)) {
+            holders.push_back(node);
+        }
+    }
+    if (!holders.empty() || branches.empty()) {
+        return {best_of(members, holders.empty() ? *winners : holders), {}};
+    }
+    const Comparison local(branches, rules);
+    const auto chosen = local.winners();
+    return chosen ? Resolution{best_of(branches, *chosen), {}} : conflict_of(local, rules.kept);
+}
+
+}  // namespace cfs::replication

@@ -1,0 +1,41 @@
+// Which of the members' histories the cluster continues: a function of their reports.
+//
+// Without overrides that is the highest position, as in Raft. Where histories have diverged, writes
+// decide: the only side that wrote, else the side that had a majority, else an administrator.
+//
+// Source: docs/replication.md, "Diverged histories".
+#pragma once
+
+#include <map>
+#include <vector>
+
+#include "cfs/core/replica/lineage.h"
+#include "cfs/core/replica/replica.h"
+#include "cfs/core/replica/voting.h"
+
+namespace cfs::replication {
+
+using Reports = std::map<NodeId, HistoryReport>;
+
+struct ResolutionRules {
+    Voting voting{};
+    HistoryChoice earlier_choice{};  // the latest that a member has stored
+    NodeId kept = totem::kNoNode;    // an administrator has chosen this member's side
+    bool contradiction = false;      // two members have different states at one regular position
+};
+
+struct Resolution {
+    NodeId winner = totem::kNoNode;  // none: a conflict, or there are no reports
+    std::vector<Side> sides{};       // of the conflict; with a winner, `kept` has ended it
+};
+
+[[nodiscard]] Resolution resolve(const Reports& reports, const ResolutionRules& rules);
+
+// Whether the two can be histories of one cluster.
+[[nodiscard]] bool related(const HistoryReport& a, const HistoryReport& b);
+// Whether `history` lacks no write of `other` that may have been acknowledged.
+[[nodiscard]] bool covers(const HistoryReport& history, const HistoryReport& other);
+// Whether a member with `other` can adopt `history` without any decision having been made.
+[[nodiscard]] bool supersedes(const HistoryReport& history, const HistoryReport& other);
+
+}  // namespace cfs::replication

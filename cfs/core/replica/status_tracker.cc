@@ -1,0 +1,199 @@
+#include "cfs/core/replica/status_tracker.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+namespace cfs::replication {
+
+namespace {
+
+template <typename There>
+std::vector<NodeId> missing_voters(const Voting& voting, const There& there) {
+    std::vector<NodeId> missing;
+    for (const Voter& each : voting.voters) {
+        if (!there(each.node)) {
+            missing.push_back(each.node);
+        }
+    }
+    return missing;
+}
+
+std::vector<NodeId> members_that_wrote(const std::vector<Side>& sides) {
+    std::vector<NodeId> nodes;
+    for (const Side& side : sides) {
+        if (side.wrote) {
+            nodes.insert(nodes.end(), side.nodes.begin(), side.nodes.end());
+        }
+    }
+    std::ranges::sort(nodes);
+    return nodes;
+}
+
+}  // namespace
+
+// Callers wait for an exchange, which takes a moment, but not for one that does not end.
+Obstacle StatusTracker::obstacle(Obstacle own) {
+    const Obstacle present =
+        own != Obstacle::kNone || context_->options().local ? own : group_obstacle();
+    if (present != Obstacle::kExchange) {
+        exchanging_since_.reset();
+        return present;
+    }
+    exchanging_since_ = exchanging_since_.value_or(context_->now());
+    return context_->before(*exchanging_since_ + context_->options().exchange_wait)
+               ? present
+               : Obstacle::kStalled;
+}
+
+Obstacle StatusTracker::group_obstacle() const {
+    const Group& group = *from_.group;
+    if (group.newer_format()) {
+        return Obstacle::kNewer;
+    }
+    if (!group.joined()) {
+        return Obstacle::kStarting;
+    }
+    if (!group.foreign().empty()) {
+        return Obstacle::kForeign;
+    }
+    if (!group.quorum().quorate) {
+        // votequorum judges a new ring a little after the ring has formed.
+        const bool fresh = context_->before(group.view_since() + context_->options().hello_wait);
+        return fresh || group.quorum().pending ? Obstacle::kExchange : Obstacle::kNoQuorum;
+    }
+    if (!group.listed(context_->self())) {
+        return Obstacle::kUnlisted;
+    }
+    return *from_.epoch ? epoch_obstacle(**from_.epoch) : exchange_obstacle();
+}
+
+Obstacle StatusTracker::exchange_obstacle() const {
+    const Group& group = *from_.group;
+    const std::vector<NodeId> nodes(group.nodes().begin(), group.nodes().end());
+    const bool half = group.is_device_half() && group.voting().is_half(nodes);
+    if (!half && !group.voting().sufficient(nodes)) {
+        return Obstacle::kInsufficient;
+    }
+    if (from_.proposer->in_conflict()) {
+        return Obstacle::kConflict;
+    }
+    return from_.exchange->unheard().empty() ? election_obstacle() : Obstacle::kExchange;
+}
+
+Obstacle StatusTracker::election_obstacle() const {
+    const Election& election = from_.exchange->election();
+    const Voting& voting = from_.group->voting();
+    if (!election.barred_from_half().empty()) {
+        return Obstacle::kDeviceHalf;
+    }
+    if (election.may_open(election.voters())) {
+        return Obstacle::kExchange;
+    }
+    if (election.may_open_with_newcomers()) {
+        const bool founded = election.newcomers().size() < election.voters().size();
+        return founded ? Obstacle::kEmptyReplica : Obstacle::kFounding;
+    }
+    const bool enough = voting.sufficient(election.voters()) ||
+                        (from_.group->is_device_half() && voting.is_half(election.voters()));
+    return once_votes_have_spread(enough ? Obstacle::kEarlierVotes : Obstacle::kVoting);
+}
+
+// New votes reach the members one after the other.
+Obstacle StatusTracker::once_votes_have_spread(Obstacle obstacle) const {
+    const Instant end = from_.exchange->since() + context_->options().votes_wait;
+    return context_->before(end) ? Obstacle::kExchange : obstacle;
+}
+
+Obstacle StatusTracker::epoch_obstacle(const Epoch& epoch) const {
+    if (epoch.proposal.voting != from_.group->voting()) {
+        // The round may have begun long ago, and the next one is on its way.
+        return from_.exchange->next_round_wanted() ? Obstacle::kExchange
+                                                   : once_votes_have_spread(Obstacle::kVoting);
+    }
+    if (!epoch.following) {
+        return Obstacle::kBehind;
+    }
+    return epoch.open && epoch.turns.synced(context_->self()) ? Obstacle::kNone
+                                                              : Obstacle::kExchange;
+}
+
+std::vector<NodeId> StatusTracker::awaited_in_exchange() const {
+    std::vector<NodeId> nodes;
+    if (const CurrentEpoch& epoch = *from_.epoch) {
+        std::ranges::copy_if(from_.group->nodes(), std::back_inserter(nodes),
+                             [&](NodeId node) { return !epoch->turns.synced(node); });
+        return nodes;
+    }
+    nodes = from_.exchange->unheard();
+    return nodes.empty() ? from_.proposer->awaited_by_half() : nodes;
+}
+
+std::vector<NodeId> StatusTracker::waiting_for(Obstacle obstacle) const {
+    const Group& group = *from_.group;
+    const Exchange& exchange = *from_.exchange;
+    std::vector<NodeId> nodes;
+    switch (obstacle) {
+        case Obstacle::kForeign:
+            return group.foreign();
+        case Obstacle::kConflict:
+            return members_that_wrote(exchange.election().resolution().sides);
+        case Obstacle::kEarlierVotes:
+            return exchange.election().earlier().missing(exchange.election().voters());
+        case Obstacle::kFounding:
+        case Obstacle::kEmptyReplica:
+        case Obstacle::kDeviceHalf:
+        case Obstacle::kInsufficient:
+            return missing_voters(group.voting(),
+                                  [&](NodeId node) { return group.nodes().contains(node); });
+        case Obstacle::kVoting:
+            for (const auto& [node, hello] : exchange.facts().heard) {
+                if (hello.voting != name_of(group.voting())) {
+                    nodes.push_back(node);
+                }
+            }
+            return nodes;
+        case Obstacle::kExchange:
+        case Obstacle::kStalled:
+            return awaited_in_exchange();
+        case Obstacle::kBehind:
+            if (const auto donor = from_.catch_up->donor()) {
+                nodes.push_back(*donor);
+            }
+            return nodes;
+        default:
+            return nodes;
+    }
+}
+
+void StatusTracker::update(Obstacle obstacle, std::optional<Instant> until) {
+    Status next;
+    next.obstacle = obstacle;
+    next.waiting_for = waiting_for(obstacle);
+    next.local = context_->options().local;
+    next.members.assign(from_.group->nodes().begin(), from_.group->nodes().end());
+    if (obstacle != Obstacle::kNone) {
+        const bool moving = obstacle == Obstacle::kExchange || obstacle == Obstacle::kStalled ||
+                            obstacle == Obstacle::kBehind;
+        next.since =
+            status_.since && obstacle == status_.obstacle ? status_.since : context_->now();
+        next.until = moving ? context_->awaited() : until;
+    }
+    if (obstacle == Obstacle::kConflict) {
+        next.sides = from_.exchange->election().resolution().sides;
+    }
+    if (const CurrentEpoch& epoch = *from_.epoch; epoch && epoch->open) {
+        next.epoch = epoch->proposal.epoch;
+        next.override_epoch = epoch->proposal.succession == SuccessionName{};
+        next.synced = epoch->turns.synced();
+        next.lagging = epoch->turns.lagging();
+        next.absent = missing_voters(from_.group->voting(),
+                                     [&](NodeId node) { return epoch->turns.synced(node); });
+    }
+    if (next != status_) {
+        status_ = std::move(next);
+        context_->out().status_changed = true;
+    }
+}
+
+}  // namespace cfs::replication

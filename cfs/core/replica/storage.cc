@@ -1,0 +1,189 @@
+#include "cfs/core/replica/storage.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace cfs::replication {
+
+namespace {
+
+// The lineage is stored after so many operations, long before the history forgets them.
+constexpr std::uint64_t kLineageEvery = 1024;
+
+}  // namespace
+
+void Storage::load(Loaded& input, PromiseRecord record, bool again) {
+    publisher_->loaded(input.state, again);
+    state_ = std::move(input.state);
+    stored_ = std::move(input.promise);
+    promised_ = stored_.epoch;
+    stored_index_ = state_.position().index;
+    record_ = std::move(record);
+    recorded_index_ = record_.lineage_index;
+    record_.complete(promised_, state_.history());
+    unstored_ = record_changed_ = false;
+}
+
+std::uint64_t Storage::promised() const { return std::max(promised_, state_.position().epoch); }
+
+HistoryReport Storage::report() const {
+    const auto branch = record_.branch ? std::optional(record_.branch->position) : std::nullopt;
+    return {here(), branch, record_.origin, record_.newcomer, record_.lineage};
+}
+
+Applied Storage::apply(const Operation& operation) {
+    const bool local = context_->options().local;
+    if (local && !record_.branch) {
+        record_.branch = here();
+        record_changed_ = true;
+    }
+    ChangeWatch watch(state_.tree(), operation);
+    const std::uint64_t version = state_.tree().version();
+    const Applied applied = state_.apply(local ? promised() : (*epoch_)->proposal.epoch, operation);
+    note(operation, applied);
+    if (state_.tree().version() != version) {
+        watch.finish(state_.tree(), applied.outcome.inode, context_->out().changed);
+        if (publisher_->mark()) {
+            const EntryRef root = state_.tree().find(kRootInode);
+            context_->out().changed.push_back(changed(root, root));  // its version and time
+        }
+    }
+    return applied;
+}
+
+void Storage::note(const Operation& operation, const Applied& applied) {
+    if (applied.turn == Applied::Turn::kFirst) {
+        unstored_ = true;
+        record_.add(state_.history().records().back());
+        record_changed_ =
+            record_changed_ || record_.lineage_index >= recorded_index_ + kLineageEvery;
+    } else if (applied.turn == Applied::Turn::kRepeated && record_.override_epoch &&
+               is_write(state_.history().record(operation.id))) {
+        // The override acknowledges a write that an earlier epoch had only ordered.
+        record_.lineage.add(record_.terms, state_.position(), true);
+        record_changed_ = true;
+    }
+}
+
+void Storage::adopt(Adoption adoption) {
+    for (const TreeChange& change : adoption.batch.changes) {
+        context_->out().changed.push_back(changed(change.before, change.after));
+    }
+    // If only refusals were missed, the next change still has to report the root.
+    if (!adoption.batch.changes.empty()) {
+        publisher_->mark();
+    }
+    state_ = std::move(adoption.state);
+    record_.lineage = std::move(adoption.lineage);
+    record_changed_ = true;
+    update_record();
+    Commit commit;
+    commit.caught_up = std::move(adoption.summary);
+    if (adoption.batch.aside) {
+        commit.aside = adoption.batch.aside->tail.size();
+    }
+    hand_over(std::move(adoption.batch), std::move(commit));
+}
+
+void Storage::record_promise(Epoch& epoch) {
+    const Propose& proposal = epoch.proposal;
+    promised_ = proposal.epoch;
+    record_.epoch = epoch.terms.name;
+    record_.terms = epoch.terms;
+    record_.override_epoch = proposal.succession == SuccessionName{};
+    record_.device_half = proposal.device_half || (record_.device_half && record_.override_epoch);
+    record_.earlier.merge(votes_after(proposal));
+    if (proposal.choice.epoch > record_.choice.epoch) {
+        record_.choice = proposal.choice;
+    }
+    epoch.promise_given = record_changed_ = true;
+}
+
+void Storage::update_record() {
+    if (!*epoch_) {
+        return;
+    }
+    Epoch& epoch = **epoch_;
+    if (epoch.promise_wanted && !epoch.promise_given) {
+        record_promise(epoch);
+    }
+    if (!epoch.promise_given) {
+        return;
+    }
+    // Also if the votes are those of before: other nodes may have promised by votes that were
+    // taken back, and insist on those until they hear of a later epoch that has opened.
+    if (epoch.open && record_.earlier.opened().epoch < promised_) {
+        record_.earlier.open(promised_);
+        record_changed_ = true;
+    }
+    const bool newcomer = record_.newcomer && !epoch.open;
+    if (epoch.following &&
+        (record_.branch || record_.origin != epoch.origin || record_.newcomer != newcomer)) {
+        record_.branch.reset();
+        record_.origin = epoch.origin;
+        record_.newcomer = newcomer;
+        record_changed_ = true;
+    }
+}
+
+void Storage::commit() {
+    if (commit_) {
+        return;
+    }
+    update_record();
+    if (unstored_ || (record_changed_ && promised_ != 0)) {
+        hand_over(state_.take_batch(), {});
+    } else if (*epoch_) {
+        (*epoch_)->given = (*epoch_)->stored =
+            (*epoch_)->applied;  // retries leave nothing to store
+    }
+}
+
+void Storage::hand_over(Batch batch, Commit commit) {
+    unstored_ = false;
+    commit.index = state_.position().index;
+    if (*epoch_) {
+        commit.epoch = (*epoch_)->promise_given ? (*epoch_)->terms.name : EpochName{};
+        commit.turn = (*epoch_)->given = (*epoch_)->applied;
+    }
+    // A database that has never promised has no record. Its lineage is derived when it is loaded.
+    if (std::exchange(record_changed_, false) && promised_ != 0) {
+        recorded_index_ = record_.lineage_index = commit.index;
+        commit.promise = batch.promise = Promise{promised_, encode(record_)};
+    }
+    commit_ = std::move(commit);
+    context_->out().commit = std::move(batch);
+}
+
+void Storage::commit_probe() {
+    commit_.emplace().probe = true;
+    context_->out().commit.emplace().promise = stored_;
+}
+
+Storage::Done Storage::stored(const Stored& input, bool wanted) {
+    const std::optional<Commit> done = std::exchange(commit_, std::nullopt);
+    if (!done || done->probe || !wanted) {
+        return done && done->probe ? Done::kProbe : Done::kNothing;
+    }
+    if (done->promise) {
+        stored_ = *done->promise;
+    }
+    stored_index_ = done->index;
+    if (done->aside) {
+        context_->notify(Notice::Kind::kTailAside, context_->self(), *done->aside, input.backup);
+    }
+    if (done->caught_up) {
+        const std::string copy = input.backup.empty() || done->aside
+                                     ? std::string()
+                                     : "; the previous database is saved as " + input.backup;
+        context_->notify(Notice::Kind::kSynced, context_->self(), done->turn,
+                         *done->caught_up + copy);
+    }
+    if (*epoch_ && (*epoch_)->terms.name == done->epoch) {
+        (*epoch_)->stored = done->turn;
+        (*epoch_)->promise_stored = true;
+    }
+    return Done::kBatch;
+}
+
+}  // namespace cfs::replication

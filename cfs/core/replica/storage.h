@@ -1,0 +1,90 @@
+// Storage: a replica's state and promise record, and their way to the disk, one batch at a time.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "cfs/core/replica/context.h"
+#include "cfs/core/replica/epoch.h"
+#include "cfs/core/replica/promise_record.h"
+#include "cfs/core/replica/publisher.h"
+
+namespace cfs::replication {
+
+// Another replica's state, ready to replace this one's.
+struct Adoption {
+    State state;
+    Batch batch;
+    Lineage lineage;
+    std::string summary;  // of the transfer, for the log
+};
+
+class Storage {
+  public:
+    Storage(Context& context, Publisher& publisher, CurrentEpoch& epoch)
+        : context_(&context), publisher_(&publisher), epoch_(&epoch) {}
+
+    void load(Loaded& input, PromiseRecord record, bool again);
+
+    // Applies an operation of the current epoch, or of local mode.
+    Applied apply(const Operation& operation);
+    // The state equals the epoch's parent. All members then keep the same lineage for it.
+    void follow(const Lineage& lineage) { record_.lineage = lineage; }
+    // Needs idle().
+    void adopt(Adoption adoption);
+    // Hands the store what was applied or promised, unless a batch is under way.
+    void commit();
+    // Writes the stored promise once more. Nothing needs less room.
+    void commit_probe();
+    enum class Done : std::uint8_t { kNothing, kBatch, kProbe };
+    // `wanted`: false if the replica has given up the state that the batch came from.
+    Done stored(const Stored& input, bool wanted);
+    void failed() { commit_.reset(); }
+
+    [[nodiscard]] State& state() noexcept { return state_; }
+    [[nodiscard]] const State& state() const noexcept { return state_; }
+    // With all that has been handed to the store.
+    [[nodiscard]] const PromiseRecord& record() const noexcept { return record_; }
+    [[nodiscard]] std::uint64_t promised() const;
+    [[nodiscard]] std::uint64_t stored_promise() const noexcept { return stored_.epoch; }
+    [[nodiscard]] Point here() const { return {state_.position(), state_.digest()}; }
+    [[nodiscard]] HistoryReport report() const;
+    [[nodiscard]] bool busy() const noexcept { return commit_.has_value(); }
+    [[nodiscard]] bool idle() const noexcept { return !commit_ && !unstored_; }
+    [[nodiscard]] bool adopting() const noexcept { return commit_ && commit_->caught_up; }
+    // The index of the last stored operation.
+    [[nodiscard]] std::uint64_t stored_index() const noexcept { return stored_index_; }
+
+  private:
+    struct Commit {
+        EpochName epoch{};
+        std::uint64_t turn = 0;  // log index in that epoch
+        std::uint64_t index = 0;
+        std::optional<Promise> promise;
+        bool probe = false;
+        std::optional<std::size_t> aside;  // how many operations it saves
+        std::optional<std::string> caught_up;
+    };
+
+    void note(const Operation& operation, const Applied& applied);
+    void record_promise(Epoch& epoch);
+    void update_record();
+    void hand_over(Batch batch, Commit commit);
+
+    Context* context_;
+    Publisher* publisher_;
+    CurrentEpoch* epoch_;
+    State state_;
+    bool unstored_ = false;  // the state has operations that are in no batch yet
+    PromiseRecord record_;
+    bool record_changed_ = false;
+    std::uint64_t recorded_index_ = 0;  // of the lineage in the last record for the store
+    std::uint64_t promised_ = 0;        // handed to the store
+    Promise stored_;
+    std::uint64_t stored_index_ = 0;
+    std::optional<Commit> commit_;
+};
+
+}  // namespace cfs::replication

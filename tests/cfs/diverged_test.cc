@@ -1,0 +1,371 @@
+// Overrides, emptied databases and quorum devices: which history is kept (docs/replication.md).
+#include <gtest/gtest.h>
+
+#include "cfs/core/replica/promise_record.h"
+#include "tests/cfs/cluster.h"
+#include "totem/core/mutant.h"
+
+namespace diverged_test {
+
+using namespace std::chrono_literals;
+using cfs::NodeId;
+using cfs::Notice;
+using cfs::Obstacle;
+using Ids = std::vector<std::uint32_t>;
+
+// A running cluster with the file /shared.
+class Site : public cfs::testing::Cluster {
+  public:
+    explicit Site(const Ids& ids = {1, 2, 3}, bool device = false)
+        : Cluster({.nodes = ids, .always_quorate = true, .overrides = true}) {
+        options.voting.tie_break = device ? totem::kNoNode : options.voting.tie_break;
+        set_voting(options.voting);
+        for (const std::uint32_t id : ids) {
+            start(id);
+        }
+        run(300ms);
+        EXPECT_TRUE(writes(1, "shared"));
+    }
+
+    bool writes(std::uint32_t id, const std::string& name) {
+        const auto ticket = make(id, name);
+        run(300ms);
+        return done(ticket);
+    }
+    void cut(const std::vector<Ids>& parts) {
+        split(parts);
+        run(1s);
+    }
+    void override_on(std::uint32_t id) {
+        cfs::Voting lowered = options.voting;
+        lowered.expected = 1;
+        set_voting(id, lowered);
+        run(2s);
+    }
+    void restart(std::uint32_t id, bool emptied = false) {
+        kill(id);
+        if (emptied) {
+            node(id).disk = std::make_unique<cfs::testing::MemoryDisk>();
+        }
+        start(id);
+        run(1s);
+    }
+    void meet(const Ids& ids = {}) {
+        ids.empty() ? heal() : split({ids});
+        set_voting(options.voting);
+        run(8s);
+    }
+    // More operations than the history remembers, and no write.
+    void idle_for_long(std::uint32_t id) {
+        for (std::size_t i = 0; i < cfs::kHistoryMin + cfs::kHistoryStep; ++i) {
+            submit(id, cfs::Unlink{cfs::kRootInode, "missing"});
+            run(i % 200 == 0 ? 20ms : 0ms);
+        }
+        run(300ms);
+    }
+    // Node 3 is cut off and overrides.
+    void isolate_third() {
+        cut({{1, 2}, {3}});
+        override_on(3);
+    }
+    // Nodes 2 and 3 each write under an override, and node 1 does nothing.
+    void make_conflict() {
+        cut({{1}, {2}, {3}});
+        for (const std::uint32_t id : {2U, 3U}) {
+            override_on(id);
+            EXPECT_TRUE(writes(id, "from" + std::to_string(id)));
+        }
+        meet();
+    }
+    std::size_t saved(std::uint32_t id) { return node(id).store->asides()->size(); }
+    bool all_have(const std::string& name) {
+        return all_writable() && broken.empty() &&
+               std::ranges::all_of(options.nodes, [&](std::uint32_t id) { return has(id, name); });
+    }
+};
+
+bool majority_write_survives_idle_override() {
+    Site site;
+    site.isolate_third();
+    site.restart(3);
+    site.restart(3);
+    EXPECT_TRUE(site.writes(1, "a"));
+    site.meet();
+    return site.all_have("a") && site.saved(3) == 0;
+}
+
+bool override_write_survives_idle_majority() {
+    Site site;
+    site.isolate_third();
+    EXPECT_TRUE(site.writes(3, "a"));
+    site.restart(3);
+    site.restart(1);
+    site.restart(2);
+    site.meet();
+    return site.all_have("a") && site.saved(1) == 0;
+}
+
+bool emptied_replica_waits() {
+    Site site;
+    site.cut({{1, 2}, {3}});
+    EXPECT_TRUE(site.writes(1, "a"));
+    site.cut({{1}, {2}, {3}});
+    site.restart(2, true);
+    site.meet({2, 3});
+    const bool waits = site.status(3).obstacle == Obstacle::kEmptyReplica;
+    site.meet();
+    return waits && site.all_have("a");
+}
+
+TEST(Diverged, AnOverrideWithoutWritesLoses) {
+    EXPECT_TRUE(majority_write_survives_idle_override());
+}
+TEST(Diverged, AMajorityWithoutWritesLoses) {
+    EXPECT_TRUE(override_write_survives_idle_majority());
+}
+TEST(EmptyReplica, CountsForNoMajority) { EXPECT_TRUE(emptied_replica_waits()); }
+
+#ifdef QUORATE_MUTANTS
+TEST(Diverged, FindsThePlantedBugs) {
+    totem::planted_bug = "override_epoch_wins";
+    EXPECT_FALSE(majority_write_survives_idle_override());
+    totem::planted_bug = "idle_majority_wins";
+    EXPECT_FALSE(override_write_survives_idle_majority());
+    totem::planted_bug = "empty_replica_votes";
+    EXPECT_FALSE(emptied_replica_waits());
+    totem::planted_bug = {};
+}
+#endif
+
+TEST(Diverged, LocksAreNoWrites) {
+    Site site;
+    cfs::Inode folder = cfs::kRootInode;
+    const auto make_directory = [&](std::uint32_t id, const std::string& name) {
+        const auto ticket = site.submit(id, cfs::MakeDirectory{folder, name});
+        site.run(300ms);
+        ASSERT_TRUE(site.done(ticket));
+        folder = site.answer(ticket)->outcome.inode;
+    };
+    make_directory(1, "priv");
+    make_directory(1, "lock");
+    site.isolate_third();
+    make_directory(1, "held");
+    ASSERT_TRUE(site.writes(3, "a"));
+    site.meet();
+    EXPECT_TRUE(site.all_have("a"));
+}
+
+TEST(Diverged, IfBothWroteTheMajorityWinsAndTheRestIsSaved) {
+    Site site;
+    site.isolate_third();
+    ASSERT_TRUE(site.writes(1, "a") && site.writes(3, "b"));
+    site.idle_for_long(1);
+    site.restart(3);
+    site.meet();
+    EXPECT_TRUE(site.all_have("a"));
+    ASSERT_EQ(site.saved(3), 1U);
+    const auto saved = site.node(3).store->read_aside(site.node(3).store->asides()->front().id);
+    ASSERT_EQ(saved->entries.size(), 1U);
+    EXPECT_EQ(saved->entries.front().path, "/b");
+}
+
+TEST(Diverged, AWriteCountsAfterTheHistoryHasForgottenIt) {
+    Site site;
+    site.isolate_third();
+    ASSERT_TRUE(site.writes(3, "a"));
+    site.idle_for_long(3);
+    site.restart(3);
+    site.meet();
+    EXPECT_TRUE(site.all_have("a"));
+}
+
+TEST(Diverged, TwoOverridesThatWroteWaitForAChoice) {
+    for (const std::uint32_t kept : {1U, 2U, 3U}) {
+        Site site;
+        site.make_conflict();
+        const std::vector<cfs::Side> sides = site.status(1).sides;
+        ASSERT_EQ(sides.size(), 3U);
+        EXPECT_TRUE(!sides[0].wrote && sides[1].wrote && sides[2].wrote);
+        EXPECT_FALSE(site.writes(1, "refused"));
+        EXPECT_EQ(site.answer(site.keep(1, NodeId{9}))->outcome.error, cfs::Errno::kNotFound);
+        const auto ticket = site.keep(2, NodeId{kept});
+        site.run(3s);
+        EXPECT_TRUE(site.done(ticket));
+        EXPECT_TRUE(site.all_have("shared"));
+        for (const std::uint32_t id : {2U, 3U}) {
+            EXPECT_EQ(site.has(1, "from" + std::to_string(id)), id == kept);
+            EXPECT_EQ(site.saved(id), id == kept ? 0U : 1U);
+        }
+        EXPECT_EQ(site.answer(site.keep(1, NodeId{1}))->outcome.error, cfs::Errno::kInvalid);
+    }
+}
+
+// All lose power after so many steps. Once anything is saved, the choice holds.
+TEST(Diverged, AChoiceIsStoredBeforeAnythingIsSaved) {
+    for (int steps = 0; steps < 200; steps += 7) {
+        Site site;
+        site.make_conflict();
+        site.keep(2, NodeId{3});
+        for (int i = 0; i < steps; ++i) {
+            static_cast<void>(site.act(0) || site.next_instant(site.now + 10ms));
+        }
+        const bool begun = site.saved(2) != 0;
+        std::ranges::for_each(site.options.nodes, [&](std::uint32_t id) { site.power_cut(id); });
+        std::ranges::for_each(site.options.nodes, [&](std::uint32_t id) { site.power_on(id); });
+        site.meet();
+        const bool undecided = !begun && site.status(1).obstacle == Obstacle::kConflict;
+        EXPECT_TRUE(undecided || (site.all_have("from3") && site.saved(2) == 1)) << steps;
+    }
+}
+
+TEST(Diverged, AHalfWaitsForTheCfsdOfANodeThatHasJustCome) {
+    Site site({1, 2});
+    site.power_cut(1);
+    site.override_on(2);
+    ASSERT_TRUE(site.writes(2, "a"));
+    site.kill(2);
+    site.set_voting(site.options.voting);
+    site.power_on(1);
+    site.heal();
+    site.run(4s);
+    EXPECT_FALSE(site.replica(1).writable());
+    EXPECT_EQ(site.status(1).waiting_for, std::vector{NodeId{2}});
+    site.start(2);
+    site.run(1s);
+    EXPECT_TRUE(site.all_have("a"));
+}
+
+TEST(Diverged, AnOverrideInARecordOfFormat4IsRecognised) {
+    Site site;
+    site.isolate_third();
+    ASSERT_TRUE(site.writes(3, "a"));
+    site.restart(1);
+    for (const std::uint32_t id : {1U, 2U, 3U}) {
+        site.kill(id);
+        cfs::Batch batch;
+        batch.promise = site.node(id).durable_promise;
+        const auto now = cfs::decode_promise_record(batch.promise->record);
+        auto& bytes = batch.promise->record = encode(
+            cfs::PromiseRecord{now->epoch, now->override_epoch, {}, now->earlier, now->origin});
+        bytes.resize(bytes.size() - (encode(cfs::PromiseRecord{}).size() - 35));
+        bytes.front() = std::byte{4};
+        ASSERT_TRUE(site.node(id).store->commit(batch).has_value());
+    }
+    site.heal();
+    site.set_voting(site.options.voting);
+    std::ranges::for_each(site.options.nodes, [&](std::uint32_t id) { site.start(id); });
+    site.run(8s);
+    EXPECT_TRUE(site.all_have("a"));
+}
+
+TEST(EmptyReplica, ASilentFounderKeepsItsFiles) {
+    cfs::testing::Cluster cluster;
+    cluster.replica_options.local = true;
+    cluster.start(1);
+    cluster.make(1, "founder");
+    cluster.run(10ms);
+    cluster.kill(1);
+    cluster.replica_options.local = false;
+    std::ranges::for_each(cluster.options.nodes, [&](std::uint32_t id) { cluster.start(id); });
+    cluster.node(2).paused = cluster.node(3).paused = true;
+    cluster.settle();  // the founder's Hello is out
+    cluster.node(1).paused = true;
+    cluster.node(2).paused = cluster.node(3).paused = false;
+    cluster.run(20s);
+    EXPECT_FALSE(cluster.replica(2).writable());
+    cluster.node(1).paused = false;
+    cluster.run(40s);
+    EXPECT_TRUE(cluster.all_writable() && cluster.has(2, "founder"));
+}
+
+TEST(EmptyReplica, ANodeBeingAddedCountsWhileAnOldOneIsDown) {
+    cfs::testing::Cluster cluster(
+        {.nodes = {1, 2, 3, 4}, .voting = cfs::testing::equal_votes({1, 2, 3})});
+    std::ranges::for_each(Ids{1, 2, 3}, [&](std::uint32_t id) { cluster.start(id); });
+    cluster.run(1s);
+    cluster.power_cut(1);
+    cluster.run(1s);
+    cluster.options.voting = cfs::testing::equal_votes({1, 2, 3, 4});
+    cluster.set_voting(cluster.options.voting);
+    cluster.start(4);
+    cluster.run(3s);
+    EXPECT_TRUE(cluster.replica(4).writable()) << to_string(cluster.status(4).obstacle);
+}
+
+TEST(Diverged, ASeparatedNodeFoundsAClusterThatGrows) {
+    Site site;
+    site.cut({{1, 2}, {3}});
+    site.kill(3);
+    site.replica_options.local = true;
+    site.start(3);
+    ASSERT_TRUE(site.writes(3, "local"));
+    site.kill(3);
+    site.replica_options.local = false;
+    site.set_voting(3, cfs::testing::equal_votes({3}));
+    site.start(3);
+    site.run(1s);
+    EXPECT_TRUE(site.writes(3, "alone"));
+    site.options.voting = cfs::testing::equal_votes({2, 3});
+    site.cut({{1}, {2}, {3}});
+    site.restart(2, true);
+    site.meet({2, 3});
+    EXPECT_TRUE(site.writes(2, "grown") && site.has(2, "local") && site.has(2, "shared"));
+}
+
+TEST(QuorumDevice, EitherNodeWritesWhenTheOtherDies) {
+    for (const std::uint32_t dead : {1U, 2U}) {
+        Site site({1, 2}, true);
+        site.power_cut(dead);
+        site.run(1s);
+        EXPECT_TRUE(site.writes(3 - dead, "a"));
+        site.restart(3 - dead);
+        EXPECT_TRUE(site.writes(3 - dead, "b"));
+        site.power_cut(3 - dead);
+        site.power_on(dead);
+        site.run(1s);
+        EXPECT_EQ(site.status(dead).obstacle, Obstacle::kDeviceHalf);
+        site.power_on(3 - dead);
+        site.meet();
+        EXPECT_TRUE(site.all_have("b"));
+    }
+}
+
+TEST(QuorumDevice, AHalfThatLostQuorumStaysReadOnly) {
+    Site site({1, 2}, true);
+    site.input(2, cfs::QuorumIs{false});
+    site.cut({{1}, {2}});
+    EXPECT_TRUE(site.writes(1, "a"));
+    EXPECT_EQ(site.status(2).obstacle, Obstacle::kDeviceHalf);
+}
+
+// The dead node alone has stored a write of the last shared epoch.
+TEST(QuorumDevice, AnUnacknowledgedWriteDoesNotBeatTheSurvivor) {
+    Site site({1, 2}, true);
+    site.node(2).disk_stuck = true;
+    site.make(1, "tail");
+    while (!site.has(1, "tail")) {
+        ASSERT_TRUE(site.act(0));
+    }
+    ASSERT_FALSE(site.has(2, "tail"));
+    site.node(2).paused = true;
+    site.run(20ms);
+    site.power_cut(1);
+    std::erase_if(site.node(2).inbox, [](const auto& event) { return !event.view; });
+    site.node(2).paused = site.node(2).disk_stuck = false;
+    site.run(1s);
+    ASSERT_TRUE(site.writes(2, "a"));
+    site.power_on(1);
+    site.meet();
+    EXPECT_TRUE(site.all_have("a"));
+    EXPECT_TRUE(site.told(1, Notice::Kind::kTailAside));
+}
+
+TEST(FullDisk, ACallerGetsTheResultThatTheOthersStored) {
+    Site site;
+    site.node(3).disk_full = true;
+    EXPECT_TRUE(site.writes(3, "a"));
+    EXPECT_EQ(site.status(1).members.size(), 2U);
+    EXPECT_EQ(site.refusal(site.make(3, "b")), cfs::Refusal::kDiskFull);
+}
+
+}  // namespace diverged_test
