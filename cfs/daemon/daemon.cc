@@ -14,7 +14,7 @@
 
 #include <fmt/format.h>
 
-#include "cfs/core/replica/messages.h"
+#include "cfs/core/replica/promise_record.h"
 #include "cfs/daemon/disk_name.h"
 #include "cfs/daemon/exit_codes.h"
 #include "cfs/daemon/shared_store.h"

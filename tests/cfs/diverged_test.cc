@@ -298,7 +298,7 @@ TEST(Diverged, ASeparatedNodeFoundsAClusterThatGrows) {
     site.kill(3);
     site.replica_options.local = true;
     site.start(3);
-    ASSERT_TRUE(site.writes(3, "local"));
+    ASSERT_TRUE(site.writes(3, "apart"));
     site.kill(3);
     site.replica_options.local = false;
     site.set_voting(3, cfs::testing::equal_votes({3}));
@@ -309,7 +309,7 @@ TEST(Diverged, ASeparatedNodeFoundsAClusterThatGrows) {
     site.cut({{1}, {2}, {3}});
     site.restart(2, true);
     site.meet({2, 3});
-    EXPECT_TRUE(site.writes(2, "grown") && site.has(2, "local") && site.has(2, "shared"));
+    EXPECT_TRUE(site.writes(2, "grown") && site.has(2, "apart") && site.has(2, "shared"));
 }
 
 TEST(QuorumDevice, EitherNodeWritesWhenTheOtherDies) {

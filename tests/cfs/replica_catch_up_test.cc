@@ -278,11 +278,11 @@ TEST(ReplicaCatchUp, TwoOverridesConflict) {
     ClusterOptions options;
     options.nodes = {1, 2, 3, 4};
     options.always_quorate = true;
+    options.overrides = true;
     RunningCluster cluster(options);
     cluster.make(1, "shared");
     cluster.run(10ms);
-    cluster.split({{1, 2}, {3, 4}});
-    cluster.run(1s);
+    cluster.split({{1, 2}, {3, 4}});  // and no time for a regular epoch with the tie-break node
     cfs::Voting lowered = cluster.options.voting;
     lowered.expected = 2;
     cluster.options.voting = lowered;
@@ -298,7 +298,6 @@ TEST(ReplicaCatchUp, TwoOverridesConflict) {
     EXPECT_EQ(cluster.status(1).obstacle, Obstacle::kConflict);
     EXPECT_TRUE(cluster.has(1, "left"));
     EXPECT_TRUE(cluster.has(3, "right"));
-    cluster.broken.clear();  // two histories under one name are what this is about
 }
 
 TEST(ReplicaCatchUp, OneOverrideIsFollowedByThoseWhoReturn) {

@@ -77,7 +77,7 @@ TEST(ReplicaRefusal, AnOperationOfALaterFormatMakesReadOnlyUntilTheNextView) {
     auto bytes = operate->bytes;
     const auto message = cfs::decode_message(bytes);
     const auto operation = std::get<cfs::Operate>(*message).operations.front();
-    bytes[static_cast<std::size_t>(operation.data() - bytes.data())] = std::byte{3};
+    bytes[static_cast<std::size_t>(operation.data() - bytes.data())] = std::byte{200};
     say(cluster, 2, bytes);
     cluster.run(1s);
     EXPECT_EQ(cluster.status(1).obstacle, Obstacle::kNewer);

@@ -25,11 +25,7 @@ class Chooser {
             reply(input.ticket, Refusal::kNone,
                   status.sides.empty() ? Errno::kInvalid : Errno::kNotFound);
         } else {
-            const auto member = std::ranges::find_if(side->nodes, [&](NodeId node) {
-                return facts.heard.at(node).history.last.position == side->position;
-            });
-            const NodeId node = member != side->nodes.end() ? *member : input.node;
-            request_ = {input, side->position, facts.heard.at(node).history.last,
+            request_ = {input, side->position, facts.heard.at(side->holder).history.last,
                         context_->now() + context_->options().uncertain};
         }
     }

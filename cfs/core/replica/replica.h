@@ -152,11 +152,12 @@ enum class Obstacle : std::uint8_t {
 
 // Members that share a history, in a conflict with others.
 struct Side {
-    std::vector<NodeId> nodes;  // ascending
-    Position position;          // of its last operation
-    Position fork;              // no write up to here is missing on another side
-    bool wrote = false;         // since the fork
-    bool majority = false;      // it had a replica quorum without an override since the fork
+    std::vector<NodeId> nodes;       // ascending
+    Position position;               // of its last operation
+    Position fork;                   // no write up to here is missing on another side
+    bool wrote = false;              // since the fork
+    bool majority = false;           // it had a replica quorum without an override since the fork
+    NodeId holder = totem::kNoNode;  // the member at `position`; the others may be behind it
     friend bool operator==(const Side&, const Side&) = default;
 };
 

@@ -96,12 +96,6 @@ class Comparison {
         return sides;
     }
 
-    // The member whose history stands for the side.
-    [[nodiscard]] NodeId representative(const Side& side) const {
-        const auto writer = std::ranges::find_first_of(side.nodes, writers_);
-        return writer != side.nodes.end() ? *writer : best_of(*reports_, side.nodes);
-    }
-
   private:
     [[nodiscard]] const HistoryReport& of(NodeId node) const { return reports_->at(node); }
 
@@ -176,7 +170,7 @@ class Comparison {
     }
 
     [[nodiscard]] Side describe(NodeId node, const Nodes& nodes, bool wrote) const {
-        Side side{nodes, of(node).last.position, of(node).last.position, wrote, false};
+        Side side{nodes, of(node).last.position, of(node).last.position, wrote, false, node};
         for (const NodeId other : writers_) {
             if (other != node) {
                 const Position fork = related(of(node), of(other))
@@ -196,18 +190,12 @@ class Comparison {
 };
 
 // The conflict, and its end if an administrator has chosen one of the sides.
-template <typename Representative>
-Resolution conflict_of(std::vector<Side> sides, NodeId kept, const Representative& representative) {
+Resolution conflict_of(std::vector<Side> sides, NodeId kept) {
     std::ranges::sort(sides, {}, [](const Side& side) { return side.nodes.front(); });
     const auto chosen = std::ranges::find_if(
         sides, [&](const Side& side) { return std::ranges::count(side.nodes, kept) != 0; });
-    const NodeId winner = chosen == sides.end() ? totem::kNoNode : representative(*chosen);
+    const NodeId winner = chosen == sides.end() ? totem::kNoNode : chosen->holder;
     return {winner, std::move(sides)};
-}
-
-Resolution conflict_of(const Comparison& comparison, NodeId kept) {
-    return conflict_of(comparison.sides(), kept,
-                       [&](const Side& side) { return comparison.representative(side); });
 }
 
 // After a disk was copied or rolled back, lineages prove nothing. Each state is a side.
@@ -218,12 +206,12 @@ Resolution conflict_of_states(const Reports& reports, NodeId kept) {
         const auto same = std::ranges::find_if(
             sides, [&](const Side& side) { return reports.at(side.nodes.front()).last == last; });
         if (same == sides.end()) {
-            sides.push_back({{node}, last.position, {}, true, false});
+            sides.push_back({{node}, last.position, {}, true, false, node});
         } else {
             same->nodes.push_back(node);
         }
     }
-    return conflict_of(std::move(sides), kept, [](const Side& side) { return side.nodes.front(); });
+    return conflict_of(std::move(sides), kept);
 }
 
 // Drops the members of other clusters, if one cluster's members have a strict majority of all
@@ -317,7 +305,7 @@ Resolution resolve(const Reports& reports, const ResolutionRules& rules) {
     const Comparison comparison(bases, rules);
     const auto winners = comparison.winners();
     if (!winners) {
-        return conflict_of(comparison, rules.kept);
+        return conflict_of(comparison.sides(), rules.kept);
     }
     // What was written in local mode is taken only if no other member has the cluster's files.
     Nodes holders;
@@ -335,7 +323,8 @@ Resolution resolve(const Reports& reports, const ResolutionRules& rules) {
     }
     const Comparison local(branches, rules);
     const auto chosen = local.winners();
-    return chosen ? Resolution{best_of(branches, *chosen), {}} : conflict_of(local, rules.kept);
+    return chosen ? Resolution{best_of(branches, *chosen), {}}
+                  : conflict_of(local.sides(), rules.kept);
 }
 
 }  // namespace cfs::replication
