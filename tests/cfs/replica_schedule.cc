@@ -352,6 +352,8 @@ std::string run_old_hello() {
         cluster.start(id);
     }
     cluster.run(milliseconds{100});
+    cluster.heal();  // the first Hello is a newcomer's, which would not count
+    cluster.run(milliseconds{100});
     const Cluster::Event old = last_hello(cluster);
     cluster.node(1).disk_stuck = cluster.node(2).disk_stuck = true;
     const auto acknowledged = cluster.make(5, "acknowledged");
@@ -396,6 +398,7 @@ std::string run_retry_in_later_epoch() {
     cluster.node(2).disk_stuck = cluster.node(3).disk_stuck = true;
     const auto first = cluster.make(1, "first");  // ordered, and on the disk of 1 only
     cluster.run(milliseconds{50});
+    cluster.node(1).paused = true;  // else it would give the write up when it is cut off
     cluster.split({{1}, {2, 3}});
     cluster.power_cut(2);
     cluster.power_cut(3);
@@ -411,6 +414,7 @@ std::string run_retry_in_later_epoch() {
     cluster.node(2).disk_stuck = false;
     cluster.power_on(2);
     cluster.split({{1, 2}, {3}});
+    cluster.node(1).paused = false;
     cluster.run(milliseconds{2000});
     if (!cluster.done(first)) {
         return "the write was not acknowledged";
