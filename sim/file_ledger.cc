@@ -125,7 +125,7 @@ void FileLedger::weigh_loss(const Replica& loser) {
     for (std::uint32_t other = 0; other < nodes_; ++other) {
         promised |= replicas_[other].promise >= opened ? mask_of(other) : 0;
     }
-    const bool emptied = !excuses_ && loser.durable == kRoot && loser.promise == 0;
+    const bool emptied = loser.durable == kRoot && loser.promise == 0;
     const auto remembered = [&](NodeMask by) {
         return emptied ? by != 0 : !loser.quorum.majority(everybody & ~by);
     };
@@ -281,7 +281,6 @@ void FileLedger::on(const FileVotes& event) {
         quorum.listed = event.config->listed;
         quorum.device = event.config->device_votes != 0;
     }
-    trusted_ = trusted_ && !(excuses_ && quorum.lowered());
 }
 
 // Nodes say where they are one after the other at one instant, perhaps in the middle of something.

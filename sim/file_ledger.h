@@ -65,9 +65,6 @@ class FileLedger {
 
     FileLedger(std::uint32_t nodes, const Votes& votes);
 
-    // For the profiles that do not judge overrides and emptied disks: either ends trusted().
-    void excuse_overrides() { excuses_ = true; }
-
     void on(const FilesStarted& event);
     void on(const FilesFailed& event);
     void on(const FileAsked& event);
@@ -189,7 +186,6 @@ class FileLedger {
     std::uint64_t overridden_writes_ = 0;  // acknowledged ones
     std::uint32_t last_acknowledger_ = 0;
     NodeMask cut_since_ = 0;  // the power of these
-    bool excuses_ = false;
     bool trusted_ = true;
     bool ever_distrusted_ = false;
     Instant settled_at_;

@@ -73,8 +73,6 @@ class Recorder {
     // Every line of the trace as it happens, for a person who replays a run.
     void set_log(std::function<void(const std::string&)> log) { log_ = std::move(log); }
 
-    void excuse_overrides() { files_.excuse_overrides(); }
-
     [[nodiscard]] Findings& findings() noexcept { return findings_; }
     [[nodiscard]] const Ledger& ledger() const noexcept { return ledger_; }
     [[nodiscard]] const FileLedger& files() const noexcept { return files_; }

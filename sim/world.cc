@@ -28,9 +28,6 @@ World::World(const Options& options, const Schedule& schedule)
       core_(all_nodes(options.nodes)),
       submits_(options.nodes) {
     add_all_checkers(recorder_, options_);
-    if (!options_.files.overrides) {
-        recorder_.excuse_overrides();
-    }
     for (std::uint32_t node = 0; node < options_.nodes; ++node) {
         nodes_.push_back(
             std::make_unique<SimNode>(Surroundings{options_, queue_, wire_, recorder_}, node));
