@@ -108,29 +108,27 @@ void FileLedger::on(const FilesFailed& event) {
     if (forgets_numbers(event.fate) || event.fate == DiskFate::kRestored) {
         replica.forgotten.push_back(held);
         replica.commits = 0;
-        weigh_loss(replica);
+        weigh_loss(replica.quorum, replica.durable == kRoot && replica.promise == 0);
     }
 }
 
 // What is acknowledged, and the promise that opened the last epoch, must be known to a node of any
 // set that may decide. An emptied replica knows that it has forgotten, so one such node is enough.
 // A replica with an older or another node's disk cannot know, and votes.
-void FileLedger::weigh_loss(const Replica& loser) {
-    const NodeMask everybody = all_nodes(nodes_);
+void FileLedger::weigh_loss(const FileQuorum& quorum, bool emptied) {
     NodeMask promised = 0;
     std::uint64_t opened = 0;
     for (const auto& [number, epoch] : epochs_) {
-        opened = loser.quorum.majority(epoch.promised) ? number : opened;
+        opened = quorum.majority(epoch.promised) ? number : opened;
     }
     for (std::uint32_t other = 0; other < nodes_; ++other) {
         promised |= replicas_[other].promise >= opened ? mask_of(other) : 0;
     }
-    const bool emptied = loser.durable == kRoot && loser.promise == 0;
     const auto remembered = [&](NodeMask by) {
-        return emptied ? by != 0 : !loser.quorum.majority(everybody & ~by);
+        return emptied ? (by & quorum.listed) != 0 : !quorum.majority(~by);
     };
     trusted_ = trusted_ && remembered(holders(acknowledged_)) && remembered(promised) &&
-               !undecided(everybody);
+               !undecided(quorum.listed);
     ever_distrusted_ = ever_distrusted_ || !trusted_;
 }
 
@@ -178,11 +176,18 @@ void FileLedger::commit(Ref ref, const FileAnswered& event) {
 }
 
 bool FileLedger::may_lack(Ref state, Ref acknowledged) const {
-    const auto must_stay = [this](Ref ref) {
-        return step(ref).write && step(ref).committed && former_holders(ref) == 0 && !rejected(ref);
+    const auto must_stay = [this, parted = fork(state, acknowledged)](Ref ref) {
+        return step(ref).write && committed(ref, parted) && former_holders(ref) == 0 &&
+               !rejected(ref);
     };
     return parted_by_override(state, acknowledged) &&
            std::ranges::none_of(side(acknowledged, state), must_stay);
+}
+
+bool FileLedger::committed(Ref ref, Ref fork) const {
+    const FileQuorum& then = step(fork).quorum;
+    return step(ref).committed && (then.same_votes(step(ref).quorum) || fork == kRoot ||
+                                   then.majority(step(ref).quorum.group));
 }
 
 bool FileLedger::rejected(Ref ref) const {
@@ -234,6 +239,7 @@ void FileLedger::on(const FileApplied& event) {
     const FileQuorum& quorum = replicas_.at(event.where.node).quorum;
     made.kind = record.kind;
     made.version = record.outcome.version;
+    made.quorum = quorum;
     made.overridden = overrides(event.where.node);
     made.majority = !made.overridden || quorum.majority(quorum.group);
     begin(record.position, made.parent);
@@ -276,10 +282,16 @@ void FileLedger::on(const FileVotes& event) {
     FileQuorum& quorum = replicas_.at(event.where.node).quorum;
     quorum.expected = event.expected;
     quorum.tie_break = event.tie_break;
-    if (event.config != nullptr) {
-        quorum.votes = event.config->votes;
-        quorum.listed = event.config->listed;
-        quorum.device = event.config->device_votes != 0;
+    if (event.config == nullptr) {
+        return;
+    }
+    const NodeMask removed = quorum.listed & ~event.config->listed;
+    quorum.votes = event.config->votes;
+    quorum.listed = event.config->listed;
+    quorum.device = event.config->device_votes != 0;
+    // A removed node takes its disk along, which may have been the last one with a write.
+    if (removed != 0 && former_holders(kRoot) != 0) {
+        weigh_loss(quorum, true);
     }
 }
 

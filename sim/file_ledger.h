@@ -34,6 +34,7 @@ class FileLedger {
         bool write = false;         // a caller's operation that changed the tree, and not a lock
         bool overridden = false;    // first applied under FileQuorum::overrides()
         bool majority = false;      // first applied in a group that was a majority
+        FileQuorum quorum{};        // of the replica that applied it first
         bool acknowledged = false;
         // When it was acknowledged without an override; absent: never.
         std::optional<Instant> committed{};
@@ -135,6 +136,9 @@ class FileLedger {
     // an override parted the two, and every write that it lacks was acknowledged under an override,
     // lost one of its disks, or was rejected by an administrator.
     [[nodiscard]] bool may_lack(Ref state, Ref acknowledged) const;
+    // It was acknowledged without an override, in a group that is a majority by the votes at
+    // `fork`.
+    [[nodiscard]] bool committed(Ref ref, Ref fork) const;
     // An administrator was shown a history with this step, and chose one without it.
     [[nodiscard]] bool rejected(Ref ref) const;
     [[nodiscard]] std::uint64_t acknowledged_epoch() const noexcept { return acknowledged_epoch_; }
@@ -156,7 +160,7 @@ class FileLedger {
     Ref known(const FilePlace& place);
     Epoch& begin(const cfs::Position& position, Ref parent);
     void commit(Ref ref, const FileAnswered& event);
-    void weigh_loss(const Replica& loser);
+    void weigh_loss(const FileQuorum& quorum, bool emptied);
     void trust_again(Ref settled);
 
     std::uint32_t nodes_;

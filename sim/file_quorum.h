@@ -20,6 +20,9 @@ struct FileQuorum {
 
     [[nodiscard]] std::uint32_t of(NodeMask nodes) const { return votes.of_all(nodes & listed); }
     [[nodiscard]] bool lowered() const { return expected < of(listed); }
+    [[nodiscard]] bool same_votes(const FileQuorum& other) const {
+        return listed == other.listed && of(listed) == other.of(listed);
+    }
     // The group is a half that only the quorum device can make a quorum.
     [[nodiscard]] bool device_half() const { return device && 2 * of(group) == of(listed); }
     // Another side may be writing at the same time.

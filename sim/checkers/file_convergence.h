@@ -55,6 +55,10 @@ class FileConvergence : public Checker {
         if (added || first.state == place.digest || !ledger_->trusted()) {
             return;
         }
+        const auto rival = ledger_->find({place.position, first.state});
+        if (ref && rival && ledger_->parted_by_override(*ref, *rival)) {
+            return;
+        }
         const bool known = operation != cfs::OperationId{} && first.operation != cfs::OperationId{};
         const bool other = known && operation != first.operation;
         violate(where, other ? "S2" : "S1",

@@ -7,11 +7,13 @@ namespace sim {
 
 FileSides::Side FileSides::side(Ref own, Ref other) const {
     Side side;
+    const Ref fork = ledger_->fork(own, other);
     for (const Ref ref : ledger_->side(own, other)) {
         const FileLedger::Step& step = ledger_->step(ref);
         side.wrote = side.wrote || step.write;
         side.majority = side.majority || step.majority;
-        side.committed = step.write && step.committed ? step.committed : side.committed;
+        side.committed =
+            step.write && ledger_->committed(ref, fork) ? step.committed : side.committed;
     }
     return side;
 }
@@ -37,10 +39,12 @@ void FileSides::on(const FileAdopted& event) {
         return;
     }
     const Side winner = side(*after, *before);
+    const Ref fork = ledger_->fork(*before, *after);
     for (const Ref ref : ledger_->side(*before, *after)) {
         const FileLedger::Step& lost = ledger_->step(ref);
         const bool later = event.after.position.epoch > lost.place.position.epoch;
-        const bool beaten = winner.wrote && winner.majority && (!lost.committed || later);
+        const bool beaten =
+            winner.wrote && winner.majority && (!ledger_->committed(ref, fork) || later);
         if (!lost.write || !lost.acknowledged || beaten || ledger_->rejected(ref)) {
             continue;
         }
