@@ -198,6 +198,8 @@ bool FileLedger::rejected(Ref ref) const {
 
 void FileLedger::on(const FileSideChosen& event) {
     ++choices_;
+    // The administrator has replaced this cluster's files with those of another.
+    trusted_ = trusted_ && !replicas_.at(event.kept).strange;
     const NodeMask shown = replicas_.at(event.where.node).quorum.group;
     for (std::uint32_t node = 0; node < nodes_; ++node) {
         if ((shown & mask_of(node)) != 0) {

@@ -97,7 +97,7 @@ class Episodes {
             add({.kind = FaultKind::kIdle, .from = side},
                 {std::max(Duration{}, alone.from - milliseconds{300}), meeting + 2 * forming_});
         }
-        const std::uint32_t votes = options_->votes.of_all(side);
+        const std::uint32_t votes = options_->votes.of_all(side & ~options_->quorum.unlisted);
         if (!draws_.chance(2 * votes > options_->votes_of_all() ? 100 : 800)) {
             return;
         }
