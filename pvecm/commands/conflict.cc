@@ -79,8 +79,9 @@ Json file_json(const std::optional<control::File>& file) {
 
 std::string show_sides(const Run& run, const SideFiles& files, Json& json) {
     const auto& sides = run.status.sides;
-    std::string text = run.cfsd.mount() + " is read-only: " + std::to_string(sides.size()) +
-                       " sides changed it while they were apart. These files differ:\n\n";
+    std::string text =
+        run.cfsd.mount() +
+        " is read-only: nodes changed it while they were apart. These files differ:\n\n";
     for (const auto& side : sides) {
         json["sides"].push_back(named_nodes_json(run.status, side));
     }

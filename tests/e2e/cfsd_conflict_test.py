@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Histories that part after an override: which side is kept, what pvecm status says, and pvecm conflict."""
 
+import itertools
 import json
 import os
 import unittest
@@ -67,6 +68,73 @@ class AdminTest(files.FilesTest):
         self.write(nodes[-1], "after", "x")
 
 
+class OneSideWrote(AdminTest):
+    @harness.long_only
+    def test_an_override_without_writes(self):
+        """It loses against the majority's write, however many epochs it opened."""
+        self.ring([OURS] * 3, token=500)
+        self.lab.lab("partition", "1,2", "3")
+        self.override([3])
+        for _ in range(3):
+            self.stop(3)
+            self.start(3)
+            self.wait_writable([3])
+        self.write(1, "a", "of the majority")
+        self.heal()
+        self.assert_nothing_lost(a="of the majority")
+
+    @harness.long_only
+    def test_neither_side_wrote(self):
+        self.ring([OURS] * 3, token=500)
+        self.write(1, "a", "before")
+        self.lab.lab("partition", "1,2", "3")
+        self.override([3])
+        self.heal()
+        self.assert_nothing_lost(a="before")
+
+    def test_a_majority_without_writes(self):
+        """It starts first, and then takes what the last survivor wrote."""
+        self.ring([OURS] * 3, token=500)
+        self.power_off(1, 2)
+        self.override([3])
+        self.write(3, "a", "of the survivor")
+        self.shut_down(3)
+        self.boot(1, 2)
+        self.wait_writable([1, 2])
+        self.boot(3)
+        self.assert_nothing_lost(a="of the survivor")
+
+    @harness.long_only
+    def test_the_tie_break_node_returns_first(self):
+        self.ring([OURS] * 2, token=500, quorum="two_node: 1")
+        self.power_off(1)
+        self.override([2], quorate=True)
+        self.write(2, "a", "of the survivor")
+        self.shut_down(2)
+        self.boot(1)
+        self.lab.wait_members([1], 15, quorate=False)
+        self.lab.start(2)
+        self.lab.wait_members([1, 2], 15)
+        # Its peer's cfsd is late. Node 1 is quorate, but must not write on its stale files.
+        wait_for("quorum in cfsd", lambda: self.status(1).get("obstacle") not in ("no-quorum", "starting"), 5)
+        self.cannot_write(1)
+        self.start(2)
+        self.assert_nothing_lost(a="of the survivor")
+
+    def test_an_emptied_node_makes_no_majority(self):
+        self.ring([OURS] * 3, token=500)
+        self.shut_down(3)
+        self.write(1, "a", "acknowledged")
+        self.power_off(1, 2)
+        self.lab.run(2, "rm", "-r", STATE)
+        self.boot(2, 3)
+        self.wait_status([2, 3], writable=False, obstacle="empty-replica")
+        self.cannot_write(3)
+        self.assertRegex(self.pvecm(3, "status"), r"is read-only\n(.*\n)+Waiting for: +node1\nWhat to do: .*\n$")
+        self.boot(1)
+        self.assert_nothing_lost(a="acknowledged")
+
+
 class BothSidesWrote(AdminTest):
     LARGE = "".join("line %d\n" % i for i in range(20000))  # several pages of the control protocol
 
@@ -75,10 +143,11 @@ class BothSidesWrote(AdminTest):
         for name in "both", "same", "dir/removed":
             self.write(1, name, "before")
 
-    def part(self, halves, **options):
-        self.ring([OURS] * sum(map(len, halves)), token=500, totem="config_version: 1", **options)
+    def part(self, groups):
+        self.ring([OURS] * sum(map(len, groups)), token=500, totem="config_version: 1")
         self.write_before()
-        self.lab.lab("partition", *(",".join(map(str, half)) for half in halves))
+        for pair in itertools.combinations(groups, 2):
+            self.lab.lab("partition", *(",".join(map(str, group)) for group in pair))
 
     def write_as_loser(self, node):
         self.write(node, "both", "of the loser")
@@ -86,27 +155,26 @@ class BothSidesWrote(AdminTest):
         self.lab.write(node, "/run/large", self.LARGE)
         self.lab.run(node, "cp", "/run/large", MOUNT + "/new/large file")
 
-    def resolve(self, halves, **options):
-        """The second half is kept. The commands run on a node that holds no saved changes."""
-        losers, winners = halves
+    def resolve(self, losers, winners, idle):
+        """No group has a majority, and two write. Most commands run on a node that holds no saved changes."""
         here = winners[-1]
-        self.part(halves, **options)
-        for half in halves:
-            self.override(half, quorate="quorum" in options)
+        self.part((losers, winners, idle))
+        for group in losers, winners:
+            self.override(group)
         self.write_as_loser(losers[0])
         self.write(here, "both", "of the winner")
         self.heal()
         self.wait_status(self.lab.nodes(), obstacle="conflict")
         self.assertIn("Permission denied", self.cannot_write(here))
         wait_for("the sides", lambda: [[node["id"] for node in side] for side in self.files_status(here)["sides"]]
-                 == [losers, winners], 10)
+                 == [losers, winners, idle], 10)
         self.assertRegex(self.pvecm(here, "status"),
                          r"Quorate: +Yes\n(.*\n)+/etc/pve is read-only\n(.*\n)+.*pvecm conflict keep NODE\n$")
         self.assertIn("/etc/pve/both\n    node1", self.pvecm(here, "conflict", "show"))
         differences = json.loads(self.pvecm(here, "conflict", "show", "--json"))["differences"]
         self.assertEqual({each["path"]: [side and side["size"] for side in each["sides"]] for each in differences}, {
-            "/both": [12, 13], "/dir": [None, 0], "/dir/removed": [None, 6], "/new": [0, None],
-            "/new/large file": [len(self.LARGE), None], "/priv": [0, None], "/priv/lock": [0, None]})
+            "/both": [12, 13, 6], "/dir": [None, 0, 0], "/dir/removed": [None, 6, 6], "/new": [0, None, None],
+            "/new/large file": [len(self.LARGE), None, None], "/priv": [0, None, None], "/priv/lock": [0, None, None]})
         self.assertIn("name one of node1, node2", self.pvecm(here, "conflict", "keep", "node9", code=255))
         self.pvecm(losers[0], "conflict", "keep", "node%d" % here)
         for node in self.lab.nodes():
@@ -139,6 +207,28 @@ class BothSidesWrote(AdminTest):
         self.assert_nothing_lost(both="of the loser", same="before")
         self.assertNotIn("What to do", self.pvecm(here, "status"))
 
+    def test_two_of_three_nodes_alone(self):
+        self.resolve([1], [2], [3])
+
+    @harness.long_only
+    def test_two_pairs_of_five(self):
+        self.resolve([1, 2], [3, 4], [5])
+
+    @harness.long_only
+    def test_the_majority_is_kept(self):
+        """Without an administrator. The saved changes survive a restart of their node."""
+        self.part(([1, 2], [3]))
+        self.override([3])
+        self.write_as_loser(3)
+        self.write(1, "both", "of the winner")
+        self.heal()
+        self.wait_status([1, 2, 3], writable=True, synced=[1, 2, 3])
+        self.stop(3)
+        self.start(3)
+        self.wait_writable([1, 2, 3])
+        self.restore_and_dismiss(1, [3])
+
+    @harness.long_only
     def test_a_node_wrote_in_local_mode(self):
         self.ring([OURS] * 3, token=500)
         self.write_before()
@@ -151,6 +241,24 @@ class BothSidesWrote(AdminTest):
         self.start(3)
         self.wait_writable([1, 2, 3])
         self.restore_and_dismiss(1, [3])
+
+    @harness.long_only
+    def test_the_loser_edited_corosync_conf(self):
+        """The winner's file reaches the loser's host, under a version above the discarded one."""
+        self.part(([1, 2], [3]))
+        self.override([3])
+        edited = self.lab.conf().replace("config_version: 1", "config_version: 7") + "# of the loser\n"
+        self.write(3, "corosync.conf.new", edited)
+        self.lab.run(3, "mv", MOUNT + "/corosync.conf.new", MOUNT + "/corosync.conf")
+        wait_for("the edit on the host", lambda: self.lab.run(3, "cat", HOST_CONF) == edited, 10)
+        self.write(1, "both", "of the winner")
+        self.heal()
+        wanted = self.lab.conf().replace("config_version: 1", "config_version: 8")
+        for node in 1, 2, 3:
+            wait_for("version 8 on node %d" % node, lambda n=node: self.lab.run(n, "cat", HOST_CONF) == wanted, 20)
+        self.wait_writable([1, 2, 3])
+        self.assertIn("skipped: /etc/pve/corosync.conf", self.pvecm(1, "conflict", "restore", "-force", code=1))
+        self.assertEqual(self.read(1, "corosync.conf"), wanted)
 
 
 class FullDisk(AdminTest):

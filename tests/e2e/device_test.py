@@ -177,30 +177,24 @@ class Device(files.FilesTest):
         cluster.wait_members([1, 2], 20)
         self.wait_votes(cluster, 2, 3)
 
-    def test_files_when_the_node_that_breaks_ties_dies(self):
-        """The device has no files, so the other node is quorate and reads only, until an administrator says
-        that the first one is gone."""
+    def test_files_when_either_node_dies(self):
+        """The survivor writes without an administrator, and the other node gets its files."""
         cluster = self.lab = self.pair()
         for node in 1, 2:
             self.start(node)
         self.wait_writable([1, 2])
-        for program in "totemd", "cfsd", "corosync-qdevice":
-            cluster.end(1, program)
-        self.wait_votes(cluster, 2, 2)
-        self.wait_status([2], writable=False, obstacle="insufficient")
-        pvecm = [os.path.join(harness.BIN, "pvecm"), "expected"]
-        self.assertIn("the quorum device's among them: expect 2", cluster.run(2, *pvecm, "1", "-yes", check=False))
-        cluster.run(2, *pvecm, "2", "-yes")
-        self.wait_status([2], writable=True, override=True)
-        cluster.run(2, "sh", "-c", "echo there >%s/file" % files.MOUNT)
-
-        cluster.start(1)
-        cluster.wait_members([1, 2], 20)
-        self.start_device(cluster, 1)
-        self.wait_votes(cluster, 1, 3)
-        self.start(1)
-        self.wait_status([1, 2], writable=True, override=False)
-        self.assertEqual(cluster.run(1, "cat", files.MOUNT + "/file"), "there\n")
+        for victim, left in ((1, 2), (2, 1))[:2 if harness.FULL else 1]:
+            for program in "totemd", "cfsd", "corosync-qdevice":
+                cluster.end(victim, program)
+            self.wait_status([left], 25, writable=True, synced=[left])
+            self.write(left, "file", "of %d" % left)
+            cluster.start(victim)
+            cluster.wait_members([1, 2], 20)
+            self.start_device(cluster, victim)
+            self.wait_votes(cluster, victim, 3)
+            self.start(victim)
+            self.wait_status([1, 2], writable=True, override=False, synced=[1, 2])
+            self.assertEqual(self.read(victim, "file"), "of %d" % left)
 
 
 if __name__ == "__main__":
