@@ -49,6 +49,7 @@ struct State {
     std::string disk{};             // if the disk is the reason: which one
     std::vector<SavedSet> saved{};  // on all reachable nodes, oldest first
     std::vector<NodeName> names{};
+    Nodes holders{};  // for each side, the node with its newest files
 };
 
 inline constexpr std::string_view kRegular = "file";

@@ -223,6 +223,7 @@ control::State ControlThread::state(const Status& status) const {
                          .saved = peers_.saved()};
     for (const auto& side : status.sides) {
         state.sides.push_back(node_numbers(side.nodes));
+        state.holders.push_back(totem::raw(side.holder));
     }
     if (status.obstacle == Obstacle::kDiskFull || status.obstacle == Obstacle::kStoreFailed) {
         state.disk = options_.disk;

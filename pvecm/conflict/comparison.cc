@@ -26,9 +26,12 @@ std::string_view relation(const ListedFile& saved, const std::optional<ListedFil
 }  // namespace
 
 Cfsd::Result<SideFiles> compare_sides(const Cfsd& cfsd, const FilesStatus& status) {
+    if (status.holders.size() != status.sides.size()) {
+        return totem::Unexpected{cfs::control::Error{"cfsd did not name a node for each side"}};
+    }
     SideFiles files;
     for (std::size_t side = 0; side < status.sides.size(); ++side) {
-        const auto listed = cfsd.list(status.sides[side].at(0), {});
+        const auto listed = cfsd.list(status.holders[side], {});
         if (!listed) {
             return totem::Unexpected{listed.error()};
         }
