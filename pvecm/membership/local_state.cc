@@ -163,8 +163,9 @@ Error stop_daemons(Context& context) {
 Error start_daemons(Context& context) {
     Error error;
     for (const Daemon daemon : {Daemon::kRing, Daemon::kFiles}) {
-        error = error ? error : context.daemons.start(daemon);
+        // In this order: systemd loses track of a running unit when enabling gives it an alias.
         error = error ? error : context.daemons.set_enabled(daemon, true);
+        error = error ? error : context.daemons.start(daemon);
     }
     return error;
 }

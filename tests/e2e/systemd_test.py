@@ -126,6 +126,18 @@ class Units(unittest.TestCase):
             self.assertEqual(self.property(unit, "Result"), "success")
         self.assertNotIn("/etc/pve", run("cat", "/proc/mounts"))
 
+    @harness.long_only
+    def test_pvecm_controls_the_units(self):
+        run = self.machine.run
+        self.wait_written("first")
+        run("pvecm", "leave")
+        self.assertEqual([self.property(unit, "ActiveState") for unit in ("totemd", "cfsd")], ["inactive", "active"])
+        run("systemctl", "disable", "totemd")
+        run("pvecm", "create", "second")
+        self.assertEqual(run("systemctl", "is-active", "totemd", "cfsd").split(), ["active"] * 2)
+        self.assertEqual(run("systemctl", "is-enabled", "totemd"), "enabled")
+        self.assertEqual(run("cat", FILE), "first")
+
     def test_watchdog(self):
         """A cfsd that stands still is ended and started again."""
         self.machine.shell("mkdir /run/systemd/system/cfsd.service.d && printf '[Service]\n%s\n%s\n' "
