@@ -17,6 +17,8 @@ quorate_shell(pvecm_commands
     change/links.cc change/report.cc change/review.cc commands/config.cc commands/link.cc
     change/node_sessions.cc change/qdevice_tools.cc commands/qdevice.cc commands/rotate_key.cc
     DEPENDS cfs_control totem_config totem_core totem_host totem_net totem_process totem_seal totemctl_engine)
+# It waits for ssh and the cluster, not for the processor, and compiles in half the time so.
+target_compile_options(pvecm_commands PRIVATE -Og)
 find_package(nlohmann_json REQUIRED)
 target_link_libraries(pvecm_commands PRIVATE nlohmann_json::nlohmann_json)
 target_compile_definitions(pvecm_commands PRIVATE QUORATE_RELEASE="${PROJECT_VERSION}")

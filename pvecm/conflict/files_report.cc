@@ -31,7 +31,7 @@ constexpr auto kRemedies = std::to_array<Remedy>({
     {"earlier-votes", "start those nodes; otherwise see \"votes have changed\" in cfsd(8)"},
     {"conflict", "pvecm conflict show, then pvecm conflict keep NODE"},
     {"voting", "make corosync.conf equal on all nodes, then corosync-cfgtool -R"},
-    {"unlisted", "add this node to the cluster: pvecm add NODE"},
+    {"unlisted", "to join again: pvecm leave, then pvecm add HOST"},
     {"newer", "upgrade this node, then systemctl restart cfsd"},
     {"disk-full", "free space on that disk (df -h); cfsd then resumes by itself"},
     {"store-failed", "repair that disk, then systemctl restart cfsd"},
