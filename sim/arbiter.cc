@@ -33,12 +33,13 @@ Arbiter::Verdict Arbiter::ask(Instant now, std::uint32_t node, const Report& rep
 }
 
 bool Arbiter::reports_agree() const {
-    for (const std::optional<Client>& client : clients_) {
-        for (std::uint32_t other = 0; client && other < clients_.size(); ++other) {
-            const bool member = (client->report.members & mask_of(other)) != 0;
-            if (member && clients_[other] && clients_[other]->report.ring != client->report.ring) {
-                return false;
-            }
+    for (std::uint32_t node = 0; node < clients_.size(); ++node) {
+        const auto disagrees = [&](const std::optional<Client>& other) {
+            return other && (other->report.members & mask_of(node)) != 0 &&
+                   other->report.ring != clients_[node]->report.ring;
+        };
+        if (clients_[node] && std::ranges::any_of(clients_, disagrees)) {
+            return false;
         }
     }
     return true;

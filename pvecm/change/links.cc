@@ -221,22 +221,22 @@ Links::Error Links::move(std::uint8_t link, const std::vector<std::string>& assi
     if (Error error = load(link, true)) {
         return error;
     }
-    const auto addresses_on = [&](std::uint8_t number) {
-        Addresses found;
-        for (const config::NodeConfig& node : config_.nodes) {
-            if (const auto* address = find_address(node, number)) {
-                found[node.pos] = address->text;
-            }
+    Addresses addresses;
+    Addresses temporary;  // those of the last link, which an interrupted move may have left
+    for (const config::NodeConfig& node : config_.nodes) {
+        if (const auto* address = find_address(node, link)) {
+            addresses[node.pos] = address->text;
         }
-        return found;
-    };
-    Addresses addresses = addresses_on(link);
+        if (const auto* address = find_address(node, config::kLinkMax)) {
+            temporary[node.pos] = address->text;
+        }
+    }
     if (Error error = assign(assignments, addresses)) {
         return error;
     }
     const auto& networks = config_.networks;
-    const bool interrupted = link != config::kLinkMax && networks.size() == 2 &&
-                             addresses_on(config::kLinkMax) == addresses;
+    const bool interrupted =
+        link != config::kLinkMax && networks.size() == 2 && temporary == addresses;
     if (networks.size() == 1 || interrupted) {
         return move_only_link(link, addresses);
     }

@@ -67,8 +67,8 @@ Result<ClusterNodes, std::string> ClusterNodes::read(Context& context) {
         return Unexpected{to_string(resolved.problems.front())};
     }
     ClusterNodes cluster{std::move(*installed), std::move(resolved.config->nodes), {}};
-    std::ranges::stable_partition(cluster.nodes,
-                                  [&](const auto& node) { return node.id == view->self; });
+    std::stable_partition(cluster.nodes.begin(), cluster.nodes.end(),
+                          [&](const auto& node) { return node.id == view->self; });
     for (const config::ResolvedNode& node : cluster.nodes) {
         cluster.offline = is_member(*view, node.id) ? cluster.offline : label_of(node);
     }

@@ -101,17 +101,21 @@ std::vector<NodeUptake> uptake_of(Context& context, const WrittenConfig& written
     constexpr std::chrono::seconds kTimeout{15};
     const auto nodes = nodes_of(context, written.text);
     std::vector<NodeUptake> found;
+    const auto uptake = [&](const config::ResolvedNode& node, bool member) {
+        NodeUptake one{label_of(node), raw(node.id)};
+        if (member) {
+            one.version = map_number(
+                context, "runtime.members." + std::to_string(one.id) + ".config_version");
+            one.state = one.version >= written.version ? NodeUptake::State::kApplied
+                                                       : NodeUptake::State::kNotApplied;
+        }
+        return one;
+    };
     const auto settled = [&] {
         const auto view = context.cluster.look();
         found.clear();
         for (const config::ResolvedNode& node : nodes) {
-            NodeUptake& one = found.emplace_back(NodeUptake{label_of(node), raw(node.id)});
-            if (view && is_member(*view, node.id)) {
-                one.version = map_number(
-                    context, "runtime.members." + std::to_string(one.id) + ".config_version");
-                one.state = one.version >= written.version ? NodeUptake::State::kApplied
-                                                           : NodeUptake::State::kNotApplied;
-            }
+            found.push_back(uptake(node, view && is_member(*view, node.id)));
         }
         return all_members_applied(found);
     };

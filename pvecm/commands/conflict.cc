@@ -304,6 +304,20 @@ bool may_dismiss(const Run& run) {
     return answer == "yes" || answer == "y";
 }
 
+// Returns the nodes that have dismissed it. A failure is reported, and sets `exit_code`.
+control::Nodes dismiss_set(Run& run, const control::SavedSet& set, int& exit_code) {
+    control::Nodes done;
+    for (const std::uint32_t node : set.nodes) {
+        const auto reply = run.cfsd.call({std::string(control::kDismiss), node, set.id});
+        if (reply) {
+            done.push_back(node);
+        } else {
+            exit_code = run.fail(name_of(run.status, node) + ": " + reply.error().text);
+        }
+    }
+    return done;
+}
+
 int dismiss(Run& run) {
     if (!run.values.flag("yes") && !may_dismiss(run)) {
         return run.fail("nothing was dismissed (in scripts: pvecm conflict dismiss -yes)", kFailed);
@@ -312,15 +326,7 @@ int dismiss(Run& run) {
     Json json{{"dismissed", Json::array()}};
     int exit_code = kDone;
     for (const auto& set : run.status.saved) {
-        control::Nodes done;
-        for (const std::uint32_t node : set.nodes) {
-            const auto reply = run.cfsd.call({std::string(control::kDismiss), node, set.id});
-            if (reply) {
-                done.push_back(node);
-            } else {
-                exit_code = run.fail(name_of(run.status, node) + ": " + reply.error().text);
-            }
-        }
+        const control::Nodes done = dismiss_set(run, set, exit_code);
         if (!done.empty()) {
             text += "Dismissed set " + set.id + " on " + names_of(run.status, done) + ".\n";
             json["dismissed"].push_back(

@@ -39,12 +39,18 @@ std::optional<Prober::Options> prober_options(const Message& request, std::size_
     return options.self < options.addresses.size() ? std::optional(options) : std::nullopt;
 }
 
+void send_each(Prober& prober, const std::vector<Probe>& kinds) {
+    for (const Probe kind : kinds) {
+        prober.send(kind, kSmallPacket);
+    }
+}
+
 void send_paced(Probers& probers, const std::vector<Probe>& kinds, std::uint64_t count,
                 std::chrono::milliseconds gap) {
     auto next = std::chrono::steady_clock::now();
     for (std::uint64_t i = 0; i < count; ++i) {
         for (Prober& prober : probers) {
-            std::ranges::for_each(kinds, [&](Probe kind) { prober.send(kind, kSmallPacket); });
+            send_each(prober, kinds);
             prober.receive();
         }
         next += gap;

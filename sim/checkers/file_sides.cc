@@ -60,15 +60,15 @@ void FileSides::on(const FileAdopted& event) {
 // Where the members are, and where they have been since then.
 std::vector<FileSides::Ref> FileSides::histories(NodeMask members, Instant since) const {
     std::vector<Ref> places;
-    for (std::uint32_t node = 0; node < nodes_.size(); ++node) {
-        if ((members & mask_of(node)) == 0) {
-            continue;
+    const auto add_if_recent = [&](const Left& left) {
+        if (left.at >= since) {
+            places.push_back(left.place);
         }
-        places.push_back(ledger_->replica(node).applied);
-        for (const Left& left : nodes_[node].left) {
-            if (left.at >= since) {
-                places.push_back(left.place);
-            }
+    };
+    for (std::uint32_t node = 0; node < nodes_.size(); ++node) {
+        if ((members & mask_of(node)) != 0) {
+            places.push_back(ledger_->replica(node).applied);
+            std::ranges::for_each(nodes_[node].left, add_if_recent);
         }
     }
     return places;
