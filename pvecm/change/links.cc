@@ -47,7 +47,7 @@ Links::Error Links::load(std::uint8_t link, bool must_exist) {
     own_position_ = self->pos;
     if (must_exist != (std::ranges::count(config_.networks, link) != 0)) {
         return "link " + std::to_string(link) +
-               (must_exist ? " does not exist. pvecm link add adds it"
+               (must_exist ? " does not exist. totemctl cfg -s lists the links"
                            : " exists already. pvecm link move changes its addresses");
     }
     for (const config::ResolvedNode& node : nodes_) {

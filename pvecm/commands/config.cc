@@ -10,6 +10,17 @@ namespace pvecm {
 
 namespace {
 
+const char* check_verdict(const ConfigReview& review) {
+    if (!review.compared) {
+        return "This node has no usable configuration to compare the file with.";
+    }
+    if (!review.comparison.refusals.empty()) {
+        return "The file is valid, but pvecm config apply needs -force, and every node a restart.";
+    }
+    return review.warnings.empty() ? "The file has no problems."
+                                   : "The file is valid, but see the warnings above.";
+}
+
 int run_config_check(Context& context, const Values& values) {
     const std::string& path = values.text("file");
     const auto text = read_text(path);
@@ -22,9 +33,7 @@ int run_config_check(Context& context, const Values& values) {
         return kFailed;
     }
     if (!values.flag("json")) {
-        context.out << (report.review.compared
-                            ? "The file has no problems.\n"
-                            : "This node has no usable configuration to compare the file with.\n");
+        context.out << check_verdict(report.review) << '\n';
     }
     return kDone;
 }

@@ -123,7 +123,9 @@ std::string show_set(const Run& run, const control::SavedSet& set,
 
 int show(Run& run) {
     Json json{{"sides", Json::array()}, {"differences", Json::array()}, {"saved", Json::array()}};
-    std::string text = "There is no conflict.\n";
+    std::string text = run.status.saved.empty()
+                           ? "There is no conflict.\n"
+                           : "No side has to be chosen. These changes were saved aside:\n";
     if (!run.status.sides.empty()) {
         const auto files = compare_sides(run.cfsd, run.status);
         if (!files) {

@@ -19,7 +19,9 @@ constexpr auto kRemedies = std::to_array<Remedy>({
     {kCfsdNotRunning, "systemctl start cfsd"},
     {kCfsdNoAnswer, "check journalctl -u cfsd, then systemctl restart cfsd"},
     {"starting", "cfsd waits for the ring daemon: systemctl start totemd"},
-    {"no-quorum", "bring the missing nodes back; if they are off: pvecm expected N"},
+    {"no-quorum",
+     "bring the missing nodes back. If they are off, and totemd's log does not say "
+     "that this node was removed: pvecm expected N"},
     {"foreign", "on those nodes: systemctl stop pve-cluster"},
     {"exchange", "wait a moment, then pvecm status"},
     {"behind", "wait a moment, then pvecm status"},

@@ -7,6 +7,7 @@
 #include <system_error>
 #include <utility>
 
+#include "pvecm/cfsd.h"
 #include "pvecm/config_change.h"
 #include "pvecm/membership/local_state.h"
 #include "pvecm/membership/sponsor.h"
@@ -45,6 +46,12 @@ totem::Result<ClusterInfo, std::string> ask_cluster_info(RemoteHost& member) {
                        reply->text("release"), theirs - std::clamp(theirs, before, after)};
 }
 
+// They are in the database, which a join replaces.
+bool has_saved_changes(const Context& context) {
+    const FilesStatus files = Cfsd(context).status();
+    return std::ranges::any_of(files.saved, [](const auto& set) { return set.files != 0; });
+}
+
 Problems old_state_problems(Context& context) {
     Problems problems;
     std::error_code ignored;
@@ -62,6 +69,9 @@ Problems old_state_problems(Context& context) {
         const auto guests = read_text(mount_of(context) / ".vmlist");
         if (guests && guests->find("\"ids\"") != std::string::npos) {
             problems.emplace_back("this host already contains virtual guests");
+        }
+        if (has_saved_changes(context)) {
+            problems.emplace_back("this host has saved changes: see pvecm conflict show");
         }
     });
     if (unreadable) {
