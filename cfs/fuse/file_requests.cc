@@ -79,15 +79,15 @@ void FileRequests::answer_create(Ticket ticket, Inode inode, const fuse_file_inf
 
 void FileRequests::open(fuse_req_t request, Inode inode, const fuse_file_info& info) {
     const bool changes = writes(info) || truncates(info);
+    const auto truncated = [this, info](Ticket ticket, Inode file) {
+        context_.submitter.pending().answer(
+            ticket, [&](fuse_req_t waiting) { reply_open(waiting, file, info); });
+    };
     if (changes && context_.inodes.find(inode).presence != Presence::kInTree) {
         fuse_reply_err(request, ESTALE);  // the kernel looks the path up again
     } else if (changes && !context_.files.accepting()) {
         context_.submitter.refuse(request, inode, EACCES);
     } else if (truncates(info)) {
-        const auto truncated = [this, info](Ticket ticket, Inode file) {
-            context_.submitter.pending().answer(
-                ticket, [&](fuse_req_t waiting) { reply_open(waiting, file, info); });
-        };
         context_.submitter.submit(request, Truncate{inode, 0}, {truncated});
     } else {
         reply_open(request, inode, info);

@@ -160,10 +160,11 @@ void InodeTable::invalidate(const EntryRef& before, const EntryRef& after,
     const bool moved =
         !before || !after || before->parent != after->parent || before->name != after->name;
     if (entry.is_directory()) {
-        for (const EntryRef& side : {before, after}) {
-            if (side && moved) {
-                add(side->parent, false);  // its link count
-            }
+        if (moved && before) {
+            add(before->parent, false);  // its link count
+        }
+        if (moved && after) {
+            add(after->parent, false);
         }
         return;
     }

@@ -51,12 +51,14 @@ void NameRequests::lookup(fuse_req_t request, Place place) {
 }
 
 void NameRequests::make(fuse_req_t request, Change change) {
-    const auto made = [this](Ticket ticket, Inode inode) {
-        context_.submitter.pending().answer(ticket, [&](fuse_req_t waiting) {
-            if (!reply_entry(waiting, inode)) {
-                fuse_reply_err(waiting, ESTALE);  // another node has removed it already
-            }
-        });
+    const auto reply = [this](fuse_req_t waiting, Inode inode) {
+        if (!reply_entry(waiting, inode)) {
+            fuse_reply_err(waiting, ESTALE);  // another node has removed it already
+        }
+    };
+    const auto made = [this, reply](Ticket ticket, Inode inode) {
+        context_.submitter.pending().answer(ticket,
+                                            [&](fuse_req_t waiting) { reply(waiting, inode); });
     };
     context_.submitter.submit(request, std::move(change), {made});
 }

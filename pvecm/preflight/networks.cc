@@ -30,14 +30,15 @@ totem::Result<Network, std::string> network_in(std::span<const Machine> machines
                                                const Subnet& subnet,
                                                const std::set<IpAddress>& listed = {}) {
     Network network{subnet_name(subnet)};
+    const auto in_subnet = [&](const HostInterface& one) {
+        return one.address.same_network(subnet.address, subnet.prefix);
+    };
     for (const Machine& machine : machines) {
         auto found = std::ranges::find_if(machine.interfaces, [&](const HostInterface& one) {
             return listed.contains(one.address.without_scope());
         });
         if (found == machine.interfaces.end()) {
-            found = std::ranges::find_if(machine.interfaces, [&](const HostInterface& one) {
-                return one.address.same_network(subnet.address, subnet.prefix);
-            });
+            found = std::ranges::find_if(machine.interfaces, in_subnet);
         }
         if (found == machine.interfaces.end()) {
             return totem::Unexpected{machine.name + " has no address in " + network.name +

@@ -160,13 +160,17 @@ std::vector<Path> paths_of(const Survey& survey, const Network& network) {
 
 std::vector<Problem> problems_of(const Survey& survey) {
     std::vector<Problem> problems;
+    const auto add_one = [&](Problem problem, bool is_new) {
+        if (is_new) {
+            problems.push_back(std::move(problem));
+        }
+    };
     const auto add = [&](const Network& network, const Path& path, const Causes& causes,
                          bool fatal) {
         for (const auto& [cause, text] : causes) {
-            if (cause != "unreachable" || path.from < path.to) {
-                problems.push_back({cause, network.name, survey.machines[path.from],
-                                    survey.machines[path.to], text, fatal});
-            }
+            add_one({cause, network.name, survey.machines[path.from], survey.machines[path.to],
+                     text, fatal},
+                    cause != "unreachable" || path.from < path.to);
         }
     };
     for (const Network& network : survey.networks) {

@@ -5,7 +5,7 @@
 
 #include <gtest/gtest.h>
 
-#include "totemctl/quorum_json.h"
+#include "totemctl/engine/quorum_json.h"
 
 namespace {
 

@@ -22,18 +22,22 @@ std::string summary_of(const NodeConfig& node) {
     return text;
 }
 
+void add_node_keys(const ClusterConfig& config, const NodeConfig& node, Settings& settings) {
+    const std::string prefix = std::string{kNodePrefix} + std::to_string(node.pos) + '.';
+    for (const Key& key : config.keys) {
+        if (key.name.starts_with(prefix)) {
+            settings[subject_of(node) + ": " + key.name.substr(prefix.size())] = key.text;
+        }
+    }
+}
+
 // Nodes are matched by label, since their positions shift. A node that `other` lacks is one entry.
 void add_nodes(const ClusterConfig& config, const ClusterConfig& other, Settings& settings) {
     for (const NodeConfig& node : config.nodes) {
         if (std::ranges::find(other.nodes, node_label(node), node_label) == other.nodes.end()) {
             settings[subject_of(node)] = summary_of(node);
-            continue;
-        }
-        const std::string prefix = std::string{kNodePrefix} + std::to_string(node.pos) + '.';
-        for (const Key& key : config.keys) {
-            if (key.name.starts_with(prefix)) {
-                settings[subject_of(node) + ": " + key.name.substr(prefix.size())] = key.text;
-            }
+        } else {
+            add_node_keys(config, node, settings);
         }
     }
 }

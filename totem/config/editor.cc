@@ -208,21 +208,23 @@ std::vector<const Item*> ConfigEditor::keys(std::string_view path) const {
     std::vector<const Item*> found;
     for (const Item* section : sections(parent)) {
         for (const Item& item : section->items) {
-            if (!item.section && item.name == name) {
-                found.push_back(&item);
-            }
+            found.push_back(&item);
         }
     }
+    std::erase_if(
+        found, [wanted = name](const Item* item) { return item->section || item->name != wanted; });
     return found;
 }
 
 const Item* ConfigEditor::ensure_section(std::string_view path) {
+    const auto is_ringnumber = [](const auto& line) {
+        return trim(line).starts_with("ringnumber");
+    };
     if (error_.empty() && !has_section(path)) {
         const auto [parent, name] = split_last(path);
         if (parent == kInterfaces) {
             // Each spelling is also evidence of the corosync version that the file is meant for.
-            const bool old = std::ranges::any_of(
-                lines_, [](const auto& line) { return trim(line).starts_with("ringnumber"); });
+            const bool old = std::ranges::any_of(lines_, is_ringnumber);
             const Item number{.name = old ? "ringnumber" : "linknumber",
                               .value = std::string{name}};
             add_section("totem", {.name = "interface", .section = true, .items = {number}});

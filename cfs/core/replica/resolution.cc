@@ -149,10 +149,10 @@ class Comparison {
         while (!claimants.empty()) {
             const NodeId next = best_of(*reports_, claimants);
             std::erase(claimants, next);
-            if (std::ranges::none_of(writers_,
-                                     [&](NodeId writer) { return covers(of(writer), of(next)); })) {
-                std::erase_if(writers_,
-                              [&](NodeId writer) { return covers(of(next), of(writer)); });
+            const auto covering = [&](NodeId writer) { return covers(of(writer), of(next)); };
+            const auto covered = [&](NodeId writer) { return covers(of(next), of(writer)); };
+            if (std::ranges::none_of(writers_, covering)) {
+                std::erase_if(writers_, covered);
                 writers_.push_back(next);
             }
         }
@@ -235,13 +235,14 @@ void keep_majority_origin(Reports& reports, Voting voting) {
 // The histories as they were before local mode.
 Reports without_branches(Reports reports) {
     for (auto& [node, report] : reports) {
-        if (report.branch) {
-            const Position base = *report.branch;
-            report.last.position = base;
-            std::erase_if(report.lineage.overrides, [&](const Lineage::Override& each) {
-                return each.last_write.index > base.index;
-            });
+        if (!report.branch) {
+            continue;
         }
+        const Position base = *report.branch;
+        report.last.position = base;
+        std::erase_if(report.lineage.overrides, [&](const Lineage::Override& each) {
+            return each.last_write.index > base.index;
+        });
     }
     return reports;
 }

@@ -129,6 +129,20 @@ std::vector<NodeId> StatusTracker::awaited_in_exchange() const {
     return nodes.empty() ? from_.proposer->awaited_by_half() : nodes;
 }
 
+namespace {
+
+std::vector<NodeId> members_with_other_votes(const Exchange& exchange, const Group& group) {
+    std::vector<NodeId> nodes;
+    for (const auto& [node, hello] : exchange.facts().heard) {
+        if (hello.voting != name_of(group.voting())) {
+            nodes.push_back(node);
+        }
+    }
+    return nodes;
+}
+
+}  // namespace
+
 std::vector<NodeId> StatusTracker::waiting_for(Obstacle obstacle) const {
     const Group& group = *from_.group;
     const Exchange& exchange = *from_.exchange;
@@ -147,12 +161,7 @@ std::vector<NodeId> StatusTracker::waiting_for(Obstacle obstacle) const {
             return missing_voters(group.voting(),
                                   [&](NodeId node) { return group.nodes().contains(node); });
         case Obstacle::kVoting:
-            for (const auto& [node, hello] : exchange.facts().heard) {
-                if (hello.voting != name_of(group.voting())) {
-                    nodes.push_back(node);
-                }
-            }
-            return nodes;
+            return members_with_other_votes(exchange, group);
         case Obstacle::kExchange:
         case Obstacle::kStalled:
             return awaited_in_exchange();

@@ -156,7 +156,8 @@ void Storage::hand_over(Batch batch, Commit commit) {
 }
 
 void Storage::commit_probe() {
-    commit_.emplace().probe = true;
+    commit_ = Commit{};
+    commit_->probe = true;
     context_->out().commit.emplace().promise = stored_;
 }
 
