@@ -1,7 +1,10 @@
 #!/usr/bin/env python3
 """Frames that a member sends, read from the wire and held against what corosync 3.1 must be given.
 
-    frames.py FILE SECONDS     keeps in FILE what leaves eth0 of this machine by UDP
+    frames.py FILE SECONDS [ADDRESS...]
+
+keeps in FILE what leaves eth0 of this machine by UDP. Each ADDRESS is that of a totemd: link-layer frames to
+it are left out, since no corosync gets them. Sent anywhere else, they are kept and are wrong.
 
 Written from the description of the formats alone, without the codec of totem/core, so that both would
 have to be wrong in the same way. Every check is one `need`: sizes to the byte, unused fields zero, and
@@ -17,6 +20,7 @@ import time
 # Of <linux/if_packet.h> and its kin, where Python has no names for them.
 ETH_P_ALL, PACKET_OUTGOING, SOL_PACKET, PACKET_STATISTICS, SO_RCVBUFFORCE = 3, 4, 263, 6, 33
 ORF, MULTICAST, MERGE, JOIN, COMMIT, HOLD_CANCEL = range(6)
+FIRST_LINK_FRAME = 64
 ASSEMBLY_LIMIT = 1 << 20
 SYNC_SERVICES = 128
 CAPABILITIES = 32  # a service that no corosync has; it drops what our members tell each other
@@ -60,7 +64,11 @@ class Datagrams:
         return body[8:] if struct.unpack(">H", body[4:6])[0] == len(body) else None
 
 
-def capture(path, seconds):
+def stays_among_ours(packet, payload, ours):
+    return len(payload) > 3 and payload[3] >= FIRST_LINK_FRAME and socket.inet_ntoa(packet[30:34]) in ours
+
+
+def capture(path, seconds, ours=()):
     door = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, 0)  # hears nothing before it has room
     door.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, 1 << 26)
     door.bind(("eth0", ETH_P_ALL))
@@ -73,6 +81,8 @@ def capture(path, seconds):
             except socket.timeout:
                 continue
             payload = datagrams.payload(packet) if where[2] == PACKET_OUTGOING else None
+            if payload and stays_among_ours(packet, payload, ours):
+                continue
             if payload and payload != last:  # udpu: one copy for each member
                 file.write(struct.pack("<I", len(payload)) + payload)
                 last = payload
@@ -254,4 +264,4 @@ class Sender:
 
 
 if __name__ == "__main__":
-    capture(sys.argv[1], float(sys.argv[2]))
+    capture(sys.argv[1], float(sys.argv[2]), sys.argv[3:])

@@ -64,6 +64,13 @@ class Frames(unittest.TestCase):
         self.wrong("service 64", with_message(votes(1, service=64)))
         self.wrong("size", with_message(votes(1, size=40)))
 
+    def test_link_frames_are_left_out_only_on_their_way_to_a_totemd(self):
+        packet = bytes(30) + bytes([10, 99, 0, 1])
+        heartbeat, token = b"\x70\xc0\x03\x40", b"\x70\xc0\x03\x00"
+        self.assertTrue(frames.stays_among_ours(packet, heartbeat, ["10.99.0.1"]))
+        self.assertFalse(frames.stays_among_ours(packet, heartbeat, ["10.99.0.2"]))
+        self.assertFalse(frames.stays_among_ours(packet, token, ["10.99.0.1"]))
+
     def test_what_is_sent_again_when_the_capture_begins(self):
         """It may end in the head of a message whose rest was sent before, and newer ones follow."""
         head, rest = votes(1)[:20], b"x" * 50

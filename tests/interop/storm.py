@@ -288,7 +288,8 @@ class Storm:
         if node:
             self.captures += 1
             self.lab.lab("start", str(node), "capture", "python3", frames.__file__, os.path.join(
-                self.folder, "frames%d.%d" % (self.captures, node)), str(CAPTURE_S))
+                self.folder, "frames%d.%d" % (self.captures, node)), str(CAPTURE_S),
+                *map(self.lab.address, ours))
 
     def judge_frames(self):
         found = []
