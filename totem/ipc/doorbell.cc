@@ -44,7 +44,7 @@ void Doorbell::ring() noexcept {
     if (armed_.load(std::memory_order_relaxed) &&
         armed_.exchange(false, std::memory_order_seq_cst)) {
         const std::uint64_t one = 1;
-        static_cast<void>(::write(fd_, &one, sizeof one));
+        static_cast<void>(::write(fd_, &one, sizeof one) == sizeof one);
     }
 }
 
