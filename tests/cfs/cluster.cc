@@ -214,7 +214,8 @@ void Cluster::move(const std::vector<NodeId>& group, const std::shared_ptr<Ring>
             const Event& event = old->log[i];
             const bool own = std::ranges::count(together, event.sender.node) != 0;
             const bool seen = i < common || own ||
-                              (!event.view && drawn(gaps, raw(group.front()) * 1000 + i) % 2 == 0);
+                              (!event.view && gaps != kOnlyOwn &&
+                               drawn(gaps, raw(group.front()) * 1000 + i) % 2 == 0);
             for (const NodeId id : together) {
                 Node& node = nodes_.at(id);
                 if (seen && i >= node.delivered && node.replica) {

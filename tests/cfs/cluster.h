@@ -81,7 +81,8 @@ class Cluster {
     void power_cut(std::uint32_t node, bool keep_last_write = false);
     void power_on(std::uint32_t node);  // and the daemon
     // The ring falls apart into these; who is in none is alone. `gaps` chooses which of the last
-    // messages each part still delivers.
+    // messages each part still delivers; with kOnlyOwn, those of its own nodes.
+    static constexpr std::uint64_t kOnlyOwn = ~std::uint64_t{0};
     void split(const std::vector<std::vector<std::uint32_t>>& parts, std::uint64_t gaps = 0);
     void heal(std::uint64_t gaps = 0);
     void set_voting(const Voting& voting);

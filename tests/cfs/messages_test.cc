@@ -42,7 +42,7 @@ std::vector<Message> one_of_each(const std::vector<std::byte>& payload) {
         cfs::Promised{EpochName{6}},
         cfs::Operate{EpochName{6}, {payload}},
         cfs::Operate{EpochName{6}, {payload, {}, payload}},
-        Progress{EpochName{6}, 10, 11, 9},
+        Progress{EpochName{6}, 10, 11, 9, 10},
         cfs::Conflict{cfs::StageName{7}, NodeId{2}},
         cfs::Choose{cfs::StageName{7}, NodeId{2}},
         cfs::Transfer{payload, lineage},
@@ -61,7 +61,7 @@ TEST(Messages, HaveOneEncoding) {
 }
 
 TEST(Messages, AreRefusedWithTheReason) {
-    const auto good = encode(Message{Progress{EpochName{6}, 10, 11, 9}});
+    const auto good = encode(Message{Progress{EpochName{6}, 10, 11, 9, 10}});
     const auto refused = [&](auto change) {
         auto bytes = good;
         change(bytes);
@@ -69,8 +69,8 @@ TEST(Messages, AreRefusedWithTheReason) {
         EXPECT_FALSE(decoded.has_value());
         return decoded ? DecodeError::kTooLong : decoded.error();
     };
-    EXPECT_EQ(refused([](auto& b) { b[0] = std::byte{7}; }), DecodeError::kNewerFormat);
-    EXPECT_EQ(refused([](auto& b) { b[0] = std::byte{5}; }), DecodeError::kUnknownFormat);
+    EXPECT_EQ(refused([](auto& b) { b[0] = std::byte{8}; }), DecodeError::kNewerFormat);
+    EXPECT_EQ(refused([](auto& b) { b[0] = std::byte{6}; }), DecodeError::kUnknownFormat);
     EXPECT_EQ(refused([](auto& b) { b[0] = std::byte{0}; }), DecodeError::kUnknownFormat);
     EXPECT_EQ(refused([](auto& b) { b[1] = std::byte{0}; }), DecodeError::kUnknownKind);
     EXPECT_EQ(refused([](auto& b) { b[1] = std::byte{99}; }), DecodeError::kUnknownKind);
@@ -79,6 +79,8 @@ TEST(Messages, AreRefusedWithTheReason) {
     EXPECT_EQ(refused([](auto& b) { b.push_back({}); }), DecodeError::kTrailingBytes);
     EXPECT_EQ(refused([](auto& b) { b.resize(3); }), DecodeError::kTooShort);
     EXPECT_EQ(refused([](auto& b) { b[28] = std::byte{11}; }), DecodeError::kBadRange);
+    EXPECT_EQ(refused([](auto& b) { b[36] = std::byte{8}; }), DecodeError::kBadRange);
+    EXPECT_EQ(refused([](auto& b) { b[36] = std::byte{11}; }), DecodeError::kBadRange);
     EXPECT_EQ(refused([](auto& b) { b[19] = std::byte{255}; }), DecodeError::kBadRange);
 }
 
@@ -169,7 +171,7 @@ class TurnsTest : public ::testing::Test {
         turns.receive({NodeId{1}, cfs::Life{1}, number}, cfs::testing::bytes_of("op"));
     }
     void say(std::uint32_t node, std::uint64_t received, std::uint64_t durable) {
-        turns.on_progress(NodeId{node}, {{}, received, chain.at(received), durable});
+        turns.on_progress(NodeId{node}, {{}, received, chain.at(received), durable, durable});
     }
     void fill(std::uint64_t count) {
         for (std::uint64_t i = 1; i <= count; ++i) {

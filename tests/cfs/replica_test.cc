@@ -130,6 +130,40 @@ TEST(Replica, APausedMemberStopsOthersForAsLongAsMemberWaitAndNoLonger) {
     EXPECT_TRUE(cluster.has(3, "b"));
 }
 
+TEST(Replica, AWriteWaitsUntilAllShowItButOnlyForTheDisksOfAMajority) {
+    for (const std::uint32_t slow : {1U, 3U}) {
+        RunningCluster cluster;
+        cluster.node(slow).disk_stuck = true;
+        const auto ticket = cluster.make(1, "a");
+        cluster.run(5ms);
+        EXPECT_TRUE(cluster.done(ticket));
+        EXPECT_TRUE(cluster.has(slow, "a"));
+        cluster.run(110ms);
+        EXPECT_EQ(cluster.status(2).lagging, std::vector{NodeId{slow}});
+    }
+}
+
+TEST(Replica, TheWriterSendsOneMessageAndEachOtherNodeTwo) {
+    RunningCluster cluster;
+    cluster.run(50ms);
+    const std::size_t before = cluster.multicasts;
+    const auto ticket = cluster.make(1, "a");
+    cluster.run(5ms);
+    EXPECT_TRUE(cluster.done(ticket));
+    EXPECT_EQ(cluster.multicasts - before, 5U);
+    cluster.run(200ms);
+    EXPECT_TRUE(cluster.status(2).lagging.empty());
+}
+
+TEST(Replica, TheWriterReportsAtOnceWhenTheOthersAreNoQuorumWithoutIt) {
+    RunningCluster cluster;
+    cluster.kill(3);
+    cluster.run(500ms);
+    const auto ticket = cluster.make(1, "a");
+    cluster.run(2ms);
+    EXPECT_TRUE(cluster.done(ticket));
+}
+
 TEST(Replica, AMemberThatIsSilentInTheExchangeIsLeftOutAfterHelloWait) {
     RunningCluster cluster;
     cluster.node(1).paused = true;
@@ -241,6 +275,7 @@ TEST(Replica, WhoNeedsAnOperationOfTheNewEpochWritesItItself) {
 TEST(Replica, AWriteIsUncertainAsSoonAsItsNodeKnowsThatItIsCutOff) {
     RunningCluster cluster;
     cluster.node(1).deaf = true;
+    cluster.node(2).disk_stuck = cluster.node(3).disk_stuck = true;
     const auto ticket = cluster.make(1, "a");
     cluster.run(5ms);
     cluster.split({{1}, {2, 3}});
@@ -255,8 +290,8 @@ TEST(Replica, AWriteIsUncertainAsSoonAsItsNodeKnowsThatItIsCutOff) {
 // caller has looked on the others meanwhile.
 TEST(Replica, WhatTheOthersWentOnWithoutDoesNotAppearLater) {
     RunningCluster cluster;
-    cluster.make(1, "before");
-    cluster.run(10ms);
+    cluster.make(2, "before");
+    cluster.run(20ms);
     cluster.node(2).deaf = true;
     const auto ticket = cluster.make(3, "late");
     const auto& log = cluster.node(1).ring->log;
@@ -266,7 +301,7 @@ TEST(Replica, WhatTheOthersWentOnWithoutDoesNotAppearLater) {
     cluster.node(1).deaf = true;
     cluster.run(10ms);
     ASSERT_EQ(cluster.node(3).durable.size(), 2U);
-    cluster.split({{1}, {2}, {3}}, 6);  // of the last messages 2 gets none
+    cluster.split({{1}, {2}, {3}}, Cluster::kOnlyOwn);
     cluster.power_cut(1);
     cluster.node(1).deaf = cluster.node(2).deaf = false;
     cluster.power_on(1);

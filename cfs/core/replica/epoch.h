@@ -29,7 +29,10 @@ struct Epoch {
     bool promise_wanted = false, promise_given = false, promise_stored = false;
     Instant active;  // when it last came nearer to opening
     Resend promised, progress;
-    Progress last_progress;
+    Progress last_progress;  // as it was sent
+    // Since when there is progress that was not sent, and some that another node may wait for.
+    std::optional<Instant> news_since, awaited_since;
+    std::uint64_t last_of_other_nodes = 0;  // the log index of their last operation
 };
 
 // The parts of a replica share it. It is absent until a proposal is delivered.

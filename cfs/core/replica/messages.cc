@@ -100,13 +100,16 @@ void write(FieldWriter& out, const Progress& value) {
     out.u64(value.received);
     out.u64(value.chain);
     out.u64(value.durable);
+    out.u64(value.shown);
 }
 void read(FieldReader& in, Progress& value) {
     value.epoch = read_name<EpochName>(in);
     value.received = read_count(in);
     value.chain = in.u64();
     value.durable = in.u64();
-    in.require(value.durable <= value.received, DecodeError::kBadRange);
+    value.shown = in.u64();
+    in.require(value.durable <= value.shown && value.shown <= value.received,
+               DecodeError::kBadRange);
 }
 
 void write(FieldWriter& out, const Conflict& value) {

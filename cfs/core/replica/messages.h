@@ -24,7 +24,7 @@
 
 namespace cfs {
 
-inline constexpr std::uint8_t kMessageFormat = 6;
+inline constexpr std::uint8_t kMessageFormat = 7;
 // Of one transfer message; a piece of state and its head.
 inline constexpr std::size_t kCarriedBytesMax = std::size_t{512} * 1024;
 
@@ -84,6 +84,7 @@ struct Progress {
     std::uint64_t received = 0;  // turns
     std::uint64_t chain = 0;     // over the operation ids of these
     std::uint64_t durable = 0;   // turns
+    std::uint64_t shown = 0;     // turns that its readers see
     friend bool operator==(const Progress&, const Progress&) = default;
 };
 

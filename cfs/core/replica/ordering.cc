@@ -1,5 +1,7 @@
 #include "cfs/core/replica/ordering.h"
 
+#include <algorithm>
+#include <chrono>
 #include <variant>
 
 #include "cfs/core/tree/operation_codec.h"
@@ -13,6 +15,10 @@ namespace {
 // Operations that are applied before the store has taken them. Far below kHistoryMin, the most that
 // may pass between two batches.
 constexpr std::uint64_t kUnstoredMax = 1024;
+// For news that another node needs only if this node's disk, or a third node, is slow.
+constexpr std::chrono::milliseconds kAwaitedDelay{2};
+// For news that no caller waits for. Far below the time after which a member is lagging.
+constexpr std::chrono::milliseconds kUnawaitedDelay{10};
 
 }  // namespace
 
@@ -36,6 +42,9 @@ bool Ordering::on(NodeId sender, const Operate& operate, Epoch& epoch) {
 
 void Ordering::receive(const OperationId& id, Bytes bytes, Epoch& epoch) {
     epoch.turns.receive(id, bytes);
+    if (id.node != context_->self()) {
+        epoch.last_of_other_nodes = epoch.turns.received();
+    }
     callers_->delivered(id, epoch.turns.received());
     if (epoch.turns.held_bytes() > context_->options().buffered_bytes_max) {
         // Too much to hold. This replica takes another one's state instead.
@@ -105,20 +114,64 @@ void Ordering::watch_lagging_members(Epoch& epoch) {
 
 // A delivered promise may be a late one from an earlier view of the same name. A member that has
 // yielded counts once the parent is on its disk.
-void Ordering::report_progress(Epoch& epoch) {
+std::optional<Progress> Ordering::own_progress(const Epoch& epoch) const {
     if (!epoch.following || !epoch.promise_given || !epoch.turns.synced(context_->self()) ||
         (epoch.yields && storage_->adopting())) {
+        return std::nullopt;
+    }
+    return Progress{epoch.terms.name, epoch.turns.received(), epoch.turns.chain(), epoch.stored,
+                    std::max(epoch.applied, epoch.stored)};
+}
+
+void Ordering::count_own_progress(Epoch& epoch) {
+    if (const auto progress = own_progress(epoch)) {
+        epoch.turns.on_progress(context_->self(), *progress);
+    }
+}
+
+// When to send what is new. Each message wakes every member, so it goes out at once only if another
+// node waits for it. Of this node's own operations the others need no news while they are a replica
+// quorum themselves, and "shown" can travel with "durable" if the disk is quick.
+std::optional<Instant> Ordering::report_time(const Progress& progress, Epoch& epoch) const {
+    const Progress& sent = epoch.last_progress;
+    if (progress == sent) {
+        return std::nullopt;
+    }
+    const auto concerns_others = [&](std::uint64_t Progress::*what) {
+        return sent.*what < std::min(progress.*what, epoch.last_of_other_nodes);
+    };
+    const auto others_lack_quorum_at = [&](std::uint64_t received) {
+        return sent.received < progress.received &&
+               !epoch.turns.sufficient_without(context_->self(), received);
+    };
+    const Instant now = context_->now();
+    if (sent.epoch != progress.epoch || concerns_others(&Progress::received) ||
+        concerns_others(&Progress::durable) || others_lack_quorum_at(0)) {
+        return now;
+    }
+    epoch.news_since = epoch.news_since.value_or(now);
+    if (concerns_others(&Progress::shown) || others_lack_quorum_at(progress.received)) {
+        epoch.awaited_since = epoch.awaited_since.value_or(now);
+        return std::min(*epoch.awaited_since + kAwaitedDelay, *epoch.news_since + kUnawaitedDelay);
+    }
+    epoch.awaited_since.reset();
+    return *epoch.news_since + kUnawaitedDelay;
+}
+
+// One report is on its way at a time.
+void Ordering::report_progress(Epoch& epoch) {
+    const auto progress = own_progress(epoch);
+    if (!progress) {
         return;
     }
-    const Progress progress{epoch.terms.name, epoch.turns.received(), epoch.turns.chain(),
-                            epoch.stored};
-    const bool news = progress != epoch.last_progress;
-    if (epoch.progress.back && news) {
+    const std::optional<Instant> at = report_time(*progress, epoch);
+    if (epoch.progress.back) {
         epoch.progress = {};
     }
-    if ((news || epoch.progress.at) && context_->due(epoch.progress)) {
-        epoch.last_progress = progress;
-        context_->send(progress);
+    if ((epoch.progress.at || (at && !context_->before(*at))) && context_->due(epoch.progress)) {
+        epoch.last_progress = *progress;
+        epoch.news_since = epoch.awaited_since = std::nullopt;
+        context_->send(*progress);
     }
 }
 

@@ -23,12 +23,16 @@ class Ordering {
     void on(NodeId sender, const Progress& progress, Epoch& epoch);
 
     // For an open epoch.
+    // What this replica knows of itself needs no message.
+    void count_own_progress(Epoch& epoch);
     void apply_ordered(Epoch& epoch);
     void watch_lagging_members(Epoch& epoch);
     void report_progress(Epoch& epoch);
 
   private:
     void receive(const OperationId& id, Bytes bytes, Epoch& epoch);
+    [[nodiscard]] std::optional<Progress> own_progress(const Epoch& epoch) const;
+    [[nodiscard]] std::optional<Instant> report_time(const Progress& progress, Epoch& epoch) const;
     void answer_unlock(const Operation& operation, const Epoch& epoch);
 
     Context* context_;

@@ -144,13 +144,17 @@ void Replica::Machine::run_epoch() {
     const bool open = epoch_ && epoch_->open;
     const bool active = open && group_.may_act();
     if (active) {
+        ordering_.count_own_progress(*epoch_);
         ordering_.apply_ordered(*epoch_);
-    }
-    if (open) {
-        ordering_.watch_lagging_members(*epoch_);
     }
     if (phase_ == Phase::kRunning) {
         storage_.commit();
+    }
+    if (active) {
+        ordering_.count_own_progress(*epoch_);
+    }
+    if (open) {
+        ordering_.watch_lagging_members(*epoch_);
     }
     if (active) {
         ordering_.report_progress(*epoch_);

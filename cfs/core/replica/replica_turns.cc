@@ -38,6 +38,17 @@ std::vector<NodeId> Turns::synced() const {
     return nodes;
 }
 
+bool Turns::sufficient_without(NodeId node, std::uint64_t received) const {
+    std::vector<NodeId> others;
+    others.reserve(members_.size());
+    for (const auto& [other, standing] : members_) {
+        if (other != node && !standing.lagging && standing.received >= received) {
+            others.push_back(other);
+        }
+    }
+    return voting_.sufficient(others);
+}
+
 void Turns::receive(const OperationId& id, Bytes operation) {
     ++received_;
     chain_ = chained(chain_, id);
@@ -81,8 +92,13 @@ void Turns::on_progress(NodeId node, const Progress& progress) {
     Standing& standing = found->second;
     standing.received = std::max(standing.received, progress.received);
     standing.durable = std::max(standing.durable, progress.durable);
-    ordered_ = std::max(ordered_, sufficient_at(&Standing::received));
-    durable_ = std::max(durable_, sufficient_at(&Standing::durable));
+    standing.shown = std::max(standing.shown, progress.shown);
+    if (standing.received > ordered_) {
+        ordered_ = std::max(ordered_, sufficient_at(&Standing::received));
+    }
+    if (standing.durable > durable_) {
+        durable_ = std::max(durable_, sufficient_at(&Standing::durable));
+    }
 }
 
 // The highest number that a sufficient set has reached.
@@ -179,7 +195,7 @@ std::vector<NodeId> Turns::lagging() const {
 
 bool Turns::settled(std::uint64_t number) const {
     return number <= durable_ && std::ranges::all_of(members_, [&](const auto& each) {
-               return each.second.lagging || each.second.durable >= number;
+               return each.second.lagging || each.second.shown >= number;
            });
 }
 

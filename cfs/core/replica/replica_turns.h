@@ -41,6 +41,9 @@ class Turns {
     [[nodiscard]] bool synced(NodeId node) const { return members_.contains(node); }
     [[nodiscard]] std::vector<NodeId> synced() const;  // ascending
     [[nodiscard]] bool sufficient() const { return voting_.sufficient(synced()); }
+    // Whether the other members that are not lagging, and have received so much, are a replica
+    // quorum.
+    [[nodiscard]] bool sufficient_without(NodeId node, std::uint64_t received) const;
 
     // The next turn.
     void receive(const OperationId& id, Bytes operation);
@@ -71,13 +74,14 @@ class Turns {
     [[nodiscard]] std::optional<totem::Instant> next_look(totem::Duration wait) const;
     [[nodiscard]] bool lagging(NodeId node) const;
     [[nodiscard]] std::vector<NodeId> lagging() const;  // ascending
-    // Durable at a sufficient set, and at every synced member that is waited for.
+    // Durable at a sufficient set, and shown by every synced member that is waited for.
     [[nodiscard]] bool settled(std::uint64_t number) const;
 
   private:
     struct Standing {
         std::uint64_t received = 0;  // with this member's chain
         std::uint64_t durable = 0;
+        std::uint64_t shown = 0;
         bool lagging = false;
     };
     // When turns became durable.
