@@ -151,6 +151,7 @@ class Networks(Membership):
     def test_a_separate_network(self):
         lab = self.machines(3, networks=2)
         lab.pvecm(1, "create", "lab", "-start", "-ring0_addr", "10.99.1.1", "-bindnet0_addr", "10.99.1.0")
+        self.assertNotIn("bindnetaddr", lab.shell(1, "totemd -t 2>&1"))
         self.assert_refused(lab, 2, ["add", "node1", "-ring0_addr", "10.99.1.3"],
                             "* ring0: cannot use IP '10.99.1.3', it must be configured exactly once on local node!")
         lab.pvecm(2, "add", "node1", "-ring0_addr", "10.99.1.2")
