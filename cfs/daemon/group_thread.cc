@@ -147,10 +147,12 @@ void GroupThread::do_what_is_due(Instant now) {
     for (Item& item : inbox_.take()) {
         std::visit([&](auto& value) { on(now, value); }, item);
     }
-    transport_.run(now, [&](const client::Input& input) { on_door(now, input); });
+    const auto sink = [&](const client::Input& input) { on_door(now, input); };
+    transport_.run(now, sink);
     if (member_ && member_wake_ && now >= *member_wake_) {
         member_->wake(now, effects_);
         perform(now);
+        transport_.drain_answers(sink);
     }
     if (watch_wake_ && now >= *watch_wake_) {
         watch(now, client::Wake{});

@@ -25,12 +25,14 @@ class Inbox {
 
     // False: it is closed, and `item` untouched.
     [[nodiscard]] bool push(Item&& item) {
-        const std::lock_guard lock(mutex_);
+        std::unique_lock lock(mutex_);
         if (closed_) {
             return false;
         }
         items_.push_back(std::move(item));
         if (items_.size() == 1) {
+            ++signals_;
+            lock.unlock();  // or the thread that wakes would first wait for the lock
             const std::uint64_t one = 1;
             static_cast<void>(!::write(fd_, &one, sizeof one));
         }
@@ -40,9 +42,9 @@ class Inbox {
     [[nodiscard]] int fd() const noexcept { return fd_; }
     [[nodiscard]] std::vector<Item> take() {
         const std::lock_guard lock(mutex_);
-        if (!items_.empty()) {  // else it did not ring
-            std::uint64_t count = 0;
-            static_cast<void>(!::read(fd_, &count, sizeof count));
+        std::uint64_t count = 0;
+        if (signals_ != 0 && ::read(fd_, &count, sizeof count) == sizeof count) {
+            signals_ -= count;
         }
         return std::exchange(items_, {});
     }
@@ -55,8 +57,9 @@ class Inbox {
   private:
     const int fd_;
     std::mutex mutex_;
-    std::vector<Item> items_;  // by mutex_
-    bool closed_ = false;      // likewise
+    std::vector<Item> items_;    // by mutex_
+    bool closed_ = false;        // likewise
+    std::uint64_t signals_ = 0;  // likewise: written to fd_ or about to be, and not read yet
 };
 
 }  // namespace cfs

@@ -38,6 +38,7 @@ void StoreThread::give(Work work) {
     std::unique_lock lock(mutex_);
     changed_.wait(lock, [this] { return !work_; });
     work_ = std::move(work);
+    lock.unlock();
     changed_.notify_all();
 }
 

@@ -101,7 +101,7 @@ std::optional<StoreError> check_ours(const std::string& path) {
 
 Database open_handle(const std::string& path, int flags) {
     sqlite3* handle = nullptr;
-    sqlite3_open_v2(path.c_str(), &handle, flags, nullptr);
+    sqlite3_open_v2(path.c_str(), &handle, flags | SQLITE_OPEN_NOMUTEX, nullptr);
     if (handle != nullptr) {
         sqlite3_extended_result_codes(handle, 1);
     }

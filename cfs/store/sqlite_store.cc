@@ -151,8 +151,8 @@ Result<Store::Committed, StoreError> SqliteStore::transaction(Write&& write) {
             StoreError{StoreErrorKind::kFailed,
                        options_.path + ": writes are disabled after an earlier failure"}};
     }
-    const bool done = sqlite::execute(database_, "BEGIN IMMEDIATE") && write() &&
-                      sqlite::execute(database_, "COMMIT");
+    const bool done = sqlite::Statement(database_, "BEGIN IMMEDIATE").run() && write() &&
+                      sqlite::Statement(database_, "COMMIT").run();
     if (done) {
         return Committed{};
     }

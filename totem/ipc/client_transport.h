@@ -52,6 +52,8 @@ class ClientTransport {
     // Bytes in an input stay valid during the call.
     using Sink = std::function<void(const client::Input&)>;
     void run(Instant now, const Sink& sink);
+    // The part of run() that hands in what perform() has found. It makes no system call.
+    void drain_answers(const Sink& sink);
 
   private:
     struct Connection;
@@ -68,7 +70,6 @@ class ClientTransport {
     void close(Connection& connection);
     void watch(Connection& connection, int fd);
     void unwatch(Connection& connection);
-    void drain_answers(const Sink& sink);
     [[nodiscard]] Connection& connection(client::Door door);
 
     ClientTransportOptions options_;

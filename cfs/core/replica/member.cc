@@ -74,8 +74,12 @@ void Member::step(Instant now, ReplicaInput input, MemberEffects& out) {
 }
 
 void Member::wake(Instant now, MemberEffects& out) {
+    const bool heard = !heard_.empty();
+    take_heard(now, out);  // a step of the replica, which does all that is due
     drive(now, client::Wake{}, out);
-    drive(now, Tick{}, out);
+    if (!heard) {
+        drive(now, Tick{}, out);
+    }
     finish(now, out);
 }
 
