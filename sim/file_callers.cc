@@ -179,6 +179,9 @@ FileCallers::Request FileCallers::choose(Caller& caller, std::uint64_t h) {
     if (caller.replace != Replace::kNone || what < 6) {
         return replace_file(caller, mix(h));
     }
+    if (options_->files.tools && chance(mix(h + 1), 250)) {
+        return use_tools(mix(h + 2));
+    }
     if (what < 32) {
         return open_and_change(caller, mix(h));
     }
@@ -226,6 +229,28 @@ cfs::Change FileCallers::change_names(std::uint64_t h) {
         return cfs::Rename{directory, wish_->name, other, wish_->other_name};
     }
     return cfs::RemoveDirectory{open("")->inode, wish_->name};
+}
+
+// chmod and mv of whatever the other calls have made, guests' directories and locks included.
+FileCallers::Request FileCallers::use_tools(std::uint64_t h) {
+    static constexpr std::array<std::string_view, 16> kPaths{
+        "/d0",           "/d1",           "/d2",          "/d0/d1", "/d0/d1/d2", "/d1/lxc",
+        "/d2/lock",      "/f0",           "/d0/f1",       "/nodes", "/nodes/n0", "/nodes/n1",
+        "/nodes/n0/lxc", "/nodes/n1/lxc", kLockDirectory, "/priv"};
+    const std::string from(kPaths.at(below(mix(h + 1), kPaths.size())));
+    const std::string to(kPaths.at(below(mix(h + 2), kPaths.size())));
+    const cfs::EntryRef source = open(from);
+    const cfs::EntryRef new_parent = open(to.substr(0, to.rfind('/')));
+    if (!source || !new_parent) {
+        return std::nullopt;
+    }
+    if (chance(h, 250)) {
+        return cfs::SetOwnerOnly{source->inode, !source->owner_only};
+    }
+    wish_->name = source->name;
+    wish_->other_name = to.substr(to.rfind('/') + 1);
+    return cfs::Move{open(from.substr(0, from.rfind('/')))->inode, wish_->name, new_parent->inode,
+                     wish_->other_name, chance(mix(h + 3), 200)};
 }
 
 // Creates the file if it is missing. Half of the time the descriptor stays open.

@@ -64,6 +64,7 @@ class FileCallers {
 
     [[nodiscard]] Request choose(Caller& caller, std::uint64_t h);
     [[nodiscard]] cfs::Change change_names(std::uint64_t h);
+    [[nodiscard]] Request use_tools(std::uint64_t h);
     [[nodiscard]] cfs::Change open_and_change(Caller& caller, std::uint64_t h);
     [[nodiscard]] Request use_descriptor(Caller& caller, std::uint64_t h);
     [[nodiscard]] cfs::Change change_content(cfs::Inode file, std::uint64_t h);

@@ -145,7 +145,9 @@ void draw_files(Options& options) {
     Draws draws(options.seed, Purpose::kFiles);
     FileLoad& files = options.files;
     files.stores_forget = options.profile == "hostile-files";
-    files.overrides = options.profile == "override-files" || options.profile == "quorum-files";
+    files.tools = options.profile == "tools-files";
+    files.overrides =
+        options.profile == "override-files" || options.profile == "quorum-files" || files.tools;
     options.clients = 3;  // the load on the ring, the cfsd, and a foreign one when a fault says so
     options.load.every *= 4;
     files.callers = draws.between(1, 2);

@@ -47,6 +47,7 @@ struct FileLoad {
     // as a power cut leaves them.
     bool stores_forget = false;
     bool overrides = false;  // the faults of override_faults.h are drawn
+    bool tools = false;      // callers also chmod, and rename directories with their content
 };
 
 struct Networks {

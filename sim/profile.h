@@ -42,7 +42,7 @@ inline constexpr std::uint32_t kDrawnKinds = 20;
 inline constexpr KindMask kEverything =
     kLossy | kDisorder | kSplits | kDeaths | kAmbushes | kStalls | bit(FaultKind::kCorrupt);
 
-inline constexpr std::array<Profile, 18> kProfiles = {{
+inline constexpr std::array<Profile, 19> kProfiles = {{
     {"calm", 0, 0, 0, 1},
     {"loss", kLossy, 2, 12, 1},
     {"disorder", kDisorder | kLossy, 2, 14, 1},
@@ -61,6 +61,7 @@ inline constexpr std::array<Profile, 18> kProfiles = {{
     {"sealed-networks", 0, 0, 0, 1},
     {"quorum", kEverything, 0, 8, kDrawnDiskFates},
     {"quorum-files", kEverything, 0, 8, kDrawnDiskFates},
+    {"tools-files", kLossy | kSplits | kDeaths | kStalls, 0, 6, 2},
 }};
 
 // Every quorum option is drawn, with the faults of quorum_faults.h.

@@ -10,7 +10,7 @@ quorate_core(cfs_core
     tree/history.cc tree/parts.cc tree/image.cc tree/state.cc
     transfer/transfer_error.cc transfer/transfer_codec.cc transfer/transfer_answers.cc transfer/transfer_donor.cc transfer/transfer_compare.cc
     transfer/transfer_fetch.cc transfer/transfer_rest.cc transfer/transfer_receiver.cc
-   
+    tree/access.cc
     ${replica_sources}
     DEPENDS totem_client totem_core)
 # One object for the replica and one for the rest. A test builds the replica again with planted bugs, and links

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <utility>
 
 namespace cfs {
 
@@ -24,6 +25,31 @@ Change time_change(const FoundInode& found, const WantedAttributes& wanted) {
     return SetTime{entry.inode, time};
 }
 
+bool sets_own_time(const WantedAttributes& wanted) {
+    return wanted.sets_time() && !wanted.has(FUSE_SET_ATTR_MTIME_NOW);
+}
+
+std::vector<Change> changes_for(const FoundInode& found, const WantedAttributes& wanted) {
+    const Entry& entry = *found.entry;
+    std::vector<Change> changes;
+    if (wanted.has(FUSE_SET_ATTR_MODE)) {
+        const bool owner_only = owner_only_after_chmod(*found.view, entry, wanted.values.st_mode);
+        if (owner_only != entry.owner_only) {
+            changes.emplace_back(SetOwnerOnly{entry.inode, owner_only});
+        }
+    }
+    if (wanted.sets_size()) {
+        const auto size = static_cast<std::uint64_t>(wanted.values.st_size);
+        changes.emplace_back(Truncate{entry.inode, size});
+    }
+    // Truncating sets the time to now by itself. The root shows no time, but tar and rsync set one.
+    const bool sets_time = wanted.sets_size() ? sets_own_time(wanted) : wanted.sets_time();
+    if (sets_time && entry.inode != kRootInode) {
+        changes.push_back(time_change(found, wanted));
+    }
+    return changes;
+}
+
 }  // namespace
 
 void AttributeRequests::get(fuse_req_t request, Inode inode) {
@@ -36,20 +62,18 @@ void AttributeRequests::get(fuse_req_t request, Inode inode) {
     fuse_reply_attr(request, &attributes, kAttributeSeconds);
 }
 
+// chown succeeds and changes nothing. The kernel has checked that the caller may ask.
 void AttributeRequests::set(fuse_req_t request, Inode inode, const WantedAttributes& wanted) {
     const FoundInode found = context_.inodes.find(inode);
-    const bool in_tree = found.presence == Presence::kInTree;
     const bool changes = wanted.sets_size() || wanted.sets_time();
-    const bool other_mode = in_tree && wanted.has(FUSE_SET_ATTR_MODE) &&
-                            !mode_allowed(*found.view, *found.entry, wanted.values.st_mode);
     if (!found.entry || (changes && found.presence == Presence::kRemoved)) {
         fuse_reply_err(request, ESTALE);
-    } else if (other_mode || !wanted.keeps_owner(context_.group)) {
-        fuse_reply_err(request, EPERM);
-    } else if (in_tree && changes) {
+    } else if (found.presence == Presence::kInTree) {
         set_in_tree(request, found, wanted);
     } else if (wanted.sets_size()) {
         resize_unlinked(request, found, static_cast<std::uint64_t>(wanted.values.st_size));
+    } else if (found.presence == Presence::kRemoved && wanted.has(FUSE_SET_ATTR_MODE)) {
+        fuse_reply_err(request, ESTALE);  // another file may have its name now
     } else {
         get(request, inode);
     }
@@ -57,30 +81,31 @@ void AttributeRequests::set(fuse_req_t request, Inode inode, const WantedAttribu
 
 void AttributeRequests::set_in_tree(fuse_req_t request, const FoundInode& found,
                                     const WantedAttributes& wanted) {
-    const bool own_time = wanted.sets_time() && !wanted.has(FUSE_SET_ATTR_MTIME_NOW);
-    if (own_time && wanted.values.st_mtim.tv_sec < 0) {
+    if (sets_own_time(wanted) && wanted.values.st_mtim.tv_sec < 0) {
         fuse_reply_err(request, EINVAL);
         return;
     }
-    const auto answer = [this](Ticket ticket, Inode inode) {
-        context_.submitter.pending().answer(ticket,
-                                            [&](fuse_req_t waiting) { get(waiting, inode); });
-    };
-    const Change set_time = time_change(found, wanted);
-    if (!wanted.sets_size()) {
-        context_.submitter.submit(request, set_time, {answer});
-        return;
+    std::vector<Change> changes = changes_for(found, wanted);
+    if (changes.empty()) {
+        get(request, found.entry->inode);
+    } else {
+        submit_all(context_.submitter.pending().add(request), std::move(changes));
     }
-    // Truncating sets the time to now by itself.
-    const auto truncated = [this, own_time, set_time, answer](Ticket ticket, Inode inode) {
-        if (own_time) {
-            context_.submitter.submit(ticket, set_time, {answer});
+}
+
+// One after the other, as far as they succeed.
+void AttributeRequests::submit_all(Ticket ticket, std::vector<Change> changes) {
+    Change first = std::move(changes.front());
+    changes.erase(changes.begin());
+    const auto next = [this, rest = std::move(changes)](Ticket waiting, Inode inode) {
+        if (rest.empty()) {
+            context_.submitter.pending().answer(waiting,
+                                                [&](fuse_req_t request) { get(request, inode); });
         } else {
-            answer(ticket, inode);
+            submit_all(waiting, rest);
         }
     };
-    const auto size = static_cast<std::uint64_t>(wanted.values.st_size);
-    context_.submitter.submit(request, Truncate{found.entry->inode, size}, {truncated});
+    context_.submitter.submit(ticket, std::move(first), {next});
 }
 
 void AttributeRequests::resize_unlinked(fuse_req_t request, const FoundInode& found,

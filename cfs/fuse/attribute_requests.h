@@ -2,6 +2,7 @@
 #pragma once
 
 #include <sys/stat.h>
+#include <vector>
 
 #include "cfs/fuse/request_context.h"
 
@@ -17,11 +18,6 @@ struct WantedAttributes {
     [[nodiscard]] bool sets_time() const noexcept {
         return has(FUSE_SET_ATTR_MTIME | FUSE_SET_ATTR_MTIME_NOW);
     }
-    // Everything belongs to root and `group`.
-    [[nodiscard]] bool keeps_owner(gid_t group) const noexcept {
-        return (!has(FUSE_SET_ATTR_UID) || values.st_uid == 0) &&
-               (!has(FUSE_SET_ATTR_GID) || values.st_gid == group);
-    }
 };
 
 class AttributeRequests {
@@ -34,6 +30,7 @@ class AttributeRequests {
 
   private:
     void set_in_tree(fuse_req_t request, const FoundInode& found, const WantedAttributes& wanted);
+    void submit_all(Ticket ticket, std::vector<Change> changes);
     void resize_unlinked(fuse_req_t request, const FoundInode& found, std::uint64_t size);
 
     RequestContext context_;

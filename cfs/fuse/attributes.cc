@@ -66,31 +66,12 @@ Inode from_kernel(KernelInode inode) noexcept {
     return Inode{raw(inode) == kTreeOne ? raw(kKernelRoot) : raw(inode)};
 }
 
-bool is_private(const TreeView& view, const Entry& entry) {
-    // The names of the first three components of the path; the rest does not count.
-    std::array<EntryRef, 3> above{};
-    const Entry* at = &entry;
-    EntryRef holder;
-    while (at->inode != kRootInode) {
-        std::rotate(above.begin(), above.end() - 1, above.end());
-        above[0] = view.find(at->inode);
-        holder = view.find(at->parent);
-        if (!holder || !above[0]) {
-            return false;
-        }
-        at = holder.get();
-    }
-    const auto is = [&above](std::size_t place, std::string_view name) {
-        return above.at(place) && above.at(place)->name == name;
-    };
-    return is(0, "priv") || (is(0, "nodes") && is(2, "priv"));
-}
-
 mode_t permissions(const TreeView& view, const Entry& entry, bool writable) {
     if (entry.inode == kRootInode) {
         return 0755;
     }
-    const mode_t mode = permissions_of(entry.is_directory(), is_private(view, entry), entry.name);
+    const bool secret = entry.owner_only || is_private(view, entry);
+    const mode_t mode = permissions_of(entry.is_directory(), secret, entry.name);
     return writable ? mode : mode & ~kWriteBits;
 }
 
@@ -114,10 +95,11 @@ struct stat removed_attributes(const Entry& entry, mode_t last, Ownership owners
     return st;
 }
 
-bool mode_allowed(const TreeView& view, const Entry& entry, mode_t mode) {
-    const mode_t asked = mode & static_cast<mode_t>(ALLPERMS);
-    return asked == permissions(view, entry, true) ||
-           asked == permissions_of(false, is_private(view, entry), {});
+bool owner_only_after_chmod(const TreeView& view, const Entry& entry, mode_t mode) {
+    if ((mode & S_IRGRP) != 0 || entry.inode == kRootInode) {
+        return false;
+    }
+    return entry.owner_only || !is_private(view, entry);
 }
 
 struct statvfs statistics(const TreeView& view) {

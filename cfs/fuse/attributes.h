@@ -1,7 +1,7 @@
 // What stat(2) shows of a file or directory, and the kernel's numbers for it.
 //
-// Owner and mode are not stored: they follow from the place in the tree, and from whether anything
-// can be written now (clients look at the owner's write bit of /etc/pve/local to know).
+// Owner and mode follow from the place in the tree, from Entry::owner_only, and from whether
+// anything can be written now (clients look at the owner's write bit of /etc/pve/local to know).
 //
 // Source: cfs.md sections 1 and 2.
 #pragma once
@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
+#include "cfs/core/tree/access.h"
 #include "cfs/core/tree/tree_view.h"
 
 namespace cfs {
@@ -33,8 +34,6 @@ struct Ownership {
     bool writable = false;
 };
 
-// `priv` and `nodes/NAME/priv` and all below them: for root only.
-[[nodiscard]] bool is_private(const TreeView& view, const Entry& entry);
 // The bits of the permissions alone.
 [[nodiscard]] mode_t permissions(const TreeView& view, const Entry& entry, bool writable);
 
@@ -43,9 +42,9 @@ struct Ownership {
 // The same for a file that was removed, and had these permissions then.
 [[nodiscard]] struct stat removed_attributes(const Entry& entry, mode_t last, Ownership ownership);
 
-// chmod(2) and chown(2) change nothing; they are allowed when they ask for what is shown when
-// writable, or for what pmxcfs allows (0640, below priv 0600, for directories too).
-[[nodiscard]] bool mode_allowed(const TreeView& view, const Entry& entry, mode_t mode);
+// Entry::owner_only after chmod(2), of whose mode only the group's read bit counts. In `priv` there
+// is nothing to take away. The root stays open: `rsync -a` gives it the mode of its source.
+[[nodiscard]] bool owner_only_after_chmod(const TreeView& view, const Entry& entry, mode_t mode);
 
 [[nodiscard]] struct statvfs statistics(const TreeView& view);
 

@@ -15,6 +15,20 @@ bool is_virtual(Place place) {
            (place.parent == kKernelRoot && find_view(place.name) != nullptr);
 }
 
+// Replacing a file that was just written gives the same result with the older operations, and those
+// leave a replica of an earlier version writable.
+Change in_oldest_format(const TreeView& view, const Move& move) {
+    const EntryRef source = view.child(move.parent, move.name);
+    const std::uint64_t now = wall_clock();
+    if (source && (source->is_directory() || (source->mtime != now && source->mtime + 1 != now))) {
+        return move;
+    }
+    if (move.exclusive) {
+        return RenameExclusive{move.parent, move.name, move.new_parent, move.new_name};
+    }
+    return Rename{move.parent, move.name, move.new_parent, move.new_name};
+}
+
 }  // namespace
 
 // False, and nothing is answered, when the inode is stale. It counts as known before it is read,
@@ -101,17 +115,15 @@ void NameRequests::remove_directory(fuse_req_t request, Place place) {
 }
 
 void NameRequests::rename(fuse_req_t request, Place from, Place to, unsigned flags) {
-    const Inode parent = from_kernel(from.parent);
-    const Inode new_parent = from_kernel(to.parent);
     if (flags != 0 && flags != RENAME_NOREPLACE) {
         fuse_reply_err(request, EINVAL);
     } else if (is_virtual(from)) {
         fuse_reply_err(request, EACCES);
-    } else if (flags == RENAME_NOREPLACE) {
-        // The kernel has seen that the name is free, but another node may take it meanwhile.
-        remove(request, to, RenameExclusive{parent, from.name, new_parent, to.name});
     } else {
-        remove(request, to, Rename{parent, from.name, new_parent, to.name});
+        // The kernel has seen that the name is free, but another node may take it meanwhile.
+        const Move move{from_kernel(from.parent), from.name, from_kernel(to.parent), to.name,
+                        flags == RENAME_NOREPLACE};
+        remove(request, to, in_oldest_format(*context_.inodes.view(), move));
     }
 }
 

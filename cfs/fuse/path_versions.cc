@@ -52,7 +52,7 @@ void PathVersions::on_published(const TreeView& before, const TreeView& after,
             on_entry(after, *is);
         }
         // What went from a place changed that place too; what stayed there was counted.
-        if (was && (!is || is->parent != was->parent || is->name != was->name)) {
+        if (was && (!is || change.carried || is->parent != was->parent || is->name != was->name)) {
             on_entry(before, *was);
         }
         if (const auto gone = was && !is ? guest_of(before, *was) : std::nullopt) {

@@ -76,10 +76,8 @@ void VirtualFiles::get_attributes(fuse_req_t request, const ViewEntry& file,
 void VirtualFiles::set_attributes(fuse_req_t request, const ViewEntry& file,
                                   const WantedAttributes& wanted) {
     const struct stat attributes = attributes_of(file);
-    const bool other_mode = wanted.has(FUSE_SET_ATTR_MODE) &&
-                            (wanted.values.st_mode & ALLPERMS) != (attributes.st_mode & ALLPERMS);
-    if (other_mode || !wanted.keeps_owner(context_.group)) {
-        fuse_reply_err(request, EPERM);
+    if (wanted.has(FUSE_SET_ATTR_MODE) && (wanted.values.st_mode & S_IRGRP) == 0) {
+        fuse_reply_err(request, EPERM);  // nothing could store that
     } else if (wanted.sets_size() && (!file.writable || wanted.values.st_size != 0)) {
         fuse_reply_err(request, EIO);
     } else if (wanted.sets_time()) {

@@ -125,9 +125,9 @@ StoreError open_error(const Database& database, const std::string& path, std::st
 constexpr const char* kNewDatabase =
     "PRAGMA page_size = 1024;"
     "PRAGMA application_id = 1364546132;"
-    "PRAGMA user_version = 2;"
+    "PRAGMA user_version = 3;"
     "PRAGMA journal_mode = WAL;";
-static_assert(kApplicationId == 1364546132 && kStoreFormat == 2);
+static_assert(kApplicationId == 1364546132 && kStoreFormat == 3);
 
 // Exclusive first: then WAL needs no shared memory, and nobody else gets in. 4096 pages of log are
 // 4 MiB, written over the same place again and again. Debian's sqlite overwrites what is deleted

@@ -215,7 +215,7 @@ Record read_record(Statement& row) {
 void bind_entry(Statement& statement, const Entry& entry) {
     statement.bind(raw(entry.inode)).bind(raw(entry.parent)).bind(entry.version);
     statement.bind(totem::raw(entry.writer)).bind(entry.mtime);
-    statement.bind(static_cast<std::uint8_t>(entry.type)).bind(entry.content.size());
+    statement.bind(type_code(entry)).bind(entry.content.size());
     statement.bind(entry.name);
 }
 
@@ -225,11 +225,10 @@ bool read_entry(Statement& row, Entry& entry, std::uint64_t& size) {
     entry.version = row.number();
     entry.writer = NodeId{static_cast<std::uint32_t>(row.number())};
     entry.mtime = row.number();
-    const std::uint64_t type = row.number();
-    entry.type = static_cast<FileType>(type);
+    const bool known_type = set_type_code(entry, row.number());
     size = row.number();
     entry.name = row.text();
-    return entry.type == FileType::kDirectory || entry.type == FileType::kRegular;
+    return known_type;
 }
 
 bool write_records(Database& database, const std::vector<Record>& records, const EntryRef& root) {

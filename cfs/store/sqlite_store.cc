@@ -115,18 +115,18 @@ std::optional<StoreError> SqliteStore::reopen_if_full() {
     return failed;
 }
 
-// The tables are the same in both formats. The new number must reach the file's header, where an
+// The tables are the same in all formats. The new number must reach the file's header, where an
 // older cfsd looks for it, before the first row that this cfsd would misread.
 std::optional<StoreError> SqliteStore::upgrade_format() {
     if (format_ == kStoreFormat || broken_) {
         return std::nullopt;
     }
-    const auto copy = backup(".format1");
+    const auto copy = backup(".format" + std::to_string(format_));
     if (!copy) {
         return copy.error();
     }
-    static_assert(kStoreFormat == 2);
-    if (!sqlite::execute(database_, "PRAGMA user_version = 2; PRAGMA wal_checkpoint(FULL);")) {
+    static_assert(kStoreFormat == 3);
+    if (!sqlite::execute(database_, "PRAGMA user_version = 3; PRAGMA wal_checkpoint(FULL);")) {
         const StoreError failure = error("cannot be upgraded");
         broken_ = failure.kind != StoreErrorKind::kNoSpace;
         return failure;

@@ -25,11 +25,11 @@
 
 namespace cfs {
 
-// "QURT", and the version of tables and rows. Format 2 has the tables of format 1, but inode
-// numbers and promise records that a cfsd of format 1 does not know. The first commit upgrades a
-// database, after a backup.
+// "QURT", and the version of tables and rows. All formats have the same tables. Format 2 brought
+// new inode numbers and promise records, and format 3 Entry::owner_only. The first commit upgrades
+// a database, after a backup.
 inline constexpr std::uint32_t kApplicationId = 0x51555254;
-inline constexpr std::uint32_t kStoreFormat = 2;
+inline constexpr std::uint32_t kStoreFormat = 3;
 
 struct SqliteOptions {
     std::string path;              // the database, 0600; its directory must be there

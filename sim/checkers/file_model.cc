@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <regex>
+#include <set>
 #include <span>
 #include <string_view>
 #include <variant>
@@ -18,6 +19,7 @@ constexpr std::string_view kLocks = "/priv/lock";
 
 Path directory_of(const Path& path) { return path.substr(0, path.rfind('/')); }
 bool is_lock(const Path& path) { return path != kLocks && directory_of(path) == kLocks; }
+bool is_within(const Path& path, const Path& top) { return (path + "/").starts_with(top + "/"); }
 bool among_locks(const Path& path) { return path.starts_with(Path(kLocks) + "/"); }
 
 // Shown in the root and never stored (cfs.md section 5; docs/mount.md).
@@ -50,7 +52,7 @@ bool same_content(const FileModel::File& file, const cfs::Entry& entry) {
 
 // Null when there is none.
 const char* difference_of(const FileModel::File& file, const cfs::Entry& entry) {
-    if (entry.is_directory() != file.is_directory()) {
+    if (entry.is_directory() != file.is_directory() || entry.owner_only != file.owner_only) {
         return "another type";
     }
     if (entry.version != file.version || entry.writer != file.writer || entry.mtime != file.mtime) {
@@ -123,12 +125,11 @@ Errno FileModel::check_name(std::string_view name) const {
     return is_name ? Errno::kOk : Errno::kInvalid;
 }
 
-// A guest has one configuration in the cluster; `source` is a file on its way to `path`.
-bool FileModel::guest_elsewhere(const Path& path, const Path& source) const {
+// A guest has one configuration in the cluster.
+bool FileModel::guest_elsewhere(const Path& path) const {
     const std::string guest = guest_of(path);
     return !guest.empty() && std::ranges::any_of(files_, [&](const auto& each) {
-        const auto& [other, file] = each;
-        return other != path && other != source && !file.is_directory() && guest_of(other) == guest;
+        return each.first != path && !each.second.is_directory() && guest_of(each.first) == guest;
     });
 }
 
@@ -163,7 +164,7 @@ FileModel::Done FileModel::make(cfs::Inode parent, std::string_view name, Text t
         return {error};
     }
     const Path path = path_in(parent, name);
-    if (is_view(path) || files_.contains(path) || (text && guest_elsewhere(path, path))) {
+    if (is_view(path) || files_.contains(path) || (text && guest_elsewhere(path))) {
         return {Errno::kExists};
     }
     if (files_.size() >= limits_.inodes_max) {
@@ -235,11 +236,24 @@ FileModel::Done FileModel::perform(const cfs::RemoveDirectory& change) {
     return remove(change.parent, change.name, true);
 }
 
-Errno FileModel::check_move(const Path& from, const Path& to) const {
+// All files, after `from` and what is below it have taken the place of `to`.
+FileModel::Files FileModel::moved(const Path& from, const Path& to) const {
+    Files after;
+    for (const auto& [path, file] : files_) {
+        if (is_within(path, from)) {
+            (after[to + path.substr(from.size())] = file).compared.reset();
+        } else if (path != to) {
+            after[path] = file;
+        }
+    }
+    return after;
+}
+
+Errno FileModel::check_move(const Path& from, const Path& to, bool posix) const {
     if (among_locks(from) || among_locks(to)) {
         return Errno::kAccess;
     }
-    if (directory_of(to) == from) {
+    if (posix ? is_within(directory_of(to), from) : directory_of(to) == from) {
         return Errno::kInvalid;
     }
     const File& source = files_.at(from);
@@ -247,13 +261,23 @@ Errno FileModel::check_move(const Path& from, const Path& to) const {
     if (target != files_.end() && source.is_directory() != target->second.is_directory()) {
         return source.is_directory() ? Errno::kNotDirectory : Errno::kIsDirectory;
     }
-    if (source.is_directory()) {
-        return empty(from) && empty(to) ? Errno::kOk : Errno::kNotEmpty;
+    if (posix ? from != to && !empty(to) : !empty(from) || !empty(to)) {
+        return Errno::kNotEmpty;
     }
-    return guest_elsewhere(to, from) ? Errno::kExists : Errno::kOk;
+    std::set<std::string> guests;
+    bool twice = false;
+    for (const auto& [path, file] : moved(from, to)) {
+        if (from != to && is_within(path, to) &&
+            (among_locks(path) || among_locks(from + path.substr(to.size())))) {
+            return Errno::kAccess;
+        }
+        const std::string guest = file.is_directory() ? "" : guest_of(path);
+        twice = twice || (!guest.empty() && !guests.insert(guest).second);
+    }
+    return twice ? Errno::kExists : Errno::kOk;
 }
 
-FileModel::Done FileModel::move(const Move& change) {
+FileModel::Done FileModel::move(const cfs::Move& change, bool posix) {
     for (const cfs::Inode directory : {change.parent, change.new_parent}) {
         if (const Errno error = check_directory(directory); error != Errno::kOk) {
             return {error};
@@ -273,15 +297,15 @@ FileModel::Done FileModel::move(const Move& change) {
     if (change.exclusive && files_.contains(to)) {
         return {Errno::kExists};
     }
-    if (const Errno error = check_move(from, to); error != Errno::kOk) {
+    if (const Errno error = check_move(from, to, posix); error != Errno::kOk) {
         return {error};
     }
     const File source = files_[from];
     if (from != to) {
-        files_.erase(from);
-        files_[to] = source;
+        files_ = moved(from, to);
         begin_version();
         stamp(files_[to]);
+        files_[to].mtime = posix ? source.mtime : time_;
         stamp_directory_of(from);
         stamp_directory_of(to);
     }
@@ -289,11 +313,11 @@ FileModel::Done FileModel::move(const Move& change) {
 }
 
 FileModel::Done FileModel::perform(const cfs::Rename& change) {
-    return move({change.parent, change.name, change.new_parent, change.new_name, false});
+    return move({change.parent, change.name, change.new_parent, change.new_name, false}, false);
 }
 
 FileModel::Done FileModel::perform(const cfs::RenameExclusive& change) {
-    return move({change.parent, change.name, change.new_parent, change.new_name, true});
+    return move({change.parent, change.name, change.new_parent, change.new_name, true}, false);
 }
 
 // ---- content ------------------------------------------------------------------------------------
@@ -374,6 +398,20 @@ FileModel::Done FileModel::perform(const cfs::SetTime& change) {
     stamp(file);
     file.mtime = change.mtime;
     return {Errno::kOk, file.inode};
+}
+
+FileModel::Done FileModel::perform(const cfs::SetOwnerOnly& change) {
+    const auto found = find(change.inode);
+    if (found == files_.end()) {
+        return {Errno::kStale};
+    }
+    auto& [path, file] = *found;
+    if (is_lock(path) && file.is_directory()) {
+        return {Errno::kAccess};
+    }
+    const Done done = perform(cfs::SetTime{change.inode, file.mtime});  // stamps, keeps the time
+    file.owner_only = done.error == Errno::kOk && change.owner_only;
+    return done;
 }
 
 FileModel::Done FileModel::perform(const cfs::RequestUnlock& /*change*/) {

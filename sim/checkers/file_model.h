@@ -36,6 +36,7 @@ class FileModel {
         std::uint64_t version = 1;
         cfs::NodeId writer = totem::kNoNode;
         std::uint64_t mtime = 0;
+        bool owner_only = false;
         Text text;                            // null: a directory
         std::optional<cfs::Digest> compared;  // of an entry that was found to be the same
 
@@ -71,13 +72,6 @@ class FileModel {
         cfs::Errno error = cfs::Errno::kOk;
         cfs::Inode inode{};
     };
-    struct Move {
-        cfs::Inode parent{};
-        std::string_view name;
-        cfs::Inode new_parent{};
-        std::string_view new_name;
-        bool exclusive = false;
-    };
 
     Done perform(const cfs::Create& change);
     Done perform(const cfs::MakeDirectory& change);
@@ -92,6 +86,8 @@ class FileModel {
     Done perform(const cfs::SetLimits& change);
     Done perform(const cfs::RenameExclusive& change);
     Done perform(const cfs::Append& change);
+    Done perform(const cfs::SetOwnerOnly& change);
+    Done perform(const cfs::Move& change) { return move(change, true); }
     // No caller sends the other kinds, and a replica's own leave the files as they are.
     template <typename Other>
     Done perform(const Other& /*change*/) {
@@ -103,14 +99,15 @@ class FileModel {
     [[nodiscard]] cfs::Errno check_directory(cfs::Inode inode);
     [[nodiscard]] cfs::Errno check_name(std::string_view name) const;
     [[nodiscard]] cfs::Errno check_size(const File& file, std::uint64_t size) const;
-    [[nodiscard]] cfs::Errno check_move(const Path& from, const Path& to) const;
+    [[nodiscard]] cfs::Errno check_move(const Path& from, const Path& to, bool posix) const;
+    [[nodiscard]] Files moved(const Path& from, const Path& to) const;
     [[nodiscard]] bool empty(const Path& directory) const;
-    [[nodiscard]] bool guest_elsewhere(const Path& path, const Path& source) const;
+    [[nodiscard]] bool guest_elsewhere(const Path& path) const;
     [[nodiscard]] Path path_in(cfs::Inode directory, std::string_view name);
 
     Done make(cfs::Inode parent, std::string_view name, Text text);
     Done remove(cfs::Inode parent, std::string_view name, bool directory);
-    Done move(const Move& change);
+    Done move(const cfs::Move& change, bool posix);
     Done edit(cfs::Inode inode, std::optional<std::uint64_t> size, const cfs::Ranges& ranges);
     Done erase(const Path& path);
     void begin_version();

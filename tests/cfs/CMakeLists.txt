@@ -4,6 +4,7 @@ quorate_test(cfs_values_test
     DEPENDS cfs_core)
 quorate_test(cfs_tree_test
     tree_rules_test.cc guest_test.cc lock_test.cc tree_view_test.cc state_test.cc history_test.cc
+    move_test.cc
     DEPENDS cfs_core)
 # A random walk against a naive model. The seed is fixed here so that a failure comes back.
 find_package(rapidcheck REQUIRED)

@@ -96,6 +96,12 @@ TEST_F(Corpus, MeansWhatTheTableSays) {
     EXPECT_EQ(exclusive.new_name, "100.conf");
     EXPECT_EQ(change<Append>(16).inode, Inode{9});
     EXPECT_EQ(change<Append>(16).data.size(), 3U);
+    EXPECT_EQ(decoded<SetOwnerOnly>(17).inode, Inode{9});
+    EXPECT_TRUE(decoded<SetOwnerOnly>(17).owner_only);
+    const Move& move = change<Move>(18);
+    EXPECT_EQ(move.new_parent, Inode{4});
+    EXPECT_EQ(move.new_name, "100.conf");
+    EXPECT_TRUE(move.exclusive);
 }
 
 // ---- what is refused ----------------------------------------------------------------------------
@@ -118,9 +124,9 @@ TEST(OperationCodec, HeaderIsChecked) {
     EXPECT_EQ(error_of({}), DecodeError::kTooShort);
     EXPECT_EQ(error_of(changed(0, 0, 0)), DecodeError::kUnknownFormat);
     EXPECT_EQ(error_of(changed(0, 0, 2)), DecodeError::kUnknownFormat);
-    EXPECT_EQ(error_of(changed(0, 0, 4)), DecodeError::kNewerFormat);
+    EXPECT_EQ(error_of(changed(0, 0, 5)), DecodeError::kNewerFormat);
     EXPECT_EQ(error_of(changed(15, 0, 1)), DecodeError::kUnknownKind);
-    EXPECT_EQ(error_of(changed(15, 0, 4)), DecodeError::kNewerFormat);
+    EXPECT_EQ(error_of(changed(15, 0, 5)), DecodeError::kNewerFormat);
     EXPECT_EQ(error_of(changed(15, 1, 16)), DecodeError::kUnknownKind);
     EXPECT_EQ(error_of(changed(0, 1, 0)), DecodeError::kUnknownKind);
     EXPECT_EQ(error_of(changed(0, 1, 15)), DecodeError::kUnknownKind);

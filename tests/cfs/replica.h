@@ -94,6 +94,14 @@ class Replica {
         const auto [new_parent, new_name] = place(to);
         return apply(RenameExclusive{parent, name, new_parent, new_name}).outcome.error;
     }
+    Errno move(const std::string& from, const std::string& to, bool exclusive = false) {
+        const auto [parent, name] = place(from);
+        const auto [new_parent, new_name] = place(to);
+        return apply(Move{parent, name, new_parent, new_name, exclusive}).outcome.error;
+    }
+    Errno set_owner_only(const std::string& path, bool on) {
+        return apply(SetOwnerOnly{inode(path), on}).outcome.error;
+    }
     Errno unlink(const std::string& path) {
         const auto [parent, name] = place(path);
         return apply(Unlink{parent, name}).outcome.error;

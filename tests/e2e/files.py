@@ -190,12 +190,13 @@ class FilesTest(harness.LabTest):
     def refuses_a_full_directory(self, node):
         """Three commands after which no node of a pmxcfs cluster could start again: the refused rename
         took the empty directory from memory and not from the database, and then it was made twice."""
-        self.lab.run(node, "mkdir", MOUNT + "/full", MOUNT + "/empty")
-        self.write(node, "full/x", "")
-        said = self.lab.run(node, "mv", "-T", MOUNT + "/full", MOUNT + "/empty", check=False)
+        self.lab.run(node, "mkdir", MOUNT + "/first", MOUNT + "/full", MOUNT + "/empty")
+        self.write(node, "first/x", "")
+        self.lab.run(node, "mv", "-T", MOUNT + "/first", MOUNT + "/full")
+        said = self.lab.run(node, "mv", "-T", MOUNT + "/empty", MOUNT + "/full", check=False)
         self.assertIn("Directory not empty", said)
         self.write(node, "full/x", "kept")  # readers get a new tree by it, with whatever is wrong in it
-        said = self.lab.run(node, "mkdir", MOUNT + "/empty", check=False)
+        said = self.lab.run(node, "mkdir", MOUNT + "/full", check=False)
         self.assertIn("File exists", said)
 
     def workers(self, node, name, meanwhile):

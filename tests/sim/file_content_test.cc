@@ -13,10 +13,10 @@ constexpr std::array<std::byte, 5> kBytes{std::byte{1}, std::byte{2}, std::byte{
                                           std::byte{5}};
 
 // The callers of three nodes, who see what was done a few operations late.
-TEST(FileModel, AgreesWithTheTreeWhateverCallersDo) {
+void compare_model_with_tree(bool tools) {
     Options options;
     options.nodes = 3;
-    options.files = {.on = true, .callers = 2, .think = 1ms, .bytes_max = 1024};
+    options.files = {.on = true, .callers = 2, .think = 1ms, .bytes_max = 1024, .tools = tools};
     std::vector<FileCallers> nodes;
     for (std::uint32_t node = 0; node < 3; ++node) {
         nodes.emplace_back(options, node).start(Instant{});
@@ -25,7 +25,7 @@ TEST(FileModel, AgreesWithTheTreeWhateverCallersDo) {
     cfs::TreeView seen = state.snapshot();
     FileModel model;
     std::set<cfs::Errno> answers;
-    for (std::uint32_t turn = 1; turn <= 30'000; ++turn) {
+    for (std::uint32_t turn = 1; turn <= (tools ? 10'000U : 30'000U); ++turn) {
         const Instant now{turn * 1ms};
         const std::uint32_t node = turn % 3;
         const auto act = nodes[node].act(now, seen, {});
@@ -52,6 +52,9 @@ TEST(FileModel, AgreesWithTheTreeWhateverCallersDo) {
         EXPECT_TRUE(answers.contains(error)) << static_cast<int>(error);
     }
 }
+
+TEST(FileModel, AgreesWithTheTreeWhateverCallersDo) { compare_model_with_tree(false); }
+TEST(FileModel, AgreesWithTheTreeOnChmodAndRenamedDirectories) { compare_model_with_tree(true); }
 
 // All nodes have one real state; what becomes of it may not be what was asked for.
 class WorkingReplica : public FileTale {

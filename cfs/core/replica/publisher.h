@@ -39,6 +39,7 @@ class Publisher {
         const bool late = TOTEM_MUTANT(published_late) && state.position().index % 4 != 0;
         if (!held_back_ && !late && std::exchange(unpublished_, false)) {
             published_ = std::make_shared<const TreeView>(state.snapshot());
+            add_carried(*published_, context_->out().changed);
             locks_.look(context_->now(), *published_);
             context_->out().published = true;
         }

@@ -119,11 +119,24 @@ struct Answer {
     std::uint64_t epoch = 0;  // that was open when it was decided; 0: none
 };
 
+// The operation behind a Changed.
+struct Cause {
+    NodeId node = totem::kNoNode;  // kNoNode: not known, as after a state transfer
+    std::uint8_t kind = 0;         // index in Change
+    std::uint64_t time = 0;        // s, by that node's clock
+    std::uint64_t version = 0;     // of the tree, after it
+    std::uint64_t begin = 0;       // of a Write: the offsets of its first byte and behind its last
+    std::uint64_t end = 0;
+};
+
 // What a kernel must forget: the inode's content and attributes, and the names that came or went.
 struct Changed {
     Inode inode{};
     Inode parent_before{}, parent_after{};
     std::string name_before, name_after;  // empty: it was, or is, not there
+    bool carried = false;                 // a directory above it was renamed, so its path changed
+    EntryRef before{}, after{};           // null: it was, or is, not there
+    Cause cause{};
 };
 
 // Why nothing can be written now.

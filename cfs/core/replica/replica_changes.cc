@@ -6,7 +6,13 @@
 
 namespace cfs {
 
-ChangeWatch::ChangeWatch(const TreeView& before, const Operation& operation) {
+ChangeWatch::ChangeWatch(const TreeView& before, const Operation& operation)
+    : cause_{operation.id.node, static_cast<std::uint8_t>(operation.change.index()),
+             operation.time} {
+    if (const auto* write = std::get_if<Write>(&operation.change)) {
+        cause_.begin = write->ranges.front().offset;
+        cause_.end = write->ranges.back().offset + write->ranges.back().data.size();
+    }
     const auto watch = [&](const EntryRef& entry) {
         if (entry) {
             before_.push_back(entry);
@@ -28,22 +34,25 @@ ChangeWatch::ChangeWatch(const TreeView& before, const Operation& operation) {
 }
 
 void ChangeWatch::finish(const TreeView& after, Inode made, std::vector<Changed>& out) {
+    cause_.version = after.version();
     bool known = made == kRootInode;
     for (const EntryRef& entry : before_) {
         known = known || entry->inode == made;
         const EntryRef now = after.find(entry->inode);
         if (now != entry) {
-            out.push_back(changed(entry, now));
+            out.emplace_back(changed(entry, now)).cause = cause_;
         }
     }
     const EntryRef fresh = known ? nullptr : after.find(made);
     if (fresh) {
-        out.push_back(changed(nullptr, fresh));
+        out.emplace_back(changed(nullptr, fresh)).cause = cause_;
     }
 }
 
 Changed changed(const EntryRef& before, const EntryRef& after) {
     Changed change;
+    change.before = before;
+    change.after = after;
     if (before) {
         change.inode = before->inode;
         change.parent_before = before->parent;
@@ -55,6 +64,23 @@ Changed changed(const EntryRef& before, const EntryRef& after) {
         change.name_after = after->name;
     }
     return change;
+}
+
+void add_carried(const TreeView& after, std::vector<Changed>& changed) {
+    std::vector<Inode> renamed;
+    for (const Changed& change : changed) {
+        const bool stays = !change.name_before.empty() && !change.name_after.empty();
+        if (stays && (change.parent_before != change.parent_after ||
+                      change.name_before != change.name_after)) {
+            renamed.push_back(change.inode);
+        }
+    }
+    for (const Inode inode : renamed) {
+        after.visit_below(inode, [&changed](const EntryRef& entry) {
+            changed.push_back(cfs::changed(entry, entry));
+            changed.back().carried = true;
+        });
+    }
 }
 
 void compare_trees(const TreeView& before, const TreeView& after, std::vector<Changed>& out) {

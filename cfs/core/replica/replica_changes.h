@@ -13,14 +13,18 @@ namespace cfs {
 class ChangeWatch {
   public:
     ChangeWatch(const TreeView& before, const Operation& operation);
-    // `made`: the inode of the outcome. Appends.
+    // `made`: the inode of the outcome. Appends; of a rename, the source before what it replaced.
     void finish(const TreeView& after, Inode made, std::vector<Changed>& out);
 
   private:
     std::vector<EntryRef> before_;
+    Cause cause_;
 };
 
 [[nodiscard]] Changed changed(const EntryRef& before, const EntryRef& after);
+
+// Appends what lies below the directories that `changed` shows as renamed.
+void add_carried(const TreeView& after, std::vector<Changed>& changed);
 
 // Everything that differs between two trees. Appends, ascending by inode.
 void compare_trees(const TreeView& before, const TreeView& after, std::vector<Changed>& out);

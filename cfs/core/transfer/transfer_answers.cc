@@ -15,6 +15,7 @@ constexpr std::size_t kBlockDigestBytes = 2 + kDigestBytes;
 constexpr std::size_t kSummaryBytes = 8 + 8 + kDigestBytes;
 constexpr std::size_t kListedBytes = 8 + 8 + kDigestBytes;
 constexpr std::uint8_t kRenameExclusive = 15;  // in no history: recorded as a rename
+constexpr std::uint8_t kMove = 18;             // likewise
 static_assert(kRangesPerQuestion * (2 + kListedMax * kListedBytes) + 4 <= kTransferDataMax);
 static_assert(kListedMax * kListedBytes >= kShares * kSummaryBytes);
 static_assert(kBlocksPerQuestion * (2 + kBlockBytes) + 4 <= kTransferDataMax);
@@ -123,7 +124,7 @@ void write_entry(FieldWriter& out, const SentEntry& value) {
     out.u64(entry.version);
     out.u32(totem::raw(entry.writer));
     out.u64(entry.mtime);
-    out.u8(static_cast<std::uint8_t>(entry.type));
+    out.u8(type_code(entry));
     out.name(entry.name);
     out.u64(value.size);
     const bool inlined = value.size <= kInlineBytesMax;
@@ -173,9 +174,7 @@ SentEntry read_entry(FieldReader& in) {
     entry.version = in.u64();
     entry.writer = NodeId{in.u32()};
     entry.mtime = in.u64();
-    entry.type = static_cast<FileType>(in.u8());
-    in.require(entry.type == FileType::kDirectory || entry.type == FileType::kRegular,
-               DecodeError::kUnknownKind);
+    in.require(set_type_code(entry, in.u8()), DecodeError::kUnknownKind);
     entry.name = in.name();
     read_content(in, value);
     return value;
@@ -199,7 +198,7 @@ Record read_record(FieldReader& in) {
     value.id = in.operation_id();
     value.kind = in.u8();
     in.require(value.kind >= 1 && value.kind <= std::variant_size_v<Change> &&
-                   value.kind != kRenameExclusive,
+                   value.kind != kRenameExclusive && value.kind != kMove,
                DecodeError::kUnknownKind);
     value.time = in.u64();
     value.outcome.error = static_cast<Errno>(in.u8());

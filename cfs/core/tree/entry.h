@@ -20,13 +20,19 @@ struct Entry {
     NodeId writer = totem::kNoNode;  // whose operation that was
     std::uint64_t mtime = 0;         // s, by that node's clock
     FileType type = FileType::kRegular;
-    std::string name{};  // empty for the root
-    Content content{};   // empty for a directory
-    Digest digest{};     // of all of the above: sealed()
+    bool owner_only = false;  // chmod took away the group's right to read; never of the root
+    std::string name{};       // empty for the root
+    Content content{};        // empty for a directory
+    Digest digest{};          // of all of the above: sealed()
 
     [[nodiscard]] bool is_directory() const noexcept { return type == FileType::kDirectory; }
 };
 using EntryRef = std::shared_ptr<const Entry>;
+
+// `type` and `owner_only` as one byte, as they are hashed, stored and sent: 4 or 8, plus 128.
+[[nodiscard]] std::uint8_t type_code(const Entry& entry) noexcept;
+// False if `code` is none of those.
+[[nodiscard]] bool set_type_code(Entry& entry, std::uint64_t code) noexcept;
 
 // The entry as it is shared from here on, with its digest.
 [[nodiscard]] EntryRef sealed(Entry entry);

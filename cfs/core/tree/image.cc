@@ -30,6 +30,36 @@ bool renames_from(const std::vector<Record>& tail, Inode inode, const std::strin
     });
 }
 
+bool moved(const TreeChange& change) {
+    return change.before && change.after &&
+           (change.before->parent != change.after->parent ||
+            change.before->name != change.after->name);
+}
+
+// What the tail took along when it renamed directories: entries whose own version may be old.
+std::set<Inode> carried_by(const std::vector<Record>& tail, const TreeView& old,
+                           const AdoptedEntries& adopted) {
+    const std::size_t rename = Change{Rename{}}.index() + 1;
+    std::set<Inode> carried;
+    for (const Record& record : tail) {
+        const Inode inode = record.outcome.inode;
+        if (record.kind == rename && record.outcome.error == Errno::kOk &&
+            adopted.contains(inode) && !carried.contains(inode)) {
+            old.visit_below(inode, [&](const EntryRef& entry) { carried.insert(entry->inode); });
+        }
+    }
+    return carried;
+}
+
+// Saves it under the path that the tail gave it, and notes that it left the other one.
+void save_carried(const TreeView& old, const AdoptedEntries& adopted, Inode inode, Aside& aside) {
+    aside.entries.push_back({old.path_of(inode), old.find(inode)});
+    std::string path = adopted_path(old, adopted, inode);
+    if (!path.empty() && !old.resolve(path)) {
+        aside.entries.push_back({std::move(path), nullptr});
+    }
+}
+
 }  // namespace
 
 Aside make_aside(const TreeView& old, const History& history,
@@ -49,14 +79,18 @@ Aside make_aside(const TreeView& old, const History& history,
     for (const TreeChange& change : changes) {
         adopted[change.inode] = change.after;
     }
+    const std::set<Inode> carried = carried_by(aside.tail, old, adopted);
+    for (const Inode inode : carried) {
+        save_carried(old, adopted, inode, aside);
+    }
     for (const TreeChange& change : changes) {
-        if (change.inode == kRootInode) {
+        if (change.inode == kRootInode || carried.contains(change.inode)) {
             continue;
         }
         if (change.before && change.before->version > version) {
             aside.entries.push_back({old.path_of(change.inode), change.before});
         }
-        if (!change.after) {
+        if (!change.after || (change.before && !moved(change))) {
             continue;
         }
         // The tail removed or renamed it. The adopted state has it as it was, or has changed it.

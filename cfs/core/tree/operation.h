@@ -132,9 +132,25 @@ struct Append {
     Bytes data{};
 };
 
+// Sets Entry::owner_only, and leaves the mtime as it is.
+struct SetOwnerOnly {
+    Inode inode{};
+    bool owner_only = false;
+};
+
+// Rename as POSIX has it: a directory takes its content along, and the mtime stays. Rename and
+// RenameExclusive refuse a directory that is not empty, and set the mtime.
+struct Move {
+    Inode parent{};
+    std::string_view name{};
+    Inode new_parent{};
+    std::string_view new_name{};
+    bool exclusive = false;
+};
+
 using Change = std::variant<Create, MakeDirectory, Write, Truncate, Rename, Unlink, RemoveDirectory,
                             SetTime, RequestUnlock, Unlock, Chunk, CommitChunks, DiscardChunks,
-                            SetLimits, RenameExclusive, Append>;
+                            SetLimits, RenameExclusive, Append, SetOwnerOnly, Move>;
 
 struct Operation {
     OperationId id{};

@@ -193,6 +193,24 @@ void read(FieldReader& in, Append& value) {
     value.data = in.view(size);
 }
 
+void write(FieldWriter& out, const SetOwnerOnly& value) {
+    out.inode(value.inode);
+    out.u8(value.owner_only ? 1 : 0);
+}
+void read(FieldReader& in, SetOwnerOnly& value) {
+    value.inode = in.inode();
+    value.owner_only = in.flag();
+}
+
+void write(FieldWriter& out, const Move& value) {
+    write_move(out, value);
+    out.u8(value.exclusive ? 1 : 0);
+}
+void read(FieldReader& in, Move& value) {
+    read_move(in, value);
+    value.exclusive = in.flag();
+}
+
 // Kinds on the wire are the places in Change, counted from 1: new kinds are added at its end only.
 template <std::size_t kind = 0>
 void read_change(FieldReader& in, std::size_t wanted, Change& change) {
@@ -209,10 +227,14 @@ void read_change(FieldReader& in, std::size_t wanted, Change& change) {
 constexpr std::uint8_t format_of(std::size_t kind) {
     constexpr std::size_t kKindsOfFormat1 = 14;
     constexpr std::size_t kKindsOfFormat2 = 15;
+    constexpr std::size_t kKindsOfFormat3 = 16;
     if (kind <= kKindsOfFormat1) {
         return 1;
     }
-    return kind <= kKindsOfFormat2 ? 2 : 3;
+    if (kind <= kKindsOfFormat2) {
+        return 2;
+    }
+    return kind <= kKindsOfFormat3 ? 3 : 4;
 }
 
 }  // namespace

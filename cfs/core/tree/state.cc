@@ -21,10 +21,12 @@ std::string joined(std::string directory, std::string_view name) {
     return directory;
 }
 
-// As history has it: both kinds of renames have done the same.
+// The history records all three kinds of rename as one.
 std::uint8_t recorded_kind(const Change& change) {
     const Change plain = Rename{};
-    const Change& shown = std::holds_alternative<RenameExclusive>(change) ? plain : change;
+    const bool renames =
+        std::holds_alternative<RenameExclusive>(change) || std::holds_alternative<Move>(change);
+    const Change& shown = renames ? plain : change;
     return static_cast<std::uint8_t>(shown.index() + 1);
 }
 

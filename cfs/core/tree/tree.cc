@@ -21,19 +21,7 @@ Inode new_inode(std::uint64_t number) noexcept { return Inode{kNewInodes + numbe
 // How many entries are met on the way down from the root, itself included.
 std::uint64_t count_reachable(const TreeView& view) {
     std::uint64_t reached = 1;
-    std::vector<Inode> directories{kRootInode};
-    const auto reach = [&](const EntryRef& entry) {
-        ++reached;
-        if (entry->is_directory()) {
-            directories.push_back(entry->inode);
-        }
-        return true;
-    };
-    while (!directories.empty()) {
-        const Inode directory = directories.back();
-        directories.pop_back();
-        view.visit_children(directory, {}, reach);
-    }
+    view.visit_below(kRootInode, [&reached](const EntryRef& /*entry*/) { ++reached; });
     return reached;
 }
 

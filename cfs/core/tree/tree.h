@@ -83,6 +83,8 @@ class Tree {
     [[nodiscard]] Outcome apply(const SetLimits& change, Author author);
     [[nodiscard]] Outcome apply(const RenameExclusive& change, Author author);
     [[nodiscard]] Outcome apply(const Append& change, Author author);
+    [[nodiscard]] Outcome apply(const SetOwnerOnly& change, Author author);
+    [[nodiscard]] Outcome apply(const Move& change, Author author);
     // The parts of one large write, in order, all or none of them.
     [[nodiscard]] Outcome write_parts(Inode inode, const std::vector<Ranges>& parts, Author author);
 
@@ -110,15 +112,17 @@ class Tree {
     [[nodiscard]] Outcome refuse(Errno error) const { return {error, {}, view_.version()}; }
     [[nodiscard]] Outcome make(Inode parent, std::string_view name, FileType type, Author author);
     [[nodiscard]] Outcome remove(const EntryRef& entry, Author author);
-    [[nodiscard]] Outcome move(const Rename& change, bool exclusive, Author author);
+    [[nodiscard]] Outcome move(const Move& change, bool posix, Author author);
+    void move_guests(const Move& change, const Entry& directory);
     [[nodiscard]] Outcome change_content(const EntryRef& file, Content content, Author author);
     [[nodiscard]] Inode unused_inode(Inode wanted) const;
     [[nodiscard]] Errno check_directory(Inode inode) const;
     [[nodiscard]] totem::Result<EntryRef, Errno> removable(Inode parent,
                                                            std::string_view name) const;
     [[nodiscard]] Errno check_growth(const EntryRef& file, std::uint64_t size) const;
-    [[nodiscard]] Errno check_move(const Rename& change, const EntryRef& source,
-                                   const EntryRef& target) const;
+    [[nodiscard]] Errno check_move(const Move& change, const EntryRef& source,
+                                   const EntryRef& target, bool posix) const;
+    [[nodiscard]] Errno check_carried(const Move& change, const Entry& directory) const;
     [[nodiscard]] bool is_lock_root(Inode inode) const;
     [[nodiscard]] bool is_lock(const Entry& entry) const;
     [[nodiscard]] bool below_lock_root(const EntryRef& entry) const;

@@ -1,12 +1,77 @@
 // What each operation checks and does. The order of the checks is part of the contract: every
 // replica must give the same answer.
 #include <algorithm>
+#include <map>
+#include <string>
 #include <utility>
 
 #include "cfs/core/tree/tree.h"
 #include "totem/core/mutant.h"
 
 namespace cfs {
+
+namespace {
+
+bool lies_within(const TreeView& view, Inode inode, Inode directory) {
+    while (inode != directory && inode != kRootInode) {
+        inode = view.find(inode)->parent;
+    }
+    return inode == directory;
+}
+
+std::string path_in(const TreeView& view, Inode parent, std::string_view name) {
+    return (parent == kRootInode ? "" : view.path_of(parent)) + '/' + std::string(name);
+}
+
+// Whether `directory` would hold locks if its path were `path`.
+bool holds_locks(const TreeView& view, const Entry& directory, std::string_view path) {
+    if (path == "/priv") {
+        const EntryRef locks = view.child(directory.inode, "lock");
+        return locks && view.has_children(locks->inode);
+    }
+    return path == "/priv/lock" && view.has_children(directory.inode);
+}
+
+// Whether a path is /nodes, /nodes/NAME or /nodes/NAME/TYPE: its depth, else 0.
+std::size_t guest_depth(std::string_view path) {
+    const auto first = split_first(path);
+    const auto node = split_first(first.second);
+    const auto type = split_first(node.second);
+    if (first.first != "nodes" || !type.second.empty()) {
+        return 0;
+    }
+    if (node.first.empty()) {
+        return 1;
+    }
+    if (type.first.empty()) {
+        return is_node_name(node.first) ? 2 : 0;
+    }
+    return is_node_name(node.first) && guest_type(type.first) ? 3 : 0;
+}
+
+using GuestFiles = std::multimap<std::uint32_t, Inode>;
+
+// The guests that `directory` would hold if its path were `path`.
+GuestFiles guests_within(const TreeView& view, const Entry& directory, const std::string& path) {
+    constexpr std::size_t kTypeDepth = 3;
+    GuestFiles found;
+    const std::size_t depth = guest_depth(path);
+    const auto add = [&](const EntryRef& entry) {
+        const auto id = guest_id(entry->name);
+        if (entry->is_directory()) {
+            found.merge(guests_within(view, *entry, path + '/' + entry->name));
+        } else if (id && depth == kTypeDepth) {
+            found.emplace(*id, entry->inode);
+        }
+        return true;
+    };
+    if (depth != 0) {
+        view.visit_children(directory.inode, {}, add);
+    }
+    return found;
+}
+
+}  // namespace
 
 // ---- checks -------------------------------------------------------------------------------------
 
@@ -148,36 +213,69 @@ Outcome Tree::apply(const RemoveDirectory& change, Author author) {
     return remove(entry, author);
 }
 
-Errno Tree::check_move(const Rename& change, const EntryRef& source, const EntryRef& target) const {
+Errno Tree::check_move(const Move& change, const EntryRef& source, const EntryRef& target,
+                       bool posix) const {
     if (below_lock_root(source) || is_lock_root(change.new_parent) ||
         below_lock_root(view_.find(change.new_parent))) {
         return Errno::kAccess;
     }
-    if (change.new_parent == source->inode) {
+    if (posix ? lies_within(view_, change.new_parent, source->inode)
+              : change.new_parent == source->inode) {
         return Errno::kInvalid;
     }
     if (target && source->is_directory() != target->is_directory()) {
         return target->is_directory() ? Errno::kIsDirectory : Errno::kNotDirectory;
     }
-    // By design: no directory moves with what is in it, so that guests stay where they are.
-    if (source->is_directory() && view_.has_children(source->inode)) {
+    if (!source->is_directory()) {
+        return guest_taken(change.new_parent, change.new_name, source.get()) ? Errno::kExists
+                                                                             : Errno::kOk;
+    }
+    if ((!posix && view_.has_children(source->inode)) ||
+        (target && target != source && view_.has_children(target->inode))) {
         return Errno::kNotEmpty;
     }
-    if (target && target->is_directory() && view_.has_children(target->inode)) {
-        return Errno::kNotEmpty;
-    }
-    const bool file = !source->is_directory();
-    return file && guest_taken(change.new_parent, change.new_name, source.get()) ? Errno::kExists
-                                                                                 : Errno::kOk;
+    return target == source ? Errno::kOk : check_carried(change, *source);
 }
 
-Outcome Tree::apply(const Rename& change, Author author) { return move(change, false, author); }
+// What a directory takes along must not make or end a lock, or give a guest two configurations.
+Errno Tree::check_carried(const Move& change, const Entry& directory) const {
+    const std::string from = path_in(view_, change.parent, change.name);
+    const std::string to = path_in(view_, change.new_parent, change.new_name);
+    if (holds_locks(view_, directory, from) || holds_locks(view_, directory, to)) {
+        return Errno::kAccess;
+    }
+    const GuestFiles leaving = guests_within(view_, directory, from);
+    const GuestFiles arriving = guests_within(view_, directory, to);
+    const bool taken = std::ranges::any_of(arriving, [&](const auto& guest) {
+        return arriving.count(guest.first) > 1 ||
+               (guests_.contains(guest.first) && !leaving.contains(guest.first));
+    });
+    return taken ? Errno::kExists : Errno::kOk;
+}
+
+// Before the directory moves.
+void Tree::move_guests(const Move& change, const Entry& directory) {
+    const std::string from = path_in(view_, change.parent, change.name);
+    const std::string to = path_in(view_, change.new_parent, change.new_name);
+    for (const auto& guest : guests_within(view_, directory, from)) {
+        guests_.erase(guest.first);
+    }
+    guests_.merge(guests_within(view_, directory, to));
+}
+
+Outcome Tree::apply(const Rename& change, Author author) {
+    return move({change.parent, change.name, change.new_parent, change.new_name}, false, author);
+}
 
 Outcome Tree::apply(const RenameExclusive& change, Author author) {
-    return move({change.parent, change.name, change.new_parent, change.new_name}, true, author);
+    return move({change.parent, change.name, change.new_parent, change.new_name, true}, false,
+                author);
 }
 
-Outcome Tree::move(const Rename& change, bool exclusive, Author author) {
+Outcome Tree::apply(const Move& change, Author author) { return move(change, true, author); }
+
+// `posix`: by the rules of Move, else by those of Rename.
+Outcome Tree::move(const Move& change, bool posix, Author author) {
     for (const Inode directory : {change.parent, change.new_parent}) {
         if (const Errno error = check_directory(directory); error != Errno::kOk) {
             return refuse(error);
@@ -196,10 +294,10 @@ Outcome Tree::move(const Rename& change, bool exclusive, Author author) {
         return refuse(name);
     }
     const EntryRef target = view_.child(change.new_parent, change.new_name);
-    if (exclusive && target) {
+    if (change.exclusive && target) {
         return refuse(Errno::kExists);
     }
-    if (const Errno error = check_move(change, source, target); error != Errno::kOk) {
+    if (const Errno error = check_move(change, source, target, posix); error != Errno::kOk) {
         return refuse(error);
     }
     if (target == source) {
@@ -209,13 +307,17 @@ Outcome Tree::move(const Rename& change, bool exclusive, Author author) {
     if (target) {
         put(target, nullptr);
     }
+    if (source->is_directory()) {
+        move_guests(change, *source);
+    }
     Entry moved = *source;
     if (target && TOTEM_MUTANT(rename_keeps_target)) {
         moved.content = target->content;
     }
     moved.parent = change.new_parent;
     moved.name = change.new_name;
-    put(source, stamped(std::move(moved), stamp));
+    const std::uint64_t mtime = posix ? source->mtime : author.time;
+    put(source, stamped(std::move(moved), {stamp.version, {author.node, mtime}}));
     touch(change.parent, stamp);
     touch(change.new_parent, stamp);
     return {Errno::kOk, source->inode, stamp.version};
@@ -280,7 +382,23 @@ Outcome Tree::apply(const Truncate& change, Author author) {
     return change_content(file, file->content.resized(size), author);
 }
 
-// ---- times and locks ----------------------------------------------------------------------------
+// ---- modes, times and locks ---------------------------------------------------------------------
+
+// Not of a lock, whose version and writer say who holds it.
+Outcome Tree::apply(const SetOwnerOnly& change, Author author) {
+    const EntryRef entry = view_.find(change.inode);
+    if (!entry) {
+        return refuse(Errno::kStale);
+    }
+    if (entry->inode == kRootInode || is_lock(*entry)) {
+        return refuse(Errno::kAccess);
+    }
+    const Stamp stamp = advance(author);
+    Entry changed = *entry;
+    changed.owner_only = change.owner_only;
+    put(entry, stamped(std::move(changed), {stamp.version, {author.node, entry->mtime}}));
+    return {Errno::kOk, entry->inode, stamp.version};
+}
 
 Outcome Tree::apply(const SetTime& change, Author author) {
     const EntryRef entry = view_.find(change.inode);

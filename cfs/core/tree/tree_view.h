@@ -74,6 +74,23 @@ class TreeView {
             return entry->name == after || visit(entry);
         });
     }
+    // Calls visit(const EntryRef&) for everything below the directory, parents before children.
+    template <typename Visit>
+    void visit_below(Inode directory, Visit&& visit) const {
+        std::vector<Inode> directories{directory};
+        const auto each = [&](const EntryRef& entry) {
+            visit(entry);
+            if (entry->is_directory()) {
+                directories.push_back(entry->inode);
+            }
+            return true;
+        };
+        while (!directories.empty()) {
+            const Inode next = directories.back();
+            directories.pop_back();
+            visit_children(next, {}, each);
+        }
+    }
     [[nodiscard]] bool has_children(Inode directory) const;
     // How many directories are in it.
     [[nodiscard]] std::uint64_t subdirectories(Inode directory) const;

@@ -20,11 +20,12 @@ class ReleasedDatabase : public ::testing::Test {
   protected:
     void SetUp() override {
         ASSERT_NE(::mkdtemp(directory_.data()), nullptr);
-        std::filesystem::copy_file(QUORATE_SOURCE_DIR "/tests/data/released/cfs.db", path());
+        std::filesystem::copy_file(QUORATE_SOURCE_DIR "/tests/data/" + fixture(), path());
         open();
     }
     void TearDown() override { std::filesystem::remove_all(directory_); }
 
+    [[nodiscard]] virtual std::string fixture() const { return "released/cfs.db"; }
     void open() {
         store_.reset();
         auto store = SqliteStore::open({path(), backups()});
@@ -85,7 +86,7 @@ TEST_F(ReleasedDatabase, TheFirstCommitUpgradesItAfterABackup) {
     Batch batch;
     batch.promise = before.promise;
     ASSERT_TRUE(store().commit(batch));
-    EXPECT_EQ(format_of(path()), 2);
+    EXPECT_EQ(format_of(path()), 3);
     EXPECT_EQ(format_of(std::filesystem::directory_iterator(backups())->path()), 1);
     open();
     EXPECT_EQ(loaded().state.digest(), before.state.digest());
@@ -118,6 +119,26 @@ TEST_F(ReleasedDatabase, ItsConfigurationIsReissuedOnce) {
     ASSERT_EQ(state.apply(7, write).outcome.error, Errno::kOk);
     EXPECT_EQ(config_version_of(text_of(*state.tree().resolve("corosync.conf"))), 8U);
     EXPECT_FALSE(reissue_config(state.tree(), discarded));
+}
+
+class Format2Database : public ReleasedDatabase {
+    [[nodiscard]] std::string fixture() const override { return "format2/cfs.db"; }
+};
+
+TEST_F(Format2Database, OpensWholeAndThenStoresAChmod) {
+    State state = loaded().state;
+    EXPECT_EQ(format_of(path()), 2);
+    EXPECT_EQ(state.tree().summary().inodes, 9U);
+    EXPECT_EQ(text_of(*state.tree().resolve("storage.cfg")), "dir: local\nappended\n");
+    EXPECT_EQ(text_of(*state.tree().resolve("nodes/n1/qemu-server/100.conf")), "memory: 512\n");
+    const Inode inode = state.tree().resolve("storage.cfg")->inode;
+    static_cast<void>(state.apply(0, {{NodeId{1}, Life{1}, 1}, 0, SetOwnerOnly{inode, true}}));
+    ASSERT_TRUE(store().commit(state.take_batch()));
+    EXPECT_EQ(format_of(path()), 3);
+    EXPECT_EQ(format_of(std::filesystem::directory_iterator(backups())->path()), 2);
+    open();
+    EXPECT_TRUE(loaded().state.tree().find(inode)->owner_only);
+    EXPECT_EQ(loaded().state.digest(), state.digest());
 }
 
 TEST(ControlProtocol, ALongListComesWholeInPages) {

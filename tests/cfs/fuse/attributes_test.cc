@@ -95,20 +95,23 @@ TEST(Attributes, NumbersOfTheKernelAreTheTreesButForTwo) {
     EXPECT_GT(kFirstViewInode, raw(kInodeCeiling <= 1 ? Inode{} : Inode{kInodeCeiling}));
 }
 
-TEST(Attributes, ChmodMayAskForWhatIsThere) {
-    const Tree tree;
-    const auto allowed = [&](const char* path, mode_t mode) {
-        return mode_allowed(tree.state.tree(), *tree.entry(path), mode);
+TEST(Attributes, ChmodDecidesOnlyWhetherTheGroupReads) {
+    Tree tree;
+    const auto closes = [&](const char* path, mode_t mode) {
+        return owner_only_after_chmod(tree.state.tree(), *tree.entry(path), mode);
     };
-    EXPECT_TRUE(allowed("user.cfg", S_IFREG | 0640));
-    EXPECT_FALSE(allowed("user.cfg", 0600));
-    EXPECT_FALSE(allowed("user.cfg", 0644));
-    EXPECT_FALSE(allowed("user.cfg", 04640));
-    EXPECT_TRUE(allowed("priv/shadow.cfg", 0600));
-    EXPECT_FALSE(allowed("priv/shadow.cfg", 0640));
-    EXPECT_TRUE(allowed("nodes", 0640));  // as on pmxcfs
-    EXPECT_TRUE(allowed("nodes", 0755));
-    EXPECT_FALSE(allowed("nodes", 0700));
+    EXPECT_FALSE(closes("user.cfg", S_IFREG | 0640));
+    EXPECT_FALSE(closes("user.cfg", 04777));
+    EXPECT_TRUE(closes("user.cfg", 0600));
+    EXPECT_TRUE(closes("user.cfg", 0604));
+    EXPECT_FALSE(closes("priv/shadow.cfg", 0600));
+    EXPECT_FALSE(closes("nodes", 0640));  // as on pmxcfs
+    EXPECT_TRUE(closes("nodes", 0700));
+    EXPECT_FALSE(closes("", 0700));
+    tree.set_owner_only("nodes", true);
+    tree.set_owner_only("vps.mount", true);
+    EXPECT_EQ(tree.mode("nodes", true), 0700U);
+    EXPECT_EQ(tree.mode("vps.mount", false), 0500U);
 }
 
 TEST(Attributes, StatisticsAreTrue) {

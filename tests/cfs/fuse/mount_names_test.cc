@@ -73,9 +73,12 @@ TEST_F(MountNames, Rename) {
     EXPECT_EQ(rename("empty", "b"), ENOTDIR);
     EXPECT_EQ(rename("empty", "empty2"), 0);
     EXPECT_EQ(rename("empty2", "other"), 0);
-    EXPECT_EQ(rename("d/full", "moved"), ENOTEMPTY);
     EXPECT_EQ(rename("other", "d"), ENOTEMPTY);
-    EXPECT_EQ(get(at("d/full/x")), "x");
+    EXPECT_EQ(rename("d/full", "moved"), 0);
+    EXPECT_EQ(get(at("moved/x")), "x");
+    EXPECT_EQ(set_mtime("moved/x", 12345), 0);
+    EXPECT_EQ(rename("moved/x", "moved/y"), 0);
+    EXPECT_EQ(stat_of(at("moved/y")).st_mtim.tv_sec, 12345);
     const auto with_flags = [&](const char* from, const char* to, unsigned flags) {
         return errno_of_call([&] {
             return ::renameat2(AT_FDCWD, at(from).c_str(), AT_FDCWD, at(to).c_str(), flags);
@@ -109,16 +112,14 @@ TEST_F(MountNames, AnExclusiveRenameIsDecidedByTheOrder) {
     EXPECT_EQ(get(at("mine")), "mine");
 }
 
-// cfs.md 11 row 2: three commands that made every node's database unusable.
-TEST_F(MountNames, AFullDirectoryOverAnEmptyOneChangesNothing) {
+TEST_F(MountNames, AFullDirectoryReplacesAnEmptyOne) {
     EXPECT_EQ(mkdir("a"), 0);
     EXPECT_EQ(mkdir("b"), 0);
-    EXPECT_EQ(put(at("a/x"), ""), 0);
-    EXPECT_EQ(rename("a", "b"), ENOTEMPTY);
-    EXPECT_TRUE(S_ISDIR(stat_of(at("b")).st_mode));
+    EXPECT_EQ(put(at("a/x"), "x"), 0);
+    EXPECT_EQ(rename("a", "b"), 0);
     EXPECT_EQ(mkdir("b"), EEXIST);
-    EXPECT_EQ(rmdir("b"), 0);
-    EXPECT_EQ(get(at("a/x")), "");
+    EXPECT_EQ(mkdir("a"), 0);
+    EXPECT_EQ(get(at("b/x")), "x");
 }
 
 TEST_F(MountNames, Remove) {
@@ -193,25 +194,33 @@ TEST_F(MountNames, ChmodAndChown) {
     const auto chmod = [&](const char* path, mode_t mode) {
         return errno_of_call([&] { return ::chmod(at(path).c_str(), mode); });
     };
-    EXPECT_EQ(chmod("f", 0640), 0);
-    EXPECT_EQ(chmod("f", 0600), EPERM);
-    EXPECT_EQ(chmod("f", 0666), EPERM);
-    EXPECT_EQ(chmod("priv/f", 0600), 0);
-    EXPECT_EQ(chmod("priv/f", 0640), EPERM);
-    EXPECT_EQ(chmod("d", 0640), 0);
-    EXPECT_EQ(chmod("d", 0755), 0);
-    EXPECT_EQ(chmod("d", 0777), EPERM);
-    const auto chown = [&](uid_t user, gid_t group) {
-        return errno_of_call([&] { return ::chown(at("f").c_str(), user, group); });
+    const auto group_reads = [&](const char* path) {
+        return as_user(kGroup, kGroup, [&] { return Open(at(path), O_RDONLY).error(); }) == 0;
     };
-    constexpr auto kSame = static_cast<uid_t>(-1);
-    EXPECT_EQ(chown(0, kGroup), 0);
-    EXPECT_EQ(chown(0, kSame), 0);
-    EXPECT_EQ(chown(kSame, kGroup), 0);
-    EXPECT_EQ(chown(kSame, kSame), 0);
-    EXPECT_EQ(chown(1, kGroup), EPERM);
-    EXPECT_EQ(chown(0, 0), EPERM);
-    EXPECT_EQ(mode_of(at("f")), 0640U);
+    const std::size_t operations = files.kinds().size();
+    for (const char* path : {"", "d", "f", "priv/f", ".version"}) {
+        const mode_t before = mode_of(at(path));
+        EXPECT_EQ(chmod(path, 04777), 0) << path;
+        EXPECT_EQ(::chown(at(path).c_str(), 1, 1), 0) << path;
+        EXPECT_EQ(mode_of(at(path)), before) << path;
+        EXPECT_EQ(stat_of(at(path)).st_uid, 0U) << path;
+        EXPECT_EQ(stat_of(at(path)).st_gid, kGroup) << path;
+    }
+    EXPECT_EQ(chmod("priv/f", 0600), 0);
+    EXPECT_EQ(chmod("", 0700), 0);
+    EXPECT_EQ(chmod(".version", 0600), EPERM);
+    EXPECT_EQ(files.kinds().size(), operations);
+    EXPECT_EQ(as_user(kGroup, kGroup, [&] { return chmod("f", 0600); }), EPERM);
+    EXPECT_EQ(chmod("f", 0600), 0);
+    EXPECT_EQ(mode_of(at("f")), 0600U);
+    EXPECT_FALSE(group_reads("f"));
+    EXPECT_EQ(chmod("f", 0644), 0);
+    EXPECT_TRUE(group_reads("f"));
+    EXPECT_EQ(rename("f", "d/f"), 0);
+    EXPECT_EQ(chmod("d", 0700), 0);
+    EXPECT_FALSE(group_reads("d/f"));
+    files.set_writable(false);
+    EXPECT_EQ(chmod("d", 0755), EACCES);
 }
 
 TEST_F(MountNames, Times) {
@@ -226,7 +235,8 @@ TEST_F(MountNames, Times) {
     put(at("d/x"), "x");
     EXPECT_GT(stat_of(at("d")).st_mtim.tv_sec, 777);
     EXPECT_EQ(set_mtime("f", -5), EINVAL);
-    EXPECT_EQ(set_mtime("", 5), EACCES);
+    EXPECT_EQ(set_mtime("", 5), 0);
+    EXPECT_EQ(stat_of(at("")).st_mtim.tv_sec, 0);
     const std::array<timespec, 2> only_atime{{{99, 0}, {0, UTIME_OMIT}}};
     EXPECT_EQ(::utimensat(AT_FDCWD, at("f").c_str(), only_atime.data(), 0), 0);
     EXPECT_EQ(stat_of(at("f")).st_mtim.tv_sec, 12345);

@@ -180,7 +180,7 @@ TEST_F(Opening, AnEmptyFileIsNotTouched) {
 
 TEST_F(Opening, ALaterFormatIsNotTouched) {
     fill();
-    sql("PRAGMA user_version = 3");
+    sql("PRAGMA user_version = 4");
     refused(StoreErrorKind::kNewer);
 }
 

@@ -1,0 +1,50 @@
+#include "cfs/core/tree/access.h"
+
+#include <array>
+
+namespace cfs {
+
+namespace {
+
+// The first three components of a path; the rest does not count.
+using TopNames = std::array<std::string_view, 3>;
+
+bool is_private_place(const TopNames& names) noexcept {
+    return names[0] == "priv" || (names[0] == "nodes" && names[2] == "priv");
+}
+
+}  // namespace
+
+bool is_private(std::string_view path) noexcept {
+    TopNames names{};
+    for (std::string_view& name : names) {
+        const auto split = split_first(path);
+        name = split.first;
+        path = split.second;
+    }
+    return is_private_place(names);
+}
+
+bool is_private(const TreeView& view, const Entry& entry) {
+    TopNames names{};
+    // The view keeps every entry alive.
+    for (const Entry* at = &entry; at != nullptr && at->inode != kRootInode;) {
+        names = {at->name, names[0], names[1]};
+        at = at->parent == kRootInode ? nullptr : view.find(at->parent).get();
+    }
+    return is_private_place(names);
+}
+
+bool readable_by_group(const TreeView& view, const Entry& entry) {
+    TopNames names{};
+    for (const Entry* at = &entry; at != nullptr && at->inode != kRootInode;) {
+        if (at->owner_only) {
+            return false;
+        }
+        names = {at->name, names[0], names[1]};
+        at = at->parent == kRootInode ? nullptr : view.find(at->parent).get();
+    }
+    return !is_private_place(names);
+}
+
+}  // namespace cfs
