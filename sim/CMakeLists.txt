@@ -2,15 +2,21 @@
 # for scenario files.
 
 quorate_shell(quorate_sim
-    campaign.cc checker.cc client_process.cc cfs_program.cc coverage.cc draw_schedule.cc file_callers.cc file_faults.cc file_ledger.cc group_program.cc ledger.cc options.cc packet_network.cc recorder.cc recorder_files.cc ring_machine.cc
-    scenario.cc schedule.cc sealed_port.cc shrink.cc sim_node.cc sim_node_clients.cc sim_node_effects.cc sim_node_files.cc
-    sim_node_frames.cc frame_rules.cc stack_machine.cc store_disk.cc wire.cc world.cc world_files.cc world_phases.cc
-    network_faults.cc network_state.cc node_networks.cc checkers/failover.cc checkers/path_health.cc
-    checkers/configurations.cc checkers/file_authority.cc checkers/file_content.cc checkers/file_history.cc checkers/file_liveness.cc checkers/file_model.cc checkers/groups.cc checkers/message_order.cc checkers/quorum.cc checkers/rotation.cc
-    checkers/safe_delivery.cc checkers/virtual_synchrony.cc
-    administrator.cc arbiter.cc quorum_coverage.cc quorum_device.cc quorum_faults.cc quorum_rules.cc record_traps.cc
-    checkers/expected_votes.cc checkers/two_sides.cc
-    override_faults.cc checkers/file_sides.cc
+    world/administrator.cc world/arbiter.cc world/network_state.cc world/options.cc world/packet_network.cc
+    world/quorum_device.cc world/quorum_rules.cc world/record_traps.cc world/schedule.cc world/wire.cc
+    world/world.cc world/world_files.cc world/world_phases.cc
+    node/cfs_program.cc node/client_process.cc node/node_networks.cc node/ring_machine.cc node/sealed_port.cc
+    node/sim_node.cc node/sim_node_clients.cc node/sim_node_effects.cc node/sim_node_files.cc
+    node/sim_node_frames.cc node/stack_machine.cc node/store_disk.cc
+    workload/file_callers.cc workload/group_program.cc
+    trace/coverage.cc trace/file_ledger.cc trace/ledger.cc trace/recorder.cc trace/recorder_files.cc
+    checkers/checker.cc checkers/configurations.cc checkers/expected_votes.cc checkers/failover.cc
+    checkers/file_authority.cc checkers/file_content.cc checkers/file_history.cc checkers/file_liveness.cc
+    checkers/file_model.cc checkers/file_sides.cc checkers/frame_rules.cc checkers/groups.cc
+    checkers/message_order.cc checkers/path_health.cc checkers/quorum.cc checkers/quorum_coverage.cc
+    checkers/rotation.cc checkers/safe_delivery.cc checkers/two_sides.cc checkers/virtual_synchrony.cc
+    scenario/campaign.cc scenario/draw_schedule.cc scenario/file_faults.cc scenario/network_faults.cc
+    scenario/override_faults.cc scenario/quorum_faults.cc scenario/scenario.cc scenario/shrink.cc
     DEPENDS cfs_core totem_core totem_link totem_group totem_doors totem_client votequorum_core votequorum_doors totem_seal)
 target_compile_definitions(quorate_sim PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 

@@ -3,8 +3,8 @@
 
 #include <CLI/CLI.hpp>
 
-#include "sim/campaign.h"
-#include "sim/shrink.h"
+#include "sim/scenario/campaign.h"
+#include "sim/scenario/shrink.h"
 #include "totem/core/mutant.h"
 
 namespace {

@@ -22,6 +22,7 @@
 #include "sim/checkers/message_order.h"
 #include "sim/checkers/path_health.h"
 #include "sim/checkers/quorum.h"
+#include "sim/checkers/quorum_coverage.h"
 #include "sim/checkers/release.h"
 #include "sim/checkers/rotation.h"
 #include "sim/checkers/safe_delivery.h"
@@ -33,10 +34,9 @@
 #include "sim/checkers/token_order.h"
 #include "sim/checkers/two_sides.h"
 #include "sim/checkers/virtual_synchrony.h"
-#include "sim/options.h"
-#include "sim/profile.h"
-#include "sim/quorum_coverage.h"
-#include "sim/recorder.h"
+#include "sim/scenario/profile.h"
+#include "sim/trace/recorder.h"
+#include "sim/world/options.h"
 
 namespace sim {
 

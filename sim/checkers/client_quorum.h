@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "sim/checker.h"
+#include "sim/checkers/checker.h"
 
 namespace sim {
 

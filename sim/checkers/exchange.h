@@ -6,8 +6,8 @@
 #include <tuple>
 #include <vector>
 
-#include "sim/checker.h"
-#include "sim/ledger.h"
+#include "sim/checkers/checker.h"
+#include "sim/trace/ledger.h"
 
 namespace sim {
 

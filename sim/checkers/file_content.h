@@ -13,9 +13,9 @@
 #include <optional>
 #include <string>
 
-#include "sim/checker.h"
+#include "sim/checkers/checker.h"
 #include "sim/checkers/file_model.h"
-#include "sim/file_ledger.h"
+#include "sim/trace/file_ledger.h"
 
 namespace sim {
 

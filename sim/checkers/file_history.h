@@ -3,8 +3,8 @@
 // twice (properties.md section 7).
 #pragma once
 
-#include "sim/checker.h"
-#include "sim/file_ledger.h"
+#include "sim/checkers/checker.h"
+#include "sim/trace/file_ledger.h"
 
 namespace sim {
 

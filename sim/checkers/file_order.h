@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <vector>
 
-#include "sim/checker.h"
-#include "sim/file_ledger.h"
+#include "sim/checkers/checker.h"
+#include "sim/trace/file_ledger.h"
 
 namespace sim {
 

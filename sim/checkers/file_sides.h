@@ -11,8 +11,8 @@
 #include <optional>
 #include <vector>
 
-#include "sim/checker.h"
-#include "sim/file_ledger.h"
+#include "sim/checkers/checker.h"
+#include "sim/trace/file_ledger.h"
 
 namespace sim {
 

@@ -4,8 +4,8 @@
 
 #include <string>
 
-#include "sim/checker.h"
-#include "sim/file_ledger.h"
+#include "sim/checkers/checker.h"
+#include "sim/trace/file_ledger.h"
 
 namespace sim {
 

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "sim/checker.h"
+#include "sim/checkers/checker.h"
 
 namespace sim {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "sim/random.h"
+#include "sim/world/random.h"
 
 namespace sim {
 

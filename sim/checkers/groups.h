@@ -8,7 +8,7 @@
 #include <set>
 #include <vector>
 
-#include "sim/checker.h"
+#include "sim/checkers/checker.h"
 
 namespace sim {
 

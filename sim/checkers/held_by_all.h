@@ -5,7 +5,7 @@
 #include <map>
 #include <optional>
 
-#include "sim/ledger.h"
+#include "sim/trace/ledger.h"
 
 namespace sim {
 

@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "sim/checker.h"
-#include "sim/options.h"
+#include "sim/checkers/checker.h"
+#include "sim/world/options.h"
 
 namespace sim {
 

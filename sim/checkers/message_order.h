@@ -4,8 +4,8 @@
 
 #include <vector>
 
-#include "sim/checker.h"
-#include "sim/ledger.h"
+#include "sim/checkers/checker.h"
+#include "sim/trace/ledger.h"
 
 namespace sim {
 

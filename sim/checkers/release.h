@@ -2,7 +2,7 @@
 // back (properties.md section 3; ground truth).
 #pragma once
 
-#include "sim/checker.h"
+#include "sim/checkers/checker.h"
 #include "sim/checkers/held_by_all.h"
 
 namespace sim {

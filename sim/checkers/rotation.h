@@ -11,9 +11,9 @@
 #include <map>
 #include <vector>
 
-#include "sim/checker.h"
-#include "sim/ledger.h"
-#include "sim/options.h"
+#include "sim/checkers/checker.h"
+#include "sim/trace/ledger.h"
+#include "sim/world/options.h"
 
 namespace sim {
 

@@ -4,7 +4,7 @@
 
 #include <vector>
 
-#include "sim/checker.h"
+#include "sim/checkers/checker.h"
 #include "sim/checkers/held_by_all.h"
 
 namespace sim {

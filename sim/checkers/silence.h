@@ -1,12 +1,13 @@
-// R1, M5, M6, M9, M9b and M15: frames that must not matter change nothing (sim/frame_rules.h judges
-// which, and the node itself when it refuses one), and a node that has gone on to another ring
-// never speaks for an earlier one again (properties.md sections 1.1, 3 and 4).
+// R1, M5, M6, M9, M9b and M15: frames that must not matter change nothing
+// (sim/checkers/frame_rules.h judges which, and the node itself when it refuses one), and a node
+// that has gone on to another ring never speaks for an earlier one again (properties.md
+// sections 1.1, 3 and 4).
 #pragma once
 
 #include <algorithm>
 #include <vector>
 
-#include "sim/checker.h"
+#include "sim/checkers/checker.h"
 #include "totem/core/codec.h"
 
 namespace sim {

@@ -13,7 +13,7 @@
 #include <string>
 #include <vector>
 
-#include "sim/checker.h"
+#include "sim/checkers/checker.h"
 #include "sim/checkers/configured_votes.h"
 
 namespace sim {

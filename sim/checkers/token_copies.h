@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "sim/checker.h"
+#include "sim/checkers/checker.h"
 
 namespace sim {
 

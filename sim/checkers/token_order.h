@@ -5,7 +5,7 @@
 #include <map>
 #include <vector>
 
-#include "sim/checker.h"
+#include "sim/checkers/checker.h"
 
 namespace sim {
 

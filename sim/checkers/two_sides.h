@@ -9,7 +9,7 @@
 #include <set>
 #include <vector>
 
-#include "sim/checker.h"
+#include "sim/checkers/checker.h"
 #include "sim/checkers/configured_votes.h"
 
 namespace sim {

@@ -1,6 +1,6 @@
 #include "sim/checkers/virtual_synchrony.h"
 
-#include "sim/random.h"
+#include "sim/world/random.h"
 
 namespace sim {
 

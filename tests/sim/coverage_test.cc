@@ -1,5 +1,5 @@
 // A campaign knows which rows of the transition table it has not gone through.
-#include "sim/coverage.h"
+#include "sim/trace/coverage.h"
 
 #include <algorithm>
 

@@ -10,7 +10,7 @@
 #include <rapidcheck.h>
 #include <rapidcheck/gtest.h>
 
-#include "sim/campaign.h"
+#include "sim/scenario/campaign.h"
 
 namespace sim {
 

@@ -3,7 +3,7 @@
 #include <array>
 #include <set>
 
-#include "sim/file_callers.h"
+#include "sim/workload/file_callers.h"
 #include "tests/sim/file_history.h"
 
 namespace sim {

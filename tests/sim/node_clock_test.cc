@@ -1,4 +1,4 @@
-#include "sim/node_clock.h"
+#include "sim/node/node_clock.h"
 
 #include <chrono>
 

@@ -1,12 +1,12 @@
 // The simulated disk keeps the store's contract, and fails as it is told to.
-#include "sim/store_disk.h"
+#include "sim/node/store_disk.h"
 
 #include <chrono>
 #include <memory>
 
 #include <gtest/gtest.h>
 
-#include "sim/random.h"
+#include "sim/world/random.h"
 #include "tests/cfs/store/store_contract.h"
 
 namespace sim {

@@ -1,5 +1,5 @@
 // Whole runs: the same seed is the same run, in every build, and good cores pass.
-#include "sim/world.h"
+#include "sim/world/world.h"
 
 #include <array>
 #include <cstdlib>
@@ -10,8 +10,8 @@
 
 #include <gtest/gtest.h>
 
-#include "sim/campaign.h"
-#include "sim/random.h"
+#include "sim/scenario/campaign.h"
+#include "sim/world/random.h"
 
 namespace {
 

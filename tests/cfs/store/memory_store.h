@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "sim/store_log.h"
+#include "sim/node/store_log.h"
 #include "tests/cfs/replica.h"
 #include "tests/cfs/store/store_contract.h"
 

@@ -1,0 +1,380 @@
+#include "sim/node/cfs_program.h"
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <string_view>
+#include <utility>
+#include <variant>
+
+#include "cfs/core/replica/replica_changes.h"
+#include "sim/world/random.h"
+#include "totem/client/cluster_watch.h"
+#include "totem/core/check.h"
+
+namespace sim {
+
+namespace {
+
+namespace client = totem::client;
+using std::chrono::milliseconds;
+
+constexpr milliseconds kReconnect{50};
+
+FilePlace last_of(const cfs::State& state) {
+    const auto& records = state.history().records();
+    return records.empty() ? FilePlace{} : FilePlace{records.back().position, state.digest()};
+}
+
+// Whether a kernel that was told of `told` has forgotten what it had of `change`. Where a name came
+// or went it forgets the directory's attributes too.
+bool forgotten(const cfs::Changed& change, const std::vector<cfs::Changed>& told) {
+    using Name = std::pair<cfs::Inode, std::string_view>;
+    const auto names = [](const cfs::Changed& each) {
+        return std::array<Name, 2>{Name{each.parent_before, each.name_before},
+                                   Name{each.parent_after, each.name_after}};
+    };
+    const auto names_inode = [&](const cfs::Changed& each) {
+        const auto [before, after] = names(each);
+        const bool in_it = before.first == change.inode || after.first == change.inode;
+        return each.inode == change.inode || (in_it && before != after);
+    };
+    const auto name_told = [&](const Name& name) {
+        return name.second.empty() || std::ranges::any_of(told, [&](const cfs::Changed& each) {
+                   return std::ranges::count(names(each), name) != 0;
+               });
+    };
+    const auto [before, after] = names(change);
+    return std::ranges::any_of(told, names_inode) &&
+           (before == after || (name_told(before) && name_told(after)));
+}
+
+}  // namespace
+
+CfsProgram::CfsProgram(const Options& options, Recorder& recorder, std::uint32_t node)
+    : options_(&options),
+      recorder_(&recorder),
+      node_(node),
+      clock_(options.clock_ppm.at(node)),
+      disk_latency_(options.files.disk_latency),
+      callers_(options, node),
+      chooser_(options, node) {}
+
+std::uint64_t CfsProgram::next_draw() {
+    return draw(options_->seed, Purpose::kFileDisk, node_, ++draws_);
+}
+
+// ---- lives --------------------------------------------------------------------------------------
+
+void CfsProgram::start(const GroupWhere& at) {
+    where_ = at.where;
+    const std::uint64_t life = draw(options_->seed, Purpose::kFiles, node_, at.where.life);
+    cfs::Member::Options options;
+    options.replica.node = id_of(node_);
+    options.replica.life = cfs::Life{life | 1U};
+    options.pid = at.pid;
+    options.reconnect = kReconnect;
+    member_ = std::make_unique<cfs::Member>(options);
+    inputs_.clear();
+    wake_at_.reset();
+    votes_read_ = {};
+    chooser_.see(at.where.at, {});
+    callers_.start(at.where.at);
+    readers_tree_ = member_->replica().shared_snapshot();
+    load(at);
+    shown_ = seen_;
+}
+
+// Opens the disk and hands the replica what is on it.
+void CfsProgram::load(const GroupWhere& at) {
+    auto loaded = disk_.open();
+    auto state = cfs::load(loaded.image);
+    if (!state) {
+        recorder_->report({"file-fail-stop", "S10",
+                           std::string("what was stored is no state: ") + to_string(state.error()),
+                           at.where});
+        return;
+    }
+    seen_ = last_of(*state);
+    recorder_->publish(FilesStarted{at.where, seen_, loaded.promise.epoch});
+    inputs_.emplace_back(cfs::Loaded{std::move(*state), std::move(loaded.promise)});
+}
+
+void CfsProgram::crash(const GroupWhere& at) {
+    member_.reset();
+    effects_.clear();
+    inputs_.clear();
+    disk_.crash(fate_, clone_of_ != nullptr ? *clone_of_ : disk_, next_draw());
+    FilesFailed event{at.where, fate_, {}};
+    event.durable = durable_place(event.promise);
+    recorder_->publish(event);
+    fate_ = DiskFate::kKept;
+    clone_of_ = nullptr;
+}
+
+FilePlace CfsProgram::durable_place(std::uint64_t& promise) const {
+    FilePlace place;
+    bool placed = false;
+    bool promised = false;
+    for (std::size_t i = disk_.durable(); i > 0 && !(placed && promised); --i) {
+        const cfs::Batch& batch = *disk_.log()[i - 1];
+        if (!promised && batch.promise) {
+            promise = batch.promise->epoch;
+            promised = true;
+        }
+        if (!placed && (!batch.records.empty() || batch.adoption)) {
+            place = batch.records.empty()
+                        ? FilePlace{}
+                        : FilePlace{batch.records.back().position, batch.records.back().state};
+            placed = true;
+        }
+    }
+    return place;
+}
+
+// ---- steps --------------------------------------------------------------------------------------
+
+// The node list and the votes, which cfsd reads from its ring daemon.
+void CfsProgram::look(const DaemonState& daemon) {
+    if (!daemon.listening || member_ == nullptr || daemon.config == nullptr ||
+        daemon.expected == 0) {
+        return;
+    }
+    const ClusterConfig& config = *daemon.config;
+    const std::pair read{config.version, daemon.expected};
+    if (std::exchange(votes_read_, read) == read) {
+        return;
+    }
+    client::Cluster cluster;
+    for (std::uint32_t node = 0; node < options_->nodes; ++node) {
+        if ((config.listed & mask_of(node)) != 0) {
+            client::ConfiguredNode& listed = cluster.nodes.emplace_back();
+            listed.node = id_of(node);
+            listed.votes = config.votes.of(node);
+        }
+    }
+    cluster.tie_break = id_of(daemon.tie_break);
+    cluster.device = config.device_votes != 0;
+    cluster.expected_votes = daemon.expected;
+    inputs_.emplace_back(cfs::VotingIs{cfs::voting_of(cluster)});
+    recorder_->publish(
+        FileVotes{where_, daemon.expected, config.node_votes(), false, &config, daemon.tie_break});
+}
+
+void CfsProgram::step(const GroupWhere& at, const client::Input& input, Doors& doors) {
+    where_ = at.where;
+    if (std::holds_alternative<client::Wake>(input)) {
+        run(at, doors);
+        let_callers_act(at.where);
+        if (wake_at_ && *wake_at_ <= clock_.local(at.where.at)) {
+            effects_.clear();
+            member_->wake(clock_.local(at.where.at), effects_);
+            perform(at, doors);
+        }
+    } else if (!std::holds_alternative<client::Open>(input)) {
+        effects_.clear();
+        member_->step(clock_.local(at.where.at), input, effects_);
+        perform(at, doors);
+    }
+    run(at, doors);
+}
+
+void CfsProgram::run(const GroupWhere& at, Doors& doors) {
+    while (!inputs_.empty()) {
+        cfs::ReplicaInput next = std::move(inputs_.front());
+        inputs_.pop_front();
+        const auto* const failed = std::get_if<cfs::StoreFailed>(&next);
+        const auto kind = failed != nullptr ? std::optional(failed->error.kind) : std::nullopt;
+        effects_.clear();
+        member_->step(clock_.local(at.where.at), std::move(next), effects_);
+        perform(at, doors);
+        // Afterwards: what the group had said before is looked at first, and may answer a caller.
+        if (kind) {
+            recorder_->publish(FileStoreFailed{at.where, *kind});
+        }
+    }
+}
+
+void CfsProgram::perform(const GroupWhere& at, Doors& doors) {
+    wake_at_ = effects_.wake_at;
+    cfs::ReplicaEffects& effects = effects_.replica;
+    if (effects.commit && effects.commit->adoption) {
+        watch_adoption(at.where, *effects.commit);
+    }
+    members_ = mask_of_ids(member_->replica().status().members);
+    watch_state(at.where);
+    for (const cfs::Notice& notice : effects.notices) {
+        recorder_->publish(FileNotice{at.where, notice.kind, notice.node, notice.number});
+    }
+    if (effects.status_changed) {
+        recorder_->publish(FileStatus{at.where, &member_->replica().status()});
+        chooser_.see(at.where.at, member_->replica().status());
+    }
+    show(effects);
+    for (const cfs::Answer& each : effects.answers) {
+        answer(at.where, each);
+    }
+    if (effects.commit) {
+        const std::uint64_t h = next_draw();
+        const Duration sync =
+            sample({disk_latency_ / 2, disk_latency_ / 2, Tail::kExponential}, mix(h));
+        disk_.commit(at.where.at, std::move(*effects.commit), {disk_latency_ / 8, sync});
+    }
+    for (const std::string& trouble : effects_.trouble) {
+        recorder_->report({"clients", "E8.3", trouble, at.where});
+    }
+    for (const client::Action& action : effects_.actions) {
+        doors.act(at.where.at, action);
+    }
+    if (effects.reload) {
+        load(at);
+    }
+}
+
+// ---- the state ----------------------------------------------------------------------------------
+
+void CfsProgram::watch_state(const Where& where) {
+    const cfs::State& state = member_->replica().state();
+    const cfs::History& history = state.history();
+    if (state.position() == seen_.position && state.digest() == seen_.digest) {
+        return;
+    }
+    if (!(seen_ == FilePlace{}) &&
+        history.place(seen_.position, seen_.digest) != cfs::History::Place::kHere) {
+        recorder_->report(
+            {"file-transfer", "S19", text(seen_) + " replaced, and nothing adopted", where});
+    }
+    const auto& records = history.records();
+    const auto from =
+        std::ranges::upper_bound(records, seen_.position.index, {},
+                                 [](const cfs::Record& record) { return record.position.index; });
+    for (auto record = from; record != records.end(); ++record) {
+        recorder_->publish(FileApplied{where, seen_, &*record});
+        seen_ = {record->position, record->state};
+    }
+    if (!(seen_.digest == state.digest()) && !records.empty()) {
+        recorder_->report({"file-convergence", "S1",
+                           "at " + text(seen_) + " with another state than its last record says",
+                           where});
+    }
+}
+
+// What was adopted is the last place that some replica was in before; what follows was applied here
+// for the first time. Of a state that is not what its last record says nobody was in any. The view
+// is that before the step: in one step the replica may hear the last of a state, and then of a new
+// view.
+void CfsProgram::watch_adoption(const Where& where, const cfs::Batch& batch) {
+    const cfs::Replica& replica = member_->replica();
+    const auto& records = replica.state().history().records();
+    FilePlace adopted = last_of(replica.state());
+    const bool whole = records.empty() || records.back().state == adopted.digest;
+    const auto known = std::find_if(records.rbegin(), records.rend(), [&](const auto& record) {
+        return whole && recorder_->files().find({record.position, record.state}).has_value();
+    });
+    if (known != records.rend()) {
+        adopted = {known->position, known->state};
+    }
+    const std::uint64_t epoch = batch.promise ? batch.promise->epoch : replica.promised();
+    recorder_->publish(FileAdopted{where, seen_, adopted, members_, epoch, &batch});
+    seen_ = adopted;
+}
+
+// ---- callers ------------------------------------------------------------------------------------
+
+// The kernel must be told of all that differs between the readers' tree and the next.
+void CfsProgram::check_forgotten() {
+    std::vector<cfs::Changed> changes;
+    cfs::compare_trees(*readers_tree_, member_->replica().snapshot(), changes);
+    for (const cfs::Changed& change : changes) {
+        if (!forgotten(change, effects_.replica.changed)) {
+            recorder_->report(
+                {"file-order", "S4",
+                 "the kernel keeps what it had of inode " + std::to_string(raw(change.inode)),
+                 where_});
+        }
+    }
+}
+
+// Readers have the tree that was handed to them last, as in cfsd, whatever the state is by now. How
+// far that brings them is read off the tree itself: refusals change none, so these are seen as soon
+// as they are there. A state from the disk may be older than what readers keep.
+// Another history may have the same tree, which is then not handed over again.
+void CfsProgram::show(const cfs::ReplicaEffects& effects) {
+    const cfs::Replica& replica = member_->replica();
+    if (effects.published) {
+        check_forgotten();
+        readers_tree_ = replica.shared_snapshot();
+    }
+    const FilePlace now = last_of(replica.state());
+    const bool adopted = effects.commit && effects.commit->adoption;
+    if ((effects.published || adopted || now.position > shown_.position) &&
+        readers_tree_->summary() == replica.state().tree().summary()) {
+        shown_ = now;
+    }
+}
+
+void CfsProgram::look_around(const Where& where, std::uint32_t caller) {
+    recorder_->publish(FileRead{where, caller, shown_, readers_tree_.get()});
+}
+
+void CfsProgram::let_callers_act(const Where& where) {
+    if (const auto kept = chooser_.choose(where.at, member_->replica().status())) {
+        recorder_->publish(FileSideChosen{where, totem::raw(*kept) - 1});
+        inputs_.emplace_back(cfs::Keep{SideChooser::kTicket, *kept});
+    }
+    while (const auto act = callers_.act(where.at, *readers_tree_, shown_)) {
+        look_around(where, act->caller);
+        if (act->wish) {
+            recorder_->publish(FileAsked{where, act->ticket, act->wish});
+            inputs_.emplace_back(cfs::Submit{act->ticket, act->ticket, act->wish->change});
+            return;  // its views live until the next one acts
+        }
+    }
+}
+
+void CfsProgram::answer(const Where& where, const cfs::Answer& answer) {
+    if (answer.ticket == SideChooser::kTicket) {
+        return;
+    }
+    recorder_->publish(
+        FileAnswered{where, answer.ticket, answer.refusal, answer.outcome, answer.epoch});
+    // The first that a caller does is to look for what it was told.
+    if (const auto caller = callers_.answered(where.at, answer)) {
+        look_around(where, *caller);
+    }
+}
+
+// ---- time ---------------------------------------------------------------------------------------
+
+std::optional<Instant> CfsProgram::settle(Instant now) {
+    if (const auto answer = disk_.settle(now)) {
+        Where where = where_;
+        where.at = now;
+        if (const auto* failed = std::get_if<cfs::StoreFailed>(&*answer)) {
+            inputs_.emplace_back(*failed);
+        } else {
+            FileStored event{where, {}};
+            event.durable = durable_place(event.promise);
+            recorder_->publish(event);
+            inputs_.emplace_back(std::get<cfs::Stored>(*answer));
+        }
+    }
+    return disk_.due();
+}
+
+std::optional<Instant> CfsProgram::deadline() const {
+    if (member_ == nullptr) {
+        return std::nullopt;
+    }
+    std::optional<Instant> due = callers_.due();
+    const auto wake = wake_at_ ? std::optional(clock_.world(*wake_at_)) : std::nullopt;
+    for (const auto& other : {wake, chooser_.due()}) {
+        due = other && (!due || *other < *due) ? other : due;
+    }
+    if (!inputs_.empty()) {
+        due = Instant{};
+    }
+    return due;
+}
+
+}  // namespace sim

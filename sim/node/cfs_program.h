@@ -1,0 +1,102 @@
+// A program that is all of cfsd that decides, with its disk and with callers that use its files.
+//
+// It hosts cfs::Member as cfsd does: performs its effects in order, has one commit at a time on the
+// disk, hands in what the ring daemon's node says about votes, and tells the recorder what becomes
+// of the state, the disk and every wish.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "cfs/core/replica/member.h"
+#include "sim/node/node_clock.h"
+#include "sim/node/program.h"
+#include "sim/node/store_disk.h"
+#include "sim/trace/file_record.h"
+#include "sim/trace/recorder.h"
+#include "sim/workload/file_callers.h"
+#include "sim/workload/side_chooser.h"
+#include "sim/world/options.h"
+
+namespace sim {
+
+class CfsProgram final : public Program {
+  public:
+    CfsProgram(const Options& options, Recorder& recorder, std::uint32_t node);
+
+    void start(const GroupWhere& at) override;
+    void crash(const GroupWhere& at) override;
+    void wake_up(const GroupWhere& at) override { recorder_->publish(FilesWoke{at.where}); }
+    void step(const GroupWhere& at, const totem::client::Input& input, Doors& doors) override;
+    [[nodiscard]] std::optional<Instant> deadline() const override;
+    [[nodiscard]] std::optional<Instant> settle(Instant now) override;
+    void look(const DaemonState& daemon) override;
+    [[nodiscard]] std::optional<totem::client::Send> compose(const GroupWhere& /*at*/) override {
+        return std::nullopt;
+    }
+    [[nodiscard]] const totem::client::GroupClient* client() const override {
+        return member_ ? &member_->client() : nullptr;
+    }
+
+    // ---- what happens to it ---------------------------------------------------------------------
+    // How the next crash leaves the disk; `other` is the disk that is copied.
+    void prepare_crash(DiskFate fate, const StoreDisk& other) {
+        fate_ = fate;
+        clone_of_ = &other;
+    }
+    [[nodiscard]] StoreDisk& disk() noexcept { return disk_; }
+    void set_disk_latency(Duration latency) { disk_latency_ = latency; }
+    // Its host's clock does.
+    void jump_clock(Instant now, Duration ahead) { clock_.jump(now, ahead); }
+    void fail_disk() { disk_.fail_once(next_draw()); }
+    [[nodiscard]] FileCallers& callers() noexcept { return callers_; }
+
+    // Null while it does not run.
+    [[nodiscard]] const cfs::Replica* replica() const {
+        return member_ ? &member_->replica() : nullptr;
+    }
+    [[nodiscard]] const FilePlace& place() const noexcept { return seen_; }
+
+  private:
+    void load(const GroupWhere& at);
+    void run(const GroupWhere& at, Doors& doors);
+    void perform(const GroupWhere& at, Doors& doors);
+    void watch_state(const Where& where);
+    void watch_adoption(const Where& where, const cfs::Batch& batch);
+    void answer(const Where& where, const cfs::Answer& answer);
+    void check_forgotten();
+    void show(const cfs::ReplicaEffects& effects);
+    void look_around(const Where& where, std::uint32_t caller);
+    void let_callers_act(const Where& where);
+    [[nodiscard]] std::uint64_t next_draw();
+    [[nodiscard]] FilePlace durable_place(std::uint64_t& promise) const;
+
+    const Options* options_;
+    Recorder* recorder_;
+    std::uint32_t node_;
+    NodeClock clock_;
+    StoreDisk disk_;
+    Duration disk_latency_;
+    FileCallers callers_;
+    SideChooser chooser_;
+    std::unique_ptr<cfs::Member> member_;
+    cfs::MemberEffects effects_;
+    std::deque<cfs::ReplicaInput> inputs_;  // to be handed in next
+    std::optional<Instant> wake_at_;        // the member's deadline, in the node's time
+    FilePlace seen_;                        // of the state, as told to the recorder
+    std::shared_ptr<const cfs::TreeView> readers_tree_;
+    FilePlace shown_;       // the last one at which the state had that tree
+    NodeMask members_ = 0;  // of the group, as the last step left them
+    Where where_;           // of the present life
+    // The configuration version and the votes in force that the replica was given last.
+    std::pair<std::uint32_t, std::uint32_t> votes_read_;
+    DiskFate fate_ = DiskFate::kKept;
+    const StoreDisk* clone_of_ = nullptr;
+    std::uint64_t draws_ = 0;
+};
+
+}  // namespace sim

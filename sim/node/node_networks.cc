@@ -1,0 +1,66 @@
+#include "sim/node/node_networks.h"
+
+#include <algorithm>
+
+#include "sim/node/sealed_port.h"
+#include "sim/trace/record.h"
+#include "sim/world/random.h"
+
+namespace sim {
+
+NodeNetworks::NodeNetworks(const Options& options, const totem::RingConfig& ring,
+                           std::uint32_t life, const PacketNetwork& network)
+    : network_(&network),
+      node_(totem::raw(ring.self) - 1),
+      overhead_(kPacketHeaderBytes + (options.sealed ? SealedPort::overhead() : 0)) {
+    config_.self = ring.self;
+    for (std::uint32_t node = 0; node < options.nodes; ++node) {
+        config_.nodes.push_back(id_of(node));
+    }
+    config_.multicast = options.networks.multicast;
+    config_.token = ring.token;
+    config_.frame_max = ring.frame_data_max + 2 * totem::kDataHeaderBytes;
+    config_.incarnation = draw(options.seed, Purpose::kIncarnation, node_, life) | 1U;
+}
+
+std::optional<totem::group::StackInput> NodeNetworks::next_change() {
+    for (totem::link::Network& known : config_.networks) {
+        const bool up = network_->interface_up(node_, static_cast<std::uint32_t>(known.id));
+        if (known.up != up) {
+            known.up = up;
+            return totem::Input{totem::LinkChange{known.id, up}};
+        }
+    }
+    std::vector<totem::link::Network> wanted;
+    for (std::uint32_t index = 0; index < kNetworksMax; ++index) {
+        if ((network_->configured(node_) >> index & 1U) != 0) {
+            wanted.push_back({static_cast<totem::LinkId>(index),
+                              network_->interface_up(node_, index), overhead_});
+        }
+    }
+    const auto id = &totem::link::Network::id;
+    if (std::ranges::equal(wanted, config_.networks, {}, id, id)) {
+        return std::nullopt;
+    }
+    config_.networks = wanted;
+    return totem::group::SetNetworks{config_};
+}
+
+bool NodeNetworks::has(totem::LinkId link) const {
+    return std::ranges::find(config_.networks, link, &totem::link::Network::id) !=
+           config_.networks.end();
+}
+
+totem::FrameRef NodeNetworks::for_the_ring(const totem::FrameRef& frame, totem::FramePool& pool) {
+    const totem::Bytes bytes = frame.bytes();
+    if (!totem::link::peek_link_type(bytes)) {
+        return frame;
+    }
+    const auto fragment = totem::link::decode_fragment(bytes);
+    const totem::FrameRef whole =
+        fragment ? reassembler_.add(*fragment, bytes.subspan(totem::link::kFragmentHeaderBytes))
+                 : totem::FrameRef{};
+    return whole.empty() ? whole : pool.copy(whole.bytes());
+}
+
+}  // namespace sim

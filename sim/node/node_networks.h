@@ -1,0 +1,39 @@
+// The networks of one run of a simulated node: it tells the node's link layer what totemd would.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "sim/world/options.h"
+#include "sim/world/packet_network.h"
+#include "totem/group/stack.h"
+#include "totem/link/fragments.h"
+
+namespace sim {
+
+class NodeNetworks {
+  public:
+    // `ring` is the node's own configuration. `network` must outlive this.
+    NodeNetworks(const Options& options, const totem::RingConfig& ring, std::uint32_t life,
+                 const PacketNetwork& network);
+
+    // The next input that brings the link layer up to date: a reload, or news of an interface.
+    // The first is the configuration that it needs before Start.
+    [[nodiscard]] std::optional<totem::group::StackInput> next_change();
+    // The node has a socket on this network.
+    [[nodiscard]] bool has(totem::LinkId link) const;
+    // The frame that the ring will get from `frame`: itself, or the frame whose last missing
+    // fragment it is, in `pool`. Empty for the link layer's other frames.
+    [[nodiscard]] totem::FrameRef for_the_ring(const totem::FrameRef& frame,
+                                               totem::FramePool& pool);
+
+  private:
+    const PacketNetwork* network_;
+    std::uint32_t node_;
+    std::size_t overhead_;
+    totem::link::Config config_;
+    totem::FramePool pool_;  // before what refers to it
+    totem::link::Reassembler reassembler_{pool_};
+};
+
+}  // namespace sim

@@ -1,0 +1,411 @@
+#include "sim/node/sim_node.h"
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <utility>
+#include <variant>
+
+#include "sim/workload/payload.h"
+#include "sim/world/quorum_rules.h"
+#include "sim/world/random.h"
+#include "totem/core/codec.h"
+
+namespace sim {
+
+namespace {
+
+using std::chrono::microseconds;
+using std::chrono::milliseconds;
+
+// What a socket holds before it drops (net.core.rmem_default), with the kernel's cost per packet.
+constexpr std::size_t kSocketBytes = 212992;
+constexpr std::size_t kPacketCost = 768;
+
+constexpr std::size_t kWakeInput = 7;
+
+constexpr totem::TraceMask kTraces = totem::trace_bit(totem::TraceKind::kState) |
+                                     totem::trace_bit(totem::TraceKind::kReleased) |
+                                     totem::trace_bit(totem::TraceKind::kOriginated) |
+                                     totem::trace_bit(totem::TraceKind::kTokenReceived);
+
+}  // namespace
+
+SimNode::SimNode(const Surroundings& world, std::uint32_t index)
+    : world_(world),
+      index_(index),
+      clock_(world.options.clock_ppm.at(index)),
+      service_(world.options.service) {
+    disk_latency_ = milliseconds{1};
+    host_files_.config = first_config(world.options);
+    // allow_downscale is only safe once all nodes have met, so the run begins after that.
+    host_files_.tracked_votes =
+        world.options.quorum.downscale_to != 0 ? host_files_.config.total() : 0;
+    switched_off_ = (world.options.quorum.unlisted & mask_of(index)) != 0;
+    if (world_.options.layer == Layer::kStack) {
+        make_clients();
+    }
+}
+
+SimNode::~SimNode() = default;
+
+// The number that a machine's clock would show for the milliseconds since 1970. Machines of this
+// world are back a millisecond after their power was cut, not a minute: so each of its microseconds
+// counts for a millisecond of theirs.
+std::uint64_t SimNode::wall_clock(Instant now) const {
+    constexpr std::uint64_t kAtTheStart = 1ULL << 40U;
+    const auto since = static_cast<std::uint64_t>(now.time_since_epoch() / microseconds{1});
+    return kAtTheStart + since - std::min(clock_back_, kAtTheStart);
+}
+
+void SimNode::make_machine() {
+    totem::RingConfig config = world_.options.ring;
+    config.self = id_of(index_);
+    config.seed = draw(world_.options.seed, Purpose::kBoot, index_, life_);
+    if (world_.options.sealed) {
+        config.frame_data_max -= SealedPort::overhead();
+        port_ =
+            std::make_unique<SealedPort>(world_.options, SealedPort::Process{index_, life_}, pool_);
+    }
+    if (world_.options.layer == Layer::kRing) {
+        auto ring = make_ring_machine(config, pool_, kTraces);
+        ring_machine_ = ring.get();
+        machine_ = std::move(ring);
+        return;
+    }
+    auto stack =
+        std::make_unique<StackMachine>(config, world_.options, host_files_, pool_, kTraces);
+    stack_machine_ = stack.get();
+    machine_ = std::move(stack);
+    if ((world_.options.networks.link_layer & mask_of(index_)) != 0) {
+        networks_ =
+            std::make_unique<NodeNetworks>(world_.options, config, life_, world_.wire.network());
+        effects_.unrouted.emplace();
+        machine_->step(clock_.local(now_), *networks_->next_change(), effects_);
+    }
+}
+
+void SimNode::boot(Instant now) {
+    if (alive() || switched_off_) {
+        return;
+    }
+    now_ = now;
+    if (pool_.live() != 0) {
+        world_.recorder.report({"frames", "R13",
+                                "frames that nobody refers to: " + std::to_string(pool_.live()),
+                                where()});
+    }
+    ++life_;
+    make_machine();
+    configuration_.reset();
+    const std::uint64_t stored = memo_.begin(disk_.stored(), wall_clock(now));
+    world_.recorder.publish(Started{where(), stored, DiskFate::kKept});
+    world_.recorder.publish(ConfigLoaded{where(), host_files_.config});
+    busy_until_ = now;
+    start_clients(now);
+    step(now, totem::Input{totem::Start{stored}});
+}
+
+void SimNode::stop(Instant now) {
+    now_ = now;
+    machine_.reset();
+    port_.reset();
+    networks_.reset();
+    ring_machine_ = nullptr;
+    stack_machine_ = nullptr;
+    snapshot_.reset();
+    originated_ = {};
+    idle_ = {};
+    backlog_most_ = 0;
+    quorum_view_.reset();
+    inbox_.clear();
+    inbox_bytes_ = 0;
+    effects_.clear();
+    deadline_.reset();
+    stale_until_ = {};
+    armed_.reset();
+    run_scheduled_ = false;
+    cancel_crash();
+    dying_ = false;
+    write_free_at_ = now;
+    writing_.clear();
+    world_.recorder.publish(Failed{where()});
+    disconnect_clients(now);
+}
+
+// A write that was under way is done or not; nobody heard of it.
+void SimNode::fall(Instant now, DiskFate fate, const SimNode& other) {
+    const std::uint64_t h = draw(world_.options.seed, Purpose::kDisk, index_, life_);
+    if (!writing_.empty() && chance(mix(h), 500)) {
+        disk_.write(writing_.front());
+    }
+    stop(now);
+    disk_.crash(fate, other.disk_, h);
+    if (fate != DiskFate::kKept && fate != DiskFate::kRestored) {
+        memo_ = {};
+        if (files_ != nullptr) {
+            const bool forgets = world_.options.files.stores_forget;
+            crash_client(now, kCfsd, forgets ? fate : DiskFate::kPowerCut, other);
+        }
+    }
+}
+
+void SimNode::crash(Instant now, DiskFate fate, const SimNode& other) {
+    if (alive()) {
+        fall(now, fate, other);
+    }
+}
+
+void SimNode::crash_during(std::uint32_t effects, DiskFate fate, const SimNode& other) {
+    if (alive()) {
+        effects_left_ = effects;
+        dying_fate_ = fate;
+        dying_beside_ = &other;
+    }
+}
+
+void SimNode::leave(Instant now) {
+    if (!alive() || paused()) {
+        return;
+    }
+    step(now, totem::Input{totem::Leave{}});
+    if (alive()) {
+        // What was asked for is still written.
+        std::ranges::for_each(writing_, [this](std::uint64_t seq) { disk_.write(seq); });
+        stop(now);
+    }
+}
+
+void SimNode::switch_off(Instant now) {
+    switched_off_ = true;
+    crash(now, DiskFate::kPowerCut, *this);
+}
+
+void SimNode::switch_on(Instant now) {
+    if (std::exchange(switched_off_, false)) {
+        boot(now);
+    }
+}
+
+void SimNode::pause(Instant now) {
+    now_ = now;
+    ++pauses_;
+}
+
+void SimNode::resume(Instant now) {
+    pauses_ -= pauses_ > 0 ? 1 : 0;
+    follow_networks(now);
+    if (alive() && !paused()) {
+        schedule_run(std::max(now, busy_until_));
+        for (const auto& client : clients_) {
+            client->poke(now);  // what it sent meanwhile is read now
+        }
+    }
+}
+
+void SimNode::pause_host(Instant now) {
+    pause(now);
+    ++host_pauses_;
+    for (const auto& client : clients_) {
+        client->pause_host();
+    }
+}
+
+void SimNode::resume_host(Instant now) {
+    resume(now);
+    host_pauses_ -= host_pauses_ > 0 ? 1 : 0;
+    for (const auto& client : clients_) {
+        if (host_pauses_ == 0) {
+            client->resume_host(now);
+        }
+    }
+}
+
+void SimNode::heal(Instant now) {
+    pauses_ = 0;
+    host_pauses_ = 0;
+    service_ = world_.options.service;
+    disk_latency_ = milliseconds{1};
+    cancel_crash();
+    write_free_at_ = now;
+    for (const std::uint64_t ring_seq : writing_) {
+        plan_persisted(now + milliseconds{1}, ring_seq);
+    }
+    busy_until_ = std::min(busy_until_, now + service_);
+    heal_files(now);
+    for (std::uint32_t index = 0; index < clients_.size(); ++index) {
+        if (starts_itself(index)) {
+            clients_[index]->start(now);
+        }
+        clients_[index]->resume(now);
+        clients_[index]->resume_host(now);
+    }
+    follow_networks(now);
+    if (alive()) {
+        schedule_run(std::max(now, busy_until_));
+    }
+}
+
+void SimNode::jump_clock(Instant now, Duration ahead) {
+    world_.recorder.publish(QuorumInput{{now, index_, life_}, QuorumInput::Kind::kClockJump});
+    clock_.jump(now, ahead);
+    armed_.reset();
+    arm();
+    if (files_ != nullptr) {
+        files_->jump_clock(now, ahead);
+        clients_[kCfsd]->poke(now);
+    }
+}
+
+void SimNode::set_clock_back(std::uint32_t ms) { clock_back_ += std::uint64_t{ms} * 1000; }
+
+void SimNode::force_gather(Instant now) {
+    if (alive() && !paused()) {
+        step(now, totem::Input{totem::ForceGather{}});
+    }
+}
+
+void SimNode::follow_networks(Instant now) {
+    while (networks_ != nullptr && !paused()) {
+        const auto change = networks_->next_change();
+        if (!change) {
+            return;
+        }
+        step(now, *change);
+    }
+}
+
+void SimNode::schedule_run(Instant at) {
+    if (!run_scheduled_) {
+        run_scheduled_ = true;
+        world_.queue.push({.at = at,
+                           .kind = EventKind::kRun,
+                           .node = static_cast<std::uint8_t>(index_),
+                           .life = life_});
+    }
+}
+
+void SimNode::arrive(Instant now, Packet packet) {
+    const std::size_t cost = packet.frame.size() + kPacketCost;
+    if (!alive() || inbox_bytes_ + cost > kSocketBytes * world_.options.networks.count) {
+        return;
+    }
+    inbox_bytes_ += cost;
+    inbox_.push_back(std::move(packet));
+    if (!paused() && !run_scheduled_) {
+        if (now >= busy_until_) {
+            run_one(now);
+        } else {
+            schedule_run(busy_until_);
+        }
+    }
+}
+
+void SimNode::on_run(Instant now, std::uint32_t life) {
+    if (life != life_ || !alive()) {
+        return;
+    }
+    run_scheduled_ = false;
+    if (!paused()) {
+        run_one(now);
+    }
+}
+
+void SimNode::on_wake(Instant now, std::uint32_t life) {
+    if (life != life_ || !alive() || armed_ != now) {
+        return;
+    }
+    armed_.reset();
+    if (!deadline_passed(now)) {
+        arm();
+    } else if (!paused()) {
+        if (now >= busy_until_) {
+            run_one(now);
+        } else {
+            schedule_run(busy_until_);
+        }
+    }
+}
+
+bool SimNode::deadline_passed(Instant now) const {
+    return deadline_.has_value() && *deadline_ <= clock_.local(now);
+}
+
+Packet SimNode::next_packet() {
+    auto next = inbox_.begin();
+    if (world_.options.data_before_token && next->token) {
+        const auto other = std::ranges::find(inbox_, false, &Packet::token);
+        next = other == inbox_.end() ? next : other;
+    }
+    Packet packet = std::move(*next);
+    inbox_.erase(next);
+    inbox_bytes_ -= packet.frame.size() + kPacketCost;
+    return packet;
+}
+
+void SimNode::run_one(Instant now) {
+    const bool wake_first = !world_.options.input_before_wake && deadline_passed(now);
+    Duration takes = service_;
+    if (!inbox_.empty() && !wake_first) {
+        const Packet packet = next_packet();
+        // A slow node is slow with the ring's frames. Heartbeats at that pace would stop it.
+        takes = packet.link_frame ? world_.options.service : takes;
+        receive(now, packet);
+    } else if (deadline_passed(now)) {
+        if (networks_ != nullptr) {
+            world_.recorder.tell_checkers(Woke{{now, index_, life_}});
+        }
+        world_.recorder.input(state(), kWakeInput);
+        step(now, totem::Input{totem::Wake{}});
+    } else {
+        return;
+    }
+    busy_until_ = now + takes;
+    if (alive() && (!inbox_.empty() || deadline_passed(busy_until_))) {
+        schedule_run(busy_until_);
+    }
+}
+
+void SimNode::on_persisted(Instant now, std::uint32_t life, std::uint64_t ring_seq) {
+    const auto written = std::ranges::find(writing_, ring_seq);
+    if (life != life_ || !alive() || written == writing_.end()) {
+        return;
+    }
+    now_ = now;
+    if (paused()) {
+        // The answer waits for the process like everything else.
+        plan_persisted(now + milliseconds{10}, ring_seq);
+        return;
+    }
+    writing_.erase(written);
+    disk_.write(ring_seq);
+    memo_.durable = ring_seq;
+    world_.recorder.publish(Durable{where(), ring_seq});
+    step(now, totem::Input{totem::Persisted{ring_seq}});
+}
+
+void SimNode::submit(Instant now, std::uint32_t count) {
+    for (const auto& client : clients_) {
+        client->submit(now, count, daemon_state());
+    }
+    if (!alive() || paused() || ring_machine_ == nullptr) {
+        return;
+    }
+    const Load& load = world_.options.load;
+    bool news = false;
+    for (std::uint32_t i = 0; i < count; ++i) {
+        const std::uint64_t number = ++messages_;
+        const std::uint64_t h = draw(world_.options.seed, Purpose::kLoad, index_, number);
+        std::array<std::byte, 1400> payload{};
+        const auto bytes = std::span(payload).first(kPayloadMin + (load.bytes_max >> below(h, 8)));
+        const auto guarantee =
+            chance(mix(h + 1), load.safe_per_mille) ? Guarantee::kSafe : Guarantee::kAgreed;
+        fill_payload(bytes, mix(h), number, guarantee);
+        news = ring_machine_->submit(bytes, guarantee) || news;
+    }
+    if (news) {
+        step(now, totem::Input{totem::Submitted{}});
+    }
+}
+
+}  // namespace sim

@@ -1,0 +1,299 @@
+// Frames in and out of a simulated node, and what of them the checkers hear.
+#include <utility>
+
+#include "sim/checkers/frame_rules.h"
+#include "sim/node/sim_node.h"
+#include "sim/world/random.h"
+#include "totem/core/codec.h"
+#include "totem/core/receive_window.h"
+#include "totem/core/stats.h"
+#include "totem/link/frames.h"
+
+namespace sim {
+
+namespace {
+
+constexpr std::size_t kDamagedInput = 6;
+
+Fate fate_of(bool moved, bool taken) {
+    if (moved) {
+        return Fate::kMoved;
+    }
+    return taken ? Fate::kTaken : Fate::kIgnored;
+}
+
+totem::Bytes start_of(const totem::Datagram& datagram) {
+    return datagram.head_size > 0 ? totem::Bytes(datagram.head) : datagram.body.bytes();
+}
+
+}  // namespace
+
+totem::FrameRef SimNode::open(Instant now, const Packet& packet) {
+    totem::FrameRef frame = pool_.copy(packet.frame.bytes());
+    if (port_ == nullptr || packet.from == index_) {
+        return frame;
+    }
+    SealedPort::Opened opened = port_->open(clock_.local(now), packet.link, std::move(frame));
+    world_.recorder.publish(FrameOpened{where(), packet.ignorable, opened.accepted, opened.name});
+    for (const totem::Datagram& reply : opened.replies) {
+        // The handshake of two seals; the network treats it like the ring's smallest frame.
+        world_.wire.transmit(now, index_, totem::FrameType::kHoldCancel, reply);
+    }
+    return packet.sealed_only ? totem::FrameRef{} : std::move(opened.frame);
+}
+
+void SimNode::put_on_wire(totem::FrameType kind, const totem::Datagram& datagram) {
+    if (datagram.to == id_of(index_)) {
+        world_.wire.loop_back(now_, index_, datagram);
+    } else if (port_ != nullptr) {
+        world_.wire.transmit(now_, index_, kind, port_->seal(datagram));
+    } else {
+        world_.wire.transmit(now_, index_, kind, datagram);
+    }
+}
+
+void SimNode::publish_recovered(const totem::DataHeader& outer, totem::Bytes frame) {
+    if (!outer.encapsulated) {
+        return;
+    }
+    if (const auto inner = totem::decode_data_header(frame.subspan(totem::kDataHeaderBytes))) {
+        world_.recorder.publish(Held{where(), inner->ring, inner->seq});
+    }
+}
+
+void SimNode::publish_held(totem::Bytes frame) {
+    const totem::Node& node = machine_->node();
+    const auto header = totem::decode_data_header(frame);
+    // In GATHER a node still takes what belongs to the ring that it has left, and nothing of one
+    // whose recovery it has given up.
+    const bool gathers = node.state() == totem::State::kGather && configuration_;
+    if (header && header->ring == (gathers ? configuration_->ring : node.ring())) {
+        world_.recorder.publish(Held{where(), header->ring, header->seq});
+        publish_recovered(*header, frame);
+    }
+}
+
+// A node that runs late notices its pause with whatever its ring is told first, and that it is over
+// likewise. An empty datagram lets it do that, so that nothing of it is blamed on the frame behind.
+bool SimNode::settle_pause(Instant now) {
+    if (late_until_ || deadline_passed(now)) {
+        step(now, totem::Input{totem::Received{totem::LinkId{0}, pool_.allocate(0)}});
+        const bool over = late_until_ && *late_until_ <= clock_.local(now);
+        late_until_ = over ? std::nullopt : late_until_;
+    }
+    return alive();
+}
+
+// The frames that make up nearly all traffic, which a node cannot refuse without losing order: not
+// worth a hash of everything.
+bool SimNode::ordinary(const FrameRule& rule, totem::Bytes frame) const {
+    const auto type = totem::peek_type(frame);
+    if (type && *type == totem::FrameType::kMergeDetect) {
+        return rule.reach != Reach::kNothing;
+    }
+    if (rule.reach != Reach::kAnything || !type) {
+        return false;
+    }
+    if (*type == totem::FrameType::kData) {
+        const auto header = totem::decode_data_header(frame);
+        std::uint32_t from = 0;
+        return header && configuration_ && header->ring == configuration_->ring &&
+               header->seq - snapshot_->released < totem::ReceiveWindow::kCapacity &&
+               index_of(header->system_from, world_.options.nodes, from) &&
+               (configuration_->members & mask_of(from)) != 0;
+    }
+    return *type == totem::FrameType::kOrfToken || *type == totem::FrameType::kHoldCancel;
+}
+
+void SimNode::publish_input(std::optional<totem::FrameType> type, totem::Bytes frame) {
+    const totem::Node& node = machine_->node();
+    world_.recorder.input(node.state(), type ? static_cast<std::size_t>(*type) : kDamagedInput);
+    if (type == totem::FrameType::kData) {
+        publish_held(frame);
+    }
+    if (type == totem::FrameType::kHoldCancel) {
+        world_.recorder.publish(TokenWanted{where(), node.ring()});
+    }
+}
+
+FrameRule SimNode::rule_now(const Packet& packet, totem::Bytes frame) const {
+    if (packet.ignorable) {
+        return {Reach::kNothing, "M15", "damaged frame"};
+    }
+    const bool stale = clock_.local(now_) < stale_until_;
+    return rule_for({.self = id_of(index_),
+                     .snapshot = &*snapshot_,
+                     .members = configuration_ ? configuration_->members : mask_of(index_),
+                     .originated = originated_ == machine_->node().ring(),
+                     .pause = stale ? pause_ : Pause::kNone},
+                    frame);
+}
+
+void SimNode::receive(Instant now, const Packet& packet) {
+    now_ = now;
+    if (networks_ != nullptr && packet.from != index_ && !networks_->has(packet.link)) {
+        return;
+    }
+    const totem::FrameRef frame = open(now, packet);
+    if ((port_ != nullptr && frame.empty()) || !settle_pause(now)) {
+        return;
+    }
+    const bool whole = networks_ == nullptr || packet.ignorable;
+    const totem::Received input{packet.link, frame, whole ? totem::kNoNode : id_of(packet.from)};
+    const totem::FrameRef for_ring = whole ? frame : networks_->for_the_ring(frame, pool_);
+    if (!whole && for_ring.empty()) {
+        step(now, totem::Input{input});
+        return;
+    }
+    const auto type = totem::peek_type(for_ring.bytes());
+    const bool token =
+        world_.options.networks.count > 1 && type && !whole &&
+        (*type == totem::FrameType::kOrfToken || *type == totem::FrameType::kCommitToken);
+    if (token) {
+        world_.recorder.tell_checkers(TokenArrived{where(), static_cast<std::uint32_t>(packet.link),
+                                                   hash_bytes(for_ring.bytes()), for_ring.bytes()});
+    }
+    step_judged(packet, for_ring.bytes(), input);
+    if (token) {
+        world_.recorder.tell_checkers(TokenHandled{where()});
+    }
+}
+
+void SimNode::step_judged(const Packet& packet, totem::Bytes bytes, totem::Received input) {
+    const totem::Node& node = machine_->node();
+    // Nothing when what comes is not to be taken for a frame.
+    std::optional<totem::FrameType> type;
+    if (const auto seen = totem::peek_type(bytes); seen && !packet.ignorable) {
+        type = *seen;
+    }
+    publish_input(type, bytes);
+    const FrameRule rule = rule_now(packet, bytes);
+    const bool frequent = ordinary(rule, bytes);
+    const std::uint64_t whole = frequent ? 0 : machine_->state_hash();
+    const std::uint64_t part = protected_hash(rule.reach, *snapshot_);
+    const std::uint64_t moves = moves_;
+    const totem::State state = node.state();
+    const std::uint64_t refused = node.stats().rx_msg_dropped;
+    step(now_, totem::Input{std::move(input)});
+    if (!alive()) {
+        return;
+    }
+    if (rule.moves && moves_ == moves) {
+        world_.recorder.report(
+            {"frames", rule.property, std::string(rule.why) + " was ignored", where()});
+    }
+    const bool must_ignore = rule.reach == Reach::kNothing;
+    const bool turned_away = node.stats().rx_msg_dropped != refused;
+    if (type) {
+        const bool taken = rule.reach == Reach::kAnything && !turned_away;
+        world_.recorder.fate(state, static_cast<std::size_t>(*type),
+                             fate_of(moves_ != moves, taken));
+    }
+    if (must_ignore || (!frequent && turned_away)) {
+        world_.recorder.publish(Ignorable{where(), must_ignore ? rule.property : "M15",
+                                          must_ignore ? rule.why : "refused frame", whole,
+                                          machine_->state_hash()});
+    } else if (rule.reach != Reach::kAnything) {
+        world_.recorder.publish(Ignorable{where(), rule.property, rule.why, part,
+                                          protected_hash(rule.reach, *snapshot_)});
+    }
+}
+
+void SimNode::publish_data(const totem::Datagram& datagram) {
+    const auto bytes = datagram.head_size > 0
+                           ? totem::Bytes(datagram.head).first(datagram.head_size)
+                           : datagram.body.bytes();
+    const auto header = totem::decode_data_header(bytes);
+    if (!header) {
+        return;
+    }
+    world_.recorder.publish(Spoke{where(), static_cast<std::uint8_t>(totem::FrameType::kData),
+                                  header->ring, header->seq});
+    const auto* known = world_.recorder.ledger().find(header->ring, header->seq);
+    if (header->system_from != id_of(index_) || (known != nullptr && known->bytes_known)) {
+        return;
+    }
+    Originated event{
+        where(), header->ring, header->seq, header->guarantee, header->encapsulated, true, 0, 0};
+    const auto payload =
+        datagram.head_size > 0 ? datagram.body.bytes() : bytes.subspan(totem::kDataHeaderBytes);
+    event.hash = hash_bytes(payload);
+    event.size = static_cast<std::uint32_t>(payload.size());
+    world_.recorder.publish(event);
+}
+
+void SimNode::publish_join(totem::Bytes bytes) {
+    const auto join = totem::decode_join(bytes);
+    if (!join) {
+        return;
+    }
+    world_.recorder.publish(Spoke{where(),
+                                  static_cast<std::uint8_t>(totem::FrameType::kJoin),
+                                  RingId{id_of(index_), join->ring_seq},
+                                  {}});
+    if (join->from == totem::kNoNode && !join->failed.contains(id_of(index_))) {
+        world_.recorder.report(
+            {"frames", "M12", "a leave that excludes nobody but others", where()});
+    }
+}
+
+void SimNode::send(const totem::Datagram& datagram) {
+    if (!effect_happens()) {
+        return;
+    }
+    const auto type = totem::peek_type(start_of(datagram));
+    if (!type && !totem::link::peek_link_type(start_of(datagram))) {
+        world_.recorder.report({"frames", "X1", "a frame without a valid header left", where()});
+        return;
+    }
+    const totem::FrameType kind = type ? *type : kLinkFrame;
+    if (networks_ == nullptr) {
+        publish_sent(datagram);
+    } else {
+        publish_unrouted(datagrams_sent_++);
+        world_.recorder.tell_checkers(
+            DatagramSent{where(), static_cast<std::uint32_t>(datagram.link), datagram.to, kind});
+    }
+    put_on_wire(kind, datagram);
+}
+
+void SimNode::publish_unrouted(std::size_t place) {
+    if (!effects_.unrouted || dying_) {
+        return;
+    }
+    const auto& unrouted = *effects_.unrouted;
+    while (unrouted_published_ < unrouted.size() && unrouted[unrouted_published_].first <= place) {
+        publish_sent(unrouted[unrouted_published_++].datagram);
+    }
+}
+
+void SimNode::publish_sent(const totem::Datagram& datagram) {
+    const totem::Bytes start = start_of(datagram);
+    const auto type = totem::peek_type(start);
+    TOTEM_CHECK(type);
+    if (*type == totem::FrameType::kData) {
+        publish_data(datagram);
+    } else if (*type == totem::FrameType::kOrfToken) {
+        if (const auto token = totem::decode_orf_token(start)) {
+            originated_ = token->ring;
+            world_.recorder.publish(
+                TokenSent{where(), &*token, machine_->node().snapshot().backlog});
+            world_.recorder.publish(
+                Spoke{where(), static_cast<std::uint8_t>(*type), token->ring, token->seq});
+        }
+    } else if (*type == totem::FrameType::kCommitToken) {
+        if (const auto token = totem::decode_commit_token(start)) {
+            world_.recorder.publish(
+                Spoke{where(), static_cast<std::uint8_t>(*type), token->ring, {}});
+        }
+    } else if (*type == totem::FrameType::kJoin) {
+        publish_join(start);
+    } else if (*type == totem::FrameType::kHoldCancel) {
+        if (const auto message = totem::decode_hold_cancel(start)) {
+            world_.recorder.publish(
+                Spoke{where(), static_cast<std::uint8_t>(*type), message->ring, {}});
+        }
+    }
+}
+
+}  // namespace sim

@@ -1,0 +1,104 @@
+#include "sim/node/stack_machine.h"
+
+#include <string>
+
+#include "sim/trace/record.h"
+#include "sim/world/quorum_rules.h"
+#include "totem/core/check.h"
+
+namespace sim {
+
+namespace {
+
+totem::group::ClusterFacts facts_of(totem::NodeId self, const ClusterConfig& config) {
+    totem::group::ClusterFacts facts;
+    facts.self = self;
+    facts.cluster_name = "simulated";
+    for (std::uint32_t node = 0; node < kNodesMax; ++node) {
+        if ((config.listed & mask_of(node)) != 0) {
+            totem::group::NodeAddress address;
+            address.text = "10.0.0." + std::to_string(node + 1);
+            facts.nodes.push_back({id_of(node), "node" + std::to_string(node + 1), {address}});
+        }
+    }
+    return facts;
+}
+
+votequorum::Options vote_options(totem::NodeId self, const Options& options,
+                                 const ClusterConfig& config) {
+    const QuorumOptions& quorum = options.quorum;
+    votequorum::Options votes;
+    votes.self = self;
+    votes.votes = config.votes.of(totem::raw(self) - 1);
+    votes.expected_votes = expected_by_file(options, config);
+    votes.two_node = options.two_node;
+    votes.wait_for_all = waits_for_all(options);
+    for (const totem::group::NodeFacts& node : facts_of(self, config).nodes) {
+        votes.listed.push_back(node.id);
+    }
+    if (breaks_ties(options, config)) {
+        votes.tie_breaker = quorum.tie_breaker;
+    }
+    if (quorum.last_man_standing.count() != 0) {
+        votes.last_man_standing = quorum.last_man_standing;
+    }
+    votes.allow_downscale = quorum.downscale_to != 0;
+    if (config.device_votes != 0) {
+        // The arbiter may wait for another ring to form, and then for a silent node.
+        votes.device = {config.device_votes, kDeviceTimeout,
+                        options.ring.token + options.ring.consensus + 2 * kArbiterTimeout};
+    }
+    return votes;
+}
+
+}  // namespace
+
+StackMachine::StackMachine(const totem::RingConfig& config, const Options& options,
+                           const HostFiles& files, totem::FramePool& pool, totem::TraceMask mask)
+    : options_(&options),
+      files_(&files),
+      config_(files.config),
+      stack_(config, pool, mask),
+      cmap_(store_, facts_of(config.self, config_)),
+      cfg_(facts_of(config.self, config_)),
+      cpg_(config.self),
+      quorum_(votequorum::QuorumService::Model::kSet),
+      votes_(vote_options(config.self, options, config_), quorum_),
+      cmap_door_(store_),
+      cpg_door_(cpg_),
+      quorum_door_(quorum_),
+      votequorum_door_(votes_) {
+    stack_.add(cmap_);
+    stack_.add(cfg_);
+    stack_.add(cpg_);
+    stack_.add(quorum_);
+    stack_.add(votes_);
+    stack_.add(cmap_door_);
+    stack_.add(host_handler_);
+    stack_.add(cpg_door_);
+    stack_.add(quorum_door_);
+    stack_.add(votequorum_door_);
+    if (options.quorum.tracks_votes || options.quorum.downscale_to != 0) {
+        votes_.track(files.tracked_votes);
+    }
+}
+
+void StackMachine::run(HostCommand command, totem::group::Outbox& out) {
+    const totem::NodeId self = cpg_.self();
+    switch (command) {
+        case HostCommand::kReload:
+            config_ = files_->config;
+            cmap_.set_facts(facts_of(self, config_));
+            cfg_.set_facts(facts_of(self, config_));
+            votes_.reconfigure(vote_options(self, *options_, config_), out);
+            return;
+        case HostCommand::kCancelWait:
+            TOTEM_CHECK(votes_.cancel_wait_for_all(out) == votequorum::Outcome::kSent);
+            return;
+        case HostCommand::kGiveUpVotes:
+            votes_.leave(out);
+            return;
+    }
+}
+
+}  // namespace sim

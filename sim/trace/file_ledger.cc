@@ -1,0 +1,398 @@
+#include "sim/trace/file_ledger.h"
+
+#include <algorithm>
+#include <iterator>
+#include <string>
+#include <utility>
+
+#include "sim/checkers/checker.h"
+
+namespace sim {
+
+FileLedger::FileLedger(std::uint32_t nodes, const Votes& votes)
+    : nodes_(nodes), votes_(votes), steps_(1), branches_(1), replicas_(nodes) {
+    for (Replica& replica : replicas_) {
+        replica.quorum = {votes, all_nodes(nodes), votes.of_all(all_nodes(nodes))};
+        replica.promised_by = replica.quorum;
+    }
+}
+
+std::optional<FileLedger::Ref> FileLedger::find(const FilePlace& place) const {
+    if (place.position == cfs::Position{}) {
+        return kRoot;
+    }
+    const auto found = found_.find({place.position.index, place.digest.words[0]});
+    if (found == found_.end()) {
+        return std::nullopt;
+    }
+    for (const Ref ref : found->second) {
+        if (step(ref).place == place) {
+            return ref;
+        }
+    }
+    return std::nullopt;
+}
+
+bool FileLedger::follows(Ref later, Ref earlier) const {
+    const std::uint64_t index = step(earlier).place.position.index;
+    const std::uint32_t branch = step(earlier).branch;
+    while (later != kRoot && step(later).branch != branch) {
+        later = branches_[step(later).branch].from;
+    }
+    return step(later).branch == branch && step(later).place.position.index >= index;
+}
+
+FileLedger::Ref FileLedger::fork(Ref a, Ref b) const {
+    while (a != b) {
+        Ref& later = a > b ? a : b;
+        later = step(later).parent;
+    }
+    return a;
+}
+
+std::vector<FileLedger::Ref> FileLedger::side(Ref own, Ref other) const {
+    std::vector<Ref> steps;
+    for (const Ref end = fork(own, other); own != end; own = step(own).parent) {
+        steps.push_back(own);
+    }
+    return steps;
+}
+
+bool FileLedger::parted_by_override(Ref a, Ref b) const {
+    const auto overridden = [this](Ref ref) { return step(ref).overridden; };
+    return std::ranges::any_of(side(a, b), overridden) ||
+           std::ranges::any_of(side(b, a), overridden);
+}
+
+// The step from a place to the next one, when it is not there yet.
+FileLedger::Ref FileLedger::put(const FilePlace& before, const FilePlace& after) {
+    if (const auto there = find(after)) {
+        return *there;
+    }
+    const Ref parent = find(before).value_or(kRoot);
+    const Ref made{static_cast<std::uint32_t>(steps_.size())};
+    Step next{.place = after, .parent = parent, .branch = step(parent).branch};
+    if (branches_[next.branch].tip != parent) {
+        next.branch = static_cast<std::uint32_t>(branches_.size());
+        branches_.push_back({parent, parent});
+    }
+    branches_[next.branch].tip = made;
+    steps_.push_back(next);
+    found_[{after.position.index, after.digest.words[0]}].push_back(made);
+    fresh_ = true;
+    return made;
+}
+
+// Of a state that nobody was seen to reach, the place hangs from the root.
+FileLedger::Ref FileLedger::known(const FilePlace& place) { return put({}, place); }
+
+void FileLedger::on(const FilesStarted& event) {
+    Replica& replica = replicas_.at(event.where.node);
+    replica.alive = true;
+    replica.applied = known(event.place);
+}
+
+void FileLedger::on(const FilesFailed& event) {
+    Replica& replica = replicas_.at(event.where.node);
+    replica.alive = false;
+    replica.writable = false;
+    // Of a stranger's disk an earlier state may come back.
+    replica.strange =
+        event.fate == DiskFate::kStranger || (replica.strange && !find(event.durable));
+    if (replica.strange) {
+        strange_.push_back(event.durable);
+    }
+    const Ref held = std::exchange(replica.durable, known(event.durable));
+    replica.promise = replica.strange ? 0 : event.promise;  // to nobody here
+    cut_since_ |= event.fate == DiskFate::kKept ? 0 : mask_of(event.where.node);
+    if (forgets_numbers(event.fate) || event.fate == DiskFate::kRestored) {
+        replica.forgotten.push_back(held);
+        replica.commits = 0;
+        weigh_loss(replica.quorum, replica.durable == kRoot && replica.promise == 0);
+    }
+}
+
+// What is acknowledged, and the promise that opened the last epoch, must be known to a node of any
+// set that may decide. An emptied replica knows that it has forgotten, so one such node is enough.
+// A replica with an older or another node's disk cannot know, and votes.
+void FileLedger::weigh_loss(const FileQuorum& quorum, bool emptied) {
+    NodeMask promised = 0;
+    std::uint64_t opened = 0;
+    for (const auto& [number, epoch] : epochs_) {
+        opened = quorum.majority(epoch.promised) ? number : opened;
+    }
+    for (std::uint32_t other = 0; other < nodes_; ++other) {
+        promised |= replicas_[other].promise >= opened ? mask_of(other) : 0;
+    }
+    const auto remembered = [&](NodeMask by) {
+        return emptied ? (by & quorum.listed) != 0 : !quorum.majority(~by);
+    };
+    trusted_ = trusted_ && remembered(holders(acknowledged_)) && remembered(promised) &&
+               !undecided(quorum.listed);
+    ever_distrusted_ = ever_distrusted_ || !trusted_;
+}
+
+void FileLedger::on(const FileAsked& event) {
+    Wish& wish = wishes_[event.ticket];
+    wish.what = event.what;
+    wish.node = event.where.node;
+    wish.acknowledged_before = acknowledged_;
+}
+
+void FileLedger::on(const FileAnswered& event) {
+    const auto found = wishes_.find(event.ticket);
+    if (found == wishes_.end()) {
+        return;
+    }
+    found->second.refusal = event.refusal;
+    if (event.refusal != cfs::Refusal::kNone) {
+        return;
+    }
+    ++acknowledgements_;
+    last_acknowledger_ = event.where.node;
+    const auto ref = turn(found->second, event.where.node);
+    if (!ref) {
+        return;
+    }
+    Step& done = steps_[static_cast<std::size_t>(*ref)];
+    done.acknowledged = true;
+    if (done.overridden || overrides(event.where.node)) {
+        overridden_writes_ += done.write ? 1 : 0;
+    } else {
+        done.committed = event.where.at;
+        commit(*ref, event);
+    }
+}
+
+void FileLedger::commit(Ref ref, const FileAnswered& event) {
+    const bool other_side = event.epoch > acknowledged_epoch_ && !related(ref, acknowledged_) &&
+                            may_lack(ref, acknowledged_);
+    acknowledged_epoch_ = std::max(acknowledged_epoch_, event.epoch);
+    if (follows(ref, acknowledged_) || other_side) {
+        acknowledged_ = ref;
+        acknowledged_in_[event.epoch] = ref;
+        cut_since_ = 0;
+    }
+}
+
+bool FileLedger::may_lack(Ref state, Ref acknowledged) const {
+    const auto must_stay = [this, parted = fork(state, acknowledged)](Ref ref) {
+        return step(ref).write && committed(ref, parted) && former_holders(ref) == 0 &&
+               !rejected(ref);
+    };
+    return parted_by_override(state, acknowledged) &&
+           std::ranges::none_of(side(acknowledged, state), must_stay);
+}
+
+bool FileLedger::committed(Ref ref, Ref fork) const {
+    const FileQuorum& then = step(fork).quorum;
+    return step(ref).committed && (then.same_votes(step(ref).quorum) || fork == kRoot ||
+                                   then.majority(step(ref).quorum.group));
+}
+
+bool FileLedger::rejected(Ref ref) const {
+    return std::ranges::any_of(rejections_, [&](const Rejection& each) {
+        return follows(each.other, ref) && !follows(each.kept, ref);
+    });
+}
+
+void FileLedger::on(const FileSideChosen& event) {
+    ++choices_;
+    // The administrator has replaced this cluster's files with those of another.
+    trusted_ = trusted_ && !replicas_.at(event.kept).strange;
+    const NodeMask shown = replicas_.at(event.where.node).quorum.group;
+    for (std::uint32_t node = 0; node < nodes_; ++node) {
+        if ((shown & mask_of(node)) != 0) {
+            rejections_.push_back({replicas_.at(event.kept).applied, replicas_[node].applied});
+        }
+    }
+}
+
+FileLedger::Ref FileLedger::acknowledged_by(std::uint64_t epoch) const {
+    const auto later = acknowledged_in_.upper_bound(epoch);
+    return later == acknowledged_in_.begin() ? kRoot : std::prev(later)->second;
+}
+
+std::optional<FileLedger::Ref> FileLedger::turn(const Wish& wish, std::uint32_t node) const {
+    const auto found = std::ranges::find_if(
+        wish.applied, [&](Ref ref) { return follows(replicas_[node].applied, ref); });
+    return found == wish.applied.end() ? std::nullopt : std::optional(*found);
+}
+
+FileLedger::Epoch& FileLedger::begin(const cfs::Position& position, Ref parent) {
+    Epoch& epoch = epochs_[position.epoch];
+    if (step(parent).place.position.epoch < position.epoch && epoch.parent == kRoot) {
+        began_epoch_ = fresh_;
+        epoch.parent = parent;
+    }
+    return epoch;
+}
+
+void FileLedger::on(const FileApplied& event) {
+    fresh_ = false;
+    began_epoch_ = false;
+    const cfs::Record& record = *event.record;
+    const Ref ref = put(event.before, {record.position, record.state});
+    replicas_.at(event.where.node).applied = ref;
+    if (!fresh_) {
+        return;
+    }
+    Step& made = steps_[static_cast<std::size_t>(ref)];
+    const FileQuorum& quorum = replicas_.at(event.where.node).quorum;
+    made.kind = record.kind;
+    made.version = record.outcome.version;
+    made.quorum = quorum;
+    made.overridden = overrides(event.where.node);
+    made.majority = !made.overridden || quorum.majority(quorum.group);
+    begin(record.position, made.parent);
+    const std::uint64_t ticket = ticket_of(record.kind, record.time);
+    if (const auto wish = wishes_.find(ticket); wish != wishes_.end()) {
+        const WishRef& what = wish->second.what;
+        made.ticket = ticket;
+        made.write = !what || (!what->lock && made.version != step(made.parent).version);
+        wish->second.applied.push_back(ref);
+    }
+}
+
+void FileLedger::on(const FileAdopted& event) {
+    fresh_ = false;
+    replicas_.at(event.where.node).applied = known(event.after);
+}
+
+void FileLedger::on(const FileStored& event) {
+    Replica& replica = replicas_.at(event.where.node);
+    replica.durable = known(event.durable);
+    replica.strange = replica.strange && strange(event.durable);
+    replica.commits += replica.writable ? 1 : 0;
+    if (replica.promise != event.promise) {
+        replica.promised_by = replica.quorum;
+        replica.promise = event.promise;
+        epochs_[event.promise].promised |= mask_of(event.where.node);
+    }
+}
+
+void FileLedger::on(const FileStatus& event) {
+    Replica& replica = replicas_.at(event.where.node);
+    replica.quorum.group = mask_of_ids(event.status->members);
+    replica.writable = event.status->obstacle == cfs::Obstacle::kNone;
+}
+
+void FileLedger::on(const FileVotes& event) {
+    if (event.asked) {
+        return;
+    }
+    FileQuorum& quorum = replicas_.at(event.where.node).quorum;
+    quorum.expected = event.expected;
+    quorum.tie_break = event.tie_break;
+    if (event.config == nullptr) {
+        return;
+    }
+    const NodeMask removed = quorum.listed & ~event.config->listed;
+    quorum.votes = event.config->votes;
+    quorum.listed = event.config->listed;
+    quorum.device = event.config->device_votes != 0;
+    // A removed node takes its disk along, which may have been the last one with a write.
+    if (removed != 0 && former_holders(kRoot) != 0) {
+        weigh_loss(quorum, true);
+    }
+}
+
+// Nodes say where they are one after the other at one instant, perhaps in the middle of something.
+void FileLedger::on(const FilesSettled& event) {
+    const auto place = find(event.place);
+    if (settled_at_ != event.where.at) {
+        settled_at_ = event.where.at;
+        settled_ = 0;
+        settled_on_ = place;
+    }
+    if (!place || !settled_on_ || !related(*place, *settled_on_)) {
+        settled_on_.reset();
+        return;
+    }
+    settled_on_ = follows(*place, *settled_on_) ? *settled_on_ : *place;
+    settled_ |= overrides(event.where.node) ? 0 : mask_of(event.where.node);
+    if (!trusted_ && (replicas_.at(event.where.node).quorum.listed & ~settled_) == 0) {
+        trust_again(*settled_on_);
+    }
+}
+
+// The last operations may not be on the disks yet.
+void FileLedger::trust_again(Ref settled) {
+    while ((settled_ & ~holders(settled)) != 0) {
+        settled = step(settled).parent;
+    }
+    trusted_ = true;
+    acknowledged_ = settled;
+    acknowledged_in_ = {{acknowledged_epoch_, settled}};
+    for (auto& [ticket, wish] : wishes_) {
+        wish.acknowledged_before = kRoot;  // it may have been in another history
+    }
+}
+
+const FileLedger::Wish* FileLedger::wish(std::uint64_t ticket) const {
+    const auto found = wishes_.find(ticket);
+    return found == wishes_.end() ? nullptr : &found->second;
+}
+
+const FileLedger::Epoch* FileLedger::epoch(std::uint64_t number) const {
+    const auto found = epochs_.find(number);
+    return found == epochs_.end() ? nullptr : &found->second;
+}
+
+NodeMask FileLedger::holders(Ref ref) const {
+    NodeMask mask = 0;
+    for (std::uint32_t node = 0; node < nodes_; ++node) {
+        mask |= follows(replicas_[node].durable, ref) ? mask_of(node) : 0;
+    }
+    return mask;
+}
+
+NodeMask FileLedger::former_holders(Ref ref) const {
+    const auto had = [&](Ref held) { return follows(held, ref); };
+    NodeMask mask = 0;
+    for (std::uint32_t node = 0; node < nodes_; ++node) {
+        mask |= std::ranges::any_of(replicas_[node].forgotten, had) ? mask_of(node) : 0;
+    }
+    return mask;
+}
+
+// An epoch keeps the votes that it was promised by, even when the node's votes have changed since.
+bool FileLedger::overrides(std::uint32_t node) const {
+    return replicas_.at(node).quorum.overrides() || replicas_.at(node).promised_by.overrides();
+}
+
+bool FileLedger::may_suffice(std::uint32_t node, NodeMask nodes) const {
+    const Replica& replica = replicas_.at(node);
+    return replica.quorum.may_suffice(nodes) || replica.promised_by.may_suffice(nodes);
+}
+
+// The first commit that ends on a writable node may have begun before its epoch opened.
+bool FileLedger::must_suffice(std::uint32_t node, NodeMask nodes) const {
+    const FileQuorum& quorum = replicas_.at(node).quorum;
+    NodeMask counted = 0;
+    for (std::uint32_t other = 0; other < nodes_; ++other) {
+        counted |= replicas_[other].commits > 1 ? mask_of(other) : 0;
+    }
+    return (quorum.listed & ~nodes) == 0 || quorum.must_suffice(nodes & counted);
+}
+
+bool FileLedger::undecided(NodeMask nodes) const {
+    NodeMask strangers = 0;
+    for (std::uint32_t node = 0; node < nodes_; ++node) {
+        strangers |= replicas_[node].strange ? mask_of(node) & nodes : 0;
+    }
+    const std::uint32_t rest = votes_.of_all(nodes & ~strangers);
+    return strangers != 0 && 2 * rest <= votes_.of_all(all_nodes(nodes_));
+}
+
+bool FileLedger::power_cut_since() const noexcept { return cut_since_ == all_nodes(nodes_); }
+
+std::string text(const cfs::Position& position) {
+    return "(" + std::to_string(position.epoch) + "," + std::to_string(position.index) + ")";
+}
+
+std::string text(const FilePlace& place) {
+    return text(place.position) + "#" + std::to_string(place.digest.words[0] % 100000);
+}
+
+}  // namespace sim

@@ -1,0 +1,206 @@
+// Ground truth about the replicated filesystem: every state that any replica was ever in, as a tree
+// of places; where each replica and each disk is in it; what was asked and acknowledged, and by
+// which votes.
+//
+// No node knows this; only the world does. Checkers ask it.
+#pragma once
+
+#include <algorithm>
+#include <compare>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "sim/trace/file_quorum.h"
+#include "sim/trace/file_record.h"
+#include "sim/world/votes.h"
+
+namespace sim {
+
+class FileLedger {
+  public:
+    // A place in the tree; kRoot is the empty tree. A place has a higher number than its parent.
+    enum class Ref : std::uint32_t {};
+    static constexpr Ref kRoot{0};
+
+    struct Step {
+        FilePlace place;
+        Ref parent = kRoot;
+        std::uint32_t branch = 0;  // steps without a sibling between them share one
+        std::uint64_t ticket = 0;  // its operation's; 0: no caller's
+        std::uint8_t kind = 0;
+        std::uint64_t version = 1;  // of the tree
+        bool write = false;         // a caller's operation that changed the tree, and not a lock
+        bool overridden = false;    // first applied under FileQuorum::overrides()
+        bool majority = false;      // first applied in a group that was a majority
+        FileQuorum quorum{};        // of the replica that applied it first
+        bool acknowledged = false;
+        // When it was acknowledged without an override; absent: never.
+        std::optional<Instant> committed{};
+    };
+    struct Wish {
+        WishRef what;
+        std::uint32_t node = 0;
+        Ref acknowledged_before = kRoot;      // acknowledged() when it was asked
+        std::optional<cfs::Refusal> refusal;  // answered so
+        std::vector<Ref> applied;             // where it had its turn: once in every branch
+    };
+    struct Replica {
+        bool alive = false;
+        Ref applied = kRoot;
+        Ref durable = kRoot;        // on its disk
+        std::uint64_t promise = 0;  // on its disk
+        bool strange = false;       // its disk is that of another cluster
+        FileQuorum quorum;          // now
+        FileQuorum promised_by;     // when it stored its promise
+        bool writable = false;
+        // Commits that it ended while writable, since its disk was new.
+        std::uint64_t commits = 0;
+        std::vector<Ref> forgotten;  // what its disk held each time that it was lost or replaced
+    };
+    struct Epoch {
+        Ref parent = kRoot;     // of its first operation
+        NodeMask promised = 0;  // disks that ever held this very promise
+    };
+
+    FileLedger(std::uint32_t nodes, const Votes& votes);
+
+    void on(const FilesStarted& event);
+    void on(const FilesFailed& event);
+    void on(const FileAsked& event);
+    void on(const FileAnswered& event);
+    void on(const FileApplied& event);
+    void on(const FileAdopted& event);
+    void on(const FileStored& event);
+    void on(const FileStatus& event);
+    void on(const FileVotes& event);
+    void on(const FileSideChosen& event);
+    void on(const FilesSettled& event);
+
+    // ---- the tree of places --------------------------------------------------------------------
+    [[nodiscard]] const Step& step(Ref ref) const { return steps_[static_cast<std::size_t>(ref)]; }
+    // Absent: no replica was ever there.
+    [[nodiscard]] std::optional<Ref> find(const FilePlace& place) const;
+    // Whether `later` is `earlier` or comes after it.
+    [[nodiscard]] bool follows(Ref later, Ref earlier) const;
+    [[nodiscard]] bool related(Ref a, Ref b) const { return follows(a, b) || follows(b, a); }
+    // The last place that both histories have.
+    [[nodiscard]] Ref fork(Ref a, Ref b) const;
+    // The steps that the history of `own` has and that of `other` lacks, the last one first.
+    [[nodiscard]] std::vector<Ref> side(Ref own, Ref other) const;
+    // One of the two histories has a step made under an override that the other lacks.
+    [[nodiscard]] bool parted_by_override(Ref a, Ref b) const;
+    // Whether the step that was published last was new, and began a new epoch.
+    [[nodiscard]] bool fresh() const noexcept { return fresh_; }
+    [[nodiscard]] bool began_epoch() const noexcept { return began_epoch_; }
+    [[nodiscard]] std::size_t steps() const noexcept { return steps_.size() - 1; }
+    // There is a stranger among them, and the rest have no majority to outvote it; ties between the
+    // files of two clusters are not broken.
+    [[nodiscard]] bool undecided(NodeMask nodes) const;
+    // A machine that was a cluster of its own brought it along.
+    [[nodiscard]] bool strange(const FilePlace& place) const {
+        return std::ranges::find(strange_, place) != strange_.end();
+    }
+
+    // ---- replicas, wishes, epochs --------------------------------------------------------------
+    [[nodiscard]] const Replica& replica(std::uint32_t node) const { return replicas_.at(node); }
+    [[nodiscard]] const Wish* wish(std::uint64_t ticket) const;
+    // Where the wish had its turn in the history that the node has; absent: nowhere.
+    [[nodiscard]] std::optional<Ref> turn(const Wish& wish, std::uint32_t node) const;
+    [[nodiscard]] std::optional<Ref> turn(std::uint64_t ticket, std::uint32_t node) const {
+        const Wish* const asked = wish(ticket);
+        return asked == nullptr ? std::nullopt : turn(*asked, node);
+    }
+    [[nodiscard]] const std::map<std::uint64_t, Wish>& wishes() const noexcept { return wishes_; }
+    [[nodiscard]] const Epoch* epoch(std::uint64_t number) const;
+    // The disks that hold it, and those that did until they were lost or replaced.
+    [[nodiscard]] NodeMask holders(Ref ref) const;
+    [[nodiscard]] NodeMask former_holders(Ref ref) const;
+
+    // ---- votes ---------------------------------------------------------------------------------
+    // The node acts under lowered votes, or as a half with a quorum device.
+    [[nodiscard]] bool overrides(std::uint32_t node) const;
+    // Whether `nodes` may be a replica quorum for this node.
+    [[nodiscard]] bool may_suffice(std::uint32_t node, NodeMask nodes) const;
+    // Whether this node must become writable in a quorate ring of `nodes`. A new or emptied replica
+    // need not count, unless all nodes are there.
+    [[nodiscard]] bool must_suffice(std::uint32_t node, NodeMask nodes) const;
+
+    // ---- what must stay ------------------------------------------------------------------------
+    // The furthest place that was acknowledged without an override, and the epoch of that.
+    [[nodiscard]] Ref acknowledged() const noexcept { return acknowledged_; }
+    // The furthest one that was acknowledged so in this epoch or in those before it.
+    [[nodiscard]] Ref acknowledged_by(std::uint64_t epoch) const;
+    // Whether a majority may be in the history of `state`, which lacks `acknowledged`. It may when
+    // an override parted the two, and every write that it lacks was acknowledged under an override,
+    // lost one of its disks, or was rejected by an administrator.
+    [[nodiscard]] bool may_lack(Ref state, Ref acknowledged) const;
+    // It was acknowledged without an override, in a group that is a majority by the votes at
+    // `fork`.
+    [[nodiscard]] bool committed(Ref ref, Ref fork) const;
+    // An administrator was shown a history with this step, and chose one without it.
+    [[nodiscard]] bool rejected(Ref ref) const;
+    [[nodiscard]] std::uint64_t acknowledged_epoch() const noexcept { return acknowledged_epoch_; }
+    [[nodiscard]] std::uint64_t acknowledgements() const noexcept { return acknowledgements_; }
+    [[nodiscard]] std::uint64_t overridden_writes() const noexcept { return overridden_writes_; }
+    [[nodiscard]] std::size_t choices() const noexcept { return choices_; }
+    [[nodiscard]] std::uint32_t last_acknowledger() const noexcept { return last_acknowledger_; }
+    [[nodiscard]] std::size_t epochs() const noexcept { return epochs_.size(); }
+    // Every node lost its power since then.
+    [[nodiscard]] bool power_cut_since() const noexcept;
+    // False once disks have forgotten more than any protocol can make up for (docs/properties.md,
+    // "Exceptions"). True again when all nodes have settled on one state without an override: that
+    // state counts as acknowledged then.
+    [[nodiscard]] bool trusted() const noexcept { return trusted_; }
+    [[nodiscard]] bool ever_distrusted() const noexcept { return ever_distrusted_; }
+
+  private:
+    Ref put(const FilePlace& before, const FilePlace& after);
+    Ref known(const FilePlace& place);
+    Epoch& begin(const cfs::Position& position, Ref parent);
+    void commit(Ref ref, const FileAnswered& event);
+    void weigh_loss(const FileQuorum& quorum, bool emptied);
+    void trust_again(Ref settled);
+
+    std::uint32_t nodes_;
+    Votes votes_;
+    std::vector<Step> steps_;
+    struct Branch {
+        Ref from = kRoot;  // the last step of another branch before it
+        Ref tip = kRoot;
+    };
+    std::vector<Branch> branches_;
+    // By index, then the digest's first word.
+    std::map<std::pair<std::uint64_t, std::uint64_t>, std::vector<Ref>> found_;
+    std::vector<FilePlace> strange_;
+    std::vector<Replica> replicas_;
+    std::map<std::uint64_t, Wish> wishes_;
+    std::map<std::uint64_t, Epoch> epochs_;
+    struct Rejection {
+        Ref kept = kRoot;
+        Ref other = kRoot;
+    };
+    std::vector<Rejection> rejections_;
+    std::size_t choices_ = 0;
+    Ref acknowledged_ = kRoot;
+    std::map<std::uint64_t, Ref> acknowledged_in_;  // the furthest of each epoch
+    std::uint64_t acknowledged_epoch_ = 0;
+    std::uint64_t acknowledgements_ = 0;
+    std::uint64_t overridden_writes_ = 0;  // acknowledged ones
+    std::uint32_t last_acknowledger_ = 0;
+    NodeMask cut_since_ = 0;  // the power of these
+    bool trusted_ = true;
+    bool ever_distrusted_ = false;
+    Instant settled_at_;
+    NodeMask settled_ = 0;           // nodes that have said at that instant where they are
+    std::optional<Ref> settled_on_;  // what all of them have; absent: they are in several histories
+    bool fresh_ = false;
+    bool began_epoch_ = false;
+};
+
+// For evidence.
+[[nodiscard]] std::string text(const cfs::Position& position);
+[[nodiscard]] std::string text(const FilePlace& place);
+
+}  // namespace sim

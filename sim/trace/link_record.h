@@ -1,0 +1,48 @@
+// The events of a run that concern networks and the link layer.
+#pragma once
+
+#include <cstdint>
+
+#include "sim/trace/record.h"
+#include "sim/world/network_state.h"
+#include "totem/link/path.h"
+
+namespace sim {
+
+// Where a datagram's frame type is asked for, this stands for any frame of the link layer.
+inline constexpr totem::FrameType kLinkFrame{6};
+
+// A fault began or ended in a world with several networks. No node's event.
+struct NetworksChanged {
+    Where where;
+    const NetworkState* state = nullptr;  // valid while the event is published
+};
+// A node's link layer reported a new state of a path.
+struct PathReported {
+    Where where;
+    totem::link::PathState before{};
+    totem::link::PathStatus status;
+};
+// A node with a link layer put a datagram on a network.
+struct DatagramSent {
+    Where where;
+    std::uint32_t network = 0;
+    NodeId to = totem::kNoNode;  // kNoNode: all nodes
+    totem::FrameType kind{};
+};
+// A regular or commit token reached a node that has several networks. TokenHandled follows.
+struct TokenArrived {
+    Where where;
+    std::uint32_t network = 0;
+    std::uint64_t name = 0;  // the same for every copy
+    totem::Bytes frame;      // valid while the event is published
+};
+struct TokenHandled {
+    Where where;
+};
+// A node with a link layer ran because its deadline had passed.
+struct Woke {
+    Where where;
+};
+
+}  // namespace sim

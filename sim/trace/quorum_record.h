@@ -1,0 +1,34 @@
+// Events of a run that say what a node's votequorum was told from outside. The quorum checkers
+// judge by these, not by what votequorum made of them.
+#pragma once
+
+#include <cstdint>
+
+#include "sim/trace/record.h"
+#include "sim/world/cluster_config.h"
+
+namespace sim {
+
+// The daemon reads its host's corosync.conf: at each start, and at a reload.
+struct ConfigLoaded {
+    Where where;
+    ClusterConfig config;
+    bool reload = false;
+};
+
+// Published before the daemon acts on it.
+struct QuorumInput {
+    enum class Kind : std::uint8_t {
+        kOverride,     // value = the expected votes that an administrator asks for
+        kCancelWait,   // an administrator cancels wait_for_all
+        kLeave,        // the daemon begins to stop, with allow_downscale
+        kClockJump,    // its timers may expire early
+        kDeviceVote,   // value = 1 if its device votes for it from now on
+        kVoteExpired,  // it is paused, and the arbiter has stopped waiting for it
+    };
+    Where where;
+    Kind kind{};
+    std::uint32_t value = 0;
+};
+
+}  // namespace sim

@@ -1,0 +1,134 @@
+// The simulated world: one cluster, one seed, one thread, virtual time.
+//
+// It runs everything that can happen in the order (time, id), switches the schedule's faults on and
+// off, and judges: safety always, liveness after each heal. Phases (properties.md section 11):
+// chaos; then only the core is connected and whole; then everybody.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "sim/node/sim_node.h"
+#include "sim/trace/recorder.h"
+#include "sim/world/administrator.h"
+#include "sim/world/event_queue.h"
+#include "sim/world/options.h"
+#include "sim/world/quorum_device.h"
+#include "sim/world/record_traps.h"
+#include "sim/world/schedule.h"
+#include "sim/world/wire.h"
+
+namespace sim {
+
+// What a run was and how it ended.
+struct Outcome {
+    std::uint64_t trace_hash = 0;
+    std::uint64_t rings_installed = 0;
+    std::uint64_t ring_changes = 0;
+    std::uint64_t deliveries = 0;
+    std::uint64_t events = 0;
+    std::uint64_t datagrams = 0;
+    std::uint64_t path_failures = 0;  // that nodes reported
+    // While the graph of who hears whom was not transitive: its time, and the rings installed then,
+    // counted once at each node. No ring can hold there; how often they change is only told.
+    Duration torn{};
+    std::uint64_t torn_rings = 0;
+    // Most rings that one node installed after one heal.
+    std::uint64_t rings_after_heal = 0;
+    // How many connected sets had formed their ring after so many tenths of the time that a heal
+    // may take; the last: or more.
+    std::array<std::uint64_t, 11> formed{};
+    Coverage coverage;
+    FilesDone files;
+    std::optional<Violation> violation;
+    std::vector<std::string> evidence;  // the last events before a violation
+};
+
+class World {
+  public:
+    World(const Options& options, const Schedule& schedule);
+    ~World();
+    World(const World&) = delete;
+    World& operator=(const World&) = delete;
+    World(World&&) = delete;
+    World& operator=(World&&) = delete;
+
+    // Runs to the end, or to the first violation.
+    [[nodiscard]] Outcome run();
+
+    [[nodiscard]] Recorder& recorder() noexcept { return recorder_; }
+    [[nodiscard]] Instant now() const noexcept { return now_; }
+
+  private:
+    enum class Phase : std::uint8_t { kHeal, kWhole, kEnd, kCut, kProbe };
+
+    // Queues the beginning and the end of a fault of the schedule.
+    void plan_fault(std::uint32_t index);
+    void spring_traps(std::uint32_t node);
+    void dispatch(const Event& event);
+    void arrive(std::uint32_t node, Packet packet);
+    void begin_fault(const Fault& fault);
+    void end_fault(const Fault& fault);
+    void begin_node_fault(const Fault& fault, SimNode& node, std::uint32_t index);
+    void end_node_fault(const Fault& fault, SimNode& node, std::uint32_t index);
+    void watch_graph();
+    void follow_networks();
+    void enter(Phase phase);
+    void heal(NodeMask core);
+    void next_submit(std::uint32_t node);
+    void submit(std::uint32_t node);
+    // Every connected set of nodes is one operational ring (L1).
+    void check_formed(bool quiet);
+    [[nodiscard]] bool messages_move();
+    void check_churn();
+    void check_speed(std::uint32_t node, NodeMask members);
+    void check_services(std::uint32_t node, bool quiet);
+    void check_member(std::uint32_t node, NodeMask expected);
+    // ---- with files (world_files.cc)
+    [[nodiscard]] static std::uint32_t client_of(const Fault& fault, const SimNode& node);
+    void begin_file_fault(const Fault& fault, SimNode& node);
+    [[nodiscard]] const SimNode& stranger();
+    void cut_power_of_all();
+    void probe_files();
+    void check_files(std::uint32_t node, NodeMask members, bool quiet);
+    [[nodiscard]] bool should_write(std::uint32_t node, NodeMask members) const;
+    [[nodiscard]] FilesDone told_of_files() const;
+    [[nodiscard]] static Instant after(Duration since_start) { return Instant{since_start}; }
+
+    Options options_;
+    Schedule schedule_;
+    EventQueue queue_;
+    Recorder recorder_;
+    Wire wire_;
+    SimNodes nodes_;
+    Administrator administrator_;
+    QuorumDevice device_;
+    RecordTraps traps_;
+    Instant now_{};
+    NodeMask core_;
+    NodeMask dead_ = 0;  // for good
+    std::uint64_t power_cuts_ = 0;
+    std::uint64_t ended_by_cuts_ = 0;  // cfsds
+    bool torn_ = false;                // the graph is not transitive
+    bool stable_ = true;               // as GraphChanged has it
+    Instant torn_since_{};
+    std::uint64_t torn_from_rings_ = 0;
+    Duration torn_time_{};
+    std::uint64_t torn_rings_ = 0;
+    std::uint64_t rings_after_heal_ = 0;
+    std::array<std::uint64_t, 11> formed_{};
+    Instant healed_at_{};
+    std::vector<Where> stragglers_;          // arrivals of frames from before the last heal
+    std::vector<std::uint64_t> installs_;    // of each node, before the last heal
+    std::vector<std::uint64_t> open_sends_;  // of each node, when the end was last looked at
+    bool healed_ = false;
+    bool ended_ = false;
+    std::vector<std::uint32_t> submits_;
+    std::unique_ptr<World> former_;  // where a stranger comes from
+};
+
+}  // namespace sim

@@ -1,0 +1,95 @@
+// Worlds with files: the power cut of all nodes, probes, and what must hold after each heal.
+#include <chrono>
+
+#include "sim/world/random.h"
+#include "sim/world/world.h"
+
+namespace sim {
+
+void FilesDone::add(const FilesDone& other) {
+    acknowledged += other.acknowledged;
+    crashes += other.crashes;
+    power_cuts += other.power_cuts;
+    epochs += other.epochs;
+    adoptions += other.adoptions;
+    asides += other.asides;
+    overridden_writes += other.overridden_writes;
+    choices += other.choices;
+    exceptions += other.exceptions;
+}
+
+FilesDone World::told_of_files() const {
+    FilesDone done = recorder_.files_done();
+    done.crashes -= ended_by_cuts_;
+    done.power_cuts = power_cuts_;
+    return done;
+}
+
+// Every node is off at once, in the middle of whatever its disk was doing. The one that answered
+// the last caller may be lost for good, when the others suffice without it.
+void World::cut_power_of_all() {
+    ++power_cuts_;
+    const std::uint64_t crashes = recorder_.files_done().crashes;
+    for (const auto& node : nodes_) {
+        node->files()->callers().stop();
+        node->crash(now_, DiskFate::kPowerCut, *node);
+    }
+    ended_by_cuts_ += recorder_.files_done().crashes - crashes;
+    const std::uint32_t last = recorder_.files().last_acknowledger();
+    const NodeMask rest = all_nodes(options_.nodes) & ~dead_ & ~mask_of(last);
+    if (options_.files.acknowledger_stays_down &&
+        recorder_.files().replica(last).quorum.majority(rest)) {
+        dead_ |= mask_of(last);
+    }
+}
+
+// A machine that was a cluster of its own, and has files of that time.
+const SimNode& World::stranger() {
+    if (!former_) {
+        constexpr std::chrono::seconds kLongEnough{20};
+        const std::uint64_t seed = draw(options_.seed, Purpose::kFiles, options_.nodes);
+        former_ = std::make_unique<World>(
+            draw_options(seed, 1, kLongEnough, options_.profile, options_.layer), Schedule{});
+        static_cast<void>(former_->run());
+    }
+    return *former_->nodes_.front();
+}
+
+bool World::should_write(std::uint32_t node, NodeMask members) const {
+    const StackMachine* const stack = nodes_[node]->stack();
+    return stack != nullptr && stack->votes().ballot().quorate() &&
+           recorder_.files().must_suffice(node, members) && !recorder_.files().undecided(members);
+}
+
+void World::probe_files() {
+    for (std::uint32_t node = 0; node < options_.nodes; ++node) {
+        SimNode& found = *nodes_[node];
+        const NodeMask members = (core_ & mask_of(node)) != 0 ? core_ : mask_of(node);
+        if ((dead_ & mask_of(node)) == 0 && should_write(node, members)) {
+            found.files()->callers().probe(now_);
+            found.client(kCfsd).poke(now_);
+        }
+    }
+}
+
+// Writable, all the same, every wish answered; who is waited for is named (L8).
+void World::check_files(std::uint32_t node, NodeMask members, bool quiet) {
+    SimNode& found = *nodes_[node];
+    if (found.files() == nullptr) {
+        return;
+    }
+    const Where where{now_, node, found.life()};
+    const cfs::Replica* const replica = found.files()->replica();
+    const bool enough = should_write(node, members);
+    recorder_.publish(FilesDue{.where = where,
+                               .members = members,
+                               .enough = enough,
+                               .status = replica == nullptr ? nullptr : &replica->status(),
+                               .probed = found.files()->callers().probes_done()});
+    if (replica != nullptr && enough) {
+        recorder_.publish(
+            FilesSettled{where, members, found.files()->place(), quiet, &replica->state().tree()});
+    }
+}
+
+}  // namespace sim
