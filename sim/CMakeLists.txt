@@ -17,6 +17,7 @@ quorate_shell(quorate_sim
     checkers/rotation.cc checkers/safe_delivery.cc checkers/two_sides.cc checkers/virtual_synchrony.cc
     scenario/campaign.cc scenario/draw_schedule.cc scenario/file_faults.cc scenario/network_faults.cc
     scenario/override_faults.cc scenario/quorum_faults.cc scenario/scenario.cc scenario/shrink.cc
+    world/fault_injector.cc node/frame_trace.cc node/ring_id_file.cc node/service_trace.cc
     DEPENDS cfs_core totem_core totem_link totem_group totem_doors totem_client votequorum_core votequorum_doors totem_seal)
 target_compile_definitions(quorate_sim PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 

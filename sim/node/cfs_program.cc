@@ -17,9 +17,6 @@ namespace sim {
 namespace {
 
 namespace client = totem::client;
-using std::chrono::milliseconds;
-
-constexpr milliseconds kReconnect{50};
 
 FilePlace last_of(const cfs::State& state) {
     const auto& records = state.history().records();
@@ -73,7 +70,7 @@ void CfsProgram::start(const GroupWhere& at) {
     options.replica.node = id_of(node_);
     options.replica.life = cfs::Life{life | 1U};
     options.pid = at.pid;
-    options.reconnect = kReconnect;
+    options.reconnect = options_->host.reconnect;
     member_ = std::make_unique<cfs::Member>(options);
     inputs_.clear();
     wake_at_.reset();

@@ -15,12 +15,7 @@ namespace sim {
 
 namespace {
 
-using std::chrono::microseconds;
 using std::chrono::milliseconds;
-
-// What a socket holds before it drops (net.core.rmem_default), with the kernel's cost per packet.
-constexpr std::size_t kSocketBytes = 212992;
-constexpr std::size_t kPacketCost = 768;
 
 constexpr std::size_t kWakeInput = 7;
 
@@ -35,8 +30,11 @@ SimNode::SimNode(const Surroundings& world, std::uint32_t index)
     : world_(world),
       index_(index),
       clock_(world.options.clock_ppm.at(index)),
+      ring_ids_(world),
+      inbox_(world.options.host.socket_bytes * world.options.networks.count),
+      frame_trace_(world.recorder),
+      services_(world.recorder, world.options.nodes),
       service_(world.options.service) {
-    disk_latency_ = milliseconds{1};
     host_files_.config = first_config(world.options);
     // allow_downscale is only safe once all nodes have met, so the run begins after that.
     host_files_.tracked_votes =
@@ -48,15 +46,6 @@ SimNode::SimNode(const Surroundings& world, std::uint32_t index)
 }
 
 SimNode::~SimNode() = default;
-
-// The number that a machine's clock would show for the milliseconds since 1970. Machines of this
-// world are back a millisecond after their power was cut, not a minute: so each of its microseconds
-// counts for a millisecond of theirs.
-std::uint64_t SimNode::wall_clock(Instant now) const {
-    constexpr std::uint64_t kAtTheStart = 1ULL << 40U;
-    const auto since = static_cast<std::uint64_t>(now.time_since_epoch() / microseconds{1});
-    return kAtTheStart + since - std::min(clock_back_, kAtTheStart);
-}
 
 void SimNode::make_machine() {
     totem::RingConfig config = world_.options.ring;
@@ -98,7 +87,7 @@ void SimNode::boot(Instant now) {
     ++life_;
     make_machine();
     configuration_.reset();
-    const std::uint64_t stored = memo_.begin(disk_.stored(), wall_clock(now));
+    const std::uint64_t stored = ring_ids_.load(now);
     world_.recorder.publish(Started{where(), stored, DiskFate::kKept});
     world_.recorder.publish(ConfigLoaded{where(), host_files_.config});
     busy_until_ = now;
@@ -114,12 +103,11 @@ void SimNode::stop(Instant now) {
     ring_machine_ = nullptr;
     stack_machine_ = nullptr;
     snapshot_.reset();
-    originated_ = {};
+    frame_trace_.reset();
     idle_ = {};
     backlog_most_ = 0;
-    quorum_view_.reset();
+    services_.reset();
     inbox_.clear();
-    inbox_bytes_ = 0;
     effects_.clear();
     deadline_.reset();
     stale_until_ = {};
@@ -127,26 +115,16 @@ void SimNode::stop(Instant now) {
     run_scheduled_ = false;
     cancel_crash();
     dying_ = false;
-    write_free_at_ = now;
-    writing_.clear();
     world_.recorder.publish(Failed{where()});
     disconnect_clients(now);
 }
 
-// A write that was under way is done or not; nobody heard of it.
 void SimNode::fall(Instant now, DiskFate fate, const SimNode& other) {
-    const std::uint64_t h = draw(world_.options.seed, Purpose::kDisk, index_, life_);
-    if (!writing_.empty() && chance(mix(h), 500)) {
-        disk_.write(writing_.front());
-    }
     stop(now);
-    disk_.crash(fate, other.disk_, h);
-    if (fate != DiskFate::kKept && fate != DiskFate::kRestored) {
-        memo_ = {};
-        if (files_ != nullptr) {
-            const bool forgets = world_.options.files.stores_forget;
-            crash_client(now, kCfsd, forgets ? fate : DiskFate::kPowerCut, other);
-        }
+    ring_ids_.crash(where(), fate, other.ring_ids_);
+    if (fate != DiskFate::kKept && fate != DiskFate::kRestored && files_ != nullptr) {
+        const bool forgets = world_.options.files.stores_forget;
+        crash_client(now, kCfsd, forgets ? fate : DiskFate::kPowerCut, other);
     }
 }
 
@@ -170,8 +148,7 @@ void SimNode::leave(Instant now) {
     }
     step(now, totem::Input{totem::Leave{}});
     if (alive()) {
-        // What was asked for is still written.
-        std::ranges::for_each(writing_, [this](std::uint64_t seq) { disk_.write(seq); });
+        ring_ids_.close(now);
         stop(now);
     }
 }
@@ -225,12 +202,8 @@ void SimNode::heal(Instant now) {
     pauses_ = 0;
     host_pauses_ = 0;
     service_ = world_.options.service;
-    disk_latency_ = milliseconds{1};
     cancel_crash();
-    write_free_at_ = now;
-    for (const std::uint64_t ring_seq : writing_) {
-        plan_persisted(now + milliseconds{1}, ring_seq);
-    }
+    ring_ids_.heal({now, index_, life_});
     busy_until_ = std::min(busy_until_, now + service_);
     heal_files(now);
     for (std::uint32_t index = 0; index < clients_.size(); ++index) {
@@ -257,7 +230,7 @@ void SimNode::jump_clock(Instant now, Duration ahead) {
     }
 }
 
-void SimNode::set_clock_back(std::uint32_t ms) { clock_back_ += std::uint64_t{ms} * 1000; }
+void SimNode::set_clock_back(std::uint32_t ms) { ring_ids_.set_wall_clock_back(ms); }
 
 void SimNode::force_gather(Instant now) {
     if (alive() && !paused()) {
@@ -286,18 +259,34 @@ void SimNode::schedule_run(Instant at) {
 }
 
 void SimNode::arrive(Instant now, Packet packet) {
-    const std::size_t cost = packet.frame.size() + kPacketCost;
-    if (!alive() || inbox_bytes_ + cost > kSocketBytes * world_.options.networks.count) {
+    if (!alive() || !inbox_.push(std::move(packet))) {
         return;
     }
-    inbox_bytes_ += cost;
-    inbox_.push_back(std::move(packet));
     if (!paused() && !run_scheduled_) {
         if (now >= busy_until_) {
             run_one(now);
         } else {
             schedule_run(busy_until_);
         }
+    }
+}
+
+void SimNode::on_event(const Event& event) {
+    switch (event.kind) {
+        case EventKind::kWake:
+            return on_wake(event.at, event.life);
+        case EventKind::kRun:
+            return on_run(event.at, event.life);
+        case EventKind::kPersisted:
+            return on_persisted(event.at, event.life, (std::uint64_t{event.b} << 32U) | event.a);
+        case EventKind::kBoot:
+            return boot(event.at);
+        case EventKind::kClient:
+            return on_client(event.at, event.a);
+        case EventKind::kHangUp:
+            return on_hang_up(event.at, event.life, event.a);
+        default:
+            TOTEM_CHECK(false);
     }
 }
 
@@ -331,23 +320,11 @@ bool SimNode::deadline_passed(Instant now) const {
     return deadline_.has_value() && *deadline_ <= clock_.local(now);
 }
 
-Packet SimNode::next_packet() {
-    auto next = inbox_.begin();
-    if (world_.options.data_before_token && next->token) {
-        const auto other = std::ranges::find(inbox_, false, &Packet::token);
-        next = other == inbox_.end() ? next : other;
-    }
-    Packet packet = std::move(*next);
-    inbox_.erase(next);
-    inbox_bytes_ -= packet.frame.size() + kPacketCost;
-    return packet;
-}
-
 void SimNode::run_one(Instant now) {
     const bool wake_first = !world_.options.input_before_wake && deadline_passed(now);
     Duration takes = service_;
     if (!inbox_.empty() && !wake_first) {
-        const Packet packet = next_packet();
+        const Packet packet = inbox_.pop(world_.options.data_before_token);
         // A slow node is slow with the ring's frames. Heartbeats at that pace would stop it.
         takes = packet.link_frame ? world_.options.service : takes;
         receive(now, packet);
@@ -367,19 +344,16 @@ void SimNode::run_one(Instant now) {
 }
 
 void SimNode::on_persisted(Instant now, std::uint32_t life, std::uint64_t ring_seq) {
-    const auto written = std::ranges::find(writing_, ring_seq);
-    if (life != life_ || !alive() || written == writing_.end()) {
+    if (life != life_ || !alive() || !ring_ids_.writing(ring_seq)) {
         return;
     }
     now_ = now;
     if (paused()) {
         // The answer waits for the process like everything else.
-        plan_persisted(now + milliseconds{10}, ring_seq);
+        ring_ids_.plan_end({now + milliseconds{10}, index_, life_}, ring_seq);
         return;
     }
-    writing_.erase(written);
-    disk_.write(ring_seq);
-    memo_.durable = ring_seq;
+    ring_ids_.end_write(ring_seq);
     world_.recorder.publish(Durable{where(), ring_seq});
     step(now, totem::Input{totem::Persisted{ring_seq}});
 }

@@ -5,7 +5,6 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -13,28 +12,24 @@
 #include "sim/checkers/frame_rules.h"
 #include "sim/node/cfs_program.h"
 #include "sim/node/client_process.h"
-#include "sim/node/disk.h"
+#include "sim/node/frame_trace.h"
 #include "sim/node/machine.h"
 #include "sim/node/node_clock.h"
 #include "sim/node/node_networks.h"
+#include "sim/node/ring_id_file.h"
 #include "sim/node/sealed_port.h"
+#include "sim/node/service_trace.h"
+#include "sim/node/socket_buffer.h"
 #include "sim/node/stack_machine.h"
+#include "sim/node/surroundings.h"
 #include "sim/trace/recorder.h"
 #include "sim/world/event_queue.h"
 #include "sim/world/options.h"
 #include "sim/world/wire.h"
 #include "totem/core/effects.h"
 #include "totem/core/ring_numbers.h"
-#include "totem/core/used_numbers.h"
 
 namespace sim {
-
-struct Surroundings {
-    const Options& options;
-    EventQueue& queue;
-    Wire& wire;
-    Recorder& recorder;
-};
 
 // The clients of a node with files: a plain one, one of the group of another configuration
 // filesystem, which runs only when a fault says so, and the cfsd.
@@ -91,11 +86,8 @@ class SimNode {
 
     // Events of the queue. Those of an earlier life are ignored.
     void arrive(Instant now, Packet packet);
-    void on_wake(Instant now, std::uint32_t life);
-    void on_run(Instant now, std::uint32_t life);
-    void on_persisted(Instant now, std::uint32_t life, std::uint64_t ring_seq);
-    void on_client(Instant now, std::uint32_t client);
-    void on_hang_up(Instant now, std::uint32_t life, std::uint32_t client);
+    // kWake, kRun, kPersisted, kBoot, kClient or kHangUp.
+    void on_event(const Event& event);
     // The applications send `count` messages.
     void submit(Instant now, std::uint32_t count);
 
@@ -103,7 +95,6 @@ class SimNode {
     [[nodiscard]] bool paused() const noexcept { return pauses_ > 0; }
     [[nodiscard]] totem::State state() const { return machine_->node().state(); }
     [[nodiscard]] const std::optional<Configured>& configuration() const { return configuration_; }
-    [[nodiscard]] Disk& disk() noexcept { return disk_; }
     // The host's corosync.conf, which the daemon reads at its next start or reload.
     [[nodiscard]] ClusterConfig& config_file() noexcept { return host_files_.config; }
     [[nodiscard]] std::uint32_t life() const noexcept { return life_; }
@@ -154,6 +145,11 @@ class SimNode {
 
     [[nodiscard]] Where where() const { return {now_, index_, life_}; }
     void step(Instant now, const totem::group::StackInput& input);
+    void on_wake(Instant now, std::uint32_t life);
+    void on_run(Instant now, std::uint32_t life);
+    void on_persisted(Instant now, std::uint32_t life, std::uint64_t ring_seq);
+    void on_client(Instant now, std::uint32_t client);
+    void on_hang_up(Instant now, std::uint32_t life, std::uint32_t client);
     void run_one(Instant now);
     void schedule_run(Instant at);
     void receive(Instant now, const Packet& packet);
@@ -163,31 +159,22 @@ class SimNode {
     void arm();
     void stop(Instant now);
     void fall(Instant now, DiskFate fate, const SimNode& other);
-    [[nodiscard]] Packet next_packet();
     [[nodiscard]] bool deadline_passed(Instant now) const;
     void note_pause(Instant local);
     void strike_from_ambush();
     // False once the node has crashed inside the present step.
     [[nodiscard]] bool effect_happens();
-    void publish_held(totem::Bytes frame);
-    // `type`: none when what came is not to be taken for a frame.
-    void publish_input(std::optional<totem::FrameType> type, totem::Bytes frame);
     // What the frame in the packet may do to the node as it is now.
     [[nodiscard]] FrameRule rule_now(const Packet& packet, totem::Bytes frame) const;
     [[nodiscard]] bool ordinary(const FrameRule& rule, totem::Bytes frame) const;
     // False when the node did not survive it.
     bool settle_pause(Instant now);
     void publish_progress(const totem::Snapshot& now);
-    void publish_recovered(const totem::DataHeader& outer, totem::Bytes frame);
     // The ring's datagrams whose copies begin at or before this place among those for the wire.
     void publish_unrouted(std::size_t place);
-    void publish_sent(const totem::Datagram& datagram);
-    void publish_data(const totem::Datagram& datagram);
-    void publish_join(totem::Bytes bytes);
     void deliver_message(const totem::DeliveredMessage& message);
     void deliver_configuration(const totem::Configuration& change);
     void make_machine();
-    void plan_persisted(Instant at, std::uint64_t ring_seq);
     void check_invariants();
     // The frame of an arrived packet as the ring may see it; empty when the seal rejects it.
     [[nodiscard]] totem::FrameRef open(Instant now, const Packet& packet);
@@ -202,26 +189,22 @@ class SimNode {
     void close_connection(Instant now, std::uint32_t client, totem::client::Door door);
     void disconnect_slow_clients();
     void resume_clients();
-    void tell_quorum();
-    void watch_gain(totem::group::Notice::Kind kind);
-    void report_gain();
     void disconnect_clients(Instant now);
     void start_clients(Instant now);
     void heal_files(Instant now);
     void make_clients();
-    [[nodiscard]] std::uint64_t wall_clock(Instant now) const;
 
     Surroundings world_;
     std::uint32_t index_;
     NodeClock clock_;
-    Disk disk_;
+    RingIdFile ring_ids_;
     HostFiles host_files_;
     bool switched_off_ = false;
-    totem::UsedNumbers memo_;
-    std::uint64_t clock_back_ = 0;  // of the wall clock, in its own units
-    totem::FramePool pool_;         // before everything that refers to its frames
+    totem::FramePool pool_;  // before everything that refers to its frames
     totem::group::StackEffects effects_;
-    std::deque<Packet> inbox_;
+    SocketBuffer inbox_;
+    FrameTrace frame_trace_;
+    ServiceTrace services_;
     std::unique_ptr<SealedPort> port_;        // when the ring is sealed
     std::unique_ptr<NodeNetworks> networks_;  // when the node runs the link layer
     std::size_t datagrams_sent_ = 0;          // in the present step
@@ -237,9 +220,6 @@ class SimNode {
     std::vector<Connection> connections_;
     std::uint32_t last_connection_ = 0;
     bool clients_wait_ = false;  // a request was not taken
-    std::optional<QuorumView> quorum_view_;
-    bool synchronising_ = false;  // as the notices of the present step have it so far
-    bool gained_early_ = false;   // and quorum was gained since that synchronisation began
 
     std::uint32_t life_ = 0;
     std::uint64_t steps_ = 0;
@@ -248,7 +228,6 @@ class SimNode {
     std::uint64_t moves_ = 0;  // changes of its state
     Instant now_{};
     std::optional<Configured> configuration_;
-    RingId originated_;             // of the last token that it sent
     Idle idle_;                     // as published last
     std::size_t backlog_most_ = 0;  // in this life
 
@@ -261,13 +240,8 @@ class SimNode {
     Pause pause_ = Pause::kNone;         // its last one
     Instant stale_until_{};              // till then joins of that time are to come; likewise
     Duration service_{};
-    Duration disk_latency_{};
-    std::uint64_t writes_ = 0;
-    Instant write_free_at_{};
-    std::vector<std::uint64_t> writing_;  // not yet on the disk
-    std::uint32_t pauses_ = 0;            // those of its host among them
+    std::uint32_t pauses_ = 0;  // those of its host among them
     std::uint32_t host_pauses_ = 0;
-    std::size_t inbox_bytes_ = 0;
 
     std::optional<Ambush> ambush_;
     std::uint32_t steps_in_state_ = 0;

@@ -20,24 +20,6 @@ using totem::group::ServiceId;
 
 ServiceId service_of(client::Door door) { return static_cast<ServiceId>(door); }
 
-std::optional<Feature> feature_of(const Notice& notice) {
-    switch (notice.kind) {
-        case Notice::Kind::kWaitingForAll:
-            return 2 * notice.a > notice.b ? std::optional(Feature::kWaitForAll) : std::nullopt;
-        case Notice::Kind::kWaitForAllCancelled:
-            return Feature::kWaitCancelled;
-        case Notice::Kind::kCommandDropped:
-            return Feature::kCommandDropped;
-        case Notice::Kind::kDeviceLost:
-            return Feature::kDeviceLost;
-        case Notice::Kind::kExpectedFollowed:
-            return notice.text == "allow_downscale" ? Feature::kDownscale
-                                                    : Feature::kLastManStanding;
-        default:
-            return std::nullopt;
-    }
-}
-
 // Nobody listens: connecting fails at once, and nothing else can be under way.
 void turn_away(Instant now, ClientProcess& process) {
     while (const ClientProcess::Item* item = process.for_daemon(now)) {
@@ -167,7 +149,7 @@ void SimNode::publish() {
     }
     disconnect_slow_clients();
     resume_clients();
-    tell_quorum();
+    services_.publish_quorum(where(), *stack_machine_, configuration_);
 }
 
 void SimNode::disconnect_slow_clients() {
@@ -210,66 +192,9 @@ void SimNode::disconnect_clients(Instant now) {
     }
 }
 
-void SimNode::tell_quorum() {
-    const auto& votes = stack_machine_->votes();
-    QuorumView view{where(),
-                    votes.ballot().quorate(),
-                    stack_machine_->stack().synchronising(),
-                    votes.ring(),
-                    configuration_ ? configuration_->ring : RingId{},
-                    configuration_ ? configuration_->members : 0,
-                    votes.ballot().self().expected_votes,
-                    static_cast<std::uint32_t>(votes.ballot().tally().highest_expected)};
-    const bool same =
-        quorum_view_ && quorum_view_->quorate == view.quorate && quorum_view_->ring == view.ring &&
-        quorum_view_->node_ring == view.node_ring && quorum_view_->expected == view.expected &&
-        quorum_view_->highest_expected == view.highest_expected &&
-        quorum_view_->synchronising == view.synchronising;
-    if (!same) {
-        quorum_view_ = view;
-        world_.recorder.publish(view);
-    }
-}
-
-// Q16: quorum is gained at the end of a synchronisation or outside of one, never within. The last
-// service's gain comes before the notice that the synchronisation is complete.
-void SimNode::watch_gain(Notice::Kind kind) {
-    if (kind == Notice::Kind::kMembershipFormed) {
-        if (gained_early_) {
-            report_gain();
-        }
-        synchronising_ = true;
-    } else if (kind == Notice::Kind::kSyncCompleted) {
-        synchronising_ = false;
-        gained_early_ = false;
-    } else if (kind == Notice::Kind::kQuorumGained) {
-        gained_early_ = synchronising_;
-    }
-}
-
-void SimNode::report_gain() {
-    world_.recorder.report({"services", "Q16", "quorum gained within a synchronisation", where()});
-}
-
 void SimNode::notice(const Notice& notice) {
-    if (dying_) {
-        return;
-    }
-    watch_gain(notice.kind);
-    if (const auto feature = feature_of(notice)) {
-        world_.recorder.cover(*feature);
-    }
-    if (notice.kind == Notice::Kind::kSyncWaiting) {
-        SyncWaits event{where(), 0, configuration_ ? configuration_->members : 0, true};
-        for (const NodeId id : notice.nodes) {
-            std::uint32_t node = 0;
-            event.listed = event.listed && index_of(id, world_.options.nodes, node);
-            event.waiting_for |= event.listed ? mask_of(node) : 0;
-        }
-        world_.recorder.publish(event);
-    } else if (notice.kind == Notice::Kind::kMalformedMessage ||
-               notice.kind == Notice::Kind::kMalformedRequest) {
-        world_.recorder.report({"services", "M15", "called malformed: " + notice.text, where()});
+    if (!dying_) {
+        services_.on_notice(where(), notice, configuration_ ? configuration_->members : 0);
     }
 }
 

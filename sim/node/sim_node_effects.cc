@@ -5,7 +5,6 @@
 
 #include "sim/node/sim_node.h"
 #include "sim/workload/payload.h"
-#include "sim/world/random.h"
 #include "totem/group/perform.h"
 
 namespace sim {
@@ -44,9 +43,8 @@ void SimNode::step(Instant now, const totem::group::StackInput& input) {
         note_pause(local);
     }
     last_step_ = local;
-    gained_early_ = false;
     strike_from_ambush();
-    synchronising_ = stack_machine_ != nullptr && stack_machine_->stack().synchronising();
+    services_.begin_step(stack_machine_ != nullptr && stack_machine_->stack().synchronising());
     machine_->step(local, input, effects_);
     // Numbers are given before anything is sent or delivered.
     for (const totem::Trace& trace : effects_.ring.traces) {
@@ -55,15 +53,13 @@ void SimNode::step(Instant now, const totem::group::StackInput& input) {
             world_.recorder.publish(Originated{.where = where(), .ring = trace.ring, .seq = seq});
         }
     }
-    memo_.used = std::max(memo_.used, machine_->node().ring_number_used());
+    ring_ids_.note_used(machine_->node().ring_number_used());
     totem::group::perform(effects_, *this);
     if (dying_) {
         fall(now, dying_fate_, *dying_beside_);
         return;
     }
-    if (gained_early_) {
-        report_gain();
-    }
+    services_.end_step(where());
     check_invariants();
 }
 
@@ -130,29 +126,9 @@ bool SimNode::effect_happens() {
 }
 
 void SimNode::persist(std::uint64_t ring_seq) {
-    if (!effect_happens()) {
-        return;
+    if (effect_happens()) {
+        ring_ids_.begin_write(where(), ring_seq);
     }
-    memo_.asked = ring_seq;
-    if (!writing_.empty()) {
-        world_.recorder.cover(Feature::kOverlappingWrites);
-    }
-    // Writes of one file follow each other.
-    const std::uint64_t h = draw(world_.options.seed, Purpose::kDisk,
-                                 (std::uint64_t{index_} << 32U) | life_, ++writes_);
-    write_free_at_ = std::max(write_free_at_, now_) +
-                     sample({disk_latency_ / 2, disk_latency_ / 10, Tail::kExponential}, h);
-    writing_.push_back(ring_seq);
-    plan_persisted(write_free_at_, ring_seq);
-}
-
-void SimNode::plan_persisted(Instant at, std::uint64_t ring_seq) {
-    world_.queue.push({.at = at,
-                       .kind = EventKind::kPersisted,
-                       .node = static_cast<std::uint8_t>(index_),
-                       .life = life_,
-                       .a = static_cast<std::uint32_t>(ring_seq),
-                       .b = static_cast<std::uint32_t>(ring_seq >> 32U)});
 }
 
 void SimNode::deliver_message(const totem::DeliveredMessage& message) {

@@ -65,7 +65,7 @@ void SimNode::set_client_paused(Instant now, std::uint32_t index, bool paused) {
 }
 
 void SimNode::set_disk_latency(Duration latency) {
-    disk_latency_ = latency;
+    ring_ids_.set_latency(latency);
     if (files_ != nullptr) {
         files_->set_disk_latency(latency);
     }

@@ -13,17 +13,11 @@ namespace sim {
 
 namespace {
 
-constexpr std::size_t kDamagedInput = 6;
-
 Fate fate_of(bool moved, bool taken) {
     if (moved) {
         return Fate::kMoved;
     }
     return taken ? Fate::kTaken : Fate::kIgnored;
-}
-
-totem::Bytes start_of(const totem::Datagram& datagram) {
-    return datagram.head_size > 0 ? totem::Bytes(datagram.head) : datagram.body.bytes();
 }
 
 }  // namespace
@@ -49,27 +43,6 @@ void SimNode::put_on_wire(totem::FrameType kind, const totem::Datagram& datagram
         world_.wire.transmit(now_, index_, kind, port_->seal(datagram));
     } else {
         world_.wire.transmit(now_, index_, kind, datagram);
-    }
-}
-
-void SimNode::publish_recovered(const totem::DataHeader& outer, totem::Bytes frame) {
-    if (!outer.encapsulated) {
-        return;
-    }
-    if (const auto inner = totem::decode_data_header(frame.subspan(totem::kDataHeaderBytes))) {
-        world_.recorder.publish(Held{where(), inner->ring, inner->seq});
-    }
-}
-
-void SimNode::publish_held(totem::Bytes frame) {
-    const totem::Node& node = machine_->node();
-    const auto header = totem::decode_data_header(frame);
-    // In GATHER a node still takes what belongs to the ring that it has left, and nothing of one
-    // whose recovery it has given up.
-    const bool gathers = node.state() == totem::State::kGather && configuration_;
-    if (header && header->ring == (gathers ? configuration_->ring : node.ring())) {
-        world_.recorder.publish(Held{where(), header->ring, header->seq});
-        publish_recovered(*header, frame);
     }
 }
 
@@ -105,17 +78,6 @@ bool SimNode::ordinary(const FrameRule& rule, totem::Bytes frame) const {
     return *type == totem::FrameType::kOrfToken || *type == totem::FrameType::kHoldCancel;
 }
 
-void SimNode::publish_input(std::optional<totem::FrameType> type, totem::Bytes frame) {
-    const totem::Node& node = machine_->node();
-    world_.recorder.input(node.state(), type ? static_cast<std::size_t>(*type) : kDamagedInput);
-    if (type == totem::FrameType::kData) {
-        publish_held(frame);
-    }
-    if (type == totem::FrameType::kHoldCancel) {
-        world_.recorder.publish(TokenWanted{where(), node.ring()});
-    }
-}
-
 FrameRule SimNode::rule_now(const Packet& packet, totem::Bytes frame) const {
     if (packet.ignorable) {
         return {Reach::kNothing, "M15", "damaged frame"};
@@ -124,7 +86,7 @@ FrameRule SimNode::rule_now(const Packet& packet, totem::Bytes frame) const {
     return rule_for({.self = id_of(index_),
                      .snapshot = &*snapshot_,
                      .members = configuration_ ? configuration_->members : mask_of(index_),
-                     .originated = originated_ == machine_->node().ring(),
+                     .originated = frame_trace_.token_ring() == machine_->node().ring(),
                      .pause = stale ? pause_ : Pause::kNone},
                     frame);
 }
@@ -166,7 +128,11 @@ void SimNode::step_judged(const Packet& packet, totem::Bytes bytes, totem::Recei
     if (const auto seen = totem::peek_type(bytes); seen && !packet.ignorable) {
         type = *seen;
     }
-    publish_input(type, bytes);
+    frame_trace_.received(where(), {type, bytes}, node, configuration_);
+    if (!world_.options.host.judges_frames) {
+        step(now_, totem::Input{std::move(input)});
+        return;
+    }
     const FrameRule rule = rule_now(packet, bytes);
     const bool frequent = ordinary(rule, bytes);
     const std::uint64_t whole = frequent ? 0 : machine_->state_hash();
@@ -199,44 +165,6 @@ void SimNode::step_judged(const Packet& packet, totem::Bytes bytes, totem::Recei
     }
 }
 
-void SimNode::publish_data(const totem::Datagram& datagram) {
-    const auto bytes = datagram.head_size > 0
-                           ? totem::Bytes(datagram.head).first(datagram.head_size)
-                           : datagram.body.bytes();
-    const auto header = totem::decode_data_header(bytes);
-    if (!header) {
-        return;
-    }
-    world_.recorder.publish(Spoke{where(), static_cast<std::uint8_t>(totem::FrameType::kData),
-                                  header->ring, header->seq});
-    const auto* known = world_.recorder.ledger().find(header->ring, header->seq);
-    if (header->system_from != id_of(index_) || (known != nullptr && known->bytes_known)) {
-        return;
-    }
-    Originated event{
-        where(), header->ring, header->seq, header->guarantee, header->encapsulated, true, 0, 0};
-    const auto payload =
-        datagram.head_size > 0 ? datagram.body.bytes() : bytes.subspan(totem::kDataHeaderBytes);
-    event.hash = hash_bytes(payload);
-    event.size = static_cast<std::uint32_t>(payload.size());
-    world_.recorder.publish(event);
-}
-
-void SimNode::publish_join(totem::Bytes bytes) {
-    const auto join = totem::decode_join(bytes);
-    if (!join) {
-        return;
-    }
-    world_.recorder.publish(Spoke{where(),
-                                  static_cast<std::uint8_t>(totem::FrameType::kJoin),
-                                  RingId{id_of(index_), join->ring_seq},
-                                  {}});
-    if (join->from == totem::kNoNode && !join->failed.contains(id_of(index_))) {
-        world_.recorder.report(
-            {"frames", "M12", "a leave that excludes nobody but others", where()});
-    }
-}
-
 void SimNode::send(const totem::Datagram& datagram) {
     if (!effect_happens()) {
         return;
@@ -248,7 +176,7 @@ void SimNode::send(const totem::Datagram& datagram) {
     }
     const totem::FrameType kind = type ? *type : kLinkFrame;
     if (networks_ == nullptr) {
-        publish_sent(datagram);
+        frame_trace_.sent(where(), datagram, machine_->node());
     } else {
         publish_unrouted(datagrams_sent_++);
         world_.recorder.tell_checkers(
@@ -263,36 +191,7 @@ void SimNode::publish_unrouted(std::size_t place) {
     }
     const auto& unrouted = *effects_.unrouted;
     while (unrouted_published_ < unrouted.size() && unrouted[unrouted_published_].first <= place) {
-        publish_sent(unrouted[unrouted_published_++].datagram);
-    }
-}
-
-void SimNode::publish_sent(const totem::Datagram& datagram) {
-    const totem::Bytes start = start_of(datagram);
-    const auto type = totem::peek_type(start);
-    TOTEM_CHECK(type);
-    if (*type == totem::FrameType::kData) {
-        publish_data(datagram);
-    } else if (*type == totem::FrameType::kOrfToken) {
-        if (const auto token = totem::decode_orf_token(start)) {
-            originated_ = token->ring;
-            world_.recorder.publish(
-                TokenSent{where(), &*token, machine_->node().snapshot().backlog});
-            world_.recorder.publish(
-                Spoke{where(), static_cast<std::uint8_t>(*type), token->ring, token->seq});
-        }
-    } else if (*type == totem::FrameType::kCommitToken) {
-        if (const auto token = totem::decode_commit_token(start)) {
-            world_.recorder.publish(
-                Spoke{where(), static_cast<std::uint8_t>(*type), token->ring, {}});
-        }
-    } else if (*type == totem::FrameType::kJoin) {
-        publish_join(start);
-    } else if (*type == totem::FrameType::kHoldCancel) {
-        if (const auto message = totem::decode_hold_cancel(start)) {
-            world_.recorder.publish(
-                Spoke{where(), static_cast<std::uint8_t>(*type), message->ring, {}});
-        }
+        frame_trace_.sent(where(), unrouted[unrouted_published_++].datagram, machine_->node());
     }
 }
 

@@ -89,8 +89,7 @@ struct Delivered {
     Guarantee guarantee{};
     std::uint64_t hash = 0;
     std::uint32_t size = 0;
-    bool asked_safe =
-        false;  // it ends a message that its caller sent as safe (sim/workload/payload.h)
+    bool asked_safe = false;  // it ends a message that its caller sent as safe (payload.h)
 };
 struct Configured {
     Where where;

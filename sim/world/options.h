@@ -6,6 +6,8 @@
 #pragma once
 
 #include <array>
+#include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -56,6 +58,13 @@ struct Networks {
     NodeMask link_layer = 0;  // the nodes that run it; with several networks, all
 };
 
+// What seeds leave at these values, and experiments set as real machines have it.
+struct HostOptions {
+    std::size_t socket_bytes = 212992;        // of each network, before it drops
+    std::chrono::milliseconds reconnect{50};  // cfsd's wait between two tries to reach totemd
+    bool judges_frames = true;                // by frame_rules.h, at two state hashes a frame
+};
+
 struct Options {
     std::uint64_t seed = 1;
     std::uint32_t nodes = 5;
@@ -81,6 +90,7 @@ struct Options {
     std::uint32_t clients = 1;  // of each node
     bool flood = false;         // large windows, and once more to send than the ring carries
     FileLoad files;
+    HostOptions host;
 
     // Chaos until `heal_at`; then only the core, whole and lossless, until `whole_at`; then
     // everybody.

@@ -14,10 +14,9 @@
 
 #include "sim/node/sim_node.h"
 #include "sim/trace/recorder.h"
-#include "sim/world/administrator.h"
 #include "sim/world/event_queue.h"
+#include "sim/world/fault_injector.h"
 #include "sim/world/options.h"
-#include "sim/world/quorum_device.h"
 #include "sim/world/record_traps.h"
 #include "sim/world/schedule.h"
 #include "sim/world/wire.h"
@@ -71,12 +70,6 @@ class World {
     void spring_traps(std::uint32_t node);
     void dispatch(const Event& event);
     void arrive(std::uint32_t node, Packet packet);
-    void begin_fault(const Fault& fault);
-    void end_fault(const Fault& fault);
-    void begin_node_fault(const Fault& fault, SimNode& node, std::uint32_t index);
-    void end_node_fault(const Fault& fault, SimNode& node, std::uint32_t index);
-    void watch_graph();
-    void follow_networks();
     void enter(Phase phase);
     void heal(NodeMask core);
     void next_submit(std::uint32_t node);
@@ -89,8 +82,6 @@ class World {
     void check_services(std::uint32_t node, bool quiet);
     void check_member(std::uint32_t node, NodeMask expected);
     // ---- with files (world_files.cc)
-    [[nodiscard]] static std::uint32_t client_of(const Fault& fault, const SimNode& node);
-    void begin_file_fault(const Fault& fault, SimNode& node);
     [[nodiscard]] const SimNode& stranger();
     void cut_power_of_all();
     void probe_files();
@@ -105,20 +96,13 @@ class World {
     Recorder recorder_;
     Wire wire_;
     SimNodes nodes_;
-    Administrator administrator_;
-    QuorumDevice device_;
+    FaultInjector faults_;
     RecordTraps traps_;
     Instant now_{};
     NodeMask core_;
     NodeMask dead_ = 0;  // for good
     std::uint64_t power_cuts_ = 0;
     std::uint64_t ended_by_cuts_ = 0;  // cfsds
-    bool torn_ = false;                // the graph is not transitive
-    bool stable_ = true;               // as GraphChanged has it
-    Instant torn_since_{};
-    std::uint64_t torn_from_rings_ = 0;
-    Duration torn_time_{};
-    std::uint64_t torn_rings_ = 0;
     std::uint64_t rings_after_heal_ = 0;
     std::array<std::uint64_t, 11> formed_{};
     Instant healed_at_{};

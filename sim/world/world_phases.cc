@@ -66,15 +66,11 @@ bool World::messages_move() {
 }
 
 void World::heal(NodeMask core) {
-    administrator_.heal(now_);
-    device_.heal();
-    dead_ |= all_nodes(options_.nodes) & ~administrator_.listed();
+    faults_.heal(now_, core);
+    dead_ |= all_nodes(options_.nodes) & ~faults_.listed();
     core_ = core & ~dead_;
     healed_at_ = now_;
     stragglers_.clear();
-    wire_.network().heal(core);
-    watch_graph();
-    follow_networks();
     installs_.clear();
     for (const auto& node : nodes_) {
         installs_.push_back(node->installs());
