@@ -1,6 +1,19 @@
 # The simulated world. Cores only, and the seal, which needs libsodium but no socket; toml++ (headers)
 # for scenario files.
 
+# A violation names its property in the words of docs/properties.md: the first three columns, without markup.
+set(properties_page ${CMAKE_SOURCE_DIR}/docs/properties.md)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${properties_page})
+file(READ ${properties_page} page)
+string(REPLACE ";" "," page "${page}")
+string(REPLACE "`" "" page "${page}")
+string(REGEX REPLACE "\\[([^]]*)\\]\\([^)]*\\)" "\\1" page "${page}")
+string(REGEX MATCHALL "\n\\| [A-Z][0-9][^|]*\\|[^|]*\\|[^|]*\\|" rows "${page}")
+list(JOIN rows "" property_rows)
+configure_file(checkers/property_rows.cc.in property_rows.cc @ONLY)
+set(property_rows_source ${CMAKE_CURRENT_BINARY_DIR}/property_rows.cc)
+set_source_files_properties(${property_rows_source} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+
 quorate_shell(quorate_sim
     world/administrator.cc world/arbiter.cc world/network_state.cc world/options.cc world/packet_network.cc
     world/quorum_device.cc world/quorum_rules.cc world/record_traps.cc world/schedule.cc world/wire.cc
@@ -18,7 +31,8 @@ quorate_shell(quorate_sim
     scenario/campaign.cc scenario/draw_schedule.cc scenario/file_faults.cc scenario/network_faults.cc
     scenario/override_faults.cc scenario/quorum_faults.cc scenario/scenario.cc scenario/shrink.cc
     world/fault_injector.cc node/frame_trace.cc node/ring_id_file.cc node/service_trace.cc
-    DEPENDS cfs_core totem_core totem_link totem_group totem_doors totem_client votequorum_core votequorum_doors totem_seal)
+    trace/trace_line.cc checkers/property_names.cc ${property_rows_source} scenario/toml_table.cc
+    DEPENDS cfs_core totem_config totem_core totem_link totem_group totem_doors totem_client votequorum_core votequorum_doors totem_seal)
 target_compile_definitions(quorate_sim PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 
 add_executable(totem-sim main.cc)

@@ -10,7 +10,7 @@
 namespace {
 
 void add_run_options(CLI::App& command, sim::Request& request, std::string& layer) {
-    command.add_option("--nodes", request.nodes, "nodes of the cluster, 1 to 32")
+    command.add_option("--nodes", request.nodes, "nodes of the cluster, 1 to 128")
         ->check(CLI::Range(1U, sim::kNodesMax));
     command.add_option("--networks", request.networks, "networks between the nodes, 1 to 8")
         ->check(CLI::Range(1U, sim::kNetworksMax));
@@ -41,7 +41,8 @@ int run_shrink(const sim::Request& request, const std::string& out) {
     if (request.scenario.empty()) {
         return sim::shrink(sim::draw_scenario(request, request.first_seed), out);
     }
-    const auto scenario = sim::load_scenario(request.scenario);
+    const auto scenario = sim::load_scenario(
+        request.scenario, request.seed_given ? std::optional(request.first_seed) : std::nullopt);
     if (!scenario) {
         std::printf("%s\n", scenario.error().c_str());
         return 2;
@@ -65,12 +66,14 @@ int main(int argc, char** argv) {
         ->check(CLI::Range(std::uint64_t{1}, std::uint64_t{1} << 32U));
     run.add_flag("--enforce", request.enforce, "fail unless --seeds seeds did enough to count");
     run.add_flag("--keep-going", request.keep_going, "go on after a violation");
-    run.add_flag("--log", request.log, "print the trace");
+    run.add_flag("--log", request.log, "print faults, rings, quorum and the state of the files");
+    run.add_flag("--trace", request.trace, "print every event");
     run.add_flag("--hashes", request.hashes, "print the trace hash of every seed");
     CLI::App& shrink = *app.add_subcommand("shrink", "Find the fewest faults that fail alike");
     add_run_options(shrink, request, layer);
     shrink.add_option("--out", out, "write the scenario here");
     CLI11_PARSE(app, argc, argv);
+    request.seed_given = run.count("--seed") + shrink.count("--seed") > 0;
     request.layer = layer == "ring" ? sim::Layer::kRing : sim::Layer::kStack;
     if (const auto error = sim::request_error(request)) {
         std::fprintf(stderr, "%s\n", error->c_str());

@@ -1,7 +1,6 @@
 #include "sim/checkers/file_liveness.h"
 
 #include <algorithm>
-#include <bit>
 #include <chrono>
 #include <string>
 
@@ -57,7 +56,7 @@ void FileLiveness::check_writable(const FilesDue& event) {
             event.where, waited.empty() ? "L8" : "L9",
             "not writable long after the heal: " + std::string(cfs::to_string(status.obstacle)) +
                 ", waiting for" + (waited.empty() ? " nobody" : waited));
-    } else if (status.synced.size() != static_cast<std::size_t>(std::popcount(event.members))) {
+    } else if (status.synced.size() != count_of(event.members)) {
         violate(event.where, "L9",
                 std::to_string(status.synced.size()) + " synced of " + members_text(event.members) +
                     " long after the heal");

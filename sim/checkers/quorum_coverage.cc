@@ -1,6 +1,5 @@
 #include "sim/checkers/quorum_coverage.h"
 
-#include <bit>
 #include <utility>
 
 namespace sim {
@@ -48,7 +47,7 @@ void QuorumCoverage::on(const QuorumView& event) {
     } else if (2 * votes <= event.expected) {
         recorder_->cover(breaks_ties(options_, config) ? Feature::kTieBreaker : Feature::kTwoNode);
     } else if (event.expected == config.total() &&
-               2 * std::popcount(event.members) <= std::popcount(config.listed)) {
+               2 * count_of(event.members) <= count_of(config.listed)) {
         recorder_->cover(Feature::kUnevenVotes);
     }
 }

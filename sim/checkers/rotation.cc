@@ -18,6 +18,7 @@ bool asks_for(const totem::OrfToken& token, const totem::RtrEntry& entry) {
 Rotation::Ring& Rotation::ring(const RingId& id) {
     if (cached_ == nullptr || !(cached_id_ == id)) {
         cached_ = &rings_[id];
+        cached_->members.resize(nodes_);
         cached_id_ = id;
     }
     return *cached_;

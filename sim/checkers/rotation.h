@@ -7,7 +7,6 @@
 // has everything up to its aru, and that only who lowered it, or finds it equal to seq, raises it.
 #pragma once
 
-#include <array>
 #include <map>
 #include <vector>
 
@@ -49,7 +48,7 @@ class Rotation : public Checker {
     struct Ring {
         bool started = false;
         totem::OrfToken last;
-        std::array<Member, kNodesMax> members;
+        std::vector<Member> members;
         std::uint32_t stuck = 0;  // tokens in a row with the same aru, held down by the same member
         Instant stuck_since{};
         bool held = false;       // the representative holds the token

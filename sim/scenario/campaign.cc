@@ -8,6 +8,7 @@
 #include <ctime>
 #include <utility>
 
+#include "sim/checkers/property_names.h"
 #include "sim/scenario/network_faults.h"
 #include "sim/scenario/profile.h"
 #include "totem/core/check.h"
@@ -50,8 +51,13 @@ void print_violation(const Outcome& outcome, const std::string& replay) {
     for (std::size_t i = count > kShown ? count - kShown : 0; i < count; ++i) {
         print("  " + outcome.evidence[i]);
     }
-    print("violation: " + violation.checker + " " + violation.property + " at " +
-          text(violation.where) + ": " + violation.evidence);
+    const auto words = property_words(violation.property);
+    print("violation: " + violation.checker + " " + violation.property +
+          (words ? " (" + words->name + ")" : "") + " at " + text(violation.where) + ": " +
+          violation.evidence);
+    if (words) {
+        print("what must hold: " + words->statement);
+    }
     print("replay: " + replay);
 }
 
@@ -150,7 +156,7 @@ void print_totals(const Totals& totals, std::clock_t took) {
 }
 
 void print_seed(const Request& request, std::uint64_t seed, const Outcome& outcome) {
-    if (request.seeds == 1 || request.hashes) {
+    if (request.seeds == 1 || request.hashes || !request.scenario.empty()) {
         print("seed " + std::to_string(seed) + " trace " + hex(outcome.trace_hash) + " rings " +
               std::to_string(outcome.rings_installed) + " deliveries " +
               std::to_string(outcome.deliveries) + " events " + std::to_string(outcome.events) +
@@ -179,16 +185,46 @@ std::vector<std::string> missing_rows(const Request& request, const Coverage& co
     return request.profile == "full" ? coverage.missing() : std::vector<std::string>{};
 }
 
-int run_file(const Request& request) {
-    auto scenario = load_scenario(request.scenario);
-    if (!scenario) {
-        print(scenario.error());
+void print_seed_range(const Request& request) {
+    print("totem-sim " QUORATE_VERSION ", seeds " + std::to_string(request.first_seed) + " to " +
+          std::to_string(request.first_seed + request.seeds - 1));
+}
+
+void note_late_faults(const Scenario& scenario) {
+    for (const Fault& fault : scenario.schedule) {
+        if (fault.at > scenario.options.heal_at) {
+            print("note: this seed ends all faults at " + text(scenario.options.heal_at) +
+                  ", so the one at " + text(fault.at) + " does not happen; raise seconds");
+        }
+    }
+}
+
+// The file's faults under each seed, from its own on.
+int run_file(Request request) {
+    const auto first = load_scenario(request.scenario);
+    if (!first) {
+        print(first.error());
         return 1;
     }
-    name_run_for_checks("totem-sim run --scenario " + request.scenario);
-    const Outcome outcome = run_scenario(*scenario, request.log);
-    print_seed(request, scenario->options.seed, outcome);
-    return outcome.violation ? 1 : 0;
+    request.first_seed = request.seed_given ? request.first_seed : first->options.seed;
+    print_seed_range(request);
+    std::uint64_t violations = 0;
+    for (std::uint64_t run = 0; run < request.seeds && (violations == 0 || request.keep_going);
+         ++run) {
+        const std::uint64_t seed = request.first_seed + run;
+        request.seed_given = seed != first->options.seed;
+        const auto scenario = request.seed_given ? load_scenario(request.scenario, seed) : first;
+        if (!scenario) {
+            print(scenario.error());
+            return 1;
+        }
+        note_late_faults(*scenario);
+        name_run_for_checks(replay_command(request, seed));
+        const Outcome outcome = run_scenario(*scenario, request.log, request.trace);
+        print_seed(request, seed, outcome);
+        violations += outcome.violation ? 1 : 0;
+    }
+    return violations != 0 ? 1 : 0;
 }
 
 }  // namespace
@@ -199,6 +235,10 @@ void name_run_for_checks(std::string replay) {
 }
 
 std::optional<std::string> request_error(const Request& request) {
+    if (request.scenario.empty() && request.seconds > seconds_max(request.nodes)) {
+        return "a run of " + std::to_string(request.nodes) + " nodes may last at most " +
+               std::to_string(seconds_max(request.nodes)) + " seconds";
+    }
     Options options;
     options.profile = request.profile;
     options.layer = request.layer;
@@ -217,7 +257,8 @@ Scenario draw_scenario(const Request& request, std::uint64_t seed) {
 
 std::string replay_command(const Request& request, std::uint64_t seed) {
     if (!request.scenario.empty()) {
-        return "totem-sim run --scenario " + request.scenario + " --log";
+        return "totem-sim run --scenario " + request.scenario +
+               (request.seed_given ? " --seed " + std::to_string(seed) : "") + " --log";
     }
     return "totem-sim run --nodes " + std::to_string(request.nodes) + " --seed " +
            std::to_string(seed) + " --seconds " + std::to_string(request.seconds) + " --faults " +
@@ -225,30 +266,27 @@ std::string replay_command(const Request& request, std::uint64_t seed) {
            (request.networks ? " --networks " + std::to_string(*request.networks) : "") + " --log";
 }
 
-Outcome run_scenario(const Scenario& scenario, bool log) {
+Outcome run_scenario(const Scenario& scenario, bool log, bool trace) {
     World world(scenario.options, scenario.schedule);
-    if (log) {
-        for (const Fault& fault : scenario.schedule) {
-            print("fault: " + describe(fault));
-        }
-        world.recorder().set_log(print);
+    if (log || trace) {
+        world.recorder().set_log(print, trace);
     }
     return world.run();
 }
 
 int run_campaign(const Request& request) {
-    print("totem-sim " QUORATE_VERSION ", seeds " + std::to_string(request.first_seed) + " to " +
-          std::to_string(request.first_seed + request.seeds - 1));
     if (!request.scenario.empty()) {
         return run_file(request);
     }
+    print_seed_range(request);
     Totals totals;
     const std::clock_t begin = std::clock();
     const std::uint64_t spare = request.enforce ? request.seeds / kSeedsPerSpare : 0;
     while (totals.counted < request.seeds && totals.seeds < request.seeds + spare) {
         const std::uint64_t seed = request.first_seed + totals.seeds;
         name_run_for_checks(replay_command(request, seed));
-        const Outcome outcome = run_scenario(draw_scenario(request, seed), request.log);
+        const Outcome outcome =
+            run_scenario(draw_scenario(request, seed), request.log, request.trace);
         add(totals, outcome, request);
         print_seed(request, seed, outcome);
         if (outcome.violation && !request.keep_going) {

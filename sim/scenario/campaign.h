@@ -26,13 +26,15 @@ struct Request {
     std::uint32_t nodes = 5;
     std::optional<std::uint32_t> networks;  // absent: as many as the profile has
     std::uint64_t first_seed = 1;
+    bool seed_given = false;  // first_seed replaces a file's seed
     std::uint64_t seeds = 1;
     std::int64_t seconds = 60;
     std::string profile = "full";
     Layer layer = Layer::kStack;
     bool enforce = false;     // the campaign fails unless so many seeds count
     bool keep_going = false;  // after a violation
-    bool log = false;         // print the trace of every run
+    bool log = false;         // print faults, rings, quorum and the files' status
+    bool trace = false;       // print every event
     bool hashes = false;      // print the trace hash of every seed
     std::string scenario;     // run this file and not seeds
 };
@@ -43,8 +45,8 @@ struct Request {
 [[nodiscard]] Scenario draw_scenario(const Request& request, std::uint64_t seed);
 // The command that runs exactly this again.
 [[nodiscard]] std::string replay_command(const Request& request, std::uint64_t seed);
-// Runs one scenario; with `log` its trace goes to standard output.
-[[nodiscard]] Outcome run_scenario(const Scenario& scenario, bool log);
+// Runs one scenario; `log` and `trace` are as in Request.
+[[nodiscard]] Outcome run_scenario(const Scenario& scenario, bool log, bool trace = false);
 // Makes a failed TOTEM_CHECK end the process with this evidence and exit status 1.
 void name_run_for_checks(std::string replay);
 

@@ -4,6 +4,7 @@
 #include <array>
 #include <chrono>
 
+#include "sim/scenario/draw_group.h"
 #include "sim/scenario/override_faults.h"
 #include "sim/trace/file_record.h"
 #include "sim/world/random.h"
@@ -47,7 +48,7 @@ Fault one_fault(Draws& draws, const Options& options) {
     fault.lasts = some_while(draws);
     fault.extra = fault.kind == FaultKind::kCrash ? draws.below(5) : kCfsd;
     if (draws.chance(150)) {
-        fault.from |= static_cast<NodeMask>(draws.next()) & all_nodes(options.nodes);
+        fault.from |= draw_any_nodes(draws, options.nodes);
     }
     if (fault.kind == FaultKind::kSlowDisk) {
         fault.value = draws.pick(std::array<std::uint32_t, 4>{20, 200, 2000, 10000});

@@ -1,6 +1,5 @@
 #include "sim/scenario/override_faults.h"
 
-#include <bit>
 #include <chrono>
 
 #include "sim/scenario/draw_group.h"
@@ -141,8 +140,7 @@ class Episodes {
         return milliseconds{draws_.between(least_ms, most_ms)};
     }
     [[nodiscard]] NodeMask one_of(NodeMask nodes) {
-        for (auto skip = draws_.below(static_cast<std::uint32_t>(std::popcount(nodes))); skip > 0;
-             --skip) {
+        for (auto skip = draws_.below(count_of(nodes)); skip > 0; --skip) {
             nodes &= nodes - 1;
         }
         return nodes & ~(nodes - 1);

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <bit>
 #include <chrono>
 
 #include "sim/trace/record.h"
@@ -17,14 +16,19 @@ namespace {
 using std::chrono::microseconds;
 using std::chrono::milliseconds;
 
-std::uint32_t count_of(NodeMask nodes) { return static_cast<std::uint32_t>(std::popcount(nodes)); }
-
 // One of `nodes`, which must not be empty.
 NodeMask draw_one(Draws& draws, NodeMask nodes) {
     for (std::uint32_t skip = draws.below(count_of(nodes)); skip > 0; --skip) {
         nodes &= nodes - 1;
     }
     return nodes & ~(nodes - 1);
+}
+
+NodeMask highest_of(NodeMask nodes) {
+    while (count_of(nodes) > 1) {
+        nodes &= nodes - 1;
+    }
+    return nodes;
 }
 
 NodeMask draw_some(Draws& draws, NodeMask nodes, std::uint32_t count) {
@@ -170,7 +174,7 @@ class QuorumFaults {
         const bool from_the_top = draws_.chance(500);
         NodeMask left = config_.listed;
         for (std::uint32_t loss = 0; loss < losses; ++loss, at += pace_) {
-            const NodeMask node = from_the_top ? std::bit_floor(left) : draw_one(draws_, left);
+            const NodeMask node = from_the_top ? highest_of(left) : draw_one(draws_, left);
             left &= ~node;
             if (draws_.chance(options_->quorum.downscale_to != 0 ? 850 : 200)) {
                 add({FaultKind::kLeave, at, end - at, node});

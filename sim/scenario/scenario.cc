@@ -3,16 +3,14 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <limits>
 #include <optional>
 #include <string_view>
 #include <utility>
 #include <vector>
 
-// NOLINTNEXTLINE(cppcoreguidelines-macro-usage): what the library asks
-#define TOML_EXCEPTIONS 0
-#include <toml++/toml.h>
-
 #include "sim/scenario/network_faults.h"
+#include "sim/scenario/toml_table.h"
 #include "sim/trace/record.h"
 #include "sim/workload/payload.h"
 #include "sim/world/quorum_rules.h"
@@ -40,90 +38,100 @@ std::string nodes_array(NodeMask mask) {
     return "[" + out + "]";
 }
 
-std::optional<NodeMask> read_nodes(const toml::table& table, std::string_view key) {
-    NodeMask mask = 0;
-    const auto* array = table[key].as_array();
-    if (array == nullptr) {
-        return mask;
+NodeMask read_nodes(const TomlTable& table, std::string_view key, std::uint32_t nodes) {
+    const TomlValue* const list = table.find(key);
+    if (list == nullptr) {
+        return 0;
     }
-    for (const auto& element : *array) {
-        const auto id = element.value<std::int64_t>();
-        if (!id || *id < 1 || *id > kNodesMax) {
-            return std::nullopt;
-        }
-        mask |= mask_of(static_cast<std::uint32_t>(*id - 1));
+    NodeMask mask = 0;
+    bool ids = list->type == TomlValue::Type::kArray;
+    for (const TomlValue& id : list->items) {
+        ids = ids && id.type == TomlValue::Type::kInteger && id.integer >= 1 && id.integer <= nodes;
+        mask |= ids ? mask_of(static_cast<std::uint32_t>(id.integer - 1)) : 0;
+    }
+    if (!ids) {
+        table.fail(*list, "must be a list of node ids, 1 to " + std::to_string(nodes));
     }
     return mask;
 }
 
-template <typename T>
-T number(const toml::table& table, std::string_view key, T otherwise) {
-    return static_cast<T>(table[key].value_or(static_cast<std::int64_t>(otherwise)));
+std::uint32_t read_fault_value(const TomlTable& table, FaultKind kind) {
+    constexpr std::uint32_t kAny = std::numeric_limits<std::uint32_t>::max();
+    switch (kind) {
+        case FaultKind::kFlap:
+            table.require("value", "200, the milliseconds between two changes");
+            return table.count("value", 1, kAny).value_or(1);
+        case FaultKind::kLargeMessage:
+            table.require("value", "70000, its bytes");
+            return table.count("value", kPayloadMin, totem::client::kMessageMax).value_or(0);
+        case FaultKind::kSetVotes:
+            return table.count("value", 0, kQuorumValueMax).value_or(0);
+        case FaultKind::kLoss:
+        case FaultKind::kDuplicate:
+        case FaultKind::kReorder:
+        case FaultKind::kReplay:
+        case FaultKind::kCorrupt:
+            if (table.has("value") && table.find("value")->type != TomlValue::Type::kInteger) {
+                table.fail("value", "must be a whole number per mille: 5 is 0.5 %");
+            }
+            return table.count("value", 0, 1000).value_or(0);
+        default:
+            return table.count("value", 0, kAny).value_or(0);
+    }
 }
 
-Result<Fault, std::string> read_fault(const toml::table& table, std::uint32_t networks) {
+std::string fault_kind_names() {
+    std::string names;
+    for (std::uint32_t kind = 0; kind < kFaultKinds; ++kind) {
+        names.append(kind == 0 ? "" : ", ").append(to_string(static_cast<FaultKind>(kind)));
+    }
+    return names;
+}
+
+// `nodes` is the file's number, of which the quorum profiles may use fewer.
+Fault read_fault(const TomlTable& table, const Options& options, std::uint32_t nodes) {
+    constexpr std::int64_t kTimeMax = std::chrono::hours{24 * 365} / microseconds{1};
+    table.allow("kind, at_us, lasts_us, from, to, value, extra, network");
+    table.require("kind", "\"cut\"");
     Fault fault;
-    const std::string kind = table["kind"].value_or(std::string());
-    if (!parse(kind, fault.kind)) {
-        return Unexpected{"no such kind of fault: " + kind};
+    if (!parse(table.choice("kind", fault_kind_names()).value_or(""), fault.kind)) {
+        return fault;
     }
-    fault.at = microseconds{number<std::int64_t>(table, "at_us", 0)};
-    fault.lasts = microseconds{number<std::int64_t>(table, "lasts_us", 0)};
-    fault.value = number<std::uint32_t>(table, "value", 0);
-    fault.extra = number<std::uint32_t>(table, "extra", 0);
-    const auto from = read_nodes(table, "from");
-    const auto to = read_nodes(table, "to");
-    if (!from || !to) {
-        return Unexpected{std::string("from and to are lists of node ids, 1 to 32")};
-    }
-    fault.from = *from;
-    fault.to = *to;
-    if (table.contains("network")) {
-        const auto network = table["network"].value<std::uint32_t>();
-        if (!network || *network >= networks) {
-            return Unexpected{"the network of a fault must be 0 to " +
-                              std::to_string(networks - 1) + "; set networks for more"};
-        }
-        fault.network = network;
-    }
-    if (fault.kind == FaultKind::kFlap && fault.value == 0) {
-        return Unexpected{std::string("flap needs a value: the milliseconds between two changes")};
-    }
-    if (fault.kind == FaultKind::kRemoveNetwork && (!fault.network || networks == 1)) {
-        return Unexpected{std::string("remove-network must name one of several networks")};
-    }
-    if (fault.kind == FaultKind::kLargeMessage &&
-        (fault.value < kPayloadMin || fault.value > totem::client::kMessageMax)) {
-        return Unexpected{"large-message needs a value: its bytes, " + std::to_string(kPayloadMin) +
-                          " to " + std::to_string(totem::client::kMessageMax)};
-    }
-    if (fault.kind == FaultKind::kSetVotes && fault.value > kQuorumValueMax) {
-        return Unexpected{"set-votes needs a value of at most " + std::to_string(kQuorumValueMax)};
+    fault.at = microseconds{table.integer("at_us", 0, kTimeMax).value_or(0)};
+    fault.lasts = microseconds{table.integer("lasts_us", 0, kTimeMax).value_or(0)};
+    fault.value = read_fault_value(table, fault.kind);
+    fault.extra = table.count("extra", 0, std::numeric_limits<std::uint32_t>::max()).value_or(0);
+    fault.from = read_nodes(table, "from", nodes);
+    fault.to = read_nodes(table, "to", nodes);
+    fault.network = table.count("network", 0, options.networks.count - 1);
+    if (fault.kind == FaultKind::kRemoveNetwork &&
+        (!fault.network || options.networks.count == 1)) {
+        table.fail("remove-network must name one of several networks");
     }
     return fault;
 }
 
 // ---- the table [quorum] -------------------------------------------------------------------------
 
-bool read_value(const toml::node& node, bool& out) {
-    out = node.value_or(false);
-    return node.is_boolean();
+bool read_value(const TomlValue& node, bool& out) {
+    out = node.integer != 0;
+    return node.type == TomlValue::Type::kBoolean;
 }
 
-bool read_value(const toml::node& node, std::uint32_t& out) {
-    const auto value = node.value_exact<std::int64_t>();
-    out = static_cast<std::uint32_t>(value.value_or(0));
-    return value && *value >= 0 && *value <= kQuorumValueMax;
+bool read_value(const TomlValue& node, std::uint32_t& out) {
+    out = static_cast<std::uint32_t>(node.integer);
+    return node.type == TomlValue::Type::kInteger && node.integer >= 0 &&
+           node.integer <= kQuorumValueMax;
 }
 
-bool read_value(const toml::node& node, std::vector<std::uint32_t>& out) {
-    const toml::array* const array = node.as_array();
-    return array != nullptr && std::all_of(array->begin(), array->end(), [&out](const auto& each) {
+bool read_value(const TomlValue& node, std::vector<std::uint32_t>& out) {
+    return node.type == TomlValue::Type::kArray &&
+           std::ranges::all_of(node.items, [&out](const TomlValue& each) {
                return read_value(each, out.emplace_back());
            });
 }
 
-bool read_ids(const toml::node& node, std::uint32_t nodes, std::vector<NodeId>& out) {
+bool read_ids(const TomlValue& node, std::uint32_t nodes, std::vector<NodeId>& out) {
     std::vector<std::uint32_t> ids;
     const bool numbers = read_value(node, ids);
     for (const std::uint32_t id : ids) {
@@ -133,7 +141,7 @@ bool read_ids(const toml::node& node, std::uint32_t nodes, std::vector<NodeId>& 
            std::ranges::all_of(ids, [nodes](std::uint32_t id) { return id >= 1 && id <= nodes; });
 }
 
-bool read_votes(const toml::node& node, Options& options) {
+bool read_votes(const TomlValue& node, Options& options) {
     std::vector<std::uint32_t> votes;
     if (!read_value(node, votes) || votes.size() != options.nodes) {
         return false;
@@ -144,30 +152,30 @@ bool read_votes(const toml::node& node, Options& options) {
     return true;
 }
 
-bool read_unlisted(const toml::node& node, Options& options) {
+bool read_unlisted(const TomlValue& node, Options& options) {
     std::vector<NodeId> ids;
     const bool read = read_ids(node, options.nodes, ids);
     options.quorum.unlisted = mask_of_ids(ids);
     return read;
 }
 
-bool read_wait_for_all(const toml::node& node, Options& options) {
+bool read_wait_for_all(const TomlValue& node, Options& options) {
     const bool read = read_value(node, options.wait_for_all);
     options.quorum.never_wait = !options.wait_for_all;
     return read;
 }
 
-bool read_window(const toml::node& node, Options& options) {
+bool read_window(const TomlValue& node, Options& options) {
     std::uint32_t window = 0;
     const bool read = read_value(node, window);
     options.quorum.last_man_standing = std::chrono::milliseconds{window};
     return read;
 }
 
-bool read_tie_breaker(const toml::node& node, Options& options) {
+bool read_tie_breaker(const TomlValue& node, Options& options) {
     using Kind = votequorum::TieBreaker::Kind;
     votequorum::TieBreaker& tie_breaker = options.quorum.tie_breaker;
-    const std::string name = node.value_or(std::string());
+    const std::string& name = node.text;
     if (name == "lowest" || name == "highest") {
         tie_breaker.kind = name == "lowest" ? Kind::kLowest : Kind::kHighest;
         return true;
@@ -179,7 +187,7 @@ bool read_tie_breaker(const toml::node& node, Options& options) {
 struct QuorumKey {
     std::string_view name;
     std::string_view must_be;
-    bool (*read)(const toml::node& node, Options& options);
+    bool (*read)(const TomlValue& node, Options& options);
 };
 
 constexpr std::string_view kFlag = "true or false";
@@ -188,46 +196,41 @@ constexpr std::array<QuorumKey, 9> kQuorumKeys = {{
     {"votes", "a list with the votes of each node", read_votes},
     {"unlisted", "a list of node ids", read_unlisted},
     {"two_node", kFlag,
-     [](const toml::node& node, Options& to) { return read_value(node, to.two_node); }},
+     [](const TomlValue& node, Options& to) { return read_value(node, to.two_node); }},
     {"wait_for_all", kFlag, read_wait_for_all},
     {"last_man_standing_ms", kCount, read_window},
     {"auto_tie_breaker", "\"lowest\", \"highest\" or a list of node ids", read_tie_breaker},
     {"downscale_to", kCount,
-     [](const toml::node& node, Options& to) { return read_value(node, to.quorum.downscale_to); }},
+     [](const TomlValue& node, Options& to) { return read_value(node, to.quorum.downscale_to); }},
     {"expected_votes_tracking", kFlag,
-     [](const toml::node& node, Options& to) { return read_value(node, to.quorum.tracks_votes); }},
+     [](const TomlValue& node, Options& to) { return read_value(node, to.quorum.tracks_votes); }},
     {"device_votes", kCount,
-     [](const toml::node& node, Options& to) { return read_value(node, to.quorum.device_votes); }},
+     [](const TomlValue& node, Options& to) { return read_value(node, to.quorum.device_votes); }},
 }};
 
-// Replaces the drawn options. The error begins with its line.
-std::optional<std::string> read_quorum(const toml::node& table, Options& options) {
-    const auto line = [](const toml::node& node) {
-        return std::to_string(node.source().begin.line) + ": ";
-    };
-    if (!table.is_table() || options.layer != Layer::kStack) {
-        return line(table) + "quorum must be a table, and needs the layer \"stack\"";
+// Replaces the drawn options.
+void read_quorum(const TomlTable& table, Options& options) {
+    if (options.layer != Layer::kStack) {
+        table.fail("quorum needs the layer \"stack\"");
     }
     options.votes = {};
     options.two_node = options.wait_for_all = false;
     options.quorum = {};
-    for (const auto& [name, value] : *table.as_table()) {
-        const auto* const key = std::ranges::find(kQuorumKeys, name.str(), &QuorumKey::name);
-        if (key == kQuorumKeys.end()) {
-            std::string known;
-            for (const QuorumKey& each : kQuorumKeys) {
-                known.append(known.empty() ? "" : ", ").append(each.name);
-            }
-            return line(value) + "unknown key quorum." + std::string(name.str()) +
-                   "; known: " + known;
-        }
-        if (!key->read(value, options)) {
-            return line(value) + "quorum." + std::string(key->name) + " must be " +
-                   std::string(key->must_be);
+    std::string known;
+    for (const QuorumKey& key : kQuorumKeys) {
+        known.append(known.empty() ? "" : ", ").append(key.name);
+    }
+    table.allow(known);
+    for (const QuorumKey& key : kQuorumKeys) {
+        const TomlValue* const value = table.find(key.name);
+        if (value != nullptr && !key.read(*value, options)) {
+            table.file().fail(value->line, "quorum." + std::string(key.name) + " must be " +
+                                               std::string(key.must_be));
         }
     }
-    const auto error = quorum_options_error(options);
-    return error ? std::optional(line(table) + *error) : std::nullopt;
+    if (const auto error = quorum_options_error(options)) {
+        table.fail(*error);
+    }
 }
 
 std::string format_tie_breaker(const votequorum::TieBreaker& tie_breaker) {
@@ -270,70 +273,57 @@ std::string format_quorum(const Options& options) {
 
 // ---- networks -----------------------------------------------------------------------------------
 
-Result<Networks, std::string> read_networks(const toml::table& table, const Options& options) {
-    const auto count = table.contains("networks") ? table["networks"].value_or(std::uint32_t{0})
-                                                  : default_networks(options.profile);
+Networks read_networks(const TomlTable& table, const Options& options) {
+    const std::uint32_t count =
+        table.count("networks", 1, kNetworksMax).value_or(default_networks(options.profile));
     if (const auto error = networks_error(options, count)) {
-        return Unexpected{*error};
-    }
-    const std::string transport = table["transport"].value_or(std::string("udpu"));
-    if (transport != "udp" && transport != "udpu") {
-        return Unexpected{std::string("transport must be udp or udpu")};
+        table.fail("networks", *error);
     }
     const NodeMask everybody = all_nodes(options.nodes);
-    const auto linked =
-        count > 1 && !table.contains("link_layer") ? everybody : read_nodes(table, "link_layer");
-    if (!linked || (*linked & ~everybody) != 0 || (count > 1 && *linked != everybody) ||
-        (options.layer == Layer::kRing && *linked != 0)) {
-        return Unexpected{
-            std::string("link_layer must list node ids: all of them with several networks, none "
-                        "with the layer ring")};
+    const NodeMask linked = count > 1 && !table.has("link_layer")
+                                ? everybody
+                                : read_nodes(table, "link_layer", options.nodes);
+    if ((count > 1 && linked != everybody) || (options.layer == Layer::kRing && linked != 0)) {
+        table.fail("link_layer",
+                   "must list all nodes with several networks, and none with the layer ring");
     }
-    return Networks{count, transport == "udp", *linked};
+    return {count, table.choice("transport", "udp, udpu") == "udp", linked};
 }
 
 }  // namespace
 
-Result<Scenario, std::string> load_scenario(const std::string& path) {
-    const toml::parse_result parsed = toml::parse_file(path);
-    if (!parsed) {
-        return Unexpected{path + ": " + std::string(parsed.error().description())};
+Result<Scenario, std::string> load_scenario(const std::string& path,
+                                            std::optional<std::uint64_t> seed) {
+    using Limits = std::numeric_limits<std::int64_t>;
+    TomlFile file(path);
+    const TomlTable table = file.root();
+    for (const std::string_view key : {"token", "totem", "link", "workload", "expect", "length"}) {
+        if (table.has(key)) {
+            table.fail(key,
+                       "a seed file draws timers, links and load from its seed; to set them, "
+                       "write a scenario with length, [totem] and [[link]] (man totem-sim)");
+        }
     }
-    const toml::table& table = parsed.table();
-    const auto nodes = number<std::uint32_t>(table, "nodes", 5);
-    const std::string profile = table["profile"].value_or(std::string("full"));
-    const std::string layer = table["layer"].value_or(std::string("stack"));
-    const auto length = number<std::int64_t>(table, "seconds", 60);
-    if (nodes < 1 || nodes > kNodesMax || length < 10 || !profile_exists(profile) ||
-        (layer != "ring" && layer != "stack")) {
-        return Unexpected{path + ": nodes (1 to 32), seconds (10 or more), profile (" +
-                          profile_names() + ") or layer (ring, stack) is wrong"};
-    }
+    table.allow(
+        "seed, nodes, seconds, profile, layer, networks, transport, link_layer, quorum, fault");
+    const auto own_seed = table.integer("seed", Limits::min(), Limits::max()).value_or(1);
+    const std::uint32_t nodes = table.count("nodes", 1, kNodesMax).value_or(5);
+    const seconds length{table.integer("seconds", kSecondsLeast, seconds_max(nodes)).value_or(60)};
+    const std::string profile = table.choice("profile", profile_names()).value_or("full");
+    const Layer layer =
+        table.choice("layer", "ring, stack") == "ring" ? Layer::kRing : Layer::kStack;
     Scenario scenario;
-    scenario.options = draw_options(number<std::uint64_t>(table, "seed", 1), nodes, seconds{length},
-                                    profile, layer == "ring" ? Layer::kRing : Layer::kStack);
-    const auto networks = read_networks(table, scenario.options);
-    if (!networks) {
-        return Unexpected{path + ": " + networks.error()};
+    scenario.options = draw_options(seed.value_or(static_cast<std::uint64_t>(own_seed)), nodes,
+                                    length, profile, layer);
+    scenario.options.networks = read_networks(table, scenario.options);
+    if (const auto quorum = table.table("quorum")) {
+        read_quorum(*quorum, scenario.options);
     }
-    scenario.options.networks = *networks;
-    if (const toml::node* const quorum = table.get("quorum")) {
-        if (const auto error = read_quorum(*quorum, scenario.options)) {
-            return Unexpected{path + ":" + *error};
-        }
+    for (const TomlTable& fault : table.tables("fault")) {
+        scenario.schedule.push_back(read_fault(fault, scenario.options, nodes));
     }
-    const auto* faults = table["fault"].as_array();
-    if (faults == nullptr) {
-        return scenario;
-    }
-    for (const auto& element : *faults) {
-        const auto* fault_table = element.as_table();
-        auto fault =
-            read_fault(fault_table != nullptr ? *fault_table : toml::table{}, networks->count);
-        if (!fault) {
-            return Unexpected{path + ": " + fault.error()};
-        }
-        scenario.schedule.push_back(*fault);
+    if (file.error()) {
+        return Unexpected{*file.error()};
     }
     return scenario;
 }
@@ -354,7 +344,7 @@ std::string format_scenario(const Scenario& scenario) {
         out += format_quorum(options);
     }
     for (const Fault& fault : scenario.schedule) {
-        out += "\n[[fault]]  # " + describe(fault) + "\nkind = \"" +
+        out += "\n[[fault]]  # " + explain(fault) + "\nkind = \"" +
                std::string(to_string(fault.kind)) +
                "\"\nat_us = " + std::to_string(fault.at / microseconds{1}) +
                "\nlasts_us = " + std::to_string(fault.lasts / microseconds{1}) +

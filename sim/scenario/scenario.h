@@ -1,7 +1,9 @@
-// A run as a file: seed, size, profile and the list of faults, in TOML, so that a failing run can
-// be kept, shrunk, read and turned into a test. docs/simulation.md shows one.
+// Seed files. A run as a file: seed, size, profile and the list of faults, in TOML, so that a
+// failing run can be kept, shrunk, read and turned into a test. docs/simulation.md shows one.
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <string>
 
 #include "sim/world/options.h"
@@ -15,8 +17,16 @@ struct Scenario {
     Schedule schedule;
 };
 
-// Reads a file; the error is a sentence for a person.
-[[nodiscard]] totem::Result<Scenario, std::string> load_scenario(const std::string& path);
+inline constexpr std::int64_t kSecondsLeast = 10;
+// The longest run of so many nodes: ten hours for up to 32, and then as many frames as those send.
+[[nodiscard]] constexpr std::int64_t seconds_max(std::uint32_t nodes) {
+    constexpr std::int64_t kTenHours = 36000;
+    return nodes <= 32 ? kTenHours : kTenHours * 32 * 32 / nodes / nodes;
+}
+
+// Reads a file; `seed` replaces its seed. The error names file, line and field.
+[[nodiscard]] totem::Result<Scenario, std::string> load_scenario(
+    const std::string& path, std::optional<std::uint64_t> seed = {});
 // The file that load_scenario() reads back to the same run.
 [[nodiscard]] std::string format_scenario(const Scenario& scenario);
 

@@ -8,8 +8,18 @@ namespace {
 
 using totem::raw;
 
-std::uint64_t pack(std::uint32_t high, std::uint32_t low) {
-    return (std::uint64_t{high} << 32U) | low;
+// The reasons are in the order of totem::GatherReason.
+constexpr const char* kGathers =
+    "{a:leaves its ring|gathers anew|gives up COMMIT|gives up RECOVERY}: {c:consensus timeout||"
+    "token lost|consensus expired|commit token lost|token lost|failed to receive|"
+    "frame of another ring|frame of another ring|another ring found|another ring found|"
+    "a join changed the candidates|join received|join received|join received|start or interface "
+    "change|"
+    "forced by the administrator|ring number stored|too much to recover}";
+
+// Sets of up to 64 nodes, and all other numbers, stay as they are.
+std::uint64_t fold(NodeMask wide) {
+    return static_cast<std::uint64_t>(wide) ^ mix(static_cast<std::uint64_t>(wide >> 64U));
 }
 
 }  // namespace
@@ -20,23 +30,41 @@ Recorder::Recorder(Seq first, std::uint32_t nodes, const Votes& votes)
 }
 
 Recorder::Line Recorder::line(const Started& e) {
-    return {"start", e.where, {}, e.stored_ring_seq, static_cast<std::uint64_t>(e.disk), 0};
+    return {"totemd starts; its last ring number was {a}",
+            e.where,
+            {},
+            e.stored_ring_seq,
+            static_cast<std::uint64_t>(e.disk),
+            0};
 }
-Recorder::Line Recorder::line(const Paused& e) { return {"pause", e.where, {}, 0, 0, 0}; }
+Recorder::Line Recorder::line(const Paused& e) {
+    return {"notices that it was paused", e.where, {}, 0, 0, 0};
+}
 Recorder::Line Recorder::line(const GraphChanged& e) {
-    return {"graph", e.where, {}, e.stable ? 1U : 0U, 0, 0};
+    return {"The networks {a:cannot|can again} carry a stable ring",
+            e.where,
+            {},
+            e.stable ? 1U : 0U,
+            0,
+            0};
 }
-Recorder::Line Recorder::line(const Failed& e) { return {"fail", e.where, {}, 0, 0, 0}; }
+Recorder::Line Recorder::line(const Failed& e) { return {"totemd is gone", e.where, {}, 0, 0, 0}; }
 Recorder::Line Recorder::line(const Originated& e) {
-    return {
-        e.recovery ? "originate(recovery)" : "originate",     e.where, e.ring, e.seq.value, e.hash,
-        pack(e.size, static_cast<std::uint32_t>(e.guarantee))};
+    return {e.recovery ? "sends an old message again as number {a} of ring {ring}"
+                       : "gives a message number {a} of ring {ring}",
+            e.where,
+            e.ring,
+            e.seq.value,
+            e.hash,
+            pack(e.size, static_cast<std::uint32_t>(e.guarantee))};
 }
 Recorder::Line Recorder::line(const Held& e) {
-    return {"hold", e.where, e.ring, e.seq.value, 0, 0};
+    return {"has message {a} of ring {ring}", e.where, e.ring, e.seq.value, 0, 0};
 }
 Recorder::Line Recorder::line(const Delivered& e) {
-    return {e.guarantee == Guarantee::kSafe ? "deliver(safe)" : "deliver",
+    return {e.guarantee == Guarantee::kSafe
+                ? "delivers safe message {a} of ring {ring}: {c:high} bytes from node {c:low}"
+                : "delivers message {a} of ring {ring}: {c:high} bytes from node {c:low}",
             e.where,
             e.ring,
             e.seq.value,
@@ -44,10 +72,18 @@ Recorder::Line Recorder::line(const Delivered& e) {
             pack(e.size, raw(e.sender))};
 }
 Recorder::Line Recorder::line(const Configured& e) {
-    return {e.regular ? "regular" : "transitional", e.where, e.ring, e.members, e.joined, e.left};
+    return {e.regular ? "installs ring {ring} of {a:nodes}; joined {b:nodes}"
+                      : "moves to ring {ring} together with {a:nodes}; left {c:nodes}",
+            e.where,
+            e.ring,
+            e.members,
+            e.joined,
+            e.left};
 }
 Recorder::Line Recorder::line(const StateChanged& e) {
-    return {"state",
+    return {e.to == totem::State::kGather ? kGathers
+                                          : "goes from {a:OPERATIONAL|GATHER|COMMIT|RECOVERY} to "
+                                            "{b:OPERATIONAL|GATHER|COMMIT|RECOVERY}",
             e.where,
             {},
             static_cast<std::uint64_t>(e.from),
@@ -55,45 +91,80 @@ Recorder::Line Recorder::line(const StateChanged& e) {
             static_cast<std::uint64_t>(e.reason)};
 }
 Recorder::Line Recorder::line(const Released& e) {
-    return {"release", e.where, e.ring, e.upto.value, 0, 0};
+    return {"frees the messages of ring {ring} up to {a}", e.where, e.ring, e.upto.value, 0, 0};
 }
 Recorder::Line Recorder::line(const TokenTaken& e) {
-    return {"token", e.where, e.ring, e.token_seq, e.seq.value, 0};
+    return {
+        "receives token {a} of ring {ring}, seq {b}", e.where, e.ring, e.token_seq, e.seq.value, 0};
 }
 Recorder::Line Recorder::line(const TokenSent& e) {
-    return {"send-token",       e.where,
-            e.token->ring,      e.token->token_seq,
-            e.token->seq.value, pack(e.token->aru.value, raw(e.token->aru_addr))};
+    return {"sends token {a} of ring {ring}, seq {b}, aru {c:high}",
+            e.where,
+            e.token->ring,
+            e.token->token_seq,
+            e.token->seq.value,
+            pack(e.token->aru.value, raw(e.token->aru_addr))};
 }
 Recorder::Line Recorder::line(const SafeLine& e) {
-    return {"safe-line", e.where, e.ring, e.upto.value, 0, 0};
+    return {"knows that all members of ring {ring} have the messages up to {a}",
+            e.where,
+            e.ring,
+            e.upto.value,
+            0,
+            0};
 }
 Recorder::Line Recorder::line(const Idle& e) {
-    return {"idle", e.where, e.ring, e.holds ? 1U : 0U, e.news ? 1U : 0U, 0};
+    return {"{a:does not hold|holds} the token, and has {b:nothing|something} to send",
+            e.where,
+            e.ring,
+            e.holds ? 1U : 0U,
+            e.news ? 1U : 0U,
+            0};
 }
 Recorder::Line Recorder::line(const TokenWanted& e) {
-    return {"token-wanted", e.where, e.ring, 0, 0, 0};
+    return {"receives a request for the held token", e.where, e.ring, 0, 0, 0};
 }
 Recorder::Line Recorder::line(const Spoke& e) {
-    return {"send", e.where, e.ring, e.kind, e.seq.value, 0};
+    return {
+        "sends a {a:token|message|merge detect|join|commit token|hold cancel} frame for ring "
+        "{ring}",
+        e.where,
+        e.ring,
+        e.kind,
+        e.seq.value,
+        0};
 }
 Recorder::Line Recorder::line(const Durable& e) {
-    return {"durable", e.where, {}, e.ring_seq, 0, 0};
+    return {"has stored ring number {a}", e.where, {}, e.ring_seq, 0, 0};
 }
 Recorder::Line Recorder::line(const Ignorable& e) {
-    return {e.why, e.where, {}, e.before, e.after, 0};
+    return {
+        "receives what must have no effect: {detail}", e.where, {}, e.before, e.after, 0, e.why};
 }
 Recorder::Line Recorder::line(const FrameOpened& e) {
-    return {"open", e.where, {}, e.accepted ? 1U : 0U, e.damaged ? 1U : 0U, e.name};
+    return {"{a:rejects|accepts} a {b:sealed|damaged} frame",
+            e.where,
+            {},
+            e.accepted ? 1U : 0U,
+            e.damaged ? 1U : 0U,
+            e.name};
 }
-Recorder::Line Recorder::line(const Gauge& e) { return {e.what, e.where, {}, e.now, e.most, 0}; }
+Recorder::Line Recorder::line(const Gauge& e) {
+    return {"{detail}: {a} of at most {b}", e.where, {}, e.now, e.most, 0, e.what};
+}
 Recorder::Line Recorder::line(const QuorumView& e) {
-    return {"quorum",  e.where,
-            e.ring,    e.quorate ? 1U : 0U,
-            e.members, pack(e.expected, e.synchronising ? 1U : 0U)};
+    return {
+        "is {a:not quorate|quorate} with {b:nodes}, expecting {c:high} votes{c:low:|, and "
+        "synchronises}",
+        e.where,
+        e.ring,
+        e.quorate ? 1U : 0U,
+        e.members,
+        pack(e.expected, e.synchronising ? 1U : 0U)};
 }
 Recorder::Line Recorder::line(const ConfigLoaded& e) {
-    return {e.reload ? "reload" : "config",
+    return {e.reload ? "reloads corosync.conf version {a}: nodes {b:nodes}, {c} votes"
+                     : "reads corosync.conf version {a}: nodes {b:nodes}, {c} votes",
             e.where,
             {},
             e.config.version,
@@ -101,72 +172,96 @@ Recorder::Line Recorder::line(const ConfigLoaded& e) {
             e.config.total()};
 }
 Recorder::Line Recorder::line(const QuorumInput& e) {
-    constexpr std::array kInputs = {"override",   "cancel-wait", "give-up-votes",
-                                    "clock-jump", "device-vote", "device-vote-expired"};
+    constexpr std::array kInputs = {"is told to expect {a} votes",
+                                    "is told to stop waiting for all nodes",
+                                    "gives up its votes",
+                                    "its clock jumps ahead",
+                                    "{a:loses|gets} the vote of the quorum device",
+                                    "the arbiter stops waiting for it"};
     return {kInputs.at(static_cast<std::size_t>(e.kind)), e.where, {}, e.value, 0, 0};
 }
 Recorder::Line Recorder::line(const SyncWaits& e) {
-    return {"sync-waits", e.where, {}, e.waiting_for, e.members, 0};
+    return {"waits for {a:nodes} to synchronise", e.where, {}, e.waiting_for, e.members, 0};
 }
 Recorder::Line Recorder::line(const Settled& e) {
-    return {"settled", e.where, {}, e.members, e.quiet ? 1U : 0U, 0};
+    return {"The nodes {a:nodes} have had time to settle, and are checked",
+            e.where,
+            {},
+            e.members,
+            e.quiet ? 1U : 0U,
+            0};
 }
 Recorder::Line Recorder::line(const NetworksChanged& e) {
-    return {"networks", e.where, {}, 0, 0, 0};
+    return {"The state of the networks changes", e.where, {}, 0, 0, 0};
 }
 // The numbers are the peer, the network, and the faults in and out as two decimal digits.
 Recorder::Line Recorder::line(const PathReported& e) {
-    constexpr std::array kNames = {"path-unknown", "path-up", "path-degraded", "path-down"};
+    constexpr std::array kNames = {"unknown", "up", "degraded", "down"};
     const totem::link::PathStatus& path = e.status;
-    return {kNames.at(static_cast<std::size_t>(path.state)),
-            e.where,
-            {},
-            raw(path.peer),
-            static_cast<std::uint64_t>(path.link),
-            static_cast<std::uint64_t>(path.in.fault) * 10 +
-                static_cast<std::uint64_t>(path.out.fault)};
+    return {
+        "network {b} to node {a} is {detail}{c:paths}",
+        e.where,
+        {},
+        raw(path.peer),
+        static_cast<std::uint64_t>(path.link),
+        static_cast<std::uint64_t>(path.in.fault) * 10 + static_cast<std::uint64_t>(path.out.fault),
+        kNames.at(static_cast<std::size_t>(path.state))};
 }
 Recorder::Line Recorder::line(const GroupStarted& e) {
-    return {"client-start", e.at.where, {}, e.at.client, e.at.pid, 0};
+    return {"client {a} starts as pid {b}", e.at.where, {}, e.at.client, e.at.pid, 0};
 }
 Recorder::Line Recorder::line(const GroupFailed& e) {
-    return {"client-fail", e.at.where, {}, e.at.client, e.at.pid, 0};
+    return {"client {a} is gone", e.at.where, {}, e.at.client, e.at.pid, 0};
 }
 Recorder::Line Recorder::line(const GroupExpelled& e) {
-    return {"client-expelled", e.at.where, e.at.ring, e.at.client, e.at.pid, 0};
+    return {"client {a} loses its connection", e.at.where, e.at.ring, e.at.client, e.at.pid, 0};
 }
 Recorder::Line Recorder::line(const GroupSaid& e) {
-    return {"client-says", e.at.where, e.at.ring, e.at.client, e.at.pid, e.number};
+    return {
+        "client {a} sends its message {c}", e.at.where, e.at.ring, e.at.client, e.at.pid, e.number};
 }
 Recorder::Line Recorder::line(const GroupRefused& e) {
-    return {"client-refused", e.at.where, e.at.ring, e.at.client, e.at.pid, e.number};
+    return {"client {a} has no room for its message {c}",
+            e.at.where,
+            e.at.ring,
+            e.at.client,
+            e.at.pid,
+            e.number};
 }
 Recorder::Line Recorder::line(const GroupHeard& e) {
-    return {
-        "client-hears", e.at.where, e.at.ring, e.at.client, pack(raw(e.sender.node), e.sender.pid),
-        e.number};
+    return {"client {a} receives message {c} of pid {b:low} on node {b:high}",
+            e.at.where,
+            e.at.ring,
+            e.at.client,
+            pack(raw(e.sender.node), e.sender.pid),
+            e.number};
 }
 Recorder::Line Recorder::line(const GroupView& e) {
-    return {"client-view", e.at.where, e.at.ring, e.at.client, e.members.size(), e.hash};
+    return {"client {a} sees {b} group members",
+            e.at.where,
+            e.at.ring,
+            e.at.client,
+            e.members.size(),
+            e.hash};
 }
 Recorder::Line Recorder::line(const GroupRing& e) {
-    return {"client-ring", e.at.where, e.ring, e.at.client, e.members, e.at.ring.seq};
+    return {"client {a} learns of ring {ring} of {b:nodes}",
+            e.at.where,
+            e.ring,
+            e.at.client,
+            e.members,
+            e.at.ring.seq};
 }
 Recorder::Line Recorder::line(const GroupQuorum& e) {
-    return {"client-quorum", e.at.where,          e.ring,
-            e.at.client,     e.quorate ? 1U : 0U, e.told ? 1U : 0U};
+    return {"client {a} is {b:not quorate|quorate}",
+            e.at.where,
+            e.ring,
+            e.at.client,
+            e.quorate ? 1U : 0U,
+            e.told ? 1U : 0U};
 }
 Recorder::Line Recorder::line(const GroupTrouble& e) {
-    return {"client-trouble", e.at.where, e.at.ring, e.at.client, e.at.pid, 0};
-}
-
-std::string Recorder::format(const Line& line) {
-    std::string out = text(line.where) + "  " + line.kind;
-    if (line.ring != RingId{}) {
-        out += " ring=" + text(line.ring);
-    }
-    return out + " " + std::to_string(line.a) + " " + std::to_string(line.b) + " " +
-           std::to_string(line.c);
+    return {"client {a} cannot understand totemd", e.at.where, e.at.ring, e.at.client, e.at.pid, 0};
 }
 
 void Recorder::observe(const Configured& event) {
@@ -188,18 +283,24 @@ void Recorder::observe(const StateChanged& event) {
     }
 }
 
-void Recorder::remember(const Line& line) {
+void Recorder::remember(const Line& line, bool milestone) {
     const auto at = static_cast<std::uint64_t>(line.where.at.time_since_epoch().count());
-    hash_ = combine(combine(hash_, at ^ (std::uint64_t{line.where.node} << 56U)), line.a);
-    hash_ = combine(hash_ ^ line.b ^ line.ring.seq, line.c);
+    hash_ = combine(combine(hash_, at ^ (std::uint64_t{line.where.node} << 56U)), fold(line.a));
+    hash_ = combine(hash_ ^ fold(line.b) ^ line.ring.seq, fold(line.c));
     if (lines_.size() < kRemembered) {
         lines_.push_back(line);
     } else {
         lines_[next_line_] = line;
     }
     next_line_ = (next_line_ + 1) % kRemembered;
-    if (log_) {
+    if (log_ && (milestone || log_all_)) {
         log_(format(line));
+    }
+}
+
+void Recorder::log(Instant at, const std::string& sentence) const {
+    if (log_) {
+        log_(format(at, sentence));
     }
 }
 

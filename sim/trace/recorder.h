@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <type_traits>
 #include <vector>
 
 #include "sim/checkers/checker.h"
@@ -14,6 +15,7 @@
 #include "sim/trace/file_ledger.h"
 #include "sim/trace/ledger.h"
 #include "sim/trace/record.h"
+#include "sim/trace/trace_line.h"
 #include "sim/world/random.h"
 #include "totem/core/codec.h"
 
@@ -48,7 +50,7 @@ class Recorder {
 
     template <typename Event>
     void publish(const Event& event) {
-        remember(line(event));
+        remember(line(event), is_milestone(event));
         observe(event);
         tell_checkers(event);
     }
@@ -70,8 +72,13 @@ class Recorder {
     // Mixes something that is no event of its own into the run's hash.
     void note(std::uint64_t value) { hash_ = combine(hash_, value); }
     void report(Violation violation) { findings_.report(std::move(violation)); }
-    // Every line of the trace as it happens, for a person who replays a run.
-    void set_log(std::function<void(const std::string&)> log) { log_ = std::move(log); }
+    // Gets the trace as it happens: all of it, or only faults, rings, quorum and the files' status.
+    void set_log(std::function<void(const std::string&)> log, bool all) {
+        log_ = std::move(log);
+        log_all_ = all;
+    }
+    // A line for the log alone.
+    void log(Instant at, const std::string& sentence) const;
 
     [[nodiscard]] Findings& findings() noexcept { return findings_; }
     [[nodiscard]] const Ledger& ledger() const noexcept { return ledger_; }
@@ -101,15 +108,7 @@ class Recorder {
     [[nodiscard]] std::vector<std::string> recent() const;
 
   private:
-    // One event, in numbers: formatted only when somebody looks.
-    struct Line {
-        const char* kind = "";
-        Where where;
-        RingId ring;
-        std::uint64_t a = 0;
-        std::uint64_t b = 0;
-        std::uint64_t c = 0;
-    };
+    using Line = TraceLine;
     static constexpr std::size_t kRemembered = 512;
 
     static Line line(const Started& e);
@@ -165,7 +164,21 @@ class Recorder {
     static Line line(const FilesWoke& e);
     static Line line(const FilesDue& e);
     static Line line(const FilesSettled& e);
-    static std::string format(const Line& line);
+
+    template <typename Event, typename... Kinds>
+    static constexpr bool kIsOneOf = (std::is_same_v<Event, Kinds> || ...);
+    template <typename Event>
+    static bool is_milestone(const Event& /*event*/) {
+        return kIsOneOf<Event, Started, Failed, Paused, GraphChanged, QuorumInput, PathReported,
+                        Settled, FilesStarted, FilesFailed, FileStoreFailed, FileStatus,
+                        FileSideChosen>;
+    }
+    static bool is_milestone(const Configured& event) { return event.regular; }
+    static bool is_milestone(const ConfigLoaded& event) { return event.reload; }
+    static bool is_milestone(const QuorumView& event) { return !event.synchronising; }
+    static bool is_milestone(const StateChanged& event) {
+        return event.from == totem::State::kOperational;
+    }
 
     template <typename Event>
     void observe(const Event& /*event*/) {}
@@ -199,7 +212,7 @@ class Recorder {
     void observe(const FileSideChosen& event) { files_.on(event); }
     void observe(const FileVotes& event) { files_.on(event); }
     void observe(const FilesSettled& event) { files_.on(event); }
-    void remember(const Line& line);
+    void remember(const Line& line, bool milestone);
 
     Findings findings_;
     Ledger ledger_;
@@ -207,6 +220,7 @@ class Recorder {
     Coverage coverage_;
     std::vector<std::unique_ptr<Checker>> checkers_;
     std::function<void(const std::string&)> log_;
+    bool log_all_ = false;
     std::vector<Line> lines_;
     std::size_t next_line_ = 0;
     std::uint64_t hash_ = 0;

@@ -27,6 +27,7 @@ FaultInjector::FaultInjector(const Surroundings& world, const SimNodes& nodes, S
 
 void FaultInjector::begin(Instant now, const Fault& fault) {
     now_ = now;
+    world_.recorder.log(now, "Fault begins: " + explain(fault));
     world_.wire.network().begin(fault);
     device_.begin(fault);
     watch_graph();
@@ -41,6 +42,9 @@ void FaultInjector::begin(Instant now, const Fault& fault) {
 
 void FaultInjector::end(Instant now, const Fault& fault) {
     now_ = now;
+    if (fault.lasts > Duration{}) {
+        world_.recorder.log(now, "Fault ends: " + explain(fault));
+    }
     world_.wire.network().end(fault);
     device_.end(fault);
     watch_graph();

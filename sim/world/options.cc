@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <span>
 
 #include "sim/scenario/draw_group.h"
 #include "sim/scenario/file_faults.h"
@@ -53,7 +54,8 @@ void draw_network(Options& options, Draws& draws) {
     const bool faulty = find_profile(options.profile)->kinds != 0;
     options.loss_per_mille = faulty && draws.chance(400) ? draws.between(1, 50) : 0;
     options.service = microseconds{draws.between(1, 20)};
-    for (auto& ppm : options.clock_ppm) {
+    // Always for 32 nodes or more, so that later draws are the same for all smaller clusters.
+    for (auto& ppm : std::span(options.clock_ppm).first(std::max(options.nodes, 32U))) {
         ppm = static_cast<std::int32_t>(draws.below(1001)) - 500;
         ppm = faulty && draws.chance(30) ? ppm * 200 : ppm;  // a clock that is 10 % wrong
     }

@@ -5,6 +5,7 @@
 // Source: properties.md section 11.
 #pragma once
 
+#include <bit>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -16,8 +17,8 @@
 namespace sim {
 
 using totem::Duration;
-using NodeMask = std::uint32_t;
-inline constexpr std::uint32_t kNodesMax = 32;
+using NodeMask = __uint128_t;
+inline constexpr std::uint32_t kNodesMax = 128;
 inline constexpr std::uint32_t kNetworksMax = 8;
 
 [[nodiscard]] constexpr NodeMask all_nodes(std::uint32_t count) noexcept {
@@ -25,6 +26,10 @@ inline constexpr std::uint32_t kNetworksMax = 8;
 }
 [[nodiscard]] constexpr NodeMask mask_of(std::uint32_t node) noexcept {
     return NodeMask{1} << node;
+}
+[[nodiscard]] constexpr std::uint32_t count_of(NodeMask nodes) noexcept {
+    return static_cast<std::uint32_t>(std::popcount(static_cast<std::uint64_t>(nodes)) +
+                                      std::popcount(static_cast<std::uint64_t>(nodes >> 64U)));
 }
 
 enum class FaultKind : std::uint8_t {
@@ -134,7 +139,9 @@ using Schedule = std::vector<Fault>;
 [[nodiscard]] bool parse(std::string_view name, FaultKind& kind) noexcept;
 // The same schedule with a series of cuts in the place of each kFlap.
 [[nodiscard]] Schedule expand_flaps(const Schedule& schedule);
-// One line for a person.
+// What it does, in words: "2 % of the frames from (1) to (2,3) are lost".
+[[nodiscard]] std::string explain(const Fault& fault);
+// All its fields, in one line.
 [[nodiscard]] std::string describe(const Fault& fault);
 
 }  // namespace sim

@@ -66,6 +66,7 @@ bool World::messages_move() {
 }
 
 void World::heal(NodeMask core) {
+    recorder_.log(now_, "All faults end; connected are " + members_text(core));
     faults_.heal(now_, core);
     dead_ |= all_nodes(options_.nodes) & ~faults_.listed();
     core_ = core & ~dead_;

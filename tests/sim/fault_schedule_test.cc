@@ -31,7 +31,9 @@ using std::chrono::milliseconds;
 constexpr std::uint32_t kNodes = 4;
 constexpr std::uint32_t kChaosMs = 12'000;
 
-rc::Gen<NodeMask> some_nodes() { return rc::gen::inRange<NodeMask>(1, sim::all_nodes(kNodes) + 1); }
+rc::Gen<NodeMask> some_nodes() {
+    return rc::gen::cast<NodeMask>(rc::gen::inRange(1U, 1U << kNodes));
+}
 
 rc::Gen<sim::Duration> span(int most_ms) {
     return rc::gen::map(rc::gen::inRange(1, most_ms),

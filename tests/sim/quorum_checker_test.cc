@@ -85,7 +85,7 @@ void see(History& h, std::uint32_t node, RingId ring, NodeMask members, std::uin
     QuorumView seen{History::at(node), false, true, ring, ring, members, expected};
     h.publish(seen);
     seen.synchronising = false;
-    seen.quorate = static_cast<std::uint32_t>(std::popcount(members)) * 2 > expected;
+    seen.quorate = sim::count_of(members) * 2 > expected;
     h.publish(seen);
 }
 

@@ -61,7 +61,7 @@ TEST(Scenario, SaysWhatIsWrong) {
     EXPECT_FALSE(sim::load_scenario(write_file("[[fault]]\nkind = \"large-message\"")));
     EXPECT_FALSE(sim::load_scenario("no-such-file.toml"));
     EXPECT_FALSE(sim::load_scenario(write_file("seed = ")));
-    EXPECT_FALSE(sim::load_scenario(write_file("nodes = 99")));
+    EXPECT_FALSE(sim::load_scenario(write_file("nodes = 129")));
     EXPECT_FALSE(sim::load_scenario(write_file("profile = \"cheerful\"")));
     EXPECT_FALSE(sim::load_scenario(write_file("[[fault]]\nkind = \"flood\"")));
     EXPECT_FALSE(sim::load_scenario(write_file("[[fault]]\nkind = \"loss\"\nfrom = [0]")));
