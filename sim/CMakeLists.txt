@@ -32,6 +32,10 @@ quorate_shell(quorate_sim
     scenario/override_faults.cc scenario/quorum_faults.cc scenario/scenario.cc scenario/shrink.cc
     world/fault_injector.cc node/frame_trace.cc node/ring_id_file.cc node/service_trace.cc
     trace/trace_line.cc checkers/property_names.cc ${property_rows_source} scenario/toml_table.cc
+    world/link_model.cc workload/steady_load.cc workload/steady_writer.cc
+    experiment/run.cc experiment/setup.cc experiment/state_log.cc experiment/timeline.cc
+    experiment/cluster.cc experiment/descriptions.cc experiment/expectations.cc experiment/limits.cc experiment/narration.cc
+    scenario/cluster_tables.cc scenario/experiment_file.cc scenario/timeline_tables.cc scenario/units.cc
     DEPENDS cfs_core totem_config totem_core totem_link totem_group totem_doors totem_client votequorum_core votequorum_doors totem_seal)
 target_compile_definitions(quorate_sim PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 

@@ -40,6 +40,23 @@
 
 namespace sim {
 
+// Those that hold whatever the links and the timers are, and keep little for each frame.
+inline void add_safety_checkers(Recorder& recorder, const Options& options) {
+    const Ledger& ledger = recorder.ledger();
+    recorder.add_checker<MessageOrder>(ledger, options.nodes, Seq{options.ring.first_seq});
+    recorder.add_checker<VirtualSynchrony>(options.nodes);
+    recorder.add_checker<Configurations>(options.nodes);
+    recorder.add_checker<SafeDelivery>(ledger, options.nodes);
+    recorder.add_checker<Exchange>(ledger, options.nodes);
+    recorder.add_checker<Quorum>(options);
+    recorder.add_checker<Groups>();
+    recorder.add_checker<FileConvergence>(recorder.files());
+    recorder.add_checker<FileHistory>(recorder.files());
+    recorder.add_checker<FileOrder>(recorder.files(), options.nodes);
+    recorder.add_checker<FileAuthority>(recorder.files());
+    recorder.add_checker<FileTransfer>(recorder.files());
+}
+
 inline void add_all_checkers(Recorder& recorder, const Options& options) {
     const Ledger& ledger = recorder.ledger();
     recorder.add_checker<TokenCopies>(options.nodes);

@@ -55,6 +55,7 @@ CfsProgram::CfsProgram(const Options& options, Recorder& recorder, std::uint32_t
       clock_(options.clock_ppm.at(node)),
       disk_latency_(options.files.disk_latency),
       callers_(options, node),
+      writer_(node),
       chooser_(options, node) {}
 
 std::uint64_t CfsProgram::next_draw() {
@@ -77,6 +78,7 @@ void CfsProgram::start(const GroupWhere& at) {
     votes_read_ = {};
     chooser_.see(at.where.at, {});
     callers_.start(at.where.at);
+    writer_.start();
     readers_tree_ = member_->replica().shared_snapshot();
     load(at);
     shown_ = seen_;
@@ -319,6 +321,10 @@ void CfsProgram::let_callers_act(const Where& where) {
         recorder_->publish(FileSideChosen{where, totem::raw(*kept) - 1});
         inputs_.emplace_back(cfs::Keep{SideChooser::kTicket, *kept});
     }
+    while (const auto write = writer_.act(where.at, *readers_tree_, shown_)) {
+        recorder_->publish(FileAsked{where, write->ticket, write->wish});
+        inputs_.emplace_back(cfs::Submit{write->ticket, write->ticket, write->wish->change});
+    }
     while (const auto act = callers_.act(where.at, *readers_tree_, shown_)) {
         look_around(where, act->caller);
         if (act->wish) {
@@ -335,6 +341,7 @@ void CfsProgram::answer(const Where& where, const cfs::Answer& answer) {
     }
     recorder_->publish(
         FileAnswered{where, answer.ticket, answer.refusal, answer.outcome, answer.epoch});
+    writer_.answered(where.at, answer);
     // The first that a caller does is to look for what it was told.
     if (const auto caller = callers_.answered(where.at, answer)) {
         look_around(where, *caller);
@@ -365,7 +372,7 @@ std::optional<Instant> CfsProgram::deadline() const {
     }
     std::optional<Instant> due = callers_.due();
     const auto wake = wake_at_ ? std::optional(clock_.world(*wake_at_)) : std::nullopt;
-    for (const auto& other : {wake, chooser_.due()}) {
+    for (const auto& other : {wake, chooser_.due(), writer_.due()}) {
         due = other && (!due || *other < *due) ? other : due;
     }
     if (!inputs_.empty()) {

@@ -20,6 +20,7 @@
 #include "sim/trace/recorder.h"
 #include "sim/workload/file_callers.h"
 #include "sim/workload/side_chooser.h"
+#include "sim/workload/steady_writer.h"
 #include "sim/world/options.h"
 
 namespace sim {
@@ -54,6 +55,7 @@ class CfsProgram final : public Program {
     void jump_clock(Instant now, Duration ahead) { clock_.jump(now, ahead); }
     void fail_disk() { disk_.fail_once(next_draw()); }
     [[nodiscard]] FileCallers& callers() noexcept { return callers_; }
+    [[nodiscard]] SteadyWriter& writer() noexcept { return writer_; }
 
     // Null while it does not run.
     [[nodiscard]] const cfs::Replica* replica() const {
@@ -82,6 +84,7 @@ class CfsProgram final : public Program {
     StoreDisk disk_;
     Duration disk_latency_;
     FileCallers callers_;
+    SteadyWriter writer_;
     SideChooser chooser_;
     std::unique_ptr<cfs::Member> member_;
     cfs::MemberEffects effects_;

@@ -73,6 +73,10 @@ class ClientProcess final : private Doors {
     [[nodiscard]] bool alive() const noexcept { return alive_; }
     [[nodiscard]] bool joined() const noexcept { return alive_ && program_->client()->joined(); }
     [[nodiscard]] bool paused() const noexcept { return paused_ || host_paused_; }
+    // It has read all that the daemon sent, and the last of it came in `ring`.
+    [[nodiscard]] bool caught_up_in(const RingId& ring) const noexcept {
+        return to_client_.empty() && ring_ == ring;
+    }
     [[nodiscard]] std::uint32_t pid() const noexcept { return pid_; }
     [[nodiscard]] std::uint64_t open_sends() const noexcept {
         return alive_ ? program_->open_sends() : 0;

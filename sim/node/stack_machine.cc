@@ -45,8 +45,11 @@ votequorum::Options vote_options(totem::NodeId self, const Options& options,
     votes.allow_downscale = quorum.downscale_to != 0;
     if (config.device_votes != 0) {
         // The arbiter may wait for another ring to form, and then for a silent node.
-        votes.device = {config.device_votes, kDeviceTimeout,
-                        options.ring.token + options.ring.consensus + 2 * kArbiterTimeout};
+        const auto needed =
+            options.ring.token + options.ring.consensus + 2 * quorum.arbiter_timeout();
+        const bool given = quorum.device_sync_timeout.count() != 0;
+        votes.device = {config.device_votes, quorum.device_timeout,
+                        given ? quorum.device_sync_timeout : needed};
     }
     return votes;
 }

@@ -105,7 +105,7 @@ class QuorumFaults {
           config_(first_config(options)),
           size_(count_of(config_.listed)),
           pace_(options.ring.token + options.ring.consensus + options.quorum.last_man_standing +
-                (config_.device_votes != 0 ? kArbiterTimeout : milliseconds{0}) +
+                (config_.device_votes != 0 ? options_->quorum.arbiter_timeout() : milliseconds{0}) +
                 milliseconds{600}) {}
 
     void draw() {

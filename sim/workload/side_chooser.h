@@ -23,7 +23,7 @@ class SideChooser {
     // Some conflicts outlast further faults; after the heal each is ended soon.
     void see(totem::Instant now, const cfs::Status& status) {
         using std::chrono::milliseconds;
-        if (status.sides.empty()) {
+        if (status.sides.empty() || !options_->host.chooses_sides) {
             due_.reset();
         } else if (!due_) {
             const totem::Instant healed = std::max(now, totem::Instant{options_->heal_at});

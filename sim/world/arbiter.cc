@@ -3,15 +3,13 @@
 #include <algorithm>
 #include <tuple>
 
-#include "sim/world/quorum_rules.h"
-
 namespace sim {
 
 Arbiter::Verdict Arbiter::ask(Instant now, std::uint32_t node, const Report& report,
                               const ClusterConfig& config) {
     clients_[node] = Client{report, now};
     for (std::optional<Client>& client : clients_) {
-        if (client && now - client->heard > kArbiterTimeout) {
+        if (client && now - client->heard > timeout_) {
             client.reset();
         }
     }

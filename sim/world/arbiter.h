@@ -1,7 +1,7 @@
 // Arbiter: the third machine of a quorum device, in the place of corosync-qnetd.
 //
 // It votes for one ring at most. A node of another ring must have withdrawn its vote, or have been
-// silent for kArbiterTimeout, before the chosen ring gets it.
+// silent for its timeout, before the chosen ring gets it.
 #pragma once
 
 #include <cstdint>
@@ -22,7 +22,7 @@ class Arbiter {
         bool holds_vote = false;  // the client's last poll said yes
     };
 
-    explicit Arbiter(std::uint32_t nodes) : clients_(nodes) {}
+    Arbiter(std::uint32_t nodes, Duration timeout) : timeout_(timeout), clients_(nodes) {}
 
     // `config` is the asking node's.
     [[nodiscard]] Verdict ask(Instant now, std::uint32_t node, const Report& report,
@@ -37,6 +37,7 @@ class Arbiter {
     [[nodiscard]] bool reports_agree() const;
     [[nodiscard]] RingId choose(const ClusterConfig& config) const;
 
+    Duration timeout_;
     std::vector<std::optional<Client>> clients_;  // absent: not connected
     RingId chosen_;
 };

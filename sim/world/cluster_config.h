@@ -33,6 +33,15 @@ struct QuorumOptions {
     std::uint32_t downscale_to = 0;  // allow_downscale with these expected_votes; 0: off
     bool tracks_votes = false;       // expected_votes_tracking
     std::uint32_t device_votes = 0;  // 0: no device; 1: ffsplit; more: lms
+    // Seeds leave these as they are.
+    std::uint32_t expected_votes = 0;  // 0: those of the node list and the device
+    std::chrono::milliseconds device_timeout{1000};
+    std::chrono::milliseconds device_sync_timeout{0};  // 0: what the ring and the arbiter need
+
+    // The arbiter waits longer for a silent client than votequorum does.
+    [[nodiscard]] std::chrono::milliseconds arbiter_timeout() const {
+        return device_timeout * 3 / 2;
+    }
 };
 
 }  // namespace sim

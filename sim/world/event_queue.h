@@ -49,6 +49,7 @@ class EventQueue {
         std::push_heap(heap_.begin(), heap_.end(), Later{});
     }
     [[nodiscard]] bool empty() const noexcept { return heap_.empty(); }
+    [[nodiscard]] Instant next_at() const { return heap_.front().at; }
     Event pop() {
         std::pop_heap(heap_.begin(), heap_.end(), Later{});
         const Event event = heap_.back();

@@ -63,6 +63,7 @@ struct HostOptions {
     std::size_t socket_bytes = 212992;        // of each network, before it drops
     std::chrono::milliseconds reconnect{50};  // cfsd's wait between two tries to reach totemd
     bool judges_frames = true;                // by frame_rules.h, at two state hashes a frame
+    bool chooses_sides = true;                // an administrator ends each conflict of the files
 };
 
 struct Options {

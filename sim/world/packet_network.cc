@@ -40,7 +40,7 @@ bool PacketNetwork::attached(std::uint32_t node, std::uint32_t network) const {
 bool PacketNetwork::passes(Direction path) const {
     const bool in_core = (core_ & mask_of(path.from)) != 0 && (core_ & mask_of(path.to)) != 0;
     return in_core && pairs_[path].cuts == 0 && attached(path.from, path.network) &&
-           attached(path.to, path.network);
+           attached(path.to, path.network) && (model_ == nullptr || !model_->dead(path));
 }
 
 bool PacketNetwork::connected(std::uint32_t from, std::uint32_t to) const {
@@ -127,6 +127,13 @@ bool PacketNetwork::queue(Instant now, Direction path, std::size_t bytes, Durati
     return true;
 }
 
+bool PacketNetwork::pass_model(Instant now, Direction path, const LinkModel::Frame& frame,
+                               Duration& delay) {
+    const auto takes = model_ == nullptr ? Duration{} : model_->carry(now, path, frame);
+    delay += takes.value_or(Duration{});
+    return takes.has_value();
+}
+
 Duration PacketNetwork::travel(Instant now, Pair& link, std::uint64_t key, Duration delay) {
     delay += link.added + sample(latency_, draw(key, Purpose::kLatency));
     const std::uint64_t h = draw(key, Purpose::kReorder);
@@ -150,6 +157,10 @@ PacketNetwork::Fate PacketNetwork::send(Instant now, Direction path, const Frame
         link.mtus, [&frame](std::uint32_t mtu) { return frame.bytes + kPacketHeaderBytes > mtu; });
     const bool filtered = multicast_ && frame.for_all && link.multicast_cuts > 0;
     if (!queue(now, path, frame.bytes, delay) || !passes(path) || too_large || filtered) {
+        return fate;
+    }
+    const std::uint64_t multicast = multicast_ && frame.for_all ? frame.number : 0;
+    if (!pass_model(now, path, {frame.bytes + kPacketHeaderBytes, multicast, key}, delay)) {
         return fate;
     }
     if (std::uint32_t& drops = link.drop_next.at(kind_index); drops > 0) {

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "sim/world/latency.h"
+#include "sim/world/link_model.h"
 #include "sim/world/network_state.h"
 #include "sim/world/options.h"
 #include "sim/world/schedule.h"
@@ -42,11 +43,15 @@ class PacketNetwork {
         totem::FrameType kind{};  // or kLinkFrame
         std::size_t bytes = 0;
         bool for_all = false;
+        std::uint64_t number = 0;  // the same for all receivers of one datagram
     };
 
     explicit PacketNetwork(const Options& options);
 
     [[nodiscard]] Fate send(Instant now, Direction path, const Frame& frame);
+
+    // Frames pass `model` too, which must outlive the network.
+    void set_model(LinkModel& model) { model_ = &model; }
 
     void begin(const Fault& fault);
     void end(const Fault& fault);
@@ -119,6 +124,7 @@ class PacketNetwork {
     void change_pair(const Fault& fault, std::int32_t sign, Pair& link) const;
     // False: the interface's queue is full and the frame is gone.
     bool queue(Instant now, Direction path, std::size_t bytes, Duration& delay);
+    bool pass_model(Instant now, Direction path, const LinkModel::Frame& frame, Duration& delay);
     Duration travel(Instant now, Pair& link, std::uint64_t key, Duration delay);
 
     std::uint64_t seed_;
@@ -129,6 +135,7 @@ class PacketNetwork {
     std::uint32_t loss_per_mille_;
     Duration commit_;
     NodeMask core_;
+    LinkModel* model_ = nullptr;
     PerDirection<Pair> pairs_;
     std::vector<Interface> interfaces_;  // by network, then by node
     std::vector<NetworkMask> configured_;

@@ -4,7 +4,6 @@
 #include <chrono>
 #include <string_view>
 
-#include "sim/world/quorum_rules.h"
 #include "totem/client/fields.h"
 
 namespace sim {
@@ -36,7 +35,10 @@ totem::client::Bytes poll_request(const RingId& ring, bool votes) {
 }  // namespace
 
 QuorumDevice::QuorumDevice(const Surroundings& world, const SimNodes& nodes)
-    : world_(world), nodes_(&nodes), arbiter_(world.options.nodes), clients_(world.options.nodes) {
+    : world_(world),
+      nodes_(&nodes),
+      arbiter_(world.options.nodes, world.options.quorum.arbiter_timeout()),
+      clients_(world.options.nodes) {
     if (world.options.quorum.device_votes != 0) {
         world.queue.push({.at = Instant{kDeviceTick}, .kind = EventKind::kDevice});
     }
@@ -72,7 +74,8 @@ void QuorumDevice::run_client(Instant now, std::uint32_t index) {
         client = {};
         client.life = node.life();
     }
-    if (node.paused() && client.votes && !client.expired && now - client.contact > kDeviceTimeout) {
+    if (node.paused() && client.votes && !client.expired &&
+        now - client.contact > world_.options.quorum.device_timeout) {
         client.expired = true;
         world_.recorder.publish(
             QuorumInput{{now, index, node.life()}, QuorumInput::Kind::kVoteExpired});
@@ -87,7 +90,7 @@ void QuorumDevice::run_client(Instant now, std::uint32_t index) {
         return;
     }
     ask_arbiter(now, index);
-    if (now - client.contact > kArbiterTimeout / 2) {
+    if (now - client.contact > world_.options.quorum.arbiter_timeout() / 2) {
         world_.recorder.cover(Feature::kArbiterUnreachable);
         poll(now, index, false);
     } else if (client.judged == daemon.votes().ring() &&
@@ -122,7 +125,8 @@ void QuorumDevice::poll(Instant now, std::uint32_t index, bool votes) {
     if (votes != client.votes || client.expired) {
         world_.recorder.publish(QuorumInput{
             {now, index, node.life()}, QuorumInput::Kind::kDeviceVote, votes ? 1U : 0U});
-    } else if (ring == client.polled && now - client.polled_at < kDeviceTimeout / 4) {
+    } else if (ring == client.polled &&
+               now - client.polled_at < world_.options.quorum.device_timeout / 4) {
         return;
     }
     client.votes = votes;

@@ -17,7 +17,10 @@ bool waits_for_all(const Options& options) {
 }
 
 std::uint32_t expected_by_file(const Options& options, const ClusterConfig& config) {
-    return options.quorum.downscale_to != 0 ? options.quorum.downscale_to : config.total();
+    const QuorumOptions& quorum = options.quorum;
+    const std::uint32_t given =
+        quorum.downscale_to != 0 ? quorum.downscale_to : quorum.expected_votes;
+    return given != 0 ? given : config.total();
 }
 
 bool breaks_ties(const Options& options, const ClusterConfig& config) {

@@ -2,7 +2,6 @@
 // docs/quorum-options.md describes it.
 #pragma once
 
-#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -10,10 +9,6 @@
 #include "sim/world/options.h"
 
 namespace sim {
-
-// quorum.device.timeout; the arbiter waits longer than that for a silent client.
-inline constexpr std::chrono::milliseconds kDeviceTimeout{1000};
-inline constexpr std::chrono::milliseconds kArbiterTimeout{1500};
 
 [[nodiscard]] ClusterConfig first_config(const Options& options);
 [[nodiscard]] bool waits_for_all(const Options& options);

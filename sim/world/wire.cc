@@ -107,7 +107,7 @@ Packet Wire::damage(const totem::FrameRef& frame, std::uint64_t noise) {
 void Wire::transmit_to(Instant now, std::uint32_t from, std::uint32_t to, const Outgoing& out) {
     ++sent_;
     const auto fate = network_.send(now, {static_cast<std::uint32_t>(out.link), from, to},
-                                    {out.kind, out.frame.size(), !out.to_one});
+                                    {out.kind, out.frame.size(), !out.to_one, out.number});
     for (std::uint32_t i = 0; i < fate.count; ++i) {
         const PacketNetwork::Copy& copy = fate.copies.at(i);
         Packet packet{.frame = out.frame, .replayed = copy.replayed};
@@ -133,8 +133,8 @@ void Wire::transmit_to(Instant now, std::uint32_t from, std::uint32_t to, const 
 
 void Wire::transmit(Instant now, std::uint32_t from, totem::FrameType kind,
                     const totem::Datagram& datagram) {
-    const Outgoing out{kind, datagram.link, datagram.to != totem::kNoNode,
-                       flatten(pool_, datagram)};
+    const Outgoing out{kind, datagram.link, datagram.to != totem::kNoNode, flatten(pool_, datagram),
+                       sent_ + 1};
     if (datagram.to != totem::kNoNode) {
         const std::uint32_t to = totem::raw(datagram.to) - 1;
         if (to < nodes_) {

@@ -47,6 +47,7 @@ class Wire {
         totem::LinkId link{};
         bool to_one = false;
         totem::FrameRef frame;
+        std::uint64_t number = 0;
     };
     void transmit_to(Instant now, std::uint32_t from, std::uint32_t to, const Outgoing& out);
     void schedule(Instant at, std::uint32_t to, Packet packet);

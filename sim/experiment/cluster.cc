@@ -1,0 +1,219 @@
+#include "sim/experiment/cluster.h"
+
+#include <algorithm>
+#include <charconv>
+#include <numeric>
+#include <optional>
+#include <string_view>
+
+#include "sim/experiment/experiment.h"
+#include "sim/scenario/toml_table.h"
+#include "totem/config/address.h"
+#include "totem/config/load.h"
+#include "totem/config/quorum_check.h"
+
+namespace sim {
+
+namespace {
+
+namespace config = totem::config;
+
+std::optional<std::uint32_t> whole_number(std::string_view text) {
+    std::uint32_t number = 0;
+    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+    return error == std::errc() && end == text.data() + text.size() ? std::optional(number)
+                                                                    : std::nullopt;
+}
+
+// As totemd derives it; 0 where that takes the resolver.
+std::uint32_t id_in_config(const config::NodeConfig& node, const config::TotemConfig& totem) {
+    if (node.nodeid != 0 || node.addresses.empty()) {
+        return node.nodeid;
+    }
+    const auto address = config::IpAddress::parse(node.addresses.front().text);
+    const std::uint32_t id = address && address->is_v4() ? address->v4_value() : 0;
+    return totem.clear_node_high_bit ? id & 0x7FFFFFFFU : id;
+}
+
+void add_nodes(const config::ClusterConfig& file, Cluster& cluster) {
+    for (const config::NodeConfig& node : file.nodes) {
+        const std::string address = node.addresses.empty() ? "" : node.addresses.front().text;
+        const bool by_address = node.nodeid == 0 || !config::IpAddress::parse(address);
+        const std::string fallback =
+            by_address && !address.empty() ? address : "node" + std::to_string(node.nodeid);
+        cluster.nodes.push_back({id_in_config(node, file.totem),
+                                 node.name.empty() ? fallback : node.name, node.quorum_votes});
+    }
+    if (std::ranges::count(cluster.nodes, 0U, &ClusterNode::id) != 0) {
+        cluster.notes.emplace_back(
+            "Some nodes have no nodeid, so all are numbered from 1 in the order of the file.");
+        for (std::uint32_t index = 0; index < cluster.nodes.size(); ++index) {
+            cluster.nodes[index].id = index + 1;
+        }
+    }
+    std::ranges::stable_sort(cluster.nodes, {}, &ClusterNode::id);
+}
+
+void add_notes(const config::ClusterConfig& file, Cluster& cluster) {
+    if (file.totem.transport != config::Transport::kUdp &&
+        file.totem.transport != config::Transport::kUdpu) {
+        cluster.notes.emplace_back(
+            "knet is simulated as udpu. Ring and quorum are the same, but the switch between links "
+            "is totemd's own, not knet's.");
+    }
+    if (file.quorum.provider.empty()) {
+        cluster.notes.emplace_back("The file names no quorum provider; votequorum is simulated.");
+    }
+    if (!file.quorum.device.model.empty()) {
+        cluster.notes.emplace_back(
+            "The quorum device is a model of corosync-qnetd that answers at once.");
+    }
+}
+
+template <typename Matches>
+NodeList nodes_where(const Cluster& cluster, const Matches& matches) {
+    NodeList nodes = cluster.everybody();
+    std::erase_if(nodes, [&](std::uint32_t node) { return !matches(cluster.nodes[node]); });
+    return nodes;
+}
+
+// "3" or "3-5", where both ends are nodes.
+NodeList nodes_by_id(const Cluster& cluster, std::string_view word) {
+    const std::size_t dash = word.find('-');
+    const auto first = whole_number(word.substr(0, dash));
+    const auto last = dash == std::string_view::npos ? first : whole_number(word.substr(dash + 1));
+    const auto exists = [&cluster](std::optional<std::uint32_t> id) {
+        return id && std::ranges::count(cluster.nodes, *id, &ClusterNode::id) != 0;
+    };
+    if (!exists(first) || !exists(last)) {
+        return {};
+    }
+    return nodes_where(
+        cluster, [&](const ClusterNode& node) { return node.id >= *first && node.id <= *last; });
+}
+
+std::string known_names(const Cluster& cluster) {
+    constexpr std::size_t kNamedMax = 8;
+    std::string nodes;
+    std::vector<std::string> sites;
+    for (std::size_t index = 0; index < cluster.nodes.size(); ++index) {
+        const ClusterNode& node = cluster.nodes[index];
+        if (index < kNamedMax) {
+            nodes += (index == 0 ? "" : ", ") + node.name + " (id " + std::to_string(node.id) + ")";
+        }
+        if (!node.site.empty() && std::ranges::count(sites, node.site) == 0) {
+            sites.push_back(node.site);
+        }
+    }
+    nodes += cluster.nodes.size() > kNamedMax ? ", ..." : "";
+    for (std::size_t index = 0; index < sites.size(); ++index) {
+        nodes += (index == 0 ? "; the sites are " : ", ") + sites[index];
+    }
+    return "the nodes are " + nodes;
+}
+
+}  // namespace
+
+NodeList Cluster::everybody() const {
+    NodeList all(nodes.size());
+    std::iota(all.begin(), all.end(), 0U);
+    return all;
+}
+
+config::ClusterConfig Cluster::as_config() const {
+    config::ClusterConfig file;
+    file.totem = totem;
+    file.quorum = quorum;
+    file.quorum.provider = "corosync_votequorum";
+    file.networks = networks;
+    file.nodes_are_members = old_member_list;
+    for (const ClusterNode& node : nodes) {
+        config::NodeConfig& listed = file.nodes.emplace_back();
+        listed.nodeid = node.id;
+        listed.name = node.name;
+        listed.quorum_votes = node.votes;
+    }
+    return file;
+}
+
+config::EffectiveTimers Cluster::timers() const { return config::effective_timers(as_config()); }
+
+std::string Cluster::describe(const NodeList& some) const {
+    if (some.empty() || (some.size() == nodes.size() && nodes.size() > 1)) {
+        return "all nodes";
+    }
+    const std::string& site = nodes[some.front()].site;
+    if (!site.empty() && some.size() > 1 &&
+        some ==
+            nodes_where(*this, [&site](const ClusterNode& node) { return node.site == site; })) {
+        return "site " + site;
+    }
+    // Four or more in a row are named by their ends.
+    std::string text;
+    for (std::size_t first = 0; first < some.size();) {
+        std::size_t last = first;
+        while (last + 1 < some.size() && some[last + 1] == some[last] + 1) {
+            ++last;
+        }
+        last = last - first >= 3 ? last : first;
+        text += (first == 0 ? "" : ", ") + nodes[some[first]].name;
+        text += last == first ? "" : " to " + nodes[some[last]].name;
+        first = last + 1;
+    }
+    return text;
+}
+
+Cluster default_cluster(std::uint32_t nodes) {
+    Cluster cluster;
+    for (std::uint32_t id = 1; id <= nodes; ++id) {
+        cluster.nodes.push_back({id, "node" + std::to_string(id)});
+    }
+    return cluster;
+}
+
+totem::Result<Cluster, std::string> load_cluster(const std::string& path) {
+    const auto text = read_text_file(path);
+    if (!text) {
+        return totem::Unexpected{text.error()};
+    }
+    const config::LoadResult loaded = config::parse(*text, path);
+    if (!loaded.config) {
+        return totem::Unexpected{config::to_string(loaded.problems.front())};
+    }
+    const config::ClusterConfig& file = *loaded.config;
+    if (file.nodes.empty() || file.nodes.size() > kExperimentNodesMax) {
+        return totem::Unexpected{path + ": the nodelist has " + std::to_string(file.nodes.size()) +
+                                 " nodes; the simulator needs 1 to " +
+                                 std::to_string(kExperimentNodesMax)};
+    }
+    config::Report report(path);
+    config::check_quorum(file, true, report);
+    if (!report.ok()) {
+        return totem::Unexpected{config::to_string(report.problems().front())};
+    }
+    Cluster cluster{
+        .totem = file.totem, .quorum = file.quorum, .old_member_list = file.nodes_are_members};
+    cluster.networks = file.networks.empty() ? cluster.networks : file.networks;
+    cluster.totem.key.clear();
+    add_nodes(file, cluster);
+    add_notes(file, cluster);
+    const auto twice = std::ranges::adjacent_find(cluster.nodes, {}, &ClusterNode::id);
+    if (twice != cluster.nodes.end()) {
+        return totem::Unexpected{path + ": two nodes have the id " + std::to_string(twice->id)};
+    }
+    return cluster;
+}
+
+totem::Result<NodeList, std::string> find_nodes(const Cluster& cluster, const std::string& word) {
+    for (const NodeList& nodes :
+         {nodes_where(cluster, [&word](const ClusterNode& node) { return node.name == word; }),
+          nodes_where(cluster, [&word](const ClusterNode& node) { return node.site == word; }),
+          nodes_by_id(cluster, word), word == "all" ? cluster.everybody() : NodeList{}}) {
+        if (!nodes.empty() && !word.empty()) {
+            return nodes;
+        }
+    }
+    return totem::Unexpected{"there is no node or site \"" + word + "\"; " + known_names(cluster)};
+}
+
+}  // namespace sim

@@ -1,0 +1,53 @@
+// Cluster: the nodes and options of a corosync.conf, as an experiment uses them.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "totem/config/cluster_config.h"
+#include "totem/config/timers.h"
+#include "totem/core/result.h"
+
+namespace sim {
+
+// Nodes as positions in Cluster::nodes, ascending. These are not node ids.
+using NodeList = std::vector<std::uint32_t>;
+
+struct ClusterNode {
+    std::uint32_t id = 0;
+    std::string name{};
+    std::uint32_t votes = 1;
+    std::string site{};  // empty: none
+};
+
+struct Cluster {
+    std::vector<ClusterNode> nodes{};  // by ascending id
+    // The link numbers of corosync.conf, ascending. Elsewhere a network is a position in this list.
+    std::vector<std::uint8_t> networks{0};
+    // As the file gives them: a timer of 0 is derived, see timers().
+    totem::config::TotemConfig totem{};
+    totem::config::QuorumConfig quorum{};
+    bool old_member_list =
+        false;  // the file has no nodelist, so token does not grow with the nodes
+    // Sentences for the user: where the simulation differs from what the file asks for.
+    std::vector<std::string> notes{};
+
+    [[nodiscard]] NodeList everybody() const;
+    // What totemd's configuration code needs to derive timers and votes.
+    [[nodiscard]] totem::config::ClusterConfig as_config() const;
+    // The timers that totemd would run with, for the present number of nodes.
+    [[nodiscard]] totem::config::EffectiveTimers timers() const;
+    // "site A", "all nodes", "node3" or "node1, node2".
+    [[nodiscard]] std::string describe(const NodeList& some) const;
+};
+
+// node1 to nodeN with one vote each, one network and corosync 3's default timers.
+[[nodiscard]] Cluster default_cluster(std::uint32_t nodes);
+// Reads a corosync.conf. It resolves no name and need not list this host.
+[[nodiscard]] totem::Result<Cluster, std::string> load_cluster(const std::string& path);
+// The nodes that `word` means: a site, a node's name, a node id, a range of ids ("3-5") or "all".
+[[nodiscard]] totem::Result<NodeList, std::string> find_nodes(const Cluster& cluster,
+                                                              const std::string& word);
+
+}  // namespace sim

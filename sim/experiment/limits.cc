@@ -1,0 +1,261 @@
+// What an experiment may ask for.
+#include <algorithm>
+#include <chrono>
+
+#include "sim/experiment/experiment.h"
+#include "sim/experiment/setup.h"
+#include "sim/scenario/units.h"
+#include "sim/workload/payload.h"
+#include "sim/world/quorum_rules.h"
+#include "totem/client/messages.h"
+#include "totem/config/quorum_check.h"
+
+namespace sim {
+
+namespace {
+
+using Refusal = std::optional<std::string>;
+
+constexpr std::uint32_t kVotesOfNodeMax = 10'000;
+constexpr std::size_t kIncidentsMax = 1000;
+constexpr std::int64_t kFlapsMax = 1000;
+constexpr std::uint32_t kInFlightMax = 1000;
+constexpr std::uint32_t kWriteBytesMax = 64 * 1024;
+constexpr std::uint32_t kNetmtuLeast = 576;
+constexpr std::uint32_t kNetmtuMost = 65000;
+constexpr std::uint64_t kBandwidthLeast = 1000;
+// These keep a run within minutes and about 2 GB.
+constexpr double kMessagesMax = 2e6;
+constexpr double kFramesMax = 5e7;
+constexpr double kStoredBytesMax = 1e9;
+
+bool within_cluster(const NodeList& nodes, const Cluster& cluster) {
+    return std::ranges::all_of(nodes,
+                               [&](std::uint32_t node) { return node < cluster.nodes.size(); });
+}
+
+Refusal cluster_error(const Cluster& cluster) {
+    if (cluster.nodes.empty() || cluster.nodes.size() > kExperimentNodesMax) {
+        return "the simulator runs 1 to " + std::to_string(kExperimentNodesMax) + " nodes, not " +
+               std::to_string(cluster.nodes.size());
+    }
+    if (cluster.networks.empty() || cluster.networks.size() > kNetworksMax) {
+        return "a cluster has 1 to " + std::to_string(kNetworksMax) + " networks";
+    }
+    if (std::ranges::max(cluster.nodes, {}, &ClusterNode::votes).votes > kVotesOfNodeMax ||
+        cluster.quorum.device.votes.value_or(0) > kVotesOfNodeMax) {
+        return "the simulator gives a node or a device at most " + std::to_string(kVotesOfNodeMax) +
+               " votes";
+    }
+    if (cluster.totem.netmtu < kNetmtuLeast || cluster.totem.netmtu > kNetmtuMost) {
+        return "netmtu must be " + std::to_string(kNetmtuLeast) + " to " +
+               std::to_string(kNetmtuMost);
+    }
+    if (std::chrono::milliseconds{std::max(cluster.timers().token, cluster.timers().consensus)} >
+        kExperimentLengthMax) {
+        return "token and consensus may be at most " + duration_text(kExperimentLengthMax);
+    }
+    totem::config::Report report("");
+    totem::config::check_timers(cluster.as_config(), report);
+    totem::config::check_quorum(cluster.as_config(), true, report);
+    return report.ok() ? Refusal{} : "totemd would not start: " + report.problems().front().text;
+}
+
+Refusal quality_error(const LinkQuality& quality) {
+    constexpr std::chrono::seconds kDelayMax{10};
+    if (std::max(quality.latency, quality.jitter) > kDelayMax) {
+        return "latency and jitter may be at most " + duration_text(kDelayMax);
+    }
+    if (quality.bandwidth.value_or(kBandwidthLeast) < kBandwidthLeast) {
+        return "a bandwidth must be at least " + bandwidth_text(kBandwidthLeast);
+    }
+    return std::nullopt;
+}
+
+Refusal link_error(const LinkRule& rule, const Cluster& cluster) {
+    if (!within_cluster(rule.from, cluster) || !within_cluster(rule.to, cluster) ||
+        rule.network.value_or(0) >= cluster.networks.size()) {
+        return "it names a node or a network that the cluster does not have";
+    }
+    return quality_error(rule.quality);
+}
+
+Refusal hardware_error(const Hardware& hardware) {
+    if (hardware.processing < std::chrono::microseconds{1} ||
+        hardware.processing > std::chrono::seconds{1}) {
+        return "processing must take 1 us to 1 s";
+    }
+    if (hardware.disk > std::chrono::minutes{1}) {
+        return "a sync of the disk may take at most 60 s";
+    }
+    return quality_error({.bandwidth = hardware.interface});
+}
+
+// Each replica sends two messages about a write.
+Refusal volume_error(const Experiment& experiment) {
+    const Workload& load = experiment.workload;
+    const double length = std::chrono::duration<double>(experiment.length).count();
+    const auto nodes = static_cast<double>(experiment.cluster.nodes.size());
+    const double sent = load.messages_in_flight == 0 ? load.messages_per_second * length : 0;
+    const double writes =
+        load.files && load.writes_in_flight == 0 ? load.writes_per_second * length : 0;
+    const double mtu = experiment.cluster.totem.netmtu;
+    const double messages =
+        sent * (1 + load.message_bytes / mtu) + writes * (1 + 2 * nodes + load.write_bytes / mtu);
+    const double share = std::max({messages / kMessagesMax, messages * nodes / kFramesMax,
+                                   writes * load.write_bytes * nodes / kStoredBytesMax});
+    if (share > 1) {
+        const auto longest = std::chrono::duration_cast<Duration>(experiment.length / share);
+        return "with this workload a run may last at most " + duration_text(longest) +
+               "; shorten it, or send and write less";
+    }
+    return std::nullopt;
+}
+
+Refusal workload_error(const Experiment& experiment) {
+    const Workload& load = experiment.workload;
+    if (!within_cluster(load.senders, experiment.cluster)) {
+        return "a sender is not a node of the cluster";
+    }
+    if (load.message_bytes < kPayloadMin || load.message_bytes > totem::client::kMessageMax) {
+        return "a message has " + std::to_string(kPayloadMin) + " to " +
+               std::to_string(totem::client::kMessageMax) + " bytes";
+    }
+    if (load.write_bytes < 1 || load.write_bytes > kWriteBytesMax) {
+        return "a write has 1 to " + std::to_string(kWriteBytesMax) + " bytes";
+    }
+    const std::uint32_t in_flight = std::max(load.messages_in_flight, load.writes_in_flight);
+    if (in_flight > kInFlightMax || (in_flight != 0 && experiment.length > kFloodLengthMax)) {
+        return "a flood may last " + duration_text(kFloodLengthMax) + ", with at most " +
+               std::to_string(kInFlightMax) + " messages or writes under way on a node";
+    }
+    return volume_error(experiment);
+}
+
+Refusal sides_error(const std::vector<NodeList>& sides, const Cluster& cluster) {
+    NodeMask seen = 0;
+    for (const NodeList& side : sides) {
+        if (side.empty() || !within_cluster(side, cluster)) {
+            return "each side needs nodes of the cluster";
+        }
+        if (const NodeMask twice = seen & mask_of_nodes(side); twice != 0) {
+            return cluster.nodes[nodes_of_mask(twice).front()].name + " is on two sides";
+        }
+        seen |= mask_of_nodes(side);
+    }
+    if (sides.empty() || sides.front().size() == cluster.nodes.size()) {
+        return "a partition needs two sides";
+    }
+    return std::nullopt;
+}
+
+Refusal kind_error(const Incident& incident, const Experiment& experiment) {
+    using Kind = Incident::Kind;
+    const Cluster& cluster = experiment.cluster;
+    const Duration lasts =
+        std::min(incident.lasts.value_or(experiment.length), experiment.length - incident.at);
+    const auto unless = [](bool fine, const std::string& text) { return fine ? Refusal{} : text; };
+    switch (incident.kind) {
+        case Kind::kPartition:
+            return sides_error(incident.sides, cluster);
+        case Kind::kFlap:
+            return unless(incident.period >= std::chrono::milliseconds{1} &&
+                              lasts / incident.period <= 2 * kFlapsMax,
+                          "a link may flap " + std::to_string(kFlapsMax) +
+                              " times, with a period of 1 ms or more");
+        case Kind::kNoMulticast:
+            return unless(cluster.totem.transport == totem::config::Transport::kUdp,
+                          "only the transport udp uses multicast");
+        case Kind::kSlowDisk:
+            return unless(incident.period >= std::chrono::milliseconds{1},
+                          "a slow disk takes 1 ms or more");
+        case Kind::kKillCfsd:
+        case Kind::kDiskFull:
+            return unless(experiment.workload.files, "it needs a workload with files");
+        case Kind::kDeviceDown:
+        case Kind::kDeviceCut:
+            return unless(!cluster.quorum.device.model.empty(), "the cluster has no quorum device");
+        case Kind::kAddNode:
+        case Kind::kRemoveNode:
+            return unless(!incident.nodes.empty() && incident.nodes.size() < cluster.nodes.size(),
+                          "it must name some nodes, and not all");
+        default:
+            return std::nullopt;
+    }
+}
+
+Refusal entries_error(const Experiment& experiment) {
+    for (const LinkRule& rule : experiment.links) {
+        if (const auto error = link_error(rule, experiment.cluster)) {
+            return "link: " + *error;
+        }
+    }
+    for (const Incident& incident : experiment.timeline) {
+        if (const auto error = incident_error(incident, experiment)) {
+            return "fault: " + *error;
+        }
+    }
+    for (const Expectation& expectation : experiment.expectations) {
+        if (const auto error = expectation_error(expectation, experiment)) {
+            return "expectation: " + *error;
+        }
+    }
+    return std::nullopt;
+}
+
+}  // namespace
+
+std::optional<std::string> incident_error(const Incident& incident, const Experiment& experiment) {
+    if (incident.at < Duration{} || incident.at >= experiment.length) {
+        return "it must begin before the run ends, at " + duration_text(experiment.length);
+    }
+    if (incident.lasts && *incident.lasts <= Duration{} && !is_command(incident.kind)) {
+        return "it must last longer than 0 s";
+    }
+    const LinkRule links{incident.nodes, incident.to, true, incident.network, incident.quality};
+    const auto error = link_error(links, experiment.cluster);
+    return error ? error : kind_error(incident, experiment);
+}
+
+std::optional<std::string> expectation_error(const Expectation& expectation,
+                                             const Experiment& experiment) {
+    using Kind = Expectation::Kind;
+    const Workload& load = experiment.workload;
+    const Duration until = expectation.until.value_or(experiment.length);
+    const Duration due =
+        expectation.from + (expectation.kind <= Kind::kOneRing ? expectation.limit : Duration{});
+    if (!within_cluster(expectation.nodes, experiment.cluster)) {
+        return "it names a node that the cluster does not have";
+    }
+    if (std::max(due, until) > experiment.length) {
+        return "it reaches to " + duration_text(std::max(due, until)) + ", but the run ends at " +
+               duration_text(experiment.length);
+    }
+    if (expectation.from < Duration{} || until <= expectation.from || until < due) {
+        return "it ends at " + duration_text(until) + ", which must be after " + duration_text(due);
+    }
+    const bool sends = load.messages_per_second > 0 || load.messages_in_flight > 0;
+    const bool writes = load.files && (load.writes_per_second > 0 || load.writes_in_flight > 0);
+    if ((expectation.kind == Kind::kDeliveryP99 && !sends) ||
+        (expectation.kind == Kind::kWriteP99 && !writes)) {
+        return "the workload has nothing that it could measure";
+    }
+    return std::nullopt;
+}
+
+std::optional<std::string> experiment_error(const Experiment& experiment) {
+    if (experiment.length <= Duration{} || experiment.length > kExperimentLengthMax) {
+        return "a run must last more than 0 s and at most " + duration_text(kExperimentLengthMax) +
+               ", not " + duration_text(experiment.length);
+    }
+    if (experiment.timeline.size() > kIncidentsMax) {
+        return "a timeline may have at most " + std::to_string(kIncidentsMax) + " faults";
+    }
+    Refusal error = cluster_error(experiment.cluster);
+    error = error ? error : hardware_error(experiment.hardware);
+    error = error ? error : workload_error(experiment);
+    error = error ? error : entries_error(experiment);
+    return error ? error : quorum_options_error(world_options(experiment));
+}
+
+}  // namespace sim

@@ -1,0 +1,84 @@
+// SampleLog: times the messages and the writes of an experiment.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <vector>
+
+#include "sim/checkers/checker.h"
+#include "sim/experiment/observation.h"
+
+namespace sim {
+
+class SampleLog : public Checker {
+  public:
+    SampleLog(Findings& findings, std::uint32_t nodes)
+        : Checker("samples", findings), sent_(nodes) {}
+
+    using Checker::on;
+    // Each node has one sending client, which never restarts: its numbers count from 1.
+    void on(const GroupSaid& event) override {
+        sent_[event.at.where.node].push_back(messages_.size());
+        messages_.push_back({event.at.where.node, since_start(event.at.where)});
+    }
+    void on(const GroupHeard& event) override {
+        const std::vector<std::size_t>& sent = sent_.at(totem::raw(event.sender.node) - 1);
+        MessageSample& sample = messages_[sent.at(event.number - 1)];
+        sample.latency = since_start(event.at.where) - sample.at;
+        sample.own = event.own ? sample.latency : sample.own;
+    }
+    void on(const FileAsked& event) override {
+        open_[event.ticket] = {event.where.node, since_start(event.where)};
+    }
+    void on(const FileAnswered& event) override {
+        const WriteSample sample = ended(open_.at(event.ticket), event.where);
+        const bool done =
+            event.refusal == cfs::Refusal::kNone && event.outcome.error == cfs::Errno::kOk;
+        (done ? writes_ : failed_).push_back(sample);
+        open_.erase(event.ticket);
+    }
+    void on(const FilesFailed& event) override {
+        std::erase_if(open_, [&](const auto& write) {
+            if (write.second.node == event.where.node) {
+                failed_.push_back(ended(write.second, event.where));
+            }
+            return write.second.node == event.where.node;
+        });
+    }
+
+    // Time 0.
+    void start(Instant now) { started_ = now; }
+    // Moves the samples into `observation`.
+    void finish(Instant now, Observation& observation) {
+        for (const auto& [ticket, write] : open_) {
+            if (const WriteSample sample = ended(write, {now}); sample.latency > kReplyMax) {
+                failed_.push_back(sample);
+            }
+        }
+        observation.messages_sent = messages_.size();
+        std::erase_if(messages_,
+                      [](const MessageSample& sample) { return sample.own == Duration{}; });
+        observation.messages = std::move(messages_);
+        observation.writes = std::move(writes_);
+        observation.failed_writes = std::move(failed_);
+    }
+
+  private:
+    static constexpr std::chrono::seconds kReplyMax{10};
+
+    [[nodiscard]] Duration since_start(const Where& where) const { return where.at - started_; }
+    [[nodiscard]] WriteSample ended(const WriteSample& write, const Where& where) const {
+        return {write.node, write.at, since_start(where) - write.at};
+    }
+
+    Instant started_{};
+    std::vector<MessageSample> messages_;
+    std::vector<std::vector<std::size_t>> sent_;  // by node and number: the place in messages_
+    std::map<std::uint64_t, WriteSample> open_;   // by ticket
+    std::vector<WriteSample> writes_;
+    std::vector<WriteSample> failed_;
+};
+
+}  // namespace sim

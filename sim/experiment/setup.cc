@@ -1,0 +1,256 @@
+#include "sim/experiment/setup.h"
+
+#include <algorithm>
+#include <chrono>
+
+#include "sim/trace/file_record.h"
+#include "sim/world/packet_network.h"
+#include "sim/world/random.h"
+#include "totem/client/group_client.h"
+#include "totem/config/quorum_check.h"
+#include "totem/core/codec.h"
+
+namespace sim {
+
+namespace {
+
+// totemd asks for 8 MiB, and Linux doubles that.
+constexpr std::size_t kTotemdSocketBytes = std::size_t{16} << 20U;
+
+std::uint32_t whole_milliseconds(Duration duration) {
+    return static_cast<std::uint32_t>(duration / std::chrono::milliseconds{1});
+}
+
+votequorum::TieBreaker tie_breaker_of(const Cluster& cluster) {
+    const auto given = totem::config::effective_tie_breaker(cluster.as_config());
+    votequorum::TieBreaker tie_breaker{static_cast<votequorum::TieBreaker::Kind>(given.kind)};
+    for (const NodeId id : given.nodes) {
+        // An id that is no node's gets the position behind the last, and so stays no node's.
+        const auto found = std::ranges::find(cluster.nodes, totem::raw(id), &ClusterNode::id);
+        tie_breaker.list.push_back(
+            id_of(static_cast<std::uint32_t>(found - cluster.nodes.begin())));
+    }
+    return tie_breaker;
+}
+
+void set_quorum(const Experiment& experiment, Options& options) {
+    using std::chrono::milliseconds;
+    const Cluster& cluster = experiment.cluster;
+    const totem::config::QuorumConfig& given = cluster.quorum;
+    QuorumOptions& quorum = options.quorum;
+    for (std::uint32_t node = 0; node < options.nodes; ++node) {
+        options.votes.give(node, cluster.nodes[node].votes);
+    }
+    for (const Incident& incident : experiment.timeline) {
+        quorum.unlisted |=
+            incident.kind == Incident::Kind::kAddNode ? mask_of_nodes(incident.nodes) : 0;
+    }
+    options.two_node = given.two_node;
+    options.wait_for_all = totem::config::effective_wait_for_all(given);
+    quorum.never_wait = !options.wait_for_all;
+    quorum.last_man_standing =
+        milliseconds{given.last_man_standing ? given.last_man_standing_window : 0};
+    quorum.tie_breaker = tie_breaker_of(cluster);
+    quorum.expected_votes = given.expected_votes.value_or(0);
+    quorum.downscale_to =
+        given.allow_downscale ? given.expected_votes.value_or(options.votes_of_all()) : 0;
+    quorum.tracks_votes = given.expected_votes_tracking;
+    if (!given.device.model.empty()) {
+        quorum.device_votes = totem::config::effective_device_votes(cluster.as_config());
+        quorum.device_timeout = milliseconds{given.device.timeout};
+        quorum.device_sync_timeout = milliseconds{given.device.sync_timeout};
+    }
+}
+
+// `bottleneck` names the rule and its direction.
+void apply_quality(const LinkQuality& quality, std::uint64_t bottleneck, LinkModel::Path& path) {
+    path.latency = quality.latency.value_or(path.latency);
+    path.jitter = quality.jitter.value_or(path.jitter);
+    path.loss_ppm = quality.loss_ppm.value_or(path.loss_ppm);
+    if (quality.bandwidth) {
+        path.bandwidth = *quality.bandwidth;
+        path.bottleneck = bottleneck;
+    }
+}
+
+void apply_rule(const Cluster& cluster, const LinkRule& rule, std::uint64_t name,
+                PerDirection<LinkModel::Path>& paths) {
+    const NodeList senders = rule.from.empty() ? cluster.everybody() : rule.from;
+    const NodeList receivers = rule.to.empty() ? cluster.everybody() : rule.to;
+    // Within one set of nodes there is a switch, not a line: each sender has the whole bandwidth.
+    const bool switched = senders == receivers;
+    const std::uint32_t network = rule.network.value_or(0);
+    for (const std::uint32_t from : senders) {
+        for (const std::uint32_t to : receivers) {
+            const std::uint64_t line = combine(combine(name, network), switched ? from : 0);
+            apply_quality(rule.quality, line, paths[{network, from, to}]);
+            if (rule.both_ways && !switched) {
+                apply_quality(rule.quality, ~line, paths[{network, to, from}]);
+            }
+        }
+    }
+}
+
+Schedule link_faults(const Incident& incident, Fault fault) {
+    using Kind = Incident::Kind;
+    if (incident.kind == Kind::kFlap) {
+        fault.kind = FaultKind::kFlap;
+        fault.value = whole_milliseconds(incident.period);
+        return expand_flaps({fault});
+    }
+    if (incident.kind == Kind::kMtu || incident.kind == Kind::kNoMulticast) {
+        fault.kind = incident.kind == Kind::kMtu ? FaultKind::kMtu : FaultKind::kNoMulticast;
+        fault.value = incident.number;
+    }
+    Schedule faults{fault};
+    if (incident.both_ways) {
+        std::swap(fault.from, fault.to);
+        faults.push_back(fault);
+    }
+    return faults;
+}
+
+// Each side and the rest, as cuts from it to all others.
+Schedule partition_faults(const Incident& incident, Fault fault, NodeMask everybody) {
+    Schedule faults;
+    NodeMask rest = everybody;
+    const auto cut_off = [&](NodeMask side) {
+        fault.from = side;
+        fault.to = everybody & ~side;
+        faults.push_back(fault);
+    };
+    for (const NodeList& side : incident.sides) {
+        cut_off(mask_of_nodes(side));
+        rest &= ~mask_of_nodes(side);
+    }
+    cut_off(rest);
+    return faults;
+}
+
+Fault node_fault(const Incident& incident, Fault fault) {
+    using Kind = Incident::Kind;
+    const auto as = [&fault](FaultKind kind, std::uint32_t value = 0, std::uint32_t extra = 0) {
+        fault.kind = kind;
+        fault.value = value;
+        fault.extra = extra;
+        return fault;
+    };
+    switch (incident.kind) {
+        case Kind::kInterfaceDown:
+            return as(FaultKind::kInterfaceDown);
+        case Kind::kPowerOff:
+            return as(FaultKind::kCrash, static_cast<std::uint32_t>(DiskFate::kPowerCut));
+        case Kind::kKill:
+            return as(FaultKind::kCrash);
+        case Kind::kStop:
+            return as(FaultKind::kLeave);
+        case Kind::kKillCfsd:
+            return as(FaultKind::kClientCrash, 0, kCfsd);
+        case Kind::kFreeze:
+            return as(FaultKind::kHostPause);
+        case Kind::kSlowDisk:
+            return as(FaultKind::kSlowDisk, whole_milliseconds(incident.period));
+        case Kind::kDiskFull:
+            return as(FaultKind::kDiskFull);
+        case Kind::kDeviceDown:
+            return as(FaultKind::kArbiterCrash);
+        case Kind::kDeviceCut:
+            return as(FaultKind::kDeviceCut);
+        case Kind::kExpectedVotes:
+            return as(FaultKind::kExpect, incident.number);
+        case Kind::kAddNode:
+            return as(FaultKind::kAddNode);
+        default:
+            TOTEM_CHECK(incident.kind == Kind::kRemoveNode);
+            return as(FaultKind::kRemoveNode);
+    }
+}
+
+}  // namespace
+
+NodeMask mask_of_nodes(const NodeList& nodes) {
+    NodeMask mask = 0;
+    for (const std::uint32_t node : nodes) {
+        mask |= mask_of(node);
+    }
+    return mask;
+}
+
+NodeMask mask_or_all(const NodeList& nodes, std::size_t count) {
+    return nodes.empty() ? all_nodes(static_cast<std::uint32_t>(count)) : mask_of_nodes(nodes);
+}
+
+NodeList nodes_of_mask(NodeMask mask) {
+    NodeList nodes;
+    for (std::uint32_t node = 0; mask != 0; ++node, mask >>= 1U) {
+        if ((mask & 1U) != 0) {
+            nodes.push_back(node);
+        }
+    }
+    return nodes;
+}
+
+Options world_options(const Experiment& experiment) {
+    const Cluster& cluster = experiment.cluster;
+    Options options;
+    options.seed = experiment.seed;
+    options.nodes = static_cast<std::uint32_t>(cluster.nodes.size());
+    options.profile = "calm";
+    totem::config::apply_timers(cluster.timers(), options.ring);
+    options.ring.frame_data_max =
+        cluster.totem.netmtu - kPacketHeaderBytes - 2 * totem::kDataHeaderBytes;
+    options.sealed = cluster.totem.secauth;
+    options.networks = {static_cast<std::uint32_t>(cluster.networks.size()),
+                        cluster.totem.transport == totem::config::Transport::kUdp,
+                        all_nodes(options.nodes)};
+    options.service = experiment.hardware.processing;
+    options.load.safe_per_mille = experiment.workload.safe ? 1000 : 0;
+    options.files.on = experiment.workload.files;
+    options.files.callers = 0;
+    options.files.disk_latency = experiment.hardware.disk;
+    options.clients = options.files.on ? kCfsd + 1 : 1;
+    options.host = {.socket_bytes = kTotemdSocketBytes,
+                    .reconnect = totem::client::GroupClientOptions{}.reconnect,
+                    .judges_frames = false,
+                    .chooses_sides = false};
+    set_quorum(experiment, options);
+    return options;
+}
+
+PerDirection<LinkModel::Path> paths_of(const Cluster& cluster, const std::vector<LinkRule>& rules) {
+    const auto networks = static_cast<std::uint32_t>(cluster.networks.size());
+    const auto nodes = static_cast<std::uint32_t>(cluster.nodes.size());
+    PerDirection<LinkModel::Path> paths(networks, nodes);
+    for (const Direction direction : all_directions(networks, nodes)) {
+        paths[direction].latency = kLanLatency;
+    }
+    for (std::size_t index = 0; index < rules.size(); ++index) {
+        LinkRule rule = rules[index];
+        for (std::uint32_t network = 0; network < networks; ++network) {
+            rule.network = rules[index].network.value_or(network);
+            apply_rule(cluster, rule, index, paths);
+        }
+    }
+    return paths;
+}
+
+Schedule faults_of(const Incident& incident, const Experiment& experiment) {
+    using Kind = Incident::Kind;
+    const std::size_t nodes = experiment.cluster.nodes.size();
+    const Duration beyond = experiment.length - incident.at + std::chrono::milliseconds{1};
+    const Fault cut{.kind = FaultKind::kCut,
+                    .at = incident.at,
+                    .lasts = is_command(incident.kind)
+                                 ? beyond
+                                 : std::min(incident.lasts.value_or(beyond), beyond),
+                    .from = mask_or_all(incident.nodes, nodes),
+                    .to = mask_or_all(incident.to, nodes),
+                    .network = incident.network};
+    if (incident.kind == Kind::kPartition) {
+        return partition_faults(incident, cut, mask_or_all({}, nodes));
+    }
+    return incident.kind <= Kind::kNetworkDown ? link_faults(incident, cut)
+                                               : Schedule{node_fault(incident, cut)};
+}
+
+}  // namespace sim

@@ -1,0 +1,137 @@
+#include "sim/experiment/state_log.h"
+
+#include <algorithm>
+
+#include "sim/experiment/setup.h"
+
+namespace sim {
+
+namespace {
+
+const char* refusal_of(const SimNode& node, bool quorate) {
+    if (!node.alive()) {
+        return "totemd is not running";
+    }
+    if (node.files() == nullptr) {
+        return quorate ? "" : "no quorum";
+    }
+    const cfs::Replica* const replica = node.files()->replica();
+    if (replica == nullptr) {
+        return "cfsd is not running";
+    }
+    // During an exchange, writes wait.
+    const cfs::Obstacle obstacle = replica->status().obstacle;
+    const bool takes = obstacle == cfs::Obstacle::kNone || obstacle == cfs::Obstacle::kExchange;
+    return takes ? "" : cfs::to_string(obstacle);
+}
+
+}  // namespace
+
+StateLog::StateLog(Findings& findings, const SimNodes& nodes, const PacketNetwork& network)
+    : Checker("states", findings),
+      nodes_(&nodes),
+      network_(&network),
+      followed_(nodes.size()),
+      states_(nodes.size()) {}
+
+bool StateLog::broken(NodeMask members) const {
+    const NodeList ring = nodes_of_mask(members);
+    for (std::size_t place = 0; place < ring.size(); ++place) {
+        const SimNode& member = *(*nodes_)[ring[place]];
+        const std::uint32_t next = ring[(place + 1) % ring.size()];
+        if (!member.alive() || member.paused() ||
+            (next != ring[place] && !network_->connected(ring[place], next))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void StateLog::on(const TokenTaken& event) {
+    Followed& followed = followed_[event.where.node];
+    followed.stalled = followed.stalled && broken(followed.reading.members);
+}
+
+StateLog::Reading StateLog::read(std::uint32_t index) {
+    SimNode& node = *(*nodes_)[index];
+    Followed& followed = followed_[index];
+    Reading reading{.up = node.alive(), .frozen = node.paused()};
+    if (node.alive() && node.configuration()) {
+        reading.ring = node.configuration()->ring;
+        reading.members = node.configuration()->members;
+        reading.operational = node.state() == totem::State::kOperational;
+        reading.quorate = node.stack()->votes().ballot().quorate();
+    }
+    reading.read_only = refusal_of(node, reading.quorate);
+    if (!(reading.ring == followed.reading.ring)) {
+        followed.stalled = broken(reading.members);
+    }
+    reading.writable = reading.operational && reading.quorate && *reading.read_only == '\0' &&
+                       !followed.stalled && !node.stack()->stack().synchronising();
+    if (reading.writable && node.files() != nullptr) {
+        if (node.client(kCfsd).caught_up_in(reading.ring)) {
+            followed.known_to_cfsd = reading.ring;
+        }
+        reading.writable = followed.known_to_cfsd == reading.ring &&
+                           node.files()->replica()->status().obstacle == cfs::Obstacle::kNone;
+    }
+    return reading;
+}
+
+void StateLog::look(Instant now, std::uint32_t node) {
+    const Reading reading = read(node);
+    if (!(reading == followed_[node].reading)) {
+        followed_[node].reading = reading;
+        keep(now, node);
+    }
+}
+
+void StateLog::look_at_all(Instant now) {
+    for (std::uint32_t node = 0; node < followed_.size(); ++node) {
+        Followed& followed = followed_[node];
+        followed.stalled = followed.stalled || broken(followed.reading.members);
+        look(now, node);
+    }
+}
+
+void StateLog::start(Instant now) {
+    started_ = now;
+    for (std::uint32_t node = 0; node < followed_.size(); ++node) {
+        followed_[node].reading = read(node);
+        keep(now, node);
+    }
+}
+
+// The state at time 0 stays, even if a fault begins then.
+void StateLog::keep(Instant now, std::uint32_t node) {
+    if (!started_) {
+        return;
+    }
+    std::vector<NodeState>& states = states_[node];
+    if (states.size() > 1 && states.back().at == now - *started_) {
+        states.pop_back();
+    }
+    const Reading& reading = followed_[node].reading;
+    const std::uint64_t ring =
+        reading.members == 0
+            ? 0
+            : ring_numbers_.try_emplace(reading.ring, ring_numbers_.size() + 1).first->second;
+    states.push_back({.at = now - *started_,
+                      .up = reading.up,
+                      .frozen = reading.frozen,
+                      .operational = reading.operational,
+                      .ring = ring,
+                      .members = nodes_of_mask(reading.members),
+                      .quorate = reading.quorate,
+                      .writable = reading.writable,
+                      .read_only = reading.read_only});
+}
+
+bool StateLog::formed(NodeMask nodes) const {
+    return std::ranges::all_of(nodes_of_mask(nodes), [&](std::uint32_t node) {
+        const Reading& reading = followed_[node].reading;
+        return reading.writable && reading.members == nodes;
+    });
+}
+
+}  // namespace sim

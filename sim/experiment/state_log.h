@@ -1,0 +1,66 @@
+// StateLog: follows each node of an experiment, and keeps the changes of its NodeState.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "sim/checkers/checker.h"
+#include "sim/experiment/observation.h"
+#include "sim/node/sim_node.h"
+
+namespace sim {
+
+class StateLog : public Checker {
+  public:
+    // `nodes` and `network` must outlive it.
+    StateLog(Findings& findings, const SimNodes& nodes, const PacketNetwork& network);
+
+    using Checker::on;
+    void on(const TokenTaken& event) override;
+
+    // After an event of this node.
+    void look(Instant now, std::uint32_t node);
+    // After a fault has begun or ended, which may have broken any ring.
+    void look_at_all(Instant now);
+    // Time 0: states are kept from here on.
+    void start(Instant now);
+
+    // These nodes are one ring, and all can write.
+    [[nodiscard]] bool formed(NodeMask nodes) const;
+    [[nodiscard]] std::vector<std::vector<NodeState>> take() { return std::move(states_); }
+
+  private:
+    // A NodeState that is cheap to make and to compare.
+    struct Reading {
+        bool up = false;
+        bool frozen = false;
+        bool operational = false;
+        bool quorate = false;
+        bool writable = false;
+        RingId ring{};
+        NodeMask members = 0;
+        const char* read_only = "";
+        friend bool operator==(const Reading&, const Reading&) = default;
+    };
+    struct Followed {
+        Reading reading;
+        bool stalled = false;    // a fault broke its ring, and no token has come since
+        RingId known_to_cfsd{};  // before that, cfsd's status is about an earlier ring
+    };
+
+    [[nodiscard]] Reading read(std::uint32_t index);
+    // The token cannot go round these members.
+    [[nodiscard]] bool broken(NodeMask members) const;
+    void keep(Instant now, std::uint32_t node);
+
+    const SimNodes* nodes_;
+    const PacketNetwork* network_;
+    std::vector<Followed> followed_;
+    std::optional<Instant> started_;
+    std::map<RingId, std::uint64_t> ring_numbers_;
+    std::vector<std::vector<NodeState>> states_;
+};
+
+}  // namespace sim

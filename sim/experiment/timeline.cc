@@ -1,0 +1,100 @@
+#include "sim/experiment/timeline.h"
+
+#include <algorithm>
+
+#include "sim/experiment/setup.h"
+
+namespace sim {
+
+namespace {
+
+bool stops_totemd(FaultKind kind) { return kind == FaultKind::kCrash || kind == FaultKind::kLeave; }
+
+}  // namespace
+
+Timeline::Timeline(const Surroundings& world, const SimNodes& nodes, const Experiment& experiment)
+    : world_(world),
+      nodes_(&nodes),
+      experiment_(&experiment),
+      injector_(world, nodes),
+      links_(world.options.networks.count, world.options.nodes, experiment.hardware.interface),
+      rules_(experiment.links) {
+    std::vector<LinkRule> lossless = rules_;
+    for (LinkRule& rule : lossless) {
+        rule.quality.loss_ppm.reset();
+    }
+    links_.set_paths(paths_of(experiment.cluster, lossless));
+    world.wire.network().set_model(links_);
+
+    for (const Incident& incident : experiment.timeline) {
+        if (incident.kind == Incident::Kind::kDegrade) {
+            const Fault times{.at = incident.at,
+                              .lasts = incident.lasts.value_or(2 * experiment.length)};
+            steps_.push_back({times, rules_.size(), incident.quality});
+            rules_.push_back({incident.nodes, incident.to, incident.both_ways, incident.network});
+            continue;
+        }
+        for (const Fault& fault : faults_of(incident, experiment)) {
+            steps_.push_back({fault});
+        }
+    }
+}
+
+// Of two things at one time, the end comes first.
+void Timeline::start(Instant now) {
+    links_.set_paths(paths_of(experiment_->cluster, rules_));
+    for (const EventKind kind : {EventKind::kFaultEnd, EventKind::kFaultBegin}) {
+        for (std::uint32_t index = 0; index < steps_.size(); ++index) {
+            const Fault& fault = steps_[index].fault;
+            const Duration at = kind == EventKind::kFaultBegin ? fault.at : fault.at + fault.lasts;
+            world_.queue.push({.at = now + at, .kind = kind, .a = index});
+        }
+    }
+}
+
+void Timeline::on_event(const Event& event) {
+    if (event.kind == EventKind::kFaultBegin || event.kind == EventKind::kFaultEnd) {
+        switch_step(event.at, steps_[event.a], event.kind == EventKind::kFaultBegin);
+    } else {
+        injector_.on_tick(event);
+    }
+}
+
+void Timeline::switch_step(Instant now, Step& step, bool active) {
+    step.active = active;
+    if (step.rule) {
+        rules_[*step.rule].quality = active ? step.quality : LinkQuality{};
+        links_.set_paths(paths_of(experiment_->cluster, rules_));
+        return;
+    }
+    if (active) {
+        injector_.begin(now, step.fault);
+        return;
+    }
+    Fault fault = step.fault;
+    fault.from &= ~still_held(fault);
+    injector_.end(now, fault);
+    if (fault.kind == FaultKind::kSlowDisk) {
+        for (const std::uint32_t node : nodes_of_mask(fault.from)) {
+            (*nodes_)[node]->set_disk_latency(experiment_->hardware.disk);
+        }
+    }
+}
+
+// Faults of other kinds are counted where they act.
+NodeMask Timeline::still_held(const Fault& fault) const {
+    const bool switched = fault.kind == FaultKind::kClientCrash ||
+                          fault.kind == FaultKind::kSlowDisk || fault.kind == FaultKind::kDiskFull;
+    if (!switched && !stops_totemd(fault.kind)) {
+        return 0;
+    }
+    NodeMask held = 0;
+    for (const Step& other : steps_) {
+        const bool alike =
+            switched ? other.fault.kind == fault.kind : stops_totemd(other.fault.kind);
+        held |= other.active && alike ? other.fault.from : 0;
+    }
+    return held;
+}
+
+}  // namespace sim

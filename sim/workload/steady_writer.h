@@ -1,0 +1,42 @@
+// SteadyWriter: the writes of an experiment on one node. Each overwrites the node's own file.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "sim/workload/file_callers.h"
+
+namespace sim {
+
+class SteadyWriter {
+  public:
+    explicit SteadyWriter(std::uint32_t node)
+        : node_(node), first_ticket_(kTickets * (node + 1) + kTickets / 2) {}
+
+    void set_bytes(std::uint32_t bytes) { bytes_ = bytes; }
+    // One more write, whether earlier ones have their reply or not.
+    void submit() { ++queued_; }
+    // From now on, a new write whenever fewer are under way.
+    void keep_in_flight(std::uint32_t writes) { wanted_ = writes; }
+    // The node's cfsd has restarted: writes in progress are gone.
+    void start() { queued_ = in_flight_ = 0; }
+
+    [[nodiscard]] std::optional<Instant> due() const;
+    // The next write, if one is due. `tree` is the state at `place`. The first creates the file.
+    [[nodiscard]] std::optional<FileCallers::Act> act(Instant now, const cfs::TreeView& tree,
+                                                      const FilePlace& place);
+    // Replies to other callers are ignored.
+    void answered(Instant now, const cfs::Answer& answer);
+
+  private:
+    std::uint32_t node_;
+    std::uint64_t first_ticket_;  // above those of FileCallers
+    std::uint64_t writes_ = 0;
+    std::uint32_t bytes_ = 0;
+    std::uint32_t queued_ = 0;
+    std::uint32_t wanted_ = 0;
+    std::uint32_t in_flight_ = 0;
+    Instant retry_at_{};  // of a flood, after a refusal
+};
+
+}  // namespace sim
