@@ -54,9 +54,10 @@ void add_nodes(const config::ClusterConfig& file, Cluster& cluster) {
     std::ranges::stable_sort(cluster.nodes, {}, &ClusterNode::id);
 }
 
-void add_notes(const config::ClusterConfig& file, Cluster& cluster) {
+void adapt_to_simulator(const config::ClusterConfig& file, Cluster& cluster) {
     if (file.totem.transport != config::Transport::kUdp &&
         file.totem.transport != config::Transport::kUdpu) {
+        cluster.totem.netmtu = std::min(file.totem.netmtu, config::TotemConfig{}.netmtu);
         cluster.notes.emplace_back(
             "knet is simulated as udpu. Ring and quorum are the same, but the switch between links "
             "is totemd's own, not knet's.");
@@ -196,7 +197,7 @@ totem::Result<Cluster, std::string> load_cluster(const std::string& path) {
     cluster.networks = file.networks.empty() ? cluster.networks : file.networks;
     cluster.totem.key.clear();
     add_nodes(file, cluster);
-    add_notes(file, cluster);
+    adapt_to_simulator(file, cluster);
     const auto twice = std::ranges::adjacent_find(cluster.nodes, {}, &ClusterNode::id);
     if (twice != cluster.nodes.end()) {
         return totem::Unexpected{path + ": two nodes have the id " + std::to_string(twice->id)};

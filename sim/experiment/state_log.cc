@@ -12,8 +12,8 @@ const char* refusal_of(const SimNode& node, bool quorate) {
     if (!node.alive()) {
         return "totemd is not running";
     }
-    if (node.files() == nullptr) {
-        return quorate ? "" : "no quorum";
+    if (!quorate || node.files() == nullptr) {
+        return quorate ? "" : cfs::to_string(cfs::Obstacle::kNoQuorum);
     }
     const cfs::Replica* const replica = node.files()->replica();
     if (replica == nullptr) {

@@ -13,6 +13,7 @@ quorate_test(sim_world_test
     world_test.cc
     device_files_test.cc
     DEPENDS quorate_sim)
+quorate_test(sim_experiment_test experiment_test.cc DEPENDS quorate_sim)
 
 # Schedules of faults as values. Each run of rapidcheck draws a new seed; here it is fixed, so that
 # ctest gives the same verdict twice; without the variable the program tries new ones.

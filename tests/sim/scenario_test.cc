@@ -6,6 +6,7 @@
 
 #include <gtest/gtest.h>
 
+#include "sim/checkers/property_names.h"
 #include "sim/scenario/campaign.h"
 
 namespace {
@@ -65,6 +66,75 @@ TEST(Scenario, SaysWhatIsWrong) {
     EXPECT_FALSE(sim::load_scenario(write_file("profile = \"cheerful\"")));
     EXPECT_FALSE(sim::load_scenario(write_file("[[fault]]\nkind = \"flood\"")));
     EXPECT_FALSE(sim::load_scenario(write_file("[[fault]]\nkind = \"loss\"\nfrom = [0]")));
+}
+
+TEST(Scenario, RefusesWhatItWouldMisread) {
+    const auto error = [](const std::string& lines) {
+        const auto read = sim::load_scenario(write_file(lines));
+        return read ? "" : read.error().substr(read.error().find(".toml:") + 6);
+    };
+    const std::string loss = "nodes = 3\n[[fault]]\nkind = 'loss'\n";
+    EXPECT_TRUE(error("seed = 1\ntoken = 3000").starts_with("2: token = 3000: a seed file draws"));
+    EXPECT_TRUE(error("node = 3").starts_with("1: unknown key node; known: seed, nodes"));
+    EXPECT_EQ(error("seconds = 5"), "1: seconds = 5: must be a whole number from 10 to 36000");
+    EXPECT_EQ(error(loss + "value = 0.5"),
+              "4: fault.value = 0.5: must be a whole number per mille: 5 is 0.5 %");
+    EXPECT_EQ(error(loss + "to = [4]"), "4: fault.to = [4]: must be a list of node ids, 1 to 3");
+    EXPECT_TRUE(error(loss + "at_us = '1s'").starts_with("4: fault.at_us = \"1s\": must be"));
+    EXPECT_EQ(error("\xEF\xBB\xBFnodes = 3\r\nseconds = 20\r\n"), "");
+}
+
+TEST(Scenario, RunsOnceForEachSeed) {
+    sim::Request request;
+    request.scenario = write_file("seed = 7\nnodes = 2\nseconds = 10\nprofile = 'calm'");
+    request.seeds = 3;
+    ::testing::internal::CaptureStdout();
+    const int status = sim::run_campaign(request);
+    const std::string output = ::testing::internal::GetCapturedStdout();
+    EXPECT_EQ(status, 0);
+    for (const char* line : {"\nseed 7 trace", "\nseed 8 trace", "\nseed 9 trace"}) {
+        EXPECT_NE(output.find(line), std::string::npos) << output;
+    }
+}
+
+TEST(Scenario, NamesAnyOf128Nodes) {
+    const auto read = sim::load_scenario(
+        write_file("nodes = 128\n[[fault]]\nkind = 'crash'\nfrom = [33, 65, 128]"));
+    ASSERT_TRUE(read) << read.error();
+    EXPECT_EQ(sim::members_text(read->schedule.at(0).from), "(33,65,128)");
+    EXPECT_EQ(sim::Votes().of_all(sim::all_nodes(128)), 128U);
+    sim::Request request;
+    request.nodes = 128;
+    request.seconds = 36000;
+    EXPECT_EQ(sim::request_error(request), "a run of 128 nodes may last at most 2250 seconds");
+}
+
+TEST(Trace, IsInWords) {
+    sim::Request request;
+    request.profile = "sealed-files";
+    request.nodes = 2;
+    request.seconds = 10;
+    const sim::Scenario scenario = sim::draw_scenario(request, 1);
+    sim::World world(scenario.options, scenario.schedule);
+    std::string log;
+    world.recorder().set_log([&log](const std::string& line) { log += line + "\n"; }, true);
+    static_cast<void>(world.run());
+    for (const char* words :
+         {"node 1: totemd starts", " of (1,2); joined", "node 2: is quorate with (1,2)",
+          "files: writable", "Fault begins: ", "sends a join frame"}) {
+        EXPECT_NE(log.find(words), std::string::npos) << words;
+    }
+    EXPECT_EQ(log.find_first_of("{}|"), std::string::npos);
+}
+
+TEST(Properties, HaveTheWordsOfTheirPage) {
+    ASSERT_TRUE(sim::property_words("E1.4"));
+    EXPECT_EQ(sim::property_words("E1.4")->name, "no duplicates");
+    EXPECT_EQ(sim::property_words("E1.4")->statement, "A node delivers a message at most once.");
+    for (const char* id : {"E3b", "R13", "L1", "Q15", "S4", "N13", "X1"}) {
+        EXPECT_TRUE(sim::property_words(id)) << id;
+    }
+    EXPECT_FALSE(sim::property_words("E1."));
 }
 
 // Each was once the run that showed a bug.
