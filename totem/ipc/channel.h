@@ -17,7 +17,8 @@
 
 namespace totem::ipc {
 
-// Head of a record in a request ring; a request's own bytes follow it, or ClientCounters.
+// Head of a record in a request ring; a request's own bytes follow it, ClientDetails or
+// ClientCounters.
 struct RecordHead {
     enum class Kind : std::uint8_t { kOpened, kClosed, kRequest, kCounters };
     Kind kind = Kind::kRequest;

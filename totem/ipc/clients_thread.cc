@@ -271,7 +271,7 @@ std::int32_t ClientsThread::accept(qb_ipcs_connection_t* handle, std::uint32_t u
     if (!channel_.ready.load(std::memory_order_acquire)) {
         return -EAGAIN;
     }
-    accepted_uid_ = uid;
+    accepted_ = {uid, gid};
     const auto [code, why] = refusal(handle, uid, gid);
     if (code != 0) {
         const std::string line =
@@ -287,7 +287,11 @@ std::int32_t ClientsThread::accept(qb_ipcs_connection_t* handle, std::uint32_t u
 
 ClientsThread::Refusal ClientsThread::refusal(qb_ipcs_connection_t* handle, std::uint32_t uid,
                                               std::uint32_t gid) {
-    {
+    if (const Door* door = find_door(service_of(handle)); door != nullptr && door->admits) {
+        if (!door->admits(uid, gid)) {
+            return {-EACCES, ""};
+        }
+    } else {
         const std::lock_guard lock(channel_.access_mutex);
         if (!channel_.access[service_of(handle)].allows(uid, gid)) {
             return {-EACCES, ""};
@@ -326,14 +330,16 @@ void ClientsThread::created(qb_ipcs_connection_t* handle) {
     qb_ipcs_connection_stats_get(handle, &stats, 0);
     connection->reader.since = connection->reader.kept_since = Clock::now();
     connection->pid = static_cast<std::uint32_t>(stats.client_pid);
-    connection->uid = accepted_uid_;
+    connection->uid = accepted_.uid;
     connection->process = process_name(connection->pid);
     if (door->make_filter) {
         connection->filter = door->make_filter();
     }
     qb_ipcs_context_set(handle, connection.get());
     tell_counters(*connection, false);
-    post(door->lane, connection->head_of(RecordHead::Kind::kOpened), {});
+    accepted_.message_bytes_max = static_cast<std::uint32_t>(connection->message_bytes_max);
+    post(door->lane, connection->head_of(RecordHead::Kind::kOpened),
+         std::as_bytes(std::span(&accepted_, 1)));
     const auto lane = static_cast<std::size_t>(door->lane);
     // The flag that clients read was set only on the connections of that moment.
     rate_due_.at(lane) = rate_due_.at(lane) || gate_closed_.at(lane);

@@ -212,7 +212,7 @@ class ClientsThread {
     Clock::time_point next_look_{};  // at what clients have read
     Clock::time_point next_counters_{};
     std::uint32_t next_id_ = 1;
-    std::uint32_t accepted_uid_ = 0;     // of the client that is created next
+    ClientDetails accepted_;             // of the client that is created next
     std::array<bool, kLanes> posted_{};  // since the protocol's bell was last thought of
     // The most ordered requests of one client that wait, since something was last sent to any.
     std::size_t unanswered_ = 0;

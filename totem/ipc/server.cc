@@ -85,6 +85,10 @@ std::optional<Incoming> Server::next(Lane lane) {
     incoming.connection = head.connection;
     incoming.pid = head.pid;
     incoming.bytes = record->subspan(sizeof head);
+    if (incoming.kind == Incoming::Kind::kOpened) {
+        std::memcpy(&incoming.client, std::exchange(incoming.bytes, {}).data(),
+                    sizeof incoming.client);
+    }
     return incoming;
 }
 

@@ -58,6 +58,13 @@ struct ServerOptions {
         [](LogLevel, std::string_view, const std::string&) {};
 };
 
+// What is known of a client when it connects.
+struct ClientDetails {
+    std::uint32_t uid = 0;  // effective
+    std::uint32_t gid = 0;
+    std::uint32_t message_bytes_max = 0;  // a longer message for it disconnects it
+};
+
 // What a client did. `bytes` stay valid until pop().
 struct Incoming {
     enum class Kind : std::uint8_t { kOpened, kClosed, kRequest };
@@ -66,6 +73,7 @@ struct Incoming {
     group::ConnectionId connection{};
     std::uint32_t pid = 0;
     std::span<const std::byte> bytes;
+    ClientDetails client{};  // of kOpened only
 };
 
 struct Channel;

@@ -51,6 +51,8 @@ struct ServiceEntry {
     bool shows_counters = false;
     // Makes the filter of each new connection; empty: requests are passed on unchanged.
     std::function<std::unique_ptr<RequestFilter>()> make_filter{};
+    // If set, it decides who may connect, in place of `access`. Called on the IPC thread.
+    std::function<bool(std::uint32_t uid, std::uint32_t gid)> admits{};
 };
 
 using ServiceTable = std::vector<ServiceEntry>;
