@@ -48,15 +48,18 @@ void PathVersions::on_published(const TreeView& before, const TreeView& after,
     for (const Changed& change : changed) {
         const EntryRef was = before.find(change.inode);
         const EntryRef is = after.find(change.inode);
-        if (is) {
-            on_entry(after, *is);
-        }
         // What went from a place changed that place too; what stayed there was counted.
         if (was && (!is || change.carried || is->parent != was->parent || is->name != was->name)) {
             on_entry(before, *was);
         }
         if (const auto gone = was && !is ? guest_of(before, *was) : std::nullopt) {
             guest_.erase(*gone);
+        }
+    }
+    // Afterwards, or a guest whose file was replaced could lose its counter with the old file.
+    for (const Changed& change : changed) {
+        if (const EntryRef is = after.find(change.inode)) {
+            on_entry(after, *is);
         }
     }
 }

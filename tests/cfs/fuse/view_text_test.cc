@@ -91,6 +91,19 @@ TEST_F(Versions, CountGuests) {
     EXPECT_EQ(versions.guest(100), 1U);
 }
 
+TEST_F(Versions, OfAGuestGrowsWhenAnOlderFileReplacesItsConfiguration) {
+    tree.mkdirs("nodes/n1/lxc");
+    tree.put("nodes/n1/lxc/saved", "old");
+    tree.put("nodes/n1/lxc/100.conf", "new");
+    publish();
+    const std::uint64_t version = versions.guest(100);
+    const std::vector<Changed> changed{{tree.inode("nodes/n1/lxc/saved"), {}, {}, {}, {}},
+                                       {tree.inode("nodes/n1/lxc/100.conf"), {}, {}, {}, {}}};
+    tree.rename("nodes/n1/lxc/saved", "nodes/n1/lxc/100.conf");
+    versions.on_published(before, tree.state.snapshot(), changed);
+    EXPECT_GT(versions.guest(100), version);
+}
+
 TEST_F(Versions, AreOneJsonObjectWithALineForEach) {
     ClusterInfo cluster{"c", 7, 3, true, {}, {}};
     cluster.status_versions = {{"n1", {{"tasklist", 4}, {"kv/x", 0}}}, {"n2", {{"nodeip", 1}}}};
