@@ -43,6 +43,7 @@ add_subdirectory(cfs/control)
 add_subdirectory(pvecm)
 add_subdirectory(cfs/store)
 add_subdirectory(cfs/fuse)
+add_subdirectory(cfs/api)
 add_subdirectory(cfs/daemon)
 # The simulated world and the tests.
 add_subdirectory(sim)

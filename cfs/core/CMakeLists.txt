@@ -20,3 +20,8 @@ set_source_files_properties(${all_sources} PROPERTIES UNITY_GROUP tree)
 set_source_files_properties(${replica_sources} PROPERTIES UNITY_GROUP replica)
 list(TRANSFORM replica_sources PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
 set_target_properties(cfs_core PROPERTIES UNITY_BUILD_MODE GROUP QUORATE_REPLICA_SOURCES "${replica_sources}")
+# What is replicated in memory only. It shares nothing with the replica.
+quorate_core(cfs_status
+    status/cluster_log.cc status/metric_table.cc status/rrd_layout.cc status/status_member.cc status/status_message.cc
+    status/status_values.cc
+    DEPENDS totem_client totem_core)

@@ -4,8 +4,9 @@ quorate_shell(cfs_daemon_lib
     asides.cc config_copy.cc daemon.cc first_config.cc group_thread.cc host_config.cc instants.cc mode.cc options.cc published.cc
     status_log.cc status_text.cc store_thread.cc
     config_reissue.cc control_peers.cc control_socket.cc control_thread.cc disk_name.cc file_pages.cc saved_changes.cc
-    DEPENDS cfs_control cfs_core cfs_fuse cfs_store totem_client totem_config totem_host totem_ipc totem_process Threads::Threads)
-target_link_libraries(cfs_daemon_lib PRIVATE CLI11::CLI11 fmt::fmt)
+    api_backend.cc api_thread.cc rrd_writer.cc shared_status.cc status_group.cc
+    DEPENDS cfs_api cfs_control cfs_core cfs_fuse cfs_store totem_client totem_config totem_host totem_ipc totem_process Threads::Threads)
+target_link_libraries(cfs_daemon_lib PRIVATE CLI11::CLI11 fmt::fmt ${CMAKE_DL_LIBS})
 
 add_executable(cfsd main.cc)
 target_link_libraries(cfsd PRIVATE cfs_daemon_lib quorate_options)

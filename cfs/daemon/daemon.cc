@@ -165,6 +165,8 @@ std::optional<Failure> Daemon::open_all() {
     group_->start(*store_, std::move(*loaded_));
     loaded_.reset();
     control_->start();
+    api_ =
+        std::make_unique<ApiThread>(ApiThread::Around{line_, *published_, *mount_, log_}, local_);
     say(Severity::kNotice, fmt::format("{} is mounted", line_.mount_path()));
     return std::nullopt;
 }
@@ -345,11 +347,15 @@ int Daemon::stop() {
     begin_to_stop();
     std::vector<std::string> stuck;
     control_->begin_to_stop();
+    api_->begin_to_stop();
     if (!group_->stop(leave_at_)) {
         stuck.emplace_back("leaving the group (the ring daemon does not answer)");
     }
     if (!control_->stop(leave_at_)) {
         stuck.emplace_back("answering pvecm (the disk does not answer)");
+    }
+    if (!api_->stop(leave_at_)) {
+        stuck.emplace_back("disconnecting the clients of pve2");
     }
     if (!store_->stop(std::max(leave_at_, steady_clock::now() + kStoreAtLeast))) {
         stuck.emplace_back("storing the last changes (the disk does not answer)");

@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "cfs/daemon/api_thread.h"
 #include "cfs/daemon/control_thread.h"
 #include "cfs/daemon/group_thread.h"
 #include "cfs/daemon/options.h"
@@ -70,6 +71,7 @@ class Daemon {
     bool disk_full_ = false;  // at the start
     std::unique_ptr<Published> published_;
     std::unique_ptr<Mount> mount_;
+    std::unique_ptr<ApiThread> api_;
     std::unique_ptr<ControlThread> control_;  // the next two threads call it, so it outlives them
     std::unique_ptr<StoreThread> store_;
     std::unique_ptr<GroupThread> group_;

@@ -44,6 +44,18 @@ ClusterInfo Published::cluster() const {
     return cluster_;
 }
 
+std::string Published::cluster_log() const {
+    return shared_status_.use(
+        [](const StatusStore& store) { return store.log.text(kLogEntriesShown, {}); });
+}
+
+std::string Published::metrics() const {
+    return shared_status_.use(
+        [](const StatusStore& store) { return store.metrics.text(clock_now()); });
+}
+
+StatusVersions Published::status_versions() const { return shared_status_.versions(cluster()); }
+
 void Published::submit(Wish wish, Completion completion) {
     if (!forward_ || !forward_(wish, completion)) {
         completion({.refusal = Refusal::kNotWritable});
@@ -75,6 +87,22 @@ void Published::publish(Status status) {
 
 void Published::publish(ClusterInfo cluster) {
     const std::lock_guard lock(mutex_);
+    show(std::move(cluster));
+}
+
+void Published::publish_address(NodeId node, const std::string& address) {
+    const std::lock_guard lock(mutex_);
+    if (std::exchange(addresses_[node], address) != address) {
+        show(cluster_);
+    }
+}
+
+void Published::show(ClusterInfo cluster) {
+    for (ClusterNode& node : cluster.nodes) {
+        if (const auto own = addresses_.find(node.id); own != addresses_.end()) {
+            node.address = own->second;
+        }
+    }
     if (!same(cluster, cluster_)) {
         cluster.version = cluster_.version + 1;
         cluster_ = std::move(cluster);

@@ -6,10 +6,12 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <string>
 
+#include "cfs/daemon/shared_status.h"
 #include "cfs/fuse/files.h"
 
 namespace cfs {
@@ -36,14 +38,23 @@ class Published final : public Files {
     void submit(Wish wish, Completion completion) override;
     [[nodiscard]] bool debug() const override { return debug_; }
     void set_debug(bool on) override;
+    [[nodiscard]] std::string cluster_log() const override;
+    [[nodiscard]] std::string metrics() const override;
+    [[nodiscard]] StatusVersions status_versions() const override;
+    [[nodiscard]] SharedStatus& shared_status() const noexcept { return shared_status_; }
 
     // By the group thread.
     void publish(std::shared_ptr<const TreeView> view);
     void publish(Status status);
     // Counts its version up when it is another one.
     void publish(ClusterInfo cluster);
+    // By the API thread: the address that a node gives for itself, shown in place of the node
+    // list's from now on.
+    void publish_address(NodeId node, const std::string& address);
 
   private:
+    void show(ClusterInfo cluster);  // with the mutex held
+
     const std::string node_name_;
     const std::function<void(bool)> tell_debug_;
     Forward forward_;
@@ -55,6 +66,9 @@ class Published final : public Files {
     std::shared_ptr<const TreeView> view_;  // by mutex_, as the rest
     Status status_;
     ClusterInfo cluster_;
+    std::map<NodeId, std::string> addresses_;
+
+    mutable SharedStatus shared_status_{node_name_};  // has its own lock
 };
 
 }  // namespace cfs

@@ -41,14 +41,15 @@ struct ClusterNode {
     bool online = false;
     std::string address{};  // empty: not known
 };
+// Of the status values of each node, by key: how often each changed.
+using StatusVersions = std::map<std::string, std::map<std::string, std::uint64_t>>;
 struct ClusterInfo {
     std::string name{};         // empty: local mode
     std::uint64_t version = 0;  // counts changes of this information
     std::uint64_t config_version = 0;
     bool quorate = false;
     std::vector<ClusterNode> nodes{};
-    // Of the status values of each node, by key: how often each changed.
-    std::map<std::string, std::map<std::string, std::uint64_t>> status_versions{};
+    StatusVersions status_versions{};  // for .version; Files::cluster() leaves it empty
 };
 
 class Files {
@@ -85,9 +86,10 @@ class Files {
     [[nodiscard]] virtual bool debug() const = 0;
     virtual void set_debug(bool on) = 0;
 
-    // The text of .clusterlog and .rrd; empty as long as there is no service behind them.
+    // The text of .clusterlog and .rrd, and the counters of the status values.
     [[nodiscard]] virtual std::string cluster_log() const { return {}; }
     [[nodiscard]] virtual std::string metrics() const { return {}; }
+    [[nodiscard]] virtual StatusVersions status_versions() const { return {}; }
 };
 
 }  // namespace cfs

@@ -112,14 +112,18 @@ std::string guests_text(const TreeView& view, const PathVersions& versions) {
         return text + "\n}\n";
     }
     text += ",\n\"ids\": {\n";
-    const char* between = "";
+    const char* between = "\"";
     for (const Guest& guest : guests) {
-        text += between + json_quoted(std::to_string(guest.id)) +
-                ": { \"node\": " + json_quoted(guest.node) + ", \"type\": \"" +
-                name_of(guest.type) + "\", " + counter("version", versions.guest(guest.id)) + " }";
-        between = ",\n";
+        // A node's name has only letters, digits and hyphens, so nothing needs escaping.
+        text.append(between).append(std::to_string(guest.id));
+        text.append("\": { \"node\": \"").append(guest.node);
+        text.append("\", \"type\": \"").append(name_of(guest.type));
+        text.append("\", \"version\": ").append(std::to_string(versions.guest(guest.id)));
+        text.append(" }");
+        between = ",\n\"";
     }
-    return text + "}\n\n}\n";
+    text += "}\n\n}\n";
+    return text;
 }
 
 std::string status_text(const Status& status, const TreeView& view,

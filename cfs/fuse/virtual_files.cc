@@ -18,20 +18,36 @@ void VirtualFiles::publish(ViewRef view, const std::vector<Changed>& changed) {
     std::swap(view_, view);  // the old tree is freed after the lock is released
 }
 
+// The text is kept until a guest changes. It is made outside the lock, which publish() needs.
+std::shared_ptr<const std::string> VirtualFiles::guest_list() {
+    std::unique_lock lock(mutex_);
+    if (guest_list_ && guest_list_version_ == versions_.guests()) {
+        return guest_list_;
+    }
+    const ViewRef view = view_;
+    const PathVersions versions = versions_;
+    lock.unlock();
+    auto text = std::make_shared<const std::string>(guests_text(*view, versions));
+    lock.lock();
+    guest_list_ = text;
+    guest_list_version_ = versions.guests();
+    lock.unlock();  // before the old tree is freed
+    return text;
+}
+
 std::string VirtualFiles::text(ViewKind kind) {
     Files& files = context_.files;
     switch (kind) {
         case ViewKind::kVersion: {
-            const ClusterInfo cluster = files.cluster();
+            ClusterInfo cluster = files.cluster();
+            cluster.status_versions = files.status_versions();
             const std::lock_guard lock(mutex_);
             return version_text(started_, cluster, versions_);
         }
         case ViewKind::kMembers:
             return members_text(files.node_name(), files.cluster());
-        case ViewKind::kGuests: {
-            const std::lock_guard lock(mutex_);
-            return guests_text(*view_, versions_);
-        }
+        case ViewKind::kGuests:
+            return *guest_list();
         case ViewKind::kClusterLog: {
             const std::string log = files.cluster_log();
             return log.empty() ? empty_log_text() : log;
@@ -53,7 +69,9 @@ std::string VirtualFiles::text(ViewKind kind) {
 // ---- attributes ---------------------------------------------------------------------------------
 
 struct stat VirtualFiles::attributes_of(const ViewEntry& file) {
-    return view_attributes(file, text(file.kind).size(), started_, context_.ownership());
+    const std::size_t size =
+        file.kind == ViewKind::kGuests ? guest_list()->size() : text(file.kind).size();
+    return view_attributes(file, size, started_, context_.ownership());
 }
 
 // The kernel caches nothing of them, so nothing has to be invalidated.

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <mutex>
 #include <string>
 #include <string_view>
@@ -39,6 +40,7 @@ class VirtualFiles {
     [[nodiscard]] std::string text(ViewKind kind);
 
   private:
+    [[nodiscard]] std::shared_ptr<const std::string> guest_list();
     [[nodiscard]] struct stat attributes_of(const ViewEntry& file);
     void write_limits(fuse_req_t request, std::string_view text, std::uint64_t offset);
 
@@ -50,6 +52,8 @@ class VirtualFiles {
     std::mutex mutex_;
     ViewRef view_;  // that the versions belong to
     PathVersions versions_;
+    std::shared_ptr<const std::string> guest_list_;  // .vmlist at this version of the guests:
+    std::uint64_t guest_list_version_ = 0;
 };
 
 }  // namespace cfs

@@ -1,0 +1,209 @@
+#include "cfs/api/guest_properties.h"
+
+#include <algorithm>
+#include <map>
+#include <span>
+#include <string_view>
+#include <utility>
+
+#include "cfs/core/status/utf8.h"
+#include "cfs/core/tree/access.h"
+
+namespace cfs::api {
+
+namespace {
+
+constexpr std::string_view kOpening = "{\n";
+constexpr std::string_view kBetweenGuests = ",\n";
+constexpr std::string_view kClosing = "\n}\n";
+
+std::string_view trimmed(std::string_view text) {
+    const auto is_space = [](char c) { return c == ' ' || (c >= '\t' && c <= '\r'); };
+    while (!text.empty() && is_space(text.front())) {
+        text.remove_prefix(1);
+    }
+    while (!text.empty() && is_space(text.back())) {
+        text.remove_suffix(1);
+    }
+    return text;
+}
+
+// Bytes that are not UTF-8 are replaced: one bad file must not make the whole answer unreadable.
+void append_quoted(std::string& out, std::string_view text) {
+    out += '"';
+    while (!text.empty()) {
+        const auto [code, bytes] = first_character(text);
+        if (code < ' ' || code == kReplacementCharacter) {
+            const auto escape = unicode_escape(code);
+            out.append(escape.data(), escape.size());
+        } else if (code == '"' || code == '\\') {
+            out.append(1, '\\').append(1, text.front());
+        } else if (bytes == 1) {
+            out += text.front();
+        } else {
+            out += text.substr(0, bytes);
+        }
+        text.remove_prefix(bytes);
+    }
+    out += '"';
+}
+
+// Writes the parts of an answer, `"100":{"name": "vm100","tags": "a;b"}`, with reused buffers.
+class PartWriter {
+  public:
+    explicit PartWriter(const std::vector<std::string>& names) : names_(&names) {}
+
+    // Empty if the guest has none of the properties. Valid until the next call.
+    std::string_view part(std::uint32_t id, const Entry& file) {
+        config_.resize(file.content.size());
+        file.content.read(0, std::as_writable_bytes(std::span(config_)));
+        find_values();
+        part_.assign(1, '"').append(std::to_string(id)).append("\":");
+        char before = '{';
+        for (std::size_t i = 0; i < values_.size(); ++i) {
+            if (!values_[i].empty()) {
+                part_ += std::exchange(before, ',');
+                append_quoted(part_, (*names_)[i]);
+                part_ += ": ";
+                append_quoted(part_, values_[i]);
+            }
+        }
+        part_ += '}';
+        return before == '{' ? std::string_view() : part_;
+    }
+
+  private:
+    // The lines "NAME: VALUE" before the first section, which holds a snapshot or pending changes.
+    void find_values() {
+        values_.assign(names_->size(), {});
+        std::size_t missing = names_->size();
+        std::string_view rest = config_;
+        while (missing > 0 && !rest.empty() && rest.front() != '[') {
+            const std::string_view line = rest.substr(0, rest.find('\n'));
+            rest.remove_prefix(std::min(rest.size(), line.size() + 1));
+            missing -= take_value(line) ? 1 : 0;
+        }
+    }
+
+    bool take_value(std::string_view line) {
+        for (std::size_t i = 0; i < names_->size(); ++i) {
+            const std::string& name = (*names_)[i];
+            if (line.size() > name.size() && line[name.size()] == ':' && line.starts_with(name)) {
+                const bool first = values_[i].empty();
+                values_[i] = first ? trimmed(line.substr(name.size() + 1)) : values_[i];
+                return first && !values_[i].empty();
+            }
+        }
+        return false;
+    }
+
+    const std::vector<std::string>* names_;
+    std::string config_;
+    std::vector<std::string_view> values_;  // in config_, one for each name
+    std::string part_;
+};
+
+// readable_by_group() for many files, of which neighbours mostly share a directory.
+class GroupAccess {
+  public:
+    explicit GroupAccess(const TreeView& view) : view_(&view) {}
+
+    bool may_read(const Entry& file) {
+        const auto [place, is_new] = directories_.try_emplace(file.parent);
+        if (is_new) {
+            place->second = readable_by_group(*view_, *view_->find(file.parent));
+        }
+        return place->second && !file.owner_only;
+    }
+
+  private:
+    const TreeView* view_;
+    std::map<Inode, bool> directories_;
+};
+
+}  // namespace
+
+std::string content_of(const Entry& file) {
+    std::string text(file.content.size(), '\0');
+    file.content.read(0, std::as_writable_bytes(std::span(text)));
+    return text;
+}
+
+EntryRef find_guest(const TreeView& view, std::uint32_t id) {
+    const EntryRef nodes = view.child(kRootInode, "nodes");
+    if (!nodes) {
+        return nullptr;
+    }
+    const std::string name = std::to_string(id) + ".conf";
+    EntryRef found;
+    view.visit_children(nodes->inode, {}, [&](const EntryRef& node) {
+        for (const char* type : {"qemu-server", "lxc", "openvz"}) {
+            const EntryRef directory = view.child(node->inode, type);
+            const EntryRef file = directory ? view.child(directory->inode, name) : nullptr;
+            found = file && !file->is_directory() && is_node_name(node->name) ? file : found;
+        }
+        return found == nullptr;
+    });
+    return found;
+}
+
+std::string GuestProperties::of_guest(std::uint32_t id, const Entry& file,
+                                      const std::vector<std::string>& names) {
+    return std::string(kOpening).append(PartWriter(names).part(id, file)).append(kClosing);
+}
+
+std::optional<std::string> GuestProperties::of_all(const TreeView& view,
+                                                   const PropertyQuery& query) {
+    Answer answer{query};
+    if (const auto kept = std::ranges::find(answers_, query, &Answer::query);
+        kept != answers_.end()) {
+        answer = std::move(*kept);
+        answers_.erase(kept);
+    }
+    if (answer.text.empty() || !(answer.tree == view.summary().digest)) {
+        auto next = updated(answer, view);
+        if (!next) {
+            return std::nullopt;
+        }
+        answer = std::move(*next);
+    }
+    answers_.push_front(std::move(answer));
+    if (answers_.size() > kAnswersKept) {
+        answers_.pop_back();
+    }
+    return answers_.front().text;
+}
+
+std::optional<GuestProperties::Answer> GuestProperties::updated(const Answer& old,
+                                                                const TreeView& view) {
+    const std::vector<Guest> guests = view.guests();
+    Answer answer{old.query, view.summary().digest, std::string(kOpening)};
+    answer.text.reserve(old.text.size());
+    answer.parts.reserve(guests.size());
+    PartWriter writer(old.query.names);
+    GroupAccess group(view);
+    auto known = old.parts.begin();
+    for (const Guest& guest : guests) {
+        if (old.query.as_group && !group.may_read(*guest.file)) {
+            continue;
+        }
+        known = std::find_if(known, old.parts.end(),
+                             [&guest](const Part& each) { return each.id >= guest.id; });
+        const bool unchanged = known != old.parts.end() && known->file == guest.file->digest;
+        const std::string_view part =
+            unchanged ? std::string_view(old.text).substr(known->offset, known->size)
+                      : writer.part(guest.id, *guest.file);
+        if (!part.empty() && answer.text.size() > kOpening.size()) {
+            answer.text += kBetweenGuests;
+        }
+        answer.parts.push_back({guest.id, guest.file->digest, answer.text.size(), part.size()});
+        answer.text += part;
+        if (answer.text.size() > kAnswerBytesMax) {
+            return std::nullopt;
+        }
+    }
+    answer.text += kClosing;
+    return answer;
+}
+
+}  // namespace cfs::api

@@ -1,0 +1,127 @@
+#include "cfs/api/service.h"
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstring>
+#include <span>
+#include <utility>
+
+namespace cfs::api {
+
+namespace {
+
+namespace ipc = totem::ipc;
+
+// libqb's headers: 32-bit fields, each aligned to 8 bytes.
+constexpr std::size_t kRequestHeaderBytes = 16;
+using ReplyHeader = std::array<std::int32_t, 6>;  // id, size and error
+
+bool is_root(std::uint32_t uid, std::uint32_t gid) { return uid == 0 && gid == 0; }
+
+ipc::ServerOptions server_options(const ServiceOptions& options) {
+    ipc::ServiceEntry entry;
+    entry.id = totem::group::ServiceId{1};
+    entry.name = "pve2";
+    entry.admits = [readers = options.reader_gid](std::uint32_t uid, std::uint32_t gid) {
+        return is_root(uid, gid) || gid == readers;
+    };
+    ipc::ServerOptions made;
+    made.services = {entry};
+    made.name_suffix = options.name_suffix;
+    made.backlogs_bytes_max = 4 * made.local_backlog_bytes_max;
+    made.on_thread_start = options.on_thread_start;
+    made.log = [log = options.log](ipc::LogLevel level, std::string_view /*subsystem*/,
+                                   const std::string& text) { log(level, text); };
+    return made;
+}
+
+}  // namespace
+
+Service::Service(const ServiceOptions& options, Backend& backend)
+    : handler_(backend), server_(server_options(options)) {}
+
+std::optional<std::string> Service::listen() {
+    server_.set_ready(true);
+    const auto started = server_.start();
+    return started ? std::nullopt : std::optional(started.error());
+}
+
+void Service::serve() {
+    for (std::size_t taken = 0; taken < kPendingRequestsMax; ++taken) {
+        const auto incoming = server_.next(ipc::Lane::kLocal);
+        if (!incoming) {
+            break;
+        }
+        receive(*incoming);
+        server_.pop(ipc::Lane::kLocal);
+    }
+    for (auto& [connection, client] : clients_) {
+        if (!client.pending.empty() && !server_.backed_up()) {
+            const std::string request = std::move(client.pending.front());
+            client.pending.pop_front();
+            client.pending_bytes -= request.size();
+            answer(connection, client, request);
+        }
+    }
+    server_.flush();
+    server_.collect_frames();
+}
+
+bool Service::before_sleep() {
+    server_.arm();
+    const bool pending = std::ranges::any_of(
+        clients_, [](const auto& each) { return !each.second.pending.empty(); });
+    const bool backed_up = server_.backed_up();
+    return !server_.next(ipc::Lane::kLocal) && (backed_up || !pending);
+}
+
+void Service::receive(const ipc::Incoming& incoming) {
+    if (incoming.kind == ipc::Incoming::Kind::kOpened) {
+        const ipc::ClientDetails& details = incoming.client;
+        clients_[incoming.connection] = {{incoming.pid, is_root(details.uid, details.gid)},
+                                         details.message_bytes_max};
+        return;
+    }
+    const auto found = clients_.find(incoming.connection);
+    if (found == clients_.end()) {
+        return;  // it is being disconnected
+    }
+    Client& client = found->second;
+    client.pending_bytes += incoming.bytes.size();
+    if (incoming.kind == ipc::Incoming::Kind::kClosed) {
+        clients_.erase(found);
+    } else if (client.pending.size() == kPendingRequestsMax ||
+               client.pending_bytes > kPendingBytesMax) {
+        server_.disconnect(incoming.connection);
+        clients_.erase(found);
+    } else {
+        std::string& request = client.pending.emplace_back(incoming.bytes.size(), '\0');
+        std::memcpy(request.data(), incoming.bytes.data(), request.size());
+    }
+}
+
+// The server has checked that the request has a header.
+void Service::answer(totem::group::ConnectionId connection, const Client& client,
+                     std::string_view request) {
+    std::int32_t id = 0;
+    std::memcpy(&id, request.data(), sizeof id);
+    Reply reply = handler_.answer(client.caller, static_cast<RequestId>(id),
+                                  request.substr(kRequestHeaderBytes));
+    if (sizeof(ReplyHeader) + reply.data.size() > client.reply_bytes_max) {
+        reply = {EMSGSIZE};
+    }
+    const auto size = static_cast<std::int32_t>(sizeof(ReplyHeader) + reply.data.size());
+    const ReplyHeader header{id, 0, size, 0, -reply.error, 0};
+    totem::group::ClientMessage message;
+    message.connection = connection;
+    message.head_size = sizeof header;
+    std::memcpy(message.head.data(), header.data(), sizeof header);
+    if (!reply.data.empty()) {
+        message.body = pool_.copy(std::as_bytes(std::span(reply.data)));
+    }
+    server_.send(std::move(message));
+    server_.flush();
+}
+
+}  // namespace cfs::api

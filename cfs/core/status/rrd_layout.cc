@@ -1,0 +1,124 @@
+#include "cfs/core/status/rrd_layout.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <string_view>
+
+namespace cfs {
+
+namespace {
+
+struct RrdKind {
+    std::string_view prefix;      // of keys and directories, before the version
+    std::string_view legacy_key;  // the first component of keys before version 9.0
+    std::string_view legacy_directory;
+    std::size_t names;         // components of the key after the first
+    std::size_t live_columns;  // before the time; shown in .rrd, and not stored
+    std::size_t legacy_columns;
+    std::string_view columns;
+};
+
+constexpr std::array<RrdKind, 3> kRrdKinds{{
+    {"pve-node-", "pve2-node", "pve2-node", 1, 2, 12,
+     "loadavg maxcpu cpu iowait memtotal memused swaptotal swapused roottotal rootused netin "
+     "netout memavailable arcsize pressurecpusome pressureiosome pressureiofull "
+     "pressurememorysome pressurememoryfull"},
+    {"pve-vm-", "pve2.3-vm", "pve2-vm", 1, 4, 10,
+     "maxcpu cpu maxmem mem maxdisk disk netin netout diskread diskwrite memhost pressurecpusome "
+     "pressurecpufull pressureiosome pressureiofull pressurememorysome pressurememoryfull"},
+    {"pve-storage-", "pve2-storage", "pve2-storage", 2, 0, 2, "total used"},
+}};
+
+std::vector<std::string_view> split_at(char separator, std::string_view text) {
+    std::vector<std::string_view> parts;
+    for (std::size_t end = 0; end != std::string_view::npos; text.remove_prefix(end + 1)) {
+        end = text.find(separator);
+        parts.push_back(text.substr(0, end));
+    }
+    return parts;
+}
+
+const RrdKind* rrd_kind(std::string_view key) {
+    const std::string_view first = key.substr(0, key.find('/'));
+    const auto* found = std::find_if(kRrdKinds.begin(), kRrdKinds.end(), [first](const auto& kind) {
+        return first == kind.legacy_key || first.starts_with(kind.prefix);
+    });
+    return found == kRrdKinds.end() ? nullptr : found;
+}
+
+// It becomes part of a path, and of a command to rrdcached.
+bool is_plain_name(std::string_view name) {
+    constexpr std::string_view kAllowed =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.";
+    return !name.empty() && name.front() != '.' &&
+           name.find_first_not_of(kAllowed) == std::string_view::npos;
+}
+
+template <typename Number>
+bool parse_whole(std::string_view text, Number& number) {
+    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+    return error == std::errc{} && end == text.data() + text.size();
+}
+
+bool is_counter(std::string_view column) {
+    return column == "netin" || column == "netout" || column == "diskread" || column == "diskwrite";
+}
+
+// rrdcached accepts any text, and later drops all samples that it writes together with a bad one.
+bool fits_column(std::string_view column, std::string_view value) {
+    if (is_counter(column)) {
+        std::uint64_t count = 0;
+        return parse_whole(value, count);
+    }
+    double gauge = 0;
+    return value.find_first_not_of("0123456789.eE+-") == std::string_view::npos &&
+           parse_whole(value, gauge);
+}
+
+}  // namespace
+
+std::optional<RrdUpdate> rrd_update(const MetricSample& sample, RrdGeneration generation) {
+    const RrdKind* kind = rrd_kind(sample.key);
+    const auto names = split_at('/', sample.key);
+    const auto values = split_at(':', sample.data);
+    RrdUpdate update;
+    if (kind == nullptr || names.size() != 1 + kind->names ||
+        !std::all_of(names.begin(), names.end(), is_plain_name) ||
+        values.size() <= kind->live_columns ||
+        !parse_whole(values[kind->live_columns], update.time)) {
+        return std::nullopt;
+    }
+    auto columns = split_at(' ', kind->columns);
+    if (generation == RrdGeneration::kLegacy) {
+        columns.resize(kind->legacy_columns);
+        update.file = kind->legacy_directory;
+    } else {
+        update.file = std::string(kind->prefix) + "9.0";
+    }
+    update.file += sample.key.substr(names.front().size());
+    update.values = std::to_string(update.time);
+    for (std::size_t i = 0; i < columns.size(); ++i) {
+        const std::size_t place = kind->live_columns + 1 + i;
+        const bool known = place < values.size() && fits_column(columns[i], values[place]);
+        update.values.append(1, ':').append(known ? values[place] : "U");
+    }
+    return update;
+}
+
+std::vector<std::string> rrd_definition(const std::string& key) {
+    std::vector<std::string> words;
+    for (const std::string_view column : split_at(' ', rrd_kind(key)->columns)) {
+        words.emplace_back("DS:").append(column).append(is_counter(column) ? ":DERIVE:120:0:U"
+                                                                           : ":GAUGE:120:0:U");
+    }
+    // Steps in a row, and rows: a day by the minute, a month, a year, and ten years by the week.
+    for (const char* function : {"RRA:AVERAGE:0.5:", "RRA:MAX:0.5:"}) {
+        for (const char* archive : {"1:1440", "30:1440", "360:1440", "10080:570"}) {
+            words.emplace_back(function).append(archive);
+        }
+    }
+    return words;
+}
+
+}  // namespace cfs

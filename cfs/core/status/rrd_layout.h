@@ -1,0 +1,31 @@
+// Which round-robin database a metric goes into, and how its columns are arranged there.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cfs/core/status/metric_table.h"
+
+namespace cfs {
+
+inline constexpr unsigned long kRrdStepSeconds = 60;
+
+// Proxmox VE 9 has more columns than its predecessors, in other directories.
+enum class RrdGeneration : std::uint8_t { kCurrent, kLegacy };
+
+struct RrdUpdate {
+    std::string file;        // relative to rrdcached's directory: "pve-vm-9.0/100"
+    std::uint64_t time = 0;  // s
+    std::string values;      // "TIME:VALUE:...", with U for what is missing or no number
+};
+
+// Absent: the key is of no known kind or names no plain file, or the sample has no time.
+[[nodiscard]] std::optional<RrdUpdate> rrd_update(const MetricSample& sample,
+                                                  RrdGeneration generation);
+// The data sources and archives of a new file, in the words of `rrdtool create`. The key is one
+// that rrd_update() accepts.
+[[nodiscard]] std::vector<std::string> rrd_definition(const std::string& key);
+
+}  // namespace cfs

@@ -1,0 +1,391 @@
+#!/usr/bin/env python3
+"""The pve2 service of real daemons, as root and as www-data; status values, the cluster log and metrics."""
+
+import grp
+import json
+import os
+import pwd
+import re
+import signal
+import subprocess
+import time
+import unittest
+from errno import EACCES, ECHRNG, EFBIG, EINVAL, EMSGSIZE, ENOENT, EPERM
+
+import files
+import harness
+import pve2_client as pve2
+from files import MOUNT
+from harness import OURS, wait_for
+
+ROOT = (0, 0)
+WWW = (pwd.getpwnam("www-data").pw_uid, grp.getgrnam("www-data").gr_gid)
+NOBODY = 65534
+OK = (0, b"")
+VERSION, MEMBERS, GUESTS, METRICS = ((number, b"") for number in (1, 2, 3, 10))
+RRD = os.path.join(harness.BUILD, "rrd")
+RRD_FILES = "/var/lib/rrdcached/db"
+
+CONFIGS = {
+    "nodes/node1/qemu-server/100.conf":
+        '#a comment\nname:  vm100 \nlock: backup\ntags: a;b\n\n[snapshot]\nname: old\nparent: none\n',
+    "nodes/node2/lxc/101.conf": 'hostname: ct101\ntags: "x\\y"',
+    "storage.cfg": "dir: local\n",
+    "empty.cfg": "",
+    "priv/token.cfg": "root@pam!a 1111\nroot@pam!b 2222",
+    "nodes/node1/priv/key": "secret",
+}
+
+MAKE_GUESTS = """
+import os
+os.makedirs('/etc/pve/nodes/node1/qemu-server')
+for guest in range(100, 10100):
+    with open('/etc/pve/nodes/node1/qemu-server/%d.conf' % guest, 'w') as file:
+        file.write('name: vm%d\\n' % guest)
+"""
+
+
+class Client:
+    """One connection on a node. A call sends a request and returns the reply."""
+
+    def __init__(self, lab, node, user=ROOT, buffer_bytes=pve2.BUFFER_BYTES):
+        self.child = lab.popen(node, "python3", pve2.__file__, *map(str, (*user, buffer_bytes)),
+                               stdin=subprocess.PIPE)
+        self.result()
+
+    def result(self):
+        line = self.child.stdout.readline()
+        assert line.startswith("{"), line + self.child.stdout.read()
+        result = json.loads(line)
+        if "failed" in result:
+            self.close()
+            raise OSError(result["failed"], os.strerror(result["failed"]))
+        return result
+
+    def __call__(self, request, size=None, unread=0):
+        order = {"id": request[0], "payload": request[1].hex(), "size": size, "unread": unread}
+        print(json.dumps(order), file=self.child.stdin, flush=True)
+        result = self.result()
+        return result["error"], bytes.fromhex(result["data"])
+
+    def json(self, request):
+        error, data = self(request)
+        assert error == 0, os.strerror(error)
+        return json.loads(data)
+
+    def messages(self, *words):
+        return [entry["msg"] for entry in self.json(pve2.get_log(*words))["data"]]
+
+    def close(self):
+        self.child.stdin.close()
+
+
+class ApiTest(files.FilesTest):
+    def connect(self, *words):
+        client = Client(self.lab, *words)
+        self.addCleanup(client.close)
+        return client
+
+    def wait_reply(self, client, request, reply):
+        wait_for("the reply %r to %r" % (reply[1][:100] or reply[0], request[1].replace(b"\0", b"")),
+                 lambda: client(request) == reply, 15)
+
+    def start_rrdcached(self, node):
+        subprocess.run([os.path.join(harness.SOURCE, "packaging", "unpack-peer"), RRD, "rrd"], check=True)
+        self.lab.run(node, "mkdir", "-p", RRD_FILES)
+        self.lab.lab("start", str(node), "rrdcached%d" % node, RRD + "/usr/bin/rrdcached", "-g", "-B", "-F",
+                     "-b", RRD_FILES, "-l", "unix:/run/rrdcached.sock", "-p", "/run/rrdcached.pid")
+        wait_for("rrdcached", lambda: "rrdcached.sock" in self.lab.run(node, "ls", "/run"), 10)
+
+    def rrdtool(self, node, *words):
+        return self.lab.run(node, RRD + "/usr/bin/rrdtool", *words, check=False)
+
+    def wait_rrd(self, node, name, sample_time, values):
+        """Until rrdcached has this sample as the newest of that file."""
+        def last():
+            self.rrdtool(node, "flushcached", "-d", "unix:/run/rrdcached.sock", RRD_FILES + "/" + name)
+            return self.rrdtool(node, "lastupdate", RRD_FILES + "/" + name)
+        harness.wait_text("%s on node %d" % (name, node), last, "%s: %s\n" % (sample_time, values))
+
+    def signal_rrdcached(self, node, number):
+        self.lab.run(node, "kill", "-%d" % number, self.lab.run(node, "cat", "/run/rrdcached.pid").strip())
+
+
+class ThreeNodes(ApiTest):
+    def test_every_request(self):
+        self.ring([OURS] * 3)
+        for name, content in CONFIGS.items():
+            self.lab.run(1, "mkdir", "-p", os.path.dirname(MOUNT + "/" + name))
+            self.write(1, name, content)
+        self.root = {node: self.connect(node) for node in self.lab.nodes()}
+        self.www = {node: self.connect(node, WWW) for node in self.lab.nodes()}
+        for check in (self.check_access, self.check_status, self.check_log, self.check_metrics,
+                      self.check_virtual_files, self.check_configs, self.check_guests, self.check_tokens,
+                      self.check_malformed_requests, self.check_clients_that_do_not_read, self.check_rejoin):
+            with self.subTest(check.__name__):
+                check()
+
+    def everybody(self):
+        return [*self.root.values(), *self.www.values()]
+
+    def check_access(self):
+        for user in ((NOBODY, NOBODY), (0, NOBODY), (NOBODY, 0)):
+            with self.assertRaises(OSError) as refusal:
+                self.connect(1, user)
+            self.assertEqual(refusal.exception.errno, EACCES)
+        for client in (*self.www.values(), self.connect(1, (0, WWW[1]))):
+            self.assertEqual(client(pve2.set_status("kv/a", b"x")), (EPERM, b""))
+            self.assertEqual(client(pve2.log_message(6, "u", "t", "m")), (EPERM, b""))
+
+    def check_status(self):
+        def value(node):
+            return bytes([node]) + b"\0\xff" * 16383 + b"\0"
+        for node, client in self.root.items():
+            self.assertEqual(client(pve2.set_status("tasklist", b"[]\0")), OK)
+            self.assertEqual(client(pve2.set_status("kv/big", value(node))), OK)
+            self.assertEqual(client(pve2.set_status("kv/big", value(node) + b"x")), (EFBIG, b""))
+            self.assertEqual(self.www[node](pve2.get_status("kv/big")), (0, value(node)))
+        for client in self.everybody():
+            for node in self.root:
+                self.wait_reply(client, pve2.get_status("kv/big", "node%d" % node), (0, value(node)))
+            self.assertEqual(client(pve2.get_status("kv/none", "node1")), (ENOENT, b""))
+            self.assertEqual(client(pve2.get_status("tasklist", "node9")), (ENOENT, b""))
+        self.root[2](pve2.set_status("tasklist", b"[1]\0"))
+        self.root[2](pve2.set_status("kv/big", b""))
+        self.wait_reply(self.www[1], pve2.get_status("kv/big", "node2"), (ENOENT, b""))
+        self.wait_reply(self.www[1], pve2.get_status("tasklist", "node2"), (0, b"[1]\0"))
+        untouched = {"tasklist": 0, "kv/big": 0}
+        self.assertEqual(self.www[1].json(VERSION)["kvstore"],
+                         {"node1": untouched, "node2": {"tasklist": 1}, "node3": untouched})
+
+    def check_log(self):
+        for node in (3, 1, 2):
+            message = 'task "%d" \u00e4\n\\ \U0001F600' % node
+            self.assertEqual(self.root[node](pve2.log_message(5, "u%d@pam" % node, "pvedaemon", message)), OK)
+        tasks = ['task "%d" \u00e4#010\\ ' % node for node in (2, 1, 3)]
+        for client in self.everybody():
+            wait_for("the whole log", lambda: client.messages() == tasks + ["starting cluster log"] * 3, 15)
+            self.assertEqual(client(pve2.get_log()), self.root[1](pve2.get_log()))
+            self.assertEqual(client.messages(2), tasks[:2])
+        self.assertRegex(
+            self.www[1](pve2.get_log(0, "u3@pam"))[1].decode(),
+            r'\A\{\n"data": \[\n\{"uid": 2, "time": \d{10}, "pri": 5, "tag": "pvedaemon", "pid": [1-9]\d*, ' +
+            re.escape(r'"node": "node3", "user": "u3@pam", "msg": "task \"3\" \u00e4#010\\ "}') + r'\n\]\n\}\n\Z')
+
+    def check_metrics(self):
+        self.assertEqual(self.www[1](METRICS), (0, b"\0"))
+        self.start_rrdcached(2)
+        now = int(time.time())
+        samples = {"pve-storage-9.0/node1/local": "%d:100:40" % now,
+                   "pve2-node/node1": "123:0:%d:0.1:2:0.05:0.0:1000:500:0:0:100:50:10:20" % now}
+        for key, data in samples.items():
+            self.assertEqual(self.root[1](pve2.set_status("rrd/" + key, pve2.text(data))), OK)
+        self.dump = "".join("%s:%s\n" % sample for sample in samples.items()).encode() + b"\0"
+        for client in self.everybody():
+            self.wait_reply(client, METRICS, (0, self.dump))
+        self.wait_rrd(2, "pve-storage-9.0/node1/local", now, "100 40")
+        self.wait_rrd(2, "pve-node-9.0/node1", now, "0.1 2 0.05 0.0 1000 500 0 0 100 50 10 20" + " U" * 7)
+        info = self.rrdtool(2, "info", RRD_FILES + "/pve-node-9.0/node1")
+        for line in ("step = 60", 'ds[netin].type = "DERIVE"', "ds[arcsize].minimal_heartbeat = 120",
+                     'rra[7].cf = "MAX"\nrra[7].rows = 570'):
+            self.assertIn(line, info)
+        self.assertEqual(self.lab.run(1, "find", "/var/lib", "-maxdepth", "3", "-name", "pve-node-9.0"), "")
+
+    def check_virtual_files(self):
+        for node in self.root:
+            for name, request in ((".version", VERSION), (".members", MEMBERS), (".vmlist", GUESTS),
+                                  (".clusterlog", pve2.get_log()), (".rrd", METRICS)):
+                content = self.read(node, name).encode() + (b"\0" if name == ".rrd" else b"")
+                self.assertEqual(self.root[node](request), (0, content), name)
+                self.assertEqual(self.www[node](request), (0, content), name)
+        members = self.www[2].json(MEMBERS)
+        self.assertEqual(self.read(2, ".members"), (
+            '{\n"nodename": "node2",\n"version": %d,\n'
+            '"cluster": { "name": "lab", "version": 0, "nodes": 3, "quorate": 1 },\n"nodelist": {\n'
+            '  "node1": { "id": 1, "online": 1, "ip": "10.99.0.1"},\n'
+            '  "node2": { "id": 2, "online": 1, "ip": "10.99.0.2"},\n'
+            '  "node3": { "id": 3, "online": 1, "ip": "10.99.0.3"}\n  }\n}\n') % members["version"])
+        self.assertRegex(self.read(2, ".vmlist"), (
+            r'\A\{\n"version": \d+,\n"ids": \{\n"100": \{ "node": "node1", "type": "qemu", "version": \d+ \},\n'
+            r'"101": \{ "node": "node2", "type": "lxc", "version": \d+ \}\}\n\n\}\n\Z'))
+        before = self.www[2].json(VERSION)
+        self.assertEqual(list(before)[:4] + list(before)[-1:],
+                         ["starttime", "clinfo", "vmlist", "corosync.conf", "kvstore"])
+        self.write(1, "user.cfg", "x")
+        self.root[1](pve2.set_status("nodeip", b"10.99.0.101\0"))
+        wait_for("the new address", lambda: self.www[2].json(MEMBERS)["nodelist"]["node1"]["ip"] == "10.99.0.101", 15)
+        after = self.www[2].json(VERSION)
+        self.assertEqual({key for key in after if after[key] != before[key]}, {"clinfo", "user.cfg"})
+
+    def check_configs(self):
+        for client in self.everybody():
+            self.assertEqual(client(pve2.get_config("storage.cfg")), (0, b"dir: local\n"))
+            self.assertEqual(client(pve2.get_config("/storage.cfg")), (0, b"dir: local\n"))
+            self.assertEqual(client(pve2.get_config("empty.cfg")), OK)
+            for path in ("none.cfg", "nodes", "./priv/token.cfg"):
+                self.assertEqual(client(pve2.get_config(path)), (ENOENT, b""))
+        for node in self.root:
+            self.assertEqual(self.root[node](pve2.get_config("nodes/node1/priv/key")), (0, b"secret"))
+            for path in ("priv/token.cfg", "//priv//token.cfg", "priv/none", "nodes/node1/priv/key"):
+                self.assertEqual(self.www[node](pve2.get_config(path)), (EPERM, b""))
+        self.lab.run(1, "chmod", "600", MOUNT + "/empty.cfg")
+        self.assertEqual(self.www[1](pve2.get_config("empty.cfg")), (EPERM, b""))
+
+    def check_guests(self):
+        for client in self.everybody():
+            for guest in (0, 100):
+                self.assertEqual(client(pve2.guest_property(guest, "lock")), (0, b'{\n"100":{"lock": "backup"}\n}\n'))
+                self.assertEqual(client.json(pve2.guest_property(guest, "parent")), {})
+            self.assertEqual(client(pve2.guest_properties(100, "name", "tags")),
+                             (0, b'{\n"100":{"name": "vm100","tags": "a;b"}\n}\n'))
+            self.assertEqual(client.json(pve2.guest_properties(0, "name", "tags")),
+                             {"100": {"name": "vm100", "tags": "a;b"}, "101": {"tags": '"x\\y"'}})
+            for request in (pve2.guest_property, pve2.guest_properties):
+                self.assertEqual(client(request(99, "name")), (EINVAL, b""))
+                self.assertEqual(client(request(102, "name")), (ENOENT, b""))
+
+    def check_tokens(self):
+        for client in self.everybody():
+            for token, error in (("root@pam!a 1111", 0), ("root@pam!b 2222", 0), ("root@pam!a 111", ENOENT),
+                                 ("root@pam!a 1111\nroot@pam!b 2222", EINVAL), ("root@pam!a 1111\0", EINVAL)):
+                self.assertEqual(client(pve2.verify_token(token)), (error, b""), token)
+
+    def check_malformed_requests(self):
+        client = self.root[1]
+        for number in (0, 9, 14, 2 ** 31 - 1):
+            self.assertEqual(client((number, b"")), (ECHRNG, b""))
+        for number in (1, 2, 3, 4, 5, 6, 7, 8, 10, 11, 12, 13):
+            self.assertEqual(client((number, b"x")), (EINVAL, b""), number)
+        with self.assertRaises(OSError):
+            self.connect(1, WWW)(VERSION, size=4)
+        self.lab.run(1, "truncate", "-s", "1M", MOUNT + "/large")
+        self.assertEqual(client(pve2.get_config("large")), (EMSGSIZE, b""))
+        self.assertEqual(self.connect(1, ROOT, 2 << 20)(pve2.get_config("large")), (0, bytes(1 << 20)))
+
+    def check_clients_that_do_not_read(self):
+        self.lab.run(1, "truncate", "-s", "900K", MOUNT + "/large")
+        self.connect(1, WWW)(pve2.get_config("large"), unread=3)
+        self.assertEqual(self.www[1](pve2.get_config("storage.cfg"))[0], 0)
+        self.connect(1, WWW)(pve2.get_config("large"), unread=40)
+        self.wait_log(1, "of pve2 does not read: disconnected")
+        self.assertEqual(self.www[1](pve2.get_config("storage.cfg"))[0], 0)
+
+    def check_rejoin(self):
+        log = self.root[1].messages()
+        self.stop(3)
+        self.lab.run(3, "test", "-e", "/run/pve-cluster/cfs-restart-flag")
+        self.wait_reply(self.www[1], pve2.get_status("tasklist", "node3"), (ENOENT, b""))
+        self.root[2](pve2.set_status("tasklist", b"[2]\0"))
+        self.start(3)
+        self.lab.run(3, "test", "!", "-e", "/run/pve-cluster/cfs-restart-flag")
+        back = self.connect(3, WWW)
+        self.wait_reply(back, pve2.get_status("tasklist", "node1"), (0, b"[]\0"))
+        self.wait_reply(back, pve2.get_status("tasklist", "node2"), (0, b"[2]\0"))
+        self.wait_reply(back, METRICS, (0, self.dump))
+        wait_for("the whole log", lambda: back.messages() == ["starting cluster log"] + log, 15)
+
+    @harness.long_only
+    def test_a_partition_needs_no_quorum_and_is_merged(self):
+        self.ring([OURS] * 3)
+        one, three = self.connect(1), self.connect(3)
+        one(pve2.set_status("kv/old", b"1"))
+        self.wait_reply(three, pve2.get_status("kv/old", "node1"), (0, b"1"))
+        self.lab.lab("partition", "1,2", "3")
+        self.wait_reply(three, pve2.get_status("kv/old", "node1"), (ENOENT, b""))
+        self.wait_status([3], writable=False)
+        one(pve2.set_status("kv/old", b""))
+        for client, word in ((one, "majority"), (three, "minority")):
+            self.assertEqual(client(pve2.set_status("kv/side", word.encode())), OK)
+            self.assertEqual(client(pve2.log_message(6, "admin", "test", word)), OK)
+        self.lab.lab("heal")
+        self.wait_reply(one, pve2.get_status("kv/side", "node3"), (0, b"minority"))
+        self.wait_reply(three, pve2.get_status("kv/side", "node1"), (0, b"majority"))
+        self.assertEqual(three(pve2.get_status("kv/old", "node1")), (ENOENT, b""))
+        for client in (one, three):
+            wait_for("both entries", lambda: client.messages(0, "admin") == ["minority", "majority"], 15)
+
+    @harness.long_only
+    def test_beside_a_released_cfsd(self):
+        self.lab = self.cluster([OURS] * 3)
+        self.lab.start()
+        self.lab.programs[3] = harness.released()
+        self.start(1)
+        self.start(2)
+        self.start(3)
+        self.connect(1)(pve2.set_status("kv/a", b"1"))
+        self.wait_reply(self.connect(2), pve2.get_status("kv/a", "node1"), (0, b"1"))
+        groups = self.lab.tool(3, "corosync-cpgtool", "-n")
+        self.assertIn("quorate_cfs_status", groups)
+        self.assertNotIn("pve_kvstore", groups)
+        self.assertIsNotNone(self.pid(3))
+
+
+class OneNode(ApiTest):
+    def setUp(self):
+        self.lab = self.cluster([OURS])
+        self.addCleanup(self.show_cfsd_logs, self.lab)
+        self.start(1, "-l", env=files.SLOW_DISK)
+        self.client = self.connect(1)
+
+    def test_local_mode_beside_a_stuck_disk_and_a_stuck_rrdcached(self):
+        now = int(time.time())
+
+        def sample(seconds):
+            return pve2.set_status("rrd/pve2-storage/node1/local", pve2.text("%d:9:%d" % (now + seconds, seconds)))
+        self.assertEqual(self.client(MEMBERS), (0, b'{\n"nodename": "node1",\n"version": 0\n}\n'))
+        self.start_rrdcached(1)
+        self.client(sample(1))
+        self.wait_rrd(1, "pve-storage-9.0/node1/local", now + 1, "9 1")
+        self.signal_rrdcached(1, signal.SIGSTOP)
+        self.assertEqual(self.client(sample(2)), OK)
+        self.write(1, "written", "x")
+        self.hang_disk(1, 1500)
+        writer = self.lab.popen(1, "touch", MOUNT + "/waits")
+        self.wait_log(1, "is the disk stuck?")
+        self.assertEqual(self.client(pve2.set_status("kv/a", b"1")), OK)
+        self.assertEqual(self.client(pve2.get_status("kv/a", "node1")), (0, b"1"))
+        self.assertEqual(self.client.json(VERSION)["kvstore"], {"node1": {"kv/a": 0}})
+        self.assertIn(":9:2\n", self.read(1, ".rrd"))
+        self.hang_disk(1, 0)
+        writer.wait(15)
+        self.stop(1)
+        self.assertNotIn("not done in time", self.log(1))
+
+    @harness.long_only
+    def test_rrdcached_is_restarted_and_old_files_are_continued(self):
+        now = int(time.time())
+        self.start_rrdcached(1)
+        self.lab.run(1, "mkdir", RRD_FILES + "/pve2-vm")
+        self.rrdtool(1, "create", RRD_FILES + "/pve2-vm/100", "--step", "60",
+                     *("DS:c%d:GAUGE:120:0:U" % column for column in range(10)), "RRA:AVERAGE:0.5:1:70")
+        for sample_time in (now + 1, now + 2):
+            data = "5:vm100:running:0:%d:%s" % (sample_time, ":".join(map(str, range(17))))
+            self.assertEqual(self.client(pve2.set_status("rrd/pve-vm-9.0/100", pve2.text(data))), OK)
+            self.wait_rrd(1, "pve2-vm/100", sample_time, "0 1 2 3 4 5 6 7 8 9")
+            self.signal_rrdcached(1, signal.SIGTERM)
+            wait_for("the end of rrdcached", lambda: "rrdcached" not in self.lab.run(1, "ls", "/run"), 10)
+            self.start_rrdcached(1)
+        self.assertNotIn("cannot store metrics", self.log(1))
+
+    @harness.long_only
+    def test_a_second_cfsd_serves_its_files_without_the_service(self):
+        self.lab.run(1, "mkdir", "/run/other")
+        self.start(1, "-l", "--mount", "/run/other", "--database", "/run/other.db")
+        self.wait_log(1, "Proxmox's programs cannot use this cfsd")
+        self.lab.run(1, "touch", "/run/other/file")
+        self.assertEqual(self.connect(1)(pve2.get_config("file")), (ENOENT, b""))
+
+    @harness.long_only
+    def test_ten_thousand_guests(self):
+        self.lab.run(1, "python3", "-c", MAKE_GUESTS, timeout=300)
+        listed = json.loads(self.read(1, ".vmlist"))
+        self.assertEqual(list(listed["ids"]), [str(guest) for guest in range(100, 10100)])
+        self.assertEqual(self.client.json(GUESTS), listed)
+        self.assertEqual(self.client.json(pve2.guest_property(0, "name")),
+                         {guest: {"name": "vm" + guest} for guest in listed["ids"]})
+        self.lab.run(1, "rm", MOUNT + "/qemu-server/5000.conf")
+        self.assertEqual(set(listed["ids"]) - set(json.loads(self.read(1, ".vmlist"))["ids"]), {"5000"})
+
+
+if __name__ == "__main__":
+    unittest.main()
