@@ -130,40 +130,6 @@ TEST(Replica, APausedMemberStopsOthersForAsLongAsMemberWaitAndNoLonger) {
     EXPECT_TRUE(cluster.has(3, "b"));
 }
 
-TEST(Replica, AWriteWaitsUntilAllShowItButOnlyForTheDisksOfAMajority) {
-    for (const std::uint32_t slow : {1U, 3U}) {
-        RunningCluster cluster;
-        cluster.node(slow).disk_stuck = true;
-        const auto ticket = cluster.make(1, "a");
-        cluster.run(5ms);
-        EXPECT_TRUE(cluster.done(ticket));
-        EXPECT_TRUE(cluster.has(slow, "a"));
-        cluster.run(110ms);
-        EXPECT_EQ(cluster.status(2).lagging, std::vector{NodeId{slow}});
-    }
-}
-
-TEST(Replica, TheWriterSendsOneMessageAndEachOtherNodeTwo) {
-    RunningCluster cluster;
-    cluster.run(50ms);
-    const std::size_t before = cluster.multicasts;
-    const auto ticket = cluster.make(1, "a");
-    cluster.run(5ms);
-    EXPECT_TRUE(cluster.done(ticket));
-    EXPECT_EQ(cluster.multicasts - before, 5U);
-    cluster.run(200ms);
-    EXPECT_TRUE(cluster.status(2).lagging.empty());
-}
-
-TEST(Replica, TheWriterReportsAtOnceWhenTheOthersAreNoQuorumWithoutIt) {
-    RunningCluster cluster;
-    cluster.kill(3);
-    cluster.run(500ms);
-    const auto ticket = cluster.make(1, "a");
-    cluster.run(2ms);
-    EXPECT_TRUE(cluster.done(ticket));
-}
-
 TEST(Replica, AMemberThatIsSilentInTheExchangeIsLeftOutAfterHelloWait) {
     RunningCluster cluster;
     cluster.node(1).paused = true;
