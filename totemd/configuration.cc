@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "totem/config/examine.h"
+#include "totem/config/knet.h"
 #include "totem/config/load.h"
 #include "totem/config/reload.h"
 #include "totem/host/facts.h"
@@ -84,6 +85,31 @@ void move_below(const std::string& root, config::ClusterConfig& cluster) {
     }
 }
 
+Result<net::SecretBytes, std::string> key_material(const config::ClusterConfig& cluster,
+                                                   const std::string& default_file) {
+    const config::TotemConfig& totem = cluster.totem;
+    if (totem.keyfile.empty() && !totem.key.empty()) {
+        struct stat status {};
+        if (::stat(cluster.file.c_str(), &status) != 0) {
+            return Unexpected{cannot_read(cluster.file, errno)};
+        }
+        if (const std::string exposed = net::exposure(cluster.file, status); !exposed.empty()) {
+            return Unexpected{"File " + cluster.file + " holds totem.key and " + exposed};
+        }
+        // corosync gives libknet the terminating NUL too.
+        const bool with_nul = totem.transport == config::Transport::kKnet;
+        const std::span text(totem.key.c_str(), totem.key.size() + (with_nul ? 1 : 0));
+        net::SecretBytes material(text.size());
+        std::ranges::copy(std::as_bytes(text), material.bytes().begin());
+        return material;
+    }
+    auto material = net::load_key_file(totem.keyfile.empty() ? default_file : totem.keyfile);
+    if (!material) {
+        return Unexpected{material.error().text};
+    }
+    return std::move(*material);
+}
+
 }  // namespace
 
 Result<Configuration, ConfigurationErrors> load_configuration(const ConfigurationSource& source) {
@@ -128,22 +154,26 @@ Result<Configuration, ConfigurationErrors> load_configuration(const Configuratio
 
 Result<net::ClusterKey, std::string> cluster_key(const config::ClusterConfig& cluster,
                                                  const std::string& default_file) {
-    const config::TotemConfig& totem = cluster.totem;
-    if (totem.keyfile.empty() && !totem.key.empty()) {
-        struct stat status {};
-        if (::stat(cluster.file.c_str(), &status) != 0) {
-            return Unexpected{cannot_read(cluster.file, errno)};
-        }
-        if (const std::string exposed = net::exposure(cluster.file, status); !exposed.empty()) {
-            return Unexpected{"File " + cluster.file + " holds totem.key and " + exposed};
-        }
-        return net::ClusterKey(std::as_bytes(std::span(totem.key)), totem.cluster_name);
-    }
-    auto material = net::load_key_file(totem.keyfile.empty() ? default_file : totem.keyfile);
+    const auto material = key_material(cluster, default_file);
     if (!material) {
-        return Unexpected{material.error().text};
+        return Unexpected{material.error()};
     }
-    return net::ClusterKey(std::as_const(*material).bytes(), totem.cluster_name);
+    return net::ClusterKey(material->bytes(), config::key_context(cluster.totem));
+}
+
+Result<net::KnetCrypto, std::string> knet_crypto(const config::ClusterConfig& cluster,
+                                                 const std::string& default_file) {
+    if (!cluster.totem.secauth) {
+        return net::KnetCrypto{};
+    }
+    auto material = key_material(cluster, default_file);
+    if (!material) {
+        return Unexpected{material.error()};
+    }
+    const auto key = std::make_shared<const net::SecretBytes>(std::move(*material));
+    const config::KnetConfig& knet = cluster.totem.knet;
+    return net::KnetCrypto{net::ClusterKey(key->bytes(), config::key_context(cluster.totem)).id(),
+                           knet.crypto_model, knet.crypto_cipher, knet.crypto_hash, key};
 }
 
 Result<Reloaded, ConfigurationErrors> reload_configuration(const Configuration& running,
@@ -160,7 +190,13 @@ Result<Reloaded, ConfigurationErrors> reload_configuration(const Configuration& 
     Reloaded reloaded{std::move(*wanted), std::nullopt, std::move(plan.notices)};
     reloaded.configuration.cluster = std::move(plan.next.cluster);
     reloaded.configuration.resolved = std::move(plan.next.resolved);
-    if (reloaded.configuration.resolved.secauth) {
+    if (reloaded.configuration.knet()) {
+        auto crypto = knet_crypto(reloaded.configuration.cluster, source.key_path);
+        if (!crypto) {
+            return Unexpected{ConfigurationErrors{{crypto.error()}, {}, kExitConfiguration}};
+        }
+        reloaded.knet_crypto = std::move(*crypto);
+    } else if (reloaded.configuration.sealed()) {
         auto key = cluster_key(reloaded.configuration.cluster, source.key_path);
         if (!key) {
             return Unexpected{ConfigurationErrors{{key.error()}, {}, kExitConfiguration}};

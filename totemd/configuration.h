@@ -14,6 +14,7 @@
 #include "totem/config/resolve.h"
 #include "totem/core/result.h"
 #include "totem/core/types.h"
+#include "totem/net/knet_crypto.h"
 #include "totem/net/seal_key.h"
 
 namespace totem::daemon {
@@ -26,6 +27,10 @@ struct Configuration {
     config::ResolveOptions options;
     std::vector<std::string> warnings;
     std::string text;  // of the file
+
+    [[nodiscard]] bool knet() const { return resolved.transport == config::Transport::kKnet; }
+    // Frames are sealed by totemd itself.
+    [[nodiscard]] bool sealed() const { return resolved.secauth && !knet(); }
 };
 
 // All that is wrong, one line each, and the status to end with. What would only be a warning comes
@@ -55,6 +60,7 @@ struct Reloaded {
     std::optional<net::ClusterKey> key;  // of a sealed ring
     // What the file changes and the node cannot: put back, a line each.
     std::vector<std::string> notices;
+    net::KnetCrypto knet_crypto = {};  // with transport knet, in place of `key`
 };
 
 // The same for a node that runs with `running`, and the key once more.
@@ -63,6 +69,9 @@ struct Reloaded {
 
 // `keyfile`, else `key`, else the default file (config.md 12). The error is a line for the log.
 [[nodiscard]] Result<net::ClusterKey, std::string> cluster_key(const config::ClusterConfig& cluster,
+                                                               const std::string& default_file);
+// The same key for libknet, with the file's algorithms; no key if the file asks for none.
+[[nodiscard]] Result<net::KnetCrypto, std::string> knet_crypto(const config::ClusterConfig& cluster,
                                                                const std::string& default_file);
 
 }  // namespace totem::daemon

@@ -66,7 +66,7 @@ Daemon::Daemon(CommandLine command_line, Configuration configuration, Log& log)
       log_(log),
       services_(configuration_),
       stack_(with_seed(configuration_.resolved.ring), pool_, traces_for_log() | traces_to_record()),
-      statistics_(stack_, link_),
+      statistics_(stack_, transport_, knet_.transport()),
       resources_(
           services_.map(),
           [](const std::string& path) {
@@ -75,11 +75,11 @@ Daemon::Daemon(CommandLine command_line, Configuration configuration, Log& log)
           },
           [this](const std::string& text) { say(Severity::kWarning, "MON", text); }),
       server_(server_options()),
-      link_(io_, ready_, pool_),
-      driver_({io_, ready_, pool_, stack_, link_, server_, *this}, configuration_.resolved.self),
+      driver_({io_, ready_, pool_, stack_, transport_, server_, *this},
+              configuration_.resolved.self),
       ring_watch_(io_, stack_.node(),
                   [this](const std::string& text) { say(Severity::kNotice, "TOTEM", text); }),
-      link_watch_(io_, link_,
+      link_watch_(io_, transport_,
                   [this](const std::string& text) { say(Severity::kWarning, "TOTEM", text); }),
       id_watch_(io_, configuration_.resolved.self,
                 [this](const std::string& why) { give_up_id(why); }),
@@ -103,7 +103,7 @@ Daemon::~Daemon() {
         const std::lock_guard lock(entrance_->mutex);
         entrance_->io = nullptr;
     }
-    link_.close();
+    transport_.close();
 }
 
 ipc::ServerOptions Daemon::server_options() {
@@ -147,26 +147,12 @@ std::optional<Failure> Daemon::open() {
     return std::nullopt;
 }
 
-std::optional<Failure> Daemon::open_seal() {
-    if (!configuration_.resolved.secauth) {
-        return std::nullopt;
-    }
-    auto key = cluster_key(configuration_.cluster, command_line_.key_path());
-    if (!key) {
-        return Failure{key.error(), kExitConfiguration};
-    }
-    keys_.add(std::move(*key));
-    services_.start_with_key(keys_.newest());
-    show_keys(services_.keys(), services_.map());
-    seal_ = std::make_unique<net::PacketSeal>(
-        net::PacketSeal::Config{configuration_.resolved.self, true}, keys_.copies(services_.keys()),
-        pool_, net::system_random());
-    rejoin_.set_keys(keys_.copies(services_.keys()));
-    seal_->set_nodes(node_ids(configuration_.resolved));
-    return std::nullopt;
-}
-
 std::optional<Failure> Daemon::open_link() {
+    if (configuration_.knet()) {
+        return knet_.open(configuration_, command_line_,
+                          {.listener = &driver_.link_listener(),
+                           .intercept = std::bind_front(&RejoinAgent::intercept, &rejoin_)});
+    }
     const config::ResolvedConfig& resolved = configuration_.resolved;
     say(Severity::kNotice, "TOTEM",
         resolved.transport == config::Transport::kUdp ? "Initializing transport (UDP/IP Multicast)."
@@ -215,7 +201,9 @@ std::optional<int> Daemon::run(bool restarted) {
         process::set_scheduling(scheduling_of(configuration_.cluster.system)));
     ring_watch_.configure(configuration_.resolved.timers);
     link_watch_.start();
-    if (!seal_) {  // a sealed ring keeps its members, and no replayed frame may end a start (C3)
+    // A sealed ring keeps its members, and no replayed frame may end a start (C3). libknet drops
+    // the packets of a second machine with the same id.
+    if (!seal_ && !configuration_.knet()) {
         id_watch_.start(configuration_.resolved.ring.token +
                         configuration_.resolved.ring.consensus);
     }
@@ -378,9 +366,7 @@ void Daemon::on_host_request(const group::HostRequest& request) {
             driver_.input(Input(ForceGather{}));
             break;
         case group::HostRequest::Kind::kUseKeys:
-            say(Severity::kNotice, "TOTEM", keys_.use(services_.keys(), *seal_));
-            rejoin_.set_keys(keys_.copies(services_.keys()));
-            show_keys(services_.keys(), services_.map());
+            use_keys();
             break;
         case group::HostRequest::Kind::kKeepVotes:
             votes_->persist(request.votes);
@@ -416,7 +402,8 @@ void Daemon::on_signal(int signal) {
 }
 
 void Daemon::dump_state() {
-    for (const auto& lines : {state_text(stack_, link_, pool_), flight_recorder_.lines(now())}) {
+    for (const auto& lines :
+         {state_text(stack_, transport_, pool_), flight_recorder_.lines(now())}) {
         for (const std::string& line : lines) {
             say(Severity::kNotice, "MAIN", line);
         }
@@ -428,7 +415,7 @@ void Daemon::dump_state() {
 
 void Daemon::give_up_id(const std::string& why) {
     say(Severity::kError, "MAIN", why);
-    link_.close();  // a leave message would be taken for the other one's
+    transport_.close();  // a leave message would be taken for the other one's
     stop(kExitConfiguration);
 }
 
@@ -480,7 +467,7 @@ void Daemon::leave() {
               [this] { return services_.groups_left() && services_.votes_given_up(); });
     driver_.input(Input(Leave{}));
     driver_.perform();
-    link_.close();
+    transport_.close();
     tell_of_services("unloaded", false);
     ring_ids_.reset();
     votes_.reset();

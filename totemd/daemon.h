@@ -28,6 +28,7 @@
 #include "totemd/configuration.h"
 #include "totemd/driver.h"
 #include "totemd/duplicate_id_watch.h"
+#include "totemd/knet_agent.h"
 #include "totemd/options.h"
 #include "totemd/rejoin_agent.h"
 #include "totemd/reloader.h"
@@ -110,7 +111,10 @@ class Daemon final : private DriverListener {
     void reopen_logs(std::optional<std::uint32_t> token);
     void start_reload(std::uint32_t token);
     void finish_reload(std::uint32_t token, Reloader::Outcome& outcome);
+    // Returns why the links of a reload cannot be used; empty: they are in use now.
+    [[nodiscard]] std::string change_links(const Reloaded& fresh);
     void apply(Reloaded fresh);
+    void use_keys();
     // Tells the link layer of the links that are open; `before`: those of the last configuration.
     void use_links(const std::vector<config::ResolvedLink>& before);
     void dump_state();
@@ -136,14 +140,18 @@ class Daemon final : private DriverListener {
     FramePool pool_;
     Services services_;
     group::Stack stack_;
-    Statistics statistics_;
-    ResourceMonitor resources_;
     net::ReadySet ready_{io_};
-    ipc::Server server_;
     KeyRing keys_;
     std::unique_ptr<net::PacketSeal> seal_;
-    net::Networks link_;
-    NetworkStatus network_status_{stack_, link_};
+    net::Networks link_{io_, ready_, pool_};
+    KnetAgent knet_{ready_, pool_, services_, log_};
+    // The one of the two that is opened.
+    net::FrameTransport& transport_ =
+        configuration_.knet() ? static_cast<net::FrameTransport&>(knet_.transport()) : link_;
+    Statistics statistics_;
+    ResourceMonitor resources_;
+    ipc::Server server_;
+    NetworkStatus network_status_{stack_, link_, knet_.transport()};
     Driver driver_;
     RingWatch ring_watch_;
     LinkWatch link_watch_;
@@ -164,7 +172,7 @@ class Daemon final : private DriverListener {
     std::set<NodeId> announced_leave_;     // since the last membership
     SlowWork slow_work_;
     Reloader reloader_;
-    RejoinAgent rejoin_{{io_, link_, services_, configuration_, command_line_, log_},
+    RejoinAgent rejoin_{{io_, transport_, services_, configuration_, command_line_, log_},
                         [this](bool needs_restart) { on_installed(needs_restart); }};
     bool restarted_ = false;
     bool restart_ = false;  // once it has stopped

@@ -1,5 +1,5 @@
-// Daemon, the half that has to do with files while the ring turns: the ring id, the configuration
-// anew, log files. Other threads touch them; what hangs is named in the log.
+// Daemon, the half that has to do with files while the ring turns: the key, the ring id, the
+// configuration anew, log files. Other threads touch them; what hangs is named in the log.
 #include <algorithm>
 #include <chrono>
 #include <string>
@@ -35,6 +35,38 @@ std::vector<std::string> addresses_only_in(const std::vector<config::ResolvedNod
 }
 
 }  // namespace
+
+// ---- key
+// --------------------------------------------------------------------------------------------
+
+std::optional<Failure> Daemon::open_seal() {
+    if (!configuration_.sealed()) {
+        return std::nullopt;
+    }
+    auto key = cluster_key(configuration_.cluster, command_line_.key_path());
+    if (!key) {
+        return Failure{key.error(), kExitConfiguration};
+    }
+    keys_.add(std::move(*key));
+    services_.start_with_key(keys_.newest(), group::KeyRotation::Peers::kOnlyTotemd);
+    show_keys(services_.keys(), services_.map());
+    seal_ = std::make_unique<net::PacketSeal>(
+        net::PacketSeal::Config{configuration_.resolved.self, true}, keys_.copies(services_.keys()),
+        pool_, net::system_random());
+    rejoin_.set_keys(keys_.copies(services_.keys()));
+    seal_->set_nodes(node_ids(configuration_.resolved));
+    return std::nullopt;
+}
+
+void Daemon::use_keys() {
+    if (!configuration_.knet()) {
+        say(Severity::kNotice, "TOTEM", keys_.use(services_.keys(), *seal_));
+        rejoin_.set_keys(keys_.copies(services_.keys()));
+        show_keys(services_.keys(), services_.map());
+    } else if (!knet_.use_keys()) {
+        stop(kExitTotem);
+    }
+}
 
 // ---- ring id
 // ----------------------------------------------------------------------------------------
@@ -218,9 +250,8 @@ void Daemon::finish_reload(std::uint32_t token, Reloader::Outcome& outcome) {
         }
     }
     if (outcome) {  // last of what can fail, since it cannot be undone
-        if (const auto error = link_.configure(rejoin_.links(outcome->configuration.resolved),
-                                               driver_.link_listener(), seal_.get())) {
-            outcome = Unexpected{ConfigurationErrors{{error->text}, {}}};
+        if (const std::string error = change_links(*outcome); !error.empty()) {
+            outcome = Unexpected{ConfigurationErrors{{error}, {}}};
         }
     }
     if (outcome) {
@@ -238,6 +269,15 @@ void Daemon::finish_reload(std::uint32_t token, Reloader::Outcome& outcome) {
     reply(token, outcome ? kDone : kInvalid);
 }
 
+std::string Daemon::change_links(const Reloaded& fresh) {
+    if (configuration_.knet()) {
+        return knet_.reconfigure(fresh);
+    }
+    const auto error = link_.configure(rejoin_.links(fresh.configuration.resolved),
+                                       driver_.link_listener(), seal_.get());
+    return error ? error->text : "";
+}
+
 void Daemon::tell_of_peers(const std::vector<config::ResolvedNode>& before) {
     if (configuration_.resolved.transport != config::Transport::kUdpu) {
         return;
@@ -253,9 +293,12 @@ void Daemon::tell_of_peers(const std::vector<config::ResolvedNode>& before) {
 
 void Daemon::use_links(const std::vector<config::ResolvedLink>& before) {
     const auto& links = configuration_.resolved.links;
-    driver_.input(group::SetNetworks{link_layer_config(configuration_.resolved, link_)});
+    const bool knet = configuration_.knet();  // libknet takes the link layer's place
+    if (!knet) {
+        driver_.input(group::SetNetworks{link_layer_config(configuration_.resolved, link_)});
+    }
     for (const config::ResolvedLink& old : before) {
-        if (link_.find(old.number) == nullptr) {
+        if (std::ranges::count(links, old.number, &config::ResolvedLink::number) == 0) {
             say(Severity::kNotice, "TOTEM",
                 fmt::format("Removed link number {}", static_cast<unsigned>(old.number)));
         }
@@ -263,6 +306,10 @@ void Daemon::use_links(const std::vector<config::ResolvedLink>& before) {
     for (const config::ResolvedLink& network : links) {
         const auto old = std::ranges::find(before, network.number, &config::ResolvedLink::number);
         if (old != before.end() && old->local == network.local && old->port == network.port) {
+            continue;
+        }
+        if (knet) {
+            say(Severity::kNotice, "TOTEM", configured_link_text(network));
             continue;
         }
         const bool up = link_.find(network.number)->up();
@@ -288,6 +335,7 @@ void Daemon::apply(Reloaded fresh) {
                        if (!problem.empty()) {
                            say(Severity::kError, "MAIN", problem);
                        }
+                       knet_.follow_log_level();
                    }));
     use_links(before.links);
     if (seal_ && fresh.key) {

@@ -27,7 +27,7 @@
 #include "totem/core/types.h"
 #include "totem/group/stack.h"
 #include "totem/ipc/server.h"
-#include "totem/net/networks.h"
+#include "totem/net/frame_transport.h"
 #include "totemd/anticipation.h"
 
 namespace totem::daemon {
@@ -77,7 +77,7 @@ class Driver final : private net::LinkListener, private net::Readable {
         net::ReadySet& ready;
         FramePool& pool;
         group::Stack& stack;
-        net::Networks& link;
+        net::FrameTransport& link;
         ipc::Server& server;
         DriverListener& listener;
     };

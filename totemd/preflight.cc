@@ -31,7 +31,14 @@ std::vector<Failure> start_problems(const CommandLine& line, const Configuration
     for (const std::string& problem : process::Log::problems(configuration.cluster.logging)) {
         problems.push_back({"parse error in config: " + problem, kExitLogging});
     }
-    if (configuration.resolved.secauth) {
+    if (configuration.knet()) {
+        const auto crypto = knet_crypto(configuration.cluster, line.key_path());
+        if (!crypto) {
+            problems.push_back({crypto.error(), kExitConfiguration});
+        } else if (const std::string why = net::knet_crypto_problem(*crypto); !why.empty()) {
+            problems.push_back({why, kExitTotem});
+        }
+    } else if (configuration.sealed()) {
         const auto key = cluster_key(configuration.cluster, line.key_path());
         if (!key) {
             problems.push_back({key.error(), kExitConfiguration});

@@ -35,12 +35,13 @@ rejoin::ListedNode listed_node(const config::ResolvedConfig& resolved,
 
 rejoin::Setup setup_of(const Configuration& configuration) {
     const config::ResolvedConfig& resolved = configuration.resolved;
-    rejoin::Setup setup{.self = resolved.self,
-                        .cluster_name = configuration.cluster.totem.cluster_name,
-                        .version = configuration.cluster.totem.config_version,
-                        .sealed = resolved.secauth,
-                        .text = configuration.text,
-                        .nodes = {}};
+    rejoin::Setup setup{
+        .self = resolved.self,
+        .cluster_name = configuration.cluster.totem.cluster_name,
+        .version = configuration.cluster.totem.config_version,
+        .sealed = configuration.sealed() || configuration.cluster.totem.knet.encrypts(),
+        .text = configuration.text,
+        .nodes = {}};
     for (const config::ResolvedNode& node : resolved.nodes) {
         setup.nodes.push_back(listed_node(resolved, node));
     }

@@ -15,7 +15,7 @@
 
 #include "totem/ipc/line_limit.h"
 #include "totem/net/datagram_seal.h"
-#include "totem/net/networks.h"
+#include "totem/net/frame_transport.h"
 #include "totem/process/log.h"
 #include "totem/rejoin/responder.h"
 #include "totem/rejoin/version_check.h"
@@ -29,7 +29,7 @@ class RejoinAgent {
     // All must outlive the agent.
     struct Parts {
         boost::asio::io_context& io;
-        net::Networks& networks;
+        net::FrameTransport& networks;
         const Services& services;
         const Configuration& configuration;  // the running one
         const CommandLine& command_line;
@@ -61,10 +61,11 @@ class RejoinAgent {
 
     // Whether frames of the ring must not be sent.
     [[nodiscard]] bool muted() const noexcept { return muted_; }
-
-  private:
+    // Sees every datagram of another node first. True: the transport drops it.
     [[nodiscard]] bool intercept(LinkId link, const net::IpAddress& source,
                                  std::span<const std::byte> datagram);
+
+  private:
     [[nodiscard]] rejoin::RingState ring_state() const;
     void step(rejoin::Effects effects = {});
     void send(const rejoin::Outgoing& outgoing);

@@ -76,7 +76,9 @@ class Services {
     void reload(const Configuration* fresh, std::uint32_t error);
 
     // The name of the key that a sealed ring is joined with; later the one of the configuration.
-    void start_with_key(group::KeyName key) { cfg_.start_with_key(key); }
+    void start_with_key(group::KeyName key, group::KeyRotation::Peers peers) {
+        cfg_.start_with_key(key, peers);
+    }
     // With expected_votes_tracking: what kKeepVotes asked to keep, in an earlier life.
     void start_with_votes(std::uint32_t most) { voting_->service.track(most); }
     void change_key(group::KeyName key) { new_key_ = key; }

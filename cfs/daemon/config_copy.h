@@ -1,7 +1,7 @@
 // The host's corosync.conf, replaced by a newer text from the tree.
 //
 // A text with which totemd could not start on this host replaces nothing. Only new problems count:
-// the ring daemon may accept more than totemd does, as corosync accepts knet. The file that is
+// the ring daemon may accept more than totemd does, as corosync accepts SCTP. The file that is
 // replaced is kept under another name.
 //
 // Source: cfs.md 4.3.

@@ -28,6 +28,12 @@ void allow_family(ConfigEditor& editor, config::IpVersion version, const std::st
     }
 }
 
+// By default, libknet's pings bring a link up within the token timeout.
+std::chrono::seconds time_to_connect(const config::ClusterConfig& cluster) {
+    const bool knet = cluster.totem.transport == config::Transport::kKnet;
+    return std::chrono::seconds{8 + (knet ? config::effective_timers(cluster).token / 1000 : 0)};
+}
+
 }  // namespace
 
 Links::Error Links::load(std::uint8_t link, bool must_exist) {
@@ -92,15 +98,19 @@ Links::Error Links::assign(const std::vector<std::string>& words, Addresses& add
 
 std::string Links::unreached(const std::vector<std::uint8_t>& links) {
     const auto view = context_.cluster.look();
-    const auto paths = context_.cluster.keys("stats.path.");
+    const bool knet = config_.totem.transport == config::Transport::kKnet;
+    const std::string prefix = knet ? "stats.knet." : "stats.path.";
+    const auto paths = context_.cluster.keys(prefix);
     if (!view || !paths) {
         return "any node (totemd does not answer)";
     }
     for (const config::ResolvedNode& node : nodes_) {
         const auto works = [&](std::uint8_t link) {
-            const auto found = paths->find("stats.path.node" + std::to_string(raw(node.id)) +
-                                           ".link" + std::to_string(link) + ".state");
-            return found != paths->end() && (found->second == "up" || found->second == "degraded");
+            const auto found =
+                paths->find(prefix + "node" + std::to_string(raw(node.id)) + ".link" +
+                            std::to_string(link) + (knet ? ".connected" : ".state"));
+            return found != paths->end() &&
+                   (found->second == "up" || found->second == "degraded" || found->second == "1");
         };
         if (node.id != view->self && is_member(*view, node.id) &&
             std::ranges::none_of(links, works)) {
@@ -162,6 +172,12 @@ Links::Error Links::try_addresses(std::uint8_t link, const Addresses& addresses,
             editor.set(ring_key(position, link), address);
             allow_family(editor, config_.totem.ip_version, address);
         }
+        // The editor would follow the file's spelling, but knet ignores ringnumber.
+        if (config_.find("totem.interface.ringnumber") != nullptr &&
+            !editor.has_section(interface_path(link))) {
+            const config::Item number{.name = "linknumber", .value = std::to_string(link)};
+            editor.add_section("totem", {.name = "interface", .section = true, .items = {number}});
+        }
         const std::string bind = interface_path(link) + ".bindnetaddr";
         if (editor.find(bind) != nullptr) {
             editor.set(bind, addresses.at(own_position_));
@@ -174,7 +190,7 @@ Links::Error Links::try_addresses(std::uint8_t link, const Addresses& addresses,
     };
     Error error = step(edit);
     if (!error && !force_ &&
-        !wait_until([&] { return unreached({link}).empty(); }, std::chrono::seconds{8})) {
+        !wait_until([&] { return unreached({link}).empty(); }, time_to_connect(config_))) {
         error =
             "the new addresses do not reach " + unreached({link}) + ". Check them and the firewall";
     }

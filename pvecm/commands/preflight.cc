@@ -1,4 +1,5 @@
 // `pvecm preflight PEER...`: tests whether the networks between machines can carry a cluster.
+#include <algorithm>
 #include <ostream>
 #include <unistd.h>
 #include <utility>
@@ -18,6 +19,8 @@ namespace {
 
 constexpr std::size_t kPeersMax = 64;
 constexpr unsigned kLongSeconds = 600;
+constexpr std::uint32_t kMtuMin = 576;
+constexpr std::uint32_t kMtuMax = 65000;
 
 // Empty if this machine has no corosync.conf, or one that totemd would refuse.
 totem::config::Verdict own_cluster(Context& context) {
@@ -34,6 +37,14 @@ totem::config::Verdict own_cluster(Context& context) {
         context.err << path << " is ignored, because 'totemd -t' finds problems in it\n";
     }
     return verdict;
+}
+
+// libknet finds each link's MTU and fragments to it, unless knet_mtu fixes one.
+std::uint32_t needed_mtu(const totem::config::TotemConfig& totem) {
+    if (totem.transport != totem::config::Transport::kKnet) {
+        return totem.netmtu;
+    }
+    return std::clamp(totem.knet.mtu, kMtuMin, kMtuMax);
 }
 
 totem::Result<Survey, std::string> plan_survey(Context& context, const Values& values,
@@ -57,7 +68,7 @@ totem::Result<Survey, std::string> plan_survey(Context& context, const Values& v
         survey.machines.push_back(machine.name);
     }
     if (cluster.config) {
-        survey.mtu = cluster.config->totem.netmtu;
+        survey.mtu = needed_mtu(cluster.config->totem);
         survey.needs_multicast = cluster.config->totem.transport == totem::config::Transport::kUdp;
     }
     survey.mtu = values.number("mtu", static_cast<std::uint32_t>(survey.mtu));
@@ -134,7 +145,7 @@ Command preflight_command() {
               {.name = "transport",
                .format = Format::kWord,
                .description = "With udp, missing multicast fails the test.",
-               .words = "udpu|udp"}},
+               .words = "udpu|udp|knet"}},
          .last_repeats = true},
         preflight::run_preflight};
 }

@@ -16,6 +16,7 @@
 #include "pvecm/commands/all.h"
 #include "pvecm/new_file.h"
 #include "pvecm/system/wait_until.h"
+#include "totem/config/knet.h"
 #include "totem/net/file_descriptor.h"
 #include "totem/net/seal_key.h"
 
@@ -35,11 +36,11 @@ std::string running_value(Context& context, const std::string& key) {
 }
 
 // Whether the ring daemon sends with the key of `file` and accepts no other.
-bool uses_only(Context& context, const std::string& file, const std::string& cluster_name) {
+bool uses_only(Context& context, const std::string& file, const std::string& key_context) {
     const auto material = totem::net::load_key_file(file);
     return material && running_value(context, "runtime.seal.key_ids") ==
                            std::to_string(static_cast<std::uint32_t>(
-                               totem::net::ClusterKey{material->bytes(), cluster_name}.id()));
+                               totem::net::ClusterKey{material->bytes(), key_context}.id()));
 }
 
 Reply key_state(Context& context, const totem::config::ClusterConfig& config) {
@@ -168,7 +169,9 @@ Reply answer_key_step(Context& context, const Message& request, Channel& /*calle
     }
     const std::string step = request.text("step");
     const std::string file = key_file_of(context, *config);
-    const auto done = [&] { return uses_only(context, file, config->totem.cluster_name); };
+    const auto done = [&] {
+        return uses_only(context, file, totem::config::key_context(config->totem));
+    };
     if (step == "state") {
         return key_state(context, *config);
     }

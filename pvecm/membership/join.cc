@@ -158,7 +158,7 @@ Error Join::begin(bool was_interrupted) {
     journal_.set("format", "1");
     journal_.set("cluster", cluster_name());
     journal_.set("host", options_.host);
-    journal_.set("key_path", key_path_of(context_, cluster_.file.config));
+    journal_.set("key_path", resolved->secauth ? key_path_of(context_, cluster_.file.config) : "");
     journal_.set("backup", local_state().new_backup_path("before-join"));
     journal_.set("added", offer_.text("listed") == "1" ? "0" : "1");
     journal_.set("ring_ran", context_.daemons.is_running(Daemon::kRing) ? "1" : "0");

@@ -171,6 +171,11 @@ void add_entry(ConfigEditor& editor, const ClusterConfig& config, const NewNode&
         keys.push_back({"ring" + std::to_string(network) + "_addr", text});
     }
     editor.add_node(keys);
+    // What a missing line means depends on the state directory, and the new node has another one.
+    if (config.totem.transport == totem::config::Transport::kKnet &&
+        config.find("totem.transport") == nullptr) {
+        editor.set("totem.transport", "knet");
+    }
     adjust_quorum(editor, config, votes);
 }
 

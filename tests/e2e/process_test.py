@@ -79,7 +79,7 @@ class ExitStatus(Process):
         for old, new, status, text in (
                 ("token: 1000", "token: abc", 8, "expected to be integer"),
                 ("token: 1000", "token: 10", 8, "may not be less than"),
-                ("transport: udpu", "transport: knet", 8, "knet"),
+                ("transport: udpu", "transport: iba", 8, "Invalid transport type"),
                 ("timestamp: hires", "timestamp: never", 7, "unknown value for timestamp"),
                 ("provider: corosync_votequorum", "provider: corosync_votequorum\n  two_node: 1\n"
                  "  device {\n    model: net\n  }", 20, "quorum"),

@@ -231,10 +231,53 @@ ClientMessage CfgDoor::ringstatus(ConnectionId connection, FramePool& pool) cons
                 broken += (broken.empty() ? "" : ", ") + std::to_string(raw(path.peer));
             }
         }
-        const std::string status = broken.empty() ? "OK" : "FAULTY: no path to node " + broken;
+        std::string status = broken.empty() ? "OK" : "FAULTY: no path to node " + broken;
+        if (uses_knet()) {
+            status = knet_link_text(local[i].link);
+        }
         reply.text(32 + i * kInterfaceNameBytes, cut(name, kInterfaceNameBytes));
         reply.text(kInterfaceStatusOffset + i * kInterfaceStatusBytes,
                    cut(status, kInterfaceStatusBytes));
+    }
+    return reply.take();
+}
+
+// A character per node: n for this one, else 1 if the link is enabled, plus 2 if it is connected.
+std::string CfgDoor::knet_link_text(LinkId link) const {
+    std::string text;
+    for (const group::NodeFacts& node : service_.facts().nodes) {
+        const auto links = networks_->knet_status(node.id).value_or(KnetNodeStatus{}).links;
+        const auto found = std::ranges::find(links, link, &KnetNodeStatus::Link::link);
+        if (node.id == service_.facts().self) {
+            text += 'n';
+        } else if (found == links.end()) {
+            text += 'd';
+        } else {
+            text += std::to_string((found->enabled ? 1 : 0) + (found->connected ? 2 : 0));
+        }
+    }
+    return text;
+}
+
+ClientMessage CfgDoor::knet_node_status(ConnectionId connection, NodeId node,
+                                        FramePool& pool) const {
+    const auto status = networks_->knet_status(node);
+    MessageBuilder reply(connection, ClientMessage::Kind::kReply, kNodeStatusReply,
+                         status ? kNodeStatusBytes : 32, pool);
+    if (!status) {
+        reply.error(CsError::kFailedOperation);
+        return reply.take();
+    }
+    reply.u32(24, 1).u32(28, raw(node)).u8(32, status->reachable ? 1 : 0);
+    for (const KnetNodeStatus::Link& link : status->links) {
+        // The loopback is link 0 even where the file has none.
+        if (std::ranges::count(local_addresses(), link.link, &group::NodeAddress::link) == 0) {
+            continue;
+        }
+        const std::size_t at = 40 + static_cast<std::size_t>(link.link) * kNodeStatusLinkBytes;
+        reply.u8(at, link.enabled ? 1 : 0).u8(at + 1, link.connected ? 1 : 0).u32(at + 4, link.mtu);
+        reply.text(at + 8, cut(link.source, kAddressTextBytes));
+        reply.text(at + 8 + kAddressTextBytes, cut(link.destination, kAddressTextBytes));
     }
     return reply.take();
 }
@@ -248,6 +291,9 @@ ClientMessage CfgDoor::node_status(ConnectionId connection, const StructReader& 
         MessageBuilder refusal(connection, ClientMessage::Kind::kReply, kNodeStatusReply, 32, pool);
         refusal.error(CsError::kNotSupported);
         return refusal.take();
+    }
+    if (uses_knet()) {
+        return knet_node_status(connection, node, pool);
     }
     const bool member = service_.is_member(node);
     MessageBuilder reply(connection, ClientMessage::Kind::kReply, kNodeStatusReply,

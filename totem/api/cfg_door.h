@@ -10,6 +10,7 @@
 #include <map>
 #include <optional>
 #include <span>
+#include <string>
 #include <vector>
 
 #include "totem/api/layout.h"
@@ -18,6 +19,20 @@
 #include "totem/link/path.h"
 
 namespace totem::ipc {
+
+// A node as libknet sees it.
+struct KnetNodeStatus {
+    struct Link {
+        LinkId link{};
+        bool enabled = false;
+        bool connected = false;
+        std::uint32_t mtu = 0;
+        std::string source;
+        std::string destination;
+    };
+    bool reachable = false;
+    std::vector<Link> links;
+};
 
 // What the host knows about the networks beyond the configuration.
 class NetworkSource {
@@ -33,6 +48,12 @@ class NetworkSource {
     // Asked when the nodelist has no address of the node on that network.
     [[nodiscard]] virtual std::optional<group::NodeAddress> learnt_address(NodeId node,
                                                                            LinkId link) const = 0;
+    // With transport knet, libknet's view takes the place of paths().
+    [[nodiscard]] virtual bool uses_knet() const { return false; }
+    // Absent for a node that is not listed.
+    [[nodiscard]] virtual std::optional<KnetNodeStatus> knet_status(NodeId /*node*/) const {
+        return std::nullopt;
+    }
 };
 
 class CfgDoor final : public group::Door, private group::CfgObserver {
@@ -80,6 +101,10 @@ class CfgDoor final : public group::Door, private group::CfgObserver {
     [[nodiscard]] ClientMessage local_get(ConnectionId connection, FramePool& pool) const;
     [[nodiscard]] ClientMessage node_status(ConnectionId connection, const StructReader& request,
                                             FramePool& pool) const;
+    [[nodiscard]] ClientMessage knet_node_status(ConnectionId connection, NodeId node,
+                                                 FramePool& pool) const;
+    [[nodiscard]] std::string knet_link_text(LinkId link) const;
+    [[nodiscard]] bool uses_knet() const { return networks_ != nullptr && networks_->uses_knet(); }
     void track_start(ConnectionId connection, Outbox& out);
     void track_stop(ConnectionId connection, Outbox& out);
     void reload(ConnectionId connection, Outbox& out);

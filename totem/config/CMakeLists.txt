@@ -22,4 +22,5 @@ quorate_core(totem_config
     syntax.cc
     timers.cc
     differences.cc editor.cc review.cc
+    knet.cc
     DEPENDS totem_core)

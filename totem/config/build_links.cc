@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "totem/config/build.h"
+#include "totem/config/knet.h"
 #include "totem/config/misplaced.h"
 #include "totem/config/networks.h"
 #include "totem/config/timers.h"
@@ -86,6 +87,7 @@ void take_members(ClusterConfig& config) {
 void check_links(const ClusterConfig& config, Report& report) {
     check_nodes(config, report);
     check_networks(config, report);
+    check_knet(config, report);
     for (const auto& interface : config.totem.interfaces) {
         check_interface(config, interface, report);
     }

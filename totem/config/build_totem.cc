@@ -3,6 +3,7 @@
 
 #include "totem/config/build.h"
 #include "totem/config/dialect.h"
+#include "totem/config/knet.h"
 #include "totem/config/schema.h"
 
 namespace totem::config {
@@ -115,6 +116,7 @@ InterfaceConfig build_interface(const FlatConfig& flat, const FlatConfig::Sectio
     if (const auto* ttl = flat.find(path + "ttl")) {
         interface.ttl = static_cast<std::uint8_t>(ttl->number);
     }
+    interface.knet = build_knet_link(flat, section.number);
     for (std::uint32_t i = 0;; ++i) {
         const auto* member = flat.find(path + "member." + std::to_string(i));
         if (member == nullptr) {
@@ -157,6 +159,9 @@ TotemConfig build_totem(const FlatConfig& flat, History history, Report& report)
     totem.nodeid = number32(flat, "nodeid", 0);
     totem.clear_node_high_bit = flat.flag("totem.clear_node_high_bit", false);
     totem.netmtu = number32(flat, "netmtu", kNetmtu);
+    if (totem.transport == Transport::kKnet && number32(flat, "netmtu", 0) == 0) {
+        totem.netmtu = kKnetFrameMax;
+    }
     totem.block_unlisted_ips = flat.flag("totem.block_unlisted_ips", true);
     totem.cancel_token_hold_on_retransmit =
         flat.flag("totem.cancel_token_hold_on_retransmit", false);

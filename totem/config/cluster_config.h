@@ -42,7 +42,14 @@ struct Key {
     friend bool operator==(const Key&, const Key&) = default;
 };
 
-enum class Transport : std::uint8_t { kUdpu, kUdp };
+enum class Transport : std::uint8_t { kUdpu, kUdp, kKnet };
+// As the file spells it.
+[[nodiscard]] constexpr const char* to_string(Transport transport) noexcept {
+    if (transport == Transport::kKnet) {
+        return "knet";
+    }
+    return transport == Transport::kUdp ? "udp" : "udpu";
+}
 enum class IpVersion : std::uint8_t { kV4, kV6, kV4ThenV6, kV6ThenV4 };
 // Whose defaults a file expects (config.md 16); decided by what only one of them understands.
 enum class Dialect : std::uint8_t { kCorosync3, kCorosync24 };
@@ -76,6 +83,37 @@ struct TotemTimers {
     friend bool operator==(const TotemTimers&, const TotemTimers&) = default;
 };
 
+// The knet_* options of an interface section.
+struct KnetLinkConfig {
+    std::uint32_t priority = 1;
+    std::uint32_t ping_interval = 0;  // ms; 0 = derived from the token timeout
+    std::uint32_t ping_timeout = 0;   // likewise
+    std::uint32_t ping_precision = 2048;
+    std::uint32_t pong_count = 2;
+
+    friend bool operator==(const KnetLinkConfig&, const KnetLinkConfig&) = default;
+};
+
+enum class KnetLinkMode : std::uint8_t { kPassive, kActive, kRoundRobin };
+
+// What transport knet tells libknet. With another transport it keeps these defaults.
+struct KnetConfig {
+    std::string crypto_model = "nss";
+    std::string crypto_cipher = "none";  // with secauth applied
+    std::string crypto_hash = "none";    // likewise
+    KnetLinkMode link_mode = KnetLinkMode::kPassive;
+    std::uint32_t pmtud_interval = 30;  // seconds
+    std::uint32_t mtu = 0;              // 0 = discovered
+    std::string compression_model = "none";
+    std::uint32_t compression_threshold = 0;  // 0 = libknet's default
+    std::int32_t compression_level = 0;
+    bool allow_handle_fallback = false;
+
+    [[nodiscard]] bool encrypts() const { return crypto_cipher != "none"; }
+
+    friend bool operator==(const KnetConfig&, const KnetConfig&) = default;
+};
+
 struct InterfaceConfig {
     std::uint8_t number = 0;  // linknumber, or ringnumber of a 2.4 file
     std::uint32_t line = 0;
@@ -85,6 +123,7 @@ struct InterfaceConfig {
     std::optional<std::uint16_t> mcastport;
     std::optional<std::uint8_t> ttl;
     std::vector<std::string> members;  // memberaddr of the old member sections
+    KnetLinkConfig knet;
 
     friend bool operator==(const InterfaceConfig&, const InterfaceConfig&) = default;
 };
@@ -99,7 +138,8 @@ struct TotemConfig {
     // What the host should remember of that assumption, so that its next start reads the same.
     History choice = History::kNone;
     Transport transport = Transport::kUdpu;
-    bool secauth = false;
+    bool secauth = false;  // the ring uses a key: our seal, or libknet's hash and cipher
+    KnetConfig knet;
     std::string keyfile;  // empty: `key`, and when that is empty too the default key file
     std::string key;      // secret: never logged, not among ClusterConfig::keys
     IpVersion ip_version = IpVersion::kV6ThenV4;

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "totem/config/knet.h"
 #include "totem/config/schema.h"
 
 namespace totem::config {
@@ -38,10 +39,6 @@ std::string joined(const std::vector<std::string>& names) {
     }
     return text;
 }
-
-constexpr std::string_view kUseUdp =
-    "totemd cannot join a knet cluster. Write 'transport: udpu' or 'transport: udp' in section "
-    "totem on every node";
 
 struct Traits {
     std::vector<std::string> corosync3;  // options that only corosync 3 has
@@ -124,10 +121,10 @@ Guess guess_transport(const Traits& traits, History history) {
     }
     if (!traits.corosync3.empty()) {
         return {false, "the file has options of corosync 3 (" + joined(traits.corosync3) + ')',
-                History::kNone};
+                History::kCorosync3};
     }
     if (traits.corosync2.empty() && traits.not_knet.empty()) {
-        return {false, "the file reads as one for corosync 3", History::kNone};
+        return {false, "the file reads as one for corosync 3", History::kCorosync3};
     }
     return by_options_of_2(traits.corosync2.empty() ? traits.not_knet : traits.corosync2);
 }
@@ -162,8 +159,10 @@ class Reading {
     void decide();
 
   private:
-    // False: the file means knet, or names no transport that exists.
+    // False: the file names no transport that exists.
     [[nodiscard]] bool transport();
+    void read_knet();
+    void read_udp();
     [[nodiscard]] bool secauth();
     [[nodiscard]] bool missing_secauth();
     void warn_of_crypto(const Key* secauth, bool sealed);
@@ -190,27 +189,29 @@ void Reading::assume(const Guess& guess, const std::string& line) {
 
 bool Reading::transport() {
     if (const auto* key = flat_.find("totem.transport")) {
-        if (key->text == "knet") {
-            report_.problem(Stage::kTotem, key->line,
-                            "transport knet is not supported: " + std::string{kUseUdp});
+        for (const auto transport : {Transport::kUdp, Transport::kKnet}) {
+            totem_.transport = key->text == to_string(transport) ? transport : totem_.transport;
         }
-        totem_.transport = key->text == "udp" ? Transport::kUdp : Transport::kUdpu;
-        return key->text != "knet";
+        return true;
     }
     if (flat_.is_bad("totem.transport")) {
         return false;
     }
     const Guess guess = guess_transport(traits_, history_);
-    if (guess.corosync2) {
-        totem_.transport = Transport::kUdp;
-        assume(guess, "transport: udp");
-    } else {
-        // The text names no options, so that cfsd sees the same problem in an edited file.
-        report_.problem(Stage::kTotem, 0,
-                        "transport is not given, which means knet because " + guess.reason + ". " +
-                            std::string{kUseUdp});
+    totem_.transport = guess.corosync2 ? Transport::kUdp : Transport::kKnet;
+    assume(guess, std::string{"transport: "} + to_string(totem_.transport));
+    return true;
+}
+
+// Only corosync 3 runs knet, so its defaults apply whatever else the file has.
+void Reading::read_knet() {
+    totem_.dialect = Dialect::kCorosync3;
+    totem_.knet = build_knet(flat_, report_);
+    totem_.secauth = totem_.knet.encrypts() || totem_.knet.crypto_hash != "none";
+    if (!flat_.has("totem.secauth") && !flat_.has("totem.crypto_cipher") &&
+        !flat_.has("totem.crypto_hash")) {
+        assume({false, "that is the default with knet", History::kNone}, "secauth: off");
     }
-    return guess.corosync2;
 }
 
 bool Reading::missing_secauth() {
@@ -266,11 +267,10 @@ bool Reading::secauth() {
            flat_.is_bad("totem.crypto_hash") || missing_secauth();
 }
 
-void Reading::decide() {
+void Reading::read_udp() {
     const bool timers_of_2 =
         traits_.no_nodelist || (!traits_.corosync2.empty() && traits_.corosync3.empty());
     totem_.dialect = timers_of_2 ? Dialect::kCorosync24 : Dialect::kCorosync3;
-    const bool usable = transport();
     totem_.secauth = secauth();
     if (totem_.choice == History::kCorosync3 && timers_of_2) {
         // The other nodes may still run corosync 3, with its timeout.
@@ -278,6 +278,15 @@ void Reading::decide() {
         if (flat_.number("totem.token", 0) == 0) {
             lines_.emplace_back("'token: 3000'");
         }
+    }
+}
+
+void Reading::decide() {
+    const bool usable = transport();
+    if (totem_.transport == Transport::kKnet) {
+        read_knet();
+    } else {
+        read_udp();
     }
     if (usable && !lines_.empty()) {
         totem_.assumption = "assuming " + joined(lines_) + " because " + reason_ + ". Add " +
@@ -287,6 +296,13 @@ void Reading::decide() {
 }
 
 }  // namespace
+
+bool means_knet(const FlatConfig& flat, History history) {
+    if (flat.has("totem.transport") || flat.is_bad("totem.transport")) {
+        return flat.text("totem.transport") == "knet";
+    }
+    return !guess_transport(find_traits(flat), history).corosync2;
+}
 
 void decide_reading(const FlatConfig& flat, History history, TotemConfig& totem, Report& report) {
     Reading{flat, history, totem, report}.decide();

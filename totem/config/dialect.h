@@ -11,7 +11,9 @@
 
 namespace totem::config {
 
-// Sets dialect, transport, secauth, assumption and choice of `totem`. A file that asks for
+[[nodiscard]] bool means_knet(const FlatConfig& flat, History history);
+
+// Sets dialect, transport, secauth, knet, assumption and choice of `totem`. A file that asks for
 // protection in secauth, crypto_cipher or crypto_hash gets it.
 void decide_reading(const FlatConfig& flat, History history, TotemConfig& totem, Report& report);
 

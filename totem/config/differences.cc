@@ -51,7 +51,7 @@ Settings settings_of(const ClusterConfig& config, const ClusterConfig& other) {
     }
     add_nodes(config, other, settings);
     // Other lines can change what a missing line means.
-    settings.emplace("totem.transport", config.totem.transport == Transport::kUdp ? "udp" : "udpu");
+    settings.emplace("totem.transport", to_string(config.totem.transport));
     settings["totem.secauth"] = config.totem.secauth ? "on" : "off";
     for (const UidGid& entry : config.uidgid) {
         settings[(entry.group ? "uidgid.gid." : "uidgid.uid.") + entry.text] = "allowed";

@@ -32,7 +32,7 @@ struct Place {
 
 class Flattener {
   public:
-    explicit Flattener(Report& report) : report_(report) {}
+    Flattener(bool knet, Report& report) : knet_(knet), report_(report) {}
 
     void section(const Item& item, const std::string& path);
     void keys_of_top(const Item& top);
@@ -48,6 +48,7 @@ class Flattener {
     void logging_daemon(const Item& item);
     void subsystem(const Item& item, const std::string& name);
     std::uint32_t link_of(const Item& item);
+    void ignore_ringnumber(const Item& ringnumber, const Item* linknumber);
 
     [[nodiscard]] std::optional<Key> typed(const Item& item, const Option& option,
                                            std::string_view stored_name);
@@ -57,6 +58,7 @@ class Flattener {
         report_.problem(Stage::kParser, line, std::move(text));
     }
 
+    bool knet_;
     Report& report_;
     FlatConfig flat_;
     std::map<std::uint32_t, std::uint32_t> members_;  // by link
@@ -161,11 +163,16 @@ void Flattener::note_use(const Item& item, const Option& option, const std::stri
     if (harmless) {
         return;
     }
-    if (option.use == Use::kIgnored) {
+    if (option.use == Use::kIgnored || (option.use == Use::kKnet && !knet_)) {
         report_.warning(item.line,
                         "option '" + stored_name + "' is accepted and has no effect in totemd");
     } else if (option.use == Use::kRefused) {
-        wrong(item.line, stored_name + " '" + item.value + "' is not supported");
+        const char* why =
+            option.name == "knet_transport"
+                ? ": libknet's makers have removed SCTP as unreliable. Move the cluster to "
+                  "a link with 'knet_transport: udp' first"
+                : "";
+        wrong(item.line, stored_name + " '" + item.value + "' is not supported" + why);
     }
 }
 
@@ -182,6 +189,20 @@ void Flattener::store(Key key) {
     flat_.set(std::move(key));
 }
 
+// Only corosync 3 runs knet, and to it ringnumber is an unknown key. The other nodes take such a
+// section's port for that of link 0, so this node must too.
+void Flattener::ignore_ringnumber(const Item& ringnumber, const Item* linknumber) {
+    flat_.set(
+        {"totem.interface.ringnumber", KeyType::kString, 0, ringnumber.value, ringnumber.line});
+    const std::string link = linknumber != nullptr ? linknumber->value : "0";
+    if (ringnumber.value != link) {
+        report_.warning(ringnumber.line,
+                        "ringnumber has no effect with knet, as in corosync 3: this section "
+                        "configures link " +
+                            link);
+    }
+}
+
 std::uint32_t Flattener::link_of(const Item& item) {
     const Item* line = last_key(item, "linknumber");
     if (line != nullptr) {
@@ -189,7 +210,9 @@ std::uint32_t Flattener::link_of(const Item& item) {
     }
     if (const Item* old = last_key(item, "ringnumber")) {
         flat_.ringnumber_line = old->line;
-        if (line == nullptr) {
+        if (knet_) {
+            ignore_ringnumber(*old, line);
+        } else if (line == nullptr) {
             line = old;
         } else if (line->value != old->value) {
             wrong(old->line, "linknumber and ringnumber of an interface differ");
@@ -330,8 +353,8 @@ void read_uidgid(const Item& section, Report& report, std::vector<UidGid>& out) 
     }
 }
 
-FlatConfig flatten(const Item& top, Report& report) {
-    Flattener flattener{report};
+FlatConfig flatten(const Item& top, bool knet, Report& report) {
+    Flattener flattener{knet, report};
     flattener.keys_of_top(top);
     for (const Item& item : top.items) {
         if (item.section) {

@@ -57,7 +57,8 @@ class FlatConfig {
     std::set<std::string, std::less<>> bad_;
 };
 
-[[nodiscard]] FlatConfig flatten(const Item& top, Report& report);
+// `knet`: the file runs on knet, so its knet options count, and `ringnumber` does not.
+[[nodiscard]] FlatConfig flatten(const Item& top, bool knet, Report& report);
 
 // The items of a `uidgid` section.
 void read_uidgid(const Item& section, Report& report, std::vector<UidGid>& out);

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "totem/config/build.h"
+#include "totem/config/dialect.h"
 #include "totem/config/flatten.h"
 #include "totem/config/syntax.h"
 
@@ -18,7 +19,9 @@ LoadResult parse(std::string_view text, std::string_view file_name, History hist
                                    "sections totem and nodelist"});
         return result;
     }
-    const auto flat = flatten(tree.top, report);
+    Report trial{file_name};
+    const bool knet = means_knet(flatten(tree.top, false, trial), history);
+    const auto flat = flatten(tree.top, knet, report);
     if (tree.whole) {
         result.draft = build_config(flat, history, report);
     }

@@ -65,7 +65,10 @@ const Key* quorum_option(const ClusterConfig& config) {
 
 void check_misplaced(const FlatConfig& flat, const ClusterConfig& config, Report& report) {
     const auto sealing = std::ranges::find_if(flat.unknown, asks_for_sealing);
-    if (!config.totem.secauth && sealing != flat.unknown.end()) {
+    const TotemConfig& totem = config.totem;
+    const bool encrypted =
+        totem.transport == Transport::kKnet ? totem.knet.encrypts() : totem.secauth;
+    if (!encrypted && sealing != flat.unknown.end()) {
         report.problem(Stage::kTotem, sealing->line,
                        "'" + sealing->name +
                            "' is not an option, and frames would be sent unsealed. Write 'secauth: "

@@ -33,6 +33,11 @@ std::set<std::uint8_t> defined_networks(const ClusterConfig& config) {
     return numbers;
 }
 
+// knet ignores rrp_mode, and uses all links.
+const Key* rrp_mode(const ClusterConfig& config) {
+    return config.totem.transport == Transport::kKnet ? nullptr : config.find("totem.rrp_mode");
+}
+
 void check_node(const ClusterConfig& config, const NodeConfig& node,
                 const std::set<std::uint8_t>& listed, Report& report) {
     for (const auto& address : node.addresses) {
@@ -60,7 +65,7 @@ void check_node(const ClusterConfig& config, const NodeConfig& node,
 }
 
 void check_mode(const ClusterConfig& config, std::size_t defined, Report& report) {
-    const auto* mode = config.find("totem.rrp_mode");
+    const auto* mode = rrp_mode(config);
     if (mode == nullptr) {
         return;
     }
@@ -82,7 +87,7 @@ void check_mode(const ClusterConfig& config, std::size_t defined, Report& report
 std::vector<std::uint8_t> networks_in_use(const ClusterConfig& config) {
     const auto defined = defined_networks(config);
     std::vector<std::uint8_t> numbers(defined.begin(), defined.end());
-    const auto* mode = config.find("totem.rrp_mode");
+    const auto* mode = rrp_mode(config);
     if (mode != nullptr && mode->text == "none" && !numbers.empty()) {
         numbers.resize(1);
     }

@@ -45,7 +45,7 @@ constexpr auto kFixedOfNetwork =
     std::to_array<std::string_view>({"mcastaddr", "mcastport", "ttl", "broadcast"});
 
 // Put back only where they would switch sealing on or off; how strong a ring is sealed does not
-// depend on them.
+// depend on them. On knet they can change.
 constexpr std::array<std::string_view, 3> kSealing{
     "totem.secauth",
     "totem.crypto_cipher",
@@ -75,17 +75,26 @@ void put_back_key(const ClusterConfig& running, std::string_view name, ClusterCo
     }
 }
 
+bool both_knet(const ClusterConfig& running, const ClusterConfig& wanted) {
+    return running.totem.transport == Transport::kKnet &&
+           wanted.totem.transport == Transport::kKnet;
+}
+
 // The same for the values that the keys stand for.
 void put_back_values(const ClusterConfig& running, ClusterConfig& next) {
     auto& totem = next.totem;
     const auto& old = running.totem;
+    if (!both_knet(running, next)) {
+        totem.secauth = old.secauth;
+        totem.knet = old.knet;
+    }
+    totem.knet.allow_handle_fallback = old.knet.allow_handle_fallback;
     totem.version = old.version;
     totem.cluster_name = old.cluster_name;
     totem.dialect = old.dialect;
     totem.assumption = old.assumption;
     totem.choice = old.choice;
     totem.transport = old.transport;
-    totem.secauth = old.secauth;
     totem.nodeid = old.nodeid;
     totem.clear_node_high_bit = old.clear_node_high_bit;
     totem.netmtu = old.netmtu;
@@ -107,6 +116,8 @@ void put_back_interface(const ClusterConfig& running, std::uint8_t number, Clust
     kept.number = number;
     const auto* bind = next.find("totem.interface." + std::to_string(number) + ".bindnetaddr");
     kept.bindnetaddr = bind != nullptr ? bind->text : "";
+    const auto* wanted = find_interface(next, number);
+    kept.knet = wanted != nullptr ? wanted->knet : KnetLinkConfig{};
     auto& interfaces = next.totem.interfaces;
     std::erase_if(interfaces, [&](const auto& one) { return one.number == number; });
     interfaces.insert(std::ranges::lower_bound(interfaces, number, {}, &InterfaceConfig::number),
@@ -117,7 +128,9 @@ ClusterConfig put_back(const ClusterConfig& running, const ClusterConfig& wanted
                        std::vector<std::string>& notices) {
     auto next = wanted;
     const auto fix = [&](std::string_view name) {
-        if (!same_value(running.find(name), wanted.find(name))) {
+        // `pvecm add` writes down the transport that a knet file has left out.
+        const bool only_spelt_out = name == "totem.transport" && both_knet(running, wanted);
+        if (!only_spelt_out && !same_value(running.find(name), wanted.find(name))) {
             notices.push_back(notice(name));
             put_back_key(running, name, next);
         }
@@ -143,7 +156,7 @@ ClusterConfig put_back(const ClusterConfig& running, const ClusterConfig& wanted
         }
         put_back_interface(running, number, next);
     }
-    if (running.totem.secauth != wanted.totem.secauth) {
+    if (next.totem.secauth != wanted.totem.secauth) {
         const auto before = notices.size();
         std::ranges::for_each(kSealing, fix);
         if (notices.size() == before) {  // no line changed, but what is assumed for a missing one

@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include "totem/config/knet.h"
 #include "totem/config/local_node.h"
 #include "totem/config/networks.h"
 #include "totem/config/resolve_link.h"
@@ -217,17 +218,20 @@ void Resolver::ids() {
     }
 }
 
-// A frame must fit every network.
+// A frame must fit every network. With knet, netmtu limits the frame alone: libknet fragments it.
 void Resolver::frame_size() {
     const bool v4 =
         std::ranges::all_of(out_.links, [](const auto& link) { return link.local.is_v4(); });
-    const std::size_t spent = (v4 ? kHeadersV4 : kHeadersV6) +
-                              (config_.totem.secauth ? options_.seal_bytes : 0) + kTwoDataHeaders;
+    const bool knet = config_.totem.transport == Transport::kKnet;
+    const std::size_t around =
+        (v4 ? kHeadersV4 : kHeadersV6) + (config_.totem.secauth ? options_.seal_bytes : 0);
+    const std::size_t spent = (knet ? 0 : around) + kTwoDataHeaders;
+    const std::size_t most = knet ? kKnetFrameMax : kNetmtuMax;
     const std::size_t netmtu = config_.totem.netmtu;
-    if (netmtu < spent + kFrameDataMin || netmtu > kNetmtuMax) {
+    if (netmtu < spent + kFrameDataMin || netmtu > most) {
         wrong(config_.line_of("totem.netmtu"),
               "netmtu " + std::to_string(netmtu) + " is not between " +
-                  std::to_string(spent + kFrameDataMin) + " and " + std::to_string(kNetmtuMax));
+                  std::to_string(spent + kFrameDataMin) + " and " + std::to_string(most));
         return;
     }
     out_.ring.frame_data_max = netmtu - spent;

@@ -82,6 +82,7 @@ struct ResolvedLink {
     std::optional<IpAddress> multicast;  // udp, unless broadcast
     bool broadcast = false;
     std::uint8_t ttl = 1;
+    KnetLinkConfig knet = {};  // effective values
 
     friend bool operator==(const ResolvedLink&, const ResolvedLink&) = default;
 };

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "totem/config/knet.h"
 #include "totem/config/local_node.h"
 #include "totem/config/networks.h"
 #include "totem/config/schema.h"
@@ -222,6 +223,12 @@ ResolvedLink LinkResolver::run() {
     const int offset = udp && interface_.broadcast ? 2 * number_ : 0;
     link_.port = interface_.mcastport.value_or(static_cast<std::uint16_t>(kDefaultPort + offset));
     link_.ttl = interface_.ttl.value_or(1);
+    const bool knet = config_.totem.transport == Transport::kKnet;
+    link_.knet = effective_knet_link(knet ? interface_.knet : KnetLinkConfig{},
+                                     effective_timers(config_).token);
+    if (knet) {
+        link_.port = interface_.mcastport.value_or(default_knet_port(config_.totem, number_));
+    }
     if (udp) {
         multicast();
     }

@@ -19,7 +19,7 @@ struct Candidate {
 [[nodiscard]] Verdict examine_for_cluster(const Candidate& file, ResolveOptions options);
 
 // The problems of `wanted` that `present` does not have too. The ring daemon that runs with
-// `present` may accept more than totemd does, as corosync accepts knet.
+// `present` may accept more than totemd does, as corosync accepts SCTP.
 [[nodiscard]] std::vector<Problem> new_problems(const std::vector<Problem>& wanted,
                                                 const std::vector<Problem>& present);
 

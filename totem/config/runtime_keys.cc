@@ -30,13 +30,14 @@ class Keys {
     std::vector<Key> keys_;
 };
 
-// What only kronosnet uses stands there too, with the values that corosync shows over udp and udpu.
-void add_knet(Keys& keys) {
-    keys.number("runtime.config.totem.knet_compression_level", KeyType::kI32, 0);
-    keys.text("runtime.config.totem.knet_compression_model", "none");
-    keys.running("knet_compression_threshold", 0);
-    keys.running("knet_mtu", 0);
-    keys.running("knet_pmtud_interval", 30);
+// corosync shows these with every transport.
+void add_knet(const KnetConfig& knet, Keys& keys) {
+    keys.number("runtime.config.totem.knet_compression_level", KeyType::kI32,
+                static_cast<std::uint64_t>(knet.compression_level));
+    keys.text("runtime.config.totem.knet_compression_model", knet.compression_model);
+    keys.running("knet_compression_threshold", knet.compression_threshold);
+    keys.running("knet_mtu", knet.mtu);
+    keys.running("knet_pmtud_interval", knet.pmtud_interval);
 }
 
 void add_link(const ResolvedConfig& resolved, const ResolvedLink& link, Keys& keys) {
@@ -48,9 +49,8 @@ void add_link(const ResolvedConfig& resolved, const ResolvedLink& link, Keys& ke
             keys.text("totem." + path + "mcastaddr", link.multicast->to_string());
         }
     }
-    constexpr std::uint32_t kPongCount = 2;
-    keys.running(path + "knet_ping_interval", resolved.timers.token / (2 * kPongCount));
-    keys.running(path + "knet_ping_timeout", resolved.timers.token / kPongCount);
+    keys.running(path + "knet_ping_interval", link.knet.ping_interval);
+    keys.running(path + "knet_ping_timeout", link.knet.ping_timeout);
 }
 
 void add_timers(const EffectiveTimers& timers, Keys& keys) {
@@ -77,8 +77,9 @@ void add_timers(const EffectiveTimers& timers, Keys& keys) {
 
 std::vector<Key> runtime_keys(const ClusterConfig& config, const ResolvedConfig& resolved) {
     Keys keys;
-    if (config.find("totem.transport") == nullptr) {  // without the key, corosync's tools say knet
-        keys.text("totem.transport", resolved.transport == Transport::kUdp ? "udp" : "udpu");
+    // Without the key, corosync's tools say knet.
+    if (config.find("totem.transport") == nullptr && resolved.transport != Transport::kKnet) {
+        keys.text("totem.transport", to_string(resolved.transport));
     }
     if (!config.nodes_are_members) {
         keys.number("nodelist.local_node_pos", KeyType::kU32,
@@ -88,7 +89,7 @@ std::vector<Key> runtime_keys(const ClusterConfig& config, const ResolvedConfig&
         add_link(resolved, link, keys);
     }
     add_timers(resolved.timers, keys);
-    add_knet(keys);
+    add_knet(config.totem.knet, keys);
     keys.running("block_unlisted_ips", resolved.block_unlisted_ips ? 1 : 0);
     keys.running("cancel_token_hold_on_retransmit",
                  config.totem.cancel_token_hold_on_retransmit ? 1 : 0);

@@ -17,6 +17,7 @@ constexpr auto kString = KeyType::kString;
 constexpr auto kUsed = Use::kUsed;
 constexpr auto kStored = Use::kStored;
 constexpr auto kIgnored = Use::kIgnored;
+constexpr auto kKnet = Use::kKnet;
 constexpr auto kRefused = Use::kRefused;
 constexpr auto kTotem = Stage::kTotem;
 constexpr auto kLogging = Stage::kLogging;
@@ -29,8 +30,7 @@ constexpr std::string_view kFacilities =
     "daemon|local0|local1|local2|local3|local4|local5|local6|local7|auth|authpriv|cron|ftp|kern|"
     "lpr|"
     "mail|news|security|syslog|user|uucp";
-constexpr std::string_view kTransportError =
-    "Invalid transport type. Should be udpu, udp or knet (totemd supports udpu and udp)";
+constexpr std::string_view kTransportError = "Invalid transport type. Should be udpu, udp or knet";
 constexpr std::string_view kCipherError =
     "Invalid cipher type. Should be none, aes256, aes192 or aes128";
 constexpr std::string_view kHashError =
@@ -48,7 +48,7 @@ constexpr auto kTotemOptions = std::to_array<Option>({
     {"totem", "secauth", kString, kUsed, "on|off", "Invalid secauth value. Should be on or off"},
     {"totem", "crypto_cipher", kString, kUsed, "none|aes256|aes192|aes128", kCipherError},
     {"totem", "crypto_hash", kString, kUsed, "none|md5|sha1|sha256|sha384|sha512", kHashError},
-    {"totem", "crypto_model", kString, kIgnored, "nss|openssl|gcrypt",
+    {"totem", "crypto_model", kString, kKnet, "nss|openssl|gcrypt",
      "Invalid crypto model. Should be nss or openssl"},
     {"totem", "crypto_type", kString, kIgnored, "nss|aes256|aes192|aes128|3des",
      "Invalid crypto type"},
@@ -82,12 +82,12 @@ constexpr auto kTotemOptions = std::to_array<Option>({
     {"totem", "miss_count_const", kU32, kUsed},
     {"totem", "block_unlisted_ips", kString, kUsed, kYesNo},
     {"totem", "cancel_token_hold_on_retransmit", kString, kIgnored, kYesNo, "", "yes"},
-    {"totem", "link_mode", kString, kIgnored, "", "", "passive"},
-    {"totem", "knet_pmtud_interval", kU32, kIgnored},
-    {"totem", "knet_mtu", kU32, kIgnored, "", "", "0"},
-    {"totem", "knet_compression_model", kString, kRefused, kModels, kModelError, "none"},
-    {"totem", "knet_compression_threshold", kU32, kIgnored},
-    {"totem", "knet_compression_level", kI32, kIgnored},
+    {"totem", "link_mode", kString, kKnet, "", "", "passive"},
+    {"totem", "knet_pmtud_interval", kU32, kKnet},
+    {"totem", "knet_mtu", kU32, kKnet, "", "", "0"},
+    {"totem", "knet_compression_model", kString, kKnet, kModels, kModelError, "none"},
+    {"totem", "knet_compression_threshold", kU32, kKnet},
+    {"totem", "knet_compression_level", kI32, kKnet},
     {"totem", "rrp_mode", kString, kUsed},
     {"totem", "rrp_problem_count_timeout", kU32, kIgnored},
     {"totem", "rrp_problem_count_threshold", kU32, kIgnored},
@@ -101,11 +101,11 @@ constexpr auto kTotemOptions = std::to_array<Option>({
     {"totem.interface", "broadcast", kString, kUsed, kYesNo},
     {"totem.interface", "mcastport", kU16, kUsed},
     {"totem.interface", "ttl", kU8, kUsed},
-    {"totem.interface", "knet_link_priority", kU8, kIgnored},
-    {"totem.interface", "knet_ping_interval", kU32, kIgnored},
-    {"totem.interface", "knet_ping_timeout", kU32, kIgnored},
-    {"totem.interface", "knet_ping_precision", kU32, kIgnored},
-    {"totem.interface", "knet_pong_count", kU32, kIgnored},
+    {"totem.interface", "knet_link_priority", kU8, kKnet},
+    {"totem.interface", "knet_ping_interval", kU32, kKnet},
+    {"totem.interface", "knet_ping_timeout", kU32, kKnet},
+    {"totem.interface", "knet_ping_precision", kU32, kKnet},
+    {"totem.interface", "knet_pong_count", kU32, kKnet},
     {"totem.interface", "knet_transport", kString, kRefused, "udp|sctp",
      "Unrecognised knet_transport. expected 'udp' or 'sctp'", "udp", kTotem},
 });
@@ -138,7 +138,7 @@ constexpr auto kOtherOptions = std::to_array<Option>({
     {"system", "priority", kString, kUsed},
     {"system", "move_to_root_cgroup", kString, kIgnored, "yes|no|auto",
      "Invalid system.move_to_root_cgroup"},
-    {"system", "allow_knet_handle_fallback", kString, kIgnored, kYesNo,
+    {"system", "allow_knet_handle_fallback", kString, kKnet, kYesNo,
      "Invalid system.allow_knet_handle_fallback"},
     {"system", "state_dir", kString, kUsed},
     {"resources", "watchdog_device", kString, kIgnored, "", "", "off"},

@@ -19,6 +19,7 @@ enum class Use : std::uint8_t {
     kUsed,     // it means to us what it means to corosync
     kStored,   // clients read it from the configuration map
     kIgnored,  // accepted, one line in the log unless the value is `harmless`
+    kKnet,     // kUsed with transport knet, otherwise kIgnored
     kRefused,  // an error unless the value is `harmless`: running without it would be something
                // else
 };

@@ -76,7 +76,10 @@ bool CfgService::send_reload(std::uint64_t asker, Outbox& out) {
     writer.u32(16, raw(facts_.self));
     // Where peers put a pointer of their own, which nobody else looks at.
     writer.u64(24, asker);
-    return multicast(kReloadConfig, message, Guarantee::kSafe, out);
+    // corosync delivers a safe message at once. If the reload changes knet's key, it would use the
+    // new one before the token could show this node that the message is stable.
+    const bool mixed = rotation_ && rotation_->peers() == KeyRotation::Peers::kMayBeCorosync;
+    return multicast(kReloadConfig, message, mixed ? Guarantee::kAgreed : Guarantee::kSafe, out);
 }
 
 bool CfgService::send_shutdown(Outbox& out) {
@@ -147,7 +150,9 @@ bool CfgService::send_keys(const KeyRotation::Announcement& what, Outbox& out) {
     writer.u32(20, static_cast<std::uint32_t>(what.sends));
     writer.u32(24, static_cast<std::uint32_t>(what.next.value_or(KeyName{})));
     writer.u32(28, what.next ? 1 : 0);
-    return multicast(kKeys, message, Guarantee::kAgreed, out);
+    // corosync logs an unknown function, but ignores other nodes' messages of this one.
+    const bool mixed = rotation_->peers() == KeyRotation::Peers::kMayBeCorosync;
+    return multicast(mixed ? kCryptoReconfig : kKeys, message, Guarantee::kAgreed, out);
 }
 
 // What is announced must be in force: the host comes first, the others in a later step.
@@ -180,9 +185,29 @@ void CfgService::on_keys(NodeId sender, const StructReader& message, Outbox& out
     tell_of_keys(before, out);
 }
 
+// On knet. corosync's message is shorter than ours, and names the phase of its change.
+void CfgService::on_crypto_reconfig(NodeId sender, const StructReader& message, Outbox& out) {
+    constexpr std::uint32_t kActivate = 1;
+    if (!rotation_ || rotation_->peers() != KeyRotation::Peers::kMayBeCorosync) {
+        return;
+    }
+    if (message.has(0, kKeysBytes)) {
+        on_keys(sender, message, out);
+    } else if (message.has(16, 4) && message.u32(16) == kActivate) {
+        const KeyRotation::Keys before = rotation_->keys();
+        rotation_->on_corosync_switched();
+        tell_of_keys(before, out);
+    }
+}
+
 void CfgService::report_waiting(Outbox& out) {
     if (!report_at_ || *report_at_ > out.now()) {
         return;
+    }
+    const KeyRotation::Keys before = rotation_->keys();
+    rotation_->on_timeout();
+    if (rotation_->keys() != before) {
+        return tell_of_keys(before, out);
     }
     report_at_ = out.now() + kKeyPatience;
     Notice notice;
@@ -237,8 +262,9 @@ void CfgService::on_message(NodeId sender, std::uint16_t function, const FrameRe
             return on_shutdown(sender, out);
         case kKeys:
             return on_keys(sender, reader, out);
-        case kRingReenable:
         case kCryptoReconfig:
+            return on_crypto_reconfig(sender, reader, out);
+        case kRingReenable:
             return;  // of peers, about what this node does not have
         default:
             note_malformed(sender, function, out);

@@ -54,7 +54,9 @@ class CfgService final : public Service {
     void set_deadline(std::optional<Instant> when, Outbox& out);
 
     // The ring is sealed with this key. Before the first ring.
-    void start_with_key(KeyName key) { rotation_.emplace(facts_.self, key); }
+    void start_with_key(KeyName key, KeyRotation::Peers peers = KeyRotation::Peers::kOnlyTotemd) {
+        rotation_.emplace(facts_.self, key, peers);
+    }
     // The configuration names this key now; the host is asked to use keys() whenever they change.
     void change_key(KeyName key, Outbox& out);
     // Of a sealed ring only.
@@ -80,6 +82,7 @@ class CfgService final : public Service {
     void on_kill(NodeId sender, const StructReader& message, Outbox& out);
     void on_reload(NodeId sender, const StructReader& message, Outbox& out);
     void on_keys(NodeId sender, const StructReader& message, Outbox& out);
+    void on_crypto_reconfig(NodeId sender, const StructReader& message, Outbox& out);
     [[nodiscard]] bool send_keys(const KeyRotation::Announcement& what, Outbox& out);
     void tell_of_keys(const KeyRotation::Keys& before, Outbox& out);
     void report_waiting(Outbox& out);

@@ -11,7 +11,10 @@ namespace totem::group {
 void KeyRotation::want(KeyName key) {
     const bool takes_back = wanted_.has_value();
     wanted_.reset();
-    if (stage_ == Stage::kSteady && key != sends_) {
+    const auto corosync = [this](NodeId member) { return is_corosync(member); };
+    if (key != sends_ && std::ranges::any_of(members_, corosync)) {
+        switch_to(key);
+    } else if (stage_ == Stage::kSteady && key != sends_) {
         stage_ = Stage::kOffered;
         next_ = key;
         due_ = true;
@@ -35,6 +38,37 @@ void KeyRotation::on_announcement(NodeId sender, const Announcement& said) {
     }
     said_[sender] = said;
     advance();
+}
+
+void KeyRotation::on_corosync_switched() {
+    if (stage_ == Stage::kOffered && !wanted_) {
+        switch_to(next_);
+    }
+}
+
+void KeyRotation::on_timeout() {
+    const auto corosync = [this](NodeId member) { return is_corosync(member); };
+    if (stage_ == Stage::kSwitched && std::ranges::all_of(awaited(), corosync)) {
+        finish();
+    }
+}
+
+// Every totemd announces its keys right after each synchronisation.
+bool KeyRotation::is_corosync(NodeId member) const {
+    return peers_ == Peers::kMayBeCorosync && member != self_ && !said_.contains(member);
+}
+
+void KeyRotation::switch_to(KeyName key) {
+    stage_ = Stage::kSwitched;
+    before_ = std::exchange(sends_, key);
+    due_ = true;
+}
+
+void KeyRotation::finish() {
+    stage_ = Stage::kSteady;
+    if (wanted_) {
+        want(*wanted_);
+    }
 }
 
 KeyRotation::Announcement KeyRotation::announcement() const {
@@ -82,18 +116,13 @@ std::vector<NodeId> KeyRotation::awaited() const {
 
 void KeyRotation::advance() {
     if (stage_ == Stage::kOffered && (awaited().empty() || TOTEM_MUTANT(key_used_on_receipt))) {
-        stage_ = Stage::kSwitched;
-        before_ = std::exchange(sends_, next_);
-        due_ = true;
+        switch_to(next_);
         return;
     }
     const bool over = stage_ == Stage::kSwitched && awaited().empty();
     const bool taken_back = stage_ == Stage::kOffered && wanted_ && !due_ && on_their_way_ == 0;
     if (over || taken_back) {
-        stage_ = Stage::kSteady;
-        if (wanted_) {
-            want(*wanted_);
-        }
+        finish();
     }
 }
 

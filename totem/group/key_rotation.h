@@ -6,6 +6,9 @@
 // one is no longer accepted. As everybody judges by the same messages in the same order, a member
 // that takes its word back (the administrator wants a third key) knows whether it came too late.
 //
+// On knet a member may be a corosync, which announces nothing and changes at once on a reload. This
+// node then changes at once too, since corosync drops the old key a token rotation later.
+//
 // It knows keys by their public names only and decides nothing about frames.
 //
 // Source: properties.md C5 and C7, decision 0003.
@@ -41,7 +44,10 @@ class KeyRotation {
         friend bool operator==(const Keys&, const Keys&) = default;
     };
 
-    KeyRotation(NodeId self, KeyName key) : self_(self), sends_(key) {}
+    enum class Peers : std::uint8_t { kOnlyTotemd, kMayBeCorosync };
+
+    KeyRotation(NodeId self, KeyName key, Peers peers = Peers::kOnlyTotemd)
+        : self_(self), peers_(peers), sends_(key) {}
 
     // The configuration names this key now.
     void want(KeyName key);
@@ -50,6 +56,12 @@ class KeyRotation {
     // The ring can be spoken to: to_announce() has something.
     void on_sync_complete() { due_ = true; }
     void on_announcement(NodeId sender, const Announcement& said);
+    // A corosync has begun to send with the key of its configuration.
+    void on_corosync_switched();
+    // The change has lasted long enough for every corosync to have made it.
+    void on_timeout();
+
+    [[nodiscard]] Peers peers() const noexcept { return peers_; }
 
     // What the others must be told, until it is queued for the ring.
     [[nodiscard]] std::optional<Announcement> to_announce() const;
@@ -70,9 +82,13 @@ class KeyRotation {
 
     [[nodiscard]] Announcement announcement() const;
     [[nodiscard]] bool ready(const Announcement& said) const;
+    [[nodiscard]] bool is_corosync(NodeId member) const;
+    void switch_to(KeyName key);
+    void finish();
     void advance();
 
     const NodeId self_;
+    const Peers peers_;
     Stage stage_ = Stage::kSteady;
     KeyName sends_;
     KeyName next_{};

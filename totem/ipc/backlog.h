@@ -32,8 +32,8 @@ struct Kept {
 class Backlog {
   public:
     // A body up to this size is copied and its frame given back: a slow client's short messages
-    // would else keep a frame of 2 KiB each, far beyond what is counted.
-    static constexpr std::size_t kCopiedMax = 1024;
+    // would else keep a frame each, of up to 64 KiB with knet, far beyond what is counted.
+    static constexpr std::size_t kCopiedMax = std::size_t{16} * 1024;
 
     // `total`, the bytes of all backlogs that share it, must outlive this one.
     Backlog(const BacklogLimits& limits, std::size_t& total) : limits_(limits), total_(total) {}

@@ -7,3 +7,7 @@ quorate_shell(totem_net
     receive_batch.cc send_queue.cc udp_link.cc udp_socket.cc
     datagram_seal.cc
     DEPENDS totem_seal totem_core Boost::headers Threads::Threads)
+# Transport knet. A target of its own, so that only totemd links libknet.
+quorate_shell(totem_knet
+    knet_crypto.cc knet_handle.cc knet_links.cc knet_transport.cc
+    DEPENDS totem_net PkgConfig::KNET)

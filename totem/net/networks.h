@@ -8,11 +8,12 @@
 #include <span>
 #include <vector>
 
+#include "totem/net/frame_transport.h"
 #include "totem/net/udp_link.h"
 
 namespace totem::net {
 
-class Networks {
+class Networks final : public FrameTransport {
   public:
     // All must outlive the networks.
     Networks(boost::asio::io_context& io, ReadySet& ready, FramePool& pool)
@@ -23,19 +24,20 @@ class Networks {
     [[nodiscard]] std::optional<LinkError> configure(std::span<const LinkConfig> configs,
                                                      LinkListener& listener,
                                                      PacketSeal* seal = nullptr);
-    void close();
+    void close() override;
 
     // As those of UdpLink, for all links. A datagram for a network that is gone is dropped.
-    void queue(const Datagram& datagram);
-    void flush();
-    void send_to(LinkId link, const IpAddress& address, std::span<const std::byte> datagram);
-    bool receive_now();
+    void queue(const Datagram& datagram) override;
+    void flush() override;
+    void send_to(LinkId link, const IpAddress& address,
+                 std::span<const std::byte> datagram) override;
+    bool receive_now() override;
 
     // Null when there is no such network.
     [[nodiscard]] const UdpLink* find(LinkId link) const;
-    [[nodiscard]] bool any_up() const;
+    [[nodiscard]] bool any_up() const override;
     // Summed over all links since the start; failed_in_a_row is that of the best link.
-    [[nodiscard]] LinkStats stats() const;
+    [[nodiscard]] LinkStats stats() const override;
 
   private:
     struct Entry {

@@ -166,7 +166,8 @@ std::string set_scheduling(const Scheduling& wish) {
     sched_param param{};
     param.sched_priority = wish.least ? least : wish.priority.value_or(most);
     param.sched_priority = std::clamp(param.sched_priority - wish.below, least, most);
-    if (::sched_setscheduler(0, SCHED_RR | SCHED_RESET_ON_FORK, &param) == 0) {
+    if (::sched_setscheduler(0, SCHED_RR | (wish.inherited ? 0 : SCHED_RESET_ON_FORK), &param) ==
+        0) {
         return fmt::format("running with SCHED_RR priority {}", param.sched_priority);
     }
     const int code = errno;

@@ -82,6 +82,7 @@ struct Scheduling {
     bool least = false;           // the lowest priority of the class
     std::optional<int> priority;  // the highest when absent
     int below = 0;                // this much below that, for a thread that must yield to another
+    bool inherited = false;       // by the threads that the caller creates
 };
 // For the calling thread. Returns what it got, for the log.
 [[nodiscard]] std::string set_scheduling(const Scheduling& wish);

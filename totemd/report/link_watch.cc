@@ -8,7 +8,7 @@
 
 namespace totem::daemon {
 
-LinkWatch::LinkWatch(boost::asio::io_context& io, const net::Networks& link, Tell tell)
+LinkWatch::LinkWatch(boost::asio::io_context& io, const net::FrameTransport& link, Tell tell)
     : link_(link), tell_(std::move(tell)), timer_(io) {}
 
 void LinkWatch::start() {

@@ -14,7 +14,7 @@
 #include <boost/asio/steady_timer.hpp>
 
 #include "totem/ipc/line_limit.h"
-#include "totem/net/networks.h"
+#include "totem/net/frame_transport.h"
 
 namespace totem::daemon {
 
@@ -23,7 +23,7 @@ class LinkWatch {
     using Tell = std::function<void(const std::string& text)>;
 
     // Both must outlive it.
-    LinkWatch(boost::asio::io_context& io, const net::Networks& link, Tell tell);
+    LinkWatch(boost::asio::io_context& io, const net::FrameTransport& link, Tell tell);
 
     void start();
     // What start() does every kEvery.
@@ -32,7 +32,7 @@ class LinkWatch {
   private:
     static constexpr std::chrono::seconds kEvery{2};
 
-    const net::Networks& link_;
+    const net::FrameTransport& link_;
     const Tell tell_;
     boost::asio::steady_timer timer_;
     // A timer that has already expired still runs its handler after it is destroyed.

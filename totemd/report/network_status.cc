@@ -18,4 +18,17 @@ std::optional<group::NodeAddress> NetworkStatus::learnt_address(NodeId node, Lin
     return address;
 }
 
+std::optional<ipc::KnetNodeStatus> NetworkStatus::knet_status(NodeId node) const {
+    const auto host = knet_->links().status(node);
+    if (!host) {
+        return std::nullopt;
+    }
+    ipc::KnetNodeStatus status{host->reachable, {}};
+    for (const net::KnetLinkStatus& link : host->links) {
+        status.links.push_back(
+            {link.link, link.enabled, link.connected, link.mtu, link.source, link.destination});
+    }
+    return status;
+}
+
 }  // namespace totem::daemon

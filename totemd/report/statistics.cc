@@ -65,6 +65,9 @@ void Statistics::fill(group::CmapStore& stats, std::string_view about) {
     if (ipc::concerns(about, kPausePrefix)) {
         fill_pauses(stats);
     }
+    if (knet_.is_open() && ipc::concerns(about, KnetStatistics::kPrefix)) {
+        knet_keys_.fill(stats, about, knet_.links());
+    }
     if (ipc::concerns(about, PathStatistics::kPrefix)) {
         paths_.fill(stats, about, stack_.paths(), {now(), std::chrono::system_clock::now()});
     }
@@ -142,7 +145,7 @@ void Statistics::fill_ring(group::CmapStore& stats) const {
     }
 }
 
-std::vector<std::string> state_text(const group::Stack& stack, const net::Networks& link,
+std::vector<std::string> state_text(const group::Stack& stack, const net::FrameTransport& link,
                                     const FramePool& pool) {
     const NodeStats& node = stack.node().stats();
     const net::LinkStats sent = link.stats();
@@ -172,6 +175,9 @@ void Statistics::clear(std::string_view what) {
     const bool all = what == "all";
     if (all || what == "totem") {
         zero_ = stack_.node().stats();
+    }
+    if (knet_.is_open() && (all || what == "knet")) {
+        knet_.clear_counters();
     }
     if (all || what == "ipc") {
         clients_.clear();

@@ -18,20 +18,24 @@
 #include "totem/core/stats.h"
 #include "totem/group/cmap_store.h"
 #include "totem/group/stack.h"
-#include "totem/net/networks.h"
+#include "totem/net/frame_transport.h"
+#include "totem/net/knet_transport.h"
 #include "totemd/report/client_statistics.h"
+#include "totemd/report/knet_statistics.h"
 #include "totemd/report/path_statistics.h"
 
 namespace totem::daemon {
 
 // What an administrator asks for when something hangs: lines for the log.
 [[nodiscard]] std::vector<std::string> state_text(const group::Stack& stack,
-                                                  const net::Networks& link, const FramePool& pool);
+                                                  const net::FrameTransport& link,
+                                                  const FramePool& pool);
 
 class Statistics final : public ipc::StatsSource {
   public:
-    // Both must outlive it.
-    Statistics(const group::Stack& stack, const net::Networks& link) : stack_(stack), link_(link) {}
+    // All must outlive it. `knet` is `link`, or else not open.
+    Statistics(const group::Stack& stack, const net::FrameTransport& link, net::KnetTransport& knet)
+        : stack_(stack), link_(link), knet_(knet) {}
 
     void fill(group::CmapStore& stats, std::string_view about) override;
     void fill_services(group::CmapStore& icmap) override;
@@ -54,9 +58,11 @@ class Statistics final : public ipc::StatsSource {
 
     ClientStatistics clients_;
     PathStatistics paths_;
+    KnetStatistics knet_keys_;
     std::deque<Pause> pauses_;  // the last one first
     const group::Stack& stack_;
-    const net::Networks& link_;
+    const net::FrameTransport& link_;
+    net::KnetTransport& knet_;
     NodeStats zero_;  // what the counters were when they were last cleared
 };
 

@@ -124,9 +124,12 @@ TEST_F(HostConfigTest, ReadsTwoNetworksWithoutTransportAsTotemdDoes) {
     on_host(conf(5));
     std::filesystem::create_directories(directory_ + "/var/lib/corosync");
     std::ofstream(directory_ + "/var/lib/corosync/ringid_1") << std::string(8, '\0');
-    EXPECT_NE(cfs::copy_config({path_, directory_}, old_style).problem.find("means knet"),
+    std::string large_id = old_style;
+    large_id.replace(large_id.find("nodeid: 1"), 9, "nodeid: 70000");
+    EXPECT_NE(cfs::copy_config({path_, directory_}, large_id).problem.find("Knet requires"),
               std::string::npos);
     EXPECT_EQ(file(), conf(5));
+    EXPECT_TRUE(cfs::copy_config({path_, directory_}, old_style).replaced);
 }
 
 TEST_F(HostConfigTest, OnlyANewerOneReplaces) {
@@ -213,7 +216,7 @@ TEST_F(HostConfigTest, OneThatVotequorumRefusesReplacesNothing) {
 TEST_F(HostConfigTest, WhatIsWrongWithThePresentOneToo) {
     const auto knet = [](int version, const std::string& more = "") {
         std::string text = conf(version, more);
-        return text.replace(text.find("udpu"), 4, "knet");
+        return text.replace(text.find("udpu"), 4, "knet\ninterface {\nknet_transport: sctp\n}");
     };
     on_host(knet(5));
     EXPECT_TRUE(in_tree(knet(6, "# a line more\n"), 2).replaced);

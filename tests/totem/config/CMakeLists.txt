@@ -10,4 +10,5 @@ quorate_test(totem_config_test
     real_files_test.cc
     reload_test.cc
     editor_test.cc
+    knet_test.cc
     DEPENDS totem_config)

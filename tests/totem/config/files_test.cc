@@ -53,8 +53,8 @@ std::string show_link(const ResolvedConfig& resolved, std::size_t index) {
         }
         out << ": ";
     }
-    out << (resolved.transport == Transport::kUdp ? "udp " : "udpu ") << link.local.to_string()
-        << " port " << link.port << " ttl " << static_cast<int>(link.ttl);
+    out << to_string(resolved.transport) << ' ' << link.local.to_string() << " port " << link.port
+        << " ttl " << static_cast<int>(link.ttl);
     if (link.multicast) {
         out << " group " << link.multicast->to_string();
     }

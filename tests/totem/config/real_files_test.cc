@@ -33,13 +33,9 @@ std::string reading(const std::string& text, History history = History::kNone) {
     if (!verdict.resolved) {
         return verdict.problems.at(0).text;
     }
-    return std::string{verdict.resolved->transport == Transport::kUdp ? "udp" : "udpu"} +
+    return std::string{to_string(verdict.resolved->transport)} +
            (verdict.resolved->secauth ? " on " : " off ") +
            std::to_string(verdict.resolved->timers.token);
-}
-
-bool means_knet(const std::string& text, History history = History::kNone) {
-    return reading(text, history).starts_with("transport is not given, which means knet");
 }
 
 TEST(MissingLines, TheOptionsTellTheVersion) {
@@ -50,14 +46,15 @@ TEST(MissingLines, TheOptionsTellTheVersion) {
     EXPECT_EQ(reading(with_totem(udpu + kOfVersion3)), "udpu off 3000");
     EXPECT_EQ(reading(with_totem(udpu + kOfVersion2 + " link_mode: passive\n")), "udpu off 3000");
     EXPECT_EQ(reading(with_totem(udpu)), "udpu on 3000");
-    EXPECT_TRUE(means_knet(with_totem("")));
-    EXPECT_TRUE(means_knet(with_totem(kOfVersion3)));
-    EXPECT_TRUE(means_knet(with_totem(std::string{kOfVersion2} + " ip_version: ipv4-6\n")));
+    EXPECT_EQ(reading(with_totem("")), "knet off 3000");
+    EXPECT_EQ(reading(with_totem(kOfVersion3)), "knet off 3000");
+    EXPECT_EQ(reading(with_totem(std::string{kOfVersion2} + " ip_version: ipv4-6\n")),
+              "knet off 3000");
 }
 
 TEST(MissingLines, CorosyncThreeOnThisHostWins) {
     const std::string udpu = " transport: udpu\n";
-    EXPECT_TRUE(means_knet(with_totem(kOfVersion2), History::kCorosync3));
+    EXPECT_EQ(reading(with_totem(kOfVersion2), History::kCorosync3), "knet off 3000");
     EXPECT_EQ(reading(with_totem(udpu), History::kCorosync3), "udpu off 3000");
     const auto text = with_totem(udpu + kOfVersion2);
     EXPECT_EQ(reading(text, History::kCorosync3), "udpu off 3000");

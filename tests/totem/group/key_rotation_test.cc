@@ -175,4 +175,37 @@ TEST(KeyRotation, EverybodyIsUnderstoodUnderAnyOrderOfEvents) {
     }
 }
 
+// Node 1 of a knet ring in which node 2 is a totemd, and node 3 one too if it `announces`.
+KeyRotation on_knet(bool announces) {
+    KeyRotation node(NodeId{1}, kOld, KeyRotation::Peers::kMayBeCorosync);
+    node.on_ring(std::array{NodeId{1}, NodeId{2}, NodeId{3}});
+    for (std::uint32_t id = 1; id <= (announces ? 3U : 2U); ++id) {
+        node.on_announcement(NodeId{id}, {kOld, std::nullopt});
+    }
+    return node;
+}
+
+TEST(KeyRotationOnKnet, BesideCorosyncEachNewKeyIsUsedAtOnce) {
+    KeyRotation node = on_knet(false);
+    node.want(kNew);
+    EXPECT_EQ(node.keys(), (Keys{kNew, kOld}));
+    node.want(kThird);
+    EXPECT_EQ(node.keys(), (Keys{kThird, kNew}));
+    node.on_announcement(NodeId{1}, {kThird, std::nullopt});
+    node.on_timeout();
+    EXPECT_EQ(node.keys(), (Keys{kThird, kNew})) << "node 2 has not changed yet";
+    node.on_announcement(NodeId{2}, {kThird, std::nullopt});
+    node.on_timeout();
+    EXPECT_EQ(node.keys(), (Keys{kThird, std::nullopt}));
+}
+
+TEST(KeyRotationOnKnet, WithoutCorosyncAMemberHoldsTheChangeUp) {
+    KeyRotation node = on_knet(true);
+    node.want(kNew);
+    node.on_timeout();
+    EXPECT_EQ(node.keys(), (Keys{kOld, kNew}));
+    node.on_corosync_switched();  // one that has joined meanwhile
+    EXPECT_EQ(node.keys(), (Keys{kNew, kOld}));
+}
+
 }  // namespace

@@ -1,0 +1,121 @@
+// Files for transport knet mean what they mean to corosync 3.1, or are refused.
+#include "totem/config/knet.h"
+
+#include <string>
+
+#include <gtest/gtest.h>
+
+#include "tests/totem/config/support.h"
+#include "totem/config/reload.h"
+
+namespace totem::config {
+namespace {
+
+std::string knet_file(const std::string& totem, const std::string& second_id = "nodeid: 2") {
+    return "totem {\n version: 2\n cluster_name: lab\n" + totem +
+           "}\nnodelist {\n node {\n  nodeid: 1\n  ring0_addr: 10.81.0.11\n"
+           "  ring1_addr: 10.82.0.11\n }\n node {\n  " +
+           second_id + "\n  ring0_addr: 10.81.0.12\n  ring1_addr: 10.82.0.12\n }\n}\n";
+}
+
+RunningConfig running_knet(const std::string& totem) {
+    const Verdict verdict = examine(parse(knet_file(totem), "f", History::kCorosync3),
+                                    config_test::host(), {.seal_bytes = config_test::kSealBytes});
+    EXPECT_TRUE(verdict.problems.empty()) << verdict.problems.front().text;
+    return {verdict.config.value(), verdict.resolved.value()};
+}
+
+std::string algorithms(const std::string& totem) {
+    const KnetConfig knet = running_knet(totem).cluster.totem.knet;
+    return knet.crypto_model + ' ' + knet.crypto_cipher + ' ' + knet.crypto_hash;
+}
+
+std::string refusal(const std::string& text) {
+    const auto problems = config_test::examine(text).problems;
+    return problems.size() == 1 ? problems.front().text : "not exactly one problem";
+}
+
+TEST(KnetFile, CryptoLinesOverrideSecauth) {
+    EXPECT_EQ(algorithms(""), "nss none none");
+    EXPECT_EQ(algorithms(" secauth: on\n"), "nss aes256 sha256");
+    EXPECT_EQ(algorithms(" secauth: on\n crypto_hash: sha1\n"), "nss aes256 sha1");
+    EXPECT_EQ(algorithms(" crypto_hash: md5\n crypto_model: openssl\n"), "openssl none md5");
+    EXPECT_EQ(algorithms(" secauth: off\n crypto_cipher: aes128\n crypto_hash: sha1\n"),
+              "nss aes128 sha1");
+    EXPECT_TRUE(running_knet(" crypto_hash: md5\n").resolved.secauth);
+    EXPECT_FALSE(running_knet(" crypto_cipher: none\n crypto_hash: none\n").resolved.secauth);
+}
+
+TEST(KnetFile, EncryptionThatIsAskedForIsNeverDropped) {
+    for (const std::string lines : {" secauth: on\n crypto_cipher: none\n crypto_hash: none\n",
+                                    " secauth: on\n crypto_cipher: none\n"}) {
+        EXPECT_TRUE(refusal(knet_file(lines)).starts_with("'secauth: on' asks for encryption"));
+    }
+    EXPECT_TRUE(
+        refusal(knet_file(" crypto_cipher: aes256\n")).starts_with("crypto_cipher requires"));
+    EXPECT_TRUE(refusal(knet_file(" crypto_cypher: aes256\n crypto_hash: sha256\n"))
+                    .starts_with("'totem.crypto_cypher' is not an option"));
+}
+
+TEST(KnetFile, WhatLibknetCannotDoIsRefused) {
+    EXPECT_EQ(refusal(knet_file("", "name: two")),
+              "Knet requires an explicit nodeid to be specified for address '10.81.0.12'.");
+    EXPECT_EQ(refusal(knet_file("", "nodeid: 65536")),
+              "Knet requires nodeid to be less than 65536 for address '10.81.0.12'.");
+    EXPECT_EQ(refusal(knet_file(" interface {\n  knet_pong_count: 256\n }\n")),
+              "totem.interface.0.knet_pong_count 256 is more than libknet's limit of 255");
+    EXPECT_EQ(refusal(knet_file(" netmtu: 65537\n")), "netmtu 65537 is not between 346 and 65536");
+    EXPECT_NE(refusal(knet_file(" interface {\n  knet_transport: sctp\n }\n")).find("removed SCTP"),
+              std::string::npos);
+}
+
+TEST(KnetFile, LinksAndFramesHaveTheDefaultsOfCorosync) {
+    const ResolvedConfig plain = running_knet(" secauth: on\n").resolved;
+    EXPECT_EQ(plain.ring.frame_data_max, 65446U);
+    EXPECT_EQ(plain.links.at(0).port, 5405);
+    EXPECT_EQ(plain.links.at(1).port, 5406);
+    EXPECT_EQ(plain.links.at(1).knet, (KnetLinkConfig{1, 750, 1500, 2048, 2}));
+    const ResolvedConfig tuned =
+        running_knet(
+            " netmtu: 1500\n interface {\n  linknumber: 1\n  knet_pong_count: 5\n"
+            "  knet_link_priority: 9\n  knet_ping_timeout: 700\n }\n")
+            .resolved;
+    EXPECT_EQ(tuned.ring.frame_data_max, 1410U);
+    EXPECT_EQ(tuned.links.at(1).knet, (KnetLinkConfig{9, 300, 700, 2048, 5}));
+}
+
+TEST(KnetFile, OptionsOfCorosync2AreIgnoredAsByCorosync3) {
+    const ResolvedConfig old =
+        running_knet(
+            " rrp_mode: none\n interface {\n  ringnumber: 0\n  mcastport: 6000\n }\n"
+            " interface {\n  ringnumber: 1\n  mcastport: 6002\n }\n")
+            .resolved;
+    EXPECT_EQ(old.transport, Transport::kKnet);
+    EXPECT_EQ(old.timers.token, 3000U);
+    EXPECT_EQ(old.links.at(0).port, 6002);
+    EXPECT_EQ(old.links.at(1).port, 5406);
+}
+
+TEST(KnetFile, AReloadChangesCryptoAndLinkOptions) {
+    const RunningConfig running = running_knet("");
+    const RunningConfig wanted =
+        running_knet(" transport: knet\n secauth: on\n interface {\n  knet_link_priority: 7\n }\n");
+    const ReloadPlan plan = plan_reload(running, wanted.cluster, config_test::host(), {});
+    EXPECT_TRUE(plan.errors.empty() && plan.notices.empty());
+    EXPECT_TRUE(plan.next.resolved.secauth);
+    EXPECT_EQ(plan.next.cluster.totem.knet.crypto_cipher, "aes256");
+    EXPECT_EQ(plan.next.resolved.links.at(0).knet.priority, 7U);
+    EXPECT_NE(key_context(plan.next.cluster.totem), key_context(running.cluster.totem));
+}
+
+TEST(KnetFile, AReloadToAnotherTransportKeepsTheEncryption) {
+    const RunningConfig running = running_knet(" secauth: on\n");
+    const RunningConfig wanted = running_knet(" transport: udpu\n secauth: on\n");
+    const ReloadPlan plan = plan_reload(running, wanted.cluster, config_test::host(), {});
+    EXPECT_EQ(plan.notices.size(), 1U);
+    EXPECT_EQ(plan.next.resolved.transport, Transport::kKnet);
+    EXPECT_EQ(plan.next.cluster.totem.knet, running.cluster.totem.knet);
+}
+
+}  // namespace
+}  // namespace totem::config

@@ -1,0 +1,24 @@
+// KnetStatistics: the stats.knet.* keys, which show libknet's counters under corosync's names.
+#pragma once
+
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "totem/group/cmap_store.h"
+#include "totem/net/knet_links.h"
+
+namespace totem::daemon {
+
+class KnetStatistics {
+  public:
+    static constexpr std::string_view kPrefix = "stats.knet.";
+
+    // Updates the keys that `about`, a key or a prefix, concerns. Erases those of removed links.
+    void fill(group::CmapStore& stats, std::string_view about, const net::KnetLinks& links);
+
+  private:
+    std::set<std::string> shown_;  // the key prefix of each link that has keys
+};
+
+}  // namespace totem::daemon
