@@ -28,12 +28,12 @@ def parser(text, seconds, slices):
 
 @contextlib.contextmanager
 def both(transport, options):
-    """(ours, theirs): a ring of each, all members there."""
+    """(ours, theirs): a ring of each, all members there. On knet both encrypt, with aes256 and sha256."""
     clusters = []
     try:
         for name in (harness.OURS, harness.PEERS):
             clusters.append(harness.Cluster([name] * options.nodes, transport=transport, token=3000,
-                                            realtime=options.realtime))
+                                            realtime=options.realtime, secauth=transport == "knet"))
         for cluster in clusters:
             cluster.start()
             cluster.wait_members(cluster.nodes(), 20)

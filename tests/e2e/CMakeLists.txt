@@ -28,6 +28,8 @@ quorate_lab_test(interop_tools ${CMAKE_SOURCE_DIR}/tests/interop/tools_test.py E
 quorate_lab_test(interop_tools_situations ${CMAKE_SOURCE_DIR}/tests/interop/tools_test.py Situations)
 quorate_lab_test(interop_maps ${CMAKE_SOURCE_DIR}/tests/interop/map_test.py)
 quorate_lab_test(interop_libraries ${CMAKE_SOURCE_DIR}/tests/interop/libraries_test.py)
+quorate_lab_test(interop_knet ${CMAKE_SOURCE_DIR}/tests/interop/knet_test.py)
+quorate_lab_test(e2e_knet ${CMAKE_CURRENT_SOURCE_DIR}/knet_cluster_test.py)
 quorate_lab_test(e2e_admin ${CMAKE_CURRENT_SOURCE_DIR}/admin_test.py)
 quorate_lab_test(e2e_process ${CMAKE_CURRENT_SOURCE_DIR}/process_test.py)
 quorate_lab_test(e2e_config_files ${CMAKE_CURRENT_SOURCE_DIR}/config_files_test.py)

@@ -285,7 +285,7 @@ class Storm:
         """For a moment, what one of ours sends."""
         ours = [n for n in self.nodes if self.lab.daemons[n] == harness.OURS]
         node = self.random.choice([*ours, None])
-        if node:
+        if node and self.lab.transport != "knet":  # libknet wraps and encrypts the frames
             self.captures += 1
             self.lab.lab("start", str(node), "capture", "python3", frames.__file__, os.path.join(
                 self.folder, "frames%d.%d" % (self.captures, node)), str(CAPTURE_S),
@@ -327,7 +327,8 @@ class Storm:
         found = self.judge_clients(unnoticed) + self.judge_frames()
         over = [stretch for trace in self.traces.values() for stretch in trace.over]
         real = [n for n in self.nodes if self.lab.daemons[n] == harness.PEERS]
-        found += traces.compare(over, real, unnoticed)
+        cut_max = traces.CUT_MAX_KNET if self.lab.transport == "knet" else traces.CUT_MAX
+        found += traces.compare(over, real, unnoticed, cut_max)
         for node, trace in self.traces.items():
             self.messages += sum(e[0] == "m" for s in trace.over for e in s.events)
             trace.over = []

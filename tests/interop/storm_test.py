@@ -49,13 +49,13 @@ class StormTest(harness.LabTest):
             weather.mend()
         self.assertLess(max(weather.slow_returns), 10)
 
-    def one_ring(self, daemons, transport, value):
+    def one_ring(self, daemons, transport, value, seconds=SECONDS):
         if "QUORATE_DAEMON" in os.environ:
             daemons = [os.environ["QUORATE_DAEMON"]] * len(daemons)
         weather = storm.Storm(self, daemons, transport, value)
         try:
             weather.mend()
-            end = harness.now() + SECONDS
+            end = harness.now() + seconds
             rounds = 0
             while harness.now() < end:
                 weather.round()

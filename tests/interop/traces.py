@@ -23,6 +23,7 @@ import os
 import re
 
 CUT_MAX = 1 + 2 * 8  # a tail, and two bursts of cpg_trace
+CUT_MAX_KNET = CUT_MAX * 65446 // 1382  # what it drops are whole frames, and those of knet are that much larger
 FLUSH_S = 0.1  # more than a corosync takes to empty its socket
 # Reasons of leaves and joins that come with a change of the ring, not by a message.
 NODE_DOWN, NODE_UP, PROCESS_DOWN = "3", "4", "5"
@@ -187,7 +188,7 @@ def node_of(member):
     return member.split(".")[0]
 
 
-def without_cut(events, member, other, real, unnoticed):
+def without_cut(events, member, other, real, unnoticed, cut_max):
     """`events` of `member` without what `other` lacks of the beginning of each sender on a real corosync
     that is new to it, or was away unnoticed."""
     heard = {s for s in other.known if (node_of(other.member), node_of(s)) not in unnoticed}
@@ -196,7 +197,7 @@ def without_cut(events, member, other, real, unnoticed):
         sender = event.split(" ")[1]
         if event[0] != "m" or sender in heard or node_of(sender) not in real:
             continue
-        if event in theirs or sum(e.split(" ")[1] == sender for e in cut) == CUT_MAX:
+        if event in theirs or sum(e.split(" ")[1] == sender for e in cut) == cut_max:
             heard.add(sender)
         else:
             cut.append(event)
@@ -235,15 +236,15 @@ def with_true_reasons(events, member, unnoticed):
             (node_of(member), node_of(e[2:])) in unnoticed else e for e in events]
 
 
-def same_events(a, b, real, unnoticed):
+def same_events(a, b, real, unnoticed, cut_max):
     """Of two members that went on together; who joined later is compared from there."""
     one, other = a.events, b.events
     if b.joined and (rest := since_join(a, b, real)) is not None:
         one = rest
     elif a.joined and (rest := since_join(b, a, real)) is not None:
         other = rest
-    one, other = (without_cut(one, a, b, real, unnoticed),
-                  without_cut(other, b, a, real, unnoticed))
+    one, other = (without_cut(one, a, b, real, unnoticed, cut_max),
+                  without_cut(other, b, a, real, unnoticed, cut_max))
     one, other = without_joins(one, returned(b, real)), without_joins(other, returned(a, real))
     if {node_of(a.member), node_of(b.member)} & real:
         for member in a.member, b.member:
@@ -257,7 +258,7 @@ def same_order(a, b):
     return [e for e in a.events if e in common] == [e for e in b.events if e in common]
 
 
-def compare(stretches, real=(), unnoticed=()):
+def compare(stretches, real=(), unnoticed=(), cut_max=CUT_MAX):
     """Every pair of members of one ring; the violations, in words. `real`: nodes with a real corosync.
     `unnoticed`: pairs of one of them and a node that left and returned without its telling."""
     real = {str(node) for node in real}
@@ -273,7 +274,7 @@ def compare(stretches, real=(), unnoticed=()):
                 pair = node_of(a.member), node_of(b.member)
                 together = a.next is not None and a.next == b.next and not (
                     a.member in b.left or b.member in a.left or pair in unnoticed or pair[::-1] in unnoticed)
-                if together and not same_events(a, b, real, unnoticed):
+                if together and not same_events(a, b, real, unnoticed, cut_max):
                     found.append("not the same messages " + difference(a, b))
                 elif not same_order(a, b):
                     found.append("another order " + difference(a, b))

@@ -1,0 +1,323 @@
+#!/usr/bin/env python3
+"""totemd and Debian's corosync on kronosnet: changing a cluster node by node, mixed rings, tools and reloads.
+
+QUORATE_STORM=S: the seconds of faults on each ring. QUORATE_SEED=N: the faults of an earlier run.
+"""
+
+import os
+import re
+import sys
+import unittest
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
+import harness  # noqa: E402
+import libraries_test  # noqa: E402
+import map_test  # noqa: E402
+import mixed_ring_test  # noqa: E402
+import storm  # noqa: E402
+import storm_test  # noqa: E402
+from harness import OURS, PEERS, wait_for  # noqa: E402
+
+CONF = "/etc/corosync/corosync.conf"
+KEY = "/etc/corosync/authkey"
+SHAPES = [(OURS, PEERS, PEERS), (PEERS, OURS, OURS)]
+# No transport line, and options of corosync 2 only. corosync 3 runs it on knet.
+PROXMOX_5 = """totem {
+  cluster_name: lab
+  config_version: 9
+  ip_version: ipv4
+  rrp_mode: passive
+  secauth: on
+  version: 2
+  interface {
+    bindnetaddr: 10.99.0.1
+    ringnumber: 0
+  }
+  interface {
+    bindnetaddr: 10.99.1.1
+    ringnumber: 1
+  }
+}
+"""
+
+
+class OnKnet(harness.LabTest):
+    """Every cluster of the test is on encrypted knet with two links, whatever transport it asks for."""
+
+    networks = 2
+
+    def cluster(self, daemons, **options):
+        return super().cluster(daemons, **{"secauth": True, "networks": self.networks, **options, "transport": "knet"})
+
+    def started(self, daemons, **options):
+        cluster = self.cluster(daemons, **options)
+        cluster.start()
+        cluster.wait_members(cluster.nodes(), 30)
+        return cluster
+
+    def assert_delivers(self, cluster, count=50):
+        nodes = cluster.nodes()
+        loads = [cluster.load(n, len(nodes), count, count * len(nodes), sizes=(1, 100000)) for n in nodes]
+        self.assertEqual(len(harness.orders(harness.finish(loads, 70))), 1)
+
+    def wait_links(self, cluster, node, *statuses):
+        """Until `corosync-cfgtool -sb` shows these, one for each link."""
+        wait_for("the links of node %d to be %s" % (node, statuses), lambda: tuple(re.findall(
+            r"status\t= (\S+)", cluster.tool(node, "corosync-cfgtool", "-s", "-b"))) == statuses, 20)
+
+    def reload(self, cluster, asker=1):
+        for node in cluster.nodes():
+            cluster.write(node, CONF, cluster.conf())
+        cluster.tool(asker, "corosync-cfgtool", "-R", check=True)
+
+
+@harness.long_only
+class NodeByNode(OnKnet):
+    totem_section = None  # in place of the lab's
+
+    def cluster(self, daemons, **options):
+        cluster = super().cluster(daemons, **options, token=None)
+        if self.totem_section:
+            rest = cluster.conf()[cluster.conf().index("nodelist {"):].replace("hires", "on")
+            for node in cluster.nodes():
+                cluster.write(node, CONF, self.totem_section + rest)
+        return cluster
+
+    def replace(self, ring, node, daemon):
+        ring.leave(node)
+        ring.settle()
+        ring.lab.daemons[node] = daemon
+        ring.start(node)
+        ring.settle()
+        for other in set(ring.nodes) - {node}:
+            ring.views[other].read()
+            history = ring.views[other].history
+            self.assertTrue(history and all(quorate for _, quorate, _ in history), (other, history))
+        ring.mend()  # compares the order of all messages so far, and clears the histories
+
+    def there_and_back(self):
+        ring = storm.Storm(self, [PEERS] * 3, "knet", 1, mixed=False)
+        ring.mend()
+        for daemon in (OURS, PEERS):
+            for node in ring.nodes:
+                self.replace(ring, node, daemon)
+            self.wait_links(ring.lab, 1, "n33", "n33")
+        ring.finish()
+        self.assertEqual((ring.gaps, ring.crashes), (0, 0))
+        self.assertGreater(ring.messages, 1000)
+        harness.record("knet", self.id().split(".")[-1], "%d messages given, none lost" % ring.messages)
+        return ring.lab
+
+    def test_two_encrypted_links(self):
+        self.there_and_back()
+
+    def test_a_file_of_proxmox_5(self):
+        self.totem_section = PROXMOX_5
+        cluster = self.there_and_back()
+        self.assertIn("assuming 'transport: knet' because the state directory shows", cluster.log(1))
+
+
+class Operation(OnKnet):
+    def same_tools(self, ours, theirs, lines):
+        """On node 1 of two clusters with the same file."""
+        def printed(cluster):
+            text = "".join("$ %s\n%s" % (line, cluster.tool(1, *("corosync-" + line).split())) for line in lines)
+            return re.sub(r"^(Date|Ring ID):.*", "", text, flags=re.M)
+        try:  # links come up, and find their MTU, one by one
+            wait_for("the same output", lambda: printed(ours) == printed(theirs), 60)
+        except AssertionError:
+            self.maxDiff = None
+            self.assertEqual(printed(ours), printed(theirs))
+
+    def same_keys(self, ours, theirs):
+        volatile = r"stats\.(?!knet\.node\d+\.link\d\.(enabled|connected|mtu))|runtime\.services\..*x$|.*join_count"
+        absent = "|".join([keys for _, keys in map_test.ABSENT] + [r"runtime\.seal\.key_ids", r"stats\.schedmiss"])
+
+        def keys(cluster):
+            both = cluster.tool(1, "corosync-cmapctl") + cluster.tool(1, "corosync-cmapctl", "-m", "stats")
+            return {key: (kind, None if re.match(volatile, key) else value)
+                    for key, (kind, value) in map_test.parse(both).items() if not re.match(absent, key)}
+        self.assertEqual(set(keys(ours).items()), set(keys(theirs).items()))
+
+    def test_a_mixed_ring_delivers_and_survives_a_link(self):
+        cluster = self.started([OURS, PEERS], totem="interface {\n  linknumber: 1\n  knet_link_priority: 5\n}")
+        cluster.wait_log(1, "[KNET  ] host: host: 2 (passive) best link: 1 (pri: 5)")
+        self.wait_links(cluster, 1, "n3", "n3")
+        self.assert_delivers(cluster)
+        stats = map_test.parse(cluster.tool(1, "corosync-cmapctl", "-m", "stats", "stats.knet."))
+        self.assertGreater(int(stats["stats.knet.handle.tx_crypt_packets"][1]), 100)
+        self.assertGreater(int(stats["stats.knet.node2.link1.tx_data_bytes"][1]), 100000)
+        cluster.lab("network", "1", "blackout")
+        cluster.wait_log(1, "[KNET  ] link: host: 2 link: 1 is down")
+        self.wait_links(cluster, 1, "n3", "n1")
+        cluster.wait_members([1, 2], 20)
+        self.assert_delivers(cluster, 5)
+
+    def test_a_missing_crypto_module_is_one_error(self):
+        cluster = self.cluster([OURS])
+        cluster.run(1, "sh", "-c", "mount -t tmpfs none /usr/lib/*/kronosnet")
+        for option in ("-t", "-f"):
+            text = cluster.run(1, "sh", "-c", '"$0" %s; echo status $?' % option, cluster.program(1, "totemd"))
+            errors = [line for line in text.splitlines() if " error " in line and "exiting" not in line]
+            self.assertEqual(len(errors), 1, text)
+            self.assertRegex(errors[0], "crypto_nss.so.*package libknet1")
+            self.assertIn("status 15", text)
+
+    @harness.long_only
+    def test_a_reload_without_the_crypto_module_changes_nothing(self):
+        cluster = self.started([OURS, OURS])
+        for node in cluster.nodes():
+            cluster.run(node, "sh", "-c", "mount -t tmpfs none /usr/lib/*/kronosnet")
+        cluster.totem = "crypto_model: openssl"
+        with self.assertRaises(AssertionError):
+            self.reload(cluster)
+        cluster.wait_log(1, re.compile("Unable to reload config file: .*package libknet1"))
+        self.assert_delivers(cluster)
+
+    @harness.long_only
+    def test_debians_tools_print_the_same(self):
+        options = "link_mode: passive\nknet_pmtud_interval: 5\ninterface {\n  linknumber: 1\n  knet_link_priority: 5\n"
+        options += "  knet_ping_timeout: 900\n  knet_pong_count: 3\n  knet_transport: udp\n}"
+        both = [self.started([daemon] * 3, totem=options) for daemon in (OURS, PEERS)]
+        lines = ("cfgtool -s", "cfgtool -sb", "cfgtool -n", "cfgtool -a 2", "cfgtool -a 9", "cfgtool -s -i 10.99.1.1",
+                 "quorumtool -s", "quorumtool -l -a", "cpgtool", "cmapctl -C knet", "cmapctl runtime.config.")
+        self.same_tools(*both, lines)
+        self.same_keys(*both)
+        for cluster in both:
+            cluster.lab("network", "0", "blackout")
+            cluster.stop(3)
+            self.wait_links(cluster, 1, "n11", "n31")
+        self.same_tools(*both, lines)
+
+    @harness.long_only
+    def test_debians_default_file(self):
+        both = [self.cluster([daemon], secauth=False, networks=1, totem="crypto_cipher: none\ncrypto_hash: none")
+                for daemon in (OURS, PEERS)]
+        for cluster in both:
+            cluster.write(1, CONF, cluster.conf().replace("  transport: knet\n", "").replace("10.99.0.1", "127.0.0.1"))
+            cluster.start()
+            cluster.wait_members([1], 20)
+        self.same_tools(*both, ("cfgtool -s", "cfgtool -sb", "cfgtool -n", "quorumtool -s"))
+        self.same_keys(*both)
+
+    @harness.long_only
+    def test_options(self):
+        for options in (dict(secauth=False, totem="link_mode: active"),
+                        dict(ipv6=True, totem="link_mode: rr\ncrypto_model: openssl\ncrypto_cipher: aes128"),
+                        dict(networks=8, totem="knet_compression_model: zlib\nknet_compression_level: 1"),
+                        dict(secauth=False, totem="crypto_hash: sha512\nknet_mtu: 1000\nnetmtu: 1500"),
+                        dict(totem="key: " + "inline" * 30)):
+            with self.subTest(**options):
+                cluster = self.cluster([OURS, PEERS], **options)
+                cluster.run(1, "chmod", "600", CONF)
+                for node in cluster.nodes():
+                    cluster.write(node, KEY, "k" * 4096, "400")
+                cluster.start()
+                cluster.wait_members([1, 2], 30)
+                self.wait_links(cluster, 1, *["n3"] * len(cluster.networks))
+                self.assert_delivers(cluster)
+                compressed = cluster.tool(1, "corosync-cmapctl", "-m", "stats", "stats.knet.handle.tx_compressed_p")
+                self.assertEqual(compressed.endswith("= 0\n"), "compression" not in options["totem"])
+                cluster.close()
+
+    @harness.long_only
+    def test_another_key_or_none_stays_outside(self):
+        cluster = self.cluster([OURS, PEERS, PEERS])
+        cluster.write(2, KEY, "another key " * 20, "400")
+        cluster.write(3, CONF, cluster.conf().replace("secauth: on", "secauth: off"))
+        cluster.start()
+        for other in (2, 3):
+            cluster.wait_log(1, "Unable to decrypt packet from 10.99.0.%d:5405" % other)
+        wait_for("more pings than bring a link up", lambda: cluster.log(2).count("packet from 10.99.0.1") > 8, 30)
+        cluster.wait_members([1], 5, quorate=False)
+        self.assertEqual(cluster.log(1).count("packet from 10.99.0.2"), 1)
+
+    @harness.long_only
+    def test_reloads_add_and_remove_nodes_and_links(self):
+        cluster = self.cluster([OURS, PEERS, OURS])
+        del cluster.daemons[3]
+        cluster.networks = [0]
+        for node in cluster.nodes():
+            cluster.write_files(node)
+        cluster.start()
+        cluster.wait_members([1, 2], 30)
+        cluster.daemons[3] = OURS
+        self.reload(cluster)
+        cluster.start(3)
+        cluster.wait_members([1, 2, 3], 30)
+        ring = cluster.members(1)
+        cluster.networks = [0, 1]
+        self.reload(cluster, asker=2)
+        for node, status in (1, "n33"), (2, "3n3"), (3, "33n"):
+            self.wait_links(cluster, node, status, status)
+        cluster.networks = [1]
+        self.reload(cluster)
+        self.wait_links(cluster, 1, "n33")
+        self.assert_delivers(cluster)
+        self.assertEqual(cluster.members(1), ring)
+        self.assertNotIn("node2.link0", cluster.tool(1, "corosync-cmapctl", "-m", "stats"))
+        cluster.stop(3)
+        del cluster.daemons[3]
+        self.reload(cluster)
+        self.wait_links(cluster, 1, "n3")
+        self.assertNotIn("node3", cluster.tool(1, "corosync-cmapctl", "-m", "stats", "stats.knet."))
+
+    @harness.long_only
+    def test_reloads_change_the_key_without_a_new_ring(self):
+        """Then the algorithms; then encryption goes off and on. A restart shows that the file's key is in use."""
+        for shape in [*SHAPES, (OURS,) * 3]:
+            with self.subTest(shape=shape):
+                cluster = self.started(shape, token=3000)
+                ring = cluster.members(1)
+                ours = shape.index(OURS) + 1
+                for step, (secauth, totem) in enumerate(((True, ""), (True, "crypto_hash: sha512"),
+                                                         (False, ""), (True, "crypto_model: openssl"))):
+                    for node in cluster.nodes():
+                        cluster.write(node, KEY, "key number %d " % step * 20, "400")
+                    cluster.secauth, cluster.totem = secauth, totem
+                    self.reload(cluster, asker=step % 3 + 1)
+                    self.assert_delivers(cluster, 10)
+                    wait_for("the end of the change", lambda: cluster.log(ours).count("only the key of") > step, 20)
+                    self.assertEqual(cluster.members(1), ring)
+                cluster.stop(ours)
+                cluster.start(ours)
+                cluster.wait_members([1, 2, 3], 30)
+                self.assertNotIn("unknown message", "".join(map(cluster.log, cluster.nodes())))
+                cluster.close()
+
+
+# ---- the tests of udp and udpu, on knet ------------------------------------------------------------------------
+
+
+@harness.long_only
+class MixedRing(OnKnet, mixed_ring_test.MixedRing):
+    def each_ring(self, rings):
+        return super().each_ring([("knet", shape) for shape in SHAPES])
+
+
+@harness.long_only
+class Libraries(OnKnet, libraries_test.Libraries):
+    pass
+
+
+@harness.long_only
+class Changes(OnKnet, map_test.Changes):
+    pass
+
+
+@harness.long_only
+class Storm(OnKnet):
+    one_ring = storm_test.StormTest.one_ring
+
+    def test_one_totemd(self):
+        self.one_ring([OURS, PEERS, PEERS], "knet", harness.seed(), self.seconds())
+
+    def test_two_totemd(self):
+        self.one_ring([OURS, OURS, PEERS], "knet", harness.seed(), self.seconds())
+
+    def seconds(self):
+        return float(os.environ.get("QUORATE_STORM", "300"))
+
+
+if __name__ == "__main__":
+    unittest.main()
