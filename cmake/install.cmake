@@ -13,7 +13,7 @@ endforeach()
 install(FILES packaging/systemd/quorum.target DESTINATION ${QUORATE_UNIT_DIR})
 install(FILES packaging/completion/pvecm DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions)
 install(TARGETS totemd cfsd totemctl RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})
-install(TARGETS pvecm RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
+install(TARGETS pvecm totem-sim RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 # Where the daemons look, whatever the prefix is; made here, as the configuration is copied into the
 # first before anything has run.
 install(DIRECTORY DESTINATION /etc/corosync)
@@ -22,6 +22,8 @@ install(DIRECTORY DESTINATION /var/lib/corosync)
 install(DIRECTORY DESTINATION /var/log/corosync)
 install(FILES packaging/man/totemd.8 packaging/man/pvecm.8 packaging/man/cfsd.8 packaging/man/totemctl.8
     DESTINATION ${CMAKE_INSTALL_MANDIR}/man8)
+install(FILES packaging/man/totem-sim.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)
+install(DIRECTORY sim/examples DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/quorate)
 install(CODE "set(QUORATE_SBINDIR ${CMAKE_INSTALL_SBINDIR})
 set(QUORATE_MANDIR ${CMAKE_INSTALL_MANDIR})")
 install(SCRIPT cmake/tool_links.cmake)

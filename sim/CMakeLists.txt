@@ -2,7 +2,7 @@
 # for scenario files.
 
 # A violation names its property in the words of docs/properties.md: the first three columns, without markup.
-set(properties_page ${CMAKE_SOURCE_DIR}/docs/properties.md)
+set(properties_page ../docs/properties.md)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${properties_page})
 file(READ ${properties_page} page)
 string(REPLACE ";" "," page "${page}")
