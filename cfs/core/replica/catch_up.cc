@@ -24,6 +24,8 @@ bool remembers(const History& history, std::uint64_t index) {
     return history.records().empty() || history.records().front().position.index <= index;
 }
 
+bool has_cluster_writes(const Lineage& lineage) { return lineage.last_write().position.epoch != 0; }
+
 // No state of an epoch has operations of a later one, and before its first it is the parent.
 bool plausible(const Propose& proposal, const TransferGoal& goal) {
     if (goal.turn == 0) {
@@ -145,9 +147,12 @@ void CatchUp::end_epoch() {
     tried_all_ = false;
 }
 
-std::optional<Aside> CatchUp::changes_to_save(const Adoption& next, EpochName origin) const {
+std::optional<Aside> CatchUp::changes_to_save(const Adoption& next, const Epoch& epoch) const {
     const HistoryReport own = storage_->report();
-    const HistoryReport theirs{{next.state.position(), {}}, {}, origin, false, next.lineage};
+    if (own.imported && has_cluster_writes(epoch.proposal.lineage)) {
+        return std::nullopt;  // it counts as empty, and its files are still in config.db
+    }
+    const HistoryReport theirs{{next.state.position(), {}}, {}, epoch.origin, false, next.lineage};
     const History& history = storage_->state().history();
     const bool loses_writes = !covers(theirs, own);
     std::uint64_t common = last_common(history, next.state.history());
@@ -199,7 +204,12 @@ void CatchUp::adopt(Epoch& epoch) {
     }
     Adoption next{std::move(*state), {}, *lineage_, summary_of(receiver_->progress())};
     next.batch = next.state.take_batch();
-    next.batch.aside = changes_to_save(next, epoch.origin);
+    next.batch.aside = changes_to_save(next, epoch);
+    if (storage_->report().imported) {
+        next.summary += next.batch.aside ? "; another node's files were taken instead of the "
+                                           "imported ones, which are saved where they differ"
+                                         : "; the cluster's files have replaced the imported ones";
+    }
     epoch.applied = goal.turn + (TOTEM_MUTANT(turn_after_transfer_lost) ? 1 : 0);
     epoch.following = epoch.promise_wanted = true;
     epoch.renewed = goal.position.epoch == epoch.proposal.epoch ? goal.turn : 0;

@@ -35,7 +35,7 @@ class CatchUp {
     void give_up_donor(const std::string& why);
     void adopt(Epoch& epoch);
     [[nodiscard]] std::optional<Aside> changes_to_save(const Adoption& next,
-                                                       EpochName origin) const;
+                                                       const Epoch& epoch) const;
 
     Context* context_;
     Storage* storage_;

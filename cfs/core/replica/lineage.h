@@ -9,6 +9,7 @@
 // Source: docs/replication.md, "Diverged histories".
 #pragma once
 
+#include <compare>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -87,6 +88,14 @@ struct Lineage {
 // The last position that both lineages know. No write up to it is missing from either.
 [[nodiscard]] Position fork_of(const Lineage& a, const Lineage& b);
 
+// How recent an imported database is. pmxcfs prefers the higher version, then the later time.
+struct ImportAge {
+    std::uint64_t version = 0;
+    std::uint64_t mtime = 0;
+    friend bool operator==(const ImportAge&, const ImportAge&) = default;
+    friend std::strong_ordering operator<=>(const ImportAge&, const ImportAge&) = default;
+};
+
 // What a replica tells the others about its history.
 struct HistoryReport {
     Point last{};
@@ -94,6 +103,7 @@ struct HistoryReport {
     EpochName origin{};                // the first epoch of its cluster; 0: not known
     bool newcomer = false;             // its database has never been in an open epoch
     Lineage lineage{};
+    std::optional<ImportAge> imported{};  // the branch has no write but an import (imported.h)
     friend bool operator==(const HistoryReport&, const HistoryReport&) = default;
 };
 

@@ -247,6 +247,16 @@ Reports without_branches(Reports reports) {
     return reports;
 }
 
+// Of imported databases only the newest competes, that of the lowest id on a tie.
+void keep_newest_import(Reports& reports) {
+    const HistoryReport newest = std::ranges::max_element(reports, {}, [](const auto& each) {
+                                     return each.second.imported;
+                                 })->second;
+    std::erase_if(reports, [&](const auto& each) {
+        return each.second.imported && !covers(each.second, newest);
+    });
+}
+
 // For the planted bugs that let positions decide where writes should.
 std::optional<NodeId> planted_winner(const Reports& reports) {
     const auto latest = std::ranges::max_element(reports, {}, [](const auto& each) {
@@ -322,6 +332,7 @@ Resolution resolve(const Reports& reports, const ResolutionRules& rules) {
     if (!holders.empty() || branches.empty()) {
         return {best_of(members, holders.empty() ? *winners : holders), {}};
     }
+    keep_newest_import(branches);
     const Comparison local(branches, rules);
     const auto chosen = local.winners();
     return chosen ? Resolution{best_of(branches, *chosen), {}}

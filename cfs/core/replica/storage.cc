@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "cfs/core/replica/imported.h"
+
 namespace cfs::replication {
 
 namespace {
@@ -28,7 +30,8 @@ std::uint64_t Storage::promised() const { return std::max(promised_, state_.posi
 
 HistoryReport Storage::report() const {
     const auto branch = record_.branch ? std::optional(record_.branch->position) : std::nullopt;
-    return {here(), branch, record_.origin, record_.newcomer, record_.lineage};
+    const auto imported = branch ? import_age(state_.history(), record_.lineage) : std::nullopt;
+    return {here(), branch, record_.origin, record_.newcomer, record_.lineage, imported};
 }
 
 Applied Storage::apply(const Operation& operation) {

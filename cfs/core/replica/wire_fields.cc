@@ -146,12 +146,22 @@ void read(FieldReader& in, Lineage& value) {
         DecodeError::kTooLong);
 }
 
+void write(FieldWriter& out, const ImportAge& value) {
+    out.u64(value.version);
+    out.u64(value.mtime);
+}
+void read(FieldReader& in, ImportAge& value) {
+    value.version = in.u64();
+    value.mtime = in.u64();
+}
+
 void write(FieldWriter& out, const HistoryReport& value) {
     write(out, value.last);
     write(out, value.branch);
     write_name(out, value.origin);
     out.u8(value.newcomer ? 1 : 0);
     write(out, value.lineage);
+    write(out, value.imported);
 }
 void read(FieldReader& in, HistoryReport& value) {
     read(in, value.last);
@@ -159,6 +169,7 @@ void read(FieldReader& in, HistoryReport& value) {
     value.origin = read_name<EpochName>(in);
     value.newcomer = in.flag();
     read(in, value.lineage);
+    read(in, value.imported);
 }
 
 void write(FieldWriter& out, const HistoryChoice& value) {

@@ -52,6 +52,8 @@ void write(FieldWriter& out, const Lineage::Succession& value);
 void read(FieldReader& in, Lineage::Succession& value);
 void write(FieldWriter& out, const Lineage::Override& value);
 void read(FieldReader& in, Lineage::Override& value);
+void write(FieldWriter& out, const ImportAge& value);
+void read(FieldReader& in, ImportAge& value);
 void write(FieldWriter& out, const HistoryReport& value);
 void read(FieldReader& in, HistoryReport& value);
 void write(FieldWriter& out, const HistoryChoice& value);

@@ -1,0 +1,24 @@
+// The state that a node makes from pmxcfs's database, and how a replica recognises one.
+//
+// An import is a history of one operation, made in local mode. All of it follows from the files, so
+// nodes that import equal databases have equal states.
+//
+// Source: docs/replication.md, "Imported databases".
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "cfs/core/replica/lineage.h"
+#include "cfs/core/tree/state.h"
+
+namespace cfs {
+
+// `entries` are a whole tree, with its root. Its limits are the defaults, doubled where the files
+// need it, since pmxcfs enforces none on the whole tree. The first batch of the result stores it.
+[[nodiscard]] totem::Result<State, ImageError> imported_state(std::vector<EntryRef> entries);
+
+// Absent unless the history's only write is an import.
+[[nodiscard]] std::optional<ImportAge> import_age(const History& history, const Lineage& lineage);
+
+}  // namespace cfs
