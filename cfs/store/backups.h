@@ -1,7 +1,7 @@
 // The copies of the database that were made before it was replaced: their names, and how many stay.
 //
-// Whoever was away for a moment catches up by adopting, and each adoption begins with a copy of
-// all. Without an end to them the copies would fill the disk that they are there to save.
+// A replica that returns after a long absence copies its whole database. Without a bound, the
+// copies would fill the disk.
 #pragma once
 
 #include <cstddef>

@@ -99,15 +99,6 @@ std::optional<StoreError> check_ours(const std::string& path) {
     return std::nullopt;
 }
 
-Database open_handle(const std::string& path, int flags) {
-    sqlite3* handle = nullptr;
-    sqlite3_open_v2(path.c_str(), &handle, flags | SQLITE_OPEN_NOMUTEX, nullptr);
-    if (handle != nullptr) {
-        sqlite3_extended_result_codes(handle, 1);
-    }
-    return Database(handle);
-}
-
 // sqlite reports a full disk as "unable to open" or as an I/O error, unless a write found it full.
 StoreError open_error(const Database& database, const std::string& path, std::string_view what) {
     StoreError error = error_of(database, path, what);
@@ -199,18 +190,26 @@ int write_log_again(sqlite3* database) {
     return size == 0 || code != SQLITE_OK ? code : file.xSync(log, SQLITE_SYNC_FULL);
 }
 
-// Opens `path` without a log and without locks.
-Database open_immutable(const std::string& path) {
+bool exists(const std::string& path) { return ::access(path.c_str(), F_OK) == 0; }
+
+}  // namespace
+
+Database open_handle(const std::string& path, int flags) {
+    sqlite3* handle = nullptr;
+    sqlite3_open_v2(path.c_str(), &handle, flags | SQLITE_OPEN_NOMUTEX, nullptr);
+    if (handle != nullptr) {
+        sqlite3_extended_result_codes(handle, 1);
+    }
+    return Database(handle);
+}
+
+Database open_read_only(const std::string& path, const char* parameters) {
     std::string uri = "file:";
     for (const char c : path) {
         uri += c == '%' ? "%25" : c == '?' ? "%3F" : c == '#' ? "%23" : std::string(1, c);
     }
-    return open_handle(uri + "?immutable=1", SQLITE_OPEN_READONLY | SQLITE_OPEN_URI);
+    return open_handle(uri + '?' + parameters, SQLITE_OPEN_READONLY | SQLITE_OPEN_URI);
 }
-
-bool exists(const std::string& path) { return ::access(path.c_str(), F_OK) == 0; }
-
-}  // namespace
 
 StoreError system_error(const std::string& path, std::string_view what) {
     const StoreErrorKind kind =
@@ -267,7 +266,7 @@ totem::Result<Database, StoreError> open_for_reading(const std::string& path) {
     const bool stored = exists(path);
     Database database = !stored                 ? open_handle(":memory:", SQLITE_OPEN_READWRITE)
                         : exists(path + "-wal") ? open_handle(path, SQLITE_OPEN_READWRITE)
-                                                : open_immutable(path);
+                                                : open_read_only(path, "immutable=1");
     if (!database ||
         !execute(database, "PRAGMA locking_mode = EXCLUSIVE; PRAGMA trusted_schema = OFF;") ||
         (!stored && !create_tables(database))) {

@@ -16,6 +16,11 @@ namespace cfs::sqlite {
 // durable. If the database could not be created, the result is an empty one in memory.
 [[nodiscard]] totem::Result<Database, StoreError> open_for_reading(const std::string& path);
 
+// Any SQLite database, with the flags of sqlite3_open_v2 or the parameters of a URI. A failure
+// shows in the first statement.
+[[nodiscard]] Database open_handle(const std::string& path, int flags);
+[[nodiscard]] Database open_read_only(const std::string& path, const char* parameters);
+
 // An empty file with mode 0600. False, with errno set, if it exists or cannot be created.
 [[nodiscard]] bool create_private_file(const std::string& path);
 // Syncs the directory of `path`, so that a new or renamed file is there after a crash.

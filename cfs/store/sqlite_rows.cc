@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <array>
-#include <map>
+#include <optional>
 #include <utility>
 
 namespace cfs::sqlite {
@@ -73,55 +73,67 @@ EntryRef root_from(Statement& row) {
     return sealed(std::move(root));
 }
 
-using BlockLists = std::map<Inode, std::vector<BlockRef>>;
-
-bool read_blocks(Database& database, BlockLists& lists, std::string& problem) {
-    Statement row(database, "SELECT id, data FROM block ORDER BY id");
-    while (row.step()) {
-        const std::uint64_t key = row.number();
-        std::vector<BlockRef>& blocks = lists[Inode{key / kBlocksPerInode}];
-        blocks.resize(static_cast<std::size_t>(key % kBlocksPerInode));
-        std::vector<std::byte> data = row.blob();
-        const std::size_t size = data.size();
-        blocks.push_back(make_block(std::move(data)));
-        if (!blocks.back() || blocks.back()->bytes.size() != size) {
-            problem = "block " + std::to_string(key) + " ends in zeros";
-            return false;
-        }
+// Reads the table of blocks once, in step with the entries. An index of all blocks would leave a
+// hole in the heap beside each file.
+class BlockRows {
+  public:
+    explicit BlockRows(Database& database)
+        : row_(database, "SELECT id, data FROM block ORDER BY id") {
+        advance();
     }
-    return !row.failed();
-}
+
+    // The inode of the next block; absent at the end, or after a failure.
+    [[nodiscard]] std::optional<Inode> next_inode() const {
+        return key_ ? std::optional(Inode{*key_ / kBlocksPerInode}) : std::nullopt;
+    }
+    [[nodiscard]] bool failed() const { return row_.failed(); }
+
+    // Takes the next blocks, as far as they are of `inode`.
+    bool take(Inode inode, std::vector<BlockRef>& blocks, std::string& problem) {
+        for (; next_inode() == inode; advance()) {
+            blocks.resize(static_cast<std::size_t>(*key_ % kBlocksPerInode));
+            std::vector<std::byte> data = row_.blob();
+            const std::size_t size = data.size();
+            blocks.push_back(make_block(std::move(data)));
+            if (!blocks.back() || blocks.back()->bytes.size() != size) {
+                problem = "block " + std::to_string(*key_) + " ends in zeros";
+                return false;
+            }
+        }
+        return !failed();
+    }
+
+  private:
+    void advance() { key_ = row_.step() ? std::optional(row_.number()) : std::nullopt; }
+
+    Statement row_;
+    std::optional<std::uint64_t> key_;
+};
 
 bool read_entries(Database& database, std::vector<EntryRef>& entries, std::string& problem) {
-    BlockLists lists;
-    if (!read_blocks(database, lists, problem)) {
-        return false;
-    }
+    BlockRows block_rows(database);
     Statement row(database,
                   "SELECT inode, parent, version, writer, mtime, type, size, name FROM entry "
                   "ORDER BY inode");
     while (row.step()) {
         Entry entry;
         std::uint64_t size = 0;
-        auto blocks = std::vector<BlockRef>{};
-        bool good = read_entry(row, entry, size);
-        if (const auto list = lists.find(entry.inode); list != lists.end()) {
-            blocks = std::move(list->second);
-            lists.erase(list);
+        std::vector<BlockRef> blocks;
+        const bool known = read_entry(row, entry, size);
+        if (!block_rows.take(entry.inode, blocks, problem)) {
+            return false;
         }
-        good = good && Content::well_formed(size, blocks) && (!entry.is_directory() || size == 0);
-        if (!good) {
+        if (!known || !Content::well_formed(size, blocks) || (entry.is_directory() && size != 0)) {
             problem = "the row of inode " + std::to_string(raw(entry.inode)) + " is invalid";
             return false;
         }
         entry.content = Content(size, std::move(blocks));
         entries.push_back(sealed(std::move(entry)));
     }
-    if (!lists.empty()) {
-        problem =
-            "inode " + std::to_string(raw(lists.begin()->first)) + " has data blocks but no entry";
+    if (const auto orphan = block_rows.next_inode(); orphan && !row.failed()) {
+        problem = "inode " + std::to_string(raw(*orphan)) + " has data blocks but no entry";
     }
-    return !row.failed() && lists.empty();
+    return !row.failed() && !block_rows.failed() && !block_rows.next_inode();
 }
 
 bool read_rest(Database& database, Store::Loaded& loaded, std::string& problem) {

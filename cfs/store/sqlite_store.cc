@@ -61,6 +61,13 @@ StoreError SqliteStore::damaged(std::string_view what) const {
 }
 
 Result<std::unique_ptr<SqliteStore>, StoreError> SqliteStore::open(SqliteOptions options) {
+    State state;
+    Promise promise;
+    return open(std::move(options), state, promise);
+}
+
+Result<std::unique_ptr<SqliteStore>, StoreError> SqliteStore::open(SqliteOptions options,
+                                                                   State& state, Promise& promise) {
     const std::string path = options.path;
     std::unique_ptr<SqliteStore> store(new SqliteStore(std::move(options)));
     if (const auto failed = store->open_database(); failed && !store->disk_full_) {
@@ -73,9 +80,12 @@ Result<std::unique_ptr<SqliteStore>, StoreError> SqliteStore::open(SqliteOptions
     if (!loaded) {
         return Unexpected{loaded.error()};
     }
-    if (const auto state = cfs::load(loaded->image); !state) {
-        return Unexpected{store->damaged(to_string(state.error()))};
+    auto checked = cfs::load(loaded->image);
+    if (!checked) {
+        return Unexpected{store->damaged(to_string(checked.error()))};
     }
+    state = std::move(*checked);
+    promise = std::move(loaded->promise);
     if (!loaded->image.records.empty()) {
         store->oldest_index_ = loaded->image.records.front().position.index;
         store->root_ = loaded->image.entries.front();
@@ -172,11 +182,9 @@ Result<Store::Committed, StoreError> SqliteStore::commit(const Batch& batch) {
         return Unexpected{*failed};
     }
     Committed committed;
-    // Who was away while nothing changed adopts no more than history: a copy would push out one
-    // that somebody may want.
-    const bool replaces = batch.adoption && (!batch.changes.empty() || batch.aside);
-    if (replaces && root_ && !broken_) {
-        auto copy = backup(batch.aside ? ".aside" : "");
+    // The saved changes hold what an adoption loses. Without any files, that is not known.
+    if (batch.aside && batch.aside->entries.empty() && root_ && !broken_) {
+        auto copy = backup(".aside");
         if (!copy) {
             return Unexpected{copy.error()};
         }

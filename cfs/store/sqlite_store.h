@@ -19,6 +19,7 @@
 #include <string>
 #include <vector>
 
+#include "cfs/core/tree/state.h"
 #include "cfs/core/tree/store.h"
 #include "cfs/store/sqlite.h"
 #include "totem/core/result.h"
@@ -42,6 +43,9 @@ class SqliteStore final : public Store {
     // that it is whole. It succeeds on a full disk too: see disk_full().
     [[nodiscard]] static totem::Result<std::unique_ptr<SqliteStore>, StoreError> open(
         SqliteOptions options);
+    // The same, and it hands over what it has read, which spares a second load.
+    [[nodiscard]] static totem::Result<std::unique_ptr<SqliteStore>, StoreError> open(
+        SqliteOptions options, State& state, Promise& promise);
 
     // The disk was too full to open the database for writing. What load() gives may then not be
     // durable. Each commit tries again, and fails with kNoSpace until there is room.

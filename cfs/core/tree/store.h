@@ -84,9 +84,8 @@ class Store {
     struct Committed {
         std::string backup;  // where what was replaced was copied to first; empty: nothing was
     };
-    // Durable when it returns. Before an adoption replaces anything there is a backup of all, which
-    // stays longer when something is put aside. After
-    // an error other than kNoSpace every further commit fails.
+    // Durable when it returns. A batch whose saved changes have no files is preceded by a backup of
+    // everything. After an error other than kNoSpace every further commit fails.
     [[nodiscard]] virtual totem::Result<Committed, StoreError> commit(const Batch& batch) = 0;
 
     // What was put aside, oldest first.

@@ -262,8 +262,7 @@ TEST_F(Opening, BackupsAreWholeAndForTheirOwnerOnly) {
     EXPECT_EQ(load((*copy)->load()->image)->digest(), load((*store)->load()->image)->digest());
 }
 
-// A node that was away while nothing changed has missed a renewal of the epoch at least.
-TEST_F(Opening, NoBackupIsMadeWhenNothingIsReplaced) {
+TEST_F(Opening, TheDatabaseIsCopiedOnlyIfTheLossIsUnknown) {
     Replica mine;
     mine.put("f", "old");
     Replica others;
@@ -271,20 +270,25 @@ TEST_F(Opening, NoBackupIsMadeWhenNothingIsReplaced) {
     others.life = Life{99};
     auto store = open();
     ASSERT_TRUE((*store)->commit(mine.state.take_batch()).has_value());
-    const auto adopt = [&] {
+    const auto adopt = [&](std::optional<Aside> saved) {
         auto adopted = mine.state.adopt(image_of(others.state));
-        const auto committed = (*store)->commit(adopted->take_batch());
+        Batch batch = adopted->take_batch();
+        batch.aside = std::move(saved);
+        const auto committed = (*store)->commit(batch);
         mine.state = std::move(*adopted);
         return committed ? committed->backup : committed.error().text;
     };
     others.unlink("missing");
-    EXPECT_EQ(adopt(), "");
+    EXPECT_EQ(adopt({}), "");
+    others.put("f", "one write behind");
+    EXPECT_EQ(adopt({}), "");
+    others.put("f", "diverged");
+    EXPECT_EQ(adopt(Aside{1, "diverged", {}, {{"/f", mine.entry("f")}}}), "");
     EXPECT_FALSE(fs::exists(backups()));
-    others.put("f", "new");
-    EXPECT_TRUE(fs::exists(adopt()));
+    others.put("f", "after a long absence");
+    EXPECT_TRUE(fs::exists(adopt(Aside{})));
 }
 
-// Whoever is away often adopts often, and each adoption makes one.
 TEST_F(Opening, BackupsDoNotFillTheDisk) {
     fill();
     auto store = open();

@@ -256,7 +256,6 @@ TEST_P(StoreContract, AdoptsAnotherStateAndPutsTheTailAside) {
     alone.state = state_of(image_of(common.state));
     alone.life = Life{99};
     common.put("theirs", "x");
-    std::string backup;
     {
         auto store = disk->open();
         commit(**store, common.state.take_batch());
@@ -279,7 +278,6 @@ TEST_P(StoreContract, AdoptsAnotherStateAndPutsTheTailAside) {
         batch.aside->reason = "cut off";
         const auto committed = (*store)->commit(batch);
         ASSERT_TRUE(committed.has_value()) << committed.error().text;
-        EXPECT_FALSE(committed->backup.empty());
     }
     EXPECT_EQ(loaded_from(*other_disk).digest(), common.state.digest());
     auto store = other_disk->open();
