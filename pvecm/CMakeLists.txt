@@ -16,7 +16,8 @@ quorate_shell(pvecm_commands
     commands/apiver.cc commands/complete.cc commands/mtunnel.cc commands/wait_quorum.cc
     change/links.cc change/report.cc change/review.cc commands/config.cc commands/link.cc
     change/node_sessions.cc change/qdevice_tools.cc commands/qdevice.cc commands/rotate_key.cc
-    DEPENDS cfs_control totem_config totem_core totem_host totem_net totem_process totem_seal totemctl_engine)
+    backup/restore_plan.cc commands/backup.cc
+    DEPENDS cfs_backup cfs_control totem_config totem_core totem_host totem_net totem_process totem_seal totemctl_engine)
 # It waits for ssh and the cluster, not for the processor, and compiles in half the time so.
 target_compile_options(pvecm_commands PRIVATE -Og)
 find_package(nlohmann_json REQUIRED)

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "cfs/control/snapshot.h"
 #include "cfs/daemon/config_reissue.h"
 #include "cfs/daemon/file_pages.h"
 #include "cfs/daemon/instants.h"
@@ -117,6 +118,7 @@ bool ControlThread::take_wakeups() {
 void ControlThread::wait() {
     std::optional<Instant> wake = totem::earlier(peers_.wake_at(), socket_.wake_at());
     wake = totem::earlier(wake, check_config_at_);
+    wake = totem::earlier(wake, snapshots_.expire(clock_now()));
     if (!forwarded_.empty()) {
         wake = totem::earlier(wake, std::optional(forwarded_.begin()->second.deadline));
     }
@@ -137,6 +139,10 @@ void ControlThread::on_request(Instant now, const ControlSocket::Received& recei
     const std::uint32_t node = request->node;
     if (request->command == control::kKeep) {
         keep(received.ticket, node);
+        return;
+    }
+    if (request->command == control::kSnapshot) {
+        socket_.reply(received.ticket, control::encode(snapshots_.answer(now, *request, files_)));
         return;
     }
     if (node == 0 || node == peers_.self()) {

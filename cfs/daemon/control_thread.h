@@ -17,6 +17,7 @@
 #include "cfs/daemon/control_socket.h"
 #include "cfs/daemon/inbox.h"
 #include "cfs/daemon/saved_changes.h"
+#include "cfs/daemon/snapshot_pages.h"
 #include "cfs/fuse/files.h"
 #include "totem/process/log.h"
 
@@ -82,6 +83,7 @@ class ControlThread {
     totem::process::Log& log_;
     SavedChanges saved_;
     std::atomic<bool> saved_is_stale_{true};
+    SnapshotPages snapshots_;
     ControlSocket socket_;
     ControlPeers peers_;
     std::map<std::uint64_t, Forwarded> forwarded_;  // by ticket

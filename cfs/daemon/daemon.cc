@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <filesystem>
 #include <grp.h>
+#include <malloc.h>
 #include <sys/mount.h>
 #include <sys/random.h>
 #include <unistd.h>
@@ -128,6 +129,10 @@ void Daemon::listen(const std::stop_token& opened) {
 }
 
 std::optional<Failure> Daemon::open_all() {
+    opening_ = "reading pmxcfs's database; the next start repeats that";
+    if (auto failure = meet_pmxcfs()) {
+        return failure;
+    }
     opening_ = "opening the database (the disk does not answer)";
     if (auto failure = open_store()) {
         return failure;
@@ -186,13 +191,27 @@ std::optional<Failure> Daemon::lock() {
     return std::nullopt;
 }
 
+std::optional<Failure> Daemon::meet_pmxcfs() {
+    takeover_ = take_over(line_);
+    for (const std::string& text : takeover_.notices) {
+        say(Severity::kNotice, text);
+    }
+    for (const std::string& text : takeover_.warnings) {
+        say(Severity::kWarning, text);
+    }
+    return takeover_.refusal.empty() ? std::nullopt
+                                     : std::optional(Failure{takeover_.refusal, kExitStart});
+}
+
 std::optional<Failure> Daemon::open_store() {
     std::error_code error;
     const std::filesystem::path path = line_.database_path();
     if (std::filesystem::create_directories(path.parent_path(), error)) {
         std::filesystem::permissions(path.parent_path(), std::filesystem::perms{0750}, error);
     }
-    auto store = SqliteStore::open({path.string(), line_.backup_directory()});
+    Loaded& loaded = loaded_.emplace();
+    auto store =
+        SqliteStore::open({path.string(), line_.backup_directory()}, loaded.state, loaded.promise);
     if (!store) {
         return Failure{with_advice(store.error(), path), kExitStart};
     }
@@ -202,11 +221,7 @@ std::optional<Failure> Daemon::open_store() {
                                           path.string(), disk_name(path)));
     }
     opened_ = std::move(*store);
-    auto loaded = load_whole(*opened_);
-    if (!loaded) {
-        return Failure{with_advice(loaded.error(), path), kExitStart};
-    }
-    loaded_ = std::move(*loaded);
+    ::malloc_trim(0);  // loading has freed several megabytes between the files
     const Summary& summary = loaded_->state.tree().summary();
     say(Severity::kNotice,
         fmt::format("{}: {} files and directories, {} bytes, version {}", path.string(),

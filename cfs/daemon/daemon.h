@@ -19,6 +19,7 @@
 #include "cfs/daemon/options.h"
 #include "cfs/daemon/published.h"
 #include "cfs/daemon/store_thread.h"
+#include "cfs/daemon/takeover.h"
 #include "cfs/fuse/mount.h"
 #include "totem/process/log.h"
 #include "totem/process/process.h"
@@ -47,6 +48,7 @@ class Daemon {
     [[nodiscard]] std::optional<totem::process::Failure> open_all();
     void listen(const std::stop_token& opened);
     [[nodiscard]] std::optional<totem::process::Failure> lock();
+    [[nodiscard]] std::optional<totem::process::Failure> meet_pmxcfs();
     [[nodiscard]] std::optional<totem::process::Failure> open_store();
     void decide_mode();
     void warn_of_dangling_links();
@@ -65,6 +67,7 @@ class Daemon {
     CommandLine line_;
     totem::process::Log& log_;
     std::unique_ptr<totem::process::PidFile> pid_file_;
+    Takeover takeover_;
     std::unique_ptr<Store> opened_;  // until its thread has it
     std::optional<Loaded> loaded_;
     bool local_ = false;

@@ -10,6 +10,7 @@
 #include "cfs/daemon/asides.h"
 #include "cfs/daemon/daemon.h"
 #include "cfs/daemon/exit_codes.h"
+#include "cfs/daemon/takeover.h"
 #include "totem/process/last_words.h"
 #include "totem/process/process.h"
 
@@ -72,6 +73,9 @@ int run(int argc, char** argv) {
     }
     if (line.about_asides()) {
         return run_asides(line, std::cout, std::cerr);
+    }
+    if (line.about_pmxcfs()) {
+        return run_pmxcfs_option(line, std::cout, std::cerr);
     }
     std::signal(SIGPIPE, SIG_IGN);
     totem::process::Log log("cfsd");

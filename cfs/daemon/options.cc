@@ -27,7 +27,11 @@ constexpr const char* kUsage =
     "saved divergent changes (stop cfsd first, or use pvecm conflict):\n"
     "  --asides          list them\n"
     "  --restore ID DIR  copy the files of entry ID into the new directory DIR\n"
-    "  --drop ID         delete entry ID\n";
+    "  --drop ID         delete entry ID\n"
+    "pmxcfs's config.db, which the first start imports (stop cfsd first):\n"
+    "  --import-pmxcfs   import it now; cfsd's database moves to the backup directory\n"
+    "  --ignore-pmxcfs   let cfsd start with its own files, although config.db has changed\n"
+    "  --export-pmxcfs FILE  write cfsd's files as a database for pmxcfs\n";
 
 // 0: none.
 std::uint64_t number_of(const std::string& text) {
@@ -94,9 +98,16 @@ std::variant<CommandLine, CommandLineExit> parse_command_line(int argc, char** a
     app.add_option("--mount", line.mount)->check(named);
     app.add_option("--database", line.database)->check(named);
     app.add_option("--root", line.root)->check(named);
-    app.add_flag("--asides", line.list_asides);
-    app.add_option("--restore", restore)->expected(2);
-    app.add_option("--drop", drop);
+    std::vector<CLI::Option*> actions{app.add_flag("--asides", line.list_asides),
+                                      app.add_option("--restore", restore)->expected(2),
+                                      app.add_option("--drop", drop)};
+    for (CLI::Option* action :
+         {app.add_flag("--import-pmxcfs", line.import_pmxcfs),
+          app.add_flag("--ignore-pmxcfs", line.ignore_pmxcfs),
+          app.add_option("--export-pmxcfs", line.export_pmxcfs)->check(named)}) {
+        std::ranges::for_each(actions, [&](CLI::Option* other) { action->excludes(other); });
+        actions.push_back(action);
+    }
     try {
         app.parse(argc, argv);
     } catch (const CLI::ParseError& error) {

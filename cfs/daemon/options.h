@@ -29,6 +29,14 @@ struct CommandLine {
         return list_asides || restore_aside != 0 || drop_aside != 0;
     }
 
+    // Instead of serving: pmxcfs's database (takeover.h).
+    bool import_pmxcfs = false;
+    bool ignore_pmxcfs = false;
+    std::string export_pmxcfs;  // the file; empty: none
+    [[nodiscard]] bool about_pmxcfs() const {
+        return import_pmxcfs || ignore_pmxcfs || !export_pmxcfs.empty();
+    }
+
     [[nodiscard]] std::string mount_path() const;
     [[nodiscard]] std::string database_path() const;
     [[nodiscard]] std::string backup_directory() const;

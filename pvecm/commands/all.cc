@@ -10,6 +10,8 @@ std::span<const Command> commands() {
         std::vector<Command> list = conflict_commands();
         list.push_back(add_command());
         list.push_back(addnode_command());
+        list.push_back(backup_command());
+        list.push_back(restore_command());
         list.push_back(config_apply_command());
         list.push_back(config_check_command());
         list.push_back(link_add_command());

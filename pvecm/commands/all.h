@@ -10,6 +10,8 @@ namespace pvecm {
 [[nodiscard]] std::vector<Command> conflict_commands();
 [[nodiscard]] Command add_command();
 [[nodiscard]] Command addnode_command();
+[[nodiscard]] Command backup_command();
+[[nodiscard]] Command restore_command();
 [[nodiscard]] Command config_apply_command();
 [[nodiscard]] Command config_check_command();
 [[nodiscard]] Command link_add_command();

@@ -24,6 +24,7 @@ struct SavedFile {
 
     cfs::control::File file;
     std::string_view current;
+    bool owner_only = false;  // it is restored without the group's right to read
 };
 
 // The node to ask for a set: this one, if it holds it.

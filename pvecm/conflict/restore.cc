@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <filesystem>
 #include <fstream>
+#include <sys/stat.h>
 #include <system_error>
 #include <unistd.h>
 
@@ -13,14 +14,17 @@ namespace pvecm {
 
 namespace {
 
-// Empty, or why not. Without `replace` it fails if the file has appeared meanwhile.
+// Empty, or why not. A file that was missing is not replaced if it has appeared meanwhile.
 std::string put_saved_file(const std::filesystem::path& path, const std::string& content,
-                           bool replace) {
+                           const SavedFile& saved) {
     const std::string fresh = path.parent_path() / (".restore." + std::to_string(::getpid()));
     std::ofstream stream(fresh, std::ios::binary);
+    if (saved.owner_only && ::chmod(fresh.c_str(), S_IRUSR | S_IWUSR) != 0) {
+        stream.setstate(std::ios::failbit);
+    }
     stream << content;
     stream.close();
-    const unsigned flags = replace ? 0 : RENAME_NOREPLACE;
+    const unsigned flags = saved.current == SavedFile::kDiffers ? 0 : RENAME_NOREPLACE;
     if (stream && ::renameat2(AT_FDCWD, fresh.c_str(), AT_FDCWD, path.c_str(), flags) == 0) {
         return {};
     }
@@ -34,12 +38,15 @@ std::string write_saved(const SavedFile& saved, const RestoreOptions& options) {
     const bool directory = saved.file.type == cfs::control::kDirectory;
     std::error_code error;
     std::filesystem::create_directories(directory ? path : path.parent_path(), error);
+    if (!error && directory && (saved.owner_only || saved.current == SavedFile::kDiffers)) {
+        std::filesystem::permissions(path, std::filesystem::perms{saved.owner_only ? 0700U : 0755U},
+                                     error);
+    }
     if (error || directory) {
         return error ? error.message() : "";
     }
     const auto content = options.read(saved.file);
-    return content ? put_saved_file(path, *content, saved.current == SavedFile::kDiffers)
-                   : content.error().text;
+    return content ? put_saved_file(path, *content, saved) : content.error().text;
 }
 
 // Names come from another node. None may lead out of the directory.

@@ -6,12 +6,28 @@ import subprocess
 import unittest
 
 import harness
+import pmxcfs_db
 import systemd_test
+
+# A stand-in with the paths of Proxmox VE's package. Its pmxcfs only holds the lock.
+PVE_CLUSTER = r"""
+mkdir -p /tmp/pve && cd /tmp/pve && mkdir -p DEBIAN usr/bin lib/systemd/system
+printf '%s\n' 'Package: pve-cluster' 'Version: 8' 'Architecture: all' 'Maintainer: root' 'Description: stand-in' \
+    >DEBIAN/control
+printf '#!/bin/sh\nexec flock -n -F /var/lib/pve-cluster/.pmxcfs.lockfile sleep infinity\n' >usr/bin/pmxcfs
+printf '#!/bin/sh\necho theirs\n' >usr/bin/pvecm
+chmod +x usr/bin/*
+printf '[Service]\nExecStart=/usr/bin/pmxcfs\n[Install]\nWantedBy=multi-user.target\n' \
+    >lib/systemd/system/pve-cluster.service
+dpkg-deb -b . /tmp/pve.deb && dpkg -i /tmp/pve.deb
+mkdir -p /var/lib/pve-cluster && mv /tmp/config.db /var/lib/pve-cluster
+systemctl enable --now pve-cluster && systemctl stop pve-cluster
+"""
 
 
 @harness.long_only
 class Package(unittest.TestCase):
-    def install(self):
+    def install(self, prepare=lambda machine: None):
         built = subprocess.run([os.path.join(harness.SOURCE, "packaging", "build-deb"), "--from", harness.BUILD],
                                check=True, text=True, stdout=subprocess.PIPE)
         machine = systemd_test.Machine(install=False)
@@ -20,6 +36,7 @@ class Package(unittest.TestCase):
         with open(built.stdout.splitlines()[-1], "rb") as package:
             with open("/proc/%d/root/tmp/quorate.deb" % machine.pid, "wb") as copy:
                 copy.write(package.read())
+        prepare(machine)
         machine.shell("rm -f /usr/sbin/policy-rc.d; dpkg -i /tmp/quorate.deb")
         return machine
 
@@ -52,6 +69,26 @@ class Package(unittest.TestCase):
         run("dpkg", "-i", "/tmp/quorate.deb")
         run("pvecm", "wait-quorum", "--timeout", "20")
         self.assertEqual(run("cat", "/etc/pve/file"), "kept")
+
+    def test_beside_pve_cluster_and_back(self):
+        def prepare(machine):
+            pmxcfs_db.write("/proc/%d/root/tmp/config.db" % machine.pid, [("storage.cfg", b"dir: local")])
+            machine.shell(PVE_CLUSTER)
+
+        machine = self.install(prepare)
+        run = machine.run
+        self.assertEqual(run("cat", "/etc/pve/storage.cfg"), "dir: local")
+        self.assertEqual(run("systemctl", "show", "-P", "Id", "pve-cluster"), "cfsd.service")
+        run("dpkg", "-i", "/tmp/pve.deb", "/tmp/quorate.deb")  # upgrades of both
+        self.assertEqual((run("pvecm", "apiver"), run("pvecm.distrib")), ("1", "theirs"))
+
+        machine.shell("echo new >/etc/pve/new && systemctl stop cfsd")
+        self.assertIn("2 files", run("cfsd", "--export-pmxcfs", "/var/lib/pve-cluster/config.db"))
+        run("dpkg", "--remove", "quorate")
+        run("systemctl", "enable", "--now", "pve-cluster")
+        self.assertEqual(run("systemctl", "show", "-P", "Id", "pve-cluster"), "pve-cluster.service")
+        self.assertEqual((run("systemctl", "is-active", "pve-cluster"), run("pvecm")), ("active", "theirs"))
+        self.assertEqual(run("dpkg-divert", "--list", "quorate"), "")
 
 
 if __name__ == "__main__":

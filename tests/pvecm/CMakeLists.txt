@@ -5,4 +5,5 @@ quorate_test(pvecm_test
     config_change_test.cc
     files_report_test.cc
     small_commands_test.cc
+    restore_plan_test.cc
     DEPENDS pvecm_commands)

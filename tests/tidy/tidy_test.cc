@@ -46,11 +46,13 @@ const std::vector<Room>& rooms() {
         {"totem/process", {"totem/core", "totem/config"}},
         {"cfs/core", {"totem/core", "totem/client"}, true},
         {"cfs/store", {"totem/core", "cfs/core"}},
+        {"cfs/backup", {"totem/core", "cfs/core", "cfs/store"}},
         {"cfs/fuse", {"totem/core", "cfs/core"}},
         {"cfs/api", {"totem/core", "totem/ipc", "cfs/core"}},
         {"cfs/daemon",
          {"totem/core", "totem/config", "totem/host", "totem/process", "totem/client", "totem/ipc",
-          "totem/net", "cfs/core", "cfs/store", "cfs/fuse", "cfs/api", "cfs/control"}},
+          "totem/net", "cfs/core", "cfs/store", "cfs/fuse", "cfs/api", "cfs/control",
+          "cfs/backup"}},
         {"cfs/control", {"totem/core"}},
         {"totem/net", {"totem/core"}},
         {"totem/ipc", {"totem/core", "totem/group", "totem/client"}},
@@ -62,7 +64,7 @@ const std::vector<Room>& rooms() {
         {"totemctl", {"totem/core", "totem/net", "totemctl/engine"}},
         {"pvecm",
          {"cfs/control", "totem/core", "totem/config", "totem/host", "totem/net", "totem/process",
-          "totemctl/engine"}},
+          "totemctl/engine", "cfs/backup", "cfs/core"}},
         // The simulator runs cores only; sealing is the one shell it borrows, for its sealed
         // profile.
         {"sim",

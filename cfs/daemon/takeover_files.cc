@@ -1,0 +1,183 @@
+#include "cfs/daemon/takeover_files.h"
+
+#include <cerrno>
+#include <cstdio>
+#include <fcntl.h>
+#include <filesystem>
+#include <sstream>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cfs/store/backups.h"
+#include "cfs/store/sqlite_open.h"
+#include "cfs/store/sqlite_store.h"
+#include "totem/process/read_file.h"
+
+namespace cfs {
+
+using totem::net::FileDescriptor;
+
+namespace {
+
+bool path_exists(const std::string& path) {
+    struct stat info {};
+    return ::lstat(path.c_str(), &info) == 0;
+}
+
+TakeoverFiles::Problem unless(bool done, const std::string& path, std::string_view what) {
+    return done ? std::nullopt : std::optional(sqlite::system_error(path, what).text);
+}
+
+// A missing file is no failure.
+bool move_durably(const std::string& from, const std::string& to) {
+    return !path_exists(from) || (std::rename(from.c_str(), to.c_str()) == 0 &&
+                                  sqlite::sync_entry(to) && sqlite::sync_entry(from));
+}
+
+}  // namespace
+
+TakeoverFiles::TakeoverFiles(const CommandLine& line)
+    : database_(line.database_path()),
+      directory_(std::filesystem::path(database_).parent_path()),
+      backups_(line.backup_directory()),
+      config_db_(directory_ + "/config.db"),
+      record_(directory_ + "/pmxcfs-takeover"),
+      staged_(directory_ + "/pmxcfs-import.db") {}
+
+// A log alone is what is left of a database, unless an interrupted import was moving both away.
+bool TakeoverFiles::has_database() const {
+    return path_exists(database_) || (path_exists(database_ + "-wal") && !has_staged());
+}
+
+// --database may name a database of cfsd's own that is called config.db.
+bool TakeoverFiles::has_config_db() const {
+    return path_exists(config_db_) && database_ != config_db_;
+}
+
+bool TakeoverFiles::is_config_db(const std::string& path) const {
+    const std::filesystem::path other = std::filesystem::absolute(path);
+    std::error_code error;
+    return database_ != config_db_ && other.filename() == "config.db" &&
+           std::filesystem::equivalent(other.parent_path(), directory_, error);
+}
+
+bool TakeoverFiles::has_staged() const { return path_exists(staged_); }
+
+TakeoverFiles::Problem TakeoverFiles::lock() {
+    lock_ = FileDescriptor(::open(directory_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    return unless(lock_.valid() && ::flock(lock_.get(), LOCK_EX) == 0, directory_,
+                  "cannot be locked");
+}
+
+TakeoverFiles::Problem TakeoverFiles::exclude_pmxcfs(FileDescriptor& held) const {
+    constexpr int kFlags = O_RDONLY | O_CLOEXEC | O_NONBLOCK;
+    held = FileDescriptor(::open((directory_ + "/.pmxcfs.lockfile").c_str(), kFlags));
+    if (held.valid() && ::flock(held.get(), LOCK_SH | LOCK_NB) != 0) {
+        return "pmxcfs is running and holds " + config_db_ +
+               ": stop it on all nodes first (systemctl stop pve-cluster)";
+    }
+    const FileDescriptor file(::open(config_db_.c_str(), kFlags));
+    struct flock holder {};
+    holder.l_type = F_WRLCK;
+    if (file.valid() && ::fcntl(file.get(), F_GETLK, &holder) == 0 && holder.l_type != F_UNLCK) {
+        return "process " + std::to_string(holder.l_pid) + ", pmxcfs or sqlite3, holds " +
+               config_db_ + ": stop it first";
+    }
+    return std::nullopt;
+}
+
+std::string TakeoverFiles::stamp() const {
+    std::ostringstream text;
+    for (const std::string& path : {config_db_, config_db_ + "-wal"}) {
+        struct stat info {};
+        ::stat(path.c_str(), &info);
+        text << info.st_ino << ',' << info.st_size << ',' << info.st_mtim.tv_sec << '.'
+             << info.st_mtim.tv_nsec << ';';
+    }
+    return text.str();
+}
+
+std::optional<TakeoverRecord> TakeoverFiles::read_record() const {
+    if (!path_exists(record_)) {
+        return std::nullopt;
+    }
+    const auto text = totem::process::read_file(record_);
+    const auto field = [&](const std::string& name) {
+        const std::size_t found = text ? text->find('\n' + name + '=') : std::string::npos;
+        const std::size_t start = found + name.size() + 2;
+        return found == std::string::npos ? std::string()
+                                          : text->substr(start, text->find('\n', start) - start);
+    };
+    return TakeoverRecord{field("event"), field("digest"), field("stamp"), field("exported")};
+}
+
+TakeoverFiles::Problem TakeoverFiles::write_record(const TakeoverRecord& record) const {
+    const std::string text =
+        "# What cfsd has seen of config.db, so that it imports it only once. See cfsd(8).\nevent=" +
+        record.event + "\ndigest=" + record.digest + "\nstamp=" + record.stamp +
+        "\nexported=" + record.exported + '\n';
+    const std::string fresh = record_ + ".new";
+    const FileDescriptor file(
+        ::open(fresh.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
+    errno = file.valid() ? ENOSPC : errno;  // a short write sets none
+    return unless(
+        file.valid() &&
+            ::write(file.get(), text.data(), text.size()) == static_cast<ssize_t>(text.size()) &&
+            ::fsync(file.get()) == 0 && move_durably(fresh, record_),
+        record_, "cannot be written");
+}
+
+TakeoverFiles::Problem TakeoverFiles::remove_record() const {
+    return unless(
+        !path_exists(record_) || (::unlink(record_.c_str()) == 0 && sqlite::sync_entry(record_)),
+        record_, "cannot be removed");
+}
+
+TakeoverFiles::Problem TakeoverFiles::stage(State& imported) const {
+    remove_staged();
+    Problem problem;
+    if (auto store = SqliteStore::open({staged_, backups_}); !store) {
+        problem = store.error().text;
+    } else if (const auto committed = (*store)->commit(imported.take_batch()); !committed) {
+        problem = committed.error().text;
+    }
+    // Closing has moved the log into the database, unless the disk refused.
+    if (!problem && path_exists(staged_ + "-wal")) {
+        problem = staged_ + ": cannot be written: is the disk full?";
+    }
+    problem = problem ? problem : unless(sqlite::sync_file(staged_), staged_, "cannot be synced");
+    if (problem) {
+        remove_staged();
+    }
+    return problem;
+}
+
+TakeoverFiles::Problem TakeoverFiles::install_staged() const {
+    return unless(
+        std::rename(staged_.c_str(), database_.c_str()) == 0 && sqlite::sync_entry(database_),
+        database_, "cannot be put in place");
+}
+
+void TakeoverFiles::remove_staged() const {
+    for (const char* suffix : {"-wal", ""}) {
+        ::unlink((staged_ + suffix).c_str());
+    }
+}
+
+// The database goes first. Without its log it would look whole, and lack the last changes.
+TakeoverFiles::Problem TakeoverFiles::move_away(const std::string& path,
+                                                std::string& moved_to) const {
+    if (!path_exists(path) && !path_exists(path + "-wal")) {
+        return std::nullopt;
+    }
+    moved_to =
+        new_backup_path(backups_, std::filesystem::path(path).filename().string() + ".replaced");
+    bool moved = ::mkdir(backups_.c_str(), S_IRWXU) == 0 || errno == EEXIST;
+    for (const char* suffix : {"", "-wal", "-shm", "-journal"}) {
+        moved = moved && move_durably(path + suffix, moved_to + suffix);
+    }
+    return unless(moved, path, "cannot be moved to " + moved_to);
+}
+
+}  // namespace cfs

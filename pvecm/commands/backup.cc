@@ -1,0 +1,329 @@
+// `pvecm backup FILE` writes this node's files, as of one instant, to a file. `pvecm restore FILE`
+// brings them back through the mount, as ordinary replicated writes.
+//
+// Exit status: 0 done; 1 cfsd refuses or does not answer, or a file was not restored; 255
+// otherwise.
+#include <algorithm>
+#include <cerrno>
+#include <chrono>
+#include <filesystem>
+#include <istream>
+#include <nlohmann/json.hpp>
+#include <ostream>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cfs/backup/pmxcfs_reader.h"
+#include "cfs/backup/pmxcfs_writer.h"
+#include "cfs/backup/tree_stream.h"
+#include "cfs/control/snapshot.h"
+#include "pvecm/backup/restore_plan.h"
+#include "pvecm/commands/all.h"
+#include "pvecm/conflict/files_report.h"
+#include "pvecm/conflict/restore.h"
+
+namespace pvecm {
+
+namespace backup {
+namespace {
+
+namespace control = cfs::control;
+namespace fs = std::filesystem;
+using Json = nlohmann::ordered_json;
+
+int fail(Context& context, const std::string& text, int exit_code = kFailed) {
+    context.err << text << '\n';
+    return exit_code;
+}
+
+Cfsd::Result<cfs::State> fetch_tree(const Cfsd& cfsd) {
+    const auto now = std::chrono::steady_clock::now().time_since_epoch().count();
+    control::Request request{.command = std::string(control::kSnapshot),
+                             .set = std::to_string(::getpid()) + '-' + std::to_string(now)};
+    std::string stream;
+    for (bool more = true; more;) {
+        const auto page = cfsd.call(request);
+        if (!page) {
+            return totem::Unexpected{page.error()};
+        }
+        stream += page->data;
+        more = page->next > request.offset;
+        request.offset = page->next;
+    }
+    auto state = cfs::decode_tree_stream(stream);
+    if (!state) {
+        return totem::Unexpected{control::Error{
+            "cfsd sent an invalid snapshot: run the same version of pvecm and cfsd"}};
+    }
+    return std::move(*state);
+}
+
+// ---- backup -------------------------------------------------------------------------------------
+
+// Empty, or why no backup is written there.
+std::string target_problem(const std::string& path, const std::string& mount, bool force) {
+    if (!fs::path(path).has_filename()) {
+        return "'" + path + "' is no file name";
+    }
+    std::error_code error;
+    const fs::path real = fs::weakly_canonical(fs::absolute(path), error);
+    if (real.string().starts_with(mount + '/')) {
+        return "'" + path + "' is inside " + mount + ": name a file outside it";
+    }
+    const fs::file_status status = fs::symlink_status(path, error);
+    if (fs::exists(status) && !fs::is_regular_file(status)) {
+        return "'" + path + "' exists and is no regular file: name a new file";
+    }
+    if (fs::exists(path + "-wal", error)) {
+        return "'" + path + "' is a database with a log, '" + path + "-wal': name a new file";
+    }
+    return fs::exists(status) && !force ? "'" + path + "' exists: -force replaces it" : "";
+}
+
+int run_backup(Context& context, const Values& values) {
+    const Cfsd cfsd(context);
+    const std::string& path = values.text("file");
+    const bool force = values.flag("force");
+    if (const std::string problem = target_problem(path, cfsd.mount(), force); !problem.empty()) {
+        return fail(context, problem);
+    }
+    const FilesStatus status = cfsd.status();
+    const auto state = fetch_tree(cfsd);
+    if (!state) {
+        return fail(context, state.error().text, kRefused);
+    }
+    const cfs::TreeView& tree = state->tree();
+    cfs::DatabaseDraft draft(path);
+    auto failure = draft.write(tree, cfs::DatabaseDraft::Purpose::kBackup);
+    failure = failure ? failure : draft.publish(force);
+    if (failure) {
+        return fail(context, failure->text);
+    }
+    if (!status.writable) {
+        context.err << "warning: this node is read-only (" << status.reason_text
+                    << "), so the backup may lack recent changes\n";
+    }
+    const cfs::Summary& summary = tree.summary();
+    if (values.flag("json")) {
+        context.out << json_output({{"file", path},
+                                    {"entries", summary.inodes - 1},
+                                    {"bytes", summary.bytes},
+                                    {"version", tree.version()},
+                                    {"writable", status.writable}});
+    } else {
+        context.out << "Saved " << summary.inodes - 1 << " files and directories (" << summary.bytes
+                    << " bytes) to " << printable_path(path) << ".\n";
+    }
+    return kDone;
+}
+
+// ---- restore ------------------------------------------------------------------------------------
+
+std::string action_of(const SavedFile& step) {
+    if (step.file.type == control::kRemoved) {
+        return "remove";
+    }
+    return step.current == SavedFile::kMissing ? "create" : "replace";
+}
+
+class Restoration {
+  public:
+    Restoration(Context& context, const Values& values, const cfs::TreeView& backup)
+        : context_(&context),
+          values_(&values),
+          backup_(&backup),
+          cfsd_(context),
+          to_(values.find("to")),
+          directory_(to_ != nullptr ? *to_ : cfsd_.mount()) {}
+
+    int run() {
+        const auto current = to_ != nullptr ? cfs::State{} : fetch_tree(cfsd_);
+        if (!current) {
+            return fail(*context_, current.error().text, kRefused);
+        }
+        RestoreScope scope{{}, values_->flag("keep-new")};
+        for (const std::string& typed : values_->rest()) {
+            const std::string& path = scope.paths.emplace_back(tree_path(typed));
+            if (typed.empty() || !backup_->resolve(path)) {
+                return fail(*context_, "'" + typed + "' is not in the backup");
+            }
+        }
+        plan_ = plan_restore(*backup_, current->tree(), scope);
+        if (to_ == nullptr) {
+            leave_out_ring_configuration();
+        }
+        if (values_->flag("dry-run") || plan_.empty()) {
+            return show_plan();
+        }
+        const int refusal = to_ != nullptr ? make_directory() : confirm();
+        return refusal != kDone ? refusal : apply();
+    }
+
+  private:
+    // "/a/b" for "a/b", "/a/b/" and "/etc/pve/a/b"; empty for the root. Follows the links in the
+    // mount's root, such as qemu-server.
+    [[nodiscard]] std::string tree_path(const std::string& typed) const {
+        std::string path = (fs::path("/") / typed / "").lexically_normal();
+        if (path.starts_with(cfsd_.mount() + '/')) {
+            path.erase(0, cfsd_.mount().size());
+        }
+        const std::string first = path.substr(0, path.find('/', 1));
+        std::error_code no_link;
+        const std::string target = fs::read_symlink(cfsd_.mount() + first, no_link);
+        if (!no_link && first != "/") {
+            path.replace(1, first.size() - 1, target);
+        }
+        path.pop_back();
+        return path;
+    }
+
+    // An old node list would be refused for its version, or break the cluster.
+    void leave_out_ring_configuration() {
+        const auto is_configuration = [](const SavedFile& step) {
+            return step.file.path == "/corosync.conf";
+        };
+        if (std::erase_if(plan_, is_configuration) != 0) {
+            context_->err << "corosync.conf differs from the backup's, and stays as it is. To go "
+                             "back, extract it with -to and use pvecm config apply.\n";
+        }
+    }
+
+    [[nodiscard]] std::string plan_text() const {
+        std::string text;
+        for (const SavedFile& step : plan_) {
+            text += action_of(step) + ": " + printable_path(directory_ + step.file.path) + '\n';
+        }
+        return text;
+    }
+
+    void print(const std::string& text, Json files) const {
+        context_->out << (values_->flag("json") ? json_output({{"file", values_->text("file")},
+                                                               {"files", std::move(files)}})
+                                                : text);
+    }
+
+    [[nodiscard]] int show_plan() const {
+        Json files = Json::array();
+        for (const SavedFile& step : plan_) {
+            files.push_back({{"path", step.file.path}, {"action", action_of(step)}});
+        }
+        print(plan_.empty() ? "There is nothing to restore.\n" : plan_text(), std::move(files));
+        return kDone;
+    }
+
+    [[nodiscard]] int make_directory() const {
+        if (::mkdir(directory_.c_str(), S_IRWXU) == 0) {
+            return kDone;
+        }
+        const std::string why = std::generic_category().message(errno);
+        return fail(*context_, "-to needs a new directory: '" + directory_ + "': " + why);
+    }
+
+    // Asks if anything would be replaced or removed.
+    [[nodiscard]] int confirm() const {
+        if (const FilesStatus status = cfsd_.status(); !status.writable) {
+            return fail(*context_,
+                        directory_ + " is read-only (" + status.reason_text +
+                            "): see pvecm status, or extract the files elsewhere with -to",
+                        kRefused);
+        }
+        const auto lost = std::ranges::count_if(
+            plan_, [](const SavedFile& step) { return step.current != SavedFile::kMissing; });
+        if (lost == 0 || values_->flag("yes")) {
+            return kDone;
+        }
+        context_->err << plan_text() << "Files to replace or remove, on all nodes: " << lost
+                      << ". Go on? (yes/no) " << std::flush;
+        std::string answer;
+        std::getline(context_->in, answer);
+        return answer == "yes" || answer == "y"
+                   ? kDone
+                   : fail(*context_, "nothing was restored (in scripts: pvecm restore -yes)");
+    }
+
+    [[nodiscard]] int apply() const {
+        const auto read = [this](const control::File& file) -> Cfsd::Result<std::string> {
+            std::string content(file.size, '\0');
+            backup_->resolve(file.path)->content.read(0,
+                                                      std::as_writable_bytes(std::span(content)));
+            return content;
+        };
+        const auto results = restore_files(plan_, {directory_, to_ != nullptr, true, read});
+        std::string text;
+        Json files = Json::array();
+        std::size_t failed = 0;
+        for (std::size_t i = 0; i < results.size(); ++i) {
+            const RestoreResult& each = results[i];
+            text += each.result + ": " + printable_path(directory_ + each.path) +
+                    (each.reason.empty() ? "" : " (" + each.reason + ')') + '\n';
+            files.push_back({{"path", each.path},
+                             {"action", action_of(plan_[i])},
+                             {"result", each.result},
+                             {"reason", each.reason}});
+            failed += each.reason.empty() ? 0U : 1U;
+        }
+        print(text, std::move(files));
+        if (to_ == nullptr) {
+            context_->host.log(printable_path(values_->text("file")) + " was restored by " +
+                               context_->host.operator_name());
+        }
+        return failed == 0 ? kDone
+                           : fail(*context_,
+                                  "Files that were not restored: " + std::to_string(failed) +
+                                      ". Repeat the command once the cause is gone.",
+                                  kRefused);
+    }
+
+    Context* context_;
+    const Values* values_;
+    const cfs::TreeView* backup_;
+    Cfsd cfsd_;
+    const std::string* to_;  // null: into the mount
+    std::string directory_;
+    std::vector<SavedFile> plan_;
+};
+
+int run_restore(Context& context, const Values& values) {
+    const std::string& path = values.text("file");
+    const auto backup = cfs::read_pmxcfs_database(path);
+    if (!backup) {
+        return fail(context, backup.error().text);
+    }
+    if (backup->checksum_failed) {
+        return fail(context, path + ": damaged: its files do not match its checksum");
+    }
+    for (const std::string& note : backup->notes) {
+        context.err << note << '\n';
+    }
+    return Restoration(context, values, backup->state.tree()).run();
+}
+
+constexpr Parameter kJson{"json", Format::kFlag, "Print JSON."};
+
+}  // namespace
+}  // namespace backup
+
+Command backup_command() {
+    return {
+        "backup",
+        "Save all files of /etc/pve, as of one instant, to a file with mode 0600.",
+        {.arguments = {{"file", Format::kText, "The backup to write."}},
+         .options = {{"force", Format::kFlag, "Replace the file if it exists."}, backup::kJson}},
+        backup::run_backup};
+}
+
+Command restore_command() {
+    return {
+        "restore",
+        "Make /etc/pve, or the named files and directories, equal to a backup.",
+        {.arguments = {{"file", Format::kText, "A backup, or a config.db of pmxcfs."}},
+         .options = {{"dry-run", Format::kFlag, "Only list what would change."},
+                     {"keep-new", Format::kFlag, "Do not remove files that the backup lacks."},
+                     {"to", Format::kText, "Extract the files into this new directory instead."},
+                     {"yes", Format::kFlag, "Do not ask before replacing or removing files."},
+                     backup::kJson},
+         .rest = "path"},
+        backup::run_restore};
+}
+
+}  // namespace pvecm

@@ -1,0 +1,111 @@
+#!/usr/bin/env python3
+"""Three nodes take over pmxcfs's databases, are backed up and restored, and hand the files back."""
+
+import json
+import os
+import subprocess
+import unittest
+
+import files
+import harness
+import pmxcfs_db
+
+NODES = (1, 2, 3)
+STATE = "/var/lib/pve-cluster"
+CONFIG_DB = STATE + "/config.db"
+GUEST = "nodes/node1/qemu-server/100.conf"
+LISTING = ("cd /etc/pve && find . -mindepth 1 ! -type l ! -path './.*' -printf '%p %m\\n' | sort && "
+           "find . -type f ! -path './.*' -exec sha256sum {} + | sort")
+
+
+class Takeover(files.FilesTest):
+    def pvecm(self, node, *words, status=0, typed=""):
+        done = self.lab.lab("run", str(node), os.path.join(harness.BIN, "pvecm"), *words, check=False, text=True,
+                            input=typed, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=60)
+        self.assertEqual(done.returncode, status, done.stdout)
+        return done.stdout
+
+    def shell(self, node, script):
+        return self.lab.run(node, "sh", "-ec", script)
+
+    def give_config_db(self, node, more):
+        path = os.path.join(self.lab.state, "config%d.db" % node)
+        pmxcfs_db.write(path, [("corosync.conf", self.lab.conf().encode()), (GUEST, b"memory: 512\n"),
+                               ("nodes/node2/qemu-server/101.conf", b""), ("priv/key", bytes(range(256)) * 800),
+                               *more])
+        self.shell(node, "mkdir -p %s && cp %s %s" % (STATE, path, CONFIG_DB))
+
+    def take_over(self):
+        self.lab = self.cluster([harness.OURS] * len(NODES))
+        self.addCleanup(self.show_cfsd_logs, self.lab)
+        self.lab.start()
+        self.give_config_db(1, [("storage.cfg", b"stale\n")])
+        for node in (2, 3):
+            self.give_config_db(node, [("storage.cfg", b"newest\n"), ("user.cfg", b"anna\n")])
+        for node in NODES:
+            self.start(node)
+            self.assertIn("imported %s, and left it untouched" % CONFIG_DB, self.log(node))
+        self.wait_status(NODES, 30, writable=True, synced=list(NODES))
+        self.assertEqual([self.read(node, "storage.cfg") for node in NODES], ["newest\n"] * 3)
+        self.pvecm(1, "conflict", "restore", "-to", "/run/saved")
+        self.assertEqual(self.shell(1, "cat /run/saved/storage.cfg"), "stale\n")
+        self.pvecm(1, "conflict", "dismiss", "-yes")
+
+    def back_up_and_restore(self):
+        self.shell(1, "cd /etc/pve && chmod 600 user.cfg && mkdir hidden open && chmod 700 hidden")
+        before = self.shell(1, LISTING)
+        self.assertEqual(json.loads(self.pvecm(1, "backup", "/run/backup.db", "-json"))["entries"], 14)
+        self.assertEqual(self.shell(1, "stat -c %a /run/backup.db*"), "600\n")
+        self.assertIn("-force replaces it", self.pvecm(1, "backup", "/run/backup.db", status=255))
+        self.assertIn("is inside /etc/pve", self.pvecm(1, "backup", "/etc/pve/backup.db", status=255))
+        self.shell(2, "cd /etc/pve && echo bad >storage.cfg && rm -r priv/key user.cfg hidden && mkdir -p user.cfg/x "
+                      "&& chmod 700 open && mv %s nodes/node2/qemu-server/" % GUEST)
+        damaged = self.shell(1, LISTING)
+        self.assertIn("replace: /etc/pve/storage.cfg", self.pvecm(1, "restore", "/run/backup.db", "-dry-run"))
+        self.assertIn("nothing was restored", self.pvecm(1, "restore", "/run/backup.db", status=255))
+        self.assertEqual(self.shell(1, LISTING), damaged)
+        self.assertEqual(self.pvecm(1, "restore", "/run/backup.db", "storage.cfg", "-yes"),
+                         "replaced: /etc/pve/storage.cfg\n")
+        self.pvecm(1, "restore", "/run/backup.db", typed="yes\n")
+        harness.wait_for("the restored files on node 3", lambda: self.shell(3, LISTING) == before, 10)
+        self.assertIn("nothing to restore", self.pvecm(1, "restore", "/run/backup.db"))
+        self.pvecm(1, "restore", "/run/backup.db", "qemu-server/100.conf", "-to", "/run/extracted")
+        self.assertEqual(self.shell(1, "cat /run/extracted/" + GUEST), "memory: 512\n")
+
+    def catch_up_without_a_copy(self):
+        self.stop(3)
+        self.write(1, "missed", "x")
+        self.start(3)
+        self.wait_status(NODES, 30, writable=True, synced=list(NODES))
+        self.assertEqual(self.read(3, "missed"), "x")
+        for node in NODES:
+            self.assertNotIn("backup", self.shell(node, "ls " + STATE))
+
+    def hand_back_and_return(self):
+        before = self.shell(1, LISTING)
+        for node in NODES:
+            self.stop(node)
+        for node in NODES:
+            self.assertIn('"/user.cfg": pmxcfs does not keep its chmod',
+                          self.lab.run(node, files.CFSD, "--export-pmxcfs", CONFIG_DB))
+        self.assertEqual(len({self.shell(node, "sha256sum " + CONFIG_DB) for node in NODES}), 1)
+        for node in NODES:
+            self.lab.run(node, "python3", "-c", "import sqlite3, sys; sqlite3.connect(sys.argv[1]).executescript("
+                         "'UPDATE tree SET version = version + 1 WHERE inode = 0')", CONFIG_DB)
+            status, said = self.refused(node)
+            self.assertEqual(status, 255)
+            self.assertIn("has changed since cfsd exported it", said)
+            self.lab.run(node, files.CFSD, "--import-pmxcfs")
+            self.start(node)
+        self.wait_writable(NODES)
+        self.assertEqual(self.shell(2, LISTING), before)
+
+    def test_there_and_back(self):
+        self.take_over()
+        self.back_up_and_restore()
+        self.catch_up_without_a_copy()
+        self.hand_back_and_return()
+
+
+if __name__ == "__main__":
+    unittest.main()
