@@ -302,7 +302,7 @@ class Libraries(OnKnet, libraries_test.Libraries):
 
 @harness.long_only
 class Changes(OnKnet, map_test.Changes):
-    pass
+    networks = 1  # corosync-notifyd names a node by its last address
 
 
 @harness.long_only
