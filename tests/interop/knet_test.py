@@ -175,6 +175,43 @@ class Operation(OnKnet):
         self.assert_delivers(cluster)
 
     @harness.long_only
+    def test_a_reload_whose_port_is_taken_changes_nothing(self):
+        cluster = self.cluster([OURS, PEERS], secauth=False)
+        cluster.networks = [0]
+        for node in cluster.nodes():
+            cluster.write_files(node)
+        cluster.start()
+        cluster.wait_members([1, 2], 30)
+        holder = cluster.popen(1, "python3", "-uc", "import socket, time; s = socket.socket(type=socket.SOCK_DGRAM);"
+                               "s.bind(('10.99.1.1', 5406)); print('bound'); time.sleep(60)")
+        self.assertEqual(holder.stdout.readline(), "bound\n")
+        cluster.networks = [0, 1]
+        with self.assertRaises(AssertionError):
+            self.reload(cluster)
+        cluster.wait_log(1, re.compile("Cannot set up link 1 from 10.99.1.1 port 5406.*already in use"))
+        self.wait_links(cluster, 1, "n3")
+        cluster.wait_log(1, "data MTU changed to: 1446")
+        self.assert_delivers(cluster)
+
+    @harness.long_only
+    def test_a_node_that_missed_a_change(self):
+        """It fetches the file from a totemd, and restarts libknet for it. corosync sends no file."""
+        for other in (OURS, PEERS):
+            cluster = self.cluster([OURS, other, other], totem="config_version: 1")
+            cluster.totem = "config_version: 2\nnetmtu: 9000"
+            for node in (2, 3):
+                cluster.write_files(node)
+            cluster.start(2, 3)
+            cluster.wait_members([2, 3], 30)
+            cluster.start(1)
+            if other == OURS:
+                cluster.wait_log(1, "Restarting for the newer corosync.conf")
+                cluster.wait_members([1, 2, 3], 30)
+            else:
+                cluster.wait_log(1, re.compile("(?s)corosync.conf is out of date.*exiting normally"))
+            cluster.close()
+
+    @harness.long_only
     def test_debians_tools_print_the_same(self):
         options = "link_mode: passive\nknet_pmtud_interval: 5\ninterface {\n  linknumber: 1\n  knet_link_priority: 5\n"
         options += "  knet_ping_timeout: 900\n  knet_pong_count: 3\n  knet_transport: udp\n}"
