@@ -46,6 +46,7 @@ add_subdirectory(cfs/store)
 add_subdirectory(cfs/backup)
 add_subdirectory(cfs/fuse)
 add_subdirectory(cfs/api)
+add_subdirectory(cfs/history)
 add_subdirectory(cfs/daemon)
 # The simulated world and the tests.
 add_subdirectory(sim)

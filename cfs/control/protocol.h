@@ -76,7 +76,8 @@ struct Request {
     std::uint32_t node = 0;
     std::string set{};  // SavedSet::id; kList takes an empty one for the node's current files
     std::string path{};
-    std::uint64_t offset = 0;  // 0, then Reply::next
+    std::uint64_t offset = 0;   // 0, then Reply::next
+    std::uint64_t version = 0;  // see history.h
 };
 
 struct Reply {

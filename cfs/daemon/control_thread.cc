@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "cfs/control/history.h"
 #include "cfs/control/snapshot.h"
 #include "cfs/daemon/config_reissue.h"
 #include "cfs/daemon/file_pages.h"
@@ -198,6 +199,9 @@ control::Reply ControlThread::perform(Instant now, const control::Request& reque
     if (request.command == control::kList) {
         return request.set.empty() ? list_page(*files_.snapshot(), request.offset)
                                    : saved_.list(request);
+    }
+    if (request.command == control::kHistoryList || request.command == control::kHistoryRead) {
+        return options_.history(request);
     }
     if (request.command == control::kRead) {
         return saved_.read(request);

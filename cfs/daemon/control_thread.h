@@ -32,6 +32,8 @@ class ControlThread {
         std::string disk;  // that of the database, for people
         // Called in this thread: the administrator keeps this node's side of a conflict.
         std::function<void(NodeId, Files::Completion)> keep;
+        // Answers the requests of cfs/control/history.h.
+        std::function<control::Reply(const control::Request&)> history;
     };
     // `files` and `log` outlive it.
     ControlThread(Options options, std::unique_ptr<Store> store, Files& files,

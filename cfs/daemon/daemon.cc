@@ -162,6 +162,7 @@ std::optional<Failure> Daemon::open_all() {
         say(Severity::kWarning, "there is no group www-data: the files belong to group root");
     }
     mount_ = std::make_unique<Mount>(*published_, options);
+    make_history();
     make_control();
     make_group();
     if (auto problem = mount_->start()) {
@@ -169,6 +170,7 @@ std::optional<Failure> Daemon::open_all() {
     }
     group_->start(*store_, std::move(*loaded_));
     loaded_.reset();
+    history_->start();
     control_->start();
     api_ =
         std::make_unique<ApiThread>(ApiThread::Around{line_, *published_, *mount_, log_}, local_);
@@ -244,6 +246,15 @@ void Daemon::decide_mode() {
     }
 }
 
+void Daemon::make_history() {
+    const auto retention = std::chrono::seconds(std::chrono::days(line_.history_days));
+    HistoryThread::Options options{
+        line_.history_path(),
+        {static_cast<std::uint64_t>(retention.count()), std::uint64_t{line_.history_mib} << 20U},
+        [this](const std::string& text) { say(Severity::kWarning, text); }};
+    history_ = std::make_unique<HistoryThread>(std::move(options), published_->snapshot());
+}
+
 // The control thread gets one handle of the store, and opened_ becomes the other.
 void Daemon::make_control() {
     ControlThread::Options options;
@@ -254,6 +265,7 @@ void Daemon::make_control() {
     options.keep = [this](NodeId node, Files::Completion completion) {
         group_->keep(node, std::move(completion));
     };
+    options.history = [this](const control::Request& request) { return history_->answer(request); };
     auto store = std::make_unique<SharedStore>(std::move(opened_));
     opened_ = std::make_unique<SharedStore>(*store, [this] { control_->changes_were_saved(); });
     control_ =
@@ -287,8 +299,8 @@ void Daemon::make_group() {
     options.on_status = [](const std::string& text) {
         totem::process::notify_systemd("STATUS=" + text + "\n");
     };
-    group_ = std::make_unique<GroupThread>(std::move(options),
-                                           GroupThread::Around{*published_, *mount_, log_});
+    group_ = std::make_unique<GroupThread>(
+        std::move(options), GroupThread::Around{*published_, *mount_, *history_, log_});
     store_ = std::make_unique<StoreThread>(std::move(opened_), [this](StoreThread::Answer answer) {
         group_->stored(std::move(answer));
     });
@@ -374,6 +386,9 @@ int Daemon::stop() {
     }
     if (!store_->stop(std::max(leave_at_, steady_clock::now() + kStoreAtLeast))) {
         stuck.emplace_back("storing the last changes (the disk does not answer)");
+    }
+    if (!history_->stop(std::max(leave_at_, steady_clock::now() + kStoreAtLeast / 3))) {
+        stuck.emplace_back("storing the history of files (the disk does not answer)");
     }
     mount_->stop();
     if (!stuck.empty()) {

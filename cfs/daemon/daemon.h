@@ -16,6 +16,7 @@
 #include "cfs/daemon/api_thread.h"
 #include "cfs/daemon/control_thread.h"
 #include "cfs/daemon/group_thread.h"
+#include "cfs/daemon/history_thread.h"
 #include "cfs/daemon/options.h"
 #include "cfs/daemon/published.h"
 #include "cfs/daemon/store_thread.h"
@@ -53,6 +54,7 @@ class Daemon {
     void decide_mode();
     void warn_of_dangling_links();
     [[nodiscard]] std::optional<totem::process::Failure> refuse_strange_files() const;
+    void make_history();
     void make_control();
     void make_group();
     void on_signal(int signal);
@@ -75,6 +77,7 @@ class Daemon {
     std::unique_ptr<Published> published_;
     std::unique_ptr<Mount> mount_;
     std::unique_ptr<ApiThread> api_;
+    std::unique_ptr<HistoryThread> history_;
     std::unique_ptr<ControlThread> control_;  // the next two threads call it, so it outlives them
     std::unique_ptr<StoreThread> store_;
     std::unique_ptr<GroupThread> group_;

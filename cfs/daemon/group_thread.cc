@@ -9,6 +9,7 @@
 
 #include <fmt/format.h>
 
+#include "cfs/daemon/history_thread.h"
 #include "cfs/daemon/instants.h"
 
 namespace cfs {
@@ -305,6 +306,7 @@ void GroupThread::show_tree(Instant now) {
         }
         host_config_.look(now, *view, self_, renamed);
     }
+    around_.history.record(view, std::move(effects_.replica.changed));  // their last use
 }
 
 void GroupThread::show_status(Instant now) {

@@ -33,6 +33,8 @@
 
 namespace cfs {
 
+class HistoryThread;
+
 class GroupThread {
   public:
     struct Options {
@@ -54,6 +56,7 @@ class GroupThread {
     struct Around {
         Published& published;
         Mount& mount;
+        HistoryThread& history;
         totem::process::Log& log;
     };
     GroupThread(Options options, Around around);

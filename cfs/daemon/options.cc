@@ -23,6 +23,8 @@ constexpr const char* kUsage =
     "  --mount DIR       mount point (/etc/pve)\n"
     "  --database FILE   database (/var/lib/pve-cluster/cfs.db)\n"
     "  --root DIR        prefix for all default paths; connect to totemd --root DIR\n"
+    "  --history-days N  keep old versions of files for N days (90)\n"
+    "  --history-mib N   and in at most N MiB (64); 0 keeps none\n"
     "  -v, --version\n"
     "saved divergent changes (stop cfsd first, or use pvecm conflict):\n"
     "  --asides          list them\n"
@@ -68,6 +70,10 @@ std::string CommandLine::backup_directory() const {
     return std::filesystem::path(database_path()).parent_path() / "backup";
 }
 
+std::string CommandLine::history_path() const {
+    return std::filesystem::path(database_path()).parent_path() / "history.db";
+}
+
 std::string CommandLine::pid_path() const {
     if (mount.empty()) {
         return root + "/run/cfsd.pid";
@@ -98,6 +104,8 @@ std::variant<CommandLine, CommandLineExit> parse_command_line(int argc, char** a
     app.add_option("--mount", line.mount)->check(named);
     app.add_option("--database", line.database)->check(named);
     app.add_option("--root", line.root)->check(named);
+    app.add_option("--history-days", line.history_days)->check(CLI::Range(1, 36500));
+    app.add_option("--history-mib", line.history_mib)->check(CLI::Range(0, 65536));
     std::vector<CLI::Option*> actions{app.add_flag("--asides", line.list_asides),
                                       app.add_option("--restore", restore)->expected(2),
                                       app.add_option("--drop", drop)};

@@ -19,6 +19,8 @@ struct CommandLine {
     std::string mount;     // empty: the default below `root`
     std::string database;  // likewise
     std::string root;      // every default path lies below it; empty: the real ones
+    std::uint32_t history_days = 90;
+    std::uint32_t history_mib = 64;  // 0: no history is kept
 
     // Instead of serving: what was put aside (asides.h).
     bool list_asides = false;
@@ -40,6 +42,7 @@ struct CommandLine {
     [[nodiscard]] std::string mount_path() const;
     [[nodiscard]] std::string database_path() const;
     [[nodiscard]] std::string backup_directory() const;
+    [[nodiscard]] std::string history_path() const;
     // One for each mount point, so that two of them on one are told apart.
     [[nodiscard]] std::string pid_path() const;
     // The control socket, beside the pid file.

@@ -35,6 +35,9 @@ std::span<const Command> commands() {
         list.push_back(complete_command());
         list.push_back(mtunnel_command());
         list.push_back(wait_quorum_command());
+        for (Command& command : history_commands()) {
+            list.push_back(std::move(command));
+        }
         std::ranges::sort(list, {}, &Command::name);
         return list;
     }();

@@ -4,4 +4,5 @@ quorate_test(cfs_daemon_test
     status_log_test.cc status_text_test.cc store_thread_test.cc
     released_database_test.cc
     takeover_test.cc
+    file_history_test.cc
     DEPENDS cfs_daemon_lib)

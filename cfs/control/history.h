@@ -1,0 +1,54 @@
+// The control requests about the history of files. protocol.h describes the messages.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cfs/control/protocol.h"
+
+namespace cfs::control {
+
+// node, path (a file, a directory, or empty for all), offset -> data (a HistoryPage), next
+inline constexpr std::string_view kHistoryList = "history-list";
+// node, path, version, offset -> data, next
+inline constexpr std::string_view kHistoryRead = "history-read";
+
+namespace action {
+inline constexpr std::string_view kCreated = "created";
+inline constexpr std::string_view kChanged = "changed";
+inline constexpr std::string_view kChmod = "chmod";
+inline constexpr std::string_view kRemoved = "removed";
+inline constexpr std::string_view kMovedAway = "moved-away";
+inline constexpr std::string_view kMovedHere = "moved-here";
+inline constexpr std::string_view kFound = "found";  // the change itself is not recorded
+}  // namespace action
+
+// A file as one change left it.
+struct FileVersion {
+    std::string path{};
+    std::uint64_t number = 0;
+    std::uint64_t time = 0;  // seconds since 1970; 0: not known
+    std::uint32_t node = 0;  // 0: not known
+    std::string action{};
+    std::string other{};        // the other path of a rename
+    std::uint64_t changes = 1;  // more if quick changes were merged
+    bool exact = true;          // false: the answering node did not see the operations
+    bool exists = true;
+    bool owner_only = false;
+    std::uint64_t size = 0;
+    std::string digest{};        // of the content; empty in `priv`
+    bool readable = false;       // kHistoryRead has its content
+    std::uint64_t previous = 0;  // the version that it replaced; 0: none, or not kept
+};
+
+struct HistoryPage {
+    std::vector<FileVersion> versions{};  // newest first
+    std::string problem{};                // why changes are not recorded now
+};
+
+[[nodiscard]] std::string encode(const HistoryPage& page);
+[[nodiscard]] totem::Result<HistoryPage, Error> decode_history_page(std::string_view bytes);
+
+}  // namespace cfs::control

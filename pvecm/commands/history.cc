@@ -1,0 +1,398 @@
+// `pvecm log|show|diff|revert`: the history of the files in /etc/pve, and undo.
+//
+// Exit status: 0 done; 1 cfsd refuses or does not answer, or there is no such version; 255 for a
+// wrong command line.
+#include <algorithm>
+#include <charconv>
+#include <filesystem>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <ostream>
+
+#include "pvecm/cluster_lock.h"
+#include "pvecm/commands/all.h"
+#include "pvecm/conflict/files_report.h"
+#include "pvecm/history/undo.h"
+
+namespace pvecm {
+
+namespace history {
+namespace {
+
+namespace control = cfs::control;
+namespace fs = std::filesystem;
+using Json = nlohmann::ordered_json;
+
+constexpr std::uint32_t kDefaultLimit = 30;
+constexpr std::size_t kLinesPerFile = 5;  // in the log of a directory
+constexpr std::size_t kTypedBytesMax = 4096;
+
+// PATH or PATH@N.
+struct Named {
+    std::string path;
+    std::optional<std::uint64_t> number;
+};
+
+struct Run {
+    Context& context;
+    const Values& values;
+    const Cfsd& cfsd;
+    const FilesStatus& status;
+    FileHistory history;
+    std::vector<Named> named;  // by the arguments
+
+    [[nodiscard]] int fail(const std::string& text, int exit_code = kRefused) const {
+        context.err << text << '\n';
+        return exit_code;
+    }
+    [[nodiscard]] int print(const std::string& text, const Json& json) const {
+        context.out << (values.flag("json") ? json_output(json) : text) << std::flush;
+        return context.out ? kDone : fail("cannot write the output");
+    }
+    [[nodiscard]] Json json_of(const FileVersion& version) const {
+        const Json node{{"id", version.node}, {"name", node_of(version)}};
+        return {{"path", version.path},
+                {"version", version.number},
+                {"time", version.time},
+                {"node", version.node != 0 ? node : Json()},
+                {"action", version.action},
+                {"other_path", version.other.empty() ? Json() : Json(version.other)},
+                {"changes", version.changes},
+                {"exact", version.exact},
+                {"exists", version.exists},
+                {"size", version.size},
+                {"owner_only", version.owner_only},
+                {"content_kept", version.readable}};
+    }
+    // In local mode there is one node, whatever its id.
+    [[nodiscard]] std::string node_of(const FileVersion& version) const {
+        const bool local = status.node == 0 && version.exact;
+        return version.node == 0 ? "-" : name_of(status, local ? 0 : version.node);
+    }
+};
+
+// ---- the command line ---------------------------------------------------------------------------
+
+// A relative path starts at the mount, or at the working directory if that is in it. Links such as
+// qemu-server are followed.
+std::optional<std::string> path_in_tree(const std::string& mount, const std::string& typed) {
+    std::error_code error;
+    const auto resolved = [&error](const fs::path& path) {
+        const fs::path real = fs::weakly_canonical(path, error);
+        return ((error ? path.lexically_normal() : real) / "").string();
+    };
+    const std::string top = resolved(mount);
+    const std::string here = (fs::current_path(error) / "").string();
+    std::string whole = resolved(fs::path(here.starts_with(top) ? here : top) / typed);
+    if (typed.starts_with('/') && !whole.starts_with(top)) {
+        whole = resolved(top + typed);  // as JSON gives it
+    }
+    if (typed.empty() || typed.size() > kTypedBytesMax || !whole.starts_with(top)) {
+        return std::nullopt;
+    }
+    return whole.substr(top.size() - 1, whole.size() - top.size());
+}
+
+// A last '@' alone is dropped, for names that end like a version.
+Named split_version(const std::string& typed) {
+    const std::size_t at = typed.rfind('@');
+    if (at == std::string::npos) {
+        return {typed, std::nullopt};
+    }
+    const std::string_view digits = std::string_view(typed).substr(at + 1);
+    std::uint64_t number = 0;
+    const auto parsed = std::from_chars(digits.begin(), digits.end(), number);
+    if (parsed.ec == std::errc{} && parsed.ptr == digits.end()) {
+        return {typed.substr(0, at), number};
+    }
+    return {digits.empty() ? typed.substr(0, at) : typed, std::nullopt};
+}
+
+std::optional<std::uint32_t> chosen_node(const Values& values, const FilesStatus& status) {
+    const std::string* wanted = values.find("node");
+    if (wanted == nullptr) {
+        return 0;
+    }
+    auto found = std::ranges::find(status.names, *wanted, &control::NodeName::name);
+    if (found == status.names.end()) {
+        found = std::ranges::find(status.names, *wanted,
+                                  [](const auto& node) { return std::to_string(node.id); });
+    }
+    return found == status.names.end() ? std::nullopt : std::optional(found->id);
+}
+
+// Reads at most `Most` paths, asks cfsd for its state, and runs `Body`.
+template <int (*Body)(Run&), std::size_t Most>
+int with_history(Context& context, const Values& values) {
+    const Cfsd cfsd(context);
+    const auto reply = cfsd.call({.command = std::string(control::kState)});
+    const FilesStatus status = reply ? reply->state : FilesStatus{};
+    const auto node = chosen_node(values, status);
+    Run run{context, values, cfsd, status, {cfsd, status, node.value_or(0)}, {}};
+    std::vector<std::string> words = values.rest();
+    if (const std::string* path = values.find("path")) {
+        words.insert(words.begin(), *path);
+    }
+    if (words.size() > Most) {
+        return run.fail("too many arguments: '" + printable_path(words[Most]) + "'", kFailed);
+    }
+    if (!reply) {
+        return run.fail(reply.error().text);
+    }
+    if (!node) {
+        return run.fail("there is no node '" + values.text("node") + "': see pvecm nodes", kFailed);
+    }
+    for (const std::string& word : words) {
+        const Named typed = split_version(word);
+        const auto path = path_in_tree(cfsd.mount(), typed.path);
+        if (!path) {
+            return run.fail("'" + printable_path(word) + "' is no path in " + cfsd.mount(),
+                            kFailed);
+        }
+        run.named.push_back({*path, typed.number});
+    }
+    return Body(run);
+}
+
+// ---- log ----------------------------------------------------------------------------------------
+
+std::string details_of(const FileVersion& version) {
+    std::string text;
+    const auto add = [&text](bool wanted, const std::string& detail) {
+        text += wanted ? (text.empty() ? "  (" : ", ") + detail : "";
+    };
+    add(version.exists, std::to_string(version.size) + " bytes");
+    add(version.owner_only, "root only");
+    add(!version.other.empty(), (version.exists ? "from " : "to ") + file_label(version.other));
+    add(version.changes > 1, std::to_string(version.changes) + " changes");
+    add(!version.exact && version.action != control::action::kFound, "while this node was away");
+    add(version.exists && !version.readable, "content not kept");
+    return text.empty() ? text : text + ')';
+}
+
+std::string padded(std::string text, std::size_t width) {
+    text.resize(std::max(text.size(), width), ' ');
+    return text + "  ";
+}
+
+std::string log_lines(const Run& run, const std::vector<FileVersion>& versions) {
+    constexpr std::size_t kTimeWidth = 19;
+    std::size_t node_width = 0;
+    std::size_t action_width = 0;
+    for (const FileVersion& version : versions) {
+        node_width = std::max(node_width, run.node_of(version).size());
+        action_width = std::max(action_width, version.action.size());
+    }
+    std::string text;
+    for (const FileVersion& version : versions) {
+        text += padded(version.time == 0 ? "-" : file_time_text(version.time), kTimeWidth) +
+                padded(run.node_of(version), node_width) + padded(version.action, action_width) +
+                version_label(version) + details_of(version) + '\n';
+    }
+    return text;
+}
+
+int log(Run& run) {
+    const Named named = run.named.empty() ? Named{} : run.named.front();
+    if (named.number) {
+        return run.fail("log takes a path without @N", kFailed);
+    }
+    const std::uint32_t limit = run.values.number("limit", kDefaultLimit);
+    const bool shorten = limit != 0 && !run.values.flag("json");
+    std::vector<FileVersion> versions;
+    std::map<std::string, std::size_t> lines;
+    bool more = false;
+    const auto problem = run.history.visit(named.path, [&](const FileVersion& version) {
+        const bool skip =
+            shorten && version.path != named.path && ++lines[version.path] > kLinesPerFile;
+        const bool full = limit != 0 && versions.size() == limit;
+        more = more || skip || full;
+        if (!skip && !full) {
+            versions.push_back(version);
+        }
+        return !full;
+    });
+    if (!problem) {
+        return run.fail(problem.error().text);
+    }
+    if (!problem->empty()) {
+        run.context.err << "Changes are not being recorded: " << *problem << '\n';
+    }
+    std::error_code error;
+    if (versions.empty() && !fs::exists(run.cfsd.mount() + named.path, error)) {
+        return run.fail(file_label(named.path) + " does not exist, and has no history");
+    }
+    Json json{{"changes", Json::array()}, {"more", more}};
+    for (const FileVersion& version : versions) {
+        json["changes"].push_back(run.json_of(version));
+    }
+    return run.print(versions.empty() ? "No changes are recorded.\n"
+                                      : log_lines(run, versions) +
+                                            (more ? "There are more: -limit 0 shows all.\n" : ""),
+                     json);
+}
+
+// ---- show and diff ------------------------------------------------------------------------------
+
+Cfsd::Result<FileContent> content_of(const Run& run, const Named& named) {
+    const auto version = run.history.find(named.path, named.number);
+    return version ? run.history.read(*version) : totem::Unexpected{version.error()};
+}
+
+// As "content" if it is UTF-8, else as "content_hex".
+void add_content(Json& json, const std::string& bytes) {
+    const Json text = bytes;
+    if (text.dump(-1, ' ', false, Json::error_handler_t::ignore) ==
+        text.dump(-1, ' ', false, Json::error_handler_t::replace)) {
+        json["content"] = text;
+        return;
+    }
+    constexpr std::string_view kDigits = "0123456789abcdef";
+    std::string hex;
+    for (const char each : bytes) {
+        const auto byte = static_cast<unsigned char>(each);
+        hex += {kDigits[byte / 16U], kDigits[byte % 16U]};
+    }
+    json["content_hex"] = hex;
+}
+
+int show(Run& run) {
+    const auto content = content_of(run, run.named.front());
+    if (!content) {
+        return run.fail(content.error().text);
+    }
+    const FileVersion& version = content->version;
+    if (!version.exists) {
+        return run.fail(version_label(version) +
+                        " is a removal, and has no content: see pvecm log " +
+                        file_label(version.path));
+    }
+    Json json = run.json_of(version);
+    if (run.values.flag("json")) {
+        add_content(json, content->bytes);
+    }
+    return run.print(content->bytes, json);
+}
+
+Cfsd::Result<FileContent> content_before(const Run& run, const FileVersion& version) {
+    const auto change = run.history.change_of(version);
+    if (!change) {
+        return totem::Unexpected{change.error()};
+    }
+    return change->before;
+}
+
+int diff(Run& run) {
+    const Named& first = run.named.front();
+    const bool one = run.named.size() == 1;
+    if (!one && run.values.flag("change")) {
+        return run.fail("-change takes one version", kFailed);
+    }
+    const bool change = one && (!first.number || run.values.flag("change"));
+    const auto to = content_of(run, one && !change ? Named{first.path, {}} : run.named.back());
+    if (!to) {
+        return run.fail(to.error().text);
+    }
+    const auto from = change ? content_before(run, to->version) : content_of(run, first);
+    const auto text = from ? unified_diff(*from, *to) : totem::Unexpected{from.error()};
+    if (!text) {
+        return run.fail(text.error().text);
+    }
+    const FileVersion& old = from->version;
+    if (text->empty() && !run.values.flag("json")) {
+        const bool mode = old.owner_only != to->version.owner_only;
+        run.context.err << "The contents are equal" << (mode ? "; the modes differ.\n" : ".\n");
+    }
+    return run.print(*text, {{"from", old.number != 0 ? run.json_of(old) : Json()},
+                             {"to", run.json_of(to->version)},
+                             {"diff", *text}});
+}
+
+// ---- revert -------------------------------------------------------------------------------------
+
+// The lock under which Proxmox VE reads, changes and writes that file.
+ClusterLock::Place lock_of(const Run& run, const std::string& path) {
+    constexpr std::size_t kNameBytesMax = 200;
+    std::string name = ("file-" + path.substr(path.empty() ? 0 : 1)).substr(0, kNameBytesMax);
+    std::ranges::replace(name, '/', '_');
+    std::ranges::replace(name, '.', '_');
+    return {run.cfsd.mount(), name, run.context.lock_path + '.' + name};
+}
+
+std::string revert_text(const Run& run, const Reverted& done) {
+    const std::string file = printable_path(run.cfsd.mount() + done.to.path);
+    if (done.result == "unchanged") {
+        return file + " is as " + version_label(done.to) + " already.";
+    }
+    if (done.result == "moved") {
+        return "Moved " + printable_path(run.cfsd.mount() + done.moved_from) + " back to " + file +
+               '.';
+    }
+    return done.result == "removed"
+               ? "Removed " + file + ", which did not exist then."
+               : "Restored " + file + " to version " + std::to_string(done.to.number) + " of " +
+                     file_time_text(done.to.time) + '.';
+}
+
+int revert(Run& run) {
+    const Named& named = run.named.front();
+    if (named.path == "/corosync.conf") {
+        return run.fail(
+            "corosync.conf needs a check and a higher config_version: run\n"
+            "    pvecm show corosync.conf@N >FILE && pvecm config apply FILE",
+            kFailed);
+    }
+    if (!run.status.writable) {
+        return run.fail(run.cfsd.mount() + " is read-only (" + run.status.reason_text +
+                        "): see pvecm status");
+    }
+    const auto lock = ClusterLock::take(lock_of(run, named.path), run.context.err);
+    if (!lock) {
+        return run.fail(lock.error());
+    }
+    const auto done = revert_file(run.history, run.cfsd.mount(), named.path, named.number);
+    if (!done) {
+        return run.fail(done.error().text);
+    }
+    const std::string text = revert_text(run, *done);
+    if (done->result != "unchanged") {
+        run.context.host.log("revert by " + run.context.host.operator_name() + ": " + text);
+    }
+    return run.print(text + '\n',
+                     {{"path", done->to.path},
+                      {"result", done->result},
+                      {"version", done->to.number != 0 ? Json(done->to.number) : Json()}});
+}
+
+std::vector<Command> table() {
+    const Parameter json{"json", Format::kFlag, "Print JSON."};
+    const Parameter node{"node", Format::kText, "Use the history of this node (name or id)."};
+    const Parameter limit{"limit", Format::kInteger, "At most so many changes (30); 0 for all."};
+    const Parameter change{"change", Format::kFlag, "Compare PATH@N with what it replaced."};
+    const Parameter path{"path", Format::kText,
+                         "A file in /etc/pve, or PATH@N for a version that pvecm log shows."};
+    return {{"log",
+             "List the changes of a file, of a directory or of all /etc/pve, newest first.",
+             {.options = {limit, node, json}, .rest = "path"},
+             with_history<log, 1>},
+            {"show",
+             "Print a version of a file.",
+             {.arguments = {path}, .options = {node, json}},
+             with_history<show, 1>},
+            {"diff",
+             "Show the last change of PATH, or compare PATH@N with the current file or with a "
+             "second version.",
+             {.arguments = {path}, .options = {change, node, json}, .rest = "second"},
+             with_history<diff, 2>},
+            {"revert",
+             "Undo the last change of PATH, or go back to PATH@N.",
+             {.arguments = {path}, .options = {node, json}},
+             with_history<revert, 1>}};
+}
+
+}  // namespace
+}  // namespace history
+
+std::vector<Command> history_commands() { return history::table(); }
+
+}  // namespace pvecm

@@ -1,0 +1,160 @@
+#include "pvecm/history/file_history.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "pvecm/conflict/files_report.h"
+
+namespace pvecm {
+
+namespace {
+
+totem::Unexpected<cfs::control::Error> history_error(std::string text) {
+    return {{std::move(text)}};
+}
+
+std::string see_log(const std::string& path) { return ": see pvecm log " + file_label(path); }
+
+// cfsd gives no digest for these.
+bool is_in_priv(const FileVersion& version) { return version.exists && version.digest.empty(); }
+
+}  // namespace
+
+std::string file_label(const std::string& path) {
+    return path.empty() ? "." : printable_path(path.substr(1));
+}
+
+std::string version_label(const FileVersion& version) {
+    return file_label(version.path) + '@' + std::to_string(version.number);
+}
+
+FileHistory::Result<std::string> FileHistory::visit(
+    const std::string& path, const std::function<bool(const FileVersion&)>& visit) const {
+    cfs::control::Request request{
+        .command = std::string(cfs::control::kHistoryList), .node = node_, .path = path};
+    while (true) {
+        const auto reply = cfsd_->call(request);
+        if (!reply) {
+            return totem::Unexpected{reply.error()};
+        }
+        const auto page = cfs::control::decode_history_page(reply->data);
+        if (!page) {
+            return totem::Unexpected{page.error()};
+        }
+        if (!std::ranges::all_of(page->versions, visit) || reply->next == 0) {
+            return page->problem;
+        }
+        request.offset = reply->next;
+    }
+}
+
+FileHistory::Result<FileVersion> FileHistory::find(const std::string& path,
+                                                   std::optional<std::uint64_t> number) const {
+    std::optional<FileVersion> found;
+    bool directory = false;
+    const auto visited = visit(path, [&](const FileVersion& version) {
+        directory = version.path != path;
+        if (!directory && number.value_or(version.number) == version.number) {
+            found = version;
+        }
+        return !found && !directory;
+    });
+    if (!visited) {
+        return totem::Unexpected{visited.error()};
+    }
+    if (found) {
+        return *found;
+    }
+    if (directory) {
+        return history_error(file_label(path) + " is a directory; name a file" + see_log(path));
+    }
+    return history_error(number ? file_label(path) + " has no version " + std::to_string(*number) +
+                                      see_log(path)
+                                : file_label(path) + " is no file, and has no history");
+}
+
+FileHistory::Result<FileContent> FileHistory::read(const FileVersion& version) const {
+    FileContent content{version, {}};
+    if (!version.exists) {
+        return content;
+    }
+    if (!version.readable) {
+        return history_error("the content of " + version_label(version) + " is not kept" +
+                             (is_in_priv(version) ? ": priv keeps no old content"
+                                                  : " here; another node may have it (-node)"));
+    }
+    cfs::control::Request request{.command = std::string(cfs::control::kHistoryRead),
+                                  .node = node_,
+                                  .path = version.path,
+                                  .version = version.number};
+    do {
+        const auto page = cfsd_->call(request);
+        if (!page) {
+            return history_error(version_label(version) + ": " + page.error().text);
+        }
+        content.bytes += page->data;
+        request.offset = page->next;
+    } while (request.offset != 0);
+    return content;
+}
+
+FileHistory::Result<FileHistory::Change> FileHistory::own_change_of(
+    const FileVersion& version) const {
+    namespace action = cfs::control::action;
+    if (version.action == action::kCreated || version.action == action::kMovedHere) {
+        return Change{version, {{.path = version.path, .exists = false}, {}}};
+    }
+    if (version.previous == 0) {
+        return history_error("the content before " + version_label(version) + " is not kept" +
+                             see_log(version.path));
+    }
+    const auto previous = find(version.path, version.previous);
+    const auto content = previous ? read(*previous) : totem::Unexpected{previous.error()};
+    if (!content) {
+        return totem::Unexpected{content.error()};
+    }
+    return Change{version, *content};
+}
+
+// This node's exact record of the change that gave another node `version`. That node's number is
+// higher if the file's time was set afterwards, or if it learned of a removal late.
+std::optional<FileVersion> FileHistory::counterpart(const FileVersion& version) const {
+    std::optional<FileVersion> found;
+    const auto visited = visit(version.path, [&](const FileVersion& own) {
+        // Without a time, the number of a removal is only that of the version before it plus one.
+        if (own.path == version.path && (own.number <= version.number || version.time == 0)) {
+            found = own;
+        }
+        return !found;
+    });
+    const bool same = visited && found && found->exact && found->digest == version.digest &&
+                      found->exists == version.exists;
+    return same ? found : std::nullopt;
+}
+
+FileHistory::Result<FileHistory::Change> FileHistory::change_of(const FileVersion& version) const {
+    const std::string& path = version.path;
+    const std::size_t third = path.find('/', std::string_view("/nodes/").size());
+    if (path.starts_with("/priv/") || (path.starts_with("/nodes/") && third != std::string::npos &&
+                                       path.substr(third).starts_with("/priv/"))) {
+        return history_error(file_label(path) + " is in priv, which keeps no old content");
+    }
+    auto change = own_change_of(version);
+    if (change && version.exact) {
+        return change;
+    }
+    for (const cfs::control::NodeName& node : status_->names) {
+        const FileHistory other(*cfsd_, *status_, node.id);
+        const auto same = other.counterpart(version);
+        if (auto found = same ? other.own_change_of(*same) : change; same && found) {
+            return found;
+        }
+    }
+    if (version.exact) {
+        return change;
+    }
+    return history_error("no reachable node has recorded what " + version_label(version) +
+                         " replaced; name a version" + see_log(path));
+}
+
+}  // namespace pvecm

@@ -1,0 +1,62 @@
+// FileHistory: the old versions of files that one node's cfsd keeps.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "cfs/control/history.h"
+#include "pvecm/cfsd.h"
+
+namespace pvecm {
+
+using cfs::control::FileVersion;
+
+// "storage.cfg" for "/storage.cfg", safe for a terminal.
+[[nodiscard]] std::string file_label(const std::string& path);
+// "storage.cfg@12"
+[[nodiscard]] std::string version_label(const FileVersion& version);
+
+// A version with its content. If it does not exist, the content is empty.
+struct FileContent {
+    FileVersion version;
+    std::string bytes;
+};
+
+// Paths are from the root of the tree, as in "/storage.cfg"; the root's is empty.
+class FileHistory {
+  public:
+    template <typename Value>
+    using Result = Cfsd::Result<Value>;
+
+    // `node` 0 is this one. `cfsd` and `status` outlive it.
+    FileHistory(const Cfsd& cfsd, const FilesStatus& status, std::uint32_t node)
+        : cfsd_(&cfsd), status_(&status), node_(node) {}
+
+    // Calls `visit` for the versions of a file or below a directory, newest first, until it
+    // returns false. The result says why the node records no changes now, and is empty if it does.
+    [[nodiscard]] Result<std::string> visit(
+        const std::string& path, const std::function<bool(const FileVersion&)>& visit) const;
+    // Without `number`, the newest.
+    [[nodiscard]] Result<FileVersion> find(const std::string& path,
+                                           std::optional<std::uint64_t> number) const;
+    [[nodiscard]] Result<FileContent> read(const FileVersion& version) const;
+
+    struct Change {
+        FileVersion after;
+        FileContent before;
+    };
+    // What `version` replaced. If this node did not see the change, it asks the others.
+    [[nodiscard]] Result<Change> change_of(const FileVersion& version) const;
+
+  private:
+    [[nodiscard]] Result<Change> own_change_of(const FileVersion& version) const;
+    [[nodiscard]] std::optional<FileVersion> counterpart(const FileVersion& version) const;
+
+    const Cfsd* cfsd_;
+    const FilesStatus* status_;
+    std::uint32_t node_;
+};
+
+}  // namespace pvecm

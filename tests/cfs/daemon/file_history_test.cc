@@ -1,0 +1,269 @@
+// The history of files, from operations to replies, and its retention.
+#include <filesystem>
+#include <fstream>
+#include <iterator>
+#include <set>
+#include <string>
+#include <vector>
+
+#include <gtest/gtest.h>
+
+#include "cfs/control/history.h"
+#include "cfs/core/replica/replica_changes.h"
+#include "cfs/daemon/history_thread.h"
+#include "tests/cfs/replica.h"
+
+namespace cfs::file_history {
+namespace {
+
+using Lines = std::vector<std::string>;
+
+// The thread is not started: each request stores what is queued.
+class FileHistory : public ::testing::Test {
+  protected:
+    void SetUp() override {
+        ASSERT_NE(::mkdtemp(directory.data()), nullptr);
+        fs.mkdirs("priv/lock");
+        fs.put("f", "first");
+        restart();
+    }
+    void TearDown() override { std::filesystem::remove_all(directory); }
+
+    [[nodiscard]] std::string database() const { return directory + "/history.db"; }
+    void restart(std::uint64_t free_bytes_min = 0) {
+        thread.reset();
+        const auto warn = [this](const std::string& text) { warnings.push_back(text); };
+        thread = std::make_unique<HistoryThread>(
+            HistoryThread::Options{database(), {86400, 1U << 20U}, warn, free_bytes_min}, tree());
+    }
+    HistoryThread::View tree() { return std::make_shared<const TreeView>(fs.state.snapshot()); }
+
+    void run(const Change& change) {
+        const Operation operation{fs.next_id(), fs.time, change};
+        ChangeWatch watch(fs.state.tree(), operation);
+        const Outcome outcome = fs.state.apply(1, operation).outcome;
+        EXPECT_EQ(outcome.error, Errno::kOk);
+        watch.finish(fs.state.tree(), outcome.inode, changed);
+        if (!batching) {
+            publish();
+        }
+    }
+    void publish() {
+        add_carried(fs.state.tree(), changed);
+        thread->record(tree(), std::exchange(changed, {}));
+    }
+    void write(const std::string& path, const std::string& text, std::uint64_t offset) {
+        run(Write{fs.inode(path), {{offset, testing::bytes_of(text)}}});
+    }
+    // As `echo >` does.
+    void save(const std::string& path, const std::string& text) {
+        const auto place = fs.place(path);
+        run(fs.has(path) ? Change(Truncate{fs.inode(path), 0})
+                         : Change(Create{place.first, place.second}));
+        write(path, text, 0);
+    }
+    void rename(const std::string& from, const std::string& to) {
+        run(Move{fs.place(from).first, fs.place(from).second, fs.place(to).first,
+                 fs.place(to).second});
+    }
+    void remove(const std::string& path) {
+        run(Unlink{fs.place(path).first, fs.place(path).second});
+    }
+
+    std::vector<control::FileVersion> versions(const std::string& path) {
+        std::vector<control::FileVersion> all;
+        control::Request request{.command = std::string(control::kHistoryList), .path = path};
+        do {
+            const control::Reply reply = thread->answer(request);
+            EXPECT_EQ(reply.error, "");
+            const auto page = control::decode_history_page(reply.data).value().versions;
+            all.insert(all.end(), page.begin(), page.end());
+            request.offset = reply.next;
+        } while (request.offset != 0);
+        return all;
+    }
+    // "ACTION PATH CONTENT", newest first.
+    Lines log(const std::string& path = "") {
+        Lines lines;
+        for (const control::FileVersion& each : versions(path)) {
+            const auto reply = thread->answer({.command = std::string(control::kHistoryRead),
+                                               .path = each.path,
+                                               .version = each.number});
+            EXPECT_EQ(reply.error.empty(), each.readable) << each.path << ' ' << reply.error;
+            lines.push_back(each.action + ' ' + each.path +
+                            (each.readable ? ' ' + reply.data : ""));
+        }
+        return lines;
+    }
+    std::string bytes_on_disk() {
+        std::string all;
+        for (const auto& file : std::filesystem::directory_iterator(directory)) {
+            std::ifstream in(file.path(), std::ios::binary);
+            all.append(std::istreambuf_iterator<char>(in), {});
+        }
+        return all;
+    }
+
+    // NOLINTBEGIN(*-non-private-member-variables-in-classes)
+    std::string directory = ::testing::TempDir() + "history-XXXXXX";
+    testing::Replica fs;
+    bool batching = false;
+    std::vector<Changed> changed;
+    Lines warnings;
+    std::unique_ptr<HistoryThread> thread;
+    // NOLINTEND(*-non-private-member-variables-in-classes)
+};
+
+TEST_F(FileHistory, EachSaveIsOneChangeHoweverItIsBatched) {
+    batching = true;
+    save("f", "a");
+    save("f", "a");
+    run(Append{fs.inode("f"), testing::bytes_of("+")});
+    write("f", "over", 0);
+    run(Truncate{fs.inode("f"), 4});
+    publish();
+    EXPECT_EQ(log(), (Lines{"changed /f over", "changed /f a+", "changed /f a"}));
+}
+
+TEST_F(FileHistory, ASlowSaveIsOneChangeWithItsNodeAndTime) {
+    fs.node = NodeId{2};
+    run(Truncate{fs.inode("f"), 0});
+    EXPECT_EQ(log().size(), 1U);
+    fs.time = 1030;
+    write("f", "sec", 0);
+    write("f", "ond", 3);
+    EXPECT_EQ(log("/f"), (Lines{"changed /f second", "found /f first"}));
+    restart();
+    const auto all = versions("/f");
+    ASSERT_EQ(all.size(), 2U);
+    EXPECT_EQ(all[0].node, 2U);
+    EXPECT_EQ(all[0].time, 1030U);
+    EXPECT_EQ(all[0].number, fs.state.tree().version());
+    EXPECT_EQ(all[0].previous, all[1].number);
+}
+
+TEST_F(FileHistory, AReplaceIsAChangeOfTheTarget) {
+    save("f.tmp.1", "second");
+    EXPECT_EQ(log(), (Lines{"created /f.tmp.1 second"}));
+    rename("f.tmp.1", "f");
+    rename("f", "f~");
+    save("f", "by an editor");
+    remove("f~");
+    remove("f");
+    save("f", "by install");
+    run(SetOwnerOnly{fs.inode("f"), true});
+    save(".new.AbCdEf", "by rsync");
+    rename(".new.AbCdEf", "new");
+    EXPECT_EQ(log(), (Lines{"created /new by rsync", "changed /f by install",
+                            "changed /f by an editor", "changed /f second"}));
+}
+
+TEST_F(FileHistory, RemovalsAndRenamesKeepTheContent) {
+    run(MakeDirectory{kRootInode, "a"});
+    save("a/g", "guest");
+    remove("f");
+    rename("a", "b");
+    EXPECT_EQ(log(), (Lines{"moved-here /b/g guest", "moved-away /a/g", "removed /f",
+                            "created /a/g guest"}));
+    EXPECT_EQ(log("/f"), (Lines{"removed /f", "found /f first"}));
+    EXPECT_EQ(log("/a"), (Lines{"moved-away /a/g", "created /a/g guest"}));
+}
+
+TEST_F(FileHistory, PrivKeepsNoContent) {
+    save("priv/key", "secret 1");
+    save("priv/key", "secret 2");
+    save("staged", "secret 3");
+    rename("staged", "priv/key");
+    save("misplaced", "secret 4");
+    EXPECT_EQ(log().size(), 4U);
+    rename("misplaced", "priv/misplaced");
+    save("f", "second");
+    EXPECT_EQ(log("/priv/key"),
+              (Lines{"changed /priv/key", "changed /priv/key", "created /priv/key"}));
+    EXPECT_NE(bytes_on_disk().find("first"), std::string::npos);
+    EXPECT_EQ(bytes_on_disk().find("secret"), std::string::npos);
+}
+
+TEST_F(FileHistory, WhatWasMissedIsOneInexactChange) {
+    const auto before = tree();
+    fs.put("f", "again");
+    fs.put("f", "later");
+    compare_trees(*before, fs.state.tree(), changed);
+    publish();
+    EXPECT_EQ(log("/f"), (Lines{"changed /f later", "found /f first"}));
+    EXPECT_FALSE(versions("/f").front().exact);
+}
+
+TEST_F(FileHistory, ABusyFileKeepsItsLastChangesAndLeavesTheOthersAlone) {
+    save("f", "second");
+    for (int i = 0; i < 400; ++i) {
+        save("busy", std::to_string(i) + std::string(i < 300 ? 30000 : 0, 'x'));
+        ASSERT_TRUE(i % 3 != 0 || versions("/f").size() == 2);
+    }
+    EXPECT_EQ(log("/f"), (Lines{"changed /f second", "found /f first"}));
+    const auto busy = versions("/busy");
+    EXPECT_LT(busy.size(), 120U);
+    EXPECT_EQ(busy.at(0).previous, busy.at(1).number);
+    EXPECT_EQ(log("/busy").at(1), "changed /busy 398");
+    EXPECT_LT(bytes_on_disk().size(), 4U << 20U);
+}
+
+TEST_F(FileHistory, ALongListComesWhole) {
+    for (int i = 0; i < 500; ++i) {
+        run(Create{kRootInode, "n" + std::to_string(i)});
+    }
+    EXPECT_EQ(versions("").size(), 500U);
+}
+
+TEST_F(FileHistory, ADamagedDatabaseIsSetAside) {
+    thread.reset();
+    std::ofstream(database()) << std::string(5000, 'x');
+    restart();
+    save("f", "second");
+    EXPECT_EQ(log("/f"), (Lines{"changed /f second", "found /f first"}));
+    EXPECT_EQ(std::filesystem::file_size(database() + ".damaged"), 5000U);
+    ASSERT_EQ(warnings.size(), 1U);
+}
+
+TEST_F(FileHistory, AFullDiskLeavesAGapThatIsShown) {
+    save("f", "second");
+    EXPECT_EQ(log().size(), 1U);
+    restart(~std::uint64_t{0});
+    save("f", "third");
+    EXPECT_EQ(log("/f"), (Lines{"found /f third", "changed /f", "found /f first"}));
+    EXPECT_EQ(versions("/f").front().previous, 0U);
+    ASSERT_EQ(warnings.size(), 1U);
+}
+
+TEST(HistoryRetention, AgeCountsFromTheReplacement) {
+    const std::vector<Kept> versions{{1, 7, 10, 100, true}, {2, 7, 10, 900, true}, {3, 7, 10, 900}};
+    EXPECT_EQ(select_expired(versions, {500, 1000}, 1000), (std::vector<std::uint64_t>{1}));
+}
+
+// Many busy files, and many that come and go under new names.
+TEST(HistoryRetention, BriefVersionsDoNotPushOutTheRest) {
+    std::vector<Kept> versions{{1, 1, 20000, 0, true}, {2, 1, 300, 0}, {3, 1, 100, 0}};
+    for (std::uint64_t id = 4; id < 9000; id += 3) {
+        versions.push_back({id, 2 + id % 40, 2000, 1});
+        versions.push_back({id + 1, 1000 + id, 100, 1});
+        versions.push_back({id + 2, 1000 + id, 100, 1, false, false});
+    }
+    const auto ids = select_expired(versions, {500, 200000}, 1);
+    const std::set<std::uint64_t> expired(ids.begin(), ids.end());
+    EXPECT_GT(*expired.begin(), 3U);
+    std::uint64_t bytes = 0;
+    for (const Kept& each : versions) {
+        bytes += expired.contains(each.id) ? 0 : each.bytes;
+    }
+    EXPECT_LE(bytes, 200000U);
+    EXPECT_GT(bytes, 150000U);
+}
+
+TEST(HistoryRetention, ThenTheOldestGo) {
+    const std::vector<Kept> versions{
+        {1, 1, 600, 5, true}, {2, 2, 600, 1, true}, {3, 2, 10, 1}, {4, 1, 10, 5}};
+    EXPECT_EQ(select_expired(versions, {500, 1000}, 9), (std::vector<std::uint64_t>{2}));
+}
+
+}  // namespace
+}  // namespace cfs::file_history

@@ -1,0 +1,104 @@
+#!/usr/bin/env python3
+"""Everyday tools write to /etc/pve, and pvecm lists and undoes what they did."""
+
+import json
+import os
+import unittest
+
+import files
+import harness
+from files import MOUNT
+from harness import OURS
+
+PVECM = os.path.join(harness.BIN, "pvecm")
+SOURCE = """mkdir -p /run/src/sub && cd /run/src && echo a >sub/a && echo s >secret && chmod 600 secret &&
+    chown -R 1000:1000 . && touch -d @1000000 sub/a"""
+# The system calls of Ansible's copy module: a temporary file, its owner and mode, a rename, then the wanted mode.
+ANSIBLE = """
+import os, shutil, sys, tempfile
+fd, temporary = tempfile.mkstemp(prefix='.ansible_tmp', dir=os.path.dirname(sys.argv[1]), suffix='storage.cfg')
+os.close(fd)
+shutil.copy2('/run/src/sub/a', temporary)
+os.chown(temporary, 0, 0)
+os.rename(temporary, sys.argv[1])
+os.chmod(sys.argv[1], 0o644)
+"""
+
+
+class History(files.FilesTest):
+    def shell(self, node, script):
+        return self.lab.run(node, "sh", "-ec", "cd %s; %s" % (MOUNT, script))
+
+    def pvecm(self, node, *words, check=True):
+        return self.lab.run(node, PVECM, *words, check=check)
+
+    def changes(self, node, *words):
+        return json.loads(self.pvecm(node, "log", "-json", *words))["changes"]
+
+    def group_reads(self, node, name):
+        return "denied" not in self.lab.run(node, "setpriv", "--reuid=33", "--regid=33", "--clear-groups", "cat",
+                                            MOUNT + "/" + name, check=False)
+
+    def tools_succeed(self):
+        self.lab.run(1, "sh", "-c", SOURCE)
+        self.shell(1, "rsync -a /run/src/ .; cp -a /run/src copied; mkdir unpacked")
+        self.shell(1, "tar -C /run/src -c . | tar -C unpacked -x; install -m 640 /run/src/secret installed")
+        for name in "sub/a", "copied/sub/a", "unpacked/sub/a":
+            self.assertEqual(self.shell(2, "stat -c '%a %U %G %Y' " + name), "640 root www-data 1000000\n")
+        self.assertEqual([self.group_reads(2, name) for name in ("installed", "secret", "copied/secret")],
+                         [True, False, False])
+        self.assertEqual({change["action"] for change in self.changes(2)}, {"created"})
+
+    def one_command_undoes_an_edit(self):
+        self.write(1, "storage.cfg", "good\n")
+        for edit in ("echo bad >storage.cfg", "echo bad >>storage.cfg", "sed -i s/good/bad/ storage.cfg",
+                     "install -m 600 /run/src/secret storage.cfg", "rsync -a /run/src/sub/a storage.cfg",
+                     "python3 -c \"%s\" $PWD/storage.cfg" % ANSIBLE, "mv storage.cfg storage.old", "rm storage.cfg"):
+            self.shell(1, edit)
+            self.pvecm(2, "revert", "storage.cfg")
+            self.assertEqual(self.shell(3, "cat storage.*; stat -c %a storage.cfg"), "good\n640\n", edit)
+        changes = self.changes(3, MOUNT + "/storage.cfg")
+        self.assertEqual([change["node"]["name"] for change in changes], ["node2", "node1"] * 8 + ["node1"])
+        self.assertEqual(changes, self.changes(1, "storage.cfg"))
+        first_edit = "storage.cfg@%d" % changes[-2]["version"]
+        self.assertEqual(self.pvecm(1, "show", first_edit), "bad\n")
+        self.assertIn("\n-bad\n+good\n", self.pvecm(1, "diff", first_edit))
+        self.assertIn("\n-good\n+bad\n", self.pvecm(1, "diff", "-change", first_edit))
+        self.assertIn("has no version 1", self.pvecm(1, "revert", "storage.cfg@1", check=False))
+
+    def a_node_is_renamed_with_its_guests(self):
+        self.shell(1, "mkdir -p nodes/old/lxc; echo guest >nodes/old/lxc/100.conf; cat .vmlist")
+        self.shell(1, "mv nodes/old nodes/node2")
+        self.assertEqual(json.loads(self.read(3, ".vmlist"))["ids"]["100"]["node"], "node2")
+        self.pvecm(2, "revert", "lxc/100.conf")
+        self.assertEqual(json.loads(self.read(3, ".vmlist"))["ids"]["100"]["node"], "old")
+
+    def priv_is_not_kept(self):
+        self.shell(1, "echo 1 >priv/key; echo 2 >priv/key")
+        self.assertEqual([change["content_kept"] for change in self.changes(2, "priv")], [False, False])
+        self.assertIn("keeps no old content", self.pvecm(2, "revert", "priv/key", check=False))
+
+    def a_node_that_was_away_asks_the_others(self):
+        before = self.changes(3, "storage.cfg")
+        self.stop(3)
+        self.shell(1, "echo better >storage.cfg; echo worse >storage.cfg")
+        self.start(3)
+        self.wait_writable([3])
+        after = self.changes(3, "storage.cfg")
+        self.assertEqual([change["version"] for change in after[1:]], [change["version"] for change in before])
+        self.assertFalse(after[0]["exact"])
+        self.pvecm(3, "revert", "storage.cfg")
+        self.assertEqual(self.read(1, "storage.cfg"), "better\n")
+        self.assertFalse(self.group_reads(3, "secret"))
+
+    def test_three_nodes(self):
+        self.ring([OURS] * 3)
+        self.tools_succeed()
+        self.one_command_undoes_an_edit()
+        self.a_node_is_renamed_with_its_guests()
+        self.priv_is_not_kept()
+        self.a_node_that_was_away_asks_the_others()
+
+
+if __name__ == "__main__":
+    unittest.main()
