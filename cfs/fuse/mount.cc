@@ -12,6 +12,7 @@
 
 #include "cfs/fuse/kernel_calls.h"
 #include "cfs/fuse/notifier.h"
+#include "cfs/fuse/request_wait.h"
 #include "cfs/fuse/server.h"
 
 namespace cfs {
@@ -98,10 +99,10 @@ std::optional<std::string> Mount::start() {
 
 void Mount::run() {
     fuse_buf buffer{};
+    RequestWait wait;
     std::array<pollfd, 2> polled{{{fuse_session_fd(session_), POLLIN, 0}, {wake_, POLLIN, 0}}};
     while (fuse_session_exited(session_) == 0) {
-        const int ready =
-            ::poll(polled.data(), polled.size(), server_->submitter.pending().let_killed_go());
+        const int ready = wait(polled, server_->submitter.pending().let_killed_go());
         if (ready == 0) {
             continue;
         }
