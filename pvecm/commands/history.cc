@@ -161,7 +161,7 @@ std::string details_of(const FileVersion& version) {
     const auto add = [&text](bool wanted, const std::string& detail) {
         text += wanted ? (text.empty() ? "  (" : ", ") + detail : "";
     };
-    add(version.exists, std::to_string(version.size) + " bytes");
+    add(version.exists, std::to_string(version.size) + (version.size == 1 ? " byte" : " bytes"));
     add(version.owner_only, "root only");
     add(!version.other.empty(), (version.exists ? "from " : "to ") + file_label(version.other));
     add(version.changes > 1, std::to_string(version.changes) + " changes");

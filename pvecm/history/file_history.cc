@@ -68,9 +68,9 @@ FileHistory::Result<FileVersion> FileHistory::find(const std::string& path,
     if (directory) {
         return history_error(file_label(path) + " is a directory; name a file" + see_log(path));
     }
-    return history_error(number ? file_label(path) + " has no version " + std::to_string(*number) +
-                                      see_log(path)
-                                : file_label(path) + " is no file, and has no history");
+    return history_error(
+        number ? file_label(path) + " has no version " + std::to_string(*number) + see_log(path)
+               : "there is no file " + file_label(path) + ", now or in the history");
 }
 
 FileHistory::Result<FileContent> FileHistory::read(const FileVersion& version) const {
