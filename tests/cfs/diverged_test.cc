@@ -200,6 +200,20 @@ TEST(Diverged, TwoOverridesThatWroteWaitForAChoice) {
     }
 }
 
+TEST(Diverged, AChoiceDoesNotCoverWritesThatCameAfterIt) {
+    Site site;
+    site.make_conflict();
+    const auto ticket = site.keep(2, NodeId{3});
+    site.node(2).outbox.clear();
+    site.cut({{1}, {2}, {3}});
+    site.override_on(2);
+    ASSERT_TRUE(site.writes(2, "later"));
+    site.meet();
+    EXPECT_EQ(site.status(2).obstacle, Obstacle::kConflict);
+    EXPECT_EQ(site.saved(2), 0U);
+    EXPECT_EQ(site.refusal(ticket), cfs::Refusal::kUncertain);
+}
+
 // All lose power after so many steps. Once anything is saved, the choice holds.
 TEST(Diverged, AChoiceIsStoredBeforeAnythingIsSaved) {
     for (int steps = 0; steps < 200; steps += 7) {

@@ -1,4 +1,4 @@
-// A replica whose disk is full, nearly full, or failed.
+// A replica whose disk is slow, full, nearly full, or failed.
 #include <algorithm>
 
 #include <gtest/gtest.h>

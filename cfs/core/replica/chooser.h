@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "cfs/core/replica/context.h"
 #include "cfs/core/replica/election.h"
@@ -25,12 +26,13 @@ class Chooser {
             reply(input.ticket, Refusal::kNone,
                   status.sides.empty() ? Errno::kInvalid : Errno::kNotFound);
         } else {
-            request_ = {input, side->position, facts.heard.at(side->holder).history.last,
+            request_ = {input, side->position, status.sides,
+                        facts.heard.at(side->holder).history.last,
                         context_->now() + context_->options().uncertain};
         }
     }
 
-    // The choice is sent again in each round that still has the conflict.
+    // The choice is sent again in each round that still has the conflict that was shown.
     void step(const Status& status, StageName round) {
         if (!request_) {
             return;
@@ -46,7 +48,7 @@ class Chooser {
             request_->message = {};
         }
         const Side* const side = side_of(status, request_->input.node);
-        if (side != nullptr && side->position == request_->position &&
+        if (side != nullptr && side->position == request_->position && !has_new_writes(status) &&
             context_->due(request_->message)) {
             context_->send(Choose{round, request_->input.node});
         }
@@ -56,6 +58,7 @@ class Chooser {
     struct Request {
         Keep input;
         Position position;  // of the side that the administrator saw
+        std::vector<Side> shown;
         Point state;
         Instant deadline;
         StageName round{};
@@ -67,6 +70,12 @@ class Chooser {
             return std::ranges::count(side.nodes, node) != 0;
         });
         return found == status.sides.end() ? nullptr : &*found;
+    }
+    [[nodiscard]] bool has_new_writes(const Status& status) const {
+        return std::ranges::any_of(status.sides, [this](const Side& side) {
+            return side.wrote &&
+                   std::ranges::count(request_->shown, side.position, &Side::position) == 0;
+        });
     }
     [[nodiscard]] bool was_kept() const {
         const Point& state = request_->state;
