@@ -94,9 +94,23 @@ void FileContent::on(const FileApplied& event) {
                     text(record.position) + " came to " + text(record.outcome) + ", not " +
                     text(next.outcome));
     }
+    if (next.files.identity_at(record.subject) == record.time) {
+        check_new_inode(event);
+    }
     states_.emplace(ledger_->replica(event.where.node).applied, std::move(next));
     if (states_.size() > kStatesMax) {
         states_.erase(states_.begin());
+    }
+}
+
+// Any history may have given the number before, and a descriptor of that file may still be open.
+void FileContent::check_new_inode(const FileApplied& event) {
+    const cfs::Record& record = *event.record;
+    if (record.outcome.error == cfs::Errno::kOk &&
+        creators_.try_emplace(record.outcome.inode, record.time).first->second != record.time) {
+        violate(event.where, "S20",
+                record.subject + " at " + text(record.position) + " gets inode " +
+                    std::to_string(raw(record.outcome.inode)) + ", which another file had");
     }
 }
 

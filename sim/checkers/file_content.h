@@ -43,9 +43,11 @@ class FileContent : public Checker {
     [[nodiscard]] State* state_at(const FilePlace& place);
     [[nodiscard]] std::optional<cfs::Change> change_of(const cfs::Record& record) const;
     [[nodiscard]] FileModel::Meant meant_by(const cfs::Record& record);
+    void check_new_inode(const FileApplied& event);
 
     const FileLedger* ledger_;
     std::map<FileLedger::Ref, State> states_;
+    std::map<cfs::Inode, FileModel::Identity> creators_;  // in all histories
 };
 
 }  // namespace sim

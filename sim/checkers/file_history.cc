@@ -7,8 +7,9 @@ namespace sim {
 // What a node does under an override is judged when the sides meet (file_sides.h).
 void FileHistory::lost(const Where& where, std::optional<Ref> state, const char* property,
                        const std::string& how) {
-    const bool allowed = ledger_->overrides(where.node) ||
-                         (state && ledger_->may_lack(*state, ledger_->acknowledged()));
+    const bool allowed =
+        state ? ledger_->may_go_on_without(where.node, *state, ledger_->acknowledged())
+              : ledger_->overrides(where.node);
     if (ledger_->trusted() && !allowed) {
         const FilePlace& place = ledger_->step(ledger_->acknowledged()).place;
         violate(where, property,

@@ -476,7 +476,7 @@ std::string FileModel::unsaved(const Parting& parting,
         const auto has_it = [&name = path, &own = file](const cfs::AsideEntry& each) {
             return each.path == name && each.entry && same_content(own, *each.entry);
         };
-        if (!among_locks(path) && !is_there(parting.fork.at(path)) &&
+        if (path != kLocks && !among_locks(path) && !is_there(parting.fork.at(path)) &&
             !is_there(parting.adopted.at(path)) && std::ranges::none_of(saved, has_it)) {
             return "the content of " + path;
         }

@@ -8,12 +8,17 @@ namespace sim {
 FileSides::Side FileSides::side(Ref own, Ref other) const {
     Side side;
     const Ref fork = ledger_->fork(own, other);
+    bool other_votes = false;  // than at the fork, for the write in `committed`
     for (const Ref ref : ledger_->side(own, other)) {
         const FileLedger::Step& step = ledger_->step(ref);
         side.wrote = side.wrote || step.write;
         side.majority = side.majority || step.majority;
-        side.committed =
-            step.write && ledger_->committed(ref, fork) ? step.committed : side.committed;
+        if (step.write && ledger_->committed(ref, fork)) {
+            side.committed = step.committed;
+            other_votes = !step.quorum.same_votes(ledger_->step(fork).quorum);
+        } else if (step.overridden && other_votes) {
+            side.committed.reset();  // no epoch had a quorum of both the old and the new votes
+        }
     }
     return side;
 }

@@ -51,7 +51,7 @@ class FileTransfer : public Checker {
         // nothing follows from it, and it will be put aside.
         const auto acknowledged = ledger_->acknowledged_by(event.epoch);
         if (before && !ledger_->related(*after, acknowledged) &&
-            !ledger_->overrides(event.where.node) && !ledger_->may_lack(*after, acknowledged)) {
+            !ledger_->may_go_on_without(event.where.node, *after, acknowledged)) {
             violate(event.where, "S7",
                     text(event.after) + " adopted in epoch " + std::to_string(event.epoch) +
                         " beside the acknowledged " + text(ledger_->step(acknowledged).place));

@@ -59,7 +59,9 @@ std::vector<FileLedger::Ref> FileLedger::side(Ref own, Ref other) const {
 }
 
 bool FileLedger::parted_by_override(Ref a, Ref b) const {
-    const auto overridden = [this](Ref ref) { return step(ref).overridden; };
+    const auto overridden = [this](Ref ref) {
+        return step(ref).overridden || step(ref).founded_by_override;
+    };
     return std::ranges::any_of(side(a, b), overridden) ||
            std::ranges::any_of(side(b, a), overridden);
 }
@@ -184,6 +186,15 @@ bool FileLedger::may_lack(Ref state, Ref acknowledged) const {
            std::ranges::none_of(side(acknowledged, state), must_stay);
 }
 
+// New votes after an override make a side a majority for itself, but not against the other side.
+bool FileLedger::may_go_on_without(std::uint32_t node, Ref state, Ref acknowledged) const {
+    const FileQuorum& then = step(fork(state, acknowledged)).quorum;
+    const FileQuorum& now = replicas_.at(node).quorum;
+    return overrides(node) || may_lack(state, acknowledged) ||
+           (parted_by_override(state, acknowledged) && !then.same_votes(now) &&
+            !then.majority(now.group));
+}
+
 bool FileLedger::committed(Ref ref, Ref fork) const {
     const FileQuorum& then = step(fork).quorum;
     return step(ref).committed && (then.same_votes(step(ref).quorum) || fork == kRoot ||
@@ -240,16 +251,16 @@ void FileLedger::on(const FileApplied& event) {
     Step& made = steps_[static_cast<std::size_t>(ref)];
     const FileQuorum& quorum = replicas_.at(event.where.node).quorum;
     made.kind = record.kind;
-    made.version = record.outcome.version;
     made.quorum = quorum;
     made.overridden = overrides(event.where.node);
+    made.founded_by_override = made.parent == kRoot && empty_override_;
     made.majority = !made.overridden || quorum.majority(quorum.group);
     begin(record.position, made.parent);
     const std::uint64_t ticket = ticket_of(record.kind, record.time);
     if (const auto wish = wishes_.find(ticket); wish != wishes_.end()) {
         const WishRef& what = wish->second.what;
         made.ticket = ticket;
-        made.write = !what || (!what->lock && made.version != step(made.parent).version);
+        made.write = !what || (!what->lock && record.outcome.error == cfs::Errno::kOk);
         wish->second.applied.push_back(ref);
     }
 }
@@ -267,6 +278,8 @@ void FileLedger::on(const FileStored& event) {
     if (replica.promise != event.promise) {
         replica.promised_by = replica.quorum;
         replica.promise = event.promise;
+        empty_override_ =
+            empty_override_ || (replica.durable == kRoot && replica.quorum.overrides());
         epochs_[event.promise].promised |= mask_of(event.where.node);
     }
 }

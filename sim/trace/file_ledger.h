@@ -30,11 +30,13 @@ class FileLedger {
         std::uint32_t branch = 0;  // steps without a sibling between them share one
         std::uint64_t ticket = 0;  // its operation's; 0: no caller's
         std::uint8_t kind = 0;
-        std::uint64_t version = 1;  // of the tree
-        bool write = false;         // a caller's operation that changed the tree, and not a lock
-        bool overridden = false;    // first applied under FileQuorum::overrides()
-        bool majority = false;      // first applied in a group that was a majority
-        FileQuorum quorum{};        // of the replica that applied it first
+        bool write = false;       // a caller's successful operation, and not on a lock
+        bool overridden = false;  // first applied under FileQuorum::overrides()
+        // The first of a history, after an override on an empty replica, which leaves no step
+        // itself.
+        bool founded_by_override = false;
+        bool majority = false;  // first applied in a group that was a majority
+        FileQuorum quorum{};    // of the replica that applied it first
         bool acknowledged = false;
         // When it was acknowledged without an override; absent: never.
         std::optional<Instant> committed{};
@@ -136,6 +138,8 @@ class FileLedger {
     // an override parted the two, and every write that it lacks was acknowledged under an override,
     // lost one of its disks, or was rejected by an administrator.
     [[nodiscard]] bool may_lack(Ref state, Ref acknowledged) const;
+    // Whether that is so, or `node` is on a side that is judged only when the sides meet.
+    [[nodiscard]] bool may_go_on_without(std::uint32_t node, Ref state, Ref acknowledged) const;
     // It was acknowledged without an override, in a group that is a majority by the votes at
     // `fork`.
     [[nodiscard]] bool committed(Ref ref, Ref fork) const;
@@ -183,6 +187,7 @@ class FileLedger {
     };
     std::vector<Rejection> rejections_;
     std::size_t choices_ = 0;
+    bool empty_override_ = false;  // an empty replica has promised under an override
     Ref acknowledged_ = kRoot;
     std::map<std::uint64_t, Ref> acknowledged_in_;  // the furthest of each epoch
     std::uint64_t acknowledged_epoch_ = 0;

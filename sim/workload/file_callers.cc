@@ -152,6 +152,7 @@ FileCallers::Request FileCallers::make_missing(const std::string& path) {
         const std::size_t end = std::min(path.find('/', begin + 1), path.size());
         if (!tree_->resolve(path.substr(0, end))) {
             wish_->name = path.substr(begin + 1, end - begin - 1);
+            wish_->lock = path.substr(0, end) == kLockDirectory;
             return cfs::MakeDirectory{open(path.substr(0, begin))->inode, wish_->name};
         }
         begin = end;
