@@ -156,6 +156,7 @@ void CfsProgram::look(const DaemonState& daemon) {
     cluster.device = config.device_votes != 0;
     cluster.expected_votes = daemon.expected;
     inputs_.emplace_back(cfs::VotingIs{cfs::voting_of(cluster)});
+    ++vote_changes_;
     recorder_->publish(
         FileVotes{where_, daemon.expected, config.node_votes(), false, &config, daemon.tie_break});
 }
@@ -217,6 +218,7 @@ void CfsProgram::perform(const GroupWhere& at, Doors& doors) {
         const std::uint64_t h = next_draw();
         const Duration sync =
             sample({disk_latency_ / 2, disk_latency_ / 2, Tail::kExponential}, mix(h));
+        vote_changes_ = 0;
         disk_.commit(at.where.at, std::move(*effects.commit), {disk_latency_ / 8, sync});
     }
     for (const std::string& trouble : effects_.trouble) {
@@ -359,6 +361,7 @@ std::optional<Instant> CfsProgram::settle(Instant now) {
         } else {
             FileStored event{where, {}};
             event.durable = durable_place(event.promise);
+            event.vote_changes = vote_changes_;
             recorder_->publish(event);
             inputs_.emplace_back(std::get<cfs::Stored>(*answer));
         }

@@ -97,6 +97,7 @@ class CfsProgram final : public Program {
     Where where_;           // of the present life
     // The configuration version and the votes in force that the replica was given last.
     std::pair<std::uint32_t, std::uint32_t> votes_read_;
+    std::size_t vote_changes_ = 0;  // since the last commit began
     DiskFate fate_ = DiskFate::kKept;
     const StoreDisk* clone_of_ = nullptr;
     std::uint64_t draws_ = 0;

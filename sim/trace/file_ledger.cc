@@ -276,10 +276,13 @@ void FileLedger::on(const FileStored& event) {
     replica.strange = replica.strange && strange(event.durable);
     replica.commits += replica.writable ? 1 : 0;
     if (replica.promise != event.promise) {
-        replica.promised_by = replica.quorum;
+        const std::vector<FileQuorum>& earlier = replica.earlier_quorums;
+        replica.promised_by = event.vote_changes == 0
+                                  ? replica.quorum
+                                  : earlier.at(earlier.size() - event.vote_changes);
         replica.promise = event.promise;
         empty_override_ =
-            empty_override_ || (replica.durable == kRoot && replica.quorum.overrides());
+            empty_override_ || (replica.durable == kRoot && replica.promised_by.overrides());
         epochs_[event.promise].promised |= mask_of(event.where.node);
     }
 }
@@ -295,6 +298,7 @@ void FileLedger::on(const FileVotes& event) {
         return;
     }
     FileQuorum& quorum = replicas_.at(event.where.node).quorum;
+    replicas_.at(event.where.node).earlier_quorums.push_back(quorum);
     quorum.expected = event.expected;
     quorum.tie_break = event.tie_break;
     if (event.config == nullptr) {

@@ -55,7 +55,8 @@ class FileLedger {
         std::uint64_t promise = 0;  // on its disk
         bool strange = false;       // its disk is that of another cluster
         FileQuorum quorum;          // now
-        FileQuorum promised_by;     // when it stored its promise
+        FileQuorum promised_by;     // when it began to store its promise
+        std::vector<FileQuorum> earlier_quorums;
         bool writable = false;
         // Commits that it ended while writable, since its disk was new.
         std::uint64_t commits = 0;

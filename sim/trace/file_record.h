@@ -100,6 +100,7 @@ struct FileStored {
     Where where;
     FilePlace durable{};
     std::uint64_t promise = 0;
+    std::size_t vote_changes = 0;  // on this node while the commit was under way
 };
 struct FileStoreFailed {
     Where where;
