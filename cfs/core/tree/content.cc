@@ -84,7 +84,10 @@ BlockRef make_block(std::vector<std::byte> bytes) {
     return block;
 }
 
-Content::Content() : Content(0, {}) {}
+Content::Content() {
+    static const Digest empty = digest_of(0, {});
+    digest_ = empty;
+}
 
 bool Content::well_formed(std::uint64_t size, const std::vector<BlockRef>& blocks) {
     if (size > kFileBytesCeiling || (!blocks.empty() && !blocks.back())) {

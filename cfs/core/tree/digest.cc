@@ -30,9 +30,10 @@ constexpr std::size_t kRounds = 12;
 
 using Words = std::array<std::uint64_t, 16>;
 
-// Mixes four words, which are known when this is compiled, so that they stay in registers.
+// Mixes four words, which are known when this is compiled, so that they stay in registers. In a
+// large translation unit g++ would not inline it, which halves the speed.
 template <std::size_t a, std::size_t b, std::size_t c, std::size_t d>
-inline void mix(Words& v, std::uint64_t x, std::uint64_t y) noexcept {
+[[gnu::always_inline]] inline void mix(Words& v, std::uint64_t x, std::uint64_t y) noexcept {
     v[a] += v[b] + x;
     v[d] = std::rotr(v[d] ^ v[a], 32);
     v[c] += v[d];
@@ -45,7 +46,7 @@ inline void mix(Words& v, std::uint64_t x, std::uint64_t y) noexcept {
 
 // The order is known when this is compiled too.
 template <std::size_t round>
-inline void mix_round(Words& v, const Words& message) noexcept {
+[[gnu::always_inline]] inline void mix_round(Words& v, const Words& message) noexcept {
     constexpr auto kRow = kOrder[round % kOrder.size()];
     mix<0, 4, 8, 12>(v, message[kRow[0]], message[kRow[1]]);
     mix<1, 5, 9, 13>(v, message[kRow[2]], message[kRow[3]]);
@@ -58,8 +59,8 @@ inline void mix_round(Words& v, const Words& message) noexcept {
 }
 
 template <std::size_t... rounds>
-inline void mix_rounds(Words& v, const Words& message,
-                       std::index_sequence<rounds...> /*all*/) noexcept {
+[[gnu::always_inline]] inline void mix_rounds(Words& v, const Words& message,
+                                              std::index_sequence<rounds...> /*all*/) noexcept {
     (mix_round<rounds>(v, message), ...);
 }
 
