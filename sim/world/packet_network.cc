@@ -156,6 +156,11 @@ PacketNetwork::Fate PacketNetwork::send(Instant now, Direction path, const Frame
     const bool too_large = std::ranges::any_of(
         link.mtus, [&frame](std::uint32_t mtu) { return frame.bytes + kPacketHeaderBytes > mtu; });
     const bool filtered = multicast_ && frame.for_all && link.multicast_cuts > 0;
+    // A one-way cut is taken for a firewall, which lets ARP pass.
+    const auto answers = [&] { return passes(path) || passes(path.reversed()); };
+    if (neighbours_ && !(multicast_ && frame.for_all) && !neighbours_->knows(now, path, answers)) {
+        return fate;
+    }
     if (!queue(now, path, frame.bytes, delay) || !passes(path) || too_large || filtered) {
         return fate;
     }

@@ -8,10 +8,12 @@
 
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "sim/world/latency.h"
 #include "sim/world/link_model.h"
+#include "sim/world/neighbours.h"
 #include "sim/world/network_state.h"
 #include "sim/world/options.h"
 #include "sim/world/schedule.h"
@@ -50,8 +52,11 @@ class PacketNetwork {
 
     [[nodiscard]] Fate send(Instant now, Direction path, const Frame& frame);
 
-    // Frames pass `model` too, which must outlive the network.
-    void set_model(LinkModel& model) { model_ = &model; }
+    // Frames pass `model` too, which must outlive the network, and hosts need ARP.
+    void set_model(LinkModel& model) {
+        model_ = &model;
+        neighbours_.emplace(seed_, networks_, nodes_);
+    }
 
     void begin(const Fault& fault);
     void end(const Fault& fault);
@@ -136,6 +141,7 @@ class PacketNetwork {
     Duration commit_;
     NodeMask core_;
     LinkModel* model_ = nullptr;
+    std::optional<Neighbours> neighbours_;
     PerDirection<Pair> pairs_;
     std::vector<Interface> interfaces_;  // by network, then by node
     std::vector<NetworkMask> configured_;
