@@ -11,7 +11,8 @@ foreach(unit totemd cfsd wait-quorum)
     install(FILES ${CMAKE_BINARY_DIR}/packaging/${unit}.service DESTINATION ${QUORATE_UNIT_DIR})
 endforeach()
 install(FILES packaging/systemd/quorum.target DESTINATION ${QUORATE_UNIT_DIR})
-install(FILES packaging/completion/pvecm DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions)
+install(FILES packaging/completion/pvecm packaging/completion/totem-sim
+    DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions)
 install(TARGETS totemd cfsd totemctl RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})
 install(TARGETS pvecm totem-sim RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 # Where the daemons look, whatever the prefix is; made here, as the configuration is copied into the

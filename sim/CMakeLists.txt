@@ -36,9 +36,15 @@ quorate_shell(quorate_sim
     experiment/run.cc experiment/setup.cc experiment/state_log.cc experiment/timeline.cc
     experiment/cluster.cc experiment/descriptions.cc experiment/expectations.cc experiment/limits.cc experiment/narration.cc
     scenario/cluster_tables.cc scenario/experiment_file.cc scenario/timeline_tables.cc scenario/units.cc
-    DEPENDS cfs_core totem_config totem_core totem_link totem_group totem_doors totem_client votequorum_core votequorum_doors totem_seal)
+    scenario/workers.cc
+    DEPENDS Threads::Threads cfs_core totem_config totem_core totem_link totem_group totem_doors totem_client votequorum_core votequorum_doors totem_seal)
 target_compile_definitions(quorate_sim PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 
+add_subdirectory(report)
+add_subdirectory(ask)
+
 add_executable(totem-sim main.cc)
-target_link_libraries(totem-sim PRIVATE quorate_sim quorate_options)
+target_link_libraries(totem-sim PRIVATE sim_ask quorate_sim quorate_options)
 target_compile_definitions(totem-sim PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
+# g++ 12 sees overlaps in "text" + std::string that are not there (GCC bug 105329).
+target_compile_options(totem-sim PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-restrict>)

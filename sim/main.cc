@@ -1,13 +1,241 @@
-// totem-sim: the cluster in a simulated world. See docs/simulation.md.
+// totem-sim: the cluster in a simulated world. See docs/what-if.md and docs/simulation.md.
+#include <algorithm>
+#include <array>
+#include <cctype>
+#include <cerrno>
+#include <filesystem>
+#include <fstream>
+#include <span>
+#include <sstream>
 #include <string>
+#include <system_error>
 
 #include <CLI/CLI.hpp>
 
+#include "sim/ask/commands.h"
 #include "sim/scenario/campaign.h"
+#include "sim/scenario/experiment_file.h"
 #include "sim/scenario/shrink.h"
+#include "sim/scenario/units.h"
+#include "sim/scenario/workers.h"
 #include "totem/core/mutant.h"
 
 namespace {
+
+constexpr int kBadInput = 2;
+
+// All that the command line can set.
+struct Arguments {
+    sim::Request request;
+    std::string layer = "stack";
+    std::string out;
+    sim::ask::Setup setup;
+    sim::ask::PartitionQuestion partition;
+    bool all = false;
+    sim::ask::LatencyQuestion latency;
+    sim::ask::PlanQuestion plan;
+    bool json = false;
+    std::string report;
+};
+
+template <typename T>
+using Parsed = totem::Result<T, std::string>;
+
+Parsed<sim::Duration> parse_positive_time(std::string_view text) {
+    auto time = sim::parse_duration(text);
+    if (time && *time <= sim::Duration{}) {
+        return totem::Unexpected<std::string>{"must be more than 0"};
+    }
+    return time;
+}
+
+Parsed<sim::Duration> parse_round_trip(std::string_view text) {
+    const auto time = parse_positive_time(text);
+    return time ? Parsed<sim::Duration>(*time / 2) : time;
+}
+
+Parsed<std::uint32_t> parse_loss(std::string_view text) {
+    auto loss = sim::parse_percent(text);
+    if (loss && *loss >= sim::ask::kAllLost) {
+        return totem::Unexpected<std::string>{"must be below 100%"};
+    }
+    return loss;
+}
+
+template <typename Parse>
+auto parsed_or_refused(const std::string& name, const std::string& text, Parse parse) {
+    const auto value = parse(text);
+    if (!value) {
+        throw CLI::ValidationError(name + ' ' + text, value.error());
+    }
+    return *value;
+}
+
+// An option with a unit. `form` is its name and an example, as in "--latency 8ms".
+template <typename Target, typename Parse>
+CLI::Option* add_quantity(CLI::App& command, const std::string& form, Target& target, Parse parse,
+                          const std::string& help) {
+    const std::string name = form.substr(0, form.find(' '));
+    const auto set = [&target, name, parse](const std::string& text) {
+        target = parsed_or_refused(name, text, parse);
+    };
+    return command.add_option_function<std::string>(name, set, help)
+        ->type_name(form.substr(name.size() + 1));
+}
+
+// The same for several values, separated by commas.
+template <typename T, typename Parse>
+CLI::Option* add_quantities(CLI::App& command, const std::string& form, std::vector<T>& target,
+                            Parse parse, const std::string& help) {
+    const std::string name = form.substr(0, form.find(' '));
+    const auto set = [&target, name, parse](const std::string& list) {
+        std::istringstream in(list + ',');
+        for (std::string text; std::getline(in, text, ',');) {
+            if (text == "0" && list != text) {  // "0,5%" may mean a half
+                throw CLI::ValidationError(
+                    name + ' ' + list, "give each value its unit, and write decimals with a point");
+            }
+            target.push_back(parsed_or_refused(name, text, parse));
+        }
+    };
+    return command.add_option_function<std::string>(name, set, help)
+        ->type_name(form.substr(name.size() + 1));
+}
+
+void add_output_options(CLI::App& command, Arguments& arguments) {
+    command.add_flag("--json", arguments.json, "print JSON instead of the summary");
+    command.add_option("--report", arguments.report, "also write a page with charts")
+        ->type_name("FILE.html");
+    command.add_option("--jobs", arguments.request.jobs, "runs at a time; default: all processors")
+        ->check(CLI::Range(1U, 1024U).description(""))
+        ->type_name("N");
+}
+
+// What partition, latency and plan share. `nodes` is the command's own --nodes.
+void add_cluster_options(CLI::App& command, Arguments& arguments, CLI::Option* nodes) {
+    sim::ask::Setup& setup = arguments.setup;
+    nodes->check(CLI::Range(2U, sim::kExperimentNodesMax).description(""));
+    command.add_option("--config", setup.config, "the cluster's corosync.conf, instead of --nodes")
+        ->type_name("FILE")
+        ->excludes(nodes);
+    command.add_option("--networks", setup.networks, "networks between the nodes; default 1")
+        ->check(CLI::Range(1U, sim::kNetworksMax).description(""))
+        ->type_name("N")
+        ->excludes("--config");
+    command
+        .add_option("--sites", setup.sites,
+                    "a number, or east=1,2,3/west=4,5; the link options then apply between sites")
+        ->type_name("SITES");
+    add_quantity(command, "--jitter 1ms", setup.link.jitter, sim::parse_duration,
+                 "mean of a random delay on top of the latency");
+    add_quantity(command, "--bandwidth 100Mbit", setup.link.bandwidth, sim::parse_bandwidth,
+                 "shared by the links, each way; interfaces have 1Gbit");
+    add_quantity(command, "--token 3s", setup.token, parse_positive_time, "try this totem.token");
+    add_quantity(command, "--token-coefficient 650ms", setup.token_coefficient, sim::parse_duration,
+                 "try this totem.token_coefficient");
+    add_quantity(command, "--consensus 5s", setup.consensus, parse_positive_time,
+                 "try this totem.consensus");
+    add_quantity(command, "--disk 1ms", setup.hardware.disk, sim::parse_duration,
+                 "time of one disk sync; default 1ms");
+    add_quantity(command, "--messages 10/s", setup.workload.messages_per_second, sim::parse_rate,
+                 "messages of the whole cluster; default 10/s");
+    add_quantity(command, "--writes 2/s", setup.workload.writes_per_second, sim::parse_rate,
+                 "file writes of the whole cluster; default 2/s");
+    command.add_option("--seed", setup.seed, "decides losses, jitter and moments; default 1")
+        ->check(CLI::Validator(CLI::NonNegativeNumber).description(""))
+        ->type_name("N");
+    add_output_options(command, arguments);
+}
+
+// For the commands that have one cluster on one set of links.
+void add_one_cluster_options(CLI::App& command, Arguments& arguments) {
+    sim::ask::Setup& setup = arguments.setup;
+    CLI::Option* nodes =
+        command
+            .add_option("--nodes", setup.nodes, "2 to 128 nodes with corosync's default timeouts")
+            ->type_name("N");
+    CLI::Option* latency = add_quantity(command, "--latency 8ms", setup.link.latency,
+                                        parse_positive_time, "of a link, one way; default 100us");
+    add_quantity(command, "--round-trip 16ms", setup.link.latency, parse_round_trip,
+                 "the same as ping shows it")
+        ->excludes(latency);
+    add_quantity(command, "--loss 0.5%", setup.link.loss_ppm, parse_loss,
+                 "of a link, in each direction");
+    CLI::Option* preflight =
+        command
+            .add_option("--preflight", setup.preflight,
+                        "links as pvecm preflight --json measured them; - is standard input")
+            ->type_name("FILE");
+    add_cluster_options(command, arguments, nodes);
+    preflight->excludes(nodes, "--networks", "--latency", "--round-trip", "--loss");
+}
+
+// The help would otherwise list, for each option, all others that it excludes.
+void finish_help(CLI::App& command, const std::string& example) {
+    for (CLI::Option* option : command.get_options()) {
+        const std::string form = option->get_type_name();
+        option->option_text(option->get_expected() == 0 ? " " : form.substr(0, form.find(':')));
+    }
+    command.footer("Example:\n  totem-sim " + command.get_name() + ' ' + example);
+}
+
+CLI::App& add_partition(CLI::App& app, Arguments& arguments) {
+    CLI::App& command = *app.add_subcommand(
+        "partition", "Split the network: who keeps quorum, and how long files cannot be written");
+    sim::ask::PartitionQuestion& question = arguments.partition;
+    command
+        .add_option("--split", question.split, "the sides, by id, name or site; default: the sites")
+        ->type_name("1,2/3,4,5");
+    add_quantity(command, "--for 30s", question.lasts, parse_positive_time,
+                 "length of the cut; default 30s, or what the timeouts need");
+    add_quantity(command, "--after 30s", question.after, parse_positive_time,
+                 "time before the cut; default 30s");
+    command
+        .add_option("--seeds", question.seeds,
+                    "runs for the range of the heal; default 7, or 1 above 16 nodes")
+        ->check(CLI::Range(1U, 1000U).description(""))
+        ->type_name("N");
+    command.add_flag("--all", arguments.all, "try every split and every single failure")
+        ->excludes("--split", "--for", "--after", "--seeds");
+    add_one_cluster_options(command, arguments);
+    finish_help(command, "--config corosync.conf --split 1,2/3,4,5 --for 30s");
+    return command;
+}
+
+CLI::App& add_latency(CLI::App& app, Arguments& arguments) {
+    CLI::App& command = *app.add_subcommand(
+        "latency", "Sweep latency, loss and cluster size: speed, false failures and failover");
+    sim::ask::LatencyQuestion& question = arguments.latency;
+    CLI::Option* nodes =
+        command.add_option("--nodes", question.sizes, "cluster sizes; default 3,5,8")
+            ->delimiter(',')
+            ->type_name("3,5,8");
+    CLI::Option* latency =
+        add_quantities(command, "--latency 1ms,8ms", question.latencies, parse_positive_time,
+                       "one way; default 100us,2.5ms,10ms,50ms. 1ms is always added");
+    add_quantities(command, "--round-trip 2ms,16ms", question.latencies, parse_round_trip,
+                   "the same as ping shows it")
+        ->excludes(latency);
+    add_quantities(command, "--loss 0%,1%", question.losses_ppm, parse_loss,
+                   "in each direction; default 0%,1%");
+    add_quantity(command, "--for 30s", question.steady, parse_positive_time,
+                 "time under load for each row; default 30s");
+    add_cluster_options(command, arguments, nodes);
+    finish_help(command, "--nodes 3,5 --round-trip 10ms,40ms --loss 0%,0.5%");
+    return command;
+}
+
+CLI::App& add_plan(CLI::App& app, Arguments& arguments) {
+    CLI::App& command = *app.add_subcommand(
+        "plan", "Recommend timeouts for measured links, and check failover against a watchdog");
+    add_quantity(command, "--watchdog 60s", arguments.plan.watchdog, parse_positive_time,
+                 "the watchdog's timeout; default 60s");
+    add_quantity(command, "--pause 2s", arguments.plan.pause, parse_positive_time,
+                 "stall of a host that must not break the ring; default 2s");
+    add_one_cluster_options(command, arguments);
+    finish_help(command, "--config corosync.conf --preflight links.json");
+    return command;
+}
 
 void add_run_options(CLI::App& command, sim::Request& request, std::string& layer) {
     command.add_option("--nodes", request.nodes, "nodes of the cluster, 1 to 128")
@@ -27,19 +255,140 @@ void add_run_options(CLI::App& command, sim::Request& request, std::string& laye
 #ifdef QUORATE_MUTANTS
     command.add_option_function<std::string>(
         "--mutant",
-        [](const std::string& name) {
+        [&request](const std::string& name) {
             static std::string kept;
             kept = name;
             totem::planted_bug = kept;
+            request.jobs = 1;  // the bug may hang a later seed than the one that catches it
         },
         "switch this planted bug on");
 #endif
-    command.add_option("--scenario", request.scenario, "run this file")->check(CLI::ExistingFile);
+    command.add_option("file,--scenario", request.scenario, "run this scenario file")
+        ->check(CLI::ExistingFile);
+}
+
+CLI::App& add_run(CLI::App& app, Arguments& arguments) {
+    sim::Request& request = arguments.request;
+    CLI::App& run = *app.add_subcommand(
+        "run", "Run a scenario file, or random faults, and check every property");
+    add_run_options(run, request, arguments.layer);
+    run.add_option("--seeds", request.seeds, "how many seeds")
+        ->check(CLI::Range(std::uint64_t{1}, std::uint64_t{1} << 32U));
+    run.add_flag("--enforce", request.enforce, "fail unless --seeds seeds did enough to count");
+    run.add_flag("--keep-going", request.keep_going, "go on after a violation");
+    run.add_flag("--log", request.log, "print faults, rings, quorum and the state of the files");
+    run.add_flag("--trace", request.trace, "print every event");
+    run.add_flag("--hashes", request.hashes, "print the trace hash of every seed");
+    add_output_options(run, arguments);
+    run.get_option("--json")->excludes("--log", "--trace");
+    return run;
+}
+
+int refuse(const std::string& error) {
+    std::istringstream lines(error);
+    for (std::string line; std::getline(lines, line);) {
+        std::fprintf(stderr, "%s\n", sim::report::printable(line).c_str());
+    }
+    return kBadInput;
+}
+
+std::string shell_word(const std::string& word) {
+    const auto plain = [](char c) {
+        return std::isalnum(static_cast<unsigned char>(c)) != 0 ||
+               std::string_view("%+,-./:=_").find(c) != std::string_view::npos;
+    };
+    if (!word.empty() && std::ranges::all_of(word, plain)) {
+        return word;
+    }
+    std::string quoted = "'";
+    for (const char c : word) {
+        quoted += c == '\'' ? "'\\''" : std::string{c};
+    }
+    return quoted + '\'';
+}
+
+// Without the options that have no influence on the answer.
+std::string command_line(std::span<char*> words) {
+    std::string line = "totem-sim";
+    for (std::size_t i = 1; i < words.size(); ++i) {
+        const std::string word = words[i];
+        if (word == "--jobs" || word == "--report") {
+            ++i;
+        } else if (!word.starts_with("--jobs=") && !word.starts_with("--report=")) {
+            line += ' ';
+            line += shell_word(word);
+        }
+    }
+    return line;
+}
+
+// Found before the runs, which may be long.
+std::optional<std::string> report_error(const Arguments& arguments) {
+    namespace fs = std::filesystem;
+    const fs::path report = arguments.report;
+    std::error_code ignored;
+    for (const std::string& input :
+         {arguments.setup.config, arguments.setup.preflight, arguments.request.scenario}) {
+        if (fs::equivalent(report, input, ignored)) {
+            return "that is an input; name another file";
+        }
+    }
+    if (report.has_parent_path() && !fs::is_directory(report.parent_path(), ignored)) {
+        return "there is no directory " + report.parent_path().string();
+    }
+    return fs::is_directory(report, ignored) ? std::optional("that is a directory; name a file")
+                                             : std::nullopt;
+}
+
+int deliver(const sim::ask::ReplyOrError& reply, const Arguments& arguments,
+            const std::string& command) {
+    if (!reply) {
+        return refuse(reply.error());
+    }
+    const std::string text = arguments.json ? reply->json : sim::report::to_text(reply->answer);
+    if (std::fputs(text.c_str(), stdout) < 0 || std::fflush(stdout) != 0) {
+        return refuse("standard output: " + std::generic_category().message(errno));
+    }
+    if (!arguments.report.empty()) {
+        std::ofstream page(arguments.report, std::ios::binary);
+        page << sim::report::to_html(reply->answer, command);
+        page.close();
+        if (!page) {
+            return refuse("--report " + arguments.report + ": " +
+                          std::generic_category().message(errno));
+        }
+    }
+    return reply->answer.grade == sim::report::Grade::kBad ? 1 : 0;
+}
+
+sim::ask::ReplyOrError run_written_scenario(const CLI::App& run, const sim::Request& request) {
+    for (const std::string name : {"--nodes", "--networks", "--seconds", "--faults", "--layer",
+                                   "--enforce", "--hashes", "--trace"}) {
+        if (run.count(name) > 0) {
+            return totem::Unexpected{name + " is for random faults; " + request.scenario +
+                                     " describes its own run"};
+        }
+    }
+    sim::ask::ScenarioQuestion question{.path = request.scenario, .seeds = request.seeds};
+    if (request.seed_given) {
+        question.seed = request.first_seed;
+    }
+    if (request.log) {
+        question.log = [](const std::string& line) {
+            std::printf("%s\n", sim::report::printable(line).c_str());
+        };
+    }
+    return sim::ask::ask_scenario(question, request.jobs);
 }
 
 int run_shrink(const sim::Request& request, const std::string& out) {
     if (request.scenario.empty()) {
         return sim::shrink(sim::draw_scenario(request, request.first_seed), out);
+    }
+    if (sim::is_experiment_file(request.scenario)) {
+        return refuse(request.scenario +
+                      ": shrink takes random faults or a seed file, and this is " +
+                      "a written scenario");
     }
     const auto scenario = sim::load_scenario(
         request.scenario, request.seed_given ? std::optional(request.first_seed) : std::nullopt);
@@ -50,34 +399,70 @@ int run_shrink(const sim::Request& request, const std::string& out) {
     return sim::shrink(*scenario, out);
 }
 
+int execute(const CLI::App& command, Arguments& arguments, const std::string& line) {
+    const std::string& name = command.get_name();
+    sim::Request& request = arguments.request;
+    if (const auto error = report_error(arguments)) {
+        return refuse("--report " + arguments.report + ": " + *error);
+    }
+    const auto answer = [&](const auto& ask) {
+        sim::name_run_for_checks(line);
+        return deliver(ask(), arguments, line);
+    };
+    const sim::ask::Setup& setup = arguments.setup;
+    if (name == "partition") {
+        return answer([&] {
+            return arguments.all ? ask_all_failures(setup, request.jobs)
+                                 : ask_partition(setup, arguments.partition, request.jobs);
+        });
+    }
+    if (name == "latency") {
+        return answer([&] { return ask_latency(setup, arguments.latency, request.jobs); });
+    }
+    if (name == "plan") {
+        return answer([&] { return ask_plan(setup, arguments.plan, request.jobs); });
+    }
+    request.seed_given = command.count("--seed") > 0;
+    if (name == "run" && sim::is_experiment_file(request.scenario)) {
+        return answer([&] { return run_written_scenario(command, request); });
+    }
+    if (!arguments.report.empty()) {
+        return refuse("--report needs a written scenario, not random faults or a seed file");
+    }
+    request.layer = arguments.layer == "ring" ? sim::Layer::kRing : sim::Layer::kStack;
+    if (const auto error = sim::request_error(request)) {
+        return refuse(*error);
+    }
+    if (arguments.json) {
+        return deliver(sim::ask::ask_campaign(request), arguments, line);
+    }
+    return name == "run" ? sim::run_campaign(request) : run_shrink(request, arguments.out);
+}
+
 }  // namespace
 
 // NOLINTNEXTLINE(bugprone-exception-escape): it ends the run
 int main(int argc, char** argv) {
-    CLI::App app{"Quorate's cores in a simulated world: virtual time, one seed, any fault."};
+    CLI::App app{
+        "Runs Quorate's own protocol code on simulated machines and networks. Needs no root."};
     app.set_version_flag("--version", QUORATE_VERSION);
     app.require_subcommand(1);
-    sim::Request request;
-    std::string layer = "stack";
-    std::string out;
-    CLI::App& run = *app.add_subcommand("run", "Run seeds and check every property");
-    add_run_options(run, request, layer);
-    run.add_option("--seeds", request.seeds, "how many seeds")
-        ->check(CLI::Range(std::uint64_t{1}, std::uint64_t{1} << 32U));
-    run.add_flag("--enforce", request.enforce, "fail unless --seeds seeds did enough to count");
-    run.add_flag("--keep-going", request.keep_going, "go on after a violation");
-    run.add_flag("--log", request.log, "print faults, rings, quorum and the state of the files");
-    run.add_flag("--trace", request.trace, "print every event");
-    run.add_flag("--hashes", request.hashes, "print the trace hash of every seed");
+    Arguments arguments;
+    arguments.request.jobs = sim::processors();
+    const std::array questions{&add_partition(app, arguments), &add_latency(app, arguments),
+                               &add_plan(app, arguments)};
+    add_run(app, arguments);
     CLI::App& shrink = *app.add_subcommand("shrink", "Find the fewest faults that fail alike");
-    add_run_options(shrink, request, layer);
-    shrink.add_option("--out", out, "write the scenario here");
-    CLI11_PARSE(app, argc, argv);
-    request.seed_given = run.count("--seed") + shrink.count("--seed") > 0;
-    request.layer = layer == "ring" ? sim::Layer::kRing : sim::Layer::kStack;
-    if (const auto error = sim::request_error(request)) {
-        std::fprintf(stderr, "%s\n", error->c_str());
-        return 2;
+    add_run_options(shrink, arguments.request, arguments.layer);
+    shrink.add_option("--out", arguments.out, "write the scenario here");
+    app.footer("Example:\n  totem-sim partition --nodes 5 --sites 2 --latency 8ms --loss 0.5%");
+    try {
+        app.parse(argc, argv);
+    } catch (const CLI::ParseError& error) {
+        const int status = app.exit(error);  // run and shrink have CLI11's own statuses
+        const bool asked = std::ranges::any_of(questions, &CLI::App::parsed);
+        return status != 0 && asked ? kBadInput : status;
     }
-    return run.parsed() ? sim::run_campaign(request) : run_shrink(request, out);
+    return execute(*app.get_subcommands().front(), arguments,
+                   command_line({argv, static_cast<std::size_t>(argc)}));
 }

@@ -11,6 +11,7 @@
 #include "sim/checkers/property_names.h"
 #include "sim/scenario/network_faults.h"
 #include "sim/scenario/profile.h"
+#include "sim/scenario/workers.h"
 #include "totem/core/check.h"
 
 namespace sim {
@@ -25,12 +26,18 @@ std::string& checked_run() {
     return replay;
 }
 
+// The same, of the seed that this thread runs for a campaign.
+std::string& checked_seed() {
+    static thread_local std::string replay;
+    return replay;
+}
+
 void print(const std::string& line) { std::printf("%s\n", line.c_str()); }
 
 void on_failed_check(const totem::CheckFailure& failure) {
     print("violation: check  (" + std::string(failure.expression) + ") at " + failure.file + ":" +
           std::to_string(failure.line));
-    print("replay: " + checked_run());
+    print("replay: " + (checked_seed().empty() ? checked_run() : checked_seed()));
     std::fflush(stdout);
     std::_Exit(1);
 }
@@ -156,6 +163,10 @@ void print_totals(const Totals& totals, std::clock_t took) {
 }
 
 void print_seed(const Request& request, std::uint64_t seed, const Outcome& outcome) {
+    if (request.on_seed) {
+        request.on_seed(seed, outcome);
+        return;
+    }
     if (request.seeds == 1 || request.hashes || !request.scenario.empty()) {
         print("seed " + std::to_string(seed) + " trace " + hex(outcome.trace_hash) + " rings " +
               std::to_string(outcome.rings_installed) + " deliveries " +
@@ -186,6 +197,9 @@ std::vector<std::string> missing_rows(const Request& request, const Coverage& co
 }
 
 void print_seed_range(const Request& request) {
+    if (request.on_seed) {
+        return;
+    }
     print("totem-sim " QUORATE_VERSION ", seeds " + std::to_string(request.first_seed) + " to " +
           std::to_string(request.first_seed + request.seeds - 1));
 }
@@ -218,13 +232,42 @@ int run_file(Request request) {
             print(scenario.error());
             return 1;
         }
-        note_late_faults(*scenario);
+        if (!request.on_seed) {
+            note_late_faults(*scenario);
+        }
         name_run_for_checks(replay_command(request, seed));
         const Outcome outcome = run_scenario(*scenario, request.log, request.trace);
         print_seed(request, seed, outcome);
         violations += outcome.violation ? 1 : 0;
     }
     return violations != 0 ? 1 : 0;
+}
+
+Totals run_drawn_seeds(const Request& request) {
+    const bool logs = request.log || request.trace;
+    const std::uint64_t spare = request.enforce ? request.seeds / kSeedsPerSpare : 0;
+    totem::set_check_handler(on_failed_check);
+    Totals totals;
+    ProgressLine progress(request.seeds);
+    const auto take = [&](std::uint64_t seed, const Outcome& outcome) {
+        add(totals, outcome, request);
+        if (outcome.violation || request.hashes || request.seeds == 1 || request.enforce) {
+            progress.clear();  // a line may be printed
+        }
+        print_seed(request, seed, outcome);
+        if (!logs) {
+            progress.advance(1);
+        }
+        return totals.counted < request.seeds && (!outcome.violation || request.keep_going);
+    };
+    run_in_order(request.seeds + spare, logs ? 1 : request.jobs, [&](std::uint64_t run) -> Finish {
+        const std::uint64_t seed = request.first_seed + run;
+        checked_seed() = replay_command(request, seed);
+        Outcome outcome = run_scenario(draw_scenario(request, seed), request.log, request.trace);
+        checked_seed().clear();
+        return [&take, seed, outcome = std::move(outcome)] { return take(seed, outcome); };
+    });
+    return totals;
 }
 
 }  // namespace
@@ -279,31 +322,21 @@ int run_campaign(const Request& request) {
         return run_file(request);
     }
     print_seed_range(request);
-    Totals totals;
     const std::clock_t begin = std::clock();
-    const std::uint64_t spare = request.enforce ? request.seeds / kSeedsPerSpare : 0;
-    while (totals.counted < request.seeds && totals.seeds < request.seeds + spare) {
-        const std::uint64_t seed = request.first_seed + totals.seeds;
-        name_run_for_checks(replay_command(request, seed));
-        const Outcome outcome =
-            run_scenario(draw_scenario(request, seed), request.log, request.trace);
-        add(totals, outcome, request);
-        print_seed(request, seed, outcome);
-        if (outcome.violation && !request.keep_going) {
-            break;
-        }
-    }
-    print_totals(totals, std::clock() - begin);
-    if (draws_quorum(request.profile)) {
-        print(totals.coverage.features_text());
-    }
+    const Totals totals = run_drawn_seeds(request);
     const auto missing = missing_rows(request, totals.coverage);
-    for (const std::string& row : missing) {
-        print("never happened: " + row);
-    }
     const bool too_little = request.enforce && totals.counted < request.seeds;
-    if (too_little) {
-        print("too few seeds did enough to count");
+    if (!request.on_seed) {
+        print_totals(totals, std::clock() - begin);
+        if (draws_quorum(request.profile)) {
+            print(totals.coverage.features_text());
+        }
+        for (const std::string& row : missing) {
+            print("never happened: " + row);
+        }
+        if (too_little) {
+            print("too few seeds did enough to count");
+        }
     }
     const bool holes = request.enforce && !missing.empty();
     return totals.violations != 0 || too_little || holes ? 1 : 0;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 
@@ -37,6 +38,9 @@ struct Request {
     bool trace = false;       // print every event
     bool hashes = false;      // print the trace hash of every seed
     std::string scenario;     // run this file and not seeds
+    unsigned jobs = 1;        // seeds that run at a time; the output is the same
+    // If set, it gets the outcome of each seed, in order, and nothing is printed but errors.
+    std::function<void(std::uint64_t, const Outcome&)> on_seed;
 };
 
 // Why the request cannot be run; nothing if it can.

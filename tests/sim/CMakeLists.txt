@@ -31,3 +31,9 @@ set_tests_properties(sim_compare_compilers PROPERTIES LABELS slow TIMEOUT 3600)
 # Few seeds count in so short and calm a world: one more is tried, and the campaign fails.
 add_test(NAME sim_enforce COMMAND totem-sim run --faults calm --nodes 2 --seconds 10 --seeds 100 --enforce)
 set_tests_properties(sim_enforce PROPERTIES PASS_REGULAR_EXPRESSION "seeds 101, .*too few seeds")
+
+quorate_test(sim_ask_test ask_test.cc DEPENDS sim_ask)
+# report_test.py needs Chromium, and is the stage long-report of ./check.
+find_package(Python3 REQUIRED COMPONENTS Interpreter)
+add_test(NAME sim_commands COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/commands_test.py -v)
+set_tests_properties(sim_commands PROPERTIES ENVIRONMENT QUORATE_BUILD=${CMAKE_BINARY_DIR})

@@ -1,0 +1,9 @@
+# The commands for administrators: each makes experiments, runs them and words an answer.
+quorate_shell(sim_ask
+    latency.cc partition.cc partition_all.cc plan.cc preflight.cc reply.cc scenario.cc words.cc
+    failures.cc measure.cc picture.cc setup.cc timeouts.cc campaign.cc
+    DEPENDS quorate_sim sim_report totem_config)
+find_package(nlohmann_json REQUIRED)
+target_link_libraries(sim_ask PRIVATE nlohmann_json::nlohmann_json)
+# g++ 12 sees overlaps in "text" + std::string that are not there (GCC bug 105329).
+target_compile_options(sim_ask PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-restrict>)

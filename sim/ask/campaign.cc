@@ -1,0 +1,56 @@
+// `totem-sim run --json` for random faults and seed files.
+#include "sim/scenario/campaign.h"
+
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "sim/ask/reply.h"
+#include "sim/ask/words.h"
+#include "sim/checkers/property_names.h"
+
+namespace sim::ask {
+
+ReplyOrError ask_campaign(const Request& request) {
+    if (!request.scenario.empty()) {
+        if (const auto scenario = load_scenario(request.scenario); !scenario) {
+            return totem::Unexpected{scenario.error()};
+        }
+    }
+    std::uint64_t seeds = 0;
+    Outcome sum;
+    Json violations = Json::array();
+    Request replayed = request;
+    replayed.seed_given = true;
+    Request quiet = request;
+    quiet.on_seed = [&](std::uint64_t seed, const Outcome& outcome) {
+        ++seeds;
+        sum.rings_installed += outcome.rings_installed;
+        sum.deliveries += outcome.deliveries;
+        sum.events += outcome.events;
+        if (const auto& violation = outcome.violation) {
+            const auto words = property_words(violation->property);
+            violations.push_back({{"seed", seed},
+                                  {"property", violation->property},
+                                  {"name", words ? Json(words->name) : Json()},
+                                  {"evidence", violation->evidence},
+                                  {"replay", replay_command(replayed, seed)}});
+        }
+    };
+    const bool passed = run_campaign(quiet) == 0;
+    report::Answer answer;
+    answer.grade = passed ? report::Grade::kGood : report::Grade::kBad;
+    answer.verdict = {counted(violations.size(), "violation") + " in " + counted(seeds, "seed") +
+                      '.'};
+    if (!passed && violations.empty()) {
+        answer.verdict.emplace_back("The seeds did too little to count.");
+    }
+    return make_reply(std::move(answer), {{"command", "run"},
+                                          {"passed", passed},
+                                          {"seeds", seeds},
+                                          {"rings", sum.rings_installed},
+                                          {"deliveries", sum.deliveries},
+                                          {"events", sum.events},
+                                          {"violations", std::move(violations)}});
+}
+
+}  // namespace sim::ask

@@ -1,0 +1,324 @@
+// `totem-sim plan`: the timeouts to use and why, and whether failover fits a watchdog.
+#include <algorithm>
+#include <array>
+#include <cmath>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "sim/ask/picture.h"
+#include "sim/ask/reply.h"
+#include "sim/ask/timeouts.h"
+#include "sim/ask/words.h"
+#include "sim/scenario/units.h"
+
+namespace sim::ask {
+
+namespace {
+
+using std::chrono::milliseconds;
+
+constexpr std::chrono::seconds kPlanSteady{30};
+
+// A set of timeouts, and how the cluster does with it.
+struct Candidate {
+    Experiment experiment{};
+    Duration pause{};
+    double false_failures = 0;      // a year
+    Failover one{};                 // a node loses power
+    std::optional<Failover> two{};  // and another, just before the new ring would form
+};
+
+struct Plan {
+    PlanQuestion question{};
+    Rotation rotation{};
+    Candidate present{};
+    Candidate recommended{};
+
+    // The watchdog was last fed some time before the failure, and is fed again some time after.
+    [[nodiscard]] Duration budget() const { return question.watchdog * 3 / 4; }
+    [[nodiscard]] bool fits(const Candidate& candidate) const {
+        return candidate.one.writable && *candidate.one.writable <= budget();
+    }
+    [[nodiscard]] bool stable(const Candidate& candidate) const {
+        return candidate.false_failures < 1 && candidate.one.before.ring_changes == 0;
+    }
+};
+
+// Nothing if the nodes that would be left have no majority.
+std::optional<Experiment> with_second_failure(Experiment experiment) {
+    const auto timers = experiment.cluster.timers();
+    Incident& first = experiment.timeline.front();
+    first.at = std::chrono::seconds{1};
+    Incident second = first;
+    second.nodes = {all_but(experiment.cluster, first.nodes).back()};
+    std::int64_t lead = 0;  // of the votes that are left over those that are gone
+    for (const std::uint32_t node : experiment.cluster.everybody()) {
+        const std::int64_t votes = experiment.cluster.nodes[node].votes;
+        lead += node == first.nodes[0] || node == second.nodes[0] ? -votes : votes;
+    }
+    // An idle ring may have held the token before the first failure, and notices so much sooner.
+    second.at += milliseconds{timers.token - std::min(timers.hold, timers.token)} +
+                 milliseconds{timers.consensus} * 9 / 10;
+    experiment.length = second.at + settling_time(experiment);
+    experiment.timeline.push_back(second);
+    return lead > 0 ? std::optional(std::move(experiment)) : std::nullopt;
+}
+
+std::string how_often(double a_year) {
+    constexpr std::array<std::pair<double, const char*>, 4> kUnits{{{365.25, "day"},
+                                                                    {365.25 * 24, "hour"},
+                                                                    {365.25 * 24 * 60, "minute"},
+                                                                    {31'557'600, "second"}}};
+    if (a_year < 1) {
+        return "under 1 a year";
+    }
+    for (const auto& [in_a_year, unit] : kUnits) {
+        if (in_a_year / a_year >= 2) {
+            return "1 in " + counted(static_cast<std::uint64_t>(in_a_year / a_year), unit);
+        }
+    }
+    return "all the time";
+}
+
+report::Section comparison_section(const Plan& plan) {
+    report::Section section{.table = {{"", "now", "recommended"}, {}, 1}};
+    const auto row = [&](const std::string& name, const auto& cell) {
+        section.table.rows.push_back({name, cell(plan.present), cell(plan.recommended)});
+    };
+    const auto timer = [](std::uint32_t totem::config::EffectiveTimers::*field) {
+        return [field](const Candidate& each) {
+            return duration_text(milliseconds{each.experiment.cluster.timers().*field});
+        };
+    };
+    row("token timeout", timer(&totem::config::EffectiveTimers::token));
+    row("consensus timeout", timer(&totem::config::EffectiveTimers::consensus));
+    row("a lost token is resent after", timer(&totem::config::EffectiveTimers::token_retransmit));
+    row("longest harmless pause of a host",
+        [](const Candidate& each) { return duration_text(each.pause); });
+    row("false failures from loss, estimated",
+        [](const Candidate& each) { return how_often(each.false_failures); });
+    row("false failures in " + duration_text(kPlanSteady) + ", simulated",
+        [](const Candidate& each) { return std::to_string(each.one.before.ring_changes); });
+    row("file write, p99",
+        [](const Candidate& each) { return time_or(each.one.before.writes.p99); });
+    row("failover after a node fails",
+        [](const Candidate& each) { return failover_text(each.one); });
+    if (plan.present.two) {
+        row("if a second fails meanwhile",
+            [](const Candidate& each) { return failover_text(each.two.value_or(Failover{})); });
+    }
+    return section;
+}
+
+// The options of the present configuration that would override what follows from the token timeout.
+std::vector<std::string> lines_to_remove(const Plan& plan) {
+    const totem::config::TotemTimers& given = plan.present.experiment.cluster.totem.timers;
+    std::vector<std::string> names;
+    for (const auto& [value, name] : {std::pair{given.consensus, "consensus"},
+                                      {given.token_retransmit, "token_retransmit"},
+                                      {given.hold, "hold"}}) {
+        if (value != 0) {
+            names.emplace_back(name);
+        }
+    }
+    return names;
+}
+
+report::Section recommendation_section(const Plan& plan) {
+    const totem::config::TotemTimers& timers = plan.recommended.experiment.cluster.totem.timers;
+    const std::string retransmits = std::to_string(timers.token_retransmits_before_loss);
+    const double loss = *std::ranges::max_element(plan.rotation.losses);
+    const std::string lossy =
+        "a hop loses up to " +
+        percent_text(static_cast<std::uint32_t>(std::lround(loss * kAllLost)));
+    report::Section section{
+        .heading = "Recommended, in the section totem of corosync.conf",
+        .code = "token: " + std::to_string(timers.token) +
+                "\ntoken_coefficient: " + std::to_string(timers.token_coefficient) +
+                "\ntoken_retransmits_before_loss_const: " + retransmits + '\n'};
+    section.paragraphs = {
+        "Why this token: a host may stall for " + duration_text(plan.question.pause) +
+            " (--pause), and an idle ring may have held the token before that.",
+        "Why this coefficient, which is added for each node beyond two: the token goes round in " +
+            duration_text(plan.rotation.time) + ". Two such rotations, with " +
+            duration_text(kSchedulingAllowance) +
+            " more for each node, must fit before it is resent.",
+        "Why " + retransmits + " retransmits: " +
+            (loss == 0 ? "the links lose nothing, so the default is enough."
+                       : lossy + ". " +
+                             (plan.recommended.false_failures < 1
+                                  ? "With these, that breaks the ring less than once a year."
+                                  : "More would only lengthen the failover."))};
+    if (const auto names = lines_to_remove(plan); !names.empty()) {
+        section.paragraphs.push_back("Remove " + listed(names) +
+                                     ", which would override what follows from the token timeout.");
+    }
+    return section;
+}
+
+std::string watchdog_sentence(const Plan& plan, const Candidate& candidate) {
+    const Duration takes = candidate.one.writable.value_or(Duration{});
+    const std::string watchdog = "a watchdog of " + duration_text(plan.question.watchdog);
+    const std::string text = "failover takes " + duration_text(takes);
+    if (plan.fits(candidate)) {
+        return text + ", which fits " + watchdog + '.';
+    }
+    return takes > plan.question.watchdog
+               ? text + ", so " + watchdog + " would reset healthy nodes."
+               : text + ", too close to " + watchdog + "; stay below " +
+                     duration_text(plan.budget()) + '.';
+}
+
+std::vector<std::string> weaknesses(const Plan& plan) {
+    std::vector<std::string> found;
+    if (plan.present.pause < plan.question.pause) {
+        found.push_back("A host that stalls for " + duration_text(plan.question.pause) +
+                        " can break the ring.");
+    }
+    if (!plan.stable(plan.present)) {
+        found.emplace_back(
+            "On these links, the ring would break now and then without any failure.");
+    }
+    const auto& two = plan.present.two;
+    if (two && two->writable > plan.question.watchdog && plan.fits(plan.present)) {
+        found.emplace_back("If a second node fails during a failover, the watchdog would expire.");
+    }
+    return found;
+}
+
+void judge_plan(const Plan& plan, report::Answer& answer) {
+    const Candidate& now = plan.present;
+    const Candidate& better = plan.recommended;
+    answer.grade = report::Grade::kBad;
+    if (!now.one.writable && !better.one.writable) {
+        answer.verdict = {
+            "No timeouts fit a watchdog: when a node fails, the others cannot write any more.",
+            now.one.new_ring && !now.one.quorate
+                ? "They lack the votes. Add a node or a quorum device."
+                : "They do not become one writable ring in time; totem-sim partition shows more."};
+        return;
+    }
+    answer.verdict = {now.one.writable
+                          ? "With the present timeouts, " + watchdog_sentence(plan, now)
+                          : "With the present timeouts, no failover succeeds."};
+    const std::vector<std::string> weak = weaknesses(plan);
+    answer.verdict.insert(answer.verdict.end(), weak.begin(), weak.end());
+    if (plan.fits(now)) {
+        answer.grade = weak.empty() ? report::Grade::kGood : report::Grade::kWarning;
+    }
+    if (answer.grade == report::Grade::kGood) {
+        answer.verdict.push_back("You can keep them. With the recommended ones it takes " +
+                                 time_or(better.one.writable, "longer") + '.');
+    } else if (plan.fits(better) && plan.stable(better)) {
+        answer.verdict.push_back("Use the recommended timeouts: " +
+                                 watchdog_sentence(plan, better));
+    } else {
+        answer.verdict.emplace_back(
+            "The recommended timeouts are not enough either. Improve the links, or allow a shorter "
+            "--pause or a longer --watchdog.");
+    }
+}
+
+report::Plot failover_plot(const Plan& plan) {
+    report::Plot plot{.kind = report::Plot::Kind::kBars,
+                      .title = "Time until the other nodes can write again",
+                      .x_title = "seconds",
+                      .marks = {{in_seconds(plan.budget()), "stay below"},
+                                {in_seconds(plan.question.watchdog), "watchdog"}}};
+    const auto bar = [&](const std::string& name, const std::optional<Failover>& failover,
+                         std::size_t colour) {
+        if (failover && failover->writable) {
+            plot.series.push_back({name, {{in_seconds(*failover->writable), 0}}, colour});
+        }
+    };
+    bar("now: a node fails", plan.present.one, 5);
+    bar("now: a second fails meanwhile", plan.present.two, 5);
+    bar("recommended: a node fails", plan.recommended.one, 0);
+    bar("recommended: a second fails meanwhile", plan.recommended.two, 0);
+    return plot;
+}
+
+Json candidate_json(const Plan& plan, const Candidate& candidate) {
+    const Cluster& cluster = candidate.experiment.cluster;
+    const auto timers = cluster.timers();
+    return {{"token_ms", timers.token},
+            {"consensus_ms", timers.consensus},
+            {"token_retransmit_ms", timers.token_retransmit},
+            {"pause_survived_s", seconds_json(candidate.pause)},
+            {"false_failures_a_year", candidate.false_failures},
+            {"steady", service_json(candidate.one.before)},
+            {"failover_s", seconds_json(candidate.one.writable)},
+            {"double_failover_s", seconds_json(candidate.two.value_or(Failover{}).writable)},
+            {"fits_watchdog", plan.fits(candidate)}};
+}
+
+Json plan_json(const Plan& plan) {
+    const totem::config::TotemTimers& timers = plan.recommended.experiment.cluster.totem.timers;
+    Json json = opening_json("plan", plan.present.experiment);
+    json["watchdog_s"] = seconds_json(plan.question.watchdog);
+    json["rotation_ms"] = milliseconds_json(plan.rotation.time);
+    json["set"] = {{"token", timers.token},
+                   {"token_coefficient", timers.token_coefficient},
+                   {"token_retransmits_before_loss_const", timers.token_retransmits_before_loss}};
+    json["remove"] = lines_to_remove(plan);
+    json["present"] = candidate_json(plan, plan.present);
+    json["recommended"] = candidate_json(plan, plan.recommended);
+    return json;
+}
+
+// Fills in the rest of both candidates, and draws the present one's failover.
+std::optional<std::string> try_candidates(Plan& plan, report::Answer& answer, unsigned jobs) {
+    std::vector<Experiment> experiments;
+    std::vector<Failover*> results;
+    for (Candidate* candidate : {&plan.present, &plan.recommended}) {
+        const auto timers = candidate->experiment.cluster.timers();
+        candidate->pause = pause_survived(timers, plan.rotation);
+        candidate->false_failures = false_failures_a_year(timers, plan.rotation);
+        experiments.push_back(with_failover(candidate->experiment, kPlanSteady));
+        results.push_back(&candidate->one);
+        if (auto twice = with_second_failure(experiments.back())) {
+            experiments.push_back(std::move(*twice));
+            results.push_back(&candidate->two.emplace());
+        }
+    }
+    return run_all(experiments, jobs, [&](std::size_t index, const Observation& seen) {
+        *results[index] = failover_of(experiments[index], seen);
+        if (index == 0) {
+            add_picture(answer, experiments[0], seen, "A failover with the present timeouts");
+        }
+    });
+}
+
+}  // namespace
+
+ReplyOrError ask_plan(const Setup& setup, const PlanQuestion& question, unsigned jobs) {
+    const auto base = make_experiment(setup);
+    if (!base) {
+        return totem::Unexpected{base.error()};
+    }
+    Plan plan{question, rotation_of(*base), {*base}, {*base}};
+    plan.recommended.experiment.cluster.totem.timers =
+        recommended_timers(base->cluster, plan.rotation, question.pause);
+    report::Answer answer;
+    if (auto error = try_candidates(plan, answer, jobs)) {
+        return totem::Unexpected{std::move(*error)};
+    }
+    answer.title = "Timeouts for " + counted(base->cluster.nodes.size(), "node");
+    answer.setup = setup_sentences(*base);
+    answer.sections = {comparison_section(plan), recommendation_section(plan)};
+    answer.figures = {{failover_text(plan.present.one), "failover now"},
+                      {failover_text(plan.recommended.one), "failover as recommended"},
+                      {duration_text(question.watchdog), "watchdog"},
+                      {duration_text(plan.rotation.time), "one rotation of the token"}};
+    if (report::Plot plot = failover_plot(plan); !plot.series.empty()) {
+        answer.plots.push_back(std::move(plot));
+    }
+    judge_plan(plan, answer);
+    for (const Candidate* candidate : {&plan.recommended, &plan.present}) {
+        overrule(answer, candidate->two.value_or(Failover{}).violation);
+        overrule(answer, candidate->one.violation);
+    }
+    return make_reply(std::move(answer), plan_json(plan));
+}
+
+}  // namespace sim::ask

@@ -1,0 +1,268 @@
+// `totem-sim run FILE` for a scenario that a person wrote: what happened, and whether as expected.
+#include <algorithm>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "sim/ask/picture.h"
+#include "sim/ask/reply.h"
+#include "sim/ask/words.h"
+#include "sim/scenario/experiment_file.h"
+#include "sim/scenario/units.h"
+
+namespace sim::ask {
+
+namespace {
+
+constexpr std::size_t kEventsShown = 30;
+
+using Events = std::multimap<Duration, std::string>;
+
+// A ring is listed once, when its last member has it.
+void add_rings(Events& events, const Cluster& cluster, const Observation& seen) {
+    struct Ring {
+        Duration at{};
+        NodeList members{};
+        bool quorate = false;  // in the end
+    };
+    std::map<std::uint64_t, Ring> rings;
+    for (const auto& states : seen.nodes) {
+        for (std::size_t i = 1; i < states.size(); ++i) {
+            const NodeState& state = states[i];
+            if (!state.operational || state.ring == states[0].ring) {
+                continue;
+            }
+            Ring& ring = rings[state.ring];
+            const bool enters = states[i - 1].ring != state.ring || !states[i - 1].operational;
+            ring.at = enters ? std::max(ring.at, state.at) : ring.at;
+            ring.members = state.members;
+            ring.quorate = state.quorate;
+        }
+    }
+    for (const auto& [number, ring] : rings) {
+        events.emplace(ring.at, "new ring: " + cluster.describe(ring.members) +
+                                    (ring.quorate ? ", with quorum" : ", without quorum"));
+    }
+}
+
+report::Section events_section(const Cluster& cluster, const Observation& seen) {
+    Events events;
+    for (const Span& span : seen.spans) {
+        if (span.from < seen.length) {
+            events.emplace(span.from, span.label);
+        }
+        if (span.until > span.from && span.until < seen.length) {
+            events.emplace(span.until, "end of: " + span.label);
+        }
+    }
+    add_rings(events, cluster, seen);
+    report::Section section{.heading = "What happened", .table = {{"at", "event"}, {}, 2}};
+    for (const auto& [at, text] : events) {
+        if (section.table.rows.size() < kEventsShown) {
+            const auto hundredths = at / std::chrono::milliseconds{10};
+            section.table.rows.push_back({std::to_string(hundredths / 100) + '.' +
+                                              std::to_string(100 + hundredths % 100).substr(1) +
+                                              " s",
+                                          text});
+        }
+    }
+    if (events.size() > kEventsShown) {
+        section.paragraphs = {"And " + std::to_string(events.size() - kEventsShown) +
+                              " more; --log prints all."};
+    } else if (events.empty()) {
+        section.paragraphs = {"The ring of all nodes held throughout."};
+    }
+    return section;
+}
+
+Duration time_without_quorum(const Observation& seen, const NodeList& nodes) {
+    return time_without(seen, nodes, {{}, seen.length}, &NodeState::quorate);
+}
+
+Duration time_unwritable(const Observation& seen, const NodeList& nodes) {
+    return time_without(seen, nodes, {{}, seen.length}, &NodeState::writable);
+}
+
+// Nodes that went through the same rings share a row.
+report::Section outages_section(const Experiment& experiment, const Observation& seen) {
+    std::map<std::vector<std::uint64_t>, NodeList> by_rings;
+    for (const std::uint32_t node : experiment.cluster.everybody()) {
+        std::vector<std::uint64_t> rings;
+        for (const NodeState& state : seen.nodes[node]) {
+            if (rings.empty() || rings.back() != state.ring) {
+                rings.push_back(state.ring);
+            }
+        }
+        by_rings[rings].push_back(node);
+    }
+    std::vector<NodeList> groups;
+    groups.reserve(by_rings.size());
+    for (const auto& each : by_rings) {
+        groups.push_back(each.second);
+    }
+    std::ranges::sort(groups);
+    report::Section section{.heading = "Over the whole " + duration_text(seen.length),
+                            .table = {{"nodes", "without quorum", "cannot write"}, {}, 1}};
+    const auto text = [](Duration time) {
+        return time > Duration{} ? duration_text(time) : "never";
+    };
+    for (const NodeList& nodes : groups) {
+        section.table.rows.push_back(
+            {experiment.cluster.describe(nodes), text(time_without_quorum(seen, nodes)),
+             experiment.workload.files ? text(time_unwritable(seen, nodes)) : "-"});
+    }
+    section.paragraphs = {service_sentence(service_during(seen, {{}, seen.length}))};
+    std::erase(section.paragraphs, "");
+    return section;
+}
+
+void judge_run(const Observation& seen, report::Answer& answer) {
+    report::Section section{.heading = "Expectations"};
+    std::vector<std::string> missed;
+    for (const ExpectationResult& each : seen.expectations) {
+        const std::string line = each.text + (each.detail.empty() ? "" : " (" + each.detail + ')');
+        section.paragraphs.push_back((each.met ? "Met: " : "Not met: ") + line + '.');
+        if (!each.met) {
+            missed.push_back(section.paragraphs.back());
+        }
+    }
+    const std::size_t all = seen.expectations.size();
+    if (all > 0) {
+        answer.sections.push_back(std::move(section));
+    }
+    if (missed.empty()) {
+        const std::string met =
+            all == 1 ? "The expectation is met" : "All " + counted(all, "expectation") + " are met";
+        answer.verdict = {all == 0 ? "No guarantee of the cluster was violated."
+                                   : met + ", and no guarantee of the cluster was violated."};
+    } else {
+        answer.grade = report::Grade::kBad;
+        answer.verdict = {"Failed: " + std::to_string(missed.size()) + " of " +
+                          counted(all, "expectation") + " not met."};
+    }
+    if (seen.violation) {
+        overrule(answer, trouble_with(seen));
+    } else if (!seen.formed) {
+        answer.grade = std::max(answer.grade, report::Grade::kWarning);
+        answer.verdict.emplace_back(
+            "The nodes were not one writable ring when the timeline began.");
+    }
+}
+
+report::Answer run_answer(const Experiment& experiment, const Observation& seen) {
+    report::Answer answer;
+    answer.title = experiment.title;
+    answer.setup = setup_sentences(experiment);
+    answer.setup.push_back(load_sentence(experiment));
+    answer.sections = {events_section(experiment.cluster, seen), outages_section(experiment, seen)};
+    const Service service = service_during(seen, {{}, seen.length});
+    answer.figures = {{std::to_string(service.ring_changes), "ring changes"},
+                      {time_or(service.delivery.p50), "median delivery"},
+                      {time_or(service.writes.p50), "median write"},
+                      {std::to_string(service.failed_writes), "failed writes"}};
+    judge_run(seen, answer);
+    add_picture(answer, experiment, seen);
+    return answer;
+}
+
+Json run_json(const Experiment& experiment, const Observation& seen) {
+    Json json{{"seed", experiment.seed},
+              {"passed", seen.passed()},
+              {"formed", seen.formed},
+              {"length_s", seconds_json(seen.length)},
+              {"service", service_json(service_during(seen, {{}, seen.length}))},
+              {"violation", nullptr},
+              {"expectations", Json::array()}};
+    if (seen.violation) {
+        json["violation"] = {{"property", seen.violation->id},
+                             {"at_s", seconds_json(seen.violation->at)},
+                             {"text", seen.violation->text}};
+    }
+    for (const ExpectationResult& each : seen.expectations) {
+        json["expectations"].push_back({{"text", each.text},
+                                        {"met", each.met},
+                                        {"measured_s", seconds_json(each.measured)},
+                                        {"detail", each.detail}});
+    }
+    for (const std::uint32_t node : experiment.cluster.everybody()) {
+        json["nodes"].push_back(
+            {{"id", experiment.cluster.nodes[node].id},
+             {"without_quorum_s", seconds_json(time_without_quorum(seen, {node}))},
+             {"unwritable_s",
+              experiment.workload.files ? seconds_json(time_unwritable(seen, {node})) : Json()}});
+    }
+    return json;
+}
+
+// The runs of one file with several seeds. The first that failed, or else the first, is told in
+// full.
+class Runs {
+  public:
+    explicit Runs(const Experiment& first) : json_(opening_json("run", first)) {}
+
+    void add(const Experiment& experiment, const Observation& seen) {
+        if (seeds_.rows.empty() || (!seen.passed() && failed_ == 0)) {
+            answer_ = run_answer(experiment, seen);
+            told_ = experiment.seed;
+        }
+        failed_ += seen.passed() ? 0U : 1U;
+        const Service service = service_during(seen, {{}, seen.length});
+        seeds_.rows.push_back({std::to_string(experiment.seed), seen.passed() ? "passed" : "failed",
+                               std::to_string(service.ring_changes), time_or(service.delivery.p99),
+                               time_or(service.writes.p99)});
+        json_["runs"].push_back(run_json(experiment, seen));
+    }
+
+    Reply reply() {
+        if (const std::size_t runs = seeds_.rows.size(); runs > 1) {
+            answer_.setup.push_back("The details are those of seed " + std::to_string(told_) + '.');
+            answer_.sections.push_back({.heading = "All " + counted(runs, "run"), .table = seeds_});
+            answer_.verdict.insert(answer_.verdict.begin(),
+                                   failed_ == 0
+                                       ? "All " + counted(runs, "run") + " passed."
+                                       : std::to_string(failed_) + " of " + counted(runs, "run") +
+                                             " failed, first seed " + std::to_string(told_) + '.');
+        }
+        return make_reply(std::move(answer_), std::move(json_));
+    }
+
+  private:
+    Json json_;
+    report::Answer answer_;
+    report::Table seeds_{{"seed", "result", "ring changes", "delivery p99", "write p99"}, {}, 2};
+    std::uint64_t told_ = 0;
+    std::size_t failed_ = 0;
+};
+
+}  // namespace
+
+ReplyOrError ask_scenario(const ScenarioQuestion& question, unsigned jobs) {
+    auto first = load_experiment(question.path);
+    if (!first) {
+        return totem::Unexpected{first.error()};
+    }
+    if (question.seeds > kRunsMax) {
+        return totem::Unexpected{"--seeds: at most " + std::to_string(kRunsMax) +
+                                 " for such a file"};
+    }
+    first->seed = question.seed.value_or(first->seed);
+    first->title = first->title.empty() ? question.path : first->title;
+    std::vector<Experiment> experiments(question.seeds, *first);
+    for (std::size_t i = 0; i < experiments.size(); ++i) {
+        experiments[i].seed += i;
+    }
+    Runs runs(*first);
+    const auto take = [&](std::size_t i, const Observation& seen) {
+        runs.add(experiments[i], seen);
+    };
+    if (question.log) {
+        for (std::size_t i = 0; i < experiments.size(); ++i) {
+            take(i, run_experiment(experiments[i], {.log = question.log}));
+        }
+    } else if (auto error = run_all(experiments, jobs, take)) {
+        return totem::Unexpected{std::move(*error)};
+    }
+    return runs.reply();
+}
+
+}  // namespace sim::ask

@@ -1,0 +1,246 @@
+#include "sim/ask/setup.h"
+
+#include <algorithm>
+#include <charconv>
+#include <limits>
+#include <sstream>
+#include <utility>
+
+#include "sim/ask/preflight.h"
+
+namespace sim::ask {
+
+namespace {
+
+constexpr std::uint32_t kLetteredSitesMax = 26;
+
+std::vector<std::string> pieces(const std::string& text, char separator) {
+    std::vector<std::string> found;
+    std::istringstream in(text + separator);
+    for (std::string piece; std::getline(in, piece, separator);) {
+        piece.erase(0, piece.find_first_not_of(' '));
+        piece.erase(piece.find_last_not_of(' ') + 1);
+        found.push_back(piece);
+    }
+    return found;
+}
+
+// Each group is a list such as "1,pve2,4-6". No node may be in two of them.
+totem::Result<std::vector<NodeList>, std::string> parse_groups(
+    const Cluster& cluster, const std::vector<std::string>& groups) {
+    std::vector<NodeList> lists;
+    NodeList named;
+    for (const std::string& group : groups) {
+        NodeList& list = lists.emplace_back();
+        for (const std::string& word : pieces(group, ',')) {
+            if (word.empty()) {
+                return totem::Unexpected<std::string>{"a node is missing; write it like 1,2/3,4,5"};
+            }
+            const auto nodes = find_nodes(cluster, word);
+            if (!nodes) {
+                return totem::Unexpected{nodes.error()};
+            }
+            list.insert(list.end(), nodes->begin(), nodes->end());
+        }
+        std::ranges::sort(list);
+        named.insert(named.end(), list.begin(), list.end());
+    }
+    std::ranges::sort(named);
+    if (const auto twice = std::ranges::adjacent_find(named); twice != named.end()) {
+        return totem::Unexpected{cluster.nodes[*twice].name + " is named twice"};
+    }
+    return lists;
+}
+
+std::string site_letter(std::size_t site) {
+    return site < kLetteredSitesMax ? std::string{static_cast<char>('A' + site)}
+                                    : "S" + std::to_string(site + 1);
+}
+
+// In the order of the ids; earlier sites get the nodes that are left over.
+std::optional<std::string> spread_over_sites(Cluster& cluster, std::size_t sites) {
+    if (sites < 2 || sites > cluster.nodes.size()) {
+        return "the number of sites must be from 2 to that of the nodes, " +
+               std::to_string(cluster.nodes.size());
+    }
+    for (std::size_t node = 0; node < cluster.nodes.size(); ++node) {
+        cluster.nodes[node].site = site_letter(node * sites / cluster.nodes.size());
+    }
+    return std::nullopt;
+}
+
+std::optional<std::string> assign_sites(Cluster& cluster, const std::string& text) {
+    std::size_t count = 0;
+    const char* end = text.data() + text.size();
+    if (std::from_chars(text.data(), end, count).ptr == end) {
+        return spread_over_sites(cluster, count);
+    }
+    std::vector<std::string> names;
+    std::vector<std::string> groups;
+    for (const std::string& site : pieces(text, '/')) {
+        const std::vector<std::string> halves = pieces(site, '=');
+        const std::string name = halves.size() > 1 ? halves.front() : site_letter(names.size());
+        if (halves.size() > 2 || name.empty() || name.find(',') != std::string::npos) {
+            return "write it like east=1,2,3/west=4,5";
+        }
+        if (std::ranges::count(names, name) > 0 || find_nodes(cluster, name)) {
+            return "the name " + name + " is taken; give the site another, as in east=1,2,3";
+        }
+        names.push_back(name);
+        groups.push_back(halves.back());
+    }
+    const auto lists = parse_groups(cluster, groups);
+    if (!lists) {
+        return lists.error();
+    }
+    for (std::size_t site = 0; site < names.size(); ++site) {
+        for (const std::uint32_t node : (*lists)[site]) {
+            cluster.nodes[node].site = names[site];
+        }
+    }
+    const auto without = std::ranges::find(cluster.nodes, std::string(), &ClusterNode::site);
+    if (without != cluster.nodes.end()) {
+        return without->name + " is on no site";
+    }
+    return names.size() < 2 ? std::optional<std::string>("name at least two sites") : std::nullopt;
+}
+
+totem::Result<Experiment, std::string> cluster_and_measured_links(const Setup& setup) {
+    Experiment experiment;
+    if (!setup.config.empty()) {
+        auto cluster = load_cluster(setup.config);
+        if (!cluster) {
+            return totem::Unexpected{cluster.error()};
+        }
+        experiment.cluster = std::move(*cluster);
+    } else if (setup.nodes) {
+        experiment.cluster = default_cluster(*setup.nodes);
+        for (std::uint8_t link = 1; link < setup.networks.value_or(1); ++link) {
+            experiment.cluster.networks.push_back(link);
+        }
+    } else if (setup.preflight.empty()) {
+        return totem::Unexpected<std::string>{
+            "name the cluster, with --config /etc/corosync/corosync.conf or --nodes 5"};
+    }
+    if (setup.preflight.empty()) {
+        return experiment;
+    }
+    if (auto error = use_preflight(setup.preflight, setup.config.empty(), experiment)) {
+        return totem::Unexpected{std::move(*error)};
+    }
+    return experiment;
+}
+
+// What is too long for corosync.conf stays too long, and experiment_error() refuses it.
+void override_timer(std::uint32_t& timer, const std::optional<Duration>& given) {
+    if (given) {
+        timer = static_cast<std::uint32_t>(
+            std::min<std::int64_t>(std::chrono::ceil<std::chrono::milliseconds>(*given).count(),
+                                   std::numeric_limits<std::uint32_t>::max()));
+    }
+}
+
+void add_link_rules(Experiment& experiment, const LinkQuality& quality) {
+    const std::vector<NodeList> sites = sites_of(experiment.cluster);
+    if (sites.empty()) {
+        experiment.links.push_back({.quality = quality});
+    }
+    for (std::size_t one = 0; one < sites.size(); ++one) {
+        for (std::size_t other = one + 1; other < sites.size(); ++other) {
+            experiment.links.push_back(
+                {.from = sites[one], .to = sites[other], .quality = quality});
+        }
+    }
+}
+
+bool covers(const NodeList& nodes, std::uint32_t node) {
+    return nodes.empty() || std::ranges::binary_search(nodes, node);
+}
+
+}  // namespace
+
+totem::Result<Experiment, std::string> make_experiment(const Setup& setup) {
+    auto experiment = cluster_and_measured_links(setup);
+    if (!experiment) {
+        return experiment;
+    }
+    Cluster& cluster = experiment->cluster;
+    if (cluster.nodes.size() < 2) {
+        return totem::Unexpected<std::string>{
+            "the cluster has only one node, so it has no links and no failover"};
+    }
+    if (const auto error =
+            setup.sites.empty() ? std::nullopt : assign_sites(cluster, setup.sites)) {
+        return totem::Unexpected{"--sites " + setup.sites + ": " + *error};
+    }
+    override_timer(cluster.totem.timers.token, setup.token);
+    override_timer(cluster.totem.timers.token_coefficient, setup.token_coefficient);
+    override_timer(cluster.totem.timers.consensus, setup.consensus);
+    add_link_rules(*experiment, setup.link);
+    experiment->hardware = setup.hardware;
+    experiment->workload = setup.workload;
+    experiment->seed = setup.seed;
+    if (auto error = experiment_error(*experiment)) {
+        return totem::Unexpected{std::move(*error)};
+    }
+    return experiment;
+}
+
+totem::Result<std::vector<NodeList>, std::string> parse_sides(const Cluster& cluster,
+                                                              const std::string& text) {
+    auto sides = parse_groups(cluster, pieces(text, '/'));
+    if (!sides) {
+        return sides;
+    }
+    NodeList named;
+    for (const NodeList& side : *sides) {
+        named.insert(named.end(), side.begin(), side.end());
+    }
+    if (NodeList rest = all_but(cluster, named); !rest.empty()) {
+        sides->push_back(std::move(rest));
+    }
+    if (sides->size() < 2) {
+        return totem::Unexpected<std::string>{
+            "all nodes are on one side; put a / between the sides, as in 1,2/3,4,5"};
+    }
+    return sides;
+}
+
+std::vector<NodeList> sites_of(const Cluster& cluster) {
+    std::vector<NodeList> sites;
+    for (const std::uint32_t node : cluster.everybody()) {
+        const std::string& name = cluster.nodes[node].site;
+        const auto site = std::ranges::find_if(
+            sites, [&](const NodeList& each) { return cluster.nodes[each.front()].site == name; });
+        if (site != sites.end()) {
+            site->push_back(node);
+        } else if (!name.empty()) {
+            sites.push_back({node});
+        }
+    }
+    return sites;
+}
+
+NodeList all_but(const Cluster& cluster, const NodeList& some) {
+    NodeList rest = cluster.everybody();
+    std::erase_if(rest, [&](std::uint32_t node) { return std::ranges::count(some, node) > 0; });
+    return rest;
+}
+
+Path path_of(const Experiment& experiment, const Direction& direction) {
+    Path path;
+    for (const LinkRule& rule : experiment.links) {
+        const bool there = covers(rule.from, direction.from) && covers(rule.to, direction.to);
+        const bool back = covers(rule.from, direction.to) && covers(rule.to, direction.from);
+        if (rule.network.value_or(direction.network) == direction.network &&
+            (there || (back && rule.both_ways))) {
+            path.latency = rule.quality.latency.value_or(path.latency);
+            path.jitter = rule.quality.jitter.value_or(path.jitter);
+            path.loss_ppm = rule.quality.loss_ppm.value_or(path.loss_ppm);
+            path.bandwidth = rule.quality.bandwidth ? rule.quality.bandwidth : path.bandwidth;
+        }
+    }
+    return path;
+}
+
+}  // namespace sim::ask

@@ -1,0 +1,207 @@
+#include "sim/ask/words.h"
+
+#include <algorithm>
+#include <cctype>
+#include <sstream>
+
+#include "sim/ask/setup.h"
+#include "sim/scenario/units.h"
+
+namespace sim::ask {
+
+namespace {
+
+constexpr std::size_t kNamesMax = 8;
+
+// The range of what a set of paths does.
+class PathRange {
+  public:
+    void add(const Path& path) {
+        if (path.loss_ppm == kAllLost) {
+            ++dead_;
+            return;
+        }
+        least_ = least_.value_or(path);
+        least_->latency = std::min(least_->latency, path.latency);
+        least_->loss_ppm = std::min(least_->loss_ppm, path.loss_ppm);
+        least_->jitter = std::min(least_->jitter, path.jitter);
+        most_.latency = std::max(most_.latency, path.latency);
+        most_.loss_ppm = std::max(most_.loss_ppm, path.loss_ppm);
+        most_.jitter = std::max(most_.jitter, path.jitter);
+        if (path.bandwidth) {
+            most_.bandwidth = std::min(most_.bandwidth.value_or(*path.bandwidth), *path.bandwidth);
+        }
+    }
+
+    [[nodiscard]] bool empty() const { return !least_ && dead_ == 0; }
+
+    [[nodiscard]] std::string text() const {
+        if (!least_) {
+            return "nothing arrives";
+        }
+        const auto up_to = [](bool varies) { return std::string(varies ? ", up to " : ", "); };
+        std::string text = duration_text(least_->latency);
+        text += most_.latency > least_->latency ? " to " + duration_text(most_.latency) : "";
+        text += " one way";
+        if (most_.jitter > Duration{}) {
+            text += up_to(most_.jitter > least_->jitter) + duration_text(most_.jitter) + " jitter";
+        }
+        text += up_to(most_.loss_ppm > least_->loss_ppm) +
+                (most_.loss_ppm == 0 ? "no" : percent_text(most_.loss_ppm)) + " loss";
+        text += most_.bandwidth ? ", " + bandwidth_text(*most_.bandwidth) : "";
+        return text + (dead_ > 0 ? ", " + counted(dead_, "dead path") : "");
+    }
+
+  private:
+    std::optional<Path> least_;
+    Path most_{.latency = {}};
+    std::uint64_t dead_ = 0;
+};
+
+std::string links_sentence(const Experiment& experiment) {
+    const Cluster& cluster = experiment.cluster;
+    PathRange within;
+    PathRange between;
+    const NodeList nodes = cluster.everybody();
+    for (const std::uint32_t from : nodes) {
+        for (const std::uint32_t to : nodes) {
+            PathRange& range =
+                cluster.nodes[from].site == cluster.nodes[to].site ? within : between;
+            for (std::uint32_t link = 0; from != to && link < cluster.networks.size(); ++link) {
+                range.add(path_of(experiment, {from, to, link}));
+            }
+        }
+    }
+    if (between.empty()) {
+        return within.empty() ? "" : "Links: " + within.text() + ".";
+    }
+    return "Between sites: " + between.text() + "." +
+           (within.empty() ? "" : " Within a site: " + within.text() + ".");
+}
+
+std::vector<std::string> quorum_options(const totem::config::QuorumConfig& quorum) {
+    std::vector<std::string> options;
+    for (const auto& [on, name] : {std::pair{quorum.two_node, "two_node"},
+                                   {quorum.wait_for_all.value_or(false), "wait_for_all"},
+                                   {quorum.last_man_standing, "last_man_standing"},
+                                   {quorum.auto_tie_breaker, "auto_tie_breaker"},
+                                   {quorum.allow_downscale, "allow_downscale"},
+                                   {!quorum.device.model.empty(), "a quorum device"}}) {
+        if (on) {
+            options.emplace_back(name);
+        }
+    }
+    return options;
+}
+
+std::string per_second(double rate, const std::string& noun) {
+    std::ostringstream text;
+    text << rate << ' ' << noun << (rate == 1 ? "" : "s");
+    return text.str();
+}
+
+}  // namespace
+
+std::string listed(const std::vector<std::string>& items) {
+    std::string text;
+    for (std::size_t i = 0; i < items.size(); ++i) {
+        const char* separator = i + 1 == items.size() ? " and " : ", ";
+        text += (i == 0 ? "" : separator) + items[i];
+    }
+    return text;
+}
+
+std::string counted(std::uint64_t count, const std::string& noun) {
+    return std::to_string(count) + ' ' + noun + (count == 1 ? "" : "s");
+}
+
+std::string ids_of(const Cluster& cluster, const NodeList& nodes) {
+    const auto id = [&](std::size_t at) { return cluster.nodes[nodes[at]].id; };
+    std::string text;
+    for (std::size_t first = 0; first < nodes.size();) {
+        std::size_t last = first;
+        while (last + 1 < nodes.size() && id(last + 1) == id(last) + 1) {
+            ++last;
+        }
+        last = last - first < 3 ? first : last;
+        text += (text.empty() ? "" : ",") + std::to_string(id(first));
+        text += last > first ? '-' + std::to_string(id(last)) : "";
+        first = last + 1;
+    }
+    return text;
+}
+
+std::string names_of(const Cluster& cluster, const NodeList& nodes) {
+    if (nodes.size() > kNamesMax) {
+        return "nodes " + ids_of(cluster, nodes);
+    }
+    std::string text;
+    for (const std::uint32_t node : nodes) {
+        text += (text.empty() ? "" : ", ") + cluster.nodes[node].name;
+    }
+    return text;
+}
+
+std::string side_name(const Cluster& cluster, const NodeList& nodes) {
+    const ClusterNode& first = cluster.nodes[nodes.front()];
+    if (std::ranges::count(sites_of(cluster), nodes) > 0) {
+        return "site " + first.site;
+    }
+    return (nodes.size() == 1 ? "node " : "side ") + ids_of(cluster, nodes);
+}
+
+std::string capitalised(std::string text) {
+    if (!text.empty()) {
+        text[0] = static_cast<char>(std::toupper(static_cast<unsigned char>(text[0])));
+    }
+    return text;
+}
+
+std::string time_or(const std::optional<Duration>& time, const std::string& otherwise) {
+    return time ? duration_text(*time) : otherwise;
+}
+
+std::string cluster_sentence(const Cluster& cluster) {
+    std::string text = counted(cluster.nodes.size(), "node");
+    std::vector<std::string> sites;
+    for (const NodeList& site : sites_of(cluster)) {
+        sites.push_back(cluster.nodes[site.front()].site + " (" + names_of(cluster, site) + ')');
+    }
+    text += sites.empty() ? " (" + names_of(cluster, cluster.everybody()) + ')'
+                          : " on " + counted(sites.size(), "site") + ", " + listed(sites);
+    std::vector<std::string> features = quorum_options(cluster.quorum);
+    if (cluster.networks.size() > 1) {
+        features.insert(features.begin(), counted(cluster.networks.size(), "network"));
+    }
+    return text + (features.empty() ? "" : ", with " + listed(features)) + '.';
+}
+
+std::string load_sentence(const Experiment& experiment) {
+    const Workload& load = experiment.workload;
+    std::vector<std::string> parts{load.messages_in_flight > 0
+                                       ? "a flood of messages"
+                                       : per_second(load.messages_per_second, "message") +
+                                             " a second"};
+    if (load.files) {
+        parts.push_back(load.writes_in_flight > 0
+                            ? "a flood of file writes"
+                            : per_second(load.writes_per_second, "file write") + " a second");
+    }
+    return "Load: " + listed(parts) +
+           (load.files ? "; a disk syncs in " + duration_text(experiment.hardware.disk) : "") + '.';
+}
+
+std::vector<std::string> setup_sentences(const Experiment& experiment) {
+    using std::chrono::milliseconds;
+    const auto timers = experiment.cluster.timers();
+    std::vector<std::string> sentences{
+        cluster_sentence(experiment.cluster), links_sentence(experiment),
+        "Timeouts: token " + duration_text(milliseconds{timers.token}) + ", consensus " +
+            duration_text(milliseconds{timers.consensus}) + '.'};
+    std::erase(sentences, "");
+    sentences.insert(sentences.end(), experiment.cluster.notes.begin(),
+                     experiment.cluster.notes.end());
+    return sentences;
+}
+
+}  // namespace sim::ask

@@ -1,0 +1,186 @@
+// The parts of the administrator's commands that need no run, or only short ones.
+#include <atomic>
+#include <chrono>
+#include <numeric>
+#include <set>
+
+#include <gtest/gtest.h>
+
+#include "sim/ask/failures.h"
+#include "sim/ask/measure.h"
+#include "sim/ask/setup.h"
+#include "sim/ask/timeouts.h"
+#include "sim/ask/words.h"
+#include "sim/report/answer.h"
+#include "sim/scenario/workers.h"
+#include "sim/world/neighbours.h"
+
+namespace sim::ask {
+namespace {
+
+using namespace std::chrono_literals;
+
+Experiment lossy(std::uint32_t nodes, Duration latency, std::uint32_t loss_ppm) {
+    return *make_experiment({.nodes = nodes, .link = {.latency = latency, .loss_ppm = loss_ppm}});
+}
+
+TEST(AskSetup, LinkOptionsApplyBetweenSitesOnly) {
+    const Experiment experiment =
+        *make_experiment({.nodes = 5, .sites = "2", .link = {.latency = 8ms, .loss_ppm = 5000}});
+    EXPECT_EQ(sites_of(experiment.cluster), (std::vector<NodeList>{{0, 1, 2}, {3, 4}}));
+    EXPECT_EQ(path_of(experiment, {0, 2}).latency, kLanLatency);
+    EXPECT_EQ(path_of(experiment, {0, 2}).loss_ppm, 0U);
+    EXPECT_EQ(path_of(experiment, {2, 3}).latency, 8ms);
+    EXPECT_EQ(path_of(experiment, {4, 0}).loss_ppm, 5000U);
+    EXPECT_EQ(rotation_of(experiment).time, 16ms + 3 * kLanLatency + 5 * Hardware{}.processing);
+}
+
+TEST(AskSetup, SidesAreNamedByIdNameRangeOrSite) {
+    const Cluster cluster =
+        make_experiment({.nodes = 6, .sites = "east=1-3 / west=4,node5,6"})->cluster;
+    EXPECT_EQ(*parse_sides(cluster, "west"), (std::vector<NodeList>{{3, 4, 5}, {0, 1, 2}}));
+    EXPECT_EQ(*parse_sides(cluster, "node2, 1/3-4"),
+              (std::vector<NodeList>{{0, 1}, {2, 3}, {4, 5}}));
+    EXPECT_EQ(ids_of(cluster, {0, 2, 3, 4, 5}), "1,3-6");
+}
+
+TEST(AskFailures, ASmallClusterHasEachSplitOnce) {
+    for (std::uint32_t nodes = 2; nodes <= kExhaustiveNodesMax; ++nodes) {
+        const auto splits =
+            all_splits(default_cluster(nodes), 1000).value_or(std::vector<Incident>{});
+        std::set<std::vector<NodeList>> distinct;
+        for (const Incident& split : splits) {
+            distinct.insert(split.sides);
+        }
+        EXPECT_EQ(splits.size(), (1U << (nodes - 1)) - 1);
+        EXPECT_EQ(distinct.size(), splits.size());
+    }
+}
+
+TEST(AskFailures, ALargeClusterHasOneSplitOfEachKind) {
+    Cluster cluster = default_cluster(10);
+    const auto count = [&] {
+        return all_splits(cluster, 100).value_or(std::vector<Incident>{}).size();
+    };
+    EXPECT_EQ(count(), 5U);
+    cluster.nodes[4].votes = 2;  // alone, or with one to eight others
+    EXPECT_EQ(count(), 9U);
+    cluster.quorum.auto_tie_breaker = true;
+    EXPECT_EQ(count(), 2U * 2 * 2 * 8 / 2 - 1);
+    EXPECT_FALSE(all_splits(cluster, 10));
+}
+
+TEST(AskMeasure, TimesAreThoseOfAllNodesTogether) {
+    Observation seen;
+    seen.nodes = {
+        {{.at = 0s, .writable = true}, {.at = 1s}, {.at = 3s, .writable = true}},
+        {{.at = 0s, .writable = true}, {.at = 2s}, {.at = 5s, .writable = true}, {.at = 9s}}};
+    EXPECT_EQ(time_until(seen, {0}, {1s, 10s}, &NodeState::writable), 2s);
+    EXPECT_EQ(time_until(seen, {0, 1}, {1s, 10s}, &NodeState::writable), 4s);
+    EXPECT_EQ(time_until(seen, {0, 1}, {1s, 5s}, &NodeState::writable), std::nullopt);
+    EXPECT_EQ(time_without(seen, {0, 1}, {0s, 10s}, &NodeState::writable), 5s);
+}
+
+TEST(AskTimeouts, MoreLossNeedsMoreRetransmits) {
+    std::uint32_t before = 3;
+    for (const std::uint32_t loss_ppm : {0U, 10'000U, 50'000U}) {
+        Experiment experiment = lossy(5, 1ms, loss_ppm);
+        const Rotation rotation = rotation_of(experiment);
+        experiment.cluster.totem.timers = recommended_timers(experiment.cluster, rotation, 2s);
+        const auto timers = experiment.cluster.timers();
+        EXPECT_GT(timers.token_retransmits_before_loss, before);
+        EXPECT_LT(false_failures_a_year(timers, rotation), 1);
+        EXPECT_GE(pause_survived(timers, rotation), 2s);
+        EXPECT_EQ(experiment_error(experiment), std::nullopt);
+        before = timers.token_retransmits_before_loss;
+    }
+}
+
+TEST(AskTimeouts, TheEstimateOfFalseFailuresIsHighButNotAbsurd) {
+    Experiment experiment = lossy(5, 5ms, 150'000);
+    experiment.workload = {.messages_per_second = 5, .writes_per_second = 0, .files = false};
+    experiment.length = 1800s;
+    const Observation seen = run_experiment(experiment);
+    const auto simulated = static_cast<double>(service_during(seen, {0s, 1800s}).ring_changes);
+    const double estimated =
+        false_failures_a_year(experiment.cluster.timers(), rotation_of(experiment)) / 365 / 48;
+    EXPECT_LE(simulated, estimated);
+    EXPECT_GE(simulated, estimated / 10);
+}
+
+TEST(AskTimeouts, ThePauseThatIsCalledHarmlessIs) {
+    Experiment experiment = lossy(3, 1ms, 0);
+    experiment.workload = {.messages_per_second = 0, .writes_per_second = 0, .files = false};
+    experiment.length = 15s;
+    const auto timers = experiment.cluster.timers();
+    const auto ring_changes = [&](std::uint32_t node, Duration at, Duration pause) {
+        experiment.timeline = {
+            {.kind = Incident::Kind::kFreeze, .at = at, .lasts = pause, .nodes = {node}}};
+        return service_during(run_experiment(experiment), {0s, 15s}).ring_changes;
+    };
+    for (std::uint32_t step = 0; step < 24; ++step) {
+        const Duration at = 1s + step * 40ms;
+        EXPECT_EQ(ring_changes(step % 3, at, pause_survived(timers, rotation_of(experiment))), 0U);
+        EXPECT_GT(ring_changes(step % 3, at, std::chrono::milliseconds{timers.token} + 1s), 0U);
+    }
+}
+
+TEST(AskReport, NamesStayText) {
+    const std::string name = "</script><img src=x onerror=alert(1)><!--\x1b[2J\xC2\x9B\xFF";
+    report::Answer answer;
+    answer.title = name;
+    answer.setup = answer.verdict = {name, name};
+    answer.sections = {{name, name, {{name}, {{name}}}, {name}}};
+    answer.figures = {{name, name}};
+    answer.timeline =
+        report::Timeline{name, 1, {{name, name, {{0, 1, {}, name}}, {}, {}}}, {{0, 1, name}}};
+    answer.plots = {{.title = name, .series = {{name, {}}}, .marks = {{1, name}}}};
+    for (const char* raw : {"<img", "\x1b", "\xC2\x9B"}) {
+        EXPECT_EQ(report::to_html(answer, name).find(raw), std::string::npos) << raw;
+    }
+    EXPECT_EQ(report::to_text(answer).find_first_of("\x1b\x9B"), std::string::npos);
+}
+
+TEST(Neighbours, OnlyALongCutCostsTheAddressAndForAtMostASecond) {
+    const auto unknown_after = [](std::uint64_t seed, Duration cut) {
+        Neighbours neighbours(seed, 1, 2);
+        Duration unknown{};
+        for (Duration at{}; at < 120s; at += 10ms) {
+            const bool whole = at < 10s || at >= 10s + cut;
+            const bool known =
+                neighbours.knows(totem::Instant{at}, {0, 0, 1}, [&] { return whole; });
+            unknown += whole && !known ? 10ms : 0ms;
+        }
+        return unknown;
+    };
+    Duration sum{};
+    for (std::uint64_t seed = 1; seed <= 50; ++seed) {
+        EXPECT_EQ(unknown_after(seed, 1900ms), 0s);
+        EXPECT_LE(unknown_after(seed, 60s), 1s);
+        sum += unknown_after(seed, 60s);
+    }
+    EXPECT_GT(sum / 50, 300ms);
+}
+
+TEST(Workers, ResultsComeInOrderAndStopWhenAsked) {
+    std::atomic<bool> second_done = false;
+    std::vector<std::uint64_t> taken;
+    run_in_order(1'000'000, 4, [&](std::uint64_t index) -> Finish {
+        if (index == 0) {
+            second_done.wait(false);
+        } else if (index == 1) {
+            second_done = true;
+            second_done.notify_all();
+        }
+        return [&taken, index] {
+            taken.push_back(index);
+            return index < 499;
+        };
+    });
+    std::vector<std::uint64_t> expected(500);
+    std::iota(expected.begin(), expected.end(), 0U);
+    EXPECT_EQ(taken, expected);
+}
+
+}  // namespace
+}  // namespace sim::ask

@@ -1,0 +1,237 @@
+"""totem-sim partition, latency, plan and run, as an administrator calls them. Needs no root."""
+
+import json
+import os
+import pty
+import re
+import shlex
+import subprocess
+import tempfile
+import unittest
+
+SOURCE = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+PROGRAM = os.path.join(os.path.abspath(os.environ.get("QUORATE_BUILD", os.path.join(SOURCE, "build"))), "bin", "totem-sim")
+SCENARIO = """
+title = "one node is cut off"
+nodes = 3
+length = "30s"
+[[fault]]
+kind = "partition"
+at = "2s"
+for = "15s"
+sides = [[1, 2], [3]]
+[[expect]]
+that = "writable"
+nodes = [1, 2]
+after = "2s"
+within = "%s"
+"""
+
+
+def conf(names, totem="", quorum=""):
+    """As Proxmox VE writes it, so with the transport knet."""
+    nodes = "".join("  node {\n    name: %s\n    nodeid: %d\n    quorum_votes: 1\n    ring0_addr: 10.0.0.%d\n  }\n" %
+                    (name, number, number) for number, name in enumerate(names, 1))
+    return ("nodelist {\n%s}\nquorum {\n  provider: corosync_votequorum\n  %s\n}\ntotem {\n  cluster_name: test\n"
+            "  interface {\n    linknumber: 0\n  }\n  link_mode: passive\n  secauth: on\n  version: 2\n  %s\n}\n" %
+            (nodes, quorum, totem))
+
+
+def preflight(names, round_trip=0.2, loss=0.0):
+    paths = [{"from": one, "to": other, "address": "10.0.0.%d" % number, "port": 5405, "loss_percent": loss,
+              "round_trip_ms": round_trip, "mtu": 1500, "multicast_loss_percent": 0.0}
+             for one in names for number, other in enumerate(names, 1) if one != other]
+    return {"passed": True, "machines": names, "networks": [{"subnet": "10.0.0.0/24", "paths": paths}], "problems": []}
+
+
+class SimulatorTest(unittest.TestCase):
+    def setUp(self):
+        directory = tempfile.TemporaryDirectory()
+        self.addCleanup(directory.cleanup)
+        self.directory = directory.name
+
+    def write(self, name, text, encoding="utf-8"):
+        with open(os.path.join(self.directory, name), "w", encoding=encoding) as file:
+            file.write(text)
+
+    def read(self, name):
+        with open(os.path.join(self.directory, name)) as file:
+            return file.read()
+
+    def attempt(self, command, **options):
+        return subprocess.run([PROGRAM, *shlex.split(command)], cwd=self.directory, text=True, capture_output=True,
+                              timeout=300, **options)
+
+    def text(self, command, status=0, **options):
+        done = self.attempt(command, **options)
+        self.assertEqual((done.returncode, done.stderr), (status, ""), done.stdout)
+        return done.stdout
+
+    def json(self, command, status=0, **options):
+        return json.loads(self.text(command + " --json", status, **options))
+
+    def refused(self, command, error):
+        done = self.attempt(command)
+        self.assertEqual((done.returncode, done.stdout), (2, ""), command)
+        self.assertIn(error, done.stderr)
+
+
+class Partition(SimulatorTest):
+    def test_the_readme_shows_what_its_command_prints(self):
+        with open(os.path.join(SOURCE, "README.md")) as file:
+            command, shown = re.search(r"^\$ build/bin/totem-sim (partition .*?)\n(.*?)```", file.read(), re.M | re.S).groups()
+        # Any change to the protocol moves the times a little.
+        printed, shown = (re.sub(r"[\d.]+ m?s\b", "T", text).split() for text in (self.text(command), shown))
+        self.assertEqual(printed, shown)
+
+    def test_the_times_follow_the_timeouts_of_the_file(self):
+        self.write("corosync.conf", conf(["a", "b", "c", "d", "e"], totem="token: 1000"))
+        answer = self.json("partition --config corosync.conf --split a,2/3-5 --for 12s --after 2s --seeds 2")
+        self.assertEqual((answer["token_ms"], answer["consensus_ms"], answer["grade"]), (2950, 3540, "good"))
+        small, large = answer["sides"]
+        self.assertEqual([(side["nodes"], side["keeps_quorum"]) for side in (small, large)],
+                         [([1, 2], False), ([3, 4, 5], True)])
+        for side in (small, large):
+            self.assertAlmostEqual(side["notices_s"], 2.7, delta=0.35)
+            self.assertAlmostEqual(side["own_ring_s"] - side["notices_s"], 3.54, delta=0.1)
+        self.assertAlmostEqual(small["loses_quorum_s"], small["own_ring_s"], delta=0.05)
+        self.assertAlmostEqual(large["writable_s"], large["own_ring_s"], delta=0.1)
+        self.assertAlmostEqual(small["unwritable_s"], 12 + answer["heal"]["writable_s"], delta=0.05)
+        self.assertEqual((small["writable_s"], large["loses_quorum_s"], len(answer["other_seeds"])), (None, None, 1))
+
+    def test_verdicts(self):
+        self.write("two.conf", conf(["a", "b"], quorum="two_node: 1"))
+        for options, status, verdict in (("--nodes 4 --sites 2", 0, "No side keeps quorum."),
+                                         ("--nodes 3 --split 3 --for 1s", 0, "The cut ends before the cluster has split."),
+                                         ("--config two.conf --split a", 1, "Node 1 and node 2 have quorum at once")):
+            self.assertIn(verdict, self.text("partition --after 1s --seeds 1 " + options, status))
+
+    def test_all_finds_the_even_splits_and_the_only_switch(self):
+        cases = self.json("partition --nodes 4 --all")["cases"]
+        self.assertEqual(len(cases), 4 + 1 + 7)
+        self.assertEqual({case["name"] for case in cases if len(case["quorate"]) != 1},
+                         {"network 0 fails", "split 1,2/3,4", "split 1,3/2,4", "split 1,4/2,3"})
+
+    def test_a_tie_breaker_and_a_second_network_leave_no_such_case(self):
+        self.write("tie.conf", re.sub(r"ring0_addr: 10.0.0(.*)", r"\g<0>\n    ring1_addr: 10.0.1\1",
+                                      conf(["a", "b", "c", "d"], quorum="auto_tie_breaker: 1")))
+        cases = self.json("partition --config tie.conf --all")["cases"]
+        self.assertEqual({len(case["quorate"]) for case in cases}, {1})
+        self.assertEqual([case["writable_s"] for case in cases if case["name"] == "network 1 fails"], [0])
+
+    def test_all_finds_two_sides_with_quorum(self):
+        self.write("two.conf", conf(["a", "b"], quorum="two_node: 1"))
+        self.assertRegex(self.text("partition --config two.conf --all", 1),
+                         r"(?s)Two sides have quorum at once:.*split 1/2 +1 and 2.*needs fencing")
+
+
+class Latency(SimulatorTest):
+    def test_slower_links_cost_speed_but_no_stability(self):
+        answer = self.json("latency --nodes 3 --round-trip 20ms --loss 0% --for 10s")
+        rule, far = answer["rows"]
+        self.assertEqual((rule["round_trip_ms"], far["round_trip_ms"]), (2, 20))
+        # A message waits for the token, which needs three hops for a rotation, and then travels one hop.
+        self.assertTrue(10 <= far["steady"]["delivery"]["p50_ms"] <= 41, far)
+        self.assertGreater(far["steady"]["writes"]["p50_ms"], 4 * rule["steady"]["writes"]["p50_ms"])
+        self.assertGreater(rule["messages_per_s"], 4 * far["messages_per_s"])
+        self.assertAlmostEqual(far["failover_s"], 3.65 + 4.38, delta=0.8)
+        self.assertIn("is not needed to hold the ring together", answer["verdict"][0])
+
+    def test_heavy_loss_breaks_the_ring_within_the_rule(self):
+        self.assertIn("Keeping the manual's rule of 2 ms is not enough",
+                      self.text("latency --nodes 3 --latency 1ms --loss 40% --token 300ms", 1))
+
+
+class Plan(SimulatorTest):
+    NAMES = ["a", "b", "c"]
+
+    def test_default_timeouts_fit_a_lan(self):
+        self.write("corosync.conf", conf(self.NAMES))
+        answer = self.json("plan --config corosync.conf --preflight -", input=json.dumps(preflight(self.NAMES, 1.0)))
+        self.assertEqual((answer["grade"], answer["present"]["fits_watchdog"]), ("good", True))
+        self.assertAlmostEqual(answer["rotation_ms"], 1.5, delta=0.1)
+
+    def test_the_recommendation_mends_what_the_plan_finds(self):
+        self.write("corosync.conf", conf(self.NAMES, totem="token: 30000\n  consensus: 36000"))
+        self.write("links.json", json.dumps(preflight(self.NAMES, 10, 2.0), indent=2).replace("\n", "\r\n"), "utf-16")
+        answer = self.json("plan --config corosync.conf --preflight links.json", 1)
+        self.assertIn("would reset healthy nodes", answer["verdict"][0])
+        self.assertEqual(answer["remove"], ["consensus"])
+        self.write("corosync.conf", conf(self.NAMES, totem="\n".join("%s: %d" % each for each in answer["set"].items())))
+        again = self.json("plan --config corosync.conf --preflight links.json")
+        self.assertEqual((again["grade"], again["present"]), ("good", answer["recommended"]))
+
+    def test_two_nodes_have_no_failover(self):
+        self.assertIn("Add a node or a quorum device", self.text("plan --nodes 2 --latency 2ms", 1))
+
+    def test_a_wrong_measurement_is_refused(self):
+        self.write("corosync.conf", conf(self.NAMES))
+        for text, error in (("", "is not the output of pvecm preflight --json"),
+                            ("[" * 100000 + "]" * 100000, "machines must be a list"),
+                            (json.dumps(preflight(self.NAMES, "1ms")), "networks[0].paths[0].round_trip_ms must be"),
+                            (json.dumps(preflight(["x", "y"])), "its machines are x and y, but the nodes"),
+                            (json.dumps(preflight(self.NAMES, None, 100)), "nothing arrives from a at b")):
+            self.write("links.json", text)
+            self.refused("plan --config corosync.conf --preflight links.json", "links.json: " + error)
+
+
+class Output(SimulatorTest):
+    def test_a_written_scenario_passes_or_fails_with_its_expectations(self):
+        self.write("soon.toml", SCENARIO % "10s")
+        self.write("late.toml", SCENARIO % "1s")
+        self.assertRegex(self.text("run soon.toml"), r"(?s)new ring: node3, without quorum.*The expectation is met")
+        runs = self.json("run --scenario late.toml --seed 5 --seeds 3", 1)["runs"]
+        self.assertEqual([(run["seed"], run["passed"]) for run in runs], [(5, False), (6, False), (7, False)])
+        self.refused("run soon.toml --nodes 7", "describes its own run")
+        self.refused("shrink soon.toml", "this is a written scenario")
+
+    def test_the_number_of_processors_changes_nothing(self):
+        for command in ("partition --nodes 3 --all --jitter 1ms --report page.html",
+                        "latency --nodes 3 --latency 5ms --loss 1% --for 5s --report page.html",
+                        "run --nodes 3 --seconds 20 --seeds 6 --hashes"):
+            outputs = {(re.sub(r"\d+ events/s.*", "", self.text("%s --jobs %d" % (command, jobs))), self.read("page.html"))
+                       for jobs in (1, 4)}
+            self.assertEqual(len(outputs), 1, command)
+
+    def test_random_faults_as_json(self):
+        command = "run --nodes 3 --seconds 20 --seeds 2"
+        answer = self.json(command)
+        self.assertEqual((answer["passed"], answer["seeds"], answer["violations"]), (True, 2, []))
+        self.assertIn("deliveries %d\n" % answer["deliveries"], self.text(command))
+
+    def test_a_terminal_gets_a_progress_line(self):
+        ours, theirs = pty.openpty()
+        with subprocess.Popen([PROGRAM, "run", "--seeds", "100000"], stdout=subprocess.DEVNULL, stderr=theirs) as child:
+            os.close(theirs)
+            try:
+                self.assertRegex(os.read(ours, 200), rb"\rSimulating 100000 runs \[-+\] 0 %")
+            finally:
+                child.kill()
+                os.close(ours)
+
+    def test_bad_input(self):
+        self.write("corosync.conf", conf(["a", "b", "c"]))
+        for command, error in (
+                ("partition --split 1", "--config /etc/corosync/corosync.conf or --nodes"),
+                ("partition --nodes 3", "say where the network splits"),
+                ("partition --nodes 129 --all", "128"),
+                ("partition --nodes 3 --split 1/4", 'there is no node or site "4"'),
+                ("partition --nodes 3 --split 1,2/2,3", "node2 is named twice"),
+                ("partition --nodes 3 --split 1,2,3", "all nodes are on one side"),
+                ("partition --nodes 3 --split 1/", "a node is missing"),
+                ("partition --nodes 3 --sites 1/2", "node3 is on no site"),
+                ("partition --nodes 3 --split 1 --latency 8", "--latency 8: needs a unit"),
+                ("partition --nodes 3 --split 1 --for 2h", "at most"),
+                ("partition --nodes 3 --split 1 --token 1ms --token-coefficient 0", "totemd would not start"),
+                ("partition --config missing.conf --all", "missing.conf"),
+                ("partition --config corosync.conf --all --report corosync.conf", "that is an input"),
+                ("partition --nodes 3 --all --report missing/page.html", "there is no directory missing"),
+                ("latency --loss 0,5%", "write decimals with a point"),
+                ("latency --nodes 3,200", "128"),
+                ("plan --nodes 3 --preflight links.json", "excludes"),
+                ("run --report page.html", "needs a written scenario")):
+            self.refused(command, error)
+
+
+if __name__ == "__main__":
+    unittest.main()
