@@ -37,7 +37,8 @@ quorate_shell(quorate_sim
     experiment/cluster.cc experiment/descriptions.cc experiment/expectations.cc experiment/limits.cc experiment/narration.cc
     scenario/cluster_tables.cc scenario/experiment_file.cc scenario/timeline_tables.cc scenario/units.cc
     scenario/workers.cc
-    DEPENDS Threads::Threads cfs_core totem_config totem_core totem_link totem_group totem_doors totem_client votequorum_core votequorum_doors totem_seal)
+    workload/status_program.cc checkers/status_values.cc
+    DEPENDS Threads::Threads cfs_core cfs_status totem_config totem_core totem_link totem_group totem_doors totem_client votequorum_core votequorum_doors totem_seal)
 target_compile_definitions(quorate_sim PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 
 add_subdirectory(report)

@@ -30,6 +30,7 @@
 #include "sim/checkers/seal.h"
 #include "sim/checkers/silence.h"
 #include "sim/checkers/stale_quorum.h"
+#include "sim/checkers/status_values.h"
 #include "sim/checkers/token_copies.h"
 #include "sim/checkers/token_order.h"
 #include "sim/checkers/two_sides.h"
@@ -85,6 +86,9 @@ inline void add_all_checkers(Recorder& recorder, const Options& options) {
     recorder.add_checker<Groups>();
     recorder.add_checker<ClientQuorum>(options.nodes);
     recorder.add_checker<Gauges>();
+    if (runs_status(options.profile)) {
+        recorder.add_checker<StatusValues>(options.nodes);
+    }
     recorder.add_checker<FileConvergence>(recorder.files());
     recorder.add_checker<FileHistory>(recorder.files());
     recorder.add_checker<FileOrder>(recorder.files(), options.nodes);

@@ -16,6 +16,8 @@
 
 namespace sim {
 
+struct StatusEvent;  // sim/trace/status_record.h
+
 struct Violation {
     std::string checker;
     std::string property;
@@ -103,6 +105,7 @@ class Checker {
     virtual void on(const FilesWoke& /*event*/) {}
     virtual void on(const FilesDue& /*event*/) {}
     virtual void on(const FilesSettled& /*event*/) {}
+    virtual void on(const StatusEvent& /*event*/) {}
 
     [[nodiscard]] std::string_view name() const noexcept { return name_; }
 

@@ -3,7 +3,9 @@
 #include <utility>
 
 #include "sim/node/sim_node.h"
+#include "sim/scenario/profile.h"
 #include "sim/workload/group_program.h"
+#include "sim/workload/status_program.h"
 
 namespace sim {
 
@@ -22,6 +24,8 @@ void SimNode::make_clients() {
             auto files = std::make_unique<CfsProgram>(world_.options, world_.recorder, index_);
             files_ = files.get();
             program = std::move(files);
+        } else if (index == 0 && runs_status(world_.options.profile)) {
+            program = std::make_unique<StatusProgram>(world_.options, world_.recorder);
         } else {
             const bool foreign = world_.options.files.on && index == kForeigner;
             program = std::make_unique<GroupProgram>(world_.options, world_.recorder,

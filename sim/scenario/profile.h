@@ -42,7 +42,7 @@ inline constexpr std::uint32_t kDrawnKinds = 20;
 inline constexpr KindMask kEverything =
     kLossy | kDisorder | kSplits | kDeaths | kAmbushes | kStalls | bit(FaultKind::kCorrupt);
 
-inline constexpr std::array<Profile, 19> kProfiles = {{
+inline constexpr std::array<Profile, 21> kProfiles = {{
     {"calm", 0, 0, 0, 1},
     {"loss", kLossy, 2, 12, 1},
     {"disorder", kDisorder | kLossy, 2, 14, 1},
@@ -62,7 +62,12 @@ inline constexpr std::array<Profile, 19> kProfiles = {{
     {"quorum", kEverything, 0, 8, kDrawnDiskFates},
     {"quorum-files", kEverything, 0, 8, kDrawnDiskFates},
     {"tools-files", kLossy | kSplits | kDeaths | kStalls, 0, 6, 2},
+    {"status", kEverything & ~bit(FaultKind::kCorrupt), 3, 24, kDrawnDiskFates},
+    {"status-files", kEverything & ~bit(FaultKind::kCorrupt), 3, 24, kDrawnDiskFates},
 }};
+
+// The first client of each node replicates status values, in place of the usual load.
+inline bool runs_status(std::string_view profile) noexcept { return profile.starts_with("status"); }
 
 // Every quorum option is drawn, with the faults of quorum_faults.h.
 inline bool draws_quorum(std::string_view profile) noexcept {
