@@ -1,4 +1,4 @@
 # The pve2 IPC service, through which Proxmox's programs read their configuration.
 quorate_shell(cfs_api
-    guest_properties.cc request_handler.cc service.cc
+    guest_index.cc guest_properties.cc request_handler.cc service.cc
     DEPENDS cfs_core cfs_status totem_ipc)

@@ -1,13 +1,11 @@
 #include "cfs/api/guest_properties.h"
 
 #include <algorithm>
-#include <map>
 #include <span>
 #include <string_view>
 #include <utility>
 
 #include "cfs/core/status/utf8.h"
-#include "cfs/core/tree/access.h"
 
 namespace cfs::api {
 
@@ -103,24 +101,6 @@ class PartWriter {
     std::string part_;
 };
 
-// readable_by_group() for many files, of which neighbours mostly share a directory.
-class GroupAccess {
-  public:
-    explicit GroupAccess(const TreeView& view) : view_(&view) {}
-
-    bool may_read(const Entry& file) {
-        const auto [place, is_new] = directories_.try_emplace(file.parent);
-        if (is_new) {
-            place->second = readable_by_group(*view_, *view_->find(file.parent));
-        }
-        return place->second && !file.owner_only;
-    }
-
-  private:
-    const TreeView* view_;
-    std::map<Inode, bool> directories_;
-};
-
 }  // namespace
 
 std::string content_of(const Entry& file) {
@@ -129,74 +109,51 @@ std::string content_of(const Entry& file) {
     return text;
 }
 
-EntryRef find_guest(const TreeView& view, std::uint32_t id) {
-    const EntryRef nodes = view.child(kRootInode, "nodes");
-    if (!nodes) {
-        return nullptr;
-    }
-    const std::string name = std::to_string(id) + ".conf";
-    EntryRef found;
-    view.visit_children(nodes->inode, {}, [&](const EntryRef& node) {
-        for (const char* type : {"qemu-server", "lxc", "openvz"}) {
-            const EntryRef directory = view.child(node->inode, type);
-            const EntryRef file = directory ? view.child(directory->inode, name) : nullptr;
-            found = file && !file->is_directory() && is_node_name(node->name) ? file : found;
-        }
-        return found == nullptr;
-    });
-    return found;
-}
-
 std::string GuestProperties::of_guest(std::uint32_t id, const Entry& file,
                                       const std::vector<std::string>& names) {
     return std::string(kOpening).append(PartWriter(names).part(id, file)).append(kClosing);
 }
 
-std::optional<std::string> GuestProperties::of_all(const TreeView& view,
+std::optional<std::string> GuestProperties::of_all(std::shared_ptr<const TreeView> view,
                                                    const PropertyQuery& query) {
-    Answer answer{query};
+    Answer old{query};
     if (const auto kept = std::ranges::find(answers_, query, &Answer::query);
         kept != answers_.end()) {
-        answer = std::move(*kept);
+        old = std::move(*kept);
         answers_.erase(kept);
     }
-    if (answer.text.empty() || !(answer.tree == view.summary().digest)) {
-        auto next = updated(answer, view);
-        if (!next) {
-            return std::nullopt;
-        }
-        answer = std::move(*next);
+    auto answer = updated(old, index_.guests(std::move(view)));
+    if (!answer) {
+        return std::nullopt;
     }
-    answers_.push_front(std::move(answer));
+    answers_.push_front(std::move(*answer));
     if (answers_.size() > kAnswersKept) {
         answers_.pop_back();
     }
     return answers_.front().text;
 }
 
-std::optional<GuestProperties::Answer> GuestProperties::updated(const Answer& old,
-                                                                const TreeView& view) {
-    const std::vector<Guest> guests = view.guests();
-    Answer answer{old.query, view.summary().digest, std::string(kOpening)};
+std::optional<GuestProperties::Answer> GuestProperties::updated(
+    const Answer& old, const std::vector<GuestIndex::Guest>& guests) {
+    Answer answer{old.query, std::string(kOpening)};
     answer.text.reserve(old.text.size());
     answer.parts.reserve(guests.size());
     PartWriter writer(old.query.names);
-    GroupAccess group(view);
     auto known = old.parts.begin();
-    for (const Guest& guest : guests) {
-        if (old.query.as_group && !group.may_read(*guest.file)) {
+    for (const GuestIndex::Guest& guest : guests) {
+        if (old.query.as_group && !guest.readable_by_group) {
             continue;
         }
         known = std::find_if(known, old.parts.end(),
                              [&guest](const Part& each) { return each.id >= guest.id; });
-        const bool unchanged = known != old.parts.end() && known->file == guest.file->digest;
+        const bool unchanged = known != old.parts.end() && known->file == guest.digest;
         const std::string_view part =
             unchanged ? std::string_view(old.text).substr(known->offset, known->size)
                       : writer.part(guest.id, *guest.file);
         if (!part.empty() && answer.text.size() > kOpening.size()) {
             answer.text += kBetweenGuests;
         }
-        answer.parts.push_back({guest.id, guest.file->digest, answer.text.size(), part.size()});
+        answer.parts.push_back({guest.id, guest.digest, answer.text.size(), part.size()});
         answer.text += part;
         if (answer.text.size() > kAnswerBytesMax) {
             return std::nullopt;

@@ -7,11 +7,12 @@
 #include <cstddef>
 #include <cstdint>
 #include <list>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
-#include "cfs/core/tree/tree_view.h"
+#include "cfs/api/guest_index.h"
 
 namespace cfs::api {
 
@@ -24,15 +25,12 @@ struct PropertyQuery {
 // The content of a file.
 [[nodiscard]] std::string content_of(const Entry& file);
 
-// The configuration of this guest, or null.
-[[nodiscard]] EntryRef find_guest(const TreeView& view, std::uint32_t id);
-
 class GuestProperties {
   public:
     [[nodiscard]] static std::string of_guest(std::uint32_t id, const Entry& file,
                                               const std::vector<std::string>& names);
     // Absent: the answer would be longer than kAnswerBytesMax.
-    [[nodiscard]] std::optional<std::string> of_all(const TreeView& view,
+    [[nodiscard]] std::optional<std::string> of_all(std::shared_ptr<const TreeView> view,
                                                     const PropertyQuery& query);
 
     // The largest buffer that a client may have.
@@ -48,14 +46,15 @@ class GuestProperties {
     };
     struct Answer {
         PropertyQuery query;
-        Digest tree{};
         std::string text{};
         std::vector<Part> parts{};  // ascending by id
     };
-    static constexpr std::size_t kAnswersKept = 4;
+    static constexpr std::size_t kAnswersKept = 8;
 
-    [[nodiscard]] static std::optional<Answer> updated(const Answer& old, const TreeView& view);
+    [[nodiscard]] static std::optional<Answer> updated(
+        const Answer& old, const std::vector<GuestIndex::Guest>& guests);
 
+    GuestIndex index_;
     std::list<Answer> answers_;  // latest first
 };
 

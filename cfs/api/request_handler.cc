@@ -213,7 +213,7 @@ Reply RequestHandler::properties(const Caller& caller, std::uint32_t guest,
     }
     const auto view = backend_->snapshot();
     if (guest == 0) {
-        auto all = guest_properties_.of_all(*view, {std::move(names), !caller.root});
+        auto all = guest_properties_.of_all(view, {std::move(names), !caller.root});
         return all ? Reply{0, std::move(*all)} : Reply{EMSGSIZE};
     }
     const EntryRef file = find_guest(*view, guest);

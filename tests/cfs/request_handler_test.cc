@@ -99,6 +99,43 @@ TEST_F(Pve2Requests, PropertiesFollowEveryChangeOfTheTree) {
     EXPECT_EQ(ask(11, "\x2d\1\0\0lock\0"s).data, locks());
 }
 
+// Some steps change so much that the index is rebuilt.
+TEST_F(Pve2Requests, KeptAnswersEqualFreshOnesAfterRandomChanges) {
+    std::uint64_t state = 1;
+    const auto below = [&state](std::uint64_t limit) {
+        state = state * 6364136223846793005U + 1442695040888963407U;
+        return (state >> 33U) % limit;
+    };
+    const std::vector<std::string> directories{"nodes/a/lxc", "nodes/b/qemu-server", "nodes/b/x"};
+    const auto any_path = [&] {
+        const std::string& directory = directories[below(3)];
+        return directory + "/" + std::to_string(95 + below(1500)) + ".conf";
+    };
+    std::vector<std::string> paths{any_path()};
+    const auto change_something = [&](std::uint64_t kind) {
+        const std::string known = paths[below(paths.size())];
+        if (kind < 3) {
+            tree.put(paths.emplace_back(any_path()), "lock: " + std::to_string(state) + "\n");
+        } else if (kind == 3) {
+            tree.rename(known, paths[below(paths.size())]);
+        } else if (kind == 4) {
+            tree.write(known, "lock: changed\n");
+        } else {
+            tree.unlink(known);
+        }
+    };
+    for (std::size_t step = 0; step < 100; ++step) {
+        tree.mkdirs(directories[step % 3]);
+        for (std::size_t i = 0; i < (step == 90 ? 3000 : 4); ++i) {
+            change_something(below(6));
+        }
+        const Reply fresh =
+            RequestHandler(*this).answer({7, true}, RequestId::kGuestProperty, "\0\0\0\0lock\0"s);
+        ASSERT_EQ(locks(), fresh.data) << step;
+    }
+    EXPECT_GT(locks().size(), 10000U);
+}
+
 TEST_F(Pve2Requests, WwwDataGetsNothingOfAFileThatOnlyRootMayRead) {
     const std::string path = "nodes/a/lxc/100.conf";
     tree.mkdirs("nodes/a/lxc");
