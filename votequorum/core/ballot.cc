@@ -42,6 +42,7 @@ Ballot::Ballot(const Options& options)
       device_votes_(options.device ? options.device->votes : 0),
       waiting_(options.waits_for_all()) {
     TOTEM_CHECK(options.self != totem::kNoNode);
+    std::ranges::sort(options_.listed);
     voters_[options.self] = {VoterState::kMember, options.votes, options.expected_votes, 0};
     threshold_ = votequorum::threshold(tally(), {options.either_of_two(), true, 0});
 }
@@ -209,6 +210,7 @@ void Ballot::scale_down() {
 void Ballot::reconfigure(const Options& options) {
     const bool waited = options_.waits_for_all();
     options_.listed = options.listed;
+    std::ranges::sort(options_.listed);
     options_.two_node = options.two_node;
     options_.tie_breaker = options.tie_breaker;
     options_.votes = options.votes;
@@ -354,7 +356,7 @@ Tally Ballot::tally(NodeId of) const {
 
 bool Ballot::listed(NodeId node) const {
     const auto& list = options_.listed;
-    return node == options_.self || list.empty() || std::ranges::find(list, node) != list.end();
+    return node == options_.self || list.empty() || std::ranges::binary_search(list, node);
 }
 
 bool Ballot::counts(NodeId node, const Voter& voter) const {

@@ -93,10 +93,20 @@ void Turns::on_progress(NodeId node, const Progress& progress) {
     standing.received = std::max(standing.received, progress.received);
     standing.durable = std::max(standing.durable, progress.durable);
     standing.shown = std::max(standing.shown, progress.shown);
-    if (standing.received > ordered_) {
+    const auto sufficient_beyond = [this](std::uint64_t Standing::*what, std::uint64_t number) {
+        std::vector<NodeId> nodes;
+        nodes.reserve(members_.size());
+        for (const auto& [member, reached] : members_) {
+            if (reached.*what > number) {
+                nodes.push_back(member);
+            }
+        }
+        return voting_.sufficient(nodes);
+    };
+    if (standing.received > ordered_ && sufficient_beyond(&Standing::received, ordered_)) {
         ordered_ = std::max(ordered_, sufficient_at(&Standing::received));
     }
-    if (standing.durable > durable_) {
+    if (standing.durable > durable_ && sufficient_beyond(&Standing::durable, durable_)) {
         durable_ = std::max(durable_, sufficient_at(&Standing::durable));
     }
 }

@@ -22,8 +22,14 @@ bool Voting::sufficient(std::span<const NodeId> nodes) const {
     if (TOTEM_MUTANT(ring_members_count)) {
         return !nodes.empty();
     }
+    // This runs for each member's report of each write, so it must not be quadratic.
+    if (!std::ranges::is_sorted(nodes)) {
+        std::vector<NodeId> sorted(nodes.begin(), nodes.end());
+        std::ranges::sort(sorted);
+        return sufficient(sorted);
+    }
     const auto present = [&](NodeId node) {
-        return node != totem::kNoNode && std::ranges::find(nodes, node) != nodes.end();
+        return node != totem::kNoNode && std::ranges::binary_search(nodes, node);
     };
     std::uint64_t votes = 0;
     for (const Voter& each : voters) {
