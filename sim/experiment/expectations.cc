@@ -49,11 +49,13 @@ class Judge {
 
 Duration Judge::default_end(const Experiment& experiment) const {
     Duration end = experiment.length;
+    if (expectation_->kind > Kind::kOneRing || expectation_->limit == Duration{}) {
+        return end;
+    }
     for (const Span& span : observation_->spans) {
         for (const Duration change : {span.from, span.until}) {
-            const bool later =
-                change > expectation_->from && change >= expectation_->from + expectation_->limit;
-            end = later && expectation_->kind <= Kind::kOneRing ? std::min(end, change) : end;
+            const bool later = change >= expectation_->from + expectation_->limit;
+            end = later ? std::min(end, change) : end;
         }
     }
     return end;

@@ -121,7 +121,7 @@ struct Expectation {
     NodeList nodes{};    // empty: all
     Duration from{};
     Duration limit{};
-    // Absent: of a state, the first start or end of an incident after from + limit; else the end.
+    // Absent: the end; of a state with a limit, the next start or end of an incident after that.
     std::optional<Duration> until{};
 };
 

@@ -104,6 +104,7 @@ void CfsProgram::crash(const GroupWhere& at) {
     effects_.clear();
     inputs_.clear();
     disk_.crash(fate_, clone_of_ != nullptr ? *clone_of_ : disk_, next_draw());
+    durable_ = {};
     FilesFailed event{at.where, fate_, {}};
     event.durable = durable_place(event.promise);
     recorder_->publish(event);
@@ -111,24 +112,18 @@ void CfsProgram::crash(const GroupWhere& at) {
     clone_of_ = nullptr;
 }
 
-FilePlace CfsProgram::durable_place(std::uint64_t& promise) const {
-    FilePlace place;
-    bool placed = false;
-    bool promised = false;
-    for (std::size_t i = disk_.durable(); i > 0 && !(placed && promised); --i) {
-        const cfs::Batch& batch = *disk_.log()[i - 1];
-        if (!promised && batch.promise) {
-            promise = batch.promise->epoch;
-            promised = true;
-        }
-        if (!placed && (!batch.records.empty() || batch.adoption)) {
-            place = batch.records.empty()
-                        ? FilePlace{}
-                        : FilePlace{batch.records.back().position, batch.records.back().state};
-            placed = true;
+FilePlace CfsProgram::durable_place(std::uint64_t& promise) {
+    for (; durable_.batches < disk_.durable(); ++durable_.batches) {
+        const cfs::Batch& batch = *disk_.log()[durable_.batches];
+        durable_.promise = batch.promise ? batch.promise->epoch : durable_.promise;
+        if (!batch.records.empty()) {
+            durable_.place = {batch.records.back().position, batch.records.back().state};
+        } else if (batch.adoption) {
+            durable_.place = {};
         }
     }
-    return place;
+    promise = durable_.promise;
+    return durable_.place;
 }
 
 // ---- steps --------------------------------------------------------------------------------------

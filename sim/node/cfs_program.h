@@ -75,7 +75,7 @@ class CfsProgram final : public Program {
     void look_around(const Where& where, std::uint32_t caller);
     void let_callers_act(const Where& where);
     [[nodiscard]] std::uint64_t next_draw();
-    [[nodiscard]] FilePlace durable_place(std::uint64_t& promise) const;
+    [[nodiscard]] FilePlace durable_place(std::uint64_t& promise);
 
     const Options* options_;
     Recorder* recorder_;
@@ -98,6 +98,12 @@ class CfsProgram final : public Program {
     // The configuration version and the votes in force that the replica was given last.
     std::pair<std::uint32_t, std::uint32_t> votes_read_;
     std::size_t vote_changes_ = 0;  // since the last commit began
+    // What the first `batches` of the disk's log amount to.
+    struct {
+        std::size_t batches = 0;
+        FilePlace place;
+        std::uint64_t promise = 0;
+    } durable_;
     DiskFate fate_ = DiskFate::kKept;
     const StoreDisk* clone_of_ = nullptr;
     std::uint64_t draws_ = 0;

@@ -80,7 +80,7 @@ void ServiceTrace::publish_quorum(const Where& where, const StackMachine& daemon
                           ring ? ring->ring : RingId{},
                           ring ? ring->members : 0,
                           votes.ballot().self().expected_votes,
-                          static_cast<std::uint32_t>(votes.ballot().tally().highest_expected)};
+                          daemon.highest_expected()};
     const bool same = view_ && view_->quorate == view.quorate && view_->ring == view.ring &&
                       view_->node_ring == view.node_ring && view_->expected == view.expected &&
                       view_->highest_expected == view.highest_expected &&

@@ -43,12 +43,12 @@ DaemonState SimNode::daemon_state() const {
         const votequorum::Ballot& ballot = stack_machine_->votes().ballot();
         const ClusterConfig& config = stack_machine_->config();
         client::VoteInfo info;
-        info.highest_expected = static_cast<std::uint32_t>(ballot.tally().highest_expected);
+        info.highest_expected = stack_machine_->highest_expected();
         info.device_votes = ballot.device_votes();
         state.expected = client::node_votes_in_force(info, config.node_votes(),
                                                      expected_by_file(world_.options, config));
         state.config = &config;
-        state.tie_break = tie_break_node(world_.options, config);
+        state.tie_break = stack_machine_->tie_break();
     }
     return state;
 }

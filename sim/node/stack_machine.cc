@@ -61,6 +61,7 @@ StackMachine::StackMachine(const totem::RingConfig& config, const Options& optio
     : options_(&options),
       files_(&files),
       config_(files.config),
+      tie_break_(tie_break_node(options, config_)),
       stack_(config, pool, mask),
       cmap_(store_, facts_of(config.self, config_)),
       cfg_(facts_of(config.self, config_)),
@@ -86,11 +87,30 @@ StackMachine::StackMachine(const totem::RingConfig& config, const Options& optio
     }
 }
 
+void StackMachine::step(totem::Instant now, const totem::group::StackInput& input,
+                        totem::group::StackEffects& out) {
+    stack_.step(now, input, out);
+    // A frame that delivers nothing, like a token or a heartbeat, does not reach votequorum.
+    const auto* const of_ring = std::get_if<totem::Input>(&input);
+    const bool frame = of_ring != nullptr && std::holds_alternative<totem::Received>(*of_ring);
+    if (!frame || !out.ring.deliveries.empty() || !out.notices.empty()) {
+        highest_expected_.reset();
+    }
+}
+
+std::uint32_t StackMachine::highest_expected() const {
+    if (!highest_expected_) {
+        highest_expected_ = static_cast<std::uint32_t>(votes_.ballot().tally().highest_expected);
+    }
+    return *highest_expected_;
+}
+
 void StackMachine::run(HostCommand command, totem::group::Outbox& out) {
     const totem::NodeId self = cpg_.self();
     switch (command) {
         case HostCommand::kReload:
             config_ = files_->config;
+            tie_break_ = tie_break_node(*options_, config_);
             cmap_.set_facts(facts_of(self, config_));
             cfg_.set_facts(facts_of(self, config_));
             votes_.reconfigure(vote_options(self, *options_, config_), out);

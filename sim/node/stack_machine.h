@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "sim/node/machine.h"
 #include "totem/api/cmap_door.h"
@@ -35,9 +36,7 @@ class StackMachine : public Machine {
                  totem::FramePool& pool, totem::TraceMask mask);
 
     void step(totem::Instant now, const totem::group::StackInput& input,
-              totem::group::StackEffects& out) override {
-        stack_.step(now, input, out);
-    }
+              totem::group::StackEffects& out) override;
     [[nodiscard]] const totem::Node& node() const override { return stack_.node(); }
     [[nodiscard]] std::uint64_t state_hash() const override { return stack_.state_hash(); }
 
@@ -45,6 +44,9 @@ class StackMachine : public Machine {
     [[nodiscard]] const votequorum::VoteQuorum& votes() const noexcept { return votes_; }
     // As loaded last.
     [[nodiscard]] const ClusterConfig& config() const noexcept { return config_; }
+    // Both are asked for after nearly every step, and would take a pass over all nodes.
+    [[nodiscard]] std::uint32_t highest_expected() const;
+    [[nodiscard]] std::uint32_t tie_break() const noexcept { return tie_break_; }
 
   private:
     // Host replies go to the request handler of cfg, to which no simulated client connects.
@@ -78,6 +80,8 @@ class StackMachine : public Machine {
     const Options* options_;
     const HostFiles* files_;
     ClusterConfig config_;
+    std::uint32_t tie_break_;
+    mutable std::optional<std::uint32_t> highest_expected_;  // absent: votes may have changed
     totem::group::Stack stack_;
     totem::group::CmapStore store_;
     totem::group::CmapService cmap_;

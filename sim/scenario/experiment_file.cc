@@ -12,6 +12,7 @@ namespace sim {
 
 namespace {
 
+constexpr std::size_t kTablesMax = 1000;
 constexpr std::uint32_t kFloodMessages = 100;
 constexpr std::uint32_t kFloodWrites = 8;
 
@@ -130,6 +131,12 @@ totem::Result<Experiment, std::string> load_experiment(const std::string& path) 
         "workload, fault, expect");
     Experiment experiment;
     read_settings(root, experiment);
+    for (const std::string_view key : {"link", "fault", "expect"}) {
+        if (root.tables(key).size() > kTablesMax) {
+            root.fail(key, "a scenario may have at most " + std::to_string(kTablesMax));
+            return totem::Unexpected{*file.error()};
+        }
+    }
     for (const TomlTable& table : root.tables("link")) {
         experiment.links.push_back(read_link(table, experiment.cluster));
     }

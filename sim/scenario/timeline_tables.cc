@@ -278,10 +278,6 @@ Expectation read_expectation(const TomlTable& table, const Experiment& experimen
         .limit =
             table.quantity(latency ? "at_most" : "within", parse_duration).value_or(Duration{}),
         .until = read_moment(table, "until", experiment)};
-    // A state without a deadline must hold all the time, through all later faults.
-    if (!table.has("within") && !expectation.until && form->kind <= Expectation::Kind::kOneRing) {
-        expectation.until = experiment.length;
-    }
     if (const auto error = expectation_error(expectation, experiment)) {
         table.fail("that", *error);
     }

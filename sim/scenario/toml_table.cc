@@ -215,7 +215,11 @@ std::optional<std::string> TomlTable::text(std::string_view key) const {
 std::optional<std::string> TomlTable::choice(std::string_view key, std::string_view words) const {
     const TomlValue* const value = find(key);
     if (value != nullptr && (value->type != ValueType::kString || !among(value->text, words))) {
-        fail(*value, "must be one of " + std::string(words));
+        std::string choices(words);
+        if (const std::size_t last = choices.rfind(", "); last != std::string::npos) {
+            choices.replace(last, 1, " or");
+        }
+        fail(*value, "must be " + choices);
         return std::nullopt;
     }
     return text(key);

@@ -169,11 +169,14 @@ class Recorder {
     static constexpr bool kIsOneOf = (std::is_same_v<Event, Kinds> || ...);
     template <typename Event>
     static bool is_milestone(const Event& /*event*/) {
-        return kIsOneOf<Event, Started, Failed, Paused, GraphChanged, QuorumInput, PathReported,
-                        Settled, FilesStarted, FilesFailed, FileStoreFailed, FileStatus,
-                        FileSideChosen>;
+        return kIsOneOf<Event, Started, Failed, Paused, GraphChanged, QuorumInput, Settled,
+                        FilesStarted, FilesFailed, FileStoreFailed, FileStatus, FileSideChosen>;
     }
     static bool is_milestone(const Configured& event) { return event.regular; }
+    static bool is_milestone(const PathReported& event) {
+        using totem::link::PathState;
+        return event.before != PathState::kUnknown || event.status.state != PathState::kUp;
+    }
     static bool is_milestone(const ConfigLoaded& event) { return event.reload; }
     static bool is_milestone(const QuorumView& event) { return !event.synchronising; }
     static bool is_milestone(const StateChanged& event) {

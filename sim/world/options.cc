@@ -18,6 +18,8 @@ using std::chrono::microseconds;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
+constexpr std::uint32_t kSmallClusterMax = 32;
+
 // Timers as totem/config derives them (totem.md section 2) from a token timeout.
 totem::RingConfig timers(milliseconds token, Draws& draws) {
     totem::RingConfig ring;
@@ -55,7 +57,8 @@ void draw_network(Options& options, Draws& draws) {
     options.loss_per_mille = faulty && draws.chance(400) ? draws.between(1, 50) : 0;
     options.service = microseconds{draws.between(1, 20)};
     // Always for 32 nodes or more, so that later draws are the same for all smaller clusters.
-    for (auto& ppm : std::span(options.clock_ppm).first(std::max(options.nodes, 32U))) {
+    for (auto& ppm :
+         std::span(options.clock_ppm).first(std::max(options.nodes, kSmallClusterMax))) {
         ppm = static_cast<std::int32_t>(draws.below(1001)) - 500;
         ppm = faulty && draws.chance(30) ? ppm * 200 : ppm;  // a clock that is 10 % wrong
     }
@@ -93,8 +96,8 @@ void draw_votes(Options& options) {
 void draw_flood(Options& options) {
     Draws draws(options.seed, Purpose::kFlood);
     const bool any_fault = find_profile(options.profile)->kinds == kEverything;
-    options.flood = any_fault && options.nodes > 3 && !options.files.on &&
-                    !draws_quorum(options.profile) && draws.chance(3);
+    options.flood = any_fault && options.nodes > 3 && options.nodes <= kSmallClusterMax &&
+                    !options.files.on && !draws_quorum(options.profile) && draws.chance(3);
     if (options.flood) {
         options.ring.window_size = 300;
         options.ring.max_messages = 100;
@@ -131,6 +134,21 @@ void draw_for_network_faults(Options& options) {
     options.heal_at = options.duration * 3 / 4;
     options.whole_at = options.heal_at + milliseconds{1};
     options.core = all_nodes(options.nodes);
+}
+
+// Frames grow with the square of the nodes. So a large cluster gets what a real one would have: a
+// LAN, a long token timeout, a window with room for every member, and totemd's socket buffer. Its
+// whole load is that of five nodes.
+void scale_for_large_cluster(Options& options, Duration settle) {
+    Draws draws(options.seed, Purpose::kOptions, 1);
+    const auto token = std::chrono::duration_cast<milliseconds>(settle / 5);
+    options.ring = timers(std::clamp(token, milliseconds{300}, milliseconds{3000}), draws);
+    options.ring.window_size = 4 * options.nodes;
+    options.latency = {microseconds{50}, microseconds{50}, Tail::kExponential};
+    options.load.every = options.load.every * options.nodes / 5;
+    options.files.think *= options.nodes;
+    options.host.socket_bytes = std::size_t{16} << 20U;
+    options.host.judges_frames = false;
 }
 
 }  // namespace
@@ -200,6 +218,9 @@ Options draw_options(std::uint64_t seed, std::uint32_t nodes, Duration duration,
     }
     if (draws_quorum(profile) && layer == Layer::kStack) {
         draw_quorum_options(options);
+    }
+    if (options.nodes > kSmallClusterMax) {
+        scale_for_large_cluster(options, settle);
     }
     return options;
 }

@@ -102,7 +102,7 @@ TEST(ExperimentFile, NamesLineAndFieldOfAnError) {
          "2: with this workload a run may last at most"},
         {"nodes = 3\n[workload]\nmessages = 'flood'", "2: a flood may last 10 s"},
         {"config = 'absent.conf'", "1: config = \"absent.conf\": "},
-        {fault + "kind = 'crash'", "4: fault.kind = \"crash\": must be one of partition, cut"},
+        {fault + "kind = 'crash'", "4: fault.kind = \"crash\": must be partition, cut"},
         {fault + "kind = 'kill'", "2: fault.nodes is missing"},
         {fault + "kind = 'kill'\nloss = '1%'", "5: unknown key fault.loss"},
         {fault + "kind = 'partition'\nsides = [[1, 2], [2]]",
@@ -250,7 +250,7 @@ TEST(Experiment, SaysWhyAnExpectationIsNotMet) {
                                               "writes failed",
                                               " samples",
                                               "node1 had quorum at 16 s",
-                                              "only after 16.",
+                                              "only after 16",
                                               "node1 was in a ring of node1 at 16 s"};
     ASSERT_EQ(seen.expectations.size(), details.size());
     for (std::size_t index = 0; index < details.size(); ++index) {
