@@ -294,6 +294,19 @@ TEST_F(VoteQuorumTest, TwoNodeByReloadMakesNoLoneNodeQuorate) {
     EXPECT_FALSE(cluster.at(1).quorate());
 }
 
+TEST_F(VoteQuorumTest, MoreVotesByReloadDoNotEndTheWaitForAll) {
+    cluster.start_all(2, {.wait_for_all = true});
+    cluster.form(ids({1}));
+    auto& node = cluster.at(1);
+    Options options = node.votes.ballot().options();
+    options.votes = 2;
+    options.expected_votes = 3;
+    node.votes.reconfigure(options, node.out);
+    cluster.settle(ids({1}));
+    EXPECT_FALSE(node.quorate());
+    EXPECT_TRUE(node.votes.ballot().waiting_for_all());
+}
+
 TEST_F(VoteQuorumTest, NothingIsLostWhenThereIsNoRoom) {
     cluster.start_all(2);
     cluster.form(ids({1, 2}));

@@ -361,7 +361,17 @@ bool VoteQuorum::multicast_own_record(Outbox& out) {
 // Records wait for the end of a synchronisation, which brings the same and may change it.
 void VoteQuorum::send_due(Outbox& out) {
     const bool settled = phase_ == Phase::kSettled;
-    if (settled && record_due_ && multicast_own_record(out)) {
+    // Without quorum, more expected votes go first: new votes must not count against the old sum.
+    const bool expected_first = expected_due_ && !ballot_.quorate() &&
+                                ballot_.expected_by_file() > ballot_.self().expected_votes;
+    const auto send_expected = [&] {
+        const Reconfigure command{ballot_.options().self, ballot_.expected_by_file(),
+                                  Reconfigure::Parameter::kExpectedVotes};
+        expected_due_ = multicast_command(command, Origin::kReload, out) != Outcome::kSent;
+        return !expected_due_;
+    };
+    if (settled && (!expected_first || send_expected()) && record_due_ &&
+        multicast_own_record(out)) {
         record_due_ = false;
     }
     if (settled && device_due_ && !record_due_ && multicast_device_record(out)) {
@@ -374,9 +384,7 @@ void VoteQuorum::send_due(Outbox& out) {
         unregistered_due_.reset();
     }
     if (settled && expected_due_) {
-        const Reconfigure command{ballot_.options().self, ballot_.expected_by_file(),
-                                  Reconfigure::Parameter::kExpectedVotes};
-        expected_due_ = multicast_command(command, Origin::kReload, out) != Outcome::kSent;
+        send_expected();
     }
     plan_wake(out);
 }
