@@ -58,16 +58,23 @@ bool looks_temporary(std::string_view from, std::string_view to, bool replaces) 
             (name.starts_with('.') || has_part(name, name_in(to))));
 }
 
-// The entry's directory may exist in only one of the trees.
-std::string path_after(const TreeView& before, const TreeView& after, const Entry& entry) {
-    if (entry.parent == kRootInode) {
-        return '/' + entry.name;
+bool is_of_directory(const Changed& change) {
+    return (change.after ? change.after : change.before)->is_directory();
+}
+
+// Empty for null. The entry's directory may exist in only one of the trees.
+std::string path_after(const TreeView& before, const TreeView& after, const EntryRef& entry) {
+    if (!entry) {
+        return {};
     }
-    std::string directory = after.path_of(entry.parent);
+    if (entry->parent == kRootInode) {
+        return '/' + entry->name;
+    }
+    std::string directory = after.path_of(entry->parent);
     if (directory.empty()) {
-        directory = before.path_of(entry.parent);
+        directory = before.path_of(entry->parent);
     }
-    return directory.empty() ? directory : directory + '/' + entry.name;
+    return directory.empty() ? directory : directory + '/' + entry->name;
 }
 
 // What the rename at changed[at] replaced, or null.
@@ -128,21 +135,21 @@ void Tracker::follow(const TreeView& view, const std::vector<Changed>& changed) 
     Cause directory_moved;
     for (std::size_t at = 0; at < changed.size(); ++at) {
         const Changed& change = changed[at];
-        if ((change.after ? change.after : change.before)->is_directory()) {
+        if (is_of_directory(change)) {
             directory_moved = is_kind<Move>(change.cause) ? change.cause : directory_moved;
             continue;
         }
         const auto known = paths.find(change.inode);
         const std::string from =
             known != paths.end() ? known->second : view_->path_of(change.inode);
-        const std::string to = change.after ? path_after(*view_, view, *change.after) : "";
+        const std::string to = path_after(*view_, view, change.after);
         paths[change.inode] = to;
         const Step step{change.before, change.after,
                         change.carried ? directory_moved : change.cause};
         if (!from.empty() && !to.empty() && from != to) {
             const EntryRef replaced = replaced_by(changed, at);
             rename(from, to, step, replaced);
-            at += replaced ? 1 : 0;
+            at += static_cast<std::size_t>(replaced != nullptr);
         } else if (!change.carried) {
             edit(from.empty() ? to : from, step);
         }

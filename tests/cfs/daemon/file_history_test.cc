@@ -104,14 +104,12 @@ class FileHistory : public ::testing::Test {
         return all;
     }
 
-    // NOLINTBEGIN(*-non-private-member-variables-in-classes)
     std::string directory = ::testing::TempDir() + "history-XXXXXX";
     testing::Replica fs;
     bool batching = false;
     std::vector<Changed> changed;
     Lines warnings;
     std::unique_ptr<HistoryThread> thread;
-    // NOLINTEND(*-non-private-member-variables-in-classes)
 };
 
 TEST_F(FileHistory, EachSaveIsOneChangeHoweverItIsBatched) {
