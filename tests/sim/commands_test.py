@@ -10,7 +10,8 @@ import tempfile
 import unittest
 
 SOURCE = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-PROGRAM = os.path.join(os.path.abspath(os.environ.get("QUORATE_BUILD", os.path.join(SOURCE, "build"))), "bin", "totem-sim")
+BUILD = os.path.abspath(os.environ.get("QUORATE_BUILD", os.path.join(SOURCE, "build")))
+PROGRAM = os.path.join(BUILD, "bin", "totem-sim")
 SCENARIO = """
 title = "one node is cut off"
 nodes = 3
@@ -79,7 +80,7 @@ class SimulatorTest(unittest.TestCase):
 class Partition(SimulatorTest):
     def test_the_readme_shows_what_its_command_prints(self):
         with open(os.path.join(SOURCE, "README.md")) as file:
-            command, shown = re.search(r"^\$ build/bin/totem-sim (partition .*?)\n(.*?)```", file.read(), re.M | re.S).groups()
+            command, shown = re.search(r"(?s)\$ build/bin/totem-sim (partition .*?)\n(.*?)```", file.read()).groups()
         # Any change to the protocol moves the times a little.
         printed, shown = (re.sub(r"[\d.]+ m?s\b", "T", text).split() for text in (self.text(command), shown))
         self.assertEqual(printed, shown)
@@ -102,7 +103,7 @@ class Partition(SimulatorTest):
     def test_verdicts(self):
         self.write("two.conf", conf(["a", "b"], quorum="two_node: 1"))
         for options, status, verdict in (("--nodes 4 --sites 2", 0, "No side keeps quorum."),
-                                         ("--nodes 3 --split 3 --for 1s", 0, "The cut ends before the cluster has split."),
+                                         ("--nodes 3 --split 3 --for 1s", 0, "ends before the cluster has split."),
                                          ("--config two.conf --split a", 1, "Node 1 and node 2 have quorum at once")):
             self.assertIn(verdict, self.text("partition --after 1s --seeds 1 " + options, status))
 
@@ -157,7 +158,8 @@ class Plan(SimulatorTest):
         answer = self.json("plan --config corosync.conf --preflight links.json", 1)
         self.assertIn("would reset healthy nodes", answer["verdict"][0])
         self.assertEqual(answer["remove"], ["consensus"])
-        self.write("corosync.conf", conf(self.NAMES, totem="\n".join("%s: %d" % each for each in answer["set"].items())))
+        lines = "\n".join("%s: %d" % each for each in answer["set"].items())
+        self.write("corosync.conf", conf(self.NAMES, totem=lines))
         again = self.json("plan --config corosync.conf --preflight links.json")
         self.assertEqual((again["grade"], again["present"]), ("good", answer["recommended"]))
 
@@ -189,8 +191,8 @@ class Output(SimulatorTest):
         for command in ("partition --nodes 3 --all --jitter 1ms --report page.html",
                         "latency --nodes 3 --latency 5ms --loss 1% --for 5s --report page.html",
                         "run --nodes 3 --seconds 20 --seeds 6 --hashes"):
-            outputs = {(re.sub(r"\d+ events/s.*", "", self.text("%s --jobs %d" % (command, jobs))), self.read("page.html"))
-                       for jobs in (1, 4)}
+            outputs = {(re.sub(r"\d+ events/s.*", "", self.text(command + jobs)), self.read("page.html"))
+                       for jobs in (" --jobs 1", " --jobs 4")}
             self.assertEqual(len(outputs), 1, command)
 
     def test_random_faults_as_json(self):

@@ -24,7 +24,8 @@ CanvasRenderingContext2D.prototype.fillText = function (text, ...rest) {
 };
 addEventListener("load", () => {
     seen.charts = [...document.querySelectorAll("canvas")].map(canvas => {
-        const pixels = new Uint32Array(canvas.getContext("2d").getImageData(0, 0, canvas.width, canvas.height).data.buffer);
+        const image = canvas.getContext("2d").getImageData(0, 0, canvas.width, canvas.height);
+        const pixels = new Uint32Array(image.data.buffer);
         return {title: canvas.ariaLabel, painted: pixels.filter(pixel => pixel !== 0).length / pixels.length,
                 points: Chart.getChart(canvas).data.datasets.map(each => each.data.length)};
     });
