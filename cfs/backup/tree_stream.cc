@@ -52,18 +52,22 @@ TreeStream::TreeStream(std::shared_ptr<const TreeView> tree) : tree_(std::move(t
     out.digest(tree_->summary().digest);
 }
 
+void TreeStream::refill(std::size_t size) {
+    pending_.erase(pending_.begin(), pending_.begin() + static_cast<std::ptrdiff_t>(taken_));
+    taken_ = 0;
+    tree_->visit_entries(*std::exchange(next_, std::nullopt), [&](const EntryRef& entry) {
+        if (pending_.size() >= size) {
+            next_ = entry->inode;
+            return false;
+        }
+        stream_entry(pending_, *entry);
+        return true;
+    });
+}
+
 std::string TreeStream::read(std::size_t size) {
     if (next_ && pending_.size() - taken_ < size) {
-        pending_.erase(pending_.begin(), pending_.begin() + static_cast<std::ptrdiff_t>(taken_));
-        taken_ = 0;
-        tree_->visit_entries(*std::exchange(next_, std::nullopt), [&](const EntryRef& entry) {
-            if (pending_.size() >= size) {
-                next_ = entry->inode;
-                return false;
-            }
-            stream_entry(pending_, *entry);
-            return true;
-        });
+        refill(size);
     }
     std::string page(std::min(size, pending_.size() - taken_), '\0');
     std::memcpy(page.data(), pending_.data() + taken_, page.size());

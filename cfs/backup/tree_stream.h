@@ -25,6 +25,8 @@ class TreeStream {
     [[nodiscard]] bool at_end() const noexcept { return !next_ && taken_ == pending_.size(); }
 
   private:
+    void refill(std::size_t size);
+
     std::shared_ptr<const TreeView> tree_;
     std::optional<Inode> next_{kRootInode};  // the first entry that is not encoded yet
     std::vector<std::byte> pending_;
