@@ -48,6 +48,15 @@ std::vector<std::string> changes_text(const NodeState& before, const NodeState& 
     return changes;
 }
 
+void add_changes(std::uint32_t node, const std::vector<NodeState>& states, const Cluster& cluster,
+                 std::vector<Happening>& all) {
+    for (std::size_t index = 1; index < states.size(); ++index) {
+        for (const std::string& what : changes_text(states[index - 1], states[index], cluster)) {
+            all.push_back({states[index].at, what, mask_of(node)});
+        }
+    }
+}
+
 std::vector<Happening> happenings_of(const Experiment& experiment, const Observation& observation) {
     std::vector<Happening> all;
     for (const Span& span : observation.spans) {
@@ -58,13 +67,7 @@ std::vector<Happening> happenings_of(const Experiment& experiment, const Observa
         }
     }
     for (std::uint32_t node = 0; node < observation.nodes.size(); ++node) {
-        const std::vector<NodeState>& states = observation.nodes[node];
-        for (std::size_t index = 1; index < states.size(); ++index) {
-            for (const std::string& what :
-                 changes_text(states[index - 1], states[index], experiment.cluster)) {
-                all.push_back({states[index].at, what, mask_of(node)});
-            }
-        }
+        add_changes(node, observation.nodes[node], experiment.cluster, all);
     }
     std::erase_if(all, [&](const Happening& each) { return each.at > observation.length; });
     std::ranges::stable_sort(all, {}, &Happening::at);

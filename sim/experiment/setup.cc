@@ -80,13 +80,18 @@ void apply_rule(const Cluster& cluster, const LinkRule& rule, std::uint64_t name
     // Within one set of nodes there is a switch, not a line: each sender has the whole bandwidth.
     const bool switched = senders == receivers;
     const std::uint32_t network = rule.network.value_or(0);
+    const auto apply = [&](const NodeList& ends, std::uint32_t from, std::uint64_t shared) {
+        for (const std::uint32_t to : ends) {
+            apply_quality(rule.quality, shared, paths[{network, from, to}]);
+        }
+    };
+    const std::uint64_t line = combine(name, network);
     for (const std::uint32_t from : senders) {
-        for (const std::uint32_t to : receivers) {
-            const std::uint64_t line = combine(combine(name, network), switched ? from : 0);
-            apply_quality(rule.quality, line, paths[{network, from, to}]);
-            if (rule.both_ways && !switched) {
-                apply_quality(rule.quality, ~line, paths[{network, to, from}]);
-            }
+        apply(receivers, from, combine(line, switched ? from : 0));
+    }
+    if (rule.both_ways && !switched) {
+        for (const std::uint32_t from : receivers) {
+            apply(senders, from, ~line);
         }
     }
 }

@@ -57,19 +57,22 @@ Workload read_workload(const TomlTable& table, const Cluster& cluster) {
     return load;
 }
 
+void refuse_keys(const TomlTable& root, std::initializer_list<std::string_view> keys,
+                 const char* hint) {
+    for (const std::string_view key : keys) {
+        if (root.has(key)) {
+            root.fail(key, hint);
+        }
+    }
+}
+
 // Keys that are right in another place get a hint, not only the list of known keys.
 void refuse_misplaced(const TomlTable& root) {
-    const auto hint = [&root](std::initializer_list<std::string_view> keys, const char* text) {
-        for (const std::string_view key : keys) {
-            if (root.has(key)) {
-                root.fail(key, text);
-            }
-        }
-    };
-    hint({"token", "token_coefficient", "consensus", "transport", "secauth"},
-         "belongs below a line [totem]");
-    hint({"latency", "rtt", "jitter", "loss", "bandwidth"}, "belongs below a line [[link]]");
-    hint({"seconds"}, "is a key of seed files; write length = \"60s\"");
+    refuse_keys(root, {"token", "token_coefficient", "consensus", "transport", "secauth"},
+                "belongs below a line [totem]");
+    refuse_keys(root, {"latency", "rtt", "jitter", "loss", "bandwidth"},
+                "belongs below a line [[link]]");
+    refuse_keys(root, {"seconds"}, "is a key of seed files; write length = \"60s\"");
 }
 
 // What has been read so far must be within the limits; `table` was read last.

@@ -193,11 +193,12 @@ std::optional<Duration> read_moment(const TomlTable& table, std::string_view key
         if (value->text == incident.name) {
             return incident.at;
         }
-        if (value->text == "end of " + incident.name) {
-            if (!incident.lasts) {
-                table.fail(*value, "that fault has no end");
-            }
-            return incident.at + incident.lasts.value_or(Duration{});
+        const bool its_end = value->text == "end of " + incident.name;
+        if (its_end && incident.lasts) {
+            return incident.at + *incident.lasts;
+        }
+        if (its_end) {
+            table.fail(*value, "that fault has no end");
         }
         names += (names.empty() ? "; the names are \"" : ", \"") + incident.name + '"';
     }
