@@ -5,6 +5,7 @@
 #include <cerrno>
 #include <filesystem>
 #include <fstream>
+#include <limits>
 #include <span>
 #include <sstream>
 #include <string>
@@ -142,7 +143,8 @@ void add_cluster_options(CLI::App& command, Arguments& arguments, CLI::Option* n
     add_quantity(command, "--writes 2/s", setup.workload.writes_per_second, sim::parse_rate,
                  "file writes of the whole cluster; default 2/s");
     command.add_option("--seed", setup.seed, "decides losses, jitter and moments; default 1")
-        ->check(CLI::Validator(CLI::NonNegativeNumber).description(""))
+        ->check(
+            CLI::Range(std::int64_t{0}, std::numeric_limits<std::int64_t>::max()).description(""))
         ->type_name("N");
     add_output_options(command, arguments);
 }

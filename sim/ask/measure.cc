@@ -136,7 +136,7 @@ Experiment with_failover(Experiment experiment, Duration steady) {
     const auto& nodes = experiment.cluster.nodes;
     std::uint32_t victim = 0;
     for (std::uint32_t node = 1; node < nodes.size(); ++node) {
-        victim = nodes[node].votes <= nodes[victim].votes ? node : victim;
+        victim = nodes[node].votes < nodes[victim].votes ? node : victim;
     }
     experiment.timeline = {{.kind = Incident::Kind::kPowerOff, .at = steady, .nodes = {victim}}};
     experiment.length = steady + settling_time(experiment);
@@ -145,7 +145,7 @@ Experiment with_failover(Experiment experiment, Duration steady) {
 
 std::string failover_text(const Failover& failover) {
     return time_or(failover.writable,
-                   failover.new_ring && !failover.quorate ? "none" : "unfinished");
+                   failover.new_ring && !failover.read_only.empty() ? "none" : "unfinished");
 }
 
 Failover failover_of(const Experiment& experiment, const Observation& seen) {
@@ -156,7 +156,7 @@ Failover failover_of(const Experiment& experiment, const Observation& seen) {
     const NodeList rest = all_but(experiment.cluster, off);
     const Interval after{experiment.timeline.front().at, seen.length};
     Failover failover{.before = service_during(seen, {{}, after.from}), .formed = seen.formed};
-    failover.quorate = seen.nodes[rest.front()].back().quorate;
+    failover.read_only = seen.nodes[rest.front()].back().read_only;
     if (seen.violation) {
         failover.violation = trouble_with(seen);
     } else if (seen.formed) {

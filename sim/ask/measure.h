@@ -54,17 +54,18 @@ struct Service {
 // Time enough for the cluster to deal with any single fault.
 [[nodiscard]] Duration settling_time(const Experiment& experiment);
 
-// A run without faults for `steady`, after which the node with the fewest votes loses power.
+// A run without faults for `steady`, after which a node loses power: of those with the fewest votes
+// the first, which is the one that wins a tie.
 [[nodiscard]] Experiment with_failover(Experiment experiment, Duration steady);
 struct Failover {
     Service before{};
     std::optional<Duration> new_ring{};  // from the first failure until the others are one ring
     std::optional<Duration> writable{};  // and until they can write
-    bool quorate = false;                // the others are, when the run ends
+    std::string read_only{};             // why the others refuse writes when the run ends
     bool formed = false;                 // if not, there was no failover either
     std::optional<std::string> violation{};
 };
-// The time, "none" if the others lack the votes, or "unfinished".
+// The time, "none" if the others stay read-only, or "unfinished".
 [[nodiscard]] std::string failover_text(const Failover& failover);
 // Of an experiment whose timeline only switches nodes off.
 [[nodiscard]] Failover failover_of(const Experiment& experiment, const Observation& seen);

@@ -43,6 +43,7 @@ Case case_of(const Incident& incident, const Observation& seen) {
 
 std::vector<std::string> case_row(const Cluster& cluster, const Case& each) {
     std::vector<std::string> rings;
+    rings.reserve(each.quorate.size());
     for (const NodeList& ring : each.quorate) {
         rings.push_back(ids_of(cluster, ring));
     }
@@ -137,6 +138,7 @@ std::vector<Experiment> one_run_each(Experiment base, const std::vector<Incident
     base.workload.writes_per_second = 0;
     base.length = kFailureAt + settling_time(base);
     std::vector<Experiment> experiments;
+    experiments.reserve(incidents.size());
     for (const Incident& incident : incidents) {
         base.timeline = {incident};
         base.timeline.front().at = kFailureAt;

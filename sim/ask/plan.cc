@@ -192,9 +192,10 @@ void judge_plan(const Plan& plan, report::Answer& answer) {
     answer.grade = report::Grade::kBad;
     if (!now.one.writable && !better.one.writable) {
         answer.verdict = {
-            "No timeouts fit a watchdog: when a node fails, the others cannot write any more.",
-            now.one.new_ring && !now.one.quorate
-                ? "They lack the votes. Add a node or a quorum device."
+            "No timeouts fit a watchdog: when the first node fails, the others cannot write.",
+            now.one.new_ring && !now.one.read_only.empty()
+                ? "Their files are read-only (" + now.one.read_only +
+                      "). Add a node or a quorum device."
                 : "They do not become one writable ring in time; totem-sim partition shows more."};
         return;
     }

@@ -15,7 +15,7 @@ std::string escaped(const std::string& text) {
     std::string html;
     for (const char c : printable(text)) {
         if (c == '<' || c == '>' || c == '&' || c == '"' || c == '\'') {
-            html += "&#" + std::to_string(int{c}) + ';';
+            html += "&#" + std::to_string(static_cast<unsigned char>(c)) + ';';
         } else {
             html += c;
         }

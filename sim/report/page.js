@@ -220,6 +220,7 @@ function drawTimeline(timeline) {
             entry.append(text);
         }
     }
+    add(legend, "span", "", roomy ? "" : "Each node's bars, from the top: ring, quorum, files.");
 }
 
 const values = (plot, coordinate) => plot.series.flatMap(series => series.points.map(point => point[coordinate]));

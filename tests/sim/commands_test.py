@@ -164,7 +164,10 @@ class Plan(SimulatorTest):
         self.assertEqual((again["grade"], again["present"]), ("good", answer["recommended"]))
 
     def test_two_nodes_have_no_failover(self):
-        self.assertIn("Add a node or a quorum device", self.text("plan --nodes 2 --latency 2ms", 1))
+        self.assertIn("read-only (no quorum)", self.text("plan --nodes 2 --latency 2ms", 1))
+        # The second node could be spared, but not the first.
+        self.write("tie.conf", conf(["a", "b"], quorum="auto_tie_breaker: 1"))
+        self.assertIn("No timeouts fit a watchdog", self.text("plan --config tie.conf --latency 2ms", 1))
 
     def test_a_wrong_measurement_is_refused(self):
         self.write("corosync.conf", conf(self.NAMES))
@@ -222,7 +225,7 @@ class Output(SimulatorTest):
                 ("partition --nodes 3 --split 1,2,3", "all nodes are on one side"),
                 ("partition --nodes 3 --split 1/", "a node is missing"),
                 ("partition --nodes 3 --sites 1/2", "node3 is on no site"),
-                ("partition --nodes 3 --split 1 --latency 8", "--latency 8: needs a unit"),
+                ("partition --nodes 3 --split 1 --latency 8", "--latency 8: must be a time in us"),
                 ("partition --nodes 3 --split 1 --for 2h", "at most"),
                 ("partition --nodes 3 --split 1 --token 1ms --token-coefficient 0", "totemd would not start"),
                 ("partition --config missing.conf --all", "missing.conf"),

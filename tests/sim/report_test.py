@@ -75,7 +75,7 @@ class Report(commands_test.SimulatorTest):
         self.assertIn("the rule of 2 ms", seen["words"])
 
     def test_plan(self):
-        self.assertIn("watchdog", self.page("plan --nodes 5 --latency 4ms --token 20s")["words"])
+        self.assertIn("watchdog", self.page("plan --nodes 5 --latency 4ms --token 20s", 1)["words"])
 
     def test_many_nodes_on_a_narrow_screen(self):
         seen = self.page("partition --nodes 20 --sites 2 --latency 2ms --after 5s --writes 0/s", size="500,1500")
