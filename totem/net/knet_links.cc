@@ -81,17 +81,16 @@ KnetLinks::Hosts KnetLinks::plan(std::span<const KnetLinkConfig> networks,
                                  KnetPolicy policy) const {
     Hosts wanted;
     for (const KnetLinkConfig& network : networks) {
-        wanted.try_emplace(
-            self_,
-            Host{policy,
-                 {{LinkId{}, {network.local, network.local, network.port, network.options}}}});
         for (const Peer& peer : network.peers) {
-            if (peer.node != self_) {
-                wanted[peer.node].policy = policy;
-                wanted[peer.node].links[network.link] = {network.local, peer.address, network.port,
-                                                         network.options};
-            }
+            wanted[peer.node].policy = policy;
+            wanted[peer.node].links[network.link] = {network.local, peer.address, network.port,
+                                                     network.options};
         }
+    }
+    if (!networks.empty()) {
+        const KnetLinkConfig& first = networks.front();
+        const Link loopback{first.local, first.local, first.port, first.options};
+        wanted[self_] = Host{policy, {{LinkId{}, loopback}}};
     }
     return wanted;
 }
