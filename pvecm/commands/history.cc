@@ -64,9 +64,9 @@ struct Run {
                 {"owner_only", version.owner_only},
                 {"content_kept", version.readable}};
     }
-    // In local mode there is one node, whatever its id.
+    // Local mode writes as node 1, and reports this host's name under id 0.
     [[nodiscard]] std::string node_of(const FileVersion& version) const {
-        const bool local = status.node == 0 && version.exact;
+        const bool local = status.node == 0 && status.writable && version.node == 1;
         return version.node == 0 ? "-" : name_of(status, local ? 0 : version.node);
     }
 };
