@@ -297,7 +297,8 @@ ReplyOrError ask_plan(const Setup& setup, const PlanQuestion& question, unsigned
     if (!base) {
         return totem::Unexpected{base.error()};
     }
-    Plan plan{question, rotation_of(*base), {*base}, {*base}};
+    Plan plan{question, rotation_of(*base)};
+    plan.present.experiment = plan.recommended.experiment = *base;
     plan.recommended.experiment.cluster.totem.timers =
         recommended_timers(base->cluster, plan.rotation, question.pause);
     report::Answer answer;
