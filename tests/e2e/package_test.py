@@ -2,7 +2,9 @@
 """The Debian package on a machine that systemd has booted: its unit names, quorum.target, and a purge."""
 
 import os
+import shutil
 import subprocess
+import tempfile
 import unittest
 
 import harness
@@ -72,7 +74,9 @@ class Package(unittest.TestCase):
 
     def test_beside_pve_cluster_and_back(self):
         def prepare(machine):
-            pmxcfs_db.write("/proc/%d/root/tmp/config.db" % machine.pid, [("storage.cfg", b"dir: local")])
+            with tempfile.TemporaryDirectory() as directory:
+                pmxcfs_db.write(directory + "/config.db", [("storage.cfg", b"dir: local")])
+                shutil.copy(directory + "/config.db", "/proc/%d/root/tmp" % machine.pid)
             machine.shell(PVE_CLUSTER)
 
         machine = self.install(prepare)
