@@ -62,6 +62,7 @@ struct File {
     std::uint64_t size = 0;
     std::uint64_t mtime = 0;  // seconds since 1970
     std::string digest{};     // of a regular file's content
+    bool owner_only = false;  // chmod has taken the group's right to read
 };
 
 // The commands, with the fields of the Request that each uses and those of the Reply that it fills.

@@ -17,10 +17,15 @@ control::File listed_file(std::string path, const EntryRef& entry) {
         return {std::move(path), std::string(control::kRemoved)};
     }
     if (entry->is_directory()) {
-        return {std::move(path), std::string(control::kDirectory), 0, entry->mtime};
+        return {std::move(path),  std::string(control::kDirectory), 0, entry->mtime, {},
+                entry->owner_only};
     }
-    return {std::move(path), std::string(control::kRegular), entry->content.size(), entry->mtime,
-            fmt::format("{:016x}", fmt::join(entry->content.digest().words, ""))};
+    return {std::move(path),
+            std::string(control::kRegular),
+            entry->content.size(),
+            entry->mtime,
+            fmt::format("{:016x}", fmt::join(entry->content.digest().words, "")),
+            entry->owner_only};
 }
 
 // Fills one page of a list.

@@ -10,7 +10,9 @@ using ListedFile = cfs::control::File;
 
 // Times and writers do not count.
 bool same_content(const std::optional<ListedFile>& a, const std::optional<ListedFile>& b) {
-    return a && b ? a->type == b->type && a->size == b->size && a->digest == b->digest : !a && !b;
+    return a && b ? a->type == b->type && a->size == b->size && a->digest == b->digest &&
+                        a->owner_only == b->owner_only
+                  : !a && !b;
 }
 
 std::string_view relation(const ListedFile& saved, const std::optional<ListedFile>& current) {
@@ -66,7 +68,7 @@ Cfsd::Result<std::vector<SavedFile>> compare_saved(const Cfsd& cfsd, const Files
     }
     std::vector<SavedFile> files;
     for (const ListedFile& file : *saved) {
-        files.push_back({file, relation(file, by_path[file.path])});
+        files.push_back({file, relation(file, by_path[file.path]), file.owner_only});
     }
     return files;
 }

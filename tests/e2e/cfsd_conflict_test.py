@@ -229,6 +229,19 @@ class BothSidesWrote(AdminTest):
         self.restore_and_dismiss(1, [3])
 
     @harness.long_only
+    def test_restored_files_stay_closed_to_the_group(self):
+        self.part(([1, 2], [3]))
+        self.override([3])
+        self.write(3, "secret", "of the loser")
+        self.lab.run(3, "chmod", "600", MOUNT + "/secret", MOUNT + "/both")
+        self.write(1, "other", "of the winner")
+        self.heal()
+        self.wait_status([1, 2, 3], writable=True, synced=[1, 2, 3])
+        self.pvecm(3, "conflict", "restore", "-force")
+        modes = self.lab.run(1, "stat", "-c", "%a", MOUNT + "/secret", MOUNT + "/both")
+        self.assertEqual(modes.split(), ["600", "600"])
+
+    @harness.long_only
     def test_a_node_wrote_in_local_mode(self):
         self.ring([OURS] * 3, token=500)
         self.write_before()
