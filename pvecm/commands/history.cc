@@ -8,9 +8,11 @@
 #include <map>
 #include <nlohmann/json.hpp>
 #include <ostream>
+#include <set>
 
 #include "pvecm/cluster_lock.h"
 #include "pvecm/commands/all.h"
+#include "pvecm/conflict/comparison.h"
 #include "pvecm/conflict/files_report.h"
 #include "pvecm/history/undo.h"
 
@@ -93,7 +95,6 @@ std::optional<std::string> path_in_tree(const std::string& mount, const std::str
     return whole.substr(top.size() - 1, whole.size() - top.size());
 }
 
-// A last '@' alone is dropped, for names that end like a version.
 Named split_version(const std::string& typed) {
     const std::size_t at = typed.rfind('@');
     if (at == std::string::npos) {
@@ -105,7 +106,7 @@ Named split_version(const std::string& typed) {
     if (parsed.ec == std::errc{} && parsed.ptr == digits.end()) {
         return {typed.substr(0, at), number};
     }
-    return {digits.empty() ? typed.substr(0, at) : typed, std::nullopt};
+    return {typed, std::nullopt};
 }
 
 std::optional<std::uint32_t> chosen_node(const Values& values, const FilesStatus& status) {
@@ -143,6 +144,9 @@ int with_history(Context& context, const Values& values) {
         return run.fail("there is no node '" + values.text("node") + "': see pvecm nodes", kFailed);
     }
     for (const std::string& word : words) {
+        if (word.ends_with('@')) {
+            return run.fail("'" + printable_path(word) + "' lacks a version after the @", kFailed);
+        }
         const Named typed = split_version(word);
         const auto path = path_in_tree(cfsd.mount(), typed.path);
         if (!path) {
@@ -156,7 +160,29 @@ int with_history(Context& context, const Values& values) {
 
 // ---- log ----------------------------------------------------------------------------------------
 
-std::string details_of(const FileVersion& version) {
+// For each of `versions`, whether catching up undid it and a saved set still holds it.
+std::vector<bool> find_discarded(const Run& run, const std::vector<FileVersion>& versions) {
+    std::set<std::pair<std::string, std::string>> saved;  // path and digest
+    for (const control::SavedSet& set : run.status.saved) {
+        const auto files = run.cfsd.list(holder_of(run.status, set), set.id);
+        if (!files) {
+            run.context.err << "set " << set.id << ": " << files.error().text << '\n';
+            continue;
+        }
+        for (const control::File& file : *files) {
+            saved.emplace(file.path, file.digest);
+        }
+    }
+    std::vector<bool> discarded;
+    std::map<std::string, bool> caught_up;  // the next newer version of each path
+    for (const FileVersion& version : versions) {
+        discarded.push_back(std::exchange(caught_up[version.path], !version.exact) &&
+                            saved.contains({version.path, version.digest}));
+    }
+    return discarded;
+}
+
+std::string details_of(const FileVersion& version, bool discarded) {
     std::string text;
     const auto add = [&text](bool wanted, const std::string& detail) {
         text += wanted ? (text.empty() ? "  (" : ", ") + detail : "";
@@ -165,7 +191,8 @@ std::string details_of(const FileVersion& version) {
     add(version.owner_only, "root only");
     add(!version.other.empty(), (version.exists ? "from " : "to ") + file_label(version.other));
     add(version.changes > 1, std::to_string(version.changes) + " changes");
-    add(!version.exact && version.action != control::action::kFound, "while this node was away");
+    add(!version.exact && version.action != control::action::kFound, "by catching up");
+    add(discarded, "discarded: see pvecm conflict show");
     add(version.exists && !version.readable, "content not kept");
     return text.empty() ? text : text + ')';
 }
@@ -175,7 +202,8 @@ std::string padded(std::string text, std::size_t width) {
     return text + "  ";
 }
 
-std::string log_lines(const Run& run, const std::vector<FileVersion>& versions) {
+std::string log_lines(const Run& run, const std::vector<FileVersion>& versions,
+                      const std::vector<bool>& discarded) {
     constexpr std::size_t kTimeWidth = 19;
     std::size_t node_width = 0;
     std::size_t action_width = 0;
@@ -184,10 +212,11 @@ std::string log_lines(const Run& run, const std::vector<FileVersion>& versions) 
         action_width = std::max(action_width, version.action.size());
     }
     std::string text;
-    for (const FileVersion& version : versions) {
+    for (std::size_t i = 0; i < versions.size(); ++i) {
+        const FileVersion& version = versions[i];
         text += padded(version.time == 0 ? "-" : file_time_text(version.time), kTimeWidth) +
                 padded(run.node_of(version), node_width) + padded(version.action, action_width) +
-                version_label(version) + details_of(version) + '\n';
+                version_label(version) + details_of(version, discarded[i]) + '\n';
     }
     return text;
 }
@@ -223,11 +252,13 @@ int log(Run& run) {
         return run.fail(file_label(named.path) + " does not exist, and has no history");
     }
     Json json{{"changes", Json::array()}, {"more", more}};
-    for (const FileVersion& version : versions) {
-        json["changes"].push_back(run.json_of(version));
+    const std::vector<bool> discarded = find_discarded(run, versions);
+    for (std::size_t i = 0; i < versions.size(); ++i) {
+        json["changes"].push_back(run.json_of(versions[i]));
+        json["changes"].back()["discarded"] = discarded[i];
     }
     return run.print(versions.empty() ? "No changes are recorded.\n"
-                                      : log_lines(run, versions) +
+                                      : log_lines(run, versions, discarded) +
                                             (more ? "There are more: -limit 0 shows all.\n" : ""),
                      json);
 }
@@ -357,6 +388,10 @@ int revert(Run& run) {
     const std::string text = revert_text(run, *done);
     if (done->result != "unchanged") {
         run.context.host.log("revert by " + run.context.host.operator_name() + ": " + text);
+    }
+    if (done->result == "restored" && !done->moved_from.empty()) {
+        run.context.err << "That change was a rename, and its other end is left as it is: see "
+                        << "pvecm log " << file_label(done->moved_from) << '\n';
     }
     return run.print(text + '\n',
                      {{"path", done->to.path},

@@ -123,7 +123,11 @@ Cfsd::Result<Reverted> undo_last(const FileHistory& history, const std::string& 
         return Unexpected{Error{file_label(last.path) + " came from " + file_label(known.other) +
                                 ", whose history has gone on since: move or remove it yourself"}};
     }
-    return restore(mount, change->before);
+    auto done = restore(mount, change->before);
+    if (done) {
+        done->moved_from = known.other;
+    }
+    return done;
 }
 
 }  // namespace

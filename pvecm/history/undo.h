@@ -14,7 +14,7 @@ namespace pvecm {
 struct Reverted {
     std::string result;  // "restored", "removed", "moved" or "unchanged"
     FileVersion to{};    // the version that the file has again; for "moved", its new path only
-    std::string moved_from{};
+    std::string moved_from{};  // for "restored", the other end of the rename that was undone
 };
 
 // Gives a file below `mount` the content and mode of version `number`, or undoes its last change.

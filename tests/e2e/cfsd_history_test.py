@@ -64,6 +64,7 @@ class History(files.FilesTest):
         self.assertEqual(self.pvecm(1, "show", first_edit), "bad\n")
         self.assertIn("\n-bad\n+good\n", self.pvecm(1, "diff", first_edit))
         self.assertIn("\n-good\n+bad\n", self.pvecm(1, "diff", "-change", first_edit))
+        self.assertIn("lacks a version", self.pvecm(1, "revert", "storage.cfg@", check=False))
         self.assertIn("has no version 1", self.pvecm(1, "revert", "storage.cfg@1", check=False))
 
     def a_node_is_renamed_with_its_guests(self):
