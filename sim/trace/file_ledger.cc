@@ -378,8 +378,17 @@ bool FileLedger::overrides(std::uint32_t node) const {
     return replicas_.at(node).quorum.overrides() || replicas_.at(node).promised_by.overrides();
 }
 
+// A node's votes may change between its accepting a proposal and storing the promise. The epoch's
+// votes are then those by which another of the nodes has promised it.
 bool FileLedger::may_suffice(std::uint32_t node, NodeMask nodes) const {
     const Replica& replica = replicas_.at(node);
+    for (std::uint32_t other = 0; other < nodes_; ++other) {
+        const Replica& peer = replicas_[other];
+        if ((nodes & mask_of(other)) != 0 && peer.promise == replica.promise &&
+            !peer.promised_by.overrides() && peer.promised_by.majority(nodes)) {
+            return true;
+        }
+    }
     return replica.quorum.may_suffice(nodes) || replica.promised_by.may_suffice(nodes);
 }
 
