@@ -12,16 +12,20 @@ namespace cfs::api {
 
 namespace {
 
+void add_guest_directories(const TreeView& view, const Entry& node, std::map<Inode, bool>& found) {
+    for (const char* type : {"qemu-server", "lxc", "openvz"}) {
+        const EntryRef directory = view.child(node.inode, type);
+        if (directory && is_node_name(node.name)) {
+            found[directory->inode] = readable_by_group(view, *directory);
+        }
+    }
+}
+
 // nodes/NAME/TYPE
 std::map<Inode, bool> guest_directories(const TreeView& view) {
     std::map<Inode, bool> found;
     const auto add_types = [&](const EntryRef& node) {
-        for (const char* type : {"qemu-server", "lxc", "openvz"}) {
-            const EntryRef directory = view.child(node->inode, type);
-            if (directory && is_node_name(node->name)) {
-                found[directory->inode] = readable_by_group(view, *directory);
-            }
-        }
+        add_guest_directories(view, *node, found);
         return true;
     };
     if (const EntryRef nodes = view.child(kRootInode, "nodes")) {

@@ -76,10 +76,10 @@ std::optional<std::vector<Incident>> all_splits(const Cluster& cluster, std::siz
         std::vector<NodeList> both{numbered_side(kinds, number)};
         both.push_back(all_but(cluster, both.front()));
         std::ranges::sort(both);
+        const std::string name =
+            "split " + ids_of(cluster, both[0]) + '/' + ids_of(cluster, both[1]);
         splits.push_back(
-            {.kind = Incident::Kind::kPartition,
-             .name = "split " + ids_of(cluster, both[0]) + '/' + ids_of(cluster, both[1]),
-             .sides = std::move(both)});
+            {.kind = Incident::Kind::kPartition, .name = name, .sides = std::move(both)});
     }
     return splits;
 }

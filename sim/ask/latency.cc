@@ -69,19 +69,20 @@ Experiment with_flood(Experiment experiment) {
 }
 
 std::optional<std::string> add_cells(Sweep& sweep, Setup setup) {
-    for (const std::uint32_t loss_ppm : sweep.question.losses_ppm) {
-        for (const Duration latency : sweep.question.latencies) {
-            setup.link.latency = latency;
-            setup.link.loss_ppm = loss_ppm;
-            const auto base = make_experiment(setup);
-            if (!base) {
-                return base.error();
-            }
-            const std::chrono::milliseconds resend{base->cluster.timers().token_retransmit};
-            sweep.cells.push_back({base->cluster.nodes.size(), loss_ppm, latency, resend});
-            sweep.runs.push_back(with_failover(*base, sweep.question.steady));
-            sweep.runs.push_back(with_flood(*base));
+    const std::vector<Duration>& latencies = sweep.question.latencies;
+    for (std::size_t i = 0; i < sweep.question.losses_ppm.size() * latencies.size(); ++i) {
+        const std::uint32_t loss_ppm = sweep.question.losses_ppm[i / latencies.size()];
+        const Duration latency = latencies[i % latencies.size()];
+        setup.link.latency = latency;
+        setup.link.loss_ppm = loss_ppm;
+        const auto base = make_experiment(setup);
+        if (!base) {
+            return base.error();
         }
+        const std::chrono::milliseconds resend{base->cluster.timers().token_retransmit};
+        sweep.cells.push_back({base->cluster.nodes.size(), loss_ppm, latency, resend});
+        sweep.runs.push_back(with_failover(*base, sweep.question.steady));
+        sweep.runs.push_back(with_flood(*base));
     }
     return std::nullopt;
 }
