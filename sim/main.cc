@@ -265,8 +265,9 @@ void add_run_options(CLI::App& command, sim::Request& request, std::string& laye
         },
         "switch this planted bug on");
 #endif
-    command.add_option("file,--scenario", request.scenario, "run this scenario file")
+    command.add_option("--scenario", request.scenario, "the same as the argument file")
         ->check(CLI::ExistingFile);
+    command.add_option("file", request.scenario, "run this scenario file")->excludes("--scenario");
 }
 
 CLI::App& add_run(CLI::App& app, Arguments& arguments) {
@@ -427,6 +428,12 @@ int execute(const CLI::App& command, Arguments& arguments, const std::string& li
     request.seed_given = command.count("--seed") > 0;
     if (name == "run" && sim::is_experiment_file(request.scenario)) {
         return answer([&] { return run_written_scenario(command, request); });
+    }
+    // With --scenario, a file that cannot be read keeps its released exit status.
+    if (command.count("file") > 0 && !sim::is_experiment_file(request.scenario)) {
+        if (const auto seed_file = sim::load_scenario(request.scenario); !seed_file) {
+            return refuse(seed_file.error());
+        }
     }
     if (!arguments.report.empty()) {
         return refuse("--report needs a written scenario, not random faults or a seed file");

@@ -18,30 +18,29 @@ constexpr std::size_t kEventsShown = 30;
 
 using Events = std::multimap<Duration, std::string>;
 
-// A ring is listed once, when its last member has it.
-void add_rings(Events& events, const Cluster& cluster, const Observation& seen) {
-    struct Ring {
-        Duration at{};
-        NodeList members{};
-        bool quorate = false;  // in the end
-    };
-    std::map<std::uint64_t, Ring> rings;
-    for (const auto& states : seen.nodes) {
-        for (std::size_t i = 1; i < states.size(); ++i) {
-            const NodeState& state = states[i];
-            if (!state.operational || state.ring == states[0].ring) {
-                continue;
-            }
-            Ring& ring = rings[state.ring];
-            const bool enters = states[i - 1].ring != state.ring || !states[i - 1].operational;
-            ring.at = enters ? std::max(ring.at, state.at) : ring.at;
-            ring.members = state.members;
-            ring.quorate = state.quorate;
+// A ring is listed once, as its first member has it. Quorum is decided a moment after the ring has
+// formed; a change after that moment is an event of its own.
+void add_rings_led_by(std::uint32_t node, Events& events, const Cluster& cluster,
+                      const std::vector<NodeState>& states) {
+    constexpr std::chrono::milliseconds kMoment{500};
+    auto formed = events.end();
+    for (std::size_t i = 1; i < states.size(); ++i) {
+        const NodeState& before = states[i - 1];
+        const NodeState& state = states[i];
+        if (!state.operational || state.members.empty() || state.members.front() != node) {
+            continue;
         }
-    }
-    for (const auto& [number, ring] : rings) {
-        events.emplace(ring.at, "new ring: " + cluster.describe(ring.members) +
-                                    (ring.quorate ? ", with quorum" : ", without quorum"));
+        const std::string members = cluster.describe(state.members);
+        if (state.ring != before.ring || !before.operational) {
+            formed = events.emplace(state.at, "");
+        }
+        if (formed != events.end() && state.at <= formed->first + kMoment) {
+            formed->second = "new ring: " + members;
+            formed->second += state.quorate ? ", with quorum" : ", without quorum";
+        } else if (state.quorate != before.quorate) {
+            events.emplace(state.at,
+                           (state.quorate ? "quorum gained: " : "quorum lost: ") + members);
+        }
     }
 }
 
@@ -55,7 +54,9 @@ report::Section events_section(const Cluster& cluster, const Observation& seen) 
             events.emplace(span.until, "end of: " + span.label);
         }
     }
-    add_rings(events, cluster, seen);
+    for (const std::uint32_t node : cluster.everybody()) {
+        add_rings_led_by(node, events, cluster, seen.nodes[node]);
+    }
     report::Section section{.heading = "What happened", .table = {{"at", "event"}, {}, 2}};
     for (const auto& [at, text] : events) {
         if (section.table.rows.size() < kEventsShown) {

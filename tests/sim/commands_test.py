@@ -190,6 +190,12 @@ class Output(SimulatorTest):
         self.refused("run soon.toml --nodes 7", "describes its own run")
         self.refused("shrink soon.toml", "this is a written scenario")
 
+    def test_quorum_is_listed_when_it_comes(self):
+        self.write("expected.toml", SCENARIO % "10s" + '[[fault]]\nkind = "expected-votes"\nnodes = [3]\nvotes = 1\n'
+                   'at = "14s"\n')
+        self.assertRegex(self.attempt("run expected.toml").stdout,
+                         r"(?s)new ring: node3, without quorum.*14\.\d\d s +quorum gained: node3")
+
     def test_the_number_of_processors_changes_nothing(self):
         for command in ("partition --nodes 3 --all --jitter 1ms --report page.html",
                         "latency --nodes 3 --latency 5ms --loss 1% --for 5s --report page.html",
@@ -216,7 +222,10 @@ class Output(SimulatorTest):
 
     def test_bad_input(self):
         self.write("corosync.conf", conf(["a", "b", "c"]))
+        self.write("broken.toml", "length = ")
         for command, error in (
+                ("run broken.toml", "broken.toml:1"),
+                ("run missing.toml", "missing.toml"),
                 ("partition --split 1", "--config /etc/corosync/corosync.conf or --nodes"),
                 ("partition --nodes 3", "say where the network splits"),
                 ("partition --nodes 129 --all", "128"),
