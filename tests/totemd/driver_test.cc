@@ -23,6 +23,7 @@
 #include "tests/totem/net/link_fixture.h"
 #include "totem/core/codec.h"
 #include "totem/core/stats.h"
+#include "totem/net/networks.h"
 
 namespace totem::daemon {
 namespace {

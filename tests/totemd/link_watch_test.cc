@@ -7,6 +7,8 @@
 
 #include <gtest/gtest.h>
 
+#include "totem/net/networks.h"
+
 namespace {
 
 using totem::daemon::LinkWatch;
