@@ -54,6 +54,15 @@ std::size_t count_ending(const std::vector<Case>& cases, Ending ending) {
     return static_cast<std::size_t>(std::ranges::count(cases, ending, &Case::ending));
 }
 
+void add_rows(const Cluster& cluster, const std::vector<Case>& cases, Ending ending,
+              report::Section& section) {
+    for (const Case& each : cases) {
+        if (each.ending == ending) {
+            section.table.rows.push_back(case_row(cluster, each));
+        }
+    }
+}
+
 std::vector<report::Section> case_sections(const Cluster& cluster, const std::vector<Case>& cases) {
     std::vector<report::Section> sections;
     for (const auto& [ending, heading] :
@@ -62,11 +71,7 @@ std::vector<report::Section> case_sections(const Cluster& cluster, const std::ve
           {Ending::kReadOnly, "One side has quorum, but cannot write"}}) {
         report::Section section{.heading = heading,
                                 .table = {{"case", "nodes with quorum"}, {}, 2}};
-        for (const Case& each : cases) {
-            if (each.ending == ending) {
-                section.table.rows.push_back(case_row(cluster, each));
-            }
-        }
+        add_rows(cluster, cases, ending, section);
         if (!section.table.rows.empty()) {
             sections.push_back(std::move(section));
         }

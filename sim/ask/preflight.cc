@@ -114,6 +114,20 @@ MeasuredPath read_path(FieldReader& reader, const nlohmann::json& json,
     return path;
 }
 
+MeasuredNetwork read_network(FieldReader& reader, const nlohmann::json& json,
+                             const std::string& place, const std::vector<std::string>& machines) {
+    reader.place = place;
+    MeasuredNetwork network{reader.text(json, "subnet"), {}};
+    for (const auto& path : reader.list(json, "paths")) {
+        reader.place = place + "paths[" + std::to_string(network.paths.size()) + "].";
+        network.paths.push_back(read_path(reader, path, machines));
+        if (reader.error) {
+            break;
+        }
+    }
+    return network;
+}
+
 totem::Result<Measurement, std::string> parse_measurement(const std::string& text) {
     nlohmann::json json;
     try {
@@ -134,16 +148,7 @@ totem::Result<Measurement, std::string> parse_measurement(const std::string& tex
                  "machines must have at most " + std::to_string(kExperimentNodesMax) + " names");
     for (const auto& each : reader.list(json, "networks")) {
         const std::string place = "networks[" + std::to_string(measurement.networks.size()) + "].";
-        reader.place = place;
-        MeasuredNetwork network{reader.text(each, "subnet"), {}};
-        for (const auto& path : reader.list(each, "paths")) {
-            reader.place = place + "paths[" + std::to_string(network.paths.size()) + "].";
-            network.paths.push_back(read_path(reader, path, measurement.machines));
-            if (reader.error) {
-                break;
-            }
-        }
-        measurement.networks.push_back(std::move(network));
+        measurement.networks.push_back(read_network(reader, each, place, measurement.machines));
     }
     if (reader.error) {
         return totem::Unexpected{*reader.error};
@@ -164,18 +169,23 @@ Cluster cluster_of(const Measurement& measurement) {
 }
 
 // A node is a machine if it has its name, with or without a domain, or is named by its address.
+void match_machine(const MeasuredPath& path, const Cluster& cluster,
+                   std::map<std::string, std::uint32_t>& nodes) {
+    const auto node = std::ranges::find_if(cluster.nodes, [&](const ClusterNode& each) {
+        return each.name == path.to || each.name == path.address ||
+               each.name.starts_with(path.to + '.') || path.to.starts_with(each.name + '.');
+    });
+    if (node != cluster.nodes.end()) {
+        nodes.emplace(path.to, static_cast<std::uint32_t>(node - cluster.nodes.begin()));
+    }
+}
+
 std::map<std::string, std::uint32_t> match_machines(const Measurement& measurement,
                                                     const Cluster& cluster) {
     std::map<std::string, std::uint32_t> nodes;
     for (const MeasuredNetwork& network : measurement.networks) {
         for (const MeasuredPath& path : network.paths) {
-            const auto node = std::ranges::find_if(cluster.nodes, [&](const ClusterNode& each) {
-                return each.name == path.to || each.name == path.address ||
-                       each.name.starts_with(path.to + '.') || path.to.starts_with(each.name + '.');
-            });
-            if (node != cluster.nodes.end()) {
-                nodes.emplace(path.to, static_cast<std::uint32_t>(node - cluster.nodes.begin()));
-            }
+            match_machine(path, cluster, nodes);
         }
     }
     return nodes;
