@@ -174,6 +174,7 @@ std::vector<bool> find_discarded(const Run& run, const std::vector<FileVersion>&
         }
     }
     std::vector<bool> discarded;
+    discarded.reserve(versions.size());
     std::map<std::string, bool> caught_up;  // the next newer version of each path
     for (const FileVersion& version : versions) {
         discarded.push_back(std::exchange(caught_up[version.path], !version.exact) &&
