@@ -66,7 +66,9 @@ Duration mean_rotation(const totem::config::EffectiveTimers& timers, const Rotat
 }
 
 Duration pause_survived(const totem::config::EffectiveTimers& timers, const Rotation& rotation) {
-    const std::chrono::milliseconds spare{std::int64_t{timers.token} - timers.hold};
+    // `hold` alone is too little margin when the host that pauses is the one that holds the token.
+    const std::chrono::milliseconds spare{std::int64_t{timers.token} -
+                                          std::max(timers.hold, timers.token_retransmit)};
     return std::max(spare - rotation.time, Duration{});
 }
 
