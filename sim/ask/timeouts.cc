@@ -66,17 +66,18 @@ Duration mean_rotation(const totem::config::EffectiveTimers& timers, const Rotat
 }
 
 Duration pause_survived(const totem::config::EffectiveTimers& timers, const Rotation& rotation) {
-    // `hold` alone is too little margin when the host that pauses is the one that holds the token.
-    const std::chrono::milliseconds spare{std::int64_t{timers.token} -
-                                          std::max(timers.hold, timers.token_retransmit)};
+    // If the host that pauses holds the idle token, `hold` can pass both before and after the
+    // pause.
+    const std::chrono::milliseconds spare{timers.token - 2 * std::int64_t{timers.hold}};
     return std::max(spare - rotation.time, Duration{});
 }
 
 double false_failures_a_year(const totem::config::EffectiveTimers& timers,
                              const Rotation& rotation) {
     // Each loss costs one retransmission interval of the time that a rotation has to spare.
-    const double survived =
-        std::floor(in_milliseconds(pause_survived(timers, rotation)) / timers.token_retransmit);
+    const std::chrono::milliseconds spare{std::int64_t{timers.token} - timers.hold};
+    const double survived = std::floor(
+        in_milliseconds(std::max(spare - rotation.time, Duration{})) / timers.token_retransmit);
     const auto fatal = static_cast<std::size_t>(
         std::min({survived + 1, timers.token_retransmits_before_loss + 1.0, kLossesCounted}));
     const double mean_ms = in_milliseconds(mean_rotation(timers, rotation));
@@ -97,7 +98,7 @@ totem::config::TotemTimers recommended_timers(const Cluster& cluster, const Rota
         // Two rotations fit into a retransmission interval, which is token / (retransmits + 0.2).
         timers.token_coefficient = rounded_up(2 * hop_ms * (retransmits + 0.2), 25);
         // The coefficient is not added for the first two nodes, and an interval is at least 30 ms.
-        timers.token = rounded_up(std::max({1.5 * in_milliseconds(pause),
+        timers.token = rounded_up(std::max({1.7 * in_milliseconds(pause),
                                             2.0 * timers.token_coefficient, 50.0 * retransmits}),
                                   100);
         if (false_failures_a_year(tried.timers(), rotation) < 1) {

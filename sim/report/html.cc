@@ -1,6 +1,7 @@
 #include <array>
 #include <cmath>
 #include <nlohmann/json.hpp>
+#include <sstream>
 
 #include "sim/report/answer.h"
 #include "sim/report/assets.h"
@@ -49,8 +50,9 @@ std::string row_html(const Table& table, const std::vector<std::string>& cells,
 std::string section_html(const Section& section) {
     std::string html = section.heading.empty() ? "" : element("h2", escaped(section.heading));
     std::string code;
-    for (const char c : section.code) {
-        code += c == '\n' ? "\n" : escaped({c});
+    std::istringstream lines(section.code);
+    for (std::string line; std::getline(lines, line);) {
+        code += escaped(line) + '\n';
     }
     html += code.empty() ? "" : element("pre", code);
     std::string rows;
