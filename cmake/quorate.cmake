@@ -20,11 +20,12 @@ endif()
 # Files of a room are compiled some at a time as one, which takes less than half as long when all is new.
 # Off where every file must be compiled by itself, as for clang-tidy.
 option(CMAKE_UNITY_BUILD "Compile files of a room together" ON)
+option(QUORATE_WERROR "Treat the compiler's warnings as errors" ON)
 
 add_library(quorate_options INTERFACE)
 # Lines for a backtrace, and no more: all that a debugger could show takes a quarter of the compiler's time.
 target_compile_options(quorate_options INTERFACE
-    -g1 -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror)
+    -g1 -Wall -Wextra -Wpedantic -Wconversion -Wshadow $<$<BOOL:${QUORATE_WERROR}>:-Werror>)
 target_include_directories(quorate_options INTERFACE ${CMAKE_SOURCE_DIR})
 # Unity builds include sources by absolute path. In __FILE__ that would make every clone miss the cache.
 target_compile_options(quorate_options INTERFACE -ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
