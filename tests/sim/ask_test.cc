@@ -141,18 +141,18 @@ TEST(AskReport, NamesStayText) {
     EXPECT_EQ(report::to_text(answer).find_first_of("\x1b\x9B"), std::string::npos);
 }
 
+Duration unknown_after(std::uint64_t seed, Duration cut) {
+    Neighbours neighbours(seed, 1, 2);
+    Duration unknown{};
+    for (Duration at{}; at < 120s; at += 10ms) {
+        const bool whole = at < 10s || at >= 10s + cut;
+        const bool known = neighbours.knows(totem::Instant{at}, {0, 0, 1}, [&] { return whole; });
+        unknown += whole && !known ? 10ms : 0ms;
+    }
+    return unknown;
+}
+
 TEST(Neighbours, OnlyALongCutCostsTheAddressAndForAtMostASecond) {
-    const auto unknown_after = [](std::uint64_t seed, Duration cut) {
-        Neighbours neighbours(seed, 1, 2);
-        Duration unknown{};
-        for (Duration at{}; at < 120s; at += 10ms) {
-            const bool whole = at < 10s || at >= 10s + cut;
-            const bool known =
-                neighbours.knows(totem::Instant{at}, {0, 0, 1}, [&] { return whole; });
-            unknown += whole && !known ? 10ms : 0ms;
-        }
-        return unknown;
-    };
     Duration sum{};
     for (std::uint64_t seed = 1; seed <= 50; ++seed) {
         EXPECT_EQ(unknown_after(seed, 1900ms), 0s);
