@@ -65,15 +65,14 @@ void AttributeRequests::get(fuse_req_t request, Inode inode) {
 // chown succeeds and changes nothing. The kernel has checked that the caller may ask.
 void AttributeRequests::set(fuse_req_t request, Inode inode, const WantedAttributes& wanted) {
     const FoundInode found = context_.inodes.find(inode);
-    const bool changes = wanted.sets_size() || wanted.sets_time();
+    // Another file may have the name of a removed one now.
+    const bool changes = wanted.sets_size() || wanted.sets_time() || wanted.has(FUSE_SET_ATTR_MODE);
     if (!found.entry || (changes && found.presence == Presence::kRemoved)) {
         fuse_reply_err(request, ESTALE);
     } else if (found.presence == Presence::kInTree) {
         set_in_tree(request, found, wanted);
     } else if (wanted.sets_size()) {
         resize_unlinked(request, found, static_cast<std::uint64_t>(wanted.values.st_size));
-    } else if (found.presence == Presence::kRemoved && wanted.has(FUSE_SET_ATTR_MODE)) {
-        fuse_reply_err(request, ESTALE);  // another file may have its name now
     } else {
         get(request, inode);
     }
@@ -98,9 +97,9 @@ void AttributeRequests::submit_all(Ticket ticket, std::vector<Change> changes) {
     Change first = std::move(changes.front());
     changes.erase(changes.begin());
     const auto next = [this, rest = std::move(changes)](Ticket waiting, Inode inode) {
+        const auto reply = [&](fuse_req_t request) { get(request, inode); };
         if (rest.empty()) {
-            context_.submitter.pending().answer(waiting,
-                                                [&](fuse_req_t request) { get(request, inode); });
+            context_.submitter.pending().answer(waiting, reply);
         } else {
             submit_all(waiting, rest);
         }

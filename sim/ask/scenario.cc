@@ -90,10 +90,9 @@ report::Section outages_section(const Experiment& experiment, const Observation&
     for (const std::uint32_t node : experiment.cluster.everybody()) {
         std::vector<std::uint64_t> rings;
         for (const NodeState& state : seen.nodes[node]) {
-            if (rings.empty() || rings.back() != state.ring) {
-                rings.push_back(state.ring);
-            }
+            rings.push_back(state.ring);
         }
+        rings.erase(std::unique(rings.begin(), rings.end()), rings.end());
         by_rings[rings].push_back(node);
     }
     std::vector<NodeList> groups;

@@ -25,25 +25,34 @@ std::vector<std::string> pieces(const std::string& text, char separator) {
     return found;
 }
 
+totem::Result<NodeList, std::string> parse_group(const Cluster& cluster, const std::string& group) {
+    NodeList list;
+    for (const std::string& word : pieces(group, ',')) {
+        if (word.empty()) {
+            return totem::Unexpected<std::string>{"a node is missing; write it like 1,2/3,4,5"};
+        }
+        const auto nodes = find_nodes(cluster, word);
+        if (!nodes) {
+            return totem::Unexpected{nodes.error()};
+        }
+        list.insert(list.end(), nodes->begin(), nodes->end());
+    }
+    std::ranges::sort(list);
+    return list;
+}
+
 // Each group is a list such as "1,pve2,4-6". No node may be in two of them.
 totem::Result<std::vector<NodeList>, std::string> parse_groups(
     const Cluster& cluster, const std::vector<std::string>& groups) {
     std::vector<NodeList> lists;
     NodeList named;
     for (const std::string& group : groups) {
-        NodeList& list = lists.emplace_back();
-        for (const std::string& word : pieces(group, ',')) {
-            if (word.empty()) {
-                return totem::Unexpected<std::string>{"a node is missing; write it like 1,2/3,4,5"};
-            }
-            const auto nodes = find_nodes(cluster, word);
-            if (!nodes) {
-                return totem::Unexpected{nodes.error()};
-            }
-            list.insert(list.end(), nodes->begin(), nodes->end());
+        const auto list = parse_group(cluster, group);
+        if (!list) {
+            return totem::Unexpected{list.error()};
         }
-        std::ranges::sort(list);
-        named.insert(named.end(), list.begin(), list.end());
+        lists.push_back(*list);
+        named.insert(named.end(), list->begin(), list->end());
     }
     std::ranges::sort(named);
     if (const auto twice = std::ranges::adjacent_find(named); twice != named.end()) {
