@@ -48,10 +48,9 @@ Rotation rotation_of(const Experiment& experiment) {
         std::optional<std::uint32_t> loss_ppm;
         for (std::uint32_t network = 0; network < experiment.cluster.networks.size(); ++network) {
             const Path path = path_of(experiment, {from, (from + 1) % nodes, network});
-            if (path.loss_ppm < kAllLost) {
-                slowest = std::max(slowest, path.latency + path.jitter);
-                loss_ppm = std::max(loss_ppm.value_or(0), path.loss_ppm);
-            }
+            const bool works = path.loss_ppm < kAllLost;
+            slowest = works ? std::max(slowest, path.latency + path.jitter) : slowest;
+            loss_ppm = works ? std::max(loss_ppm.value_or(0), path.loss_ppm) : loss_ppm;
         }
         rotation.time += slowest + experiment.hardware.processing;
         rotation.losses.push_back(static_cast<double>(loss_ppm.value_or(kAllLost)) / kAllLost);

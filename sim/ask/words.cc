@@ -63,13 +63,15 @@ std::string links_sentence(const Experiment& experiment) {
     PathRange within;
     PathRange between;
     const NodeList nodes = cluster.everybody();
+    const auto add_pair = [&](std::uint32_t from, std::uint32_t to) {
+        PathRange& range = cluster.nodes[from].site == cluster.nodes[to].site ? within : between;
+        for (std::uint32_t link = 0; from != to && link < cluster.networks.size(); ++link) {
+            range.add(path_of(experiment, {from, to, link}));
+        }
+    };
     for (const std::uint32_t from : nodes) {
         for (const std::uint32_t to : nodes) {
-            PathRange& range =
-                cluster.nodes[from].site == cluster.nodes[to].site ? within : between;
-            for (std::uint32_t link = 0; from != to && link < cluster.networks.size(); ++link) {
-                range.add(path_of(experiment, {from, to, link}));
-            }
+            add_pair(from, to);
         }
     }
     if (between.empty()) {
