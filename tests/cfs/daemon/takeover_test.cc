@@ -178,8 +178,8 @@ class TakingOver : public ::testing::Test {
         return files;
     }
     // Kills `work` at each kill point in turn.
-    void kill_everywhere(const std::function<void()>& prepare, const std::function<void()>& work,
-                         const std::function<void()>& check) {
+    template <typename Prepare, typename Work, typename Check>
+    void kill_everywhere(const Prepare& prepare, const Work& work, const Check& check) {
         int call = 0;
         for (bool killed = true; killed && !HasFailure();) {
             SCOPED_TRACE(++call);
