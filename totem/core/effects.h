@@ -61,12 +61,19 @@ struct Persisted {
     std::uint64_t ring_seq = 0;
 };
 // Ask for the ring to be gathered anew (an administrator's force_gather).
-struct ForceGather {};
+struct ForceGather {
+    GatherReason reason = GatherReason::kForced;
+};
+// Go on without these nodes, and do not wait for the token or consensus timeout.
+struct Exclude {
+    std::vector<NodeId> nodes;
+    FailCause cause = FailCause::kSilent;
+};
 // The deadline of Effects::wake_at has passed.
 struct Wake {};
 
 using Input = std::variant<Start, Received, Submitted, Leave, LinkChange, Reconfigure, Persisted,
-                           ForceGather, Wake>;
+                           ForceGather, Wake, Exclude>;
 
 // ---- effects ----------------------------------------------------------------------------------
 

@@ -138,9 +138,20 @@ void Machine::on(const Reconfigure& input) {
     context_.config.first_seq = before.first_seq;
 }
 
-void Machine::on(const ForceGather& /*input*/) {
+void Machine::on(const ForceGather& input) {
     if (started_) {
-        enter_gather(GatherReason::kForced);
+        enter_gather(input.reason);
+    }
+}
+
+void Machine::on(const Exclude& input) {
+    const NodeList before = membership_.failed();
+    for (const NodeId node : input.nodes) {
+        membership_.fail(node);
+    }
+    if (membership_.failed().size() != before.size()) {
+        trace_failed(before, input.cause);
+        enter_gather(GatherReason::kExcluded);
     }
 }
 

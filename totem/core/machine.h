@@ -59,6 +59,7 @@ class Machine {
     void on(const Reconfigure& input);
     void on(const Persisted& input);
     void on(const ForceGather& input);
+    void on(const Exclude& input);
     void on(const Wake& input);
     void on_timer(TimerId timer);
     void on_token_loss();

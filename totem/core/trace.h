@@ -33,6 +33,8 @@ enum class GatherReason : std::uint8_t {
     kForced = 16,        // ours: asked for by an administrator
     kNumberStored = 17,  // ours: the next ring can form, which waited for this node's disk
     kRecoveryFull = 18,  // ours: more to recover than one ring can carry
+    kExcluded = 19,      // ours: the link layer found a member silent, or withdrawn
+    kQuorumLapsed = 20,  // ours: quorum was given up for lack of contact, and contact is back
 };
 
 enum class TraceKind : std::uint8_t {
@@ -61,6 +63,11 @@ enum class TraceKind : std::uint8_t {
     kLeft,           // peer announced that it leaves
     kNumberRefused,  // peer = sender of a frame with ring number a, which cannot be
     kPaused,  // the process did not run: a step was late by a, more than the b that is allowed; ns
+    // Of the link layer:
+    kRelayed,    // frames to peer also go through node a; a = 0: no longer
+    kWithdrawn,  // peer, maybe this node, stays out of the ring; a = link::Withdrawal, b = at least
+                 // so many ns (this node only); a = 0: it is back
+    kContactLost,  // quorum is given up: only a members, this node included, are in contact
 };
 
 enum class FailCause : std::uint8_t {
@@ -68,7 +75,9 @@ enum class FailCause : std::uint8_t {
     kToldByMember,
     kAccusesMe,
     kCannotReceive,
-    kLeaves
+    kLeaves,
+    kSilent,     // no member has had contact with it for the detection time
+    kWithdrawn,  // it stays out of the ring by itself (TraceKind::kWithdrawn)
 };
 enum class TokenDrop : std::uint8_t { kWrongState, kOtherRing, kRepeated };
 inline constexpr std::size_t kTokenDrops = 3;

@@ -39,6 +39,9 @@ class GroupLayer {
 
     void on_delivery(const Delivery& delivery);
     void on_adrift() { multiplexer_.on_adrift(); }
+    [[nodiscard]] bool keeps_quorum(std::span<const NodeId> members) const {
+        return multiplexer_.keeps_quorum(members);
+    }
     void on_wake(bool operational) { multiplexer_.on_wake(operational); }
     void set_frame_data_max(std::size_t bytes) { packer_.set_frame_data_max(bytes); }
 

@@ -72,6 +72,11 @@ void Multiplexer::on_adrift() {
     }
 }
 
+bool Multiplexer::keeps_quorum(std::span<const NodeId> members) const {
+    return std::ranges::all_of(
+        services_, [members](const Service* service) { return service->keeps_quorum(members); });
+}
+
 void Multiplexer::on_wake(bool operational) {
     while (const auto due = out_->take_due()) {
         Service* service = find(static_cast<std::uint8_t>(*due));

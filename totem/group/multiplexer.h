@@ -29,6 +29,7 @@ class Multiplexer {
     // One message as reassembled, group prefix included.
     void on_message(NodeId sender, const FrameRef& message);
     void on_adrift();
+    [[nodiscard]] bool keeps_quorum(std::span<const NodeId> members) const;
     // Lets every service on that asked for a wake not later than now, and says for whom a
     // synchronisation waits, unless the ring gathers and will end it anyway.
     void on_wake(bool operational);

@@ -178,6 +178,10 @@ class Service {
     // Others may have formed a ring without this node (Effects::adrift). Told again and again until
     // the next configuration.
     virtual void on_adrift(Outbox& out) { static_cast<void>(out); }
+    // False if this node would not be quorate with only these members (ascending) left.
+    [[nodiscard]] virtual bool keeps_quorum(std::span<const NodeId> /*members*/) const {
+        return true;
+    }
 
     // Hash of everything that decides future behaviour.
     [[nodiscard]] virtual std::uint64_t state_hash() const = 0;

@@ -201,6 +201,8 @@ std::vector<link::PathStatus> Stack::paths() const {
     return parts_->link ? parts_->link->paths() : std::vector<link::PathStatus>{};
 }
 
+link::Contacts Stack::contacts() const { return {}; }
+
 std::uint64_t Stack::state_hash() const {
     StateHash hash;
     hash.add(parts_->node.state_hash());

@@ -122,6 +122,7 @@ class Stack {
     [[nodiscard]] const Node& node() const noexcept;
     // Ascending by peer, then by network; empty without a link layer.
     [[nodiscard]] std::vector<link::PathStatus> paths() const;
+    [[nodiscard]] link::Contacts contacts() const;
     // The link layer is not part of the hash: it counts frames that the ring refuses.
     [[nodiscard]] std::uint64_t state_hash() const;
 

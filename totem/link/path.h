@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <string_view>
+#include <vector>
 
 #include "totem/core/types.h"
 
@@ -45,6 +46,7 @@ struct PathStatus {
     DirectionStatus in;                  // from the peer to this node, measured here
     DirectionStatus out;                 // from this node to the peer, measured by the peer
     std::optional<Duration> round_trip;  // smoothed
+    std::optional<Instant> heard_at;     // the last heartbeat from the peer on this network
     bool in_use = false;                 // this node sends the ring's frames over it now
     // Heartbeats arrive again; the path stays faulty until its hold-down time has passed.
     bool recovering = false;
@@ -54,6 +56,32 @@ struct PathStatus {
 struct PathChange {
     PathState before = PathState::kUnknown;
     PathStatus status;
+};
+
+// Why a node stays out of the ring although it could join. The values travel in heartbeats.
+enum class Withdrawal : std::uint8_t {
+    kNone = 0,
+    kUnresponsive = 1,  // its heartbeats and their echoes are mostly lost or late, with every peer
+    kFlapping = 2,      // it has lost contact with all others several times in a short while
+};
+
+// Whether frames pass both ways between this node and a peer, directly or through other nodes.
+struct ContactStatus {
+    NodeId peer = kNoNode;
+    bool capable = false;  // false: never heard, a corosync, or an older totemd
+    // When this node sent the last heartbeat that the peer has echoed. So it heard this node then.
+    std::optional<Instant> echoed_at;
+    // The same, or later if another node has had contact with the peer since.
+    std::optional<Instant> confirmed_at;
+    NodeId via = kNoNode;  // the node that relays to the peer; kNoNode: none is needed, or known
+    std::uint8_t late_percent = 0;  // of the last 128 intervals, those without a recent echo
+    Withdrawal withdrawal = Withdrawal::kNone;
+};
+
+struct Contacts {
+    bool fast_exclusion = false;                // on here, and at every member of the ring
+    Withdrawal withdrawal = Withdrawal::kNone;  // of this node
+    std::vector<ContactStatus> peers;           // ascending
 };
 
 // Stable lower-case names, for statistics and JSON.

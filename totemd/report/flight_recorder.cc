@@ -14,7 +14,7 @@ namespace totem::daemon {
 namespace {
 
 // In the order of TraceKind.
-constexpr std::array<std::string_view, 24> kNames{"state",
+constexpr std::array<std::string_view, 27> kNames{"state",
                                                   "frame rejected",
                                                   "token received",
                                                   "token sent",
@@ -37,8 +37,11 @@ constexpr std::array<std::string_view, 24> kNames{"state",
                                                   "persist waited",
                                                   "left",
                                                   "number refused",
-                                                  "paused"};
-static_assert(kNames.size() == static_cast<std::size_t>(TraceKind::kPaused) + 1);
+                                                  "paused",
+                                                  "relayed",
+                                                  "withdrawn",
+                                                  "contact lost"};
+static_assert(kNames.size() == static_cast<std::size_t>(TraceKind::kContactLost) + 1);
 
 }  // namespace
 

@@ -274,6 +274,13 @@ Ballot::Verdict Ballot::decide(Gain gain) {
     return verdict;
 }
 
+bool Ballot::quorate_with(std::span<const NodeId> nodes) const {
+    Ballot smaller = *this;
+    smaller.keep_only(nodes);
+    smaller.decide(Gain::kForbidden);
+    return smaller.quorate();
+}
+
 // Half of the votes keeps quorum and never gains it: who comes back to a half that lost it cannot
 // know what the others became meanwhile. Nor does a member's word count that it is quorate: a real
 // peer says so even in the synchronisation in which it stops being it.

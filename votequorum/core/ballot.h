@@ -91,6 +91,8 @@ class Ballot {
     Verdict decide(Gain gain);
 
     [[nodiscard]] bool quorate() const noexcept { return quorate_; }
+    // Whether it would stay so if only `nodes` (ascending) were left.
+    [[nodiscard]] bool quorate_with(std::span<const totem::NodeId> nodes) const;
     [[nodiscard]] bool waiting_for_all() const noexcept { return waiting_; }
     [[nodiscard]] bool two_node() const noexcept;
     // Whether the option is in force: it counts nodes, so none may have more than one vote.

@@ -148,6 +148,9 @@ class VoteQuorum final : public totem::group::Service {
                     totem::group::Outbox& out) override;
     void on_wake(totem::group::Outbox& out) override;
     void on_adrift(totem::group::Outbox& out) override;
+    [[nodiscard]] bool keeps_quorum(std::span<const totem::NodeId> members) const override {
+        return ballot_.quorate_with(members);
+    }
     [[nodiscard]] std::uint64_t state_hash() const override;
 
   private:
