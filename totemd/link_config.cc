@@ -70,6 +70,7 @@ link::Config link_layer_config(const config::ResolvedConfig& resolved,
     layer.nodes = node_ids(resolved);
     layer.multicast = resolved.transport == config::Transport::kUdp;
     layer.token = resolved.ring.token;
+    layer.detection = std::chrono::milliseconds(resolved.timers.detection);
     layer.frame_max = resolved.ring.frame_data_max + 2 * kDataHeaderBytes;
     net::system_random().fill(std::as_writable_bytes(std::span(&layer.incarnation, 1)));
     layer.incarnation |= 1U;

@@ -40,6 +40,9 @@ TotemTimers build_timers(const FlatConfig& flat) {
     timers.max_messages = number32(flat, "max_messages", defaults.max_messages);
     timers.miss_count_const = number32(flat, "miss_count_const", defaults.miss_count_const);
     timers.max_network_delay = number32(flat, "max_network_delay", defaults.max_network_delay);
+    // Whoever has tuned these two relies on the failover time that they give.
+    const bool tuned = timers.consensus != 0 || flat.has("totem.token_coefficient");
+    timers.fast_exclusion = flat.flag("totem.fast_exclusion", !tuned);
     return timers;
 }
 

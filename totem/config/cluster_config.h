@@ -79,6 +79,7 @@ struct TotemTimers {
     std::uint32_t max_messages = 17;
     std::uint32_t miss_count_const = 5;
     std::uint32_t max_network_delay = 50;
+    bool fast_exclusion = true;  // with the default applied, which depends on other lines
 
     friend bool operator==(const TotemTimers&, const TotemTimers&) = default;
 };

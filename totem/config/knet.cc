@@ -119,6 +119,18 @@ KnetLinkConfig effective_knet_link(KnetLinkConfig given, std::uint32_t token) {
     return given;
 }
 
+std::uint64_t knet_detection_min(const ClusterConfig& config) {
+    if (config.totem.transport != Transport::kKnet || config.networks.size() < 2) {
+        return 0;
+    }
+    std::uint64_t least = 1000;  // libknet checks its links only every 200 ms
+    for (const InterfaceConfig& interface : config.totem.interfaces) {
+        least = std::max({least, std::uint64_t{interface.knet.ping_timeout} * 2,
+                          std::uint64_t{interface.knet.ping_interval} * 4});
+    }
+    return least;
+}
+
 // knet does not broadcast, but the line still spaces the ports of this link and the later ones.
 std::uint16_t default_knet_port(const TotemConfig& totem, std::uint8_t link) {
     constexpr int kFirstPort = 5405;

@@ -22,6 +22,9 @@ void check_knet(const ClusterConfig& config, Report& report);
 
 // The options of a link, with those that the file leaves out derived from the effective `token`.
 [[nodiscard]] KnetLinkConfig effective_knet_link(KnetLinkConfig given, std::uint32_t token);
+// The least detection time, in ms, within which libknet can change to another link. 0 with one link
+// or another transport.
+[[nodiscard]] std::uint64_t knet_detection_min(const ClusterConfig& config);
 [[nodiscard]] std::uint16_t default_knet_port(const TotemConfig& totem, std::uint8_t link);
 
 // What a key's public id is derived from besides the key. On knet it includes the algorithms, since

@@ -1,4 +1,4 @@
-// Every option that corosync knows, in one table: its type, the words it takes, what we make of it.
+// Every option of corosync and totemd, in one table: its type, its words, what we make of it.
 //
 // Source: config.md 3 to 9 (columns "validation" and "us").
 #pragma once

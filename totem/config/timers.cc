@@ -6,6 +6,8 @@
 #include <limits>
 #include <string>
 
+#include "totem/config/knet.h"
+
 namespace totem::config {
 
 namespace {
@@ -14,6 +16,9 @@ constexpr std::uint64_t kTimeoutMin = 30;
 constexpr std::uint64_t kHoldMin = 14;
 constexpr std::uint32_t kToken3 = 3000;
 constexpr std::uint32_t kToken24 = 1000;
+// A very short `token` works in a large cluster only through the share per node. Without that share
+// it would exclude nodes for ordinary scheduling delays.
+constexpr std::uint64_t kDetectionMin = 500;
 // Joins go out this often before COMMIT gives up waiting for its token.
 constexpr std::uint32_t kCommitJoins = 6;
 // Far below the receive window of 16384 messages, which flow control must never let fill.
@@ -149,6 +154,10 @@ EffectiveTimers effective_timers(const ClusterConfig& config) {
     timers.max_messages = given_or(given.max_messages, defaults.max_messages);
     timers.miss_count_const = given_or(given.miss_count_const, defaults.miss_count_const);
     timers.max_network_delay = given_or(given.max_network_delay, defaults.max_network_delay);
+    if (given.fast_exclusion) {
+        timers.detection =
+            narrow(std::min(token, std::max({base, kDetectionMin, knet_detection_min(config)})));
+    }
     return timers;
 }
 

@@ -12,7 +12,8 @@
 
 namespace totem::config {
 
-// Milliseconds where it is a time. None is 0 but those that may be off: send_join, token_warning.
+// Milliseconds where it is a time. None is 0 but those that may be off: send_join, token_warning,
+// detection.
 struct EffectiveTimers {
     std::uint32_t token = 0;
     std::uint32_t token_warning = 0;  // percent of token
@@ -30,6 +31,7 @@ struct EffectiveTimers {
     std::uint32_t max_messages = 0;
     std::uint32_t miss_count_const = 0;
     std::uint32_t max_network_delay = 0;
+    std::uint32_t detection = 0;  // fast exclusion's limit for silence; never more than token
 
     friend bool operator==(const EffectiveTimers&, const EffectiveTimers&) = default;
 };

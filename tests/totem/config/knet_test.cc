@@ -57,6 +57,21 @@ TEST(KnetFile, EncryptionThatIsAskedForIsNeverDropped) {
                     .starts_with("'totem.crypto_cypher' is not an option"));
 }
 
+TEST(KnetFile, DetectionLeavesLibknetTimeToChangeLinks) {
+    const auto detection = [](const std::string& totem) {
+        std::string text = knet_file(" transport: knet\n token_coefficient: 9000\n" + totem);
+        text.insert(text.rfind('}'),
+                    "node {\nnodeid: 3\nring0_addr: 10.81.0.13\nring1_addr: 10.82.0.13\n}\n");
+        return config_test::examine(text).resolved.value().timers.detection;
+    };
+    const std::string on = " fast_exclusion: yes\n";
+    EXPECT_EQ(detection(on), 3000U);
+    EXPECT_EQ(detection(on + " token: 500\n"), 1000U);
+    EXPECT_EQ(detection(on + " interface {\n knet_ping_timeout: 4000\n }\n"), 8000U);
+    EXPECT_EQ(detection(on + " interface {\n knet_ping_timeout: 9000\n }\n"), 12000U);
+    EXPECT_EQ(detection(" interface {\n knet_ping_timeout: 4000\n }\n"), 0U);
+}
+
 TEST(KnetFile, WhatLibknetCannotDoIsRefused) {
     EXPECT_EQ(refusal(knet_file("", "name: two")),
               "Knet requires an explicit nodeid to be specified for address '10.81.0.12'.");

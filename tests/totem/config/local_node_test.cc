@@ -119,5 +119,33 @@ TEST(Timers, AsCorosyncDerivesThem) {
     EXPECT_EQ(four.consensus, 7560U);
 }
 
+std::uint32_t detection(const std::string& totem, int nodes = 16) {
+    std::string text = "totem {\nversion: 2\ntransport: udpu\n" + totem + "}\nnodelist {\n";
+    for (int node = 1; node <= nodes; ++node) {
+        text += "node {\nring0_addr: 10.81.0." + std::to_string(10 + node) + "\n}\n";
+    }
+    return config_test::examine(text + "}\n").resolved.value().timers.detection;
+}
+
+TEST(Timers, FastExclusionUsesTheBaseTokenAtAnySize) {
+    EXPECT_EQ(detection("", 3), 3000U);
+    EXPECT_EQ(detection("", 32), 3000U);
+    EXPECT_EQ(detection("token: 500\n"), 500U);
+    EXPECT_EQ(detection("fast_exclusion: no\n"), 0U);
+}
+
+TEST(Timers, TunedTimersSwitchFastExclusionOffUnlessItIsAskedFor) {
+    EXPECT_EQ(detection("consensus: 20000\n"), 0U);
+    EXPECT_EQ(detection("token_coefficient: 0\n"), 0U);
+    EXPECT_EQ(detection("token_coefficient: 650\n"), 0U);
+    EXPECT_EQ(detection("consensus: 20000\ntoken_coefficient: 9\nfast_exclusion: yes\n"), 3000U);
+}
+
+TEST(Timers, AVeryShortBaseTokenGetsAFloorBelowTheEffectiveOne) {
+    EXPECT_EQ(detection("token: 50\n"), 500U);
+    EXPECT_EQ(detection("token: 200\n", 2), 200U);
+    EXPECT_EQ(detection("token: 200\ntoken_coefficient: 10\nfast_exclusion: yes\n"), 340U);
+}
+
 }  // namespace
 }  // namespace totem::config

@@ -50,6 +50,13 @@ TEST(Reload, NodeAddedMovesTheTimers) {
     EXPECT_EQ(plan.next.cluster.totem.config_version, 2U);
 }
 
+TEST(Reload, FastExclusionCanBeSwitched) {
+    const auto plan = reload(file("transport: udpu\nfast_exclusion: no\n", "}\n"),
+                             file("transport: udpu\nfast_exclusion: yes\n", "}\n"));
+    EXPECT_TRUE(plan.notices.empty());
+    EXPECT_EQ(plan.next.resolved.timers.detection, 3000U);
+}
+
 TEST(Reload, WhatCannotChangeIsPutBackWithANotice) {
     const auto plan = reload(
         file("transport: udpu\n", "}\nquorum {\nprovider: corosync_votequorum\ntwo_node: 1\n}\n"),
