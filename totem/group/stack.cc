@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <iterator>
+#include <utility>
 #include <variant>
 
 #include "totem/core/mutant.h"
@@ -14,17 +15,22 @@ namespace totem::group {
 
 struct Stack::Parts {
     Parts(const RingConfig& config, FramePool& frames, TraceMask mask)
-        : pool(&frames), layer(config, frames), node(config, frames, layer.source(), mask) {}
+        : pool(&frames),
+          traced(mask),
+          layer(config, frames),
+          node(config, frames, layer.source(), mask) {}
 
     void set_networks(Instant now, const link::Config& config, StackEffects& out);
     void on_input(Instant now, const Input& input, StackEffects& out);
     void take_link_effects(Instant now, StackEffects& out);
+    void take_link_decisions(Instant now, StackEffects& out);
     void route(Instant now, std::size_t first, StackEffects& out);
     void step_ring(Instant now, const Input& input, StackEffects& out);
     void on_ring_input(Instant now, const Input& input, StackEffects& out);
     void announce_backlog(Instant now, StackEffects& out);
 
     FramePool* pool;
+    TraceMask traced;
     GroupLayer layer;
     Node node;
     std::optional<link::Layer> link;
@@ -40,7 +46,9 @@ void Stack::Parts::set_networks(Instant now, const link::Config& config, StackEf
         link->reconfigure(now, config, link_effects);
         take_link_effects(now, out);
     } else {
-        link.emplace(now, config, *pool);
+        link.emplace(now, config, *pool, [this](std::span<const NodeId> members) {
+            return layer.keeps_quorum(members);
+        });
         layer.offer_feature(kFeatureLinkLayer);
     }
 }
@@ -67,6 +75,7 @@ void Stack::Parts::on_input(Instant now, const Input& input, StackEffects& out) 
         if (running && std::holds_alternative<Wake>(input)) {
             link->wake(now, link_effects);
             take_link_effects(now, out);
+            take_link_decisions(now, out);
         }
         on_ring_input(now, input, out);
     }
@@ -81,6 +90,22 @@ void Stack::Parts::take_link_effects(Instant now, StackEffects& out) {
         step_ring(now, std::move(frame), out);
     }
     link_effects.frames.clear();
+}
+
+void Stack::Parts::take_link_decisions(Instant now, StackEffects& out) {
+    const link::Decisions decisions = std::exchange(link_effects.decisions, {});
+    for (Trace trace : decisions.traces) {
+        trace.ring = node.ring();
+        if ((traced & trace_bit(trace.kind)) != 0) {
+            out.ring.traces.push_back(trace);
+        }
+    }
+    if (decisions.gives_up_quorum) {
+        layer.on_adrift();
+    }
+    for (const Input& input : decisions.for_ring) {
+        step_ring(now, input, out);
+    }
 }
 
 // Replaces the ring's datagrams from `first` on by those for the wire.
@@ -172,9 +197,6 @@ void Stack::step(Instant now, const StackInput& input, StackEffects& out) {
     parts_->announce_backlog(now, out);
     out.ring.wake_at = earlier(parts_->ring_wake, layer.wake_at());
     if (parts_->link && parts_->running) {
-        const bool settled = parts_->node.state() == State::kOperational && !layer.synchronising();
-        parts_->link->set_members_capable(now,
-                                          settled && (layer.features() & kFeatureLinkLayer) != 0);
         out.ring.wake_at = earlier(out.ring.wake_at, parts_->link->deadline());
     }
 }
@@ -201,7 +223,9 @@ std::vector<link::PathStatus> Stack::paths() const {
     return parts_->link ? parts_->link->paths() : std::vector<link::PathStatus>{};
 }
 
-link::Contacts Stack::contacts() const { return {}; }
+link::Contacts Stack::contacts() const {
+    return parts_->link ? parts_->link->contacts() : link::Contacts{};
+}
 
 std::uint64_t Stack::state_hash() const {
     StateHash hash;

@@ -46,21 +46,38 @@ struct Timing {
     Duration fault_after;  // a path that misses every round for this long is faulty
     Duration silence;      // a peer that is not heard on any network for this long is silent
     Duration settle;       // a new state is reported this late, so that both directions come as one
+    Duration contact;      // two-way contact with a peer has lapsed after this long
+    Duration unit;         // of ages in heartbeats; at least `interval`
+    Duration recent;       // direct contact that is older needs a relay
 
     [[nodiscard]] static Timing of(const Config& config) {
         using std::chrono::milliseconds;
         const auto nodes = static_cast<Duration::rep>(config.nodes.size());
-        const auto tenth =
-            std::clamp<Duration>(config.token / 10, milliseconds{5}, milliseconds{1000});
+        const bool detects = config.detection.count() != 0;
+        const Duration contact = detects ? config.detection : config.token;
+        const auto share = [contact](int parts) {
+            return std::clamp<Duration>(contact / parts, milliseconds{5}, milliseconds{1000});
+        };
+        // A stall of 0.8 timeouts and three intervals around it must stay below the timeout.
+        const Duration unit = share(detects ? 20 : 10);
         const Duration scaled = milliseconds{std::max<Duration::rep>(100, 10 * nodes)};
-        const Duration interval = config.redundant() ? std::min(tenth, scaled) : tenth;
-        const Duration fast = std::min(interval, scaled) / 5;
+        const Duration interval = config.redundant() ? std::min(unit, scaled) : unit;
+        const Duration fast = std::min(share(10), scaled) / 5;
         return {.interval = interval,
                 .fast = fast,
                 .fault_after = std::max<Duration>(interval * 3 / 2, milliseconds{80}),
-                .silence = tenth * 7 / 2,
-                .settle = interval + fast};
+                .silence = share(10) * 7 / 2,
+                .settle = interval + fast,
+                .contact = contact,
+                .unit = unit,
+                .recent = unit * 9 / 2};
     }
+};
+
+// The configuration in force. A `network` argument is an index into config.networks.
+struct Settings {
+    Config config;
+    Timing timing{};
 };
 
 }  // namespace totem::link

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "totem/core/byte_io.h"
+#include "totem/core/copy_bytes.h"
 
 namespace totem::link {
 
@@ -15,6 +16,17 @@ constexpr std::uint8_t kFormat = 1;
 constexpr std::size_t kOriginBytes = kFrameHeaderBytes + 1 + 16;
 constexpr std::size_t kHeartbeatBytes = kOriginBytes + 36;
 constexpr std::size_t kReportBytes = 12;
+
+constexpr std::size_t kContactBytes = 28;
+constexpr unsigned kAgeBits = 5;
+
+constexpr std::uint32_t kMark = 0x00014C51;  // "QL", version 1, no flags
+constexpr std::size_t kMarkBytes = 4;
+constexpr std::size_t kMergeDetectBodyBytes = 12;  // these two: behind the sender's id
+constexpr std::size_t kJoinBodyBytes = 16;
+
+constexpr unsigned kAnswerBit = 1;
+constexpr unsigned kSteadyBit = 2;
 
 constexpr unsigned kUrgentBit = 1;
 constexpr unsigned kHurryBit = 2;
@@ -82,6 +94,42 @@ Report read_report(ByteReader& in) {
     return report;
 }
 
+void write_contact(ByteWriter& out, const ContactReport& report) {
+    out.u32(report.fingerprint);
+    out.u64(report.echoed_incarnation);
+    out.u64(report.echoed_time);
+    out.u32(report.held_us);
+    out.u8(static_cast<std::uint8_t>((report.wants_answer ? kAnswerBit : 0) |
+                                     (report.steady ? kSteadyBit : 0)));
+    out.u8(static_cast<std::uint8_t>(report.withdrawal));
+    out.u16(static_cast<std::uint16_t>(report.gossip.size()));
+    for (const Gossip gossip : report.gossip) {
+        out.u8(static_cast<std::uint8_t>(gossip.age | unsigned{gossip.hops} << kAgeBits));
+    }
+}
+
+// False: it is cut short.
+bool read_contact(ByteReader& in, ContactReport& report) {
+    report.fingerprint = in.u32();
+    report.echoed_incarnation = in.u64();
+    report.echoed_time = in.u64();
+    report.held_us = in.u32();
+    const unsigned flags = in.u8();
+    report.wants_answer = (flags & kAnswerBit) != 0;
+    report.steady = (flags & kSteadyBit) != 0;
+    report.withdrawal = std::min(Withdrawal{in.u8()}, Withdrawal::kFlapping);
+    const std::size_t count = in.u16();
+    if (count > kGossipNodesMax || in.left() < count) {
+        return false;
+    }
+    for (std::size_t i = 0; i < count; ++i) {
+        const unsigned bits = in.u8();
+        report.gossip.push_back({static_cast<std::uint8_t>(bits & Gossip::kNever),
+                                 static_cast<std::uint8_t>(bits >> kAgeBits)});
+    }
+    return true;
+}
+
 }  // namespace
 
 std::optional<LinkFrameType> peek_link_type(Bytes frame) noexcept {
@@ -89,7 +137,7 @@ std::optional<LinkFrameType> peek_link_type(Bytes frame) noexcept {
         return std::nullopt;
     }
     const LinkFrameType type{std::to_integer<std::uint8_t>(frame[3])};
-    if (type < LinkFrameType::kHeartbeat || type > LinkFrameType::kFragment) {
+    if (type < LinkFrameType::kHeartbeat || type > LinkFrameType::kEnvelope) {
         return std::nullopt;
     }
     ByteReader in(frame);
@@ -118,6 +166,9 @@ std::optional<Heartbeat> decode_heartbeat(Bytes frame) {
     }
     for (std::size_t i = 0; i < count; ++i) {
         heartbeat.reports.push_back(read_report(*in));
+    }
+    if (in->left() >= kContactBytes && !read_contact(*in, heartbeat.contact.emplace())) {
+        return std::nullopt;
     }
     return heartbeat;
 }
@@ -155,8 +206,67 @@ std::optional<Fragment> decode_fragment(Bytes frame) {
     return fits ? std::optional(fragment) : std::nullopt;
 }
 
+std::optional<Envelope> decode_envelope(Bytes frame) {
+    auto in = open_body(frame, LinkFrameType::kEnvelope, kEnvelopeBytes + kFrameHeaderBytes);
+    if (!in) {
+        return std::nullopt;
+    }
+    Envelope envelope;
+    envelope.from = claimed_sender(frame);
+    envelope.origin = in->node();
+    envelope.to = in->node();
+    envelope.forwards_left = in->u8();
+    return envelope;
+}
+
+// Skips a join's lists, which take the ring long enough to check.
+std::optional<Introduction> decode_introduction(Bytes frame) {
+    const auto type = peek_type(frame);
+    if (!type || (*type != FrameType::kJoin && *type != FrameType::kMergeDetect)) {
+        return std::nullopt;
+    }
+    const bool join = *type == FrameType::kJoin;
+    std::uint64_t rest = join ? kJoinBodyBytes : kMergeDetectBodyBytes;
+    ByteReader in(frame.subspan(kFrameHeaderBytes));
+    if (in.left() < sizeof(NodeId) + rest) {
+        return std::nullopt;
+    }
+    Introduction introduction;
+    introduction.sender = in.node();
+    introduction.leaves = join && claimed_sender(frame) == kNoNode;
+    if (join) {
+        const std::uint64_t proc = in.u32();
+        const std::uint64_t failed = in.u32();
+        introduction.alone = proc == 1 && !introduction.leaves;
+        rest = sizeof(std::uint64_t) + sizeof(NodeId) * (proc + failed);
+    }
+    if (in.left() < rest ||
+        (!introduction.leaves && claimed_sender(frame) != introduction.sender)) {
+        return std::nullopt;
+    }
+    in.skip(rest);
+    introduction.marked = in.left() >= kMarkBytes && in.u32() == kMark;
+    return introduction;
+}
+
+FrameRef mark(FramePool& pool, Bytes frame) {
+    FrameRef marked = pool.allocate(frame.size() + kMarkBytes);
+    ByteWriter(copy_bytes(frame, marked.writable())).u32(kMark);
+    return marked;
+}
+
+void encode_envelope(const Envelope& envelope, std::span<std::byte, kEnvelopeBytes> bytes) {
+    ByteWriter out(bytes);
+    write_header(out, LinkFrameType::kEnvelope, envelope.from);
+    out.node(envelope.origin);
+    out.node(envelope.to);
+    out.u8(envelope.forwards_left);
+}
+
 FrameRef encode(FramePool& pool, const Heartbeat& heartbeat) {
-    FrameRef frame = pool.allocate(kHeartbeatBytes + kReportBytes * heartbeat.reports.size());
+    const auto& contact = heartbeat.contact;
+    FrameRef frame = pool.allocate(kHeartbeatBytes + kReportBytes * heartbeat.reports.size() +
+                                   (contact ? kContactBytes + contact->gossip.size() : 0));
     ByteWriter out(frame.writable());
     write_origin(out, LinkFrameType::kHeartbeat, heartbeat.origin);
     out.u64(heartbeat.sequence);
@@ -170,6 +280,9 @@ FrameRef encode(FramePool& pool, const Heartbeat& heartbeat) {
     out.u8(static_cast<std::uint8_t>(heartbeat.reports.size()));
     for (const Report& report : heartbeat.reports) {
         write_report(out, report);
+    }
+    if (contact) {
+        write_contact(out, *contact);
     }
     return frame;
 }

@@ -21,6 +21,7 @@ enum class LinkFrameType : std::uint8_t {
     kBeacon = 65,
     kProbe = 66,
     kFragment = 67,
+    kEnvelope = 68,
 };
 
 // How good a direction of a path is now. The sender uses the paths with the lowest rank.
@@ -65,6 +66,33 @@ struct ProbeSize {
     friend bool operator==(const ProbeSize&, const ProbeSize&) = default;
 };
 
+// What the sender of a heartbeat knows of one node of the node list.
+struct Gossip {
+    static constexpr std::uint8_t kNever = 31;
+    static constexpr std::uint8_t kHopsMax = 7;
+
+    std::uint8_t age = kNever;  // of the newest two-way contact, in Timing::unit, rounded up
+    std::uint8_t hops = 0;      // the length of its route, at most kHopsMax; 0: it has none
+
+    friend bool operator==(const Gossip&, const Gossip&) = default;
+};
+// With so many, the largest heartbeat still passes the smallest MTU.
+inline constexpr std::size_t kGossipNodesMax = 256;
+
+struct ContactReport {
+    std::uint32_t fingerprint = 0;  // of the node list and the timers, which `gossip` depends on
+    // Of the last heartbeat that came from the receiver, on any network; 0: none.
+    std::uint64_t echoed_incarnation = 0;
+    std::uint64_t echoed_time = 0;
+    std::uint32_t held_us = 0;  // since it came
+    bool wants_answer = false;  // the sender has had no echo for long: please answer now
+    bool steady = false;        // the sender is quorate with reliable members, without the receiver
+    Withdrawal withdrawal = Withdrawal::kNone;
+    FixedVector<Gossip, kGossipNodesMax> gossip;  // in the order of the node ids
+
+    friend bool operator==(const ContactReport&, const ContactReport&) = default;
+};
+
 // Sent to one peer on every network at the same time.
 struct Heartbeat {
     Origin origin;
@@ -77,6 +105,7 @@ struct Heartbeat {
     std::uint64_t echo = 0;
     ProbeSize probe;  // a probe of this size was sent just before, on this network; 0 bytes: none
     Reports reports;
+    std::optional<ContactReport> contact;
 
     friend bool operator==(const Heartbeat&, const Heartbeat&) = default;
 };
@@ -101,6 +130,23 @@ struct Fragment {
     std::uint8_t index = 0;
 };
 
+// Precedes a ring frame on its way through other nodes.
+struct Envelope {
+    NodeId from = kNoNode;  // the last hop
+    NodeId origin = kNoNode;
+    NodeId to = kNoNode;
+    std::uint8_t forwards_left = 0;
+};
+
+// A join or merge_detect of the ring, as far as it tells what program its sender runs.
+struct Introduction {
+    NodeId sender = kNoNode;
+    bool marked = false;  // by mark(): the sender runs this layer
+    bool alone = false;   // a join that names only its sender, as after a start
+    bool leaves = false;
+};
+
+inline constexpr std::size_t kEnvelopeBytes = 23;
 inline constexpr std::size_t kProbeBytesMin = 31;
 inline constexpr std::size_t kFragmentHeaderBytes = 23;
 
@@ -111,7 +157,12 @@ inline constexpr std::size_t kFragmentHeaderBytes = 23;
 [[nodiscard]] std::optional<Beacon> decode_beacon(Bytes frame);
 [[nodiscard]] std::optional<Probe> decode_probe(Bytes frame);
 [[nodiscard]] std::optional<Fragment> decode_fragment(Bytes frame);
+[[nodiscard]] std::optional<Envelope> decode_envelope(Bytes frame);
+[[nodiscard]] std::optional<Introduction> decode_introduction(Bytes frame);
 
+// A join or merge_detect with four more bytes, which corosync and older releases ignore.
+[[nodiscard]] FrameRef mark(FramePool& pool, Bytes frame);
+void encode_envelope(const Envelope& envelope, std::span<std::byte, kEnvelopeBytes> bytes);
 [[nodiscard]] FrameRef encode(FramePool& pool, const Heartbeat& heartbeat);
 [[nodiscard]] FrameRef encode(FramePool& pool, const Beacon& beacon);
 [[nodiscard]] FrameRef encode(FramePool& pool, const Probe& probe);

@@ -35,10 +35,15 @@ void pass_up(std::optional<Received> frame, Effects& out) {
 
 }  // namespace
 
-Layer::Layer(Instant now, const Config& config, FramePool& pool)
+Layer::Layer(Instant now, const Config& config, FramePool& pool, QuorumTest keeps_quorum)
     : settings_{config, Timing::of(config)},
-      prober_(settings_, pool),
+      pool_(&pool),
+      table_(now, settings_),
+      detector_(settings_, table_, std::move(keeps_quorum)),
+      admission_(settings_, table_),
+      prober_(settings_, table_, pool),
       router_(settings_, pool),
+      relay_(settings_, table_, router_, pool),
       reassembler_(pool) {
     Effects none;  // no peer has been heard yet, so nothing is sent or reported
     reconfigure(now, config, none);
@@ -55,6 +60,9 @@ void Layer::reconfigure(Instant now, const Config& config, Effects& out) {
     }
     std::ranges::sort(next.nodes);
     settings_ = {next, Timing::of(next)};
+    if (table_.reconfigure()) {
+        detector_.on_new_settings(now);
+    }
 
     std::vector<Peer> peers;
     for (const NodeId node : next.nodes) {
@@ -85,12 +93,6 @@ void Layer::on_interface(Instant now, const LinkChange& change, Effects& out) {
     }
 }
 
-void Layer::set_members_capable(Instant now, bool capable) {
-    if (std::exchange(members_capable_, capable) != capable) {
-        schedule(now);
-    }
-}
-
 bool Layer::any_interface_up() const {
     return std::ranges::any_of(settings_.config.networks, &Network::up);
 }
@@ -103,8 +105,12 @@ Peer* Layer::find_peer(NodeId node) {
 // Only this layer can run on several networks. On one, the peer may be a corosync or an older
 // totemd.
 bool Layer::monitors(const Peer& peer) const {
+    const auto capable = [this, &peer] {
+        const Contact* contact = table_.find(peer.node());
+        return contact->capable && !contact->left;
+    };
     return settings_.config.redundant() || !peer.silent() || TOTEM_MUTANT(heartbeats_to_all) ||
-           (members_capable_ && std::ranges::binary_search(members_, peer.node()));
+           capable();
 }
 
 // ---- sending ------------------------------------------------------------------------------------
@@ -112,21 +118,48 @@ bool Layer::monitors(const Peer& peer) const {
 void Layer::send(Instant now, const Datagram& datagram, Effects& out) {
     const auto type = peek_type(first_bytes(datagram));
     TOTEM_CHECK(type);
-    if (*type == FrameType::kCommitToken) {
-        const auto commit = decode_commit_token(datagram.body.bytes());
-        TOTEM_CHECK(commit);
-        members_.assign(commit->addresses.view().begin(), commit->addresses.view().end());
-        replan(now, out, out.changes.size());
+    if (*type == FrameType::kJoin || *type == FrameType::kCommitToken) {
+        follow_membership(now, *type, datagram.body.bytes(), out);
     }
     if (datagram.to == settings_.config.self) {
         out.datagrams.push_back(datagram);
+    } else if (withdrawn()) {
+        return;
     } else if (*type == FrameType::kData) {
         router_.send_data(datagram, out.datagrams);
+        relay_.send(datagram, out.datagrams);
     } else if (*type == FrameType::kOrfToken) {
         send_token(now, datagram, out);
+        relay_.send(datagram, out.datagrams);
     } else {
-        router_.send_control(datagram, out.datagrams);
+        Datagram control = datagram;
+        if (*type == FrameType::kJoin || *type == FrameType::kMergeDetect) {
+            control.body = mark(*pool_, datagram.body.bytes());
+        } else if (*type == FrameType::kHoldCancel && repeats_) {
+            repeater_.on_cancel_sent(now, datagram);
+        }
+        router_.send_control(control, out.datagrams);
+        relay_.send(control, out.datagrams);
     }
+}
+
+// The layer learns from the ring's own joins and commit tokens who matters to it.
+void Layer::follow_membership(Instant now, FrameType type, Bytes frame, Effects& out) {
+    repeater_.stop();
+    if (type == FrameType::kJoin) {
+        const auto join = decode_join(frame);
+        TOTEM_CHECK(join);
+        NodeList candidates = join->proc.minus(join->failed);
+        candidates.sort();
+        detector_.set_candidates(now, candidates.view());
+        detector_.on_gathering();
+        return;
+    }
+    const auto commit = decode_commit_token(frame);
+    TOTEM_CHECK(commit);
+    members_.assign(commit->addresses.view().begin(), commit->addresses.view().end());
+    detector_.set_candidates(now, members_);
+    replan(now, out, out.changes.size());
 }
 
 void Layer::send_token(Instant now, const Datagram& datagram, Effects& out) {
@@ -140,10 +173,30 @@ void Layer::send_token(Instant now, const Datagram& datagram, Effects& out) {
         router_.send_everywhere(datagram, {}, out.datagrams);
         return;
     }
-    const NetworkSet used = router_.send_token(datagram, out.datagrams);
+    NetworkSet used = router_.send_token(datagram, out.datagrams);
     if (settings_.config.redundant()) {
         gate_.on_sent(sent);
-        repeater_.on_sent(now, sent, {datagram, used}, settings_.config.token / 10);
+    } else {
+        used.reset();  // a repeat has no other network to take
+        const Peer* successor = repeats_ ? find_peer(datagram.to) : nullptr;
+        if (successor != nullptr && successor->outbound(0).loss_percent != 0) {
+            router_.send_token(datagram, out.datagrams);  // a copy is cheaper than a timeout
+        }
+    }
+    if (repeats_) {
+        const bool representative = token->ring.representative == settings_.config.self;
+        repeater_.on_sent(now, sent, {datagram, used},
+                          {representative, settings_.timing.contact / 10});
+    }
+}
+
+void Layer::repeat_token(Instant now, Effects& out) {
+    while (const auto repeat = repeater_.take_due(now)) {
+        router_.send_everywhere(repeat->frame, repeat->already_on, out.datagrams);
+        relay_.send(repeat->frame, out.datagrams);
+        if (repeat->suspicious && settings_.config.redundant()) {
+            suspect(now);
+        }
     }
 }
 
@@ -159,12 +212,26 @@ void Layer::receive(Instant now, const Received& received, Effects& out) {
 
 // What does not decode goes to the ring, which refuses and reports it.
 void Layer::receive_ring_frame(Instant now, const Received& received, Effects& out) {
-    if (!settings_.config.redundant()) {
-        watch_for_restart(now, received.frame.bytes(), out);
+    const Bytes bytes = received.frame.bytes();
+    const auto introduction = decode_introduction(bytes);
+    if (introduction) {
+        on_introduction(now, *introduction, out);
+    }
+    const NodeId sender = received.source != kNoNode ? received.source : claimed_sender(bytes);
+    if (withdrawn() && sender != settings_.config.self) {
+        return;
+    }
+    if (!admission_.admits(now, sender) && !(introduction && introduction->leaves)) {
+        if (introduction) {
+            admission_.keep(now, sender, received);
+        }
+        return;
+    }
+    if (!repeats_) {
         out.frames.push_back(received);
         return;
     }
-    const auto header = decode_data_header(received.frame.bytes());
+    const auto header = decode_data_header(bytes);
     if (!header) {
         receive_token(now, received, out);
         return;
@@ -174,18 +241,26 @@ void Layer::receive_ring_frame(Instant now, const Received& received, Effects& o
     pass_up(gate_.on_data(*header), out);
 }
 
-// A node that leaves, or whose join names only itself, may now be a program without this layer.
-void Layer::watch_for_restart(Instant now, Bytes frame, Effects& out) {
-    const auto type = peek_type(frame);
-    if (!type || *type != FrameType::kJoin) {
+// A node that leaves, or whose join is not marked, may now be a program without this layer.
+void Layer::on_introduction(Instant now, const Introduction& introduction, Effects& out) {
+    Peer* peer = find_peer(introduction.sender);
+    if (peer == nullptr) {
         return;
     }
-    const auto join = decode_join(frame);
-    Peer* peer = join ? find_peer(join->system_from) : nullptr;
-    if (peer == nullptr || (join->from != kNoNode && join->proc.size() != 1)) {
+    const Contact& contact = *table_.find(peer->node());
+    const bool known = contact.capable && !contact.left;
+    table_.on_introduction(now, introduction);
+    if (introduction.marked && !introduction.leaves) {
+        const bool greets = introduction.alone || table_.wants_answer(now, contact);
+        if (greets && table_.take_extra_heartbeat(peer->node())) {
+            prober_.send_reports(now, *peer, out.datagrams);
+        }
+        if (known) {
+            return;
+        }
+    } else if (settings_.config.redundant() || (!known && peer->silent())) {
         return;
-    }
-    if (join->from == kNoNode) {
+    } else if (introduction.leaves) {
         peer->on_gone();
     } else {
         *peer = Peer(now, peer->node(), settings_);
@@ -202,6 +277,10 @@ void Layer::receive_token(Instant now, const Received& received, Effects& out) {
         return;
     }
     repeater_.on_token(now, *token);
+    if (!settings_.config.redundant()) {
+        out.frames.push_back(received);
+        return;
+    }
     const Duration wait =
         TOTEM_MUTANT(token_waits_too_long) ? Duration(settings_.config.token) / 2 : token_wait_;
     pass_up(gate_.on_token(received, *token, now + wait), out);
@@ -216,22 +295,24 @@ void Layer::receive_link_frame(Instant now, LinkFrameType type, const Received& 
         (received.source != kNoNode && received.source != peer->node())) {
         return;
     }
+    if (type == LinkFrameType::kEnvelope) {
+        receive_carried(now, received, out);
+        return;
+    }
     if (type == LinkFrameType::kFragment) {
         const auto fragment = decode_fragment(bytes);
         FrameRef whole = fragment ? reassembler_.add(*fragment, bytes.subspan(kFragmentHeaderBytes))
                                   : FrameRef{};
         if (!whole.empty()) {
-            receive_ring_frame(now, {received.link, std::move(whole), received.source}, out);
+            receive_carried(now, {received.link, std::move(whole), received.source}, out);
         }
         return;
     }
+    const bool was_reachable = peer->reachable();
+    const Report report_before = peer->outbound(*network);
+    bool news = settings_.config.redundant();
     if (const auto heartbeat = decode_heartbeat(bytes)) {
-        const bool first_contact = heartbeat->peer_incarnation != settings_.config.incarnation;
-        const bool was_silent = peer->silent();
-        if (peer->on_heartbeat(now, *network, *heartbeat) &&
-            (heartbeat->urgent || (first_contact && was_silent))) {
-            prober_.suspect(false);
-        }
+        news = on_heartbeat(now, *peer, *network, *heartbeat, out) || news;
     } else if (const auto beacon = decode_beacon(bytes)) {
         peer->on_beacon(now, *network, *beacon);
     } else if (const auto probe = decode_probe(bytes)) {
@@ -239,7 +320,49 @@ void Layer::receive_link_frame(Instant now, LinkFrameType type, const Received& 
     }
     const std::size_t first = out.changes.size();
     update(now, *peer, false, out);
-    replan(now, out, first);
+    if (news || !round_at_ || !was_reachable || out.changes.size() != first ||
+        !(peer->outbound(*network) == report_before)) {
+        replan(now, out, first);
+        return;
+    }
+    // Most heartbeats change nothing, and need no pass over all peers.
+    peers_at_ = earlier(peers_at_, peer->deadline());
+    round_at_ =
+        std::min(*round_at_, std::max(now, prober_.next_round(peer->wants_fast_rounds(now))));
+}
+
+// A frame of the ring, or an envelope around one.
+void Layer::receive_carried(Instant now, const Received& received, Effects& out) {
+    if (peek_link_type(received.frame.bytes()) != LinkFrameType::kEnvelope) {
+        receive_ring_frame(now, received, out);
+    } else if (withdrawn()) {
+        return;
+    } else if (const auto inner = relay_.receive(now, received, out.datagrams)) {
+        receive_ring_frame(now, *inner, out);
+    }
+}
+
+// True: routes may have changed.
+bool Layer::on_heartbeat(Instant now, Peer& peer, std::size_t network, const Heartbeat& heartbeat,
+                         Effects& out) {
+    const bool first_contact = heartbeat.peer_incarnation != settings_.config.incarnation;
+    const bool was_silent = peer.silent();
+    if (peer.on_heartbeat(now, network, heartbeat) &&
+        (heartbeat.urgent || (first_contact && was_silent))) {
+        prober_.suspect(false);
+    }
+    if (!heartbeat.contact) {
+        return false;
+    }
+    const bool news = table_.on_heartbeat(now, heartbeat);
+    // An answer at once makes contact in one round trip, after a start or a stall.
+    const bool answers =
+        heartbeat.contact->wants_answer || table_.wants_answer(now, *table_.find(peer.node()));
+    if (answers && table_.take_extra_heartbeat(peer.node())) {
+        prober_.send_reports(now, peer, out.datagrams);
+    }
+    admission_.release(now, out.frames);
+    return news;
 }
 
 // ---- time ---------------------------------------------------------------------------------------
@@ -257,17 +380,20 @@ void Layer::wake(Instant now, Effects& out) {
         pass_up(gate_.release(), out);
         suspect(now);
     }
-    if (const auto repeat = repeater_.take_due(now)) {
-        router_.send_everywhere(repeat->token, repeat->already_on, out.datagrams);
-        if (repeat->suspicious) {
-            suspect(now);
-        }
-    }
-    if (!due(round_at_) && !due(peers_at_)) {
+    repeat_token(now, out);
+    if (!due(round_at_) && !due(peers_at_) && !due(detector_.deadline())) {
         return;
     }
     const bool paused = round_at_ && now - *round_at_ > settings_.timing.interval;
     const bool round = due(round_at_);
+    if (paused) {
+        detector_.on_own_pause(now, now - *round_at_);
+    }
+    if (round) {
+        table_.tick(now, out.decisions.traces);
+        admission_.release(now, out.frames);
+    }
+    detector_.review(now, members_, out.decisions);
     if (round) {
         prober_.begin_round(now, out.datagrams);
     }
@@ -293,6 +419,14 @@ void Layer::update(Instant now, Peer& peer, bool timers, Effects& out) {
 
 void Layer::replan(Instant now, Effects& out, std::size_t first) {
     router_.plan(peers_, members_);
+    relay_.plan(now);
+    repeats_ = settings_.config.redundant() || std::ranges::all_of(members_, [this](NodeId node) {
+                   const Contact* contact = table_.find(node);
+                   return node == settings_.config.self || (contact != nullptr && contact->capable);
+               });
+    if (!repeats_) {
+        repeater_.stop();
+    }
     for (PathChange& change : std::span(out.changes).subspan(first)) {
         PathStatus& status = change.status;
         status.in_use = router_.in_use(status.peer)[*index_of(settings_.config, status.link)];
@@ -323,7 +457,12 @@ void Layer::schedule(Instant now) {
 }
 
 std::optional<Instant> Layer::deadline() const {
-    return earlier(earlier(round_at_, peers_at_), earlier(gate_.deadline(), repeater_.deadline()));
+    return earlier(earlier(earlier(round_at_, peers_at_), detector_.deadline()),
+                   earlier(gate_.deadline(), repeater_.deadline()));
+}
+
+Contacts Layer::contacts() const {
+    return {detector_.in_force(members_), detector_.withdrawal(), table_.status()};
 }
 
 std::vector<PathStatus> Layer::paths() const {

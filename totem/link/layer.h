@@ -1,12 +1,11 @@
 // The link layer: it lies between the ring and 1 to 8 networks, and makes them look like one
-// network that works as long as each pair of nodes has one working path. docs/link-layer.md has the
-// protocol.
+// network on which every node reaches every other, directly or through relays. It also tells the
+// ring which nodes have fallen silent. docs/link-layer.md has the protocol.
 //
 // Like every core it has no clock and no I/O. Each call appends to Effects; the owner passes the
 // frames to the ring, sends the datagrams, and calls wake() at deadline().
 //
-// With one network the ring's frames pass unchanged. The layer's own frames then go only to nodes
-// that are known to understand them, to measure the path and to find a small MTU.
+// With one network the layer's own frames go only to nodes that are known to understand them.
 #pragma once
 
 #include <cstddef>
@@ -14,11 +13,15 @@
 #include <vector>
 
 #include "totem/core/effects.h"
+#include "totem/link/admission.h"
 #include "totem/link/config.h"
+#include "totem/link/contact_table.h"
+#include "totem/link/failure_detector.h"
 #include "totem/link/fragments.h"
 #include "totem/link/path.h"
 #include "totem/link/peer.h"
 #include "totem/link/prober.h"
+#include "totem/link/relay.h"
 #include "totem/link/router.h"
 #include "totem/link/token_flow.h"
 
@@ -28,12 +31,13 @@ struct Effects {
     std::vector<Datagram> datagrams;  // to send; each names its network
     std::vector<Received> frames;     // for the ring, in this order
     std::vector<PathChange> changes;
+    Decisions decisions;  // only from wake()
 };
 
 class Layer {
   public:
     // `pool` must outlive the layer.
-    Layer(Instant now, const Config& config, FramePool& pool);
+    Layer(Instant now, const Config& config, FramePool& pool, QuorumTest keeps_quorum);
     ~Layer() = default;
     Layer(const Layer&) = delete;
     Layer& operator=(const Layer&) = delete;
@@ -43,8 +47,6 @@ class Layer {
     // Paths whose peer and network stay keep their state.
     void reconfigure(Instant now, const Config& config, Effects& out);
     void on_interface(Instant now, const LinkChange& change, Effects& out);
-    // Whether all members of the present ring have announced that they run this layer.
-    void set_members_capable(Instant now, bool capable);
 
     // A datagram of the ring. One to this node itself passes unchanged.
     void send(Instant now, const Datagram& datagram, Effects& out);
@@ -56,16 +58,23 @@ class Layer {
     [[nodiscard]] bool any_interface_up() const;
     // Ascending by peer, then by network.
     [[nodiscard]] std::vector<PathStatus> paths() const;
+    [[nodiscard]] Contacts contacts() const;
 
   private:
     [[nodiscard]] Peer* find_peer(NodeId node);
     [[nodiscard]] bool monitors(const Peer& peer) const;
+    [[nodiscard]] bool withdrawn() const { return detector_.withdrawal() != Withdrawal::kNone; }
+    void follow_membership(Instant now, FrameType type, Bytes frame, Effects& out);
     void send_token(Instant now, const Datagram& datagram, Effects& out);
+    void repeat_token(Instant now, Effects& out);
     void receive_ring_frame(Instant now, const Received& received, Effects& out);
-    void watch_for_restart(Instant now, Bytes frame, Effects& out);
+    void on_introduction(Instant now, const Introduction& introduction, Effects& out);
     void receive_token(Instant now, const Received& received, Effects& out);
     void receive_link_frame(Instant now, LinkFrameType type, const Received& received,
                             Effects& out);
+    void receive_carried(Instant now, const Received& received, Effects& out);
+    bool on_heartbeat(Instant now, Peer& peer, std::size_t network, const Heartbeat& heartbeat,
+                      Effects& out);
     void suspect(Instant now);
     // Runs the peer's timers if `timers`, and sends it news.
     void update(Instant now, Peer& peer, bool timers, Effects& out);
@@ -76,9 +85,14 @@ class Layer {
     Settings settings_;
     std::vector<Peer> peers_;      // ascending
     std::vector<NodeId> members_;  // of the last commit token that this node passed on; ascending
-    bool members_capable_ = false;
+    bool repeats_ = false;         // all of them run this layer, so tokens are repeated early
+    FramePool* pool_;
+    ContactTable table_;
+    FailureDetector detector_;
+    Admission admission_;
     Prober prober_;
     Router router_;
+    Relay relay_;
     Reassembler reassembler_;
     TokenGate gate_;
     TokenRepeater repeater_;

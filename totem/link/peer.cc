@@ -282,7 +282,7 @@ Report Peer::report(std::size_t network) const {
 Heartbeat Peer::heartbeat(Instant now, std::size_t network) {
     Heartbeat heartbeat;
     heartbeat.peer_incarnation = incarnation_;
-    heartbeat.hurry = !silent_ && (in_doubt() || now - heard_at_ > settings_->timing.settle);
+    heartbeat.hurry = !silent_ && (in_doubt() || overdue(now));
     heartbeat.sent_at = nanoseconds(now.time_since_epoch());
     const Path& path = paths_[network];
     if (path.their_time != 0 && now - path.their_time_at < settings_->timing.silence) {
@@ -316,8 +316,13 @@ bool Peer::in_doubt() const {
     });
 }
 
+// Fast rounds find the network that still works. With one network there is none to find.
+bool Peer::overdue(Instant now) const {
+    return paths_.size() > 1 && now - heard_at_ > settings_->timing.settle;
+}
+
 bool Peer::wants_fast_rounds(Instant now) const {
-    return !silent_ && (asks_to_hurry_ || in_doubt() || now - heard_at_ > settings_->timing.settle);
+    return !silent_ && (asks_to_hurry_ || in_doubt() || overdue(now));
 }
 
 // ---- reporting to the administrator -------------------------------------------------------------
@@ -378,6 +383,9 @@ PathStatus Peer::status(std::size_t network) const {
     status.out.loss_percent = gone ? 100 : path.out.loss_percent;
     status.recovering = !silent_ && status.state != PathState::kUp &&
                         (path.unicast.recovering() || path.multicast.recovering());
+    if (path.their_time != 0) {
+        status.heard_at = path.their_time_at;
+    }
     if (status.state != PathState::kDown) {
         status.round_trip = path.round_trip;
     }

@@ -17,12 +17,6 @@
 
 namespace totem::link {
 
-// The configuration in force. A `network` argument is an index into config.networks.
-struct Settings {
-    Config config;
-    Timing timing{};
-};
-
 class Peer {
   public:
     // `settings` must outlive the peer.
@@ -104,6 +98,7 @@ class Peer {
     [[nodiscard]] Fault inbound_fault(const Path& path) const;
     [[nodiscard]] Report report(std::size_t network) const;
     [[nodiscard]] bool in_doubt() const;
+    [[nodiscard]] bool overdue(Instant now) const;
     // Nothing while it is too early to say.
     [[nodiscard]] std::optional<PathStatus> verdict(std::size_t network) const;
     void publish(Instant now, std::size_t network, std::vector<PathChange>& changes);

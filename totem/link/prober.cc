@@ -64,7 +64,8 @@ void Prober::send_heartbeats(Instant now, Peer& peer, bool in_round, std::vector
         heartbeat.origin = origin(in_round ? round_ : 0);
         heartbeat.sequence = sequence_;
         heartbeat.urgent = in_round && urgent_;
-        if (in_round && peer.reachable()) {
+        heartbeat.contact = table_->report(now, peer.node());
+        if (in_round && peer.reachable() && settings_->config.probes_mtu) {
             heartbeat.probe = send_probes(peer, network, out);
         }
         out.push_back(datagram_of(networks[network].id, peer.node(), encode(*pool_, heartbeat)));

@@ -9,14 +9,16 @@
 #include <vector>
 
 #include "totem/core/effects.h"
+#include "totem/link/contact_table.h"
 #include "totem/link/peer.h"
 
 namespace totem::link {
 
 class Prober {
   public:
-    // Both must outlive the prober.
-    Prober(const Settings& settings, FramePool& pool) : settings_(&settings), pool_(&pool) {}
+    // All must outlive the prober.
+    Prober(const Settings& settings, ContactTable& table, FramePool& pool)
+        : settings_(&settings), table_(&table), pool_(&pool) {}
 
     // The ring has lost a frame: send a round with probes as soon as the rate limit allows.
     // `ask_peers` makes the peers do the same, which tests the other direction.
@@ -38,6 +40,7 @@ class Prober {
     void send_heartbeats(Instant now, Peer& peer, bool in_round, std::vector<Datagram>& out);
 
     const Settings* settings_;
+    ContactTable* table_;
     FramePool* pool_;
     std::uint64_t round_ = 0;
     std::uint64_t sequence_ = 0;

@@ -146,6 +146,16 @@ NetworkSet Router::send_token(const Datagram& datagram, std::vector<Datagram>& o
     return next;
 }
 
+void Router::send_envelope(const Datagram& datagram, std::vector<Datagram>& out) {
+    if (const Route* found = find(datagram.to)) {
+        Route route = *found;
+        for (std::size_t& limit : route.limit) {
+            limit = std::min(limit, settings_->config.frame_max);
+        }
+        send_to(route, datagram, route.best, out);
+    }
+}
+
 void Router::send_everywhere(const Datagram& datagram, NetworkSet except,
                              std::vector<Datagram>& out) {
     if (const Route* route = find(datagram.to)) {

@@ -44,35 +44,64 @@ std::optional<Received> TokenGate::on_token(const Received& frame, const OrfToke
 
 std::optional<Received> TokenGate::release() { return std::exchange(held_, std::nullopt); }
 
-void TokenRepeater::on_sent(Instant now, const SentToken& token, Repeat repeat, Duration longest) {
+Duration TokenRepeater::timeout() const {
+    return std::min(std::max<Duration>(rotation_ * kRotationsPerTimeout, kTimeoutMin), longest_);
+}
+
+void TokenRepeater::on_sent(Instant now, const SentToken& token, Repeat repeat, Role role) {
     const bool same = token.ring == sent_.ring && token.seq == sent_.seq;
     unchanged_ = same ? std::min(unchanged_ + 1, kIdleRotations) : 0;
-    measuring_ = repeat.suspicious = unchanged_ < kIdleRotations;
+    repeat.suspicious = unchanged_ < kIdleRotations;
+    measuring_ = timed_ = repeat.suspicious || role.representative;
     sent_ = token;
-    sent_at_ = now;
-    pending_ = std::move(repeat);
-    timeout_ = std::min(std::max<Duration>(rotation_ * kRotationsPerTimeout, kTimeoutMin), longest);
+    first_sent_at_ = now;
+    longest_ = role.longest;
+    token_ = {std::move(repeat), timed_ ? std::optional(now + timeout()) : std::nullopt, now,
+              timeout()};
+}
+
+void TokenRepeater::on_cancel_sent(Instant now, const Datagram& cancel) {
+    cancel_ = {Repeat{cancel, {}, false}, now + timeout(), now, timeout()};
 }
 
 void TokenRepeater::on_data(const DataHeader& header) {
-    if (pending_ && header.ring == sent_.ring && header.seq > sent_.seq) {
-        pending_.reset();
+    if (token_.repeat && header.ring == sent_.ring && header.seq > sent_.seq) {
+        token_ = {};
     }
 }
 
 void TokenRepeater::on_token(Instant now, const OrfToken& token) {
     if (!sent_.followed_by(token)) {
+        const bool asked_again = token_.repeat && token.ring == sent_.ring && !timed_;
+        if (asked_again && now - token_.sent_at >= kTimeoutMin / 2) {
+            token_.due = now;
+        }
         return;
     }
-    pending_.reset();
+    stop();
     if (std::exchange(measuring_, false)) {
-        // Capped, so that one stall does not slow down the answer to the next.
-        rotation_ += (std::min(now - sent_at_, 2 * timeout_) - rotation_) / 8;
+        // Capped, so that rotations with a loss in them do not slow down the answer to the next.
+        const Duration most = std::max<Duration>(2 * rotation_, kTimeoutMin);
+        rotation_ += (std::min(now - first_sent_at_, most) - rotation_) / 8;
     }
 }
 
+void TokenRepeater::stop() {
+    token_ = {};
+    cancel_ = {};
+}
+
 std::optional<TokenRepeater::Repeat> TokenRepeater::take_due(Instant now) {
-    return now >= sent_at_ + timeout_ ? std::exchange(pending_, std::nullopt) : std::nullopt;
+    const bool cancel = cancel_.due && *cancel_.due <= now;
+    Pending& pending = cancel ? cancel_ : token_;
+    if (!pending.due || *pending.due > now) {
+        return std::nullopt;
+    }
+    Repeat repeat = std::exchange(*pending.repeat, {pending.repeat->frame, {}, false});
+    pending.sent_at = now;
+    pending.wait = std::min(2 * pending.wait, longest_);
+    pending.due = cancel || timed_ ? std::optional(now + pending.wait) : std::nullopt;
+    return repeat;
 }
 
 }  // namespace totem::link

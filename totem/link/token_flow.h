@@ -1,5 +1,5 @@
-// What the token needs when frames alternate over several networks (Koch, Moser and Melliar-Smith,
-// "The Totem Redundant Ring Protocol", 2002).
+// What the token needs when frames are lost, or alternate over several networks (Koch, Moser and
+// Melliar-Smith, "The Totem Redundant Ring Protocol", 2002).
 #pragma once
 
 #include <bitset>
@@ -58,26 +58,35 @@ class TokenGate {
     Instant held_until_{};
 };
 
-// Repeats a token on the other networks when nothing shows, within a few measured rotations, that
-// it has arrived. The ring's own retransmission would come hundreds of milliseconds later.
+// Repeats a token when nothing shows, within a few measured rotations, that it has arrived. The
+// ring's own retransmission would come hundreds of milliseconds later. Each wait is twice the last.
+//
+// An idle token may be held by the representative, so its absence tells the other members nothing.
+// Then only the representative keeps time, and a member repeats its token when a copy of the one
+// before arrives. A member that has asked for the token repeats its hold_cancel.
 class TokenRepeater {
   public:
     struct Repeat {
-        Datagram token;
+        Datagram frame;
         NetworkSet already_on;
-        // An idle token may be held by the representative, so its silence proves nothing.
-        bool suspicious = false;
+        bool suspicious = false;  // a token of a busy ring is overdue for the first time
+    };
+    struct Role {
+        bool representative = false;
+        Duration longest{};  // of any wait
     };
 
-    // The token was passed on for the first time. No wait is longer than `longest`.
-    void on_sent(Instant now, const SentToken& token, Repeat repeat, Duration longest);
+    // The token was passed on for the first time.
+    void on_sent(Instant now, const SentToken& token, Repeat repeat, Role role);
+    void on_cancel_sent(Instant now, const Datagram& cancel);
     void on_data(const DataHeader& header);
     void on_token(Instant now, const OrfToken& token);
-    // Once for each token.
+    // The ring is over.
+    void stop();
     [[nodiscard]] std::optional<Repeat> take_due(Instant now);
 
     [[nodiscard]] std::optional<Instant> deadline() const {
-        return pending_ ? std::optional(sent_at_ + timeout_) : std::nullopt;
+        return earlier(token_.due, cancel_.due);
     }
 
   private:
@@ -85,13 +94,24 @@ class TokenRepeater {
     static constexpr int kRotationsPerTimeout = 3;
     static constexpr int kIdleRotations = 4;  // without a message, the ring counts as idle
 
+    struct Pending {
+        std::optional<Repeat> repeat;
+        std::optional<Instant> due;  // only with `repeat`
+        Instant sent_at{};           // last
+        Duration wait{};
+    };
+
+    [[nodiscard]] Duration timeout() const;
+
     SentToken sent_;
-    Instant sent_at_{};
-    std::optional<Repeat> pending_;
+    Instant first_sent_at_{};
+    Pending token_;
+    Pending cancel_;
+    bool timed_ = false;  // the token is expected back after one rotation
     bool measuring_ = false;
     int unchanged_ = 0;
     Duration rotation_{};  // smoothed
-    Duration timeout_ = kTimeoutMin;
+    Duration longest_ = kTimeoutMin;
 };
 
 }  // namespace totem::link

@@ -42,6 +42,10 @@ class Fabric {
         std::unique_ptr<totem::link::Layer> layer;
         std::vector<totem::Received> frames;  // given to the ring
         std::vector<totem::link::PathChange> changes;
+        std::vector<totem::Trace> traces;
+        std::vector<std::pair<Instant, totem::Input>> inputs;  // given to the ring
+        std::optional<Instant> gave_up_quorum;
+        totem::NodeList failed;
         bool running = true;
     };
 
@@ -68,7 +72,10 @@ class Fabric {
 
     void restart(unsigned node) {
         at(node).config.incarnation = ++incarnations_;
-        at(node).layer = std::make_unique<totem::link::Layer>(now_, at(node).config, pool_);
+        at(node).layer = std::make_unique<totem::link::Layer>(
+            now_, at(node).config, pool_, [this, node](std::span<const NodeId> members) {
+                return !at(node).gave_up_quorum && 2 * members.size() > members_.size();
+            });
     }
     // Calls the layer of `node`, and performs what it asks for.
     void step(unsigned node,
@@ -78,8 +85,19 @@ class Fabric {
         call(*member.layer, out);
         member.frames.insert(member.frames.end(), out.frames.begin(), out.frames.end());
         member.changes.insert(member.changes.end(), out.changes.begin(), out.changes.end());
+        const totem::link::Decisions& decisions = out.decisions;
+        member.traces.insert(member.traces.end(), decisions.traces.begin(), decisions.traces.end());
+        for (const totem::Input& input : decisions.for_ring) {
+            member.inputs.emplace_back(now_, input);
+        }
+        if (decisions.gives_up_quorum) {
+            member.gave_up_quorum = now_;
+        }
         for (const totem::Datagram& datagram : out.datagrams) {
             transmit(node, datagram);
+        }
+        for (const totem::Input& input : decisions.for_ring) {
+            join_without(node, std::get_if<totem::Exclude>(&input));
         }
     }
     void send(unsigned node, unsigned to, const totem::FrameRef& frame) {
@@ -93,7 +111,7 @@ class Fabric {
         }
         now_ = end;
     }
-    // Every node passes on a commit token of all nodes, and hears that all run the link layer.
+    // Every node passes on a commit token of all nodes. If `capable`, it has introduced itself.
     void form_ring(bool capable) {
         const auto commit = std::make_unique<totem::CommitToken>();
         commit->ring = kRing;
@@ -103,9 +121,15 @@ class Fabric {
         }
         for (unsigned node = 1; node <= members_.size(); ++node) {
             commit->from = NodeId{node};
+            at(node).failed.clear();
             send(node, node, totem::encode(pool_, *commit));
-            at(node).layer->set_members_capable(now_, capable);
+            if (capable) {
+                introduce(node);
+            }
         }
+    }
+    void introduce(unsigned node) {
+        send(node, 0, totem::encode(pool_, totem::MergeDetect{NodeId{node}, NodeId{node}, kRing}));
     }
     // Runs until all paths are known, and forgets what happened on the way.
     void settle() {
@@ -114,6 +138,7 @@ class Fabric {
         for (Member& member : members_) {
             member.frames.clear();
             member.changes.clear();
+            member.traces.clear();
         }
     }
 
@@ -156,6 +181,16 @@ class Fabric {
     std::vector<Packet> sent;
 
   private:
+    // What the ring does when it is told to exclude nodes; the join goes nowhere.
+    void join_without(unsigned node, const totem::Exclude* exclude) {
+        if (exclude != nullptr) {
+            at(node).failed.insert_all(totem::NodeList(exclude->nodes));
+            send(node, node,
+                 encode(pool_,
+                        totem::Join{NodeId{node}, NodeId{node}, kRing.seq,
+                                    totem::NodeList(at(node).config.nodes), at(node).failed}));
+        }
+    }
     void transmit(unsigned from, const totem::Datagram& datagram) {
         const bool to_all = datagram.to == totem::kNoNode;
         for (unsigned to = 1; to <= members_.size(); ++to) {

@@ -22,7 +22,8 @@ std::string hex(const totem::FrameRef& frame) {
 
 TEST(Frames, AHeartbeatHasTheDocumentedBytes) {
     totem::FramePool pool;
-    totem::link::Heartbeat heartbeat{{NodeId{2}, 3, 4}, 5, 6, true, false, 7, 8, {0x5C0, true}, {}};
+    totem::link::Heartbeat heartbeat{{NodeId{2}, 3, 4}, 5,  6, true, false, 7, 8,
+                                     {0x5C0, true},     {}, {}};
     heartbeat.reports.push_back({LinkId{1}, true, totem::link::Rank::kFaulty,
                                  totem::link::Rank::kGood, totem::link::Fault::kSmallMtu, 9, 0x102,
                                  0x304, 0x506});
@@ -36,6 +37,33 @@ TEST(Frames, AHeartbeatHasTheDocumentedBytes) {
     for (std::size_t size = 0; size < frame.size(); ++size) {
         EXPECT_FALSE(totem::link::decode_heartbeat(frame.bytes().first(size))) << size;
     }
+}
+
+TEST(Frames, AContactReportAnEnvelopeAndTheMarkHaveTheDocumentedBytes) {
+    totem::FramePool pool;
+    totem::link::Heartbeat heartbeat;
+    heartbeat.contact = {1, 2, 3, 4, true, true, totem::link::Withdrawal::kFlapping, {}};
+    heartbeat.contact->gossip.push_back({});
+    heartbeat.contact->gossip.push_back({5, 2});
+    const totem::FrameRef frame = encode(pool, heartbeat);
+    EXPECT_EQ(hex(frame.slice(66, frame.size() - 66)),
+              "010000000200000000000000030000000000000004000000030202001f45");
+    EXPECT_EQ(totem::link::decode_heartbeat(frame.bytes()), heartbeat);
+    EXPECT_FALSE(totem::link::decode_heartbeat(frame.bytes().first(frame.size() - 1)));
+
+    totem::FrameRef envelope = pool.allocate(totem::link::kEnvelopeBytes);
+    totem::link::encode_envelope({NodeId{1}, NodeId{2}, NodeId{3}, 4},
+                                 envelope.writable().first<totem::link::kEnvelopeBytes>());
+    EXPECT_EQ(hex(envelope), "70c0034400010000000000000001020000000300000004");
+
+    totem::Join join{.from = NodeId{2}, .system_from = NodeId{2}, .proc = {}, .failed = {}};
+    join.proc.insert(NodeId{0x00014C51});  // an id that looks like the mark
+    const totem::FrameRef plain = encode(pool, join);
+    const totem::FrameRef marked = totem::link::mark(pool, plain.bytes());
+    EXPECT_EQ(hex(marked), hex(plain) + "514c0100");
+    EXPECT_FALSE(totem::link::decode_introduction(plain.bytes()).value().marked);
+    EXPECT_TRUE(totem::link::decode_introduction(marked.bytes()).value().marked);
+    EXPECT_EQ(totem::decode_join(marked.bytes()).value().proc, join.proc);
 }
 
 TEST(Frames, PathsRecoverFromAStormOfDamagedFrames) {

@@ -41,7 +41,7 @@ TEST(Routing, OnOneNetworkOnlyRingFramesGoToNodesThatMayLackTheLayer) {
     EXPECT_EQ(fabric.at(1).layer->deadline(), std::nullopt);
 }
 
-TEST(Routing, HeartbeatsStopAtOnceWhenAPeerLeavesOrStartsAnew) {
+TEST(Routing, HeartbeatsStopAtOnceWhenAPeerLeavesOrStartsWithoutTheLayer) {
     for (const NodeId from : {totem::kNoNode, NodeId{2}}) {
         Fabric fabric(2, 1);
         fabric.form_ring(true);
@@ -54,7 +54,6 @@ TEST(Routing, HeartbeatsStopAtOnceWhenAPeerLeavesOrStartsAnew) {
         join.proc.insert(from == totem::kNoNode ? NodeId{1} : NodeId{2});
         fabric.step(1, [&](auto& layer, auto& out) {
             layer.receive(fabric.now(), {{}, encode(fabric.pool(), join)}, out);
-            layer.set_members_capable(fabric.now(), false);
         });
         fabric.sent.clear();
         fabric.run(5s);

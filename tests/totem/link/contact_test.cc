@@ -1,0 +1,292 @@
+// Contact between nodes: fast exclusion, relaying, early repeats, and a node that withdraws.
+#include <algorithm>
+#include <chrono>
+#include <set>
+#include <variant>
+
+#include <gtest/gtest.h>
+
+#include "tests/totem/link/fabric.h"
+
+namespace link_test {
+namespace {
+
+using totem::TraceKind;
+using totem::link::Withdrawal;
+using Nodes = std::set<unsigned>;
+
+constexpr std::chrono::milliseconds kTimeout = 1000ms;
+
+// A ring on one network, with fast exclusion.
+class Ring : public Fabric {
+  public:
+    explicit Ring(unsigned nodes, std::chrono::milliseconds detection = kTimeout)
+        : Fabric(nodes, 1), nodes_(nodes) {
+        for (unsigned node = 1; node <= nodes; ++node) {
+            at(node).config.token = detection == 0ms ? kTimeout : 20 * kTimeout;
+            at(node).config.detection = detection;
+            restart(node);
+        }
+        form_ring(true);
+        settle();
+    }
+
+    // Those that `node` has told its ring to exclude.
+    Nodes excluded(unsigned node) {
+        Nodes nodes;
+        for (const auto& [when, input] : at(node).inputs) {
+            const auto* exclude = std::get_if<totem::Exclude>(&input);
+            for (const NodeId peer : exclude != nullptr ? exclude->nodes : std::vector<NodeId>{}) {
+                nodes.insert(raw(peer));
+            }
+        }
+        return nodes;
+    }
+    bool undisturbed() {
+        bool calm = true;
+        for (unsigned node = 1; node <= nodes_; ++node) {
+            calm = calm && at(node).inputs.empty() && !at(node).gave_up_quorum;
+        }
+        return calm;
+    }
+    Withdrawal withdrawal(unsigned node) { return at(node).layer->contacts().withdrawal; }
+    bool receives(unsigned node, const totem::FrameRef& frame) {
+        return std::ranges::any_of(at(node).frames, [&frame](const totem::Received& received) {
+            return std::ranges::equal(received.frame.bytes(), frame.bytes());
+        });
+    }
+    void isolate(unsigned node) {
+        delay_of = dropping([node](const Packet& p) { return p.from == node || p.to == node; });
+    }
+    void lose(unsigned node, std::uint32_t percent) {
+        delay_of = dropping([this, node, percent](const Packet& p) {
+            return (node == 0 || p.from == node || p.to == node) && dice_.below(100) < percent;
+        });
+    }
+
+  private:
+    unsigned nodes_;
+    Dice dice_;
+};
+
+TEST(Exclusion, TakesTheSameTimeAtAnySize) {
+    for (const unsigned nodes : {2U, 3U, 16U}) {
+        Ring ring(nodes);
+        ring.at(nodes).running = false;
+        ring.run(kTimeout * 99 / 100);
+        EXPECT_EQ(ring.excluded(1), Nodes{}) << nodes;
+        ring.run(kTimeout * 12 / 100);
+        EXPECT_EQ(ring.excluded(1), Nodes{nodes}) << nodes;
+        EXPECT_EQ(ring.at(1).gave_up_quorum.has_value(), nodes == 2);
+    }
+}
+
+TEST(Exclusion, TheSmallerSideGivesUpQuorumBeforeItIsExcluded) {
+    for (auto phase = 0ms; phase < 50ms; phase += 7ms) {
+        Ring ring(5);
+        ring.run(phase);
+        ring.delay_of = dropping([](const Packet& p) { return (p.from > 2) != (p.to > 2); });
+        ring.run(2 * kTimeout);
+        EXPECT_EQ(ring.excluded(3), (Nodes{1, 2}));
+        EXPECT_EQ(ring.excluded(1), (Nodes{3, 4, 5}));
+        EXPECT_FALSE(ring.at(3).gave_up_quorum);
+        EXPECT_LE(ring.at(1).gave_up_quorum.value(), ring.at(3).inputs.at(0).first);
+    }
+}
+
+TEST(Exclusion, ANodeThatCannotReceiveIsExcludedAndThenNotHeard) {
+    Ring ring(3);
+    ring.delay_of = dropping([](const Packet& p) { return p.to == 3; });
+    ring.run(kTimeout * 111 / 100);
+    EXPECT_EQ(ring.excluded(1), Nodes{3});
+    ring.introduce(3);
+    ring.send(3, 0, ring.data(1));
+    ring.run(10ms);
+    EXPECT_TRUE(ring.at(1).frames.empty());
+    ring.delay_of = dropping(nothing);
+    ring.run(100ms);
+    ASSERT_EQ(ring.at(1).frames.size(), 1U);
+    EXPECT_TRUE(totem::decode_merge_detect(ring.at(1).frames.front().frame.bytes()));
+}
+
+TEST(Exclusion, AStallOfTheNetworkOrOfOneHostBelowEightTenthsChangesNothing) {
+    for (auto phase = 0ms; phase < 50ms; phase += 7ms) {
+        Ring ring(4);
+        ring.run(phase);
+        ring.delay_of = dropping([](const Packet&) { return true; });
+        ring.run(kTimeout * 8 / 10);
+        ring.delay_of = dropping(nothing);
+        ring.run(kTimeout + phase);
+        ring.at(2).running = false;
+        ring.run(kTimeout * 8 / 10);
+        ring.at(2).running = true;
+        ring.run(2 * kTimeout);
+        EXPECT_TRUE(ring.undisturbed()) << phase.count();
+    }
+}
+
+TEST(Exclusion, APausedNodeAccusesNobodyAndGathersToRegainQuorum) {
+    Ring ring(3);
+    ring.at(3).running = false;
+    ring.run(3 * kTimeout);
+    ring.at(3).running = true;
+    ring.run(2 * kTimeout);
+    EXPECT_TRUE(ring.at(3).gave_up_quorum);
+    ASSERT_EQ(ring.at(3).inputs.size(), 1U);
+    EXPECT_TRUE(std::holds_alternative<totem::ForceGather>(ring.at(3).inputs.front().second));
+}
+
+TEST(Exclusion, IsOffWhenSwitchedOffOrAMemberHasOtherSettings) {
+    Ring off(3, 0ms);
+    Ring mixed(3);
+    mixed.at(2).config.detection = 2 * kTimeout;
+    mixed.step(2, [&](auto& layer, auto& out) {
+        layer.reconfigure(mixed.now(), mixed.at(2).config, out);
+    });
+    for (Ring* ring : {&off, &mixed}) {
+        ring->run(kTimeout);
+        ring->at(3).running = false;
+        ring->run(10 * kTimeout);
+        EXPECT_TRUE(ring->undisturbed());
+        EXPECT_FALSE(ring->at(1).layer->contacts().fast_exclusion);
+    }
+}
+
+TEST(Relaying, BridgesAPairThatIsCutInOneOrBothDirections) {
+    for (const bool both : {false, true}) {
+        Ring ring(5);
+        ring.delay_of = dropping([both](const Packet& p) {
+            return (p.from == 1 && p.to == 2) || (both && p.from == 2 && p.to == 1);
+        });
+        ring.run(20 * kTimeout);
+        const totem::FrameRef largest = ring.data(1, ring.at(1).config.frame_max);
+        ring.sent.clear();
+        ring.send(1, 0, largest);
+        ring.run(1ms);
+        EXPECT_TRUE(ring.receives(2, largest));
+        EXPECT_TRUE(std::ranges::all_of(
+            ring.sent, [&](const Packet& p) { return p.frame.size() <= largest.size(); }));
+        EXPECT_TRUE(ring.undisturbed());
+        ring.delay_of = dropping(nothing);
+        ring.run(2 * kTimeout);
+        const std::vector<totem::Trace>& traces = ring.at(1).traces;
+        ASSERT_EQ(traces.size(), 2U);
+        EXPECT_EQ(traces.front().kind, TraceKind::kRelayed);
+        EXPECT_GT(traces.front().a, 2U);
+        EXPECT_EQ(traces.back().a, 0U);
+    }
+}
+
+TEST(Relaying, CrossesAChainAndNoticesWhenItBreaks) {
+    Ring ring(6);
+    ring.delay_of =
+        dropping([](const Packet& p) { return p.from != p.to + 1 && p.to != p.from + 1; });
+    ring.run(10 * kTimeout);
+    ring.send(1, 6, ring.token(1, 1));
+    ring.run(1ms);
+    EXPECT_TRUE(ring.receives(6, ring.token(1, 1)));
+    EXPECT_TRUE(ring.undisturbed());
+    ring.at(5).running = false;
+    ring.run(kTimeout * 111 / 100);
+    EXPECT_EQ(ring.excluded(1), (Nodes{5, 6}));
+}
+
+TEST(Relaying, ADeadNodeIsNotReportedAsRelayed) {
+    Ring ring(5);
+    ring.at(5).running = false;
+    ring.run(5 * kTimeout);
+    EXPECT_TRUE(ring.at(1).traces.empty());
+}
+
+TEST(Repeats, ALostTokenAndALostHoldCancelComeWithinMilliseconds) {
+    Ring ring(3);
+    const totem::FrameRef cancel =
+        encode(ring.pool(), totem::HoldCancel{.from = NodeId{2}, .ring = Fabric::kRing});
+    ring.delay_of = dropping([](const Packet& p) { return p.of_ring(); });
+    ring.send(2, 3, ring.token(1, 1));
+    ring.send(2, 0, cancel);
+    ring.run(6ms);
+    ring.delay_of = dropping(nothing);
+    ring.run(10ms);
+    EXPECT_TRUE(ring.receives(3, ring.token(1, 1)));
+    EXPECT_TRUE(ring.receives(1, cancel));
+    ring.send(1, 2, ring.token(3, 1));
+    ring.run(1ms);
+    ring.at(3).frames.clear();
+    ring.run(kTimeout);
+    EXPECT_TRUE(ring.at(3).frames.empty());
+}
+
+TEST(Repeats, AnIdleMemberRepeatsOnlyWhenACopyComes) {
+    Ring ring(3);
+    for (std::uint32_t pass = 1; pass <= 6; ++pass) {
+        ring.send(2, 3, ring.token(pass, 1));
+    }
+    ring.run(1ms);
+    ring.at(3).frames.clear();
+    ring.run(kTimeout);
+    EXPECT_TRUE(ring.at(3).frames.empty());
+    ring.send(1, 2, ring.token(5, 1));
+    ring.run(1ms);
+    EXPECT_TRUE(ring.receives(3, ring.token(6, 1)));
+}
+
+TEST(Withdrawal, AMemberWithHeavyLossLeavesIsNamedAndWaitsLongerAfterARelapse) {
+    Ring ring(5);
+    std::vector<Duration> holds;
+    for (int time = 0; time < 2; ++time) {
+        ring.lose(5, 60);
+        ring.run(12 * kTimeout);
+        EXPECT_EQ(ring.withdrawal(5), Withdrawal::kUnresponsive);
+        EXPECT_EQ(ring.at(1).layer->contacts().peers.back().withdrawal, Withdrawal::kUnresponsive);
+        ring.delay_of = dropping(nothing);
+        ring.send(5, 0, ring.data(1));
+        ring.run(5 * kTimeout);
+        EXPECT_EQ(ring.withdrawal(5), Withdrawal::kNone);
+        EXPECT_TRUE(ring.at(1).frames.empty());
+    }
+    EXPECT_EQ(ring.excluded(1), Nodes{5});
+    for (const totem::Trace& trace : ring.at(5).traces) {
+        if (trace.kind == TraceKind::kWithdrawn && trace.a != 0) {
+            holds.emplace_back(trace.b);
+        }
+    }
+    EXPECT_EQ(holds, (std::vector<Duration>{kTimeout, 2 * kTimeout}));
+}
+
+TEST(Withdrawal, NobodyLeavesForLightLossLossEverywhereOrIfTheRestNeedIt) {
+    Ring light(5);
+    light.lose(5, 30);
+    Ring everywhere(5);
+    everywhere.lose(0, 65);
+    Ring needed(5);
+    needed.at(1).running = needed.at(2).running = false;
+    needed.lose(5, 65);
+    for (Ring* ring : {&light, &everywhere, &needed}) {
+        ring->run(30 * kTimeout);
+        EXPECT_TRUE(std::ranges::none_of(ring->at(5).traces, [](const totem::Trace& trace) {
+            return trace.kind == TraceKind::kWithdrawn &&
+                   trace.a == static_cast<std::uint64_t>(Withdrawal::kUnresponsive);
+        }));
+    }
+    EXPECT_TRUE(light.undisturbed());
+}
+
+TEST(Withdrawal, ANodeThatIsCutOffThreeTimesInARowWaitsBeforeItReturns) {
+    Ring ring(3);
+    for (int time = 0; time < 3; ++time) {
+        EXPECT_EQ(ring.withdrawal(3), Withdrawal::kNone);
+        ring.form_ring(true);
+        ring.run(kTimeout);
+        ring.isolate(3);
+        ring.run(3 * kTimeout);
+        ring.delay_of = dropping(nothing);
+        ring.run(kTimeout * 8 / 10);
+    }
+    EXPECT_EQ(ring.withdrawal(3), Withdrawal::kFlapping);
+    ring.run(kTimeout / 2);
+    EXPECT_EQ(ring.withdrawal(3), Withdrawal::kNone);
+}
+
+}  // namespace
+}  // namespace link_test

@@ -1,0 +1,54 @@
+// Admission: keeps the frames of a peer from the ring until there is contact in both directions.
+//
+// Otherwise a node that sends and cannot receive would draw the ring into one gather after another.
+// Together with relaying, this leaves the ring only clean partitions. The peer's last join or
+// merge_detect is kept for a moment, since it is often the frame that leads to contact.
+#pragma once
+
+#include <algorithm>
+#include <vector>
+
+#include "totem/core/effects.h"
+#include "totem/link/contact_table.h"
+
+namespace totem::link {
+
+class Admission {
+  public:
+    // Both must outlive this.
+    Admission(const Settings& settings, const ContactTable& table)
+        : settings_(&settings), table_(&table) {}
+
+    [[nodiscard]] bool admits(Instant now, NodeId sender) const {
+        const Contact* contact = table_->find(sender);
+        return contact == nullptr || !table_->lapsed(now, *contact);
+    }
+    // `sender` is listed.
+    void keep(Instant now, NodeId sender, const Received& frame) {
+        std::erase_if(kept_, [sender](const Kept& kept) { return kept.sender == sender; });
+        kept_.push_back({sender, frame, now + settings_->timing.recent});
+    }
+    // Appends the kept frames that are admitted now, and drops those that are too old.
+    void release(Instant now, std::vector<Received>& out) {
+        std::erase_if(kept_, [&](const Kept& kept) {
+            const bool passes = now <= kept.until && admits(now, kept.sender);
+            if (passes) {
+                out.push_back(kept.frame);
+            }
+            return passes || now > kept.until;
+        });
+    }
+
+  private:
+    struct Kept {
+        NodeId sender = kNoNode;
+        Received frame;
+        Instant until{};
+    };
+
+    const Settings* settings_;
+    const ContactTable* table_;
+    std::vector<Kept> kept_;
+};
+
+}  // namespace totem::link

@@ -1,0 +1,135 @@
+#include "totem/link/failure_detector.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace totem::link {
+
+FailureDetector::FailureDetector(const Settings& settings, ContactTable& table,
+                                 QuorumTest keeps_quorum)
+    : settings_(&settings),
+      table_(&table),
+      keeps_quorum_(std::move(keeps_quorum)),
+      probation_(settings, table) {}
+
+void FailureDetector::set_candidates(Instant now, std::span<const NodeId> nodes) {
+    std::vector<Candidate> candidates;
+    for (const NodeId node : nodes) {
+        const auto old = std::ranges::lower_bound(candidates_, node, {}, &Candidate::node);
+        candidates.push_back(old != candidates_.end() && old->node == node ? *old
+                                                                           : Candidate{node, now});
+    }
+    candidates_ = std::move(candidates);
+}
+
+void FailureDetector::on_new_settings(Instant now) {
+    for (Candidate& candidate : candidates_) {
+        candidate.since = now;
+    }
+}
+
+void FailureDetector::on_own_pause(Instant now, Duration length) {
+    const Timing& timing = settings_->timing;
+    const Duration excuse = std::min(length + timing.unit, timing.contact);
+    excused_until_ = std::max(excused_until_, now + excuse);
+}
+
+bool FailureDetector::in_force(std::span<const NodeId> members) const {
+    const Config& config = settings_->config;
+    return config.detection.count() != 0 && table_->contacts().size() <= kGossipNodesMax &&
+           std::ranges::all_of(members, [&](NodeId node) {
+               const Contact* contact = table_->find(node);
+               return node == config.self || (contact != nullptr && contact->judged());
+           });
+}
+
+void FailureDetector::review(Instant now, std::span<const NodeId> members, Decisions& out) {
+    review_at_.reset();
+    const bool on = in_force(members);
+    probation_.review(now, on, out.traces);
+    table_->announce(probation_.withdrawal(), on && steady());
+    Findings findings;
+    findings.in_contact.reserve(table_->contacts().size());
+    for (const Contact& contact : table_->contacts()) {
+        if (on && contact.judged()) {
+            judge(now, contact, findings);
+        } else {
+            findings.in_contact.push_back(contact.node);
+        }
+    }
+    decide(now, std::move(findings), out);
+}
+
+bool FailureDetector::reached(Instant now, Instant when) {
+    review_at_ = when > now ? earlier(review_at_, when) : review_at_;
+    return when <= now;
+}
+
+// A join can name a node before the news of contact with it has come this far. So a new candidate
+// has half of the timeout to be confirmed.
+void FailureDetector::judge(Instant now, const Contact& contact, Findings& findings) {
+    const Timing& timing = settings_->timing;
+    const auto found = std::ranges::lower_bound(candidates_, contact.node, {}, &Candidate::node);
+    const bool candidate = found != candidates_.end() && found->node == contact.node;
+    const Instant grace = candidate ? found->since + timing.contact / 2 : now;
+    const Instant lapse = contact.confirmed_at ? *contact.confirmed_at + timing.contact : grace;
+    if (probation_.withdrawal() != Withdrawal::kNone) {
+        if (candidate) {
+            findings.silent.push_back(contact.node);
+            findings.overdue = true;
+        }
+    } else if (!reached(now, std::max(lapse, grace))) {
+        findings.in_contact.push_back(contact.node);
+        if (candidate && contact.withdrawal != Withdrawal::kNone && grace <= now) {
+            findings.withdrawn.push_back(contact.node);
+        }
+    } else if (candidate) {
+        findings.silent.push_back(contact.node);
+        const Instant due = std::max({lapse + 2 * timing.unit, grace, excused_until_});
+        findings.overdue = reached(now, due) || findings.overdue;
+    }
+}
+
+// All silent candidates go at once. A node that is cut off must not accuse them one by one, in case
+// its first join gets through.
+void FailureDetector::decide(Instant now, Findings findings, Decisions& out) {
+    const Config& config = settings_->config;
+    const bool all_present = findings.in_contact.size() == table_->contacts().size();
+    if (!all_present && !keeps_quorum_(findings.in_contact) && keeps_quorum_(config.nodes)) {
+        out.gives_up_quorum = owes_gather_ = true;
+        out.traces.push_back(
+            {.kind = TraceKind::kContactLost, .ring = {}, .a = findings.in_contact.size()});
+    }
+    if (owes_gather_ && findings.silent.empty()) {
+        owes_gather_ = false;
+        out.for_ring.emplace_back(ForceGather{GatherReason::kQuorumLapsed});
+    }
+    if (findings.overdue) {
+        if (findings.in_contact.size() == 1 && findings.silent.size() > 1) {
+            probation_.on_isolated(now, out.traces);
+        }
+        out.for_ring.emplace_back(Exclude{std::move(findings.silent), FailCause::kSilent});
+    }
+    if (!findings.withdrawn.empty()) {
+        out.for_ring.emplace_back(Exclude{std::move(findings.withdrawn), FailCause::kWithdrawn});
+    }
+}
+
+// Only a peer in trouble reads this, so the votes are not counted while there is none.
+bool FailureDetector::steady() const {
+    const auto in_trouble = [](const Contact& contact) {
+        return contact.poor() || contact.withdrawal != Withdrawal::kNone;
+    };
+    if (std::ranges::none_of(table_->contacts(), in_trouble)) {
+        return false;
+    }
+    std::vector<NodeId> reliable;
+    for (const Contact& contact : table_->contacts()) {
+        if (contact.reliable() || contact.node == settings_->config.self) {
+            reliable.push_back(contact.node);
+        }
+    }
+    return reliable.size() > 1 && keeps_quorum_(reliable);
+}
+
+}  // namespace totem::link
