@@ -14,7 +14,9 @@ SECOND = "10.99.1.0/24"
 
 # In the switch: passes the UDP of machine 3 to the others 10 ms late. Not every kernel has netem.
 DELAY = """
-import collections, select, socket, time
+import collections, contextlib, os, select, socket, time
+with contextlib.suppress(PermissionError):  # on a busy machine it would be so late that probes count as lost
+    os.sched_setscheduler(0, os.SCHED_FIFO, os.sched_param(1))
 def port(name, protocol):
     raw = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(protocol))
     raw.setsockopt(socket.SOL_SOCKET, 33, 1 << 24)  # SO_RCVBUFFORCE
