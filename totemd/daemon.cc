@@ -149,6 +149,7 @@ std::optional<Failure> Daemon::open() {
 
 std::optional<Failure> Daemon::open_link() {
     if (configuration_.knet()) {
+        driver_.input(group::SetNetworks{link_layer_config(configuration_.resolved, link_)});
         return knet_.open(configuration_, command_line_,
                           {.listener = &driver_.link_listener(),
                            .intercept = std::bind_front(&RejoinAgent::intercept, &rejoin_)});
@@ -285,6 +286,9 @@ void Daemon::on_link_change(LinkId link, bool up) {
 }
 
 void Daemon::on_path_change(const link::PathChange& change) {
+    if (configuration_.knet()) {
+        return;  // libknet reports its links
+    }
     const LogLine line =
         path_line(change, std::ranges::count(services_.members(), change.status.peer) != 0);
     say(line.severity, line.subsystem, line.text);
@@ -341,6 +345,7 @@ void Daemon::watch_counters() {
             return;
         }
         services_.counters_changed();
+        knet_.follow_fast_exclusion(stack_);
         resources_.look(std::chrono::system_clock::now());
         if (services_.owes_step()) {
             reply(0, 0);

@@ -293,10 +293,7 @@ void Daemon::tell_of_peers(const std::vector<config::ResolvedNode>& before) {
 
 void Daemon::use_links(const std::vector<config::ResolvedLink>& before) {
     const auto& links = configuration_.resolved.links;
-    const bool knet = configuration_.knet();  // libknet takes the link layer's place
-    if (!knet) {
-        driver_.input(group::SetNetworks{link_layer_config(configuration_.resolved, link_)});
-    }
+    driver_.input(group::SetNetworks{link_layer_config(configuration_.resolved, link_)});
     for (const config::ResolvedLink& old : before) {
         if (std::ranges::count(links, old.number, &config::ResolvedLink::number) == 0) {
             say(Severity::kNotice, "TOTEM",
@@ -308,7 +305,7 @@ void Daemon::use_links(const std::vector<config::ResolvedLink>& before) {
         if (old != before.end() && old->local == network.local && old->port == network.port) {
             continue;
         }
-        if (knet) {
+        if (configuration_.knet()) {
             say(Severity::kNotice, "TOTEM", configured_link_text(network));
             continue;
         }

@@ -5,6 +5,7 @@
 #include <functional>
 #include <utility>
 
+#include "totem/config/knet.h"
 #include "totemd/exit_codes.h"
 #include "totemd/link_config.h"
 #include "totemd/state/key_ring.h"
@@ -79,7 +80,7 @@ std::optional<process::Failure> KnetAgent::open(const Configuration& configurati
     std::string error = transport_.open(std::move(setup), *crypto);
     if (error.empty()) {
         follow_log_level();
-        error = transport_.configure(knet_config(configuration));
+        error = configure(settings_of(configuration), pings_);
     }
     if (!error.empty()) {
         return process::Failure{error, kExitTotem};
@@ -97,12 +98,52 @@ std::string KnetAgent::reconfigure(const Reloaded& fresh) {
         return "totemd is stopping";
     }
     std::string error = transport_.check_key(fresh.knet_crypto);
-    error = error.empty() ? transport_.configure(knet_config(fresh.configuration)) : error;
+    error = error.empty() ? configure(settings_of(fresh.configuration), pings_) : error;
     if (error.empty()) {
         add_key(fresh.knet_crypto);
         services_->change_key(configured_);
     }
     return error;
+}
+
+KnetAgent::Settings KnetAgent::settings_of(const Configuration& configuration) {
+    Settings settings{knet_config(configuration), {}};
+    for (const net::KnetLinkConfig& link : settings.usual.links) {
+        settings.fast.push_back(
+            config::fast_knet_link(configuration.cluster, static_cast<std::uint8_t>(link.link)));
+    }
+    return settings;
+}
+
+std::string KnetAgent::configure(Settings settings, Pings pings) {
+    net::KnetConfig config = settings.usual;
+    for (std::size_t i = 0; i < config.links.size() && pings != Pings::kUsual; ++i) {
+        net::KnetLinkOptions& options = config.links[i].options;
+        options.ping_interval = settings.fast[i].ping_interval;
+        if (pings == Pings::kFast) {
+            options.ping_timeout = settings.fast[i].ping_timeout;
+        }
+    }
+    std::string error = transport_.configure(config);
+    if (error.empty()) {
+        settings_ = std::move(settings);
+        pings_ = pings;
+    }
+    return error;
+}
+
+void KnetAgent::follow_fast_exclusion(const group::Stack& stack) {
+    if (!transport_.is_open()) {
+        return;
+    }
+    const Pings wanted = stack.contacts().fast_exclusion ? Pings::kFast : Pings::kUsual;
+    if (wanted == pings_) {
+        return;
+    }
+    const Pings next = pings_ == Pings::kFastInterval ? wanted : Pings::kFastInterval;
+    if (const std::string error = configure(settings_, next); !error.empty()) {
+        log_->write(process::Severity::kError, "TOTEM", error);
+    }
 }
 
 void KnetAgent::add_key(const net::KnetCrypto& crypto) {

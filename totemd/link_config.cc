@@ -45,6 +45,20 @@ net::LinkConfig link_config(const config::ResolvedConfig& resolved, std::size_t 
     return link;
 }
 
+std::vector<link::Network> udp_networks(const config::ResolvedConfig& resolved,
+                                        const net::Networks& networks) {
+    constexpr std::size_t kHeadersV4 = 28;
+    constexpr std::size_t kHeadersV6 = 48;
+    std::vector<link::Network> all;
+    for (const config::ResolvedLink& network : resolved.links) {
+        const std::size_t headers = network.local.is_v4() ? kHeadersV4 : kHeadersV6;
+        all.push_back({.id = network.number,
+                       .up = networks.find(network.number)->up(),
+                       .overhead = headers + (resolved.secauth ? net::kSealBytes : 0)});
+    }
+    return all;
+}
+
 }  // namespace
 
 std::vector<net::LinkConfig> link_configs(const config::ResolvedConfig& resolved) {
@@ -57,16 +71,12 @@ std::vector<net::LinkConfig> link_configs(const config::ResolvedConfig& resolved
 
 link::Config link_layer_config(const config::ResolvedConfig& resolved,
                                const net::Networks& networks) {
-    constexpr std::size_t kHeadersV4 = 28;
-    constexpr std::size_t kHeadersV6 = 48;
     link::Config layer;
     layer.self = resolved.self;
-    for (const config::ResolvedLink& network : resolved.links) {
-        const std::size_t headers = network.local.is_v4() ? kHeadersV4 : kHeadersV6;
-        layer.networks.push_back({.id = network.number,
-                                  .up = networks.find(network.number)->up(),
-                                  .overhead = headers + (resolved.secauth ? net::kSealBytes : 0)});
-    }
+    // libknet chooses among its links and fragments, so it counts as one network without an MTU.
+    const bool knet = resolved.transport == config::Transport::kKnet;
+    layer.networks = knet ? std::vector<link::Network>(1) : udp_networks(resolved, networks);
+    layer.probes_mtu = !knet;
     layer.nodes = node_ids(resolved);
     layer.multicast = resolved.transport == config::Transport::kUdp;
     layer.token = resolved.ring.token;

@@ -15,7 +15,7 @@ namespace totem::daemon {
 [[nodiscard]] config::IpAddress to_config(const net::IpAddress& address);
 
 [[nodiscard]] std::vector<net::LinkConfig> link_configs(const config::ResolvedConfig& resolved);
-// `networks` has been opened from the same configuration.
+// `networks` has been opened from the same configuration, unless that is for knet.
 [[nodiscard]] link::Config link_layer_config(const config::ResolvedConfig& resolved,
                                              const net::Networks& networks);
 [[nodiscard]] std::vector<NodeId> node_ids(const config::ResolvedConfig& resolved);

@@ -22,6 +22,9 @@ void check_knet(const ClusterConfig& config, Report& report);
 
 // The options of a link, with those that the file leaves out derived from the effective `token`.
 [[nodiscard]] KnetLinkConfig effective_knet_link(KnetLinkConfig given, std::uint32_t token);
+// The same while the ring uses fast exclusion. libknet must then give up a dead link within the
+// detection time, but keep one link to each node through a stall: it sends nothing without one.
+[[nodiscard]] KnetLinkConfig fast_knet_link(const ClusterConfig& config, std::uint8_t link);
 // The least detection time, in ms, within which libknet can change to another link. 0 with one link
 // or another transport.
 [[nodiscard]] std::uint64_t knet_detection_min(const ClusterConfig& config);
