@@ -24,6 +24,8 @@ constexpr std::size_t kTwoDataHeaders = 90;  // a recovery frame carries a secon
 constexpr std::size_t kFrameDataMin = 256;
 // What a datagram, and a receiver of corosync 3.1, takes.
 constexpr std::uint32_t kNetmtuMax = 65000;
+// With its envelope of 23 bytes, a relayed frame must fit the 16-bit size of a fragmented one.
+constexpr std::size_t kRelayedFrameMax = 65535 - 23;
 
 class Resolver {
   public:
@@ -234,7 +236,7 @@ void Resolver::frame_size() {
                   std::to_string(spent + kFrameDataMin) + " and " + std::to_string(most));
         return;
     }
-    out_.ring.frame_data_max = netmtu - spent;
+    out_.ring.frame_data_max = std::min(netmtu, kRelayedFrameMax) - spent;
 }
 
 void Resolver::users() {

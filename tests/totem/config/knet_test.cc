@@ -7,6 +7,8 @@
 
 #include "tests/totem/config/support.h"
 #include "totem/config/reload.h"
+#include "totem/core/codec.h"
+#include "totem/link/frames.h"
 
 namespace totem::config {
 namespace {
@@ -107,7 +109,8 @@ TEST(KnetFile, WhatLibknetCannotDoIsRefused) {
 
 TEST(KnetFile, LinksAndFramesHaveTheDefaultsOfCorosync) {
     const ResolvedConfig plain = running_knet(" secauth: on\n").resolved;
-    EXPECT_EQ(plain.ring.frame_data_max, 65446U);
+    EXPECT_EQ(plain.ring.frame_data_max, 65422U);
+    EXPECT_EQ(plain.ring.frame_data_max + 2 * kDataHeaderBytes + link::kEnvelopeBytes, 65535U);
     EXPECT_EQ(plain.links.at(0).port, 5405);
     EXPECT_EQ(plain.links.at(1).port, 5406);
     EXPECT_EQ(plain.links.at(1).knet, (KnetLinkConfig{1, 750, 1500, 2048, 2}));
