@@ -21,6 +21,7 @@ import time
 ETH_P_ALL, PACKET_OUTGOING, SOL_PACKET, PACKET_STATISTICS, SO_RCVBUFFORCE = 3, 4, 263, 6, 33
 ORF, MULTICAST, MERGE, JOIN, COMMIT, HOLD_CANCEL = range(6)
 FIRST_LINK_FRAME = 64
+MARK = b"QL\x01\0"  # totemd ends a join or merge_detect with it; corosync checks only their minimum size
 ASSEMBLY_LIMIT = 1 << 20
 SYNC_SERVICES = 128
 CAPABILITIES = 32  # a service that no corosync has; it drops what our members tell each other
@@ -146,14 +147,16 @@ class Sender:
         self.high, = struct.unpack_from("<I", data, 13)
 
     def merge(self, data):
-        need(len(data) == 29 and struct.unpack_from("<I", data, 13)[0] == self.node, "merge_detect")
+        need(data[29:] in (b"", MARK), "what follows a merge_detect")
+        need(len(data) >= 29 and struct.unpack_from("<I", data, 13)[0] == self.node, "merge_detect")
 
     def hold_cancel(self, data):
         need(len(data) == 25, "hold_cancel")
 
     def join(self, data):
         sender, members, failed = struct.unpack_from("<III", data, 13)
-        need(sender == self.node and len(data) == 33 + 4 * (members + failed), "size of a join")
+        size = 33 + 4 * (members + failed)
+        need(sender == self.node and len(data) >= size and data[size:] in (b"", MARK), "size of a join")
         ids = struct.unpack_from("<%dI" % (members + failed), data, 33)
         for some in (ids[:members], ids[members:]):
             need(len(set(some)) == len(some) and 0 not in some, "a node twice in a join")

@@ -54,6 +54,18 @@ class Frames(unittest.TestCase):
                     with self.assertRaises((frames.Wrong, struct.error)):
                         sender_of(frame).frame(other)
 
+    def test_only_joins_and_merge_detects_may_end_with_the_mark(self):
+        for kind in ("orf_token", "data", "merge_detect", "join", "commit_token", "hold_cancel"):
+            frame = real(kind)[0]
+            tails = [b"QL\x02\0", frames.MARK[:3], frames.MARK + b"\0", frames.MARK * 2]
+            if kind in ("merge_detect", "join"):
+                sender_of(frame).frame(frame + frames.MARK)
+            else:
+                tails.append(frames.MARK)
+            for tail in tails:
+                with self.assertRaises(frames.Wrong):
+                    sender_of(frame).frame(frame + tail)
+
     def test_votes(self):
         sender = frames.Sender(1, 3)
         sender.frame(with_message(votes(1)))
