@@ -6,7 +6,9 @@ them, and only one is loaded at a time, so what disturbs the machine disturbs bo
 
 import argparse
 import contextlib
+import glob
 import os
+import pathlib
 import statistics
 import sys
 
@@ -23,24 +25,43 @@ def parser(text, seconds, slices):
     options.add_argument("--seconds", type=float, default=seconds)
     options.add_argument("--slices", type=int, default=slices)
     options.add_argument("--realtime", action="store_true")
+    options.add_argument("--cable", action="store_true",
+                         help="cut segmented sends into packets before the switch, like a card without offloads")
     return options
 
 
+def ring(daemon, transport, options, token):
+    """`sealed` is the encrypted ring that each daemon makes by default: ours on udpu, corosync's on knet."""
+    secauth = transport in ("knet", "sealed")
+    if transport == "sealed":
+        transport = "udpu" if daemon == harness.OURS else "knet"
+    return harness.Cluster([daemon] * options.nodes, transport=transport, token=token,
+                           realtime=options.realtime, secauth=secauth)
+
+
 @contextlib.contextmanager
-def both(transport, options):
-    """(ours, theirs): a ring of each, all members there. On knet both encrypt, with aes256 and sha256."""
+def both(transport, options, token=3000):
+    """(ours, theirs): a ring of each, all members there. knet encrypts with aes256 and sha256."""
     clusters = []
     try:
         for name in (harness.OURS, harness.PEERS):
-            clusters.append(harness.Cluster([name] * options.nodes, transport=transport, token=3000,
-                                            realtime=options.realtime, secauth=transport == "knet"))
+            clusters.append(ring(name, transport, options, token))
+            for node in clusters[-1].nodes() if not options.cable else ():
+                clusters[-1].lab("offload", str(node), "on")
         for cluster in clusters:
             cluster.start()
-            cluster.wait_members(cluster.nodes(), 20)
+            cluster.wait_members(cluster.nodes(), 20 + 2 * options.nodes)
         yield clusters
     finally:
         for cluster in clusters:
             cluster.close()
+
+
+def processor_clock(cluster, node):
+    """A function that gives the seconds for which the threads of a node's daemon have run, to the nanosecond."""
+    with open(os.path.join(cluster.state, "node%d.pid" % node)) as holder:
+        threads = "/proc/%s/root/proc/%d/task/*/schedstat" % (holder.read().strip(), cluster.pid(node))
+    return lambda: sum(int(pathlib.Path(path).read_text().split()[0]) for path in glob.glob(threads)) / 1e9
 
 
 def interleaved(clusters, options, measure, average):

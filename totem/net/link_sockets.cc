@@ -47,6 +47,8 @@ Result<LinkSockets, LinkError> LinkSockets::open(const LinkConfig& config) {
     if (failed) {
         return Unexpected{*std::move(failed)};
     }
+    sockets.segmentation_error_ = net::segmentation_error(sockets.sender());
+    sockets.coalescing_error_ = receive_coalesced(udp ? sockets.multicast() : sockets.unicast());
     return sockets;
 }
 

@@ -30,6 +30,10 @@ class LinkSockets {
     [[nodiscard]] const IpAddress& group() const noexcept { return group_; }
     [[nodiscard]] std::optional<MulticastSockets> multicast_sockets() const;
 
+    // errno with which the kernel refused to send runs of datagrams, or to receive them; else 0.
+    [[nodiscard]] int segmentation_error() const noexcept { return segmentation_error_; }
+    [[nodiscard]] int coalescing_error() const noexcept { return coalescing_error_; }
+
     // One more socket that sends as sender() does. Not valid if it cannot be opened.
     [[nodiscard]] FileDescriptor open_extra_sender(unsigned interface_index) const;
 
@@ -47,6 +51,8 @@ class LinkSockets {
     // would take incoming datagrams away from the first.
     std::uint16_t sending_port_ = 0;
     BindOptions options_;
+    int segmentation_error_ = 0;
+    int coalescing_error_ = 0;
     FileDescriptor unicast_;    // udpu: everything; udp: receives what is sent to this node
     FileDescriptor multicast_;  // udp: receives what is sent to the group
     FileDescriptor sender_;     // udp: sends everything, from port - 1

@@ -13,18 +13,6 @@ bool same_sockets(const LinkConfig& a, const LinkConfig& b) {
            a.port == b.port && a.group == b.group && a.broadcast == b.broadcast && a.ttl == b.ttl;
 }
 
-void add_counters(LinkStats& sum, const LinkStats& one) {
-    for (const auto counter :
-         {&LinkStats::frames_received, &LinkStats::frames_sent, &LinkStats::unlisted_source,
-          &LinkStats::unlisted_node, &LinkStats::own_source, &LinkStats::truncated,
-          &LinkStats::seal_refused, &LinkStats::receive_errors, &LinkStats::send_full,
-          &LinkStats::send_errors, &LinkStats::no_address}) {
-        sum.*counter += one.*counter;
-    }
-    sum.last_send_error = one.send_errors != 0 ? one.last_send_error : sum.last_send_error;
-    sum.last_unlisted = one.unlisted_source != 0 ? one.last_unlisted : sum.last_unlisted;
-}
-
 }  // namespace
 
 std::optional<LinkError> Networks::configure(std::span<const LinkConfig> configs,
@@ -45,7 +33,7 @@ std::optional<LinkError> Networks::configure(std::span<const LinkConfig> configs
     flush();
     for (const Entry& old : std::exchange(entries_, std::move(next))) {
         if (old.link.use_count() == 1) {
-            add_counters(of_closed_, old.link->stats());
+            of_closed_.add(old.link->stats());
         }
     }
     for (const Entry& entry : entries_) {
@@ -115,7 +103,7 @@ LinkStats Networks::stats() const {
     sum.failed_in_a_row = entries_.empty() ? 0 : UINT64_MAX;
     for (const Entry& entry : entries_) {
         const LinkStats& one = entry.link->stats();
-        add_counters(sum, one);
+        sum.add(one);
         sum.failed_in_a_row = std::min(sum.failed_in_a_row, one.failed_in_a_row);
         sum.multicast_error = one.multicast_error != 0 ? one.multicast_error : sum.multicast_error;
     }

@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstring>
 #include <iterator>
 #include <linux/sockios.h>
+#include <netinet/udp.h>
 #include <sys/ioctl.h>
 #include <utility>
 
@@ -16,6 +18,9 @@ namespace {
 // The kernel takes at most UIO_MAXIOV messages per call.
 constexpr std::size_t kMessagesPerCall = 1024;
 constexpr std::uint32_t kDatagramsPerCheck = 256;
+// What every kernel that segments takes as one run: UDP_MAX_SEGMENTS, and the longest IPv4 payload.
+constexpr std::uint32_t kRunDatagramsMax = 64;
+constexpr std::size_t kRunBytesMax = 65507;
 
 // Counts a datagram for a diverted destination, which may return it to the shared socket.
 void count_diverted(Destination& to) {
@@ -28,24 +33,62 @@ void count_diverted(Destination& to) {
     }
 }
 
+// Makes the kernel cut what `header` sends into datagrams of `size` bytes.
+void set_segment_size(msghdr& header, std::span<std::byte> control, std::size_t size) {
+    const auto value = static_cast<std::uint16_t>(size);
+    header.msg_control = control.data();
+    header.msg_controllen = control.size();
+    cmsghdr* message = CMSG_FIRSTHDR(&header);
+    message->cmsg_level = SOL_UDP;
+    message->cmsg_type = UDP_SEGMENT;
+    message->cmsg_len = CMSG_LEN(sizeof value);
+    std::memcpy(CMSG_DATA(message), &value, sizeof value);
+}
+
 }  // namespace
 
-void SendQueue::add(std::span<const std::byte> head, FrameRef body,
-                    std::span<Destination> targets) {
-    const std::size_t before = targets_.size();
+void SendQueue::add(std::span<const std::byte> head, FrameRef body, std::span<Destination> targets,
+                    Company company) {
+    const std::size_t size = head.size() + body.size();
+    bool wanted = false;
     for (Destination& to : targets) {
-        if (to.address.size != 0) {
-            count_diverted(to);
-            targets_.push_back({static_cast<std::uint32_t>(items_.size()), &to});
+        if (to.address.size == 0) {
+            continue;
+        }
+        wanted = true;
+        count_diverted(to);
+        const bool in_run = company == Company::kInRun && to.unsegmented == 0 && size != 0;
+        to.unsegmented -= to.unsegmented != 0 ? 1 : 0;
+        if (!in_run || !join_run(to, size)) {
+            to.last = static_cast<std::uint32_t>(targets_.size());
+            targets_.push_back({static_cast<std::uint32_t>(items_.size()), 1, &to, in_run});
         }
     }
-    if (targets_.size() == before) {
+    if (!wanted) {
         return;
     }
     Item& item = items_.emplace_back();
     copy_bytes(head, item.head);
     item.head_size = head.size();
     item.body = std::move(body);
+}
+
+// Only the very next item joins a run. So a token never overtakes the multicasts queued before it.
+bool SendQueue::join_run(Destination& to, std::size_t size) {
+    if (to.last >= targets_.size()) {
+        return false;
+    }
+    Target& run = targets_[to.last];
+    if (run.to != &to || !run.open || run.item + run.count != items_.size()) {
+        return false;
+    }
+    const std::size_t segment = items_[run.item].size();
+    if (size > segment || run.count * segment + size > kRunBytesMax) {
+        return false;
+    }
+    ++run.count;
+    run.open = size == segment && run.count < kRunDatagramsMax;
+    return true;
 }
 
 // The hastened destination, then those on the shared socket, then the diverted ones, one by one.
@@ -63,29 +106,54 @@ void SendQueue::order() {
     });
 }
 
-void SendQueue::build() {
-    vectors_.resize(items_.size());
-    for (std::size_t i = 0; i < items_.size(); ++i) {
-        Item& item = items_[i];
+void SendQueue::build_vectors() {
+    vectors_.clear();
+    for (Item& item : items_) {
         const std::span<const std::byte> body = item.body.bytes();
+        vectors_.push_back({item.head.data(), item.head_size});
         // The kernel only reads; iovec has no const form.
-        vectors_[i][0] = {item.head.data(), item.head_size};
         // NOLINTNEXTLINE(cppcoreguidelines-pro-type-const-cast)
-        vectors_[i][1] = {const_cast<std::byte*>(body.data()), body.size()};
+        vectors_.push_back({const_cast<std::byte*>(body.data()), body.size()});
     }
-    headers_.clear();
-    for (const Target& target : ordered_) {
-        append_header(target);
+    controls_.resize(items_.size());
+}
+
+void SendQueue::build_headers(std::size_t from) {
+    headers_.resize(from);
+    for (const Target& target : std::span(ordered_).subspan(from)) {
+        msghdr& header = headers_.emplace_back().msg_hdr;
+        header.msg_name = &target.to->address.storage;
+        header.msg_namelen = target.to->address.size;
+        header.msg_iov = &vectors_[std::size_t{2} * target.item];
+        header.msg_iovlen = std::size_t{2} * target.count;
+        if (target.count > 1) {
+            set_segment_size(header, controls_[target.item].bytes, items_[target.item].size());
+        }
     }
 }
 
-void SendQueue::append_header(const Target& target) {
-    msghdr& header = headers_.emplace_back().msg_hdr;
-    header = {};
-    header.msg_name = &target.to->address.storage;
-    header.msg_namelen = target.to->address.size;
-    header.msg_iov = vectors_[target.item].data();
-    header.msg_iovlen = vectors_[target.item][1].iov_len == 0 ? 1 : 2;
+// Runs are refused with EINVAL or EMSGSIZE where a datagram exceeds the path's MTU and needs IP
+// fragments, and with EIO by IPsec and by devices without checksum offload.
+void SendQueue::split_run(std::size_t at, int error) {
+    const Target run = ordered_[at];
+    ordered_.insert(ordered_.begin() + static_cast<std::ptrdiff_t>(at), run.count - 1, run);
+    for (std::uint32_t i = 0; i < run.count; ++i) {
+        ordered_[at + i] = {run.item + i, 1, run.to, false, i == 0 ? error : 0};
+    }
+    build_headers(at);
+}
+
+// A run counts as refused only when its first datagram leaves alone: else the error was the path's.
+void SendQueue::count_sent(std::span<const Target> sent, Outcome& outcome) {
+    for (const Target& target : sent) {
+        outcome.sent += target.count;
+        outcome.segmented += target.count > 1 ? target.count : 0;
+        if (target.refusal != 0) {
+            target.to->unsegmented = kDatagramsAfterRefusal;
+            ++outcome.runs_refused;
+            outcome.last_refusal = target.refusal;
+        }
+    }
 }
 
 bool SendQueue::divert(Destination& destination) {
@@ -111,7 +179,7 @@ void SendQueue::deliver(int shared, Outcome& outcome) {
         }
         const int sent = ::sendmmsg(fd, headers_.data() + next, count, MSG_DONTWAIT | MSG_NOSIGNAL);
         if (sent > 0) {
-            outcome.sent += static_cast<std::uint64_t>(sent);
+            count_sent(std::span(ordered_).subspan(next, static_cast<std::size_t>(sent)), outcome);
             next += static_cast<std::size_t>(sent);
             continue;
         }
@@ -120,7 +188,10 @@ void SendQueue::deliver(int shared, Outcome& outcome) {
             continue;
         }
         if (error == EAGAIN || error == ENOBUFS) {
-            ++outcome.full;
+            outcome.full += ordered_[next].count;
+        } else if (ordered_[next].count > 1) {
+            split_run(next, error);
+            continue;
         } else {
             ++outcome.failed;
             outcome.last_error = error;
@@ -132,7 +203,8 @@ void SendQueue::deliver(int shared, Outcome& outcome) {
 SendQueue::Outcome SendQueue::send(int fd) {
     Outcome outcome;
     order();
-    build();
+    build_vectors();
+    build_headers(0);
     deliver(fd, outcome);
     clear();
     return outcome;

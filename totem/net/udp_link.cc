@@ -23,11 +23,16 @@ constexpr int kMulticastRounds = 4;
 
 constexpr std::size_t kTypeOffset = 3;  // wire.md 2.1
 constexpr std::byte kOrfToken{0};
+constexpr std::byte kMessage{1};
 constexpr std::byte kCommitToken{4};
 
 [[nodiscard]] bool is_token(std::span<const std::byte> bytes) {
     return bytes.size() > kTypeOffset &&
            (bytes[kTypeOffset] == kOrfToken || bytes[kTypeOffset] == kCommitToken);
+}
+
+[[nodiscard]] bool is_ring_traffic(std::span<const std::byte> bytes) {
+    return is_token(bytes) || (bytes.size() > kTypeOffset && bytes[kTypeOffset] == kMessage);
 }
 
 }  // namespace
@@ -143,6 +148,8 @@ void UdpLink::Impl::close() {
 
 void UdpLink::Impl::attach(LinkSockets sockets) {
     sockets_ = std::move(sockets);
+    stats_.count_refusal(sockets_.segmentation_error());
+    stats_.count_refusal(sockets_.coalescing_error());
     config_.local = sockets_.local();
     group_.address = to_socket_address(sockets_.group(), config_.port);
     peers_.assign(config_.peers, {config_.self, config_.local}, config_.port);
@@ -231,16 +238,18 @@ bool UdpLink::Impl::receive(bool tokens) {
 
 // True: it ended with a full batch.
 bool UdpLink::Impl::drain(int socket, int rounds) {
-    std::size_t count = ReceiveBatch::kDatagramsMax;
-    for (; rounds > 0 && count == ReceiveBatch::kDatagramsMax && listener_ != nullptr; --rounds) {
+    bool full = true;
+    for (; rounds > 0 && full && listener_ != nullptr; --rounds) {
         int error = 0;
-        count = batch_.receive(socket, error);
+        const std::size_t count = batch_.receive(socket, error);
         stats_.receive_errors += error != 0 ? 1 : 0;
+        stats_.coalesced += batch_.coalesced();
+        full = batch_.full();
         for (std::size_t i = 0; i < count && listener_ != nullptr; ++i) {
             accept(i);
         }
     }
-    return count == ReceiveBatch::kDatagramsMax;
+    return full;
 }
 
 void UdpLink::Impl::accept(std::size_t i) {
@@ -404,15 +413,18 @@ void UdpLink::Impl::queue(const Datagram& datagram) {
     // the copies for the others leave while it works. They see a gap for less than a turn, for
     // which nobody asks yet (totem.md 5.3, miss_count_const). A multicast has no such copies.
     const auto head = std::span(datagram.head).first(datagram.head_size);
-    if (datagram.to != kNoNode && !multicasts() &&
-        is_token(head.empty() ? datagram.body.bytes() : head)) {
+    const auto start = head.empty() ? datagram.body.bytes() : head;
+    if (datagram.to != kNoNode && !multicasts() && is_token(start)) {
         queue_.hasten(to.front());
     }
+    const bool in_run = sockets_.segmentation_error() == 0 && is_ring_traffic(start);
+    const auto company = in_run ? SendQueue::Company::kInRun : SendQueue::Company::kAlone;
     if (seal_ != nullptr) {
-        queue_.add({}, seal_->seal(config_.link, datagram.to, head, datagram.body.bytes()), to);
+        FrameRef sealed = seal_->seal(config_.link, datagram.to, head, datagram.body.bytes());
+        queue_.add({}, std::move(sealed), to, company);
         return;
     }
-    queue_.add(head, datagram.body, to);
+    queue_.add(head, datagram.body, to, company);
 }
 
 void UdpLink::Impl::send_to(IpAddress address, std::span<const std::byte> datagram) {
@@ -438,14 +450,7 @@ void UdpLink::Impl::flush() {
     if (queue_.empty()) {
         return;
     }
-    const SendQueue::Outcome outcome = queue_.send(sockets_.sender());
-    stats_.frames_sent += outcome.sent;
-    stats_.send_full += outcome.full;
-    stats_.send_errors += outcome.failed;
-    stats_.failed_in_a_row = outcome.sent != 0 ? 0 : stats_.failed_in_a_row + outcome.failed;
-    if (outcome.failed != 0) {
-        stats_.last_send_error = outcome.last_error;
-    }
+    stats_.count(queue_.send(sockets_.sender()));
 }
 
 void UdpLink::Impl::reconfigure(const LinkConfig& config) {

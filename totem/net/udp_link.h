@@ -28,6 +28,7 @@
 #include "totem/core/result.h"
 #include "totem/core/types.h"
 #include "totem/net/address.h"
+#include "totem/net/link_stats.h"
 #include "totem/net/packet_seal.h"
 #include "totem/net/peer_table.h"
 #include "totem/net/ready_set.h"
@@ -62,26 +63,6 @@ struct LinkConfig {
     IpAddress group;         // mcastaddr, of the family of `local`
     bool broadcast = false;  // IPv4: to 255.255.255.255 instead of the group
     std::uint8_t ttl = 1;
-};
-
-// All since open(). What is dropped is dropped for good.
-struct LinkStats {
-    std::uint64_t frames_received = 0;
-    std::uint64_t frames_sent = 0;      // datagrams: a udpu multicast counts once per peer
-    std::uint64_t unlisted_source = 0;  // dropped: not in the node list
-    std::uint64_t unlisted_node = 0;    // dropped: names a node that it may not come from
-    std::uint64_t own_source = 0;       // dropped: our own address (an echo, or a forgery)
-    std::uint64_t truncated = 0;        // dropped: larger than any datagram, or empty
-    std::uint64_t seal_refused = 0;     // dropped by the seal, handshakes not counted
-    std::uint64_t receive_errors = 0;
-    std::uint64_t send_full = 0;        // not sent: no room in the socket or the device
-    std::uint64_t send_errors = 0;      // not sent: unreachable, interface down, too large
-    std::uint64_t no_address = 0;       // not sent: destination is not in the node list
-    std::uint64_t failed_in_a_row = 0;  // of send_errors, since something was sent
-    int last_send_error = 0;            // errno of the last send_errors
-    // errno now: the interface is up, but multicast cannot be set up on it, so the link is not.
-    int multicast_error = 0;
-    IpAddress last_unlisted;  // source of the last unlisted_source
 };
 
 struct LinkError {

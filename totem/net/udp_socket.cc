@@ -4,6 +4,7 @@
 #include <cerrno>
 #include <cstring>
 #include <linux/filter.h>
+#include <netinet/udp.h>
 
 namespace totem::net {
 
@@ -142,6 +143,10 @@ Result<FileDescriptor, SocketError> open_socket(const IpAddress& address, std::u
     }
     return socket;
 }
+
+int segmentation_error(int fd) { return set_option(fd, SOL_UDP, UDP_SEGMENT, 0); }
+
+int receive_coalesced(int fd) { return set_option(fd, SOL_UDP, UDP_GRO, 1); }
 
 int set_multicast_out(int fd, const MulticastOut& out) {
     int failed = 0;

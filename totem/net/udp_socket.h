@@ -40,6 +40,13 @@ struct BindOptions {
                                                               std::uint16_t port,
                                                               const BindOptions& options);
 
+// 0 if the kernel can cut one buffer into datagrams (UDP_SEGMENT, Linux 4.18), else errno. An older
+// kernel would ignore the request, and send the buffer as one long datagram.
+[[nodiscard]] int segmentation_error(int fd);
+// Lets the kernel hand over several datagrams of one sender as one buffer (UDP_GRO, Linux 5.0),
+// which only ReceiveBatch can read. Returns errno or 0.
+[[nodiscard]] int receive_coalesced(int fd);
+
 // How multicasts leave through `fd`: on the interface of `local`, not looped back. Errors are
 // returned as errno, 0 is success.
 struct MulticastOut {

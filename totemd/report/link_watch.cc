@@ -46,6 +46,12 @@ void LinkWatch::look(std::chrono::steady_clock::time_point now, const net::LinkS
                          "room ({} so far)",
                          stats.send_full));
     }
+    if (stats.offload_refused != 0 && !std::exchange(told_offload_, true)) {
+        tell_(
+            fmt::format("UDP offload is refused: {}. Frames pass the kernel one by one, which only "
+                        "costs processor time. A netmtu above the path's MTU is one cause",
+                        std::generic_category().message(stats.last_offload_error)));
+    }
     if (const int code = stats.multicast_error; code != 0) {
         tell(multicast_, static_cast<std::uint64_t>(code),
              fmt::format("Multicast cannot be set up on the network interface: {} ({})",

@@ -165,10 +165,11 @@ std::vector<std::string> state_text(const group::Stack& stack, const net::FrameT
                     node.refused[4], node.tokens_dropped[0], node.tokens_dropped[1],
                     node.tokens_dropped[2]),
         fmt::format("link up {} frames received {} sent {} unlisted {} misnamed {} seal refused "
-                    "{} send full {} send errors {} frames in use {}",
+                    "{} send full {} send errors {} segmented {} coalesced {} offload refused {} "
+                    "frames in use {}",
                     link.any_up(), sent.frames_received, sent.frames_sent, sent.unlisted_source,
                     sent.unlisted_node, sent.seal_refused, sent.send_full, sent.send_errors,
-                    pool.live())};
+                    sent.segmented, sent.coalesced, sent.offload_refused, pool.live())};
 }
 
 void Statistics::clear(std::string_view what) {
