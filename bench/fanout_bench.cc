@@ -3,9 +3,9 @@
 //
 //   fanout_bench START SECONDS MODE OWN_ADDRESS [PEER_ADDRESS...]
 //
-// From START (seconds of CLOCK_MONOTONIC) on, it sends full datagrams to every peer, and counts what
-// it receives. MODE is `single` for datagrams one by one, or `offload` for UDP_SEGMENT and UDP_GRO.
-// Prints the bytes received per second.
+// From START (seconds of CLOCK_MONOTONIC) on, it sends full datagrams to every peer, and counts
+// what it receives. MODE is `single` for datagrams one by one, or `offload` for UDP_SEGMENT and
+// UDP_GRO. Prints the bytes received per second.
 #include <array>
 #include <chrono>
 #include <cstdint>

@@ -1,5 +1,6 @@
 #include "totemd/driver.h"
 
+#include <algorithm>
 #include <utility>
 
 #include <boost/system/error_code.hpp>
@@ -7,11 +8,28 @@
 #include "totem/core/codec.h"
 #include "totem/core/stats.h"
 #include "totem/group/perform.h"
+#include "totem/link/frames.h"
 
 namespace totem::daemon {
 
 namespace asio = boost::asio;
 using group::SendLevel;
+
+namespace {
+
+// Such a frame comes by the clock, so no other is likely to follow soon.
+bool measures_path(const Received& received) {
+    constexpr std::size_t kTypeOffset = 3;
+    const auto bytes = received.frame.bytes();
+    if (bytes.size() <= kTypeOffset) {
+        return false;
+    }
+    const auto type = static_cast<link::LinkFrameType>(bytes[kTypeOffset]);
+    return type == link::LinkFrameType::kHeartbeat || type == link::LinkFrameType::kBeacon ||
+           type == link::LinkFrameType::kProbe;
+}
+
+}  // namespace
 
 struct Driver::Performer {
     Driver& driver;
@@ -75,20 +93,24 @@ void Driver::run(std::optional<Instant> until) {
 }
 
 void Driver::wait(bool more) {
-    const bool quiet = !more && !parts_.ready.busy();
-    if (quiet) {
-        // The token does not turn without pause after all: who asks something rings from now on.
-        parts_.server.set_coming(false);
-        if (!requests_wait()) {
-            parts_.ready.rest();
-            parts_.io.run_one();
-        }
-    } else {
-        parts_.ready.wait(more ? Duration::zero() : kBusyWait);
+    const Instant before = now();
+    if (std::exchange(traffic_, false)) {
+        busy_until_ = before + kBusyWait;
     }
-    if (const Instant at = now(); quiet || at - io_polled_ >= kBusyWait) {
-        io_polled_ = at;
-        poll_io();
+    if (more || before < busy_until_) {
+        parts_.ready.wait(more ? Duration::zero() : kBusyWait);
+        if (const Instant at = now(); at - io_polled_ >= kBusyWait) {
+            io_polled_ = at;
+            poll_io();
+        }
+        return;
+    }
+    // The token does not turn without pause after all: who asks something rings from now on.
+    parts_.server.set_coming(false);
+    if (!requests_wait()) {
+        parts_.ready.rest();
+        parts_.io.run_one();
+        io_polled_ = now();
     }
 }
 
@@ -118,6 +140,7 @@ bool Driver::requests_wait() {
 // ----------------------------------------------------------------------------------------
 
 void Driver::on_frames(std::span<Received> frames) {
+    traffic_ = traffic_ || !std::ranges::all_of(frames, measures_path);
     const auto type = peek_type(frames.back().frame.bytes());
     const bool with_token = type && *type == FrameType::kOrfToken;
     step_frames(frames.first(frames.size() - (with_token ? 1 : 0)));
@@ -266,7 +289,10 @@ void Driver::arm_timer(Instant when) {
 // ---- clients
 // ----------------------------------------------------------------------------------------
 
-void Driver::on_readable() { parts_.server.disarm(); }
+void Driver::on_readable() {
+    traffic_ = true;
+    parts_.server.disarm();
+}
 
 void Driver::take_requests() {
     if (!parked_.empty() && parts_.stack.room_available()) {

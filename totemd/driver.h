@@ -182,13 +182,15 @@ class Driver final : private net::LinkListener, private net::Readable {
     std::set<group::ConnectionId> closed_early_;  // their record of closing is still to come
     std::optional<Instant> deadline_;             // the stack's
     Instant io_polled_{};                         // when the io_context last had its turn
+    Instant busy_until_{};  // until then the loop waits in the ready set, not in the io_context
     Anticipation anticipation_;
     std::optional<KeptToken> kept_;
     std::optional<Instant> armed_;   // when the timer fires: never after deadline_
     std::uint64_t tokens_seen_ = 0;  // NodeStats::orf_token_rx when messages were last seen to move
     std::uint64_t messages_seen_ = 0;  // sent and received until then
     bool dirty_ = false;               // effects_ holds something
-    bool ordered_refused_ = false;     // the first request of the ordered lane waits
+    bool traffic_ = false;  // the ring's frames or clients' requests came since the last wait
+    bool ordered_refused_ = false;  // the first request of the ordered lane waits
     bool ready_ = false;
     bool quit_ = false;
 };

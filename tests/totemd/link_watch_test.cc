@@ -42,6 +42,19 @@ TEST_F(LinkWatchTest, TellsOfFramesForWhichThereWasNoRoom) {
     EXPECT_TRUE(look(stats).empty());
 }
 
+TEST_F(LinkWatchTest, TellsOnceThatOffloadIsRefused) {
+    LinkStats stats;
+    stats.count_refusal(0);
+    EXPECT_TRUE(look(stats).empty());
+    stats.count_refusal(EIO);
+    const std::vector<std::string> said = look(stats);
+    ASSERT_EQ(said.size(), 1U);
+    EXPECT_TRUE(said[0].starts_with("UDP offload is refused: Input/output error")) << said[0];
+    stats.count_refusal(EINVAL);
+    now_ += std::chrono::hours(1);
+    EXPECT_TRUE(look(stats).empty());
+}
+
 TEST_F(LinkWatchTest, TellsWhyMulticastCannotBeSetUp) {
     LinkStats stats;
     stats.multicast_error = ENOBUFS;

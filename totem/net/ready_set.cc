@@ -35,7 +35,7 @@ ReadySet::ReadySet(boost::asio::io_context& io)
 }
 
 ReadySet::~ReadySet() {
-    if (waiting_) {
+    if (outer_.is_open()) {
         outer_.release();
     }
 }
@@ -63,12 +63,18 @@ int ReadySet::collect(std::span<epoll_event> events, Duration at_most) {
     return ::epoll_wait(epoll_.get(), events.data(), room, static_cast<int>(ms));
 }
 
+// While the loop waits here, the io_context does not know of the set: the kernel would tell it of
+// all that happens, at the expense of whoever sends.
 bool ReadySet::wait(Duration at_most) {
     alone_ = false;
+    if (!waiting_ && outer_.is_open()) {
+        outer_.release();
+    }
     return take(at_most);
 }
 
 void ReadySet::rest() {
+    alone_ = false;
     if (!waiting_) {
         wait_in_io_context();
     }
@@ -76,16 +82,15 @@ void ReadySet::rest() {
 
 bool ReadySet::take(Duration at_most) {
     const int count = collect(events_, at_most);
-    busy_ = count > 0;
     ++round_;
-    const auto ready = std::span(events_).first(busy_ ? static_cast<unsigned>(count) : 0);
+    const auto ready = std::span(events_).first(count > 0 ? static_cast<unsigned>(count) : 0);
     using Rank = Readable::Rank;
     for (const Rank rank : {Rank::kFirst, Rank::kAny}) {
         if (!tell(ready, rank)) {
             break;  // the next may be gone; what can still be read comes again
         }
     }
-    return busy_;
+    return count > 0;
 }
 
 bool ReadySet::tell(std::span<const epoll_event> ready, Readable::Rank rank) {
@@ -105,17 +110,17 @@ bool ReadySet::tell(std::span<const epoll_event> ready, Readable::Rank rank) {
     return true;
 }
 
-// Only while it waits does the io_context know of the set: the kernel would tell it of all that
-// happens here, at the expense of whoever sends.
+// The set stays registered from one rest to the next, since nesting one epoll in another is slow.
 void ReadySet::wait_in_io_context() {
     waiting_ = true;
-    outer_.assign(epoll_.get());
+    if (!outer_.is_open()) {
+        outer_.assign(epoll_.get());
+    }
     outer_.async_wait(boost::asio::posix::stream_descriptor::wait_read,
                       [this](const boost::system::error_code& error) {
                           if (error) {
                               return;
                           }
-                          outer_.release();
                           waiting_ = false;
                           take(Duration::zero());
                           if (alone_) {

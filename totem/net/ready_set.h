@@ -58,8 +58,6 @@ class ReadySet {
     // Without such a loop the io_context carries the set alone. It must not otherwise: a busy
     // network would keep it for as long as it is busy, at three system calls per hop.
     void rest();
-    // Whether the last wait, here or in the io_context, found something: the next will be short.
-    [[nodiscard]] bool busy() const noexcept { return busy_; }
     // Counts the waits: what was looked at in this one need not be looked at again.
     [[nodiscard]] std::uint64_t round() const noexcept { return round_; }
 
@@ -78,8 +76,7 @@ class ReadySet {
     std::array<epoll_event, kEventsMax> events_{};  // of the last wait
     std::uint64_t removals_ = 0;
     std::uint64_t round_ = 1;
-    bool busy_ = false;
-    bool alone_ = true;     // nobody uses wait()
+    bool alone_ = true;     // nobody uses wait() or rest()
     bool waiting_ = false;  // the io_context waits for the set
 };
 

@@ -64,7 +64,6 @@ struct ReadySetTest : testing::Test {
 TEST_F(ReadySetTest, NothingToReadTellsNobodyAndEndsInTime) {
     ready.add(one.fd(), told);
     EXPECT_FALSE(ready.wait(milliseconds(2)));
-    EXPECT_FALSE(ready.busy());
     EXPECT_EQ(told.times, 0);
 }
 
@@ -74,7 +73,6 @@ TEST_F(ReadySetTest, OneOwnerOfTwoDescriptorsIsToldOnce) {
     one.fill();
     two.fill();
     EXPECT_TRUE(ready.wait(milliseconds(0)));
-    EXPECT_TRUE(ready.busy());
     EXPECT_EQ(told.times, 1);
 }
 
@@ -109,7 +107,6 @@ TEST_F(ReadySetTest, TheIoContextCarriesItAgainAndAgain) {
         while (told.times < times) {
             ASSERT_EQ(io.run_one_for(std::chrono::seconds(10)), 1U);
         }
-        EXPECT_TRUE(ready.busy());
     }
     EXPECT_EQ(io.poll(), 0U);
     EXPECT_EQ(told.times, 3);
@@ -129,6 +126,17 @@ TEST_F(ReadySetTest, TheIoContextHearsOfItOncePerRest) {
     ASSERT_EQ(io.run_one_for(std::chrono::seconds(10)), 1U);
     EXPECT_EQ(io.poll(), 0U);
     EXPECT_EQ(told.times, before + 1);
+}
+
+TEST_F(ReadySetTest, WhatIsLeftUnreadEndsEveryRest) {
+    ready.add(one.fd(), told);
+    one.fill();
+    for (int times = 1; times <= 3; ++times) {
+        ready.rest();
+        io.restart();
+        ASSERT_EQ(io.run_one_for(std::chrono::seconds(10)), 1U);
+        EXPECT_EQ(told.times, times);
+    }
 }
 
 // As under a kernel before 5.11, and in a container whose filter does not know the call. For the

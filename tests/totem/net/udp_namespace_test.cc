@@ -176,6 +176,19 @@ class TwoHosts : public ::testing::Test {
             return one_.got("probe") && two_.got("probe");
         }));
     }
+    // Ten full frames and the token, from node 1.
+    void expect_visit_arrives() {
+        two_.received.clear();
+        std::vector<std::string> sent;
+        for (char letter = 'a'; letter < 'k'; ++letter) {
+            one_.send(totem::kNoNode, Type::kMulticast, sent.emplace_back(1400, letter));
+        }
+        one_.send(kTwo, Type::kToken, sent.emplace_back("token"));
+        one_.link.flush();
+        ASSERT_TRUE(run_until(io_, [&] { return two_.got("token"); }));
+        std::erase(two_.received, "probe");
+        EXPECT_EQ(two_.received, sent);
+    }
     // A multicast and a token each way; nobody hears itself.
     void exchange() {
         one_.received.clear();
@@ -268,6 +281,40 @@ TEST_F(TwoHosts, AbsentPeersCostTheOthersNoDatagram) {
 
 TEST_F(TwoHosts, AbsentPeersCostTheOthersNoMulticast) {
     expect_no_loss_beside_absent_peers(config(Transport::kUdp, "10.82.0.", "239.192.13.217"));
+}
+
+TEST_F(TwoHosts, RunsCrossEveryKindOfNetwork) {
+    LinkConfig broadcast = config(Transport::kUdp, "10.80.0.", "");
+    broadcast.broadcast = true;
+    for (const LinkConfig& each :
+         {config(Transport::kUdpu, "10.80.0.", ""), config(Transport::kUdpu, "fd80::", ""),
+          config(Transport::kUdp, "10.80.0.", "239.192.13.217"),
+          config(Transport::kUdp, "fd80::", "ff15::dcc"), broadcast}) {
+        one_.received.clear();
+        two_.received.clear();
+        open(each);
+        settle();
+        const totem::net::LinkStats before = one_.link.stats();
+        expect_visit_arrives();
+        EXPECT_GE(one_.link.stats().segmented, before.segmented + 10);
+        EXPECT_EQ(one_.link.stats().offload_refused, 0U);
+        one_.link.close();
+        two_.link.close();
+    }
+}
+
+// The kernel cuts a single datagram into IP fragments, but refuses to do so for a run.
+TEST_F(TwoHosts, FramesAboveTheMtuArriveOneByOne) {
+    ASSERT_TRUE(Cable::instance().add_second("10.82.0."));
+    ASSERT_TRUE(run("ip link set second mtu 1300"));
+    open(config(Transport::kUdpu, "10.82.0.", ""));
+    settle();
+    expect_visit_arrives();
+    expect_visit_arrives();
+    EXPECT_EQ(one_.link.stats().offload_refused, 1U);
+    EXPECT_EQ(one_.link.stats().segmented, 0U);
+    EXPECT_EQ(one_.link.stats().send_errors, 0U);
+    ASSERT_TRUE(run("ip link del second"));
 }
 
 TEST_F(TwoHosts, DatagramPerPeerOverIpv6) {
