@@ -72,6 +72,22 @@ class Load(harness.LabTest):
         self.each_ring(lambda name, cluster: harness.record(
             "order", name, self.all_sizes(cluster, MESSAGES, EXACT + PARTS)), CELLS)
 
+    def test_offload(self):
+        """Runs of frames reach a totemd in one piece and a corosync as single datagrams. A node whose MTU is too
+        small for runs sends single datagrams, and says so."""
+        cluster = self.cluster([harness.OURS, harness.OURS, harness.PEERS])
+        for node in cluster.nodes():
+            cluster.lab("offload", str(node), "on")
+        cluster.run(2, "ip", "route", "change", "10.99.0.0/24", "dev", "eth0", "mtu", "1300")
+        cluster.start()
+        cluster.wait_members(cluster.nodes(), 15)
+        self.one_order(cluster, 300, SIZES)
+        cluster.wait_log(2, "UDP offload is refused")
+        cluster.dump_state(1)
+        cluster.dump_state(2)
+        self.assertRegex(cluster.log(1), r"send errors 0 segmented [1-9]\d* coalesced \d+ offload refused 0 ")
+        self.assertRegex(cluster.log(2), r"send errors 0 segmented \d+ coalesced [1-9]\d* offload refused [1-9]")
+
     def test_no_part_is_sent_in_vain(self):
         """libcpg gives a message up, to begin it anew, when one of its parts is turned away for a
         second. A ring that is so slow would carry first parts for ever."""

@@ -297,7 +297,7 @@ TEST_F(UdpuLink, ReceivesMoreThanOneBatch) {
 TEST_F(UdpuLink, SaysWhenThereMayBeMoreThanItHandedOver) {
     open(one_), open(two_);
     for (std::size_t n = 0; n < ReceiveBatch::kDatagramsMax + 1; ++n) {
-        two_.send(kOne, Type::kMulticast, "one of many");
+        two_.send(kOne, Type::kLinkLayer, "one of many");
     }
     two_.link.flush();
     EXPECT_TRUE(one_.link.receive_now());
