@@ -44,7 +44,7 @@ struct Driver::Performer {
     }
     void deliver(const Delivery& /*delivery*/) {}  // the services have seen it inside the step
     void trace(const Trace& trace) { driver.parts_.listener.on_trace(trace); }
-    void wake_at(std::optional<Instant> when) { driver.wake_at(when); }
+    void wake_at(std::optional<Instant> when) { driver.deadline_ = when; }
     void flush() { driver.parts_.link.flush(); }
     void deliver_client(group::ClientMessage&& message) {
         driver.parts_.server.send(std::move(message));
@@ -98,7 +98,9 @@ void Driver::wait(bool more) {
         busy_until_ = before + kBusyWait;
     }
     if (more || before < busy_until_) {
-        parts_.ready.wait(more ? Duration::zero() : kBusyWait);
+        const Duration left = deadline_ ? *deadline_ - before : Duration(kBusyWait);
+        parts_.ready.wait(more ? Duration::zero()
+                               : std::clamp<Duration>(left, Duration::zero(), kBusyWait));
         if (const Instant at = now(); at - io_polled_ >= kBusyWait) {
             io_polled_ = at;
             poll_io();
@@ -108,6 +110,7 @@ void Driver::wait(bool more) {
     // The token does not turn without pause after all: who asks something rings from now on.
     parts_.server.set_coming(false);
     if (!requests_wait()) {
+        arm_timer();
         parts_.ready.rest();
         parts_.io.run_one();
         io_polled_ = now();
@@ -263,25 +266,17 @@ void Driver::wake_when_due() {
     }
 }
 
-// Under load the deadline moves with every token, always later: the timer is left alone, and when
-// it fires too early it is set again.
-void Driver::wake_at(std::optional<Instant> when) {
-    deadline_ = when;
-    if (when && (!armed_ || *when < *armed_)) {
-        arm_timer(*when);
+// Only a loop that rests needs the timer. The deadline mostly moves later: then the timer is left
+// alone, and is set again after it has fired too early.
+void Driver::arm_timer() {
+    if (!deadline_ || (armed_ && *armed_ <= *deadline_)) {
+        return;
     }
-}
-
-void Driver::arm_timer(Instant when) {
-    armed_ = when;
-    timer_.expires_at(std::chrono::steady_clock::time_point(when.time_since_epoch()));
+    armed_ = deadline_;
+    timer_.expires_at(std::chrono::steady_clock::time_point(armed_->time_since_epoch()));
     timer_.async_wait([this](const boost::system::error_code& error) {
-        if (error) {
-            return;
-        }
-        armed_.reset();
-        if (deadline_ && *deadline_ > now()) {
-            arm_timer(*deadline_);
+        if (!error) {
+            armed_.reset();
         }
     });
 }

@@ -146,8 +146,7 @@ class Driver final : private net::LinkListener, private net::Readable {
     void take_loopback();
     void loop_back(const Datagram& datagram);
     void wake_when_due();
-    void wake_at(std::optional<Instant> when);
-    void arm_timer(Instant when);
+    void arm_timer();
     // For the next event, or with `more` only whether there is one already.
     void wait(bool more);
     void poll_io();
@@ -185,7 +184,7 @@ class Driver final : private net::LinkListener, private net::Readable {
     Instant busy_until_{};  // until then the loop waits in the ready set, not in the io_context
     Anticipation anticipation_;
     std::optional<KeptToken> kept_;
-    std::optional<Instant> armed_;   // when the timer fires: never after deadline_
+    std::optional<Instant> armed_;   // when the timer fires; in a rest, never after deadline_
     std::uint64_t tokens_seen_ = 0;  // NodeStats::orf_token_rx when messages were last seen to move
     std::uint64_t messages_seen_ = 0;  // sent and received until then
     bool dirty_ = false;               // effects_ holds something
