@@ -12,6 +12,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "tests/totem/net/cable.h"
 #include "tests/totem/net/link_fixture.h"
 #include "tests/totem/net/network_lock.h"
 
@@ -22,72 +23,16 @@ using totem::NodeId;
 using totem::net::FileDescriptor;
 using totem::net::LinkConfig;
 using totem::net::Transport;
+using totem::net::test::Cable;
 using totem::net::test::Host;
 using totem::net::test::ip;
+using totem::net::test::run;
 using totem::net::test::run_until;
 using totem::net::test::Type;
 
 constexpr NodeId kOne{1};
 constexpr NodeId kTwo{2};
 constexpr std::uint16_t kPort = 5405;
-
-bool run(const std::string& command) { return std::system((command + " 2>&1").c_str()) == 0; }
-
-// Two namespaces and the cable between them, made once.
-class Cable {
-  public:
-    static Cable& instance() {
-        static Cable cable;
-        return cable;
-    }
-    [[nodiscard]] bool ready() const { return ready_; }
-    // What is opened or asked from now on happens on this host. Sockets stay where they were
-    // opened.
-    void enter(NodeId host) const {
-        ASSERT_EQ(setns((host == kOne ? one_ : two_).get(), CLONE_NEWNET), 0);
-    }
-    // Another cable, named "second" on both hosts, with the addresses `prefix`1 and `prefix`2.
-    [[nodiscard]] bool add_second(const std::string& prefix) const {
-        const bool v6 = prefix.find(':') != std::string::npos;
-        const auto set_up = [&](const char* n) {
-            return run("ip addr add " + prefix + n + (v6 ? "/64 nodad" : "/24") +
-                       " dev second && ip link set second up");
-        };
-        enter(kTwo);
-        const bool made = run("ip link add second type veth peer name second netns /proc/" +
-                              std::to_string(getpid()) + "/fd/" + std::to_string(one_.get())) &&
-                          set_up("2");
-        enter(kOne);
-        return made && set_up("1");
-    }
-
-  private:
-    Cable() {
-        if (unshare(CLONE_NEWNET) != 0 && unshare(CLONE_NEWUSER | CLONE_NEWNET) != 0) {
-            return;
-        }
-        one_ = FileDescriptor(open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC));
-        if (unshare(CLONE_NEWNET) != 0) {
-            return;
-        }
-        two_ = FileDescriptor(open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC));
-        const std::string other =
-            "/proc/" + std::to_string(getpid()) + "/fd/" + std::to_string(one_.get());
-        ready_ = run("ip link set lo up") &&
-                 run("ip link add cable2 type veth peer name cable1 netns " + other) &&
-                 configure("2") && setns(one_.get(), CLONE_NEWNET) == 0 &&
-                 run("ip link set lo up") && configure("1");
-    }
-    static bool configure(const std::string& n) {
-        return run("ip addr add 10.80.0." + n + "/24 dev cable" + n) &&
-               run("ip -6 addr add fd80::" + n + "/64 dev cable" + n + " nodad") &&
-               run("ip link set cable" + n + " up");
-    }
-
-    FileDescriptor one_;
-    FileDescriptor two_;
-    bool ready_ = false;
-};
 
 class TwoHosts : public ::testing::Test {
   protected:
