@@ -21,7 +21,8 @@ import time
 ETH_P_ALL, PACKET_OUTGOING, SOL_PACKET, PACKET_STATISTICS, SO_RCVBUFFORCE = 3, 4, 263, 6, 33
 ORF, MULTICAST, MERGE, JOIN, COMMIT, HOLD_CANCEL = range(6)
 FIRST_LINK_FRAME = 64
-MARK = b"QL\x01\0"  # totemd ends a join or merge_detect with it; corosync checks only their minimum size
+# totemd ends a join or merge_detect with this and a hash of 4 bytes; corosync checks only their minimum size.
+MARK = b"QL\x01\0"
 ASSEMBLY_LIMIT = 1 << 20
 SYNC_SERVICES = 128
 CAPABILITIES = 32  # a service that no corosync has; it drops what our members tell each other
@@ -33,6 +34,10 @@ SIZES = {(1, 0): 32, (1, 1): 288, (1, 2): 16, (1, 3): 32, (1, 4): 24, (2, 0): 16
 
 class Wrong(Exception):
     pass
+
+
+def empty_or_mark(tail):
+    return not tail or (len(tail) == 8 and tail.startswith(MARK))
 
 
 def need(condition, what):
@@ -147,7 +152,7 @@ class Sender:
         self.high, = struct.unpack_from("<I", data, 13)
 
     def merge(self, data):
-        need(data[29:] in (b"", MARK), "what follows a merge_detect")
+        need(empty_or_mark(data[29:]), "what follows a merge_detect")
         need(len(data) >= 29 and struct.unpack_from("<I", data, 13)[0] == self.node, "merge_detect")
 
     def hold_cancel(self, data):
@@ -156,7 +161,7 @@ class Sender:
     def join(self, data):
         sender, members, failed = struct.unpack_from("<III", data, 13)
         size = 33 + 4 * (members + failed)
-        need(sender == self.node and len(data) >= size and data[size:] in (b"", MARK), "size of a join")
+        need(sender == self.node and len(data) >= size and empty_or_mark(data[size:]), "size of a join")
         ids = struct.unpack_from("<%dI" % (members + failed), data, 33)
         for some in (ids[:members], ids[members:]):
             need(len(set(some)) == len(some) and 0 not in some, "a node twice in a join")

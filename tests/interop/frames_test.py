@@ -57,11 +57,12 @@ class Frames(unittest.TestCase):
     def test_only_joins_and_merge_detects_may_end_with_the_mark(self):
         for kind in ("orf_token", "data", "merge_detect", "join", "commit_token", "hold_cancel"):
             frame = real(kind)[0]
-            tails = [b"QL\x02\0", frames.MARK[:3], frames.MARK + b"\0", frames.MARK * 2]
+            mark = frames.MARK + b"hash"
+            tails = [b"QL\x02\0hash", mark[:7], mark + b"\0", mark * 2]
             if kind in ("merge_detect", "join"):
-                sender_of(frame).frame(frame + frames.MARK)
+                sender_of(frame).frame(frame + mark)
             else:
-                tails.append(frames.MARK)
+                tails.append(mark)
             for tail in tails:
                 with self.assertRaises(frames.Wrong):
                     sender_of(frame).frame(frame + tail)

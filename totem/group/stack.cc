@@ -13,13 +13,16 @@
 
 namespace totem::group {
 
-struct Stack::Parts {
+struct Stack::Parts final : link::QuorumTest {
     Parts(const RingConfig& config, FramePool& frames, TraceMask mask)
         : pool(&frames),
           traced(mask),
           layer(config, frames),
           node(config, frames, layer.source(), mask) {}
 
+    [[nodiscard]] bool keeps_quorum(std::span<const NodeId> members) const override {
+        return layer.keeps_quorum(members);
+    }
     void set_networks(Instant now, const link::Config& config, StackEffects& out);
     void on_input(Instant now, const Input& input, StackEffects& out);
     void take_link_effects(Instant now, StackEffects& out);
@@ -46,9 +49,7 @@ void Stack::Parts::set_networks(Instant now, const link::Config& config, StackEf
         link->reconfigure(now, config, link_effects);
         take_link_effects(now, out);
     } else {
-        link.emplace(now, config, *pool, [this](std::span<const NodeId> members) {
-            return layer.keeps_quorum(members);
-        });
+        link.emplace(now, config, *pool, *this);
         layer.offer_feature(kFeatureLinkLayer);
     }
 }

@@ -96,6 +96,7 @@ void ContactTable::on_introduction(Instant now, const Introduction& introduction
     }
     contact->capable = introduction.marked;
     contact->left = introduction.leaves;
+    contact->differs = introduction.marked && introduction.fingerprint != own_.fingerprint;
 }
 
 bool ContactTable::on_heartbeat(Instant now, const Heartbeat& heartbeat) {
@@ -168,6 +169,9 @@ void ContactTable::tick(Instant now, std::vector<Trace>& traces) {
     for (Contact& contact : contacts_) {
         contact.extra_heartbeats = 0;
         record_lateness(now, static_cast<std::size_t>(units), contact);
+        if (!echoed_within(timing.contact, now, contact) && !lapsed(now, contact)) {
+            contact.withdrawal = Withdrawal::kNone;  // only its own heartbeats could end it
+        }
         // For a moment after a node has died, the others offer each other routes to it.
         const NodeId relay = relay_for(now, contact);
         const bool proven =

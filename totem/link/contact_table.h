@@ -75,6 +75,7 @@ class ContactTable {
     // What this node's heartbeats say of itself.
     void announce(Withdrawal withdrawal, bool steady);
 
+    [[nodiscard]] std::uint32_t fingerprint() const noexcept { return own_.fingerprint; }
     // For a heartbeat to `peer`.
     [[nodiscard]] ContactReport report(Instant now, NodeId peer);
     // Whether a heartbeat outside a round may go to `peer`, which this counts.

@@ -6,11 +6,8 @@
 namespace totem::link {
 
 FailureDetector::FailureDetector(const Settings& settings, ContactTable& table,
-                                 QuorumTest keeps_quorum)
-    : settings_(&settings),
-      table_(&table),
-      keeps_quorum_(std::move(keeps_quorum)),
-      probation_(settings, table) {}
+                                 const QuorumTest& votes)
+    : settings_(&settings), table_(&table), votes_(&votes), probation_(settings, table) {}
 
 void FailureDetector::set_candidates(Instant now, std::span<const NodeId> nodes) {
     std::vector<Candidate> candidates;
@@ -80,7 +77,8 @@ void FailureDetector::judge(Instant now, const Contact& contact, Findings& findi
         }
     } else if (!reached(now, std::max(lapse, grace))) {
         findings.in_contact.push_back(contact.node);
-        if (candidate && contact.withdrawal != Withdrawal::kNone && grace <= now) {
+        if (candidate && contact.withdrawal != Withdrawal::kNone &&
+            contact.echoed_at >= found->since) {
             findings.withdrawn.push_back(contact.node);
         }
     } else if (candidate) {
@@ -95,7 +93,8 @@ void FailureDetector::judge(Instant now, const Contact& contact, Findings& findi
 void FailureDetector::decide(Instant now, Findings findings, Decisions& out) {
     const Config& config = settings_->config;
     const bool all_present = findings.in_contact.size() == table_->contacts().size();
-    if (!all_present && !keeps_quorum_(findings.in_contact) && keeps_quorum_(config.nodes)) {
+    if (!all_present && !votes_->keeps_quorum(findings.in_contact) &&
+        votes_->keeps_quorum(config.nodes)) {
         out.gives_up_quorum = owes_gather_ = true;
         out.traces.push_back(
             {.kind = TraceKind::kContactLost, .ring = {}, .a = findings.in_contact.size()});
@@ -129,7 +128,7 @@ bool FailureDetector::steady() const {
             reliable.push_back(contact.node);
         }
     }
-    return reliable.size() > 1 && keeps_quorum_(reliable);
+    return reliable.size() > 1 && votes_->keeps_quorum(reliable);
 }
 
 }  // namespace totem::link

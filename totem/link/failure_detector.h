@@ -6,7 +6,6 @@
 // excluded two intervals later. The side that loses quorum therefore knows first.
 #pragma once
 
-#include <functional>
 #include <optional>
 #include <span>
 #include <vector>
@@ -17,8 +16,18 @@
 
 namespace totem::link {
 
-// Whether this node would be quorate with only these members (ascending) left.
-using QuorumTest = std::function<bool(std::span<const NodeId>)>;
+class QuorumTest {
+  public:
+    QuorumTest() = default;
+    QuorumTest(const QuorumTest&) = delete;
+    QuorumTest& operator=(const QuorumTest&) = delete;
+    QuorumTest(QuorumTest&&) = delete;
+    QuorumTest& operator=(QuorumTest&&) = delete;
+    virtual ~QuorumTest() = default;
+
+    // Whether this node would be quorate with only these members (ascending) left.
+    [[nodiscard]] virtual bool keeps_quorum(std::span<const NodeId> members) const = 0;
+};
 
 struct Decisions {
     bool gives_up_quorum = false;  // until the next configuration
@@ -28,8 +37,8 @@ struct Decisions {
 
 class FailureDetector {
   public:
-    // `settings` and `table` must outlive the detector.
-    FailureDetector(const Settings& settings, ContactTable& table, QuorumTest keeps_quorum);
+    // All must outlive the detector.
+    FailureDetector(const Settings& settings, ContactTable& table, const QuorumTest& votes);
 
     // The nodes (ascending) with which this one forms a ring, or has formed one.
     void set_candidates(Instant now, std::span<const NodeId> nodes);
@@ -68,7 +77,7 @@ class FailureDetector {
 
     const Settings* settings_;
     ContactTable* table_;
-    QuorumTest keeps_quorum_;
+    const QuorumTest* votes_;
     Probation probation_;
     std::vector<Candidate> candidates_;
     Instant excused_until_{};   // this node was paused, and excludes nobody before then

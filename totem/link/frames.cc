@@ -21,7 +21,7 @@ constexpr std::size_t kContactBytes = 28;
 constexpr unsigned kAgeBits = 5;
 
 constexpr std::uint32_t kMark = 0x00014C51;  // "QL", version 1, no flags
-constexpr std::size_t kMarkBytes = 4;
+constexpr std::size_t kMarkBytes = 8;
 constexpr std::size_t kMergeDetectBodyBytes = 12;  // these two: behind the sender's id
 constexpr std::size_t kJoinBodyBytes = 16;
 
@@ -246,12 +246,15 @@ std::optional<Introduction> decode_introduction(Bytes frame) {
     }
     in.skip(rest);
     introduction.marked = in.left() >= kMarkBytes && in.u32() == kMark;
+    introduction.fingerprint = introduction.marked ? in.u32() : 0;
     return introduction;
 }
 
-FrameRef mark(FramePool& pool, Bytes frame) {
+FrameRef mark(FramePool& pool, Bytes frame, std::uint32_t fingerprint) {
     FrameRef marked = pool.allocate(frame.size() + kMarkBytes);
-    ByteWriter(copy_bytes(frame, marked.writable())).u32(kMark);
+    ByteWriter out(copy_bytes(frame, marked.writable()));
+    out.u32(kMark);
+    out.u32(fingerprint);
     return marked;
 }
 

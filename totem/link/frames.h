@@ -144,6 +144,7 @@ struct Introduction {
     bool marked = false;  // by mark(): the sender runs this layer
     bool alone = false;   // a join that names only its sender, as after a start
     bool leaves = false;
+    std::uint32_t fingerprint = 0;  // if marked: as in the sender's ContactReport
 };
 
 inline constexpr std::size_t kEnvelopeBytes = 23;
@@ -160,8 +161,8 @@ inline constexpr std::size_t kFragmentHeaderBytes = 23;
 [[nodiscard]] std::optional<Envelope> decode_envelope(Bytes frame);
 [[nodiscard]] std::optional<Introduction> decode_introduction(Bytes frame);
 
-// A join or merge_detect with four more bytes, which corosync and older releases ignore.
-[[nodiscard]] FrameRef mark(FramePool& pool, Bytes frame);
+// A join or merge_detect with eight more bytes, which corosync and older releases ignore.
+[[nodiscard]] FrameRef mark(FramePool& pool, Bytes frame, std::uint32_t fingerprint);
 void encode_envelope(const Envelope& envelope, std::span<std::byte, kEnvelopeBytes> bytes);
 [[nodiscard]] FrameRef encode(FramePool& pool, const Heartbeat& heartbeat);
 [[nodiscard]] FrameRef encode(FramePool& pool, const Beacon& beacon);

@@ -35,11 +35,11 @@ void pass_up(std::optional<Received> frame, Effects& out) {
 
 }  // namespace
 
-Layer::Layer(Instant now, const Config& config, FramePool& pool, QuorumTest keeps_quorum)
+Layer::Layer(Instant now, const Config& config, FramePool& pool, const QuorumTest& votes)
     : settings_{config, Timing::of(config)},
       pool_(&pool),
       table_(now, settings_),
-      detector_(settings_, table_, std::move(keeps_quorum)),
+      detector_(settings_, table_, votes),
       admission_(settings_, table_),
       prober_(settings_, table_, pool),
       router_(settings_, pool),
@@ -123,7 +123,7 @@ void Layer::send(Instant now, const Datagram& datagram, Effects& out) {
     }
     if (datagram.to == settings_.config.self) {
         out.datagrams.push_back(datagram);
-    } else if (withdrawn()) {
+    } else if (withdrawn() && claimed_sender(first_bytes(datagram)) != kNoNode) {  // but a leave
         return;
     } else if (*type == FrameType::kData) {
         router_.send_data(datagram, out.datagrams);
@@ -134,8 +134,8 @@ void Layer::send(Instant now, const Datagram& datagram, Effects& out) {
     } else {
         Datagram control = datagram;
         if (*type == FrameType::kJoin || *type == FrameType::kMergeDetect) {
-            control.body = mark(*pool_, datagram.body.bytes());
-        } else if (*type == FrameType::kHoldCancel && repeats_) {
+            control.body = mark(*pool_, datagram.body.bytes(), table_.fingerprint());
+        } else if (*type == FrameType::kHoldCancel && all_capable_) {
             repeater_.on_cancel_sent(now, datagram);
         }
         router_.send_control(control, out.datagrams);
@@ -178,12 +178,12 @@ void Layer::send_token(Instant now, const Datagram& datagram, Effects& out) {
         gate_.on_sent(sent);
     } else {
         used.reset();  // a repeat has no other network to take
-        const Peer* successor = repeats_ ? find_peer(datagram.to) : nullptr;
+        const Peer* successor = all_capable_ ? find_peer(datagram.to) : nullptr;
         if (successor != nullptr && successor->outbound(0).loss_percent != 0) {
             router_.send_token(datagram, out.datagrams);  // a copy is cheaper than a timeout
         }
     }
-    if (repeats_) {
+    if (all_capable_) {
         const bool representative = token->ring.representative == settings_.config.self;
         repeater_.on_sent(now, sent, {datagram, used},
                           {representative, settings_.timing.contact / 10});
@@ -221,13 +221,14 @@ void Layer::receive_ring_frame(Instant now, const Received& received, Effects& o
     if (withdrawn() && sender != settings_.config.self) {
         return;
     }
-    if (!admission_.admits(now, sender) && !(introduction && introduction->leaves)) {
+    if (all_capable_ && !admission_.admits(now, sender) &&
+        !(introduction && introduction->leaves)) {
         if (introduction) {
             admission_.keep(now, sender, received);
         }
         return;
     }
-    if (!repeats_) {
+    if (!all_capable_) {
         out.frames.push_back(received);
         return;
     }
@@ -420,11 +421,12 @@ void Layer::update(Instant now, Peer& peer, bool timers, Effects& out) {
 void Layer::replan(Instant now, Effects& out, std::size_t first) {
     router_.plan(peers_, members_);
     relay_.plan(now);
-    repeats_ = settings_.config.redundant() || std::ranges::all_of(members_, [this](NodeId node) {
-                   const Contact* contact = table_.find(node);
-                   return node == settings_.config.self || (contact != nullptr && contact->capable);
-               });
-    if (!repeats_) {
+    all_capable_ =
+        settings_.config.redundant() || std::ranges::all_of(members_, [this](NodeId node) {
+            const Contact* contact = table_.find(node);
+            return node == settings_.config.self || (contact != nullptr && contact->capable);
+        });
+    if (!all_capable_) {
         repeater_.stop();
     }
     for (PathChange& change : std::span(out.changes).subspan(first)) {
@@ -435,7 +437,7 @@ void Layer::replan(Instant now, Effects& out, std::size_t first) {
 }
 
 void Layer::schedule(Instant now) {
-    bool monitored = false;
+    bool monitored = withdrawn();  // it is in a round that the node returns
     bool fast = false;
     Duration skew{};
     peers_at_.reset();

@@ -36,8 +36,8 @@ struct Effects {
 
 class Layer {
   public:
-    // `pool` must outlive the layer.
-    Layer(Instant now, const Config& config, FramePool& pool, QuorumTest keeps_quorum);
+    // `pool` and `votes` must outlive the layer.
+    Layer(Instant now, const Config& config, FramePool& pool, const QuorumTest& votes);
     ~Layer() = default;
     Layer(const Layer&) = delete;
     Layer& operator=(const Layer&) = delete;
@@ -85,7 +85,7 @@ class Layer {
     Settings settings_;
     std::vector<Peer> peers_;      // ascending
     std::vector<NodeId> members_;  // of the last commit token that this node passed on; ascending
-    bool repeats_ = false;         // all of them run this layer, so tokens are repeated early
+    bool all_capable_ = false;     // all of them run this layer
     FramePool* pool_;
     ContactTable table_;
     FailureDetector detector_;

@@ -30,7 +30,9 @@ Trace withdrawn(NodeId node, Withdrawal reason, Duration hold) {
 }  // namespace
 
 void Probation::on_isolated(Instant now, std::vector<Trace>& traces) {
-    if (withdrawal_ != Withdrawal::kNone) {
+    // Until the ring sends its join, the detector finds the same cut again.
+    const bool same = isolations_ != 0 && now - isolated_at_ < settings_->timing.contact;
+    if (withdrawal_ != Withdrawal::kNone || same) {
         return;
     }
     const bool again = now - isolated_at_ < settings_->timing.contact * kIsolationsWithin;
@@ -62,6 +64,12 @@ Probation::Survey Probation::survey(Instant now) const {
             survey.any_good = survey.any_good || (table_->recent(now, contact) && contact.good());
             survey.any_answers = survey.any_answers || answers;
             survey.any_steady = survey.any_steady || (answers && contact.steady);
+        } else if (!contact.judged()) {
+            // It has other settings or is another program, and will never report this node's
+            // return.
+            const Instant heard = contact.capable ? contact.their_time_at : contact.reset_at;
+            survey.any_answers = survey.any_answers ||
+                                 (heard != Instant{} && now - heard < settings_->timing.contact);
         }
     }
     return survey;

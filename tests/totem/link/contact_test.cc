@@ -55,6 +55,10 @@ class Ring : public Fabric {
             return std::ranges::equal(received.frame.bytes(), frame.bytes());
         });
     }
+    void set_detection(unsigned node, std::chrono::milliseconds detection) {
+        at(node).config.detection = detection;
+        step(node, [&](auto& layer, auto& out) { layer.reconfigure(now(), at(node).config, out); });
+    }
     void isolate(unsigned node) {
         delay_of = dropping([node](const Packet& p) { return p.from == node || p.to == node; });
     }
@@ -139,10 +143,7 @@ TEST(Exclusion, APausedNodeAccusesNobodyAndGathersToRegainQuorum) {
 TEST(Exclusion, IsOffWhenSwitchedOffOrAMemberHasOtherSettings) {
     Ring off(3, 0ms);
     Ring mixed(3);
-    mixed.at(2).config.detection = 2 * kTimeout;
-    mixed.step(2, [&](auto& layer, auto& out) {
-        layer.reconfigure(mixed.now(), mixed.at(2).config, out);
-    });
+    mixed.set_detection(2, 2 * kTimeout);
     for (Ring* ring : {&off, &mixed}) {
         ring->run(kTimeout);
         ring->at(3).running = false;
@@ -150,6 +151,29 @@ TEST(Exclusion, IsOffWhenSwitchedOffOrAMemberHasOtherSettings) {
         EXPECT_TRUE(ring->undisturbed());
         EXPECT_FALSE(ring->at(1).layer->contacts().fast_exclusion);
     }
+}
+
+TEST(Admission, DropsNothingInARingWithANodeThatLacksTheLayer) {
+    Ring ring(3);
+    ring.at(3).running = false;
+    const totem::MergeDetect unmarked{NodeId{3}, NodeId{3}, Fabric::kRing};
+    ring.step(1, [&](auto& layer, auto& out) {
+        layer.receive(ring.now(), {{}, encode(ring.pool(), unmarked), NodeId{3}}, out);
+    });
+    ring.delay_of = dropping([](const Packet& p) { return !p.of_ring(); });
+    ring.run(2 * kTimeout);
+    ring.send(2, 1, ring.token(1, 1));
+    ring.run(1ms);
+    EXPECT_TRUE(ring.receives(1, ring.token(1, 1)));
+}
+
+TEST(Admission, PassesTheFramesOfAPeerThatDoesNotListThisNode) {
+    Fabric fabric(2, 1, true);
+    fabric.at(2).config.nodes = {NodeId{2}, NodeId{3}};
+    fabric.restart(2);
+    fabric.introduce(2);
+    fabric.run(1ms);
+    EXPECT_EQ(fabric.at(1).frames.size(), 1U);
 }
 
 TEST(Relaying, BridgesAPairThatIsCutInOneOrBothDirections) {
@@ -270,6 +294,46 @@ TEST(Withdrawal, NobodyLeavesForLightLossLossEverywhereOrIfTheRestNeedIt) {
         }));
     }
     EXPECT_TRUE(light.undisturbed());
+}
+
+TEST(Withdrawal, EndsWhenTheOthersChangeTheirSettings) {
+    Ring ring(5);
+    ring.lose(5, 60);
+    ring.run(12 * kTimeout);
+    ASSERT_EQ(ring.withdrawal(5), Withdrawal::kUnresponsive);
+    const auto alone = std::make_unique<totem::CommitToken>();
+    alone->from = NodeId{5};
+    alone->addresses.insert(NodeId{5});
+    alone->entries.push_back({});
+    ring.send(5, 5, encode(ring.pool(), *alone));
+    for (unsigned node = 1; node <= 4; ++node) {
+        ring.set_detection(node, 2 * kTimeout);
+    }
+    ring.delay_of = dropping(nothing);
+    ring.run(2 * kTimeout);
+    EXPECT_EQ(ring.withdrawal(5), Withdrawal::kNone);
+}
+
+TEST(Withdrawal, IsNotHeldAgainstANodeThatReturnsThroughARelay) {
+    Ring ring(5);
+    ring.lose(5, 60);
+    ring.run(12 * kTimeout);
+    ASSERT_EQ(ring.excluded(1), Nodes{5});
+    ring.delay_of = dropping([](const Packet& p) { return p.from == 5 && p.to == 1; });
+    ring.run(5 * kTimeout);
+    ring.at(1).inputs.clear();
+    ring.form_ring(true);
+    ring.run(5 * kTimeout);
+    EXPECT_EQ(ring.excluded(1), Nodes{});
+    EXPECT_EQ(ring.at(1).layer->contacts().peers.back().withdrawal, Withdrawal::kNone);
+}
+
+TEST(Withdrawal, OneCutCountsOnceWhileTheRingDelaysItsJoin) {
+    Ring ring(5);
+    ring.at(5).joins = false;
+    ring.isolate(5);
+    ring.run(kTimeout * 3 / 2);
+    EXPECT_EQ(ring.withdrawal(5), Withdrawal::kNone);
 }
 
 TEST(Withdrawal, ANodeThatIsCutOffThreeTimesInARowWaitsBeforeItReturns) {

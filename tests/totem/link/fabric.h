@@ -37,7 +37,11 @@ class Fabric {
     static constexpr Duration kDelay = 100us;
     static constexpr totem::RingId kRing{NodeId{1}, 8};
 
-    struct Member {
+    struct Member final : totem::link::QuorumTest {
+        [[nodiscard]] bool keeps_quorum(std::span<const NodeId> members) const override {
+            return !gave_up_quorum && 2 * members.size() > config.nodes.size();
+        }
+
         totem::link::Config config;
         std::unique_ptr<totem::link::Layer> layer;
         std::vector<totem::Received> frames;  // given to the ring
@@ -46,6 +50,7 @@ class Fabric {
         std::vector<std::pair<Instant, totem::Input>> inputs;  // given to the ring
         std::optional<Instant> gave_up_quorum;
         totem::NodeList failed;
+        bool joins = true;  // after it is told to exclude nodes
         bool running = true;
     };
 
@@ -72,10 +77,8 @@ class Fabric {
 
     void restart(unsigned node) {
         at(node).config.incarnation = ++incarnations_;
-        at(node).layer = std::make_unique<totem::link::Layer>(
-            now_, at(node).config, pool_, [this, node](std::span<const NodeId> members) {
-                return !at(node).gave_up_quorum && 2 * members.size() > members_.size();
-            });
+        at(node).layer =
+            std::make_unique<totem::link::Layer>(now_, at(node).config, pool_, at(node));
     }
     // Calls the layer of `node`, and performs what it asks for.
     void step(unsigned node,
@@ -183,7 +186,7 @@ class Fabric {
   private:
     // What the ring does when it is told to exclude nodes; the join goes nowhere.
     void join_without(unsigned node, const totem::Exclude* exclude) {
-        if (exclude != nullptr) {
+        if (exclude != nullptr && at(node).joins) {
             at(node).failed.insert_all(totem::NodeList(exclude->nodes));
             send(node, node,
                  encode(pool_,

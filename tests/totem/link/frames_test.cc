@@ -59,8 +59,8 @@ TEST(Frames, AContactReportAnEnvelopeAndTheMarkHaveTheDocumentedBytes) {
     totem::Join join{.from = NodeId{2}, .system_from = NodeId{2}, .proc = {}, .failed = {}};
     join.proc.insert(NodeId{0x00014C51});  // an id that looks like the mark
     const totem::FrameRef plain = encode(pool, join);
-    const totem::FrameRef marked = totem::link::mark(pool, plain.bytes());
-    EXPECT_EQ(hex(marked), hex(plain) + "514c0100");
+    const totem::FrameRef marked = totem::link::mark(pool, plain.bytes(), 7);
+    EXPECT_EQ(hex(marked), hex(plain) + "514c010007000000");
     EXPECT_FALSE(totem::link::decode_introduction(plain.bytes()).value().marked);
     EXPECT_TRUE(totem::link::decode_introduction(marked.bytes()).value().marked);
     EXPECT_EQ(totem::decode_join(marked.bytes()).value().proc, join.proc);
