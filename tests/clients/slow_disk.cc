@@ -109,7 +109,8 @@ int open(const char* path, int flags, ...) {
 
 // What the streams of the C++ library open files with.
 std::FILE* fopen64(const char* path, const char* mode) {
-    if (hangs()) {
+    const bool held = *mode != 'r' || *setting("SLOW_DISK_READS") != '\0';
+    if (held && hangs()) {
         hold_up(path);
     }
     return real<std::FILE*(const char*, const char*)>("fopen64")(path, mode);
