@@ -38,6 +38,7 @@ quorate_shell(quorate_sim
     scenario/cluster_tables.cc scenario/experiment_file.cc scenario/timeline_tables.cc scenario/units.cc
     scenario/workers.cc
     workload/status_program.cc checkers/status_values.cc
+    world/graph.cc scenario/partitions.cc checkers/components.cc
     DEPENDS Threads::Threads cfs_core cfs_status totem_config totem_core totem_link totem_group totem_doors totem_client votequorum_core votequorum_doors totem_seal)
 target_compile_definitions(quorate_sim PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 

@@ -55,6 +55,13 @@ Parsed<sim::Duration> parse_round_trip(std::string_view text) {
     return time ? Parsed<sim::Duration>(*time / 2) : time;
 }
 
+Parsed<bool> parse_yes_or_no(std::string_view text) {
+    if (text != "yes" && text != "no") {
+        return totem::Unexpected<std::string>{"must be yes or no"};
+    }
+    return text == "yes";
+}
+
 Parsed<std::uint32_t> parse_loss(std::string_view text) {
     auto loss = sim::parse_percent(text);
     if (loss && *loss >= sim::ask::kAllLost) {
@@ -136,6 +143,8 @@ void add_cluster_options(CLI::App& command, Arguments& arguments, CLI::Option* n
                  "try this totem.token_coefficient");
     add_quantity(command, "--consensus 5s", setup.consensus, parse_positive_time,
                  "try this totem.consensus");
+    add_quantity(command, "--fast-exclusion yes|no", setup.fast_exclusion, parse_yes_or_no,
+                 "try this totem.fast_exclusion; the last two options make no the default");
     add_quantity(command, "--disk 1ms", setup.hardware.disk, sim::parse_duration,
                  "time of one disk sync; default 1ms");
     add_quantity(command, "--messages 10/s", setup.workload.messages_per_second, sim::parse_rate,

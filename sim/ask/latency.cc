@@ -26,7 +26,6 @@ struct Cell {
     std::size_t nodes = 0;
     std::uint32_t loss_ppm = 0;
     Duration latency{};
-    Duration resend{};  // of a lost token
     Failover failover{};
     double throughput = 0;  // messages a second
 
@@ -79,8 +78,7 @@ std::optional<std::string> add_cells(Sweep& sweep, Setup setup) {
         if (!base) {
             return base.error();
         }
-        const std::chrono::milliseconds resend{base->cluster.timers().token_retransmit};
-        sweep.cells.push_back({base->cluster.nodes.size(), loss_ppm, latency, resend});
+        sweep.cells.push_back({base->cluster.nodes.size(), loss_ppm, latency});
         sweep.runs.push_back(with_failover(*base, sweep.question.steady));
         sweep.runs.push_back(with_flood(*base));
     }
@@ -232,11 +230,11 @@ void judge_speed(const Sweep& sweep, report::Answer& answer) {
         answer.figures.push_back({time_or(slow), "median write at " + far.round_trip()});
     }
     if (const auto& tail = lossy.failover.before.writes.p99;
-        lossy.loss_ppm > 0 && tail > lossy.resend / 2) {
+        lossy.loss_ppm > 0 && tail > 10 * lossy.failover.before.writes.p50.value_or(Duration{})) {
         answer.verdict.push_back("Loss hurts even within the rule: at " +
                                  percent_text(lossy.loss_ppm) + ", the p99 of a write is " +
-                                 time_or(tail) + ", because a lost token is resent only after " +
-                                 duration_text(lossy.resend) + '.');
+                                 time_or(tail) +
+                                 ", because lost tokens and messages have to be resent.");
         answer.figures.push_back({time_or(tail), "p99 of a write at 2 ms, with " + lossy.name()});
     }
 }

@@ -126,8 +126,13 @@ Duration settling_time(const Experiment& experiment) {
     const auto timers = cluster.timers();
     const std::int64_t device =
         cluster.quorum.device.model.empty() ? 0 : cluster.quorum.device.timeout;
-    const std::chrono::milliseconds sum{timers.token + 2 * std::int64_t{timers.consensus} + device};
-    const Duration each = mean_rotation(timers, rotation_of(experiment));
+    const Rotation rotation = rotation_of(experiment);
+    // A lost commit token is left to Totem's own timers, even with fast exclusion.
+    const bool fast = timers.detection != 0 && std::ranges::max(rotation.losses) == 0;
+    const std::int64_t waits = fast ? 3 * std::int64_t{timers.detection}
+                                    : timers.token + 2 * std::int64_t{timers.consensus};
+    const std::chrono::milliseconds sum{waits + device};
+    const Duration each = mean_rotation(timers, rotation);
     const Duration rotations = std::min<Duration>(each, std::chrono::seconds{3}) * kRotations;
     return std::chrono::ceil<std::chrono::seconds>(sum + rotations) + std::chrono::seconds{2};
 }

@@ -202,19 +202,13 @@ Json partition_json(const Experiment& experiment, const std::vector<Partition>& 
     return json;
 }
 
-report::Section before_section(const Cluster& cluster, const Partition& partition) {
+report::Section before_section(const Partition& partition) {
     const std::size_t failures = partition.before.ring_changes;
     report::Section section{
         .heading = "The " + duration_text(partition.cut.from) + " before the cut",
         .paragraphs = {service_sentence(partition.before),
                        failures == 0 ? "There is no false failure."
                                      : "The ring breaks " + counted(failures, "time") + '.'}};
-    if (const std::chrono::milliseconds resend{cluster.timers().token_retransmit};
-        partition.before.delivery.p99 > resend / 2 &&
-        partition.before.delivery.p99 > 10 * partition.before.delivery.p50.value_or(Duration{})) {
-        section.paragraphs.back() += " A lost token stalls the ring until it is resent, after " +
-                                     duration_text(resend) + '.';
-    }
     std::erase(section.paragraphs, "");
     return section;
 }
@@ -275,8 +269,7 @@ ReplyOrError run_partition(const std::vector<Experiment>& experiments, unsigned 
     answer.title = capitalised(describe(first.timeline.front(), first.cluster));
     answer.setup = setup_sentences(first);
     answer.setup.push_back(load_sentence(first));
-    answer.sections = {before_section(first.cluster, runs[0]),
-                       sides_section(first.cluster, runs[0])};
+    answer.sections = {before_section(runs[0]), sides_section(first.cluster, runs[0])};
     answer.figures = partition_figures(runs[0]);
     judge_partition(runs[0], answer);
     judge_seeds(runs, answer);

@@ -57,8 +57,9 @@ std::optional<Experiment> with_second_failure(Experiment experiment) {
         lead += node == first.nodes[0] || node == second.nodes[0] ? -votes : votes;
     }
     // An idle ring may have held the token before the first failure, and notices so much sooner.
-    second.at += milliseconds{timers.token - std::min(timers.hold, timers.token)} +
-                 milliseconds{timers.consensus} * 9 / 10;
+    const Duration by_totem = milliseconds{timers.token - std::min(timers.hold, timers.token)} +
+                              milliseconds{timers.consensus} * 9 / 10;
+    second.at += timers.detection != 0 ? milliseconds{timers.detection} : by_totem;
     experiment.length = second.at + settling_time(experiment);
     experiment.timeline.push_back(second);
     return lead > 0 ? std::optional(std::move(experiment)) : std::nullopt;
@@ -80,6 +81,12 @@ std::string how_often(double a_year) {
     return "all the time";
 }
 
+// A corosync or an older totemd in the ring leaves it to Totem's own timers.
+Duration mixed_failover(const Candidate& candidate) {
+    const auto timers = candidate.experiment.cluster.timers();
+    return milliseconds{timers.token} + milliseconds{timers.consensus};
+}
+
 report::Section comparison_section(const Plan& plan) {
     report::Section section{.table = {{"", "now", "recommended"}, {}, 1}};
     const auto row = [&](const std::string& name, const auto& cell) {
@@ -92,7 +99,10 @@ report::Section comparison_section(const Plan& plan) {
     };
     row("token timeout", timer(&totem::config::EffectiveTimers::token));
     row("consensus timeout", timer(&totem::config::EffectiveTimers::consensus));
-    row("a lost token is resent after", timer(&totem::config::EffectiveTimers::token_retransmit));
+    row("fast exclusion after", [](const Candidate& each) {
+        const milliseconds detection{each.experiment.cluster.timers().detection};
+        return detection.count() == 0 ? "off" : duration_text(detection);
+    });
     row("longest harmless pause of a host",
         [](const Candidate& each) { return duration_text(each.pause); });
     row("false failures from loss, estimated",
@@ -107,6 +117,8 @@ report::Section comparison_section(const Plan& plan) {
         row("if a second fails meanwhile",
             [](const Candidate& each) { return failover_text(each.two.value_or(Failover{})); });
     }
+    row("failover beside a corosync, estimated",
+        [](const Candidate& each) { return duration_text(mixed_failover(each)); });
     return section;
 }
 
@@ -135,10 +147,14 @@ report::Section recommendation_section(const Plan& plan) {
         .heading = "Recommended, in the section totem of corosync.conf",
         .code = "token: " + std::to_string(timers.token) +
                 "\ntoken_coefficient: " + std::to_string(timers.token_coefficient) +
-                "\ntoken_retransmits_before_loss_const: " + retransmits + '\n'};
+                "\ntoken_retransmits_before_loss_const: " + retransmits +
+                "\nfast_exclusion: yes\n"};
     section.paragraphs = {
         "Why this token: a host may stall for " + duration_text(plan.question.pause) +
             " (--pause), and an idle ring may have held the token before that.",
+        "Why fast exclusion: a silent node is then excluded after that token time, whatever the "
+        "size "
+        "of the cluster. Without the line, token_coefficient would switch it off.",
         "Why this coefficient, which is added for each node beyond two: the token goes round in " +
             duration_text(plan.rotation.time) + ". Two such rotations, with " +
             duration_text(kSchedulingAllowance) +
@@ -146,8 +162,10 @@ report::Section recommendation_section(const Plan& plan) {
         "Why " + retransmits + " retransmits: " +
             (loss == 0 ? "the links lose nothing, so the default is enough."
                        : lossy + ". " +
-                             (plan.recommended.false_failures < 1
-                                  ? "With these, that breaks the ring less than once a year."
+                             (mixed_failures_a_year(plan.recommended.experiment.cluster.timers(),
+                                                    plan.rotation) < 1
+                                  ? "With these, that breaks the ring less than once a year, even "
+                                    "with a corosync in it."
                                   : "More would only lengthen the failover."))};
     if (const auto names = lines_to_remove(plan); !names.empty()) {
         section.paragraphs.push_back("Remove " + listed(names) +
@@ -245,11 +263,13 @@ Json candidate_json(const Plan& plan, const Candidate& candidate) {
     return {{"token_ms", timers.token},
             {"consensus_ms", timers.consensus},
             {"token_retransmit_ms", timers.token_retransmit},
+            {"fast_exclusion_ms", timers.detection},
             {"pause_survived_s", seconds_json(candidate.pause)},
             {"false_failures_a_year", candidate.false_failures},
             {"steady", service_json(candidate.one.before)},
             {"failover_s", seconds_json(candidate.one.writable)},
             {"double_failover_s", seconds_json(candidate.two.value_or(Failover{}).writable)},
+            {"mixed_failover_s", seconds_json(mixed_failover(candidate))},
             {"fits_watchdog", plan.fits(candidate)}};
 }
 
@@ -260,7 +280,8 @@ Json plan_json(const Plan& plan) {
     json["rotation_ms"] = milliseconds_json(plan.rotation.time);
     json["set"] = {{"token", timers.token},
                    {"token_coefficient", timers.token_coefficient},
-                   {"token_retransmits_before_loss_const", timers.token_retransmits_before_loss}};
+                   {"token_retransmits_before_loss_const", timers.token_retransmits_before_loss},
+                   {"fast_exclusion", "yes"}};
     json["remove"] = lines_to_remove(plan);
     json["present"] = candidate_json(plan, plan.present);
     json["recommended"] = candidate_json(plan, plan.recommended);

@@ -63,6 +63,7 @@ Json opening_json(const std::string& command, const Experiment& experiment) {
             {"nodes", std::move(nodes)},
             {"token_ms", timers.token},
             {"consensus_ms", timers.consensus},
+            {"fast_exclusion_ms", timers.detection},
             {"notes", experiment.cluster.notes}};
 }
 

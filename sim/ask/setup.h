@@ -21,6 +21,8 @@ struct Setup {
     std::optional<Duration> token{};
     std::optional<Duration> token_coefficient{};
     std::optional<Duration> consensus{};
+    // Absent: as in the file, but off with one of the two above, as their lines would have it.
+    std::optional<bool> fast_exclusion{};
     Hardware hardware{};
     Workload workload{};
     std::uint64_t seed = 1;

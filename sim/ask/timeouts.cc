@@ -34,6 +34,32 @@ double chance_of_losses(const Rotation& rotation, std::size_t count) {
     return at_least;
 }
 
+// The chance that one rotation breaks the ring, if each loss costs `resend` of the time that it has
+// to spare, and `fatal` losses always do.
+double chance_of_break(const totem::config::EffectiveTimers& timers, const Rotation& rotation,
+                       Duration resend, double fatal) {
+    const std::chrono::milliseconds spare{std::int64_t{timers.token} - timers.hold};
+    const auto survived = static_cast<double>(std::max(spare - rotation.time, Duration{}) / resend);
+    return rotation.time >= std::chrono::milliseconds{timers.token}
+               ? 1
+               : chance_of_losses(rotation,
+                                  static_cast<std::size_t>(std::min(survived + 1, fatal)));
+}
+
+// The link layer repeats a lost token after three rotations, and then doubles the wait up to this.
+Duration longest_repeat(const totem::config::EffectiveTimers& timers) {
+    const std::chrono::milliseconds contact{timers.detection != 0 ? timers.detection
+                                                                  : timers.token};
+    return std::min<Duration>(Duration{contact} / 10,
+                              std::chrono::milliseconds{timers.token_retransmit});
+}
+
+Duration with_losses(const Rotation& rotation, Duration resend) {
+    const double losses = std::accumulate(rotation.losses.begin(), rotation.losses.end(), 0.0);
+    return rotation.time +
+           std::chrono::microseconds{std::llround(1000 * losses * in_milliseconds(resend))};
+}
+
 std::uint32_t rounded_up(double value, std::uint32_t step) {
     return static_cast<std::uint32_t>(std::ceil(std::min(value, 1e9) / step)) * step;
 }
@@ -59,29 +85,34 @@ Rotation rotation_of(const Experiment& experiment) {
 }
 
 Duration mean_rotation(const totem::config::EffectiveTimers& timers, const Rotation& rotation) {
-    const double losses = std::accumulate(rotation.losses.begin(), rotation.losses.end(), 0.0);
-    return rotation.time +
-           std::chrono::microseconds{std::llround(1000 * losses * timers.token_retransmit)};
+    constexpr std::chrono::milliseconds kRepeatLeast{5};
+    const Duration repeat =
+        std::min(std::max<Duration>(3 * rotation.time, kRepeatLeast), longest_repeat(timers));
+    return with_losses(rotation, repeat);
 }
 
 Duration pause_survived(const totem::config::EffectiveTimers& timers, const Rotation& rotation) {
     // If the host that pauses holds the idle token, `hold` can pass both before and after the
     // pause.
-    const std::chrono::milliseconds spare{timers.token - 2 * std::int64_t{timers.hold}};
+    std::chrono::milliseconds spare{timers.token - 2 * std::int64_t{timers.hold}};
+    if (timers.detection != 0) {
+        spare = std::min(spare, std::chrono::milliseconds{timers.detection} * 4 / 5);
+    }
     return std::max(spare - rotation.time, Duration{});
 }
 
 double false_failures_a_year(const totem::config::EffectiveTimers& timers,
                              const Rotation& rotation) {
-    // Each loss costs one retransmission interval of the time that a rotation has to spare.
-    const std::chrono::milliseconds spare{std::int64_t{timers.token} - timers.hold};
-    const double survived = std::floor(
-        in_milliseconds(std::max(spare - rotation.time, Duration{})) / timers.token_retransmit);
-    const auto fatal = static_cast<std::size_t>(
-        std::min({survived + 1, timers.token_retransmits_before_loss + 1.0, kLossesCounted}));
-    const double mean_ms = in_milliseconds(mean_rotation(timers, rotation));
-    const bool too_slow = rotation.time >= std::chrono::milliseconds{timers.token};
-    return (too_slow ? 1 : chance_of_losses(rotation, fatal)) * kMillisecondsAYear / mean_ms;
+    return chance_of_break(timers, rotation, longest_repeat(timers), kLossesCounted) *
+           kMillisecondsAYear / in_milliseconds(mean_rotation(timers, rotation));
+}
+
+double mixed_failures_a_year(const totem::config::EffectiveTimers& timers,
+                             const Rotation& rotation) {
+    const std::chrono::milliseconds resend{timers.token_retransmit};
+    const double fatal = std::min(timers.token_retransmits_before_loss + 1.0, kLossesCounted);
+    return chance_of_break(timers, rotation, resend, fatal) * kMillisecondsAYear /
+           in_milliseconds(with_losses(rotation, resend));
 }
 
 totem::config::TotemTimers recommended_timers(const Cluster& cluster, const Rotation& rotation,
@@ -89,6 +120,7 @@ totem::config::TotemTimers recommended_timers(const Cluster& cluster, const Rota
     Cluster tried = cluster;
     totem::config::TotemTimers& timers = tried.totem.timers;
     timers.token_retransmit = timers.hold = timers.consensus = 0;
+    timers.fast_exclusion = true;
     const double hop_ms =
         in_milliseconds(rotation.time) / static_cast<double>(cluster.nodes.size()) +
         in_milliseconds(kSchedulingAllowance);
@@ -100,7 +132,7 @@ totem::config::TotemTimers recommended_timers(const Cluster& cluster, const Rota
         timers.token = rounded_up(std::max({1.7 * in_milliseconds(pause),
                                             2.0 * timers.token_coefficient, 50.0 * retransmits}),
                                   100);
-        if (false_failures_a_year(tried.timers(), rotation) < 1) {
+        if (mixed_failures_a_year(tried.timers(), rotation) < 1) {
             break;
         }
     }

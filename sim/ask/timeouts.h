@@ -27,12 +27,15 @@ struct Rotation {
 // An estimate that errs on the high side; it takes losses for independent.
 [[nodiscard]] double false_failures_a_year(const totem::config::EffectiveTimers& timers,
                                            const Rotation& rotation);
+// The same while a corosync is a member, so that only Totem's own timer resends a token.
+[[nodiscard]] double mixed_failures_a_year(const totem::config::EffectiveTimers& timers,
+                                           const Rotation& rotation);
 
 // What each hop may take beyond its latency, for a node that is slow to be scheduled.
 inline constexpr std::chrono::milliseconds kSchedulingAllowance{5};
 
 // The cluster's timers with token, token_coefficient and token_retransmits_before_loss_const set,
-// and token_retransmit, hold and consensus left to follow from them.
+// fast exclusion on, and token_retransmit, hold and consensus left to follow from them.
 [[nodiscard]] totem::config::TotemTimers recommended_timers(const Cluster& cluster,
                                                             const Rotation& rotation,
                                                             Duration pause);

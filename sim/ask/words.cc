@@ -199,7 +199,10 @@ std::vector<std::string> setup_sentences(const Experiment& experiment) {
     std::vector<std::string> sentences{
         cluster_sentence(experiment.cluster), links_sentence(experiment),
         "Timeouts: token " + duration_text(milliseconds{timers.token}) + ", consensus " +
-            duration_text(milliseconds{timers.consensus}) + '.'};
+            duration_text(milliseconds{timers.consensus}) + "; fast exclusion " +
+            (timers.detection == 0 ? "is off"
+                                   : "after " + duration_text(milliseconds{timers.detection})) +
+            '.'};
     std::erase(sentences, "");
     sentences.insert(sentences.end(), experiment.cluster.notes.begin(),
                      experiment.cluster.notes.end());

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "sim/checkers/client_quorum.h"
+#include "sim/checkers/components.h"
 #include "sim/checkers/configurations.h"
 #include "sim/checkers/durability.h"
 #include "sim/checkers/exchange.h"
@@ -65,6 +66,9 @@ inline void add_all_checkers(Recorder& recorder, const Options& options) {
     if (only_network_faults(options.profile)) {
         recorder.add_checker<Failover>(options);
         recorder.add_checker<PathHealth>(options);
+    }
+    if (only_partitions(options.profile)) {
+        recorder.add_checker<Components>(options);
     }
     recorder.add_checker<MessageOrder>(ledger, options.nodes, Seq{options.ring.first_seq});
     recorder.add_checker<VirtualSynchrony>(options.nodes);

@@ -74,6 +74,8 @@ class Checker {
     virtual void on(const SyncWaits& /*event*/) {}
     virtual void on(const Settled& /*event*/) {}
     virtual void on(const NetworksChanged& /*event*/) {}
+    virtual void on(const ReachChanged& /*event*/) {}
+    virtual void on(const ContactChanged& /*event*/) {}
     virtual void on(const PathReported& /*event*/) {}
     virtual void on(const DatagramSent& /*event*/) {}
     virtual void on(const TokenArrived& /*event*/) {}

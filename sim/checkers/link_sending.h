@@ -1,5 +1,5 @@
-// N7: whatever state the networks are in, a node sends the ring's frames somewhere and does not
-// spin. N13: a node without the link layer is never sent one of its frames.
+// N7: whatever state the networks are in, a node sends the ring's frames somewhere, unless it has
+// withdrawn, and does not spin. N13: a node without the link layer is never sent one of its frames.
 #pragma once
 
 #include <chrono>
@@ -24,7 +24,12 @@ class LinkSending : public Checker {
     void on(const Started& event) override { nodes_[event.where.node] = {}; }
     void on(const Spoke& event) override {
         check_sent(event.where);
-        nodes_[event.where.node].unsent = (link_layer_ & mask_of(event.where.node)) != 0;
+        Node& node = nodes_[event.where.node];
+        node.unsent = (link_layer_ & mask_of(event.where.node)) != 0 && !node.withdrawn;
+    }
+    void on(const ContactChanged& event) override {
+        Node& node = nodes_[event.where.node];
+        node.withdrawn = event.withdraws().value_or(node.withdrawn);
     }
     void on(const DatagramSent& event) override {
         nodes_[event.where.node].unsent = false;
@@ -54,6 +59,7 @@ class LinkSending : public Checker {
 
     struct Node {
         bool unsent = false;  // the ring's last frame has not been put on any network
+        bool withdrawn = false;
         Instant counted_since{};
         std::uint32_t wakes = 0;
     };

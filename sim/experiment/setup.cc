@@ -207,7 +207,8 @@ Options world_options(const Experiment& experiment) {
     options.sealed = cluster.totem.secauth;
     options.networks = {static_cast<std::uint32_t>(cluster.networks.size()),
                         cluster.totem.transport == totem::config::Transport::kUdp,
-                        all_nodes(options.nodes)};
+                        all_nodes(options.nodes),
+                        std::chrono::milliseconds{cluster.timers().detection}};
     options.service = experiment.hardware.processing;
     options.load.safe_per_mille = experiment.workload.safe ? 1000 : 0;
     options.files.on = experiment.workload.files;

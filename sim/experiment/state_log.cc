@@ -35,16 +35,21 @@ StateLog::StateLog(Findings& findings, const SimNodes& nodes, const PacketNetwor
       states_(nodes.size()) {}
 
 bool StateLog::broken(NodeMask members) const {
+    const bool stopped = std::ranges::any_of(nodes_of_mask(members), [this](std::uint32_t node) {
+        return !(*nodes_)[node]->alive() || (*nodes_)[node]->paused();
+    });
+    return stopped || !connects(network_->graph(), members);
+}
+
+bool StateLog::hindered(NodeMask members) const {
     const NodeList ring = nodes_of_mask(members);
     for (std::size_t place = 0; place < ring.size(); ++place) {
-        const SimNode& member = *(*nodes_)[ring[place]];
         const std::uint32_t next = ring[(place + 1) % ring.size()];
-        if (!member.alive() || member.paused() ||
-            (next != ring[place] && !network_->connected(ring[place], next))) {
+        if (next != ring[place] && !network_->connected(ring[place], next)) {
             return true;
         }
     }
-    return false;
+    return broken(members);
 }
 
 void StateLog::on(const TokenTaken& event) {
@@ -89,7 +94,7 @@ void StateLog::look(Instant now, std::uint32_t node) {
 void StateLog::look_at_all(Instant now) {
     for (std::uint32_t node = 0; node < followed_.size(); ++node) {
         Followed& followed = followed_[node];
-        followed.stalled = followed.stalled || broken(followed.reading.members);
+        followed.stalled = followed.stalled || hindered(followed.reading.members);
         look(now, node);
     }
 }

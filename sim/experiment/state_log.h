@@ -51,8 +51,10 @@ class StateLog : public Checker {
     };
 
     [[nodiscard]] Reading read(std::uint32_t index);
-    // The token cannot go round these members.
+    // One of these members does not run, or no relay connects it with the others.
     [[nodiscard]] bool broken(NodeMask members) const;
+    // That, or the token needs a relay, which takes a moment to begin.
+    [[nodiscard]] bool hindered(NodeMask members) const;
     void keep(Instant now, std::uint32_t node);
 
     const SimNodes* nodes_;

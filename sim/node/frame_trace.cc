@@ -9,33 +9,43 @@ void FrameTrace::received(const Where& where, const Input& input, const totem::N
     constexpr std::size_t kDamagedInput = 6;
     recorder_->input(node.state(),
                      input.type ? static_cast<std::size_t>(*input.type) : kDamagedInput);
+    frames_before_ = frames_seen(node);
     if (input.type == totem::FrameType::kData) {
-        publish_held(where, input.frame, node, ring);
+        expect_held(where, input.frame, node, ring);
     }
     if (input.type == totem::FrameType::kHoldCancel) {
-        recorder_->publish(TokenWanted{where, node.ring()});
+        wanted_ = TokenWanted{where, node.ring()};
     }
 }
 
-void FrameTrace::publish_recovered(const Where& where, const totem::DataHeader& outer,
-                                   totem::Bytes frame) {
-    if (!outer.encapsulated) {
-        return;
+void FrameTrace::stepped(const totem::Node& node) {
+    if ((!held_.empty() || wanted_) && frames_seen(node) != frames_before_) {
+        for (const Held& event : held_) {
+            recorder_->publish(event);
+        }
+        if (wanted_) {
+            recorder_->publish(*wanted_);
+        }
     }
-    if (const auto inner = totem::decode_data_header(frame.subspan(totem::kDataHeaderBytes))) {
-        recorder_->publish(Held{where, inner->ring, inner->seq});
-    }
+    held_.clear();
+    wanted_.reset();
 }
 
-void FrameTrace::publish_held(const Where& where, totem::Bytes frame, const totem::Node& node,
-                              const std::optional<Configured>& ring) {
+void FrameTrace::expect_held(const Where& where, totem::Bytes frame, const totem::Node& node,
+                             const std::optional<Configured>& ring) {
     const auto header = totem::decode_data_header(frame);
     // In GATHER a node still takes what belongs to the ring that it has left, and nothing of one
     // whose recovery it has given up.
     const bool gathers = node.state() == totem::State::kGather && ring;
-    if (header && header->ring == (gathers ? ring->ring : node.ring())) {
-        recorder_->publish(Held{where, header->ring, header->seq});
-        publish_recovered(where, *header, frame);
+    if (!header || !(header->ring == (gathers ? ring->ring : node.ring()))) {
+        return;
+    }
+    held_.push_back({where, header->ring, header->seq});
+    if (!header->encapsulated) {
+        return;
+    }
+    if (const auto inner = totem::decode_data_header(frame.subspan(totem::kDataHeaderBytes))) {
+        held_.push_back({where, inner->ring, inner->seq});
     }
 }
 

@@ -19,6 +19,7 @@ NodeNetworks::NodeNetworks(const Options& options, const totem::RingConfig& ring
     }
     config_.multicast = options.networks.multicast;
     config_.token = ring.token;
+    config_.detection = options.networks.detection;
     config_.frame_max = ring.frame_data_max + 2 * totem::kDataHeaderBytes;
     config_.incarnation = draw(options.seed, Purpose::kIncarnation, node_, life) | 1U;
 }
@@ -52,15 +53,19 @@ bool NodeNetworks::has(totem::LinkId link) const {
 }
 
 totem::FrameRef NodeNetworks::for_the_ring(const totem::FrameRef& frame, totem::FramePool& pool) {
-    const totem::Bytes bytes = frame.bytes();
-    if (!totem::link::peek_link_type(bytes)) {
-        return frame;
+    using namespace totem::link;
+    totem::FrameRef whole = frame;
+    if (const auto fragment = decode_fragment(frame.bytes())) {
+        whole = reassembler_.add(*fragment, frame.bytes().subspan(kFragmentHeaderBytes));
+        whole = whole.empty() ? whole : pool.copy(whole.bytes());
     }
-    const auto fragment = totem::link::decode_fragment(bytes);
-    const totem::FrameRef whole =
-        fragment ? reassembler_.add(*fragment, bytes.subspan(totem::link::kFragmentHeaderBytes))
-                 : totem::FrameRef{};
-    return whole.empty() ? whole : pool.copy(whole.bytes());
+    if (whole.empty() || !peek_link_type(whole.bytes())) {
+        return whole;
+    }
+    const auto envelope = decode_envelope(whole.bytes());
+    return envelope && envelope->to == config_.self
+               ? whole.slice(kEnvelopeBytes, whole.size() - kEnvelopeBytes)
+               : totem::FrameRef{};
 }
 
 }  // namespace sim

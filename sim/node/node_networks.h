@@ -22,8 +22,8 @@ class NodeNetworks {
     [[nodiscard]] std::optional<totem::group::StackInput> next_change();
     // The node has a socket on this network.
     [[nodiscard]] bool has(totem::LinkId link) const;
-    // The frame that the ring will get from `frame`: itself, or the frame whose last missing
-    // fragment it is, in `pool`. Empty for the link layer's other frames.
+    // The frame that the ring may get from `frame`: itself, the one whose last missing fragment it
+    // is, in `pool`, or the one in an envelope for this node. Empty for all other frames.
     [[nodiscard]] totem::FrameRef for_the_ring(const totem::FrameRef& frame,
                                                totem::FramePool& pool);
 

@@ -19,10 +19,12 @@ using std::chrono::milliseconds;
 
 constexpr std::size_t kWakeInput = 7;
 
-constexpr totem::TraceMask kTraces = totem::trace_bit(totem::TraceKind::kState) |
-                                     totem::trace_bit(totem::TraceKind::kReleased) |
-                                     totem::trace_bit(totem::TraceKind::kOriginated) |
-                                     totem::trace_bit(totem::TraceKind::kTokenReceived);
+constexpr totem::TraceMask kTraces =
+    totem::trace_bit(totem::TraceKind::kState) | totem::trace_bit(totem::TraceKind::kReleased) |
+    totem::trace_bit(totem::TraceKind::kOriginated) |
+    totem::trace_bit(totem::TraceKind::kTokenReceived) |
+    totem::trace_bit(totem::TraceKind::kRelayed) | totem::trace_bit(totem::TraceKind::kWithdrawn) |
+    totem::trace_bit(totem::TraceKind::kContactLost);
 
 }  // namespace
 
@@ -105,6 +107,7 @@ void SimNode::stop(Instant now) {
     snapshot_.reset();
     frame_trace_.reset();
     idle_ = {};
+    withdrawn_until_ = std::min(withdrawn_until_, now);
     backlog_most_ = 0;
     services_.reset();
     inbox_.clear();

@@ -101,6 +101,8 @@ class SimNode {
     // Rings that it installed, over all lives.
     [[nodiscard]] std::uint64_t installs() const noexcept { return installs_; }
     [[nodiscard]] std::uint64_t steps() const noexcept { return steps_; }
+    // When its last withdrawal ended; Instant::max() while it lasts.
+    [[nodiscard]] Instant withdrawn_until() const noexcept { return withdrawn_until_; }
     // Frames that it keeps.
     [[nodiscard]] std::size_t frames() const noexcept { return pool_.live(); }
 
@@ -160,6 +162,7 @@ class SimNode {
     void stop(Instant now);
     void fall(Instant now, DiskFate fate, const SimNode& other);
     [[nodiscard]] bool deadline_passed(Instant now) const;
+    void trace_early(const totem::Trace& trace);
     void note_pause(Instant local);
     void strike_from_ambush();
     // False once the node has crashed inside the present step.
@@ -227,6 +230,7 @@ class SimNode {
     std::uint64_t installs_ = 0;
     std::uint64_t moves_ = 0;  // changes of its state
     Instant now_{};
+    Instant withdrawn_until_{};
     std::optional<Configured> configuration_;
     Idle idle_;                     // as published last
     std::size_t backlog_most_ = 0;  // in this life

@@ -46,12 +46,9 @@ void SimNode::step(Instant now, const totem::group::StackInput& input) {
     strike_from_ambush();
     services_.begin_step(stack_machine_ != nullptr && stack_machine_->stack().synchronising());
     machine_->step(local, input, effects_);
-    // Numbers are given before anything is sent or delivered.
+    frame_trace_.stepped(machine_->node());
     for (const totem::Trace& trace : effects_.ring.traces) {
-        if (trace.kind == totem::TraceKind::kOriginated) {
-            const Seq seq{static_cast<std::uint32_t>(trace.a)};
-            world_.recorder.publish(Originated{.where = where(), .ring = trace.ring, .seq = seq});
-        }
+        trace_early(trace);
     }
     ring_ids_.note_used(machine_->node().ring_number_used());
     totem::group::perform(effects_, *this);
@@ -61,6 +58,22 @@ void SimNode::step(Instant now, const totem::group::StackInput& input) {
     }
     services_.end_step(where());
     check_invariants();
+}
+
+// Numbers are given, and the link layer decides, before anything is sent or delivered.
+void SimNode::trace_early(const totem::Trace& trace) {
+    using Kind = totem::TraceKind;
+    if (trace.kind == Kind::kOriginated) {
+        const Seq seq{static_cast<std::uint32_t>(trace.a)};
+        world_.recorder.publish(Originated{.where = where(), .ring = trace.ring, .seq = seq});
+    } else if (trace.kind == Kind::kRelayed || trace.kind == Kind::kWithdrawn ||
+               trace.kind == Kind::kContactLost) {
+        const ContactChanged event{where(), trace.kind, trace.peer, trace.a};
+        if (const auto withdraws = event.withdraws()) {
+            withdrawn_until_ = *withdraws ? Instant::max() : now_;
+        }
+        world_.recorder.publish(event);
+    }
 }
 
 // The ring takes it for a pause when its own deadline is half a token timeout late. The deadline

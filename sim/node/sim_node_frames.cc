@@ -125,8 +125,8 @@ void SimNode::step_judged(const Packet& packet, totem::Bytes bytes, totem::Recei
     const totem::Node& node = machine_->node();
     // Nothing when what comes is not to be taken for a frame.
     std::optional<totem::FrameType> type;
-    if (const auto seen = totem::peek_type(bytes); seen && !packet.ignorable) {
-        type = *seen;
+    if (const auto peeked = totem::peek_type(bytes); peeked && !packet.ignorable) {
+        type = *peeked;
     }
     frame_trace_.received(where(), {type, bytes}, node, configuration_);
     if (!world_.options.host.judges_frames) {
@@ -140,18 +140,21 @@ void SimNode::step_judged(const Packet& packet, totem::Bytes bytes, totem::Recei
     const std::uint64_t moves = moves_;
     const totem::State state = node.state();
     const std::uint64_t refused = node.stats().rx_msg_dropped;
+    const std::uint64_t seen = frames_seen(node);
     step(now_, totem::Input{std::move(input)});
     if (!alive()) {
         return;
     }
-    if (rule.moves && moves_ == moves) {
+    // The link layer passes up nothing from a peer without two-way contact.
+    const bool admitted = networks_ == nullptr || frames_seen(node) != seen;
+    if (rule.moves && moves_ == moves && admitted) {
         world_.recorder.report(
             {"frames", rule.property, std::string(rule.why) + " was ignored", where()});
     }
     const bool must_ignore = rule.reach == Reach::kNothing;
     const bool turned_away = node.stats().rx_msg_dropped != refused;
     if (type) {
-        const bool taken = rule.reach == Reach::kAnything && !turned_away;
+        const bool taken = rule.reach == Reach::kAnything && !turned_away && admitted;
         world_.recorder.fate(state, static_cast<std::size_t>(*type),
                              fate_of(moves_ != moves, taken));
     }

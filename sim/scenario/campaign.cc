@@ -10,6 +10,7 @@
 
 #include "sim/checkers/property_names.h"
 #include "sim/scenario/network_faults.h"
+#include "sim/scenario/partitions.h"
 #include "sim/scenario/profile.h"
 #include "sim/scenario/workers.h"
 #include "totem/core/check.h"
@@ -90,6 +91,9 @@ bool counts(const Outcome& outcome, const Request& request) {
     if (only_network_faults(request.profile)) {
         return !outcome.violation && outcome.deliveries >= kDeliveriesLeast &&
                outcome.path_failures > 0;
+    }
+    if (only_partitions(request.profile)) {
+        return !outcome.violation && outcome.deliveries >= kDeliveriesLeast / 10;
     }
     if (outcome.violation || outcome.ring_changes < kRingsLeast) {
         return false;
@@ -293,7 +297,9 @@ Scenario draw_scenario(const Request& request, std::uint64_t seed) {
     scenario.options =
         draw_options(seed, request.nodes, seconds{request.seconds}, request.profile, request.layer);
     draw_networks(scenario.options, request.networks.value_or(default_networks(request.profile)));
+    draw_contact_options(scenario.options);
     scenario.schedule = draw_schedule(scenario.options);
+    draw_partitions(scenario.options, scenario.schedule);
     draw_network_faults(scenario.options, scenario.schedule);
     return scenario;
 }

@@ -120,13 +120,16 @@ void read_totem(const TomlTable& table, Cluster& cluster) {
     for (const TimerKey& key : kTimerKeys) {
         known.append(key.name).append(", ");
     }
-    table.allow(known + "transport, secauth, netmtu");
+    table.allow(known + "fast_exclusion, transport, secauth, netmtu");
     totem::config::TotemConfig& totem = cluster.totem;
     for (const TimerKey& key : kTimerKeys) {
         const auto value = key.is_time ? read_milliseconds(table, key.name, key.least)
                                        : table.count(key.name, key.least, 1'000'000);
         totem.timers.*key.field = value.value_or(totem.timers.*key.field);
     }
+    const bool tuned = table.has("consensus") || table.has("token_coefficient");
+    totem.timers.fast_exclusion =
+        table.boolean("fast_exclusion").value_or(totem.timers.fast_exclusion && !tuned);
     if (const auto transport = table.choice("transport", "udpu, udp")) {
         totem.transport = *transport == "udp" ? Transport::kUdp : Transport::kUdpu;
     }

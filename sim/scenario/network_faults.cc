@@ -185,6 +185,9 @@ std::optional<std::string> networks_error(const Options& options, std::uint32_t 
     if (count > 1 && options.layer == Layer::kRing) {
         return "the layer \"ring\" has no link layer; use the layer \"stack\" for several networks";
     }
+    if (only_partitions(options.profile) && options.layer == Layer::kRing) {
+        return "the profile " + options.profile + " needs the link layer; use the layer \"stack\"";
+    }
     return std::nullopt;
 }
 
@@ -195,13 +198,14 @@ void draw_networks(Options& options, std::uint32_t count) {
     networks.multicast = draws.chance(500);
     networks.link_layer = options.layer == Layer::kStack ? all_nodes(options.nodes) : 0;
     // On one network, some nodes may be a corosync or an older totemd.
-    if (count == 1 && draws.chance(400)) {
+    if (count == 1 && draws.chance(400) && !only_partitions(options.profile)) {
         networks.link_layer &= ~draw_group(draws, options.nodes);
     }
 }
 
 void draw_network_faults(const Options& options, Schedule& schedule) {
-    if (options.networks.count == 1 || options.profile == "calm") {
+    if (options.networks.count == 1 || options.profile == "calm" ||
+        only_partitions(options.profile)) {
         return;
     }
     NetworkFaults faults(options, schedule);

@@ -42,7 +42,7 @@ inline constexpr std::uint32_t kDrawnKinds = 20;
 inline constexpr KindMask kEverything =
     kLossy | kDisorder | kSplits | kDeaths | kAmbushes | kStalls | bit(FaultKind::kCorrupt);
 
-inline constexpr std::array<Profile, 21> kProfiles = {{
+inline constexpr std::array<Profile, 24> kProfiles = {{
     {"calm", 0, 0, 0, 1},
     {"loss", kLossy, 2, 12, 1},
     {"disorder", kDisorder | kLossy, 2, 14, 1},
@@ -64,6 +64,9 @@ inline constexpr std::array<Profile, 21> kProfiles = {{
     {"tools-files", kLossy | kSplits | kDeaths | kStalls, 0, 6, 2},
     {"status", kEverything & ~bit(FaultKind::kCorrupt), 3, 24, kDrawnDiskFates},
     {"status-files", kEverything & ~bit(FaultKind::kCorrupt), 3, 24, kDrawnDiskFates},
+    {"partial", 0, 0, 0, 1},
+    {"partial-files", 0, 0, 0, 1},
+    {"exclusion", 0, 0, 0, 1},
 }};
 
 // The first client of each node replicates status values, in place of the usual load.
@@ -77,6 +80,12 @@ inline bool draws_quorum(std::string_view profile) noexcept {
 // Nothing but networks fail, and each pair of nodes keeps a working path (network_faults.h).
 inline bool only_network_faults(std::string_view profile) noexcept {
     return profile.ends_with("networks");
+}
+
+// Nothing but clean cuts, pauses and crashes, one after the other, and every node runs the link
+// layer (partitions.h).
+inline bool only_partitions(std::string_view profile) noexcept {
+    return profile.starts_with("partial") || profile == "exclusion";
 }
 
 // nullptr when there is none of that name.

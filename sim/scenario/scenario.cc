@@ -287,7 +287,26 @@ Networks read_networks(const TomlTable& table, const Options& options) {
         table.fail("link_layer",
                    "must list all nodes with several networks, and none with the layer ring");
     }
-    return {count, table.choice("transport", "udp, udpu") == "udp", linked};
+    const auto token = static_cast<std::uint32_t>(options.ring.token.count());
+    // The token timeout changes with the seed, and totemd's detection time never exceeds it.
+    const std::uint32_t detection =
+        std::min(table.count("fast_exclusion_ms", 0, kQuorumValueMax).value_or(0), token);
+    return {count, table.choice("transport", "udp, udpu") == "udp", linked,
+            std::chrono::milliseconds{detection}};
+}
+
+Schedule read_lasting_cuts(const TomlTable& file, const Options& options) {
+    Schedule cuts;
+    for (const TomlTable& table : file.tables("lasting_cut")) {
+        table.allow("from, to");
+        if (options.networks.link_layer != all_nodes(options.nodes)) {
+            table.fail("a lasting cut needs all nodes in link_layer");
+        }
+        cuts.push_back({.kind = FaultKind::kCut,
+                        .from = read_nodes(table, "from", options.nodes),
+                        .to = read_nodes(table, "to", options.nodes)});
+    }
+    return cuts;
 }
 
 }  // namespace
@@ -305,7 +324,8 @@ Result<Scenario, std::string> load_scenario(const std::string& path,
         }
     }
     table.allow(
-        "seed, nodes, seconds, profile, layer, networks, transport, link_layer, quorum, fault");
+        "seed, nodes, seconds, profile, layer, networks, transport, link_layer, fast_exclusion_ms, "
+        "quorum, lasting_cut, fault");
     const auto own_seed = table.integer("seed", Limits::min(), Limits::max()).value_or(1);
     const std::uint32_t nodes = table.count("nodes", 1, kNodesMax).value_or(5);
     const seconds length{table.integer("seconds", kSecondsLeast, seconds_max(nodes)).value_or(60)};
@@ -316,6 +336,7 @@ Result<Scenario, std::string> load_scenario(const std::string& path,
     scenario.options = draw_options(seed.value_or(static_cast<std::uint64_t>(own_seed)), nodes,
                                     length, profile, layer);
     scenario.options.networks = read_networks(table, scenario.options);
+    scenario.options.lasting_cuts = read_lasting_cuts(table, scenario.options);
     if (const auto quorum = table.table("quorum")) {
         read_quorum(*quorum, scenario.options);
     }
@@ -338,10 +359,15 @@ std::string format_scenario(const Scenario& scenario) {
     if (const Networks& networks = options.networks; networks.link_layer != 0) {
         out += "networks = " + std::to_string(networks.count) + "\ntransport = \"" +
                (networks.multicast ? "udp" : "udpu") +
-               "\"\nlink_layer = " + nodes_array(networks.link_layer) + "\n";
+               "\"\nlink_layer = " + nodes_array(networks.link_layer) +
+               "\nfast_exclusion_ms = " + std::to_string(networks.detection.count()) + "\n";
     }
     if (options.layer == Layer::kStack) {
         out += format_quorum(options);
+    }
+    for (const Fault& cut : options.lasting_cuts) {
+        out += "\n[[lasting_cut]]\nfrom = " + nodes_array(cut.from) +
+               "\nto = " + nodes_array(cut.to) + "\n";
     }
     for (const Fault& fault : scenario.schedule) {
         out += "\n[[fault]]  # " + explain(fault) + "\nkind = \"" +

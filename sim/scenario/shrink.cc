@@ -81,8 +81,10 @@ class Shrinker {
         }
     }
 
-    // Turns off each quorum option that the failure does not need.
+    // Turns off each option that the failure does not need.
     void drop_options() {
+        change_options([](Options& o) { o.lasting_cuts.clear(); });
+        change_options([](Options& o) { o.networks.detection = {}; });
         change_options([](Options& o) { o.two_node = false; });
         change_options([](Options& o) { o.quorum.tie_breaker = {}; });
         change_options([](Options& o) { o.quorum.last_man_standing = {}; });

@@ -2,8 +2,10 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "sim/trace/record.h"
+#include "sim/world/graph.h"
 #include "sim/world/network_state.h"
 #include "totem/link/path.h"
 
@@ -16,6 +18,25 @@ inline constexpr totem::FrameType kLinkFrame{6};
 struct NetworksChanged {
     Where where;
     const NetworkState* state = nullptr;  // valid while the event is published
+};
+// A fault began or ended in a run of only_partitions(). No node's event.
+struct ReachChanged {
+    Where where;
+    Graph graph;
+    NodeMask paused = 0;
+};
+// A node's link layer traced kRelayed, kWithdrawn or kContactLost.
+struct ContactChanged {
+    Where where;
+    totem::TraceKind kind{};
+    NodeId peer = totem::kNoNode;
+    std::uint64_t value = 0;  // the trace's `a`
+
+    // Whether the node itself withdraws or returns; nothing if this is about something else.
+    [[nodiscard]] std::optional<bool> withdraws() const {
+        const bool own = kind == totem::TraceKind::kWithdrawn && peer == id_of(where.node);
+        return own ? std::optional(value != 0) : std::nullopt;
+    }
 };
 // A node's link layer reported a new state of a path.
 struct PathReported {

@@ -15,7 +15,8 @@ constexpr const char* kGathers =
     "frame of another ring|frame of another ring|another ring found|another ring found|"
     "a join changed the candidates|join received|join received|join received|start or interface "
     "change|"
-    "forced by the administrator|ring number stored|too much to recover}";
+    "forced by the administrator|ring number stored|too much to recover|"
+    "a member is silent or withdrawn|contact is back after quorum was given up}";
 
 // Sets of up to 64 nodes, and all other numbers, stay as they are.
 std::uint64_t fold(NodeMask wide) {
@@ -206,6 +207,17 @@ Recorder::Line Recorder::line(const PathReported& e) {
         static_cast<std::uint64_t>(path.link),
         static_cast<std::uint64_t>(path.in.fault) * 10 + static_cast<std::uint64_t>(path.out.fault),
         kNames.at(static_cast<std::size_t>(path.state))};
+}
+Recorder::Line Recorder::line(const ContactChanged& e) {
+    const char* sentence = "gives up quorum: only {b} members are in contact";
+    if (e.kind == totem::TraceKind::kRelayed) {
+        sentence = e.value != 0 ? "reaches node {a} through node {b}"
+                                : "needs no relay to node {a}, or has none";
+    } else if (e.kind == totem::TraceKind::kWithdrawn) {
+        sentence =
+            "notes that node {a} {b:is back|withdraws as unresponsive|withdraws as flapping}";
+    }
+    return {sentence, e.where, {}, raw(e.peer), e.value, 0};
 }
 Recorder::Line Recorder::line(const GroupStarted& e) {
     return {"client {a} starts as pid {b}", e.at.where, {}, e.at.client, e.at.pid, 0};

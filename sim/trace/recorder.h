@@ -138,6 +138,7 @@ class Recorder {
     static Line line(const Settled& e);
     static Line line(const NetworksChanged& e);
     static Line line(const PathReported& e);
+    static Line line(const ContactChanged& e);
     static Line line(const GroupStarted& e);
     static Line line(const GroupFailed& e);
     static Line line(const GroupExpelled& e);
@@ -170,7 +171,8 @@ class Recorder {
     template <typename Event>
     static bool is_milestone(const Event& /*event*/) {
         return kIsOneOf<Event, Started, Failed, Paused, GraphChanged, QuorumInput, Settled,
-                        FilesStarted, FilesFailed, FileStoreFailed, FileStatus, FileSideChosen>;
+                        ContactChanged, FilesStarted, FilesFailed, FileStoreFailed, FileStatus,
+                        FileSideChosen>;
     }
     static bool is_milestone(const Configured& event) { return event.regular; }
     static bool is_milestone(const PathReported& event) {

@@ -3,6 +3,8 @@
 #include <chrono>
 #include <utility>
 
+#include "sim/scenario/profile.h"
+
 namespace sim {
 
 namespace {
@@ -38,6 +40,7 @@ void FaultInjector::begin(Instant now, const Fault& fault) {
             begin_node_fault(fault, node);
         }
     }
+    tell_reach();
 }
 
 void FaultInjector::end(Instant now, const Fault& fault) {
@@ -54,6 +57,7 @@ void FaultInjector::end(Instant now, const Fault& fault) {
             end_node_fault(fault, node);
         }
     }
+    tell_reach();
 }
 
 void FaultInjector::heal(Instant now, NodeMask core) {
@@ -210,14 +214,24 @@ void FaultInjector::follow_networks() {
     }
 }
 
-// Classical Totem promises no stable ring on such a graph (L7 is for a later extension).
+void FaultInjector::tell_reach() {
+    if (!only_partitions(world_.options.profile)) {
+        return;
+    }
+    ReachChanged event{{now_, 0, 0}, world_.wire.network().graph()};
+    for (std::uint32_t node = 0; node < world_.options.nodes; ++node) {
+        event.paused |= (*nodes_)[node]->paused() ? mask_of(node) : 0;
+    }
+    world_.recorder.tell_checkers(event);
+}
+
 void FaultInjector::watch_graph() {
     if (torn_) {
         torn_time_ += now_ - torn_since_;
         torn_rings_ += world_.recorder.rings_installed() - torn_from_rings_;
     }
     torn_ = !world_.wire.network().transitive();
-    const bool stable = !torn_ && world_.wire.network().carries_rings();
+    const bool stable = world_.wire.network().carries_rings();
     if (std::exchange(stable_, stable) != stable) {
         world_.recorder.publish(GraphChanged{{now_, 0, 0}, stable});
     }

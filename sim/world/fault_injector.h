@@ -42,6 +42,7 @@ class FaultInjector {
     void end_node_fault(const Fault& fault, std::uint32_t index);
     // The node whose disks a crash of node `index` may copy.
     [[nodiscard]] const SimNode& disk_source(const Fault& fault, std::uint32_t index) const;
+    void tell_reach();
     void watch_graph();
     void follow_networks();
 

@@ -171,6 +171,21 @@ Duration formation_bound(const Options& options) {
            rotations(options, options.nodes, 4);
 }
 
+// The detection time and two heartbeat intervals, one more for the phase of the heartbeats, and a
+// gather, commit and recovery in which no timer but `join` expires.
+Duration exclusion_bound(const Options& options) {
+    const auto& ring = options.ring;
+    return Duration{options.networks.detection} * 23 / 20 + 2 * ring.join + 2 * ring.send_join +
+           rotations(options, options.nodes, 8);
+}
+
+// The longest back-off is 8 detection times. A clock may be a tenth slow, and contact takes a few
+// heartbeats to come back.
+Duration readmission_bound(const Options& options) {
+    const auto detection = options.networks.detection;
+    return 10 * Duration{detection.count() != 0 ? detection : options.ring.token};
+}
+
 // Who has something waiting sends a frame in every rotation (R7); the largest message of the load
 // needs twelve, and two more rotations until it is safe.
 Duration sending_bound(const Options& options) {

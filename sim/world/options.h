@@ -56,6 +56,7 @@ struct Networks {
     std::uint32_t count = 1;
     bool multicast = false;   // udp; otherwise udpu, where a frame for all is a copy for each
     NodeMask link_layer = 0;  // the nodes that run it; with several networks, all
+    std::chrono::milliseconds detection{0};  // of fast exclusion; 0: off
 };
 
 // What seeds leave at these values, and experiments set as real machines have it.
@@ -97,6 +98,8 @@ struct Options {
     // everybody.
     Duration heal_at{};
     Duration whole_at{};
+    // One-way cuts from `heal_at` until `whole_at`, which relaying has to bridge.
+    Schedule lasting_cuts;
 
     [[nodiscard]] std::uint32_t votes_of_all() const { return votes.of_all(all_nodes(nodes)); }
 };
@@ -104,6 +107,11 @@ struct Options {
 // Longest time in which nodes that can all reach each other must have formed one ring
 // (properties.md L1).
 [[nodiscard]] Duration formation_bound(const Options& options);
+// Longest time from the split of a settled ring until each part is a ring, with fast exclusion
+// (L10).
+[[nodiscard]] Duration exclusion_bound(const Options& options);
+// Longest time for which a node stays withdrawn once its links are clean (L12).
+[[nodiscard]] Duration readmission_bound(const Options& options);
 // Longest time in which, in a whole ring without faults, a node that has messages waiting brings
 // one of them to everybody.
 [[nodiscard]] Duration sending_bound(const Options& options);

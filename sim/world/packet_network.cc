@@ -25,6 +25,7 @@ PacketNetwork::PacketNetwork(const Options& options)
       nodes_(options.nodes),
       networks_(options.networks.count),
       multicast_(options.networks.multicast),
+      relays_(options.networks.link_layer == all_nodes(options.nodes)),
       latency_(options.latency),
       loss_per_mille_(options.loss_per_mille),
       commit_(options.ring.commit),
@@ -99,15 +100,24 @@ bool PacketNetwork::transitive() const {
     });
 }
 
+Graph PacketNetwork::graph() const {
+    Graph graph(nodes_);
+    for (const Direction pair : all_directions(1, nodes_)) {
+        graph[pair.from] |= connected(pair.from, pair.to) ? mask_of(pair.to) : 0;
+    }
+    return graph;
+}
+
 bool PacketNetwork::carries_rings() const {
-    return every_pair([this](std::uint32_t a, std::uint32_t b) {
-        bool carries = false;
-        for (std::uint32_t network = 0; network < networks_; ++network) {
-            const Direction path{network, a, b};
-            carries = carries || (passes(path) == connected(a, b) && !hinders_rings(pairs_[path]));
-        }
-        return carries && connected(a, b) == connected(b, a);
-    });
+    return (relays_ || transitive()) && every_pair([this](std::uint32_t a, std::uint32_t b) {
+               bool carries = false;
+               for (std::uint32_t network = 0; network < networks_; ++network) {
+                   const Direction path{network, a, b};
+                   carries =
+                       carries || (passes(path) == connected(a, b) && !hinders_rings(pairs_[path]));
+               }
+               return carries && (relays_ || connected(a, b) == connected(b, a));
+           });
 }
 
 bool PacketNetwork::queue(Instant now, Direction path, std::size_t bytes, Duration& delay) {

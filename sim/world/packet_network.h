@@ -11,6 +11,7 @@
 #include <optional>
 #include <vector>
 
+#include "sim/world/graph.h"
 #include "sim/world/latency.h"
 #include "sim/world/link_model.h"
 #include "sim/world/neighbours.h"
@@ -65,11 +66,13 @@ class PacketNetwork {
 
     // Whoever is connected with a third, both ways, is connected with each other.
     [[nodiscard]] bool transitive() const;
-    // Whoever hears a node is heard by it, neither a kind of frame nor most frames are kept from
-    // anybody, and a commit token can go round in its time.
+    // Neither a kind of frame nor most frames are kept from anybody, and a commit token can go
+    // round in its time. Unless all nodes relay, the graph is also transitive and symmetric.
     [[nodiscard]] bool carries_rings() const;
     // Frames pass from `from` to `to` on some network at this time, loss aside.
     [[nodiscard]] bool connected(std::uint32_t from, std::uint32_t to) const;
+
+    [[nodiscard]] Graph graph() const;
 
     [[nodiscard]] bool interface_up(std::uint32_t node, std::uint32_t network) const {
         return interfaces_[network * nodes_ + node].downs == 0;
@@ -136,6 +139,7 @@ class PacketNetwork {
     std::uint32_t nodes_;
     std::uint32_t networks_;
     bool multicast_;
+    bool relays_;  // every node runs the link layer
     Latency latency_;
     std::uint32_t loss_per_mille_;
     Duration commit_;

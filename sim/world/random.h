@@ -37,6 +37,7 @@ enum class Purpose : std::uint32_t {
     kIncarnation,
     kQuorum,
     kReload,
+    kContacts,
 };
 
 constexpr std::uint64_t mix(std::uint64_t x) noexcept {

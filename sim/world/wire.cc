@@ -20,7 +20,8 @@ bool decodes(totem::Bytes frame) {
     const auto type = totem::peek_type(frame);
     if (!type) {
         return totem::link::decode_heartbeat(frame) || totem::link::decode_beacon(frame) ||
-               totem::link::decode_probe(frame) || totem::link::decode_fragment(frame);
+               totem::link::decode_probe(frame) || totem::link::decode_fragment(frame) ||
+               totem::link::decode_envelope(frame);
     }
     switch (*type) {
         case totem::FrameType::kOrfToken:

@@ -38,10 +38,7 @@ World::World(const Options& options, const Schedule& schedule)
     for (std::uint32_t i = 0; i < schedule_.size(); ++i) {
         plan_fault(i);
     }
-    const auto phase = [this](Duration at, Phase which) {
-        queue_.push(
-            {.at = after(at), .kind = EventKind::kPhase, .a = static_cast<std::uint32_t>(which)});
-    };
+    const auto phase = [this](Duration at, Phase which) { phases_.emplace_back(at, which); };
     phase(options_.heal_at, Phase::kHeal);
     phase(options_.whole_at, Phase::kWhole);
     phase(options_.duration, Phase::kEnd);
@@ -51,6 +48,8 @@ World::World(const Options& options, const Schedule& schedule)
             phase(end - options_.files.settle / 2, Phase::kProbe);
         }
     }
+    std::ranges::sort(phases_);
+    plan_next_phase();
 }
 
 World::~World() = default;
@@ -122,7 +121,7 @@ void World::dispatch(const Event& event) {
             faults_.on_tick(event);
             return;
         case EventKind::kPhase:
-            enter(static_cast<Phase>(event.a));
+            on_phase();
             return;
         default:
             nodes_[event.node]->on_event(event);
@@ -157,7 +156,7 @@ void World::next_submit(std::uint32_t node) {
 void World::submit(std::uint32_t node) {
     const Load& load = options_.load;
     const std::uint64_t h = draw(options_.seed, Purpose::kLoad, node, ++submits_[node]);
-    const Duration since_start = now_.time_since_epoch();
+    const Duration since_start = now_.time_since_epoch() - postponed_;
     // The last third of the settling is quiet, so that everything sent has arrived at the end.
     const bool ending =
         since_start > options_.duration - (options_.duration - options_.whole_at) / 3;

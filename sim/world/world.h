@@ -7,9 +7,11 @@
 
 #include <array>
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "sim/node/sim_node.h"
@@ -33,7 +35,7 @@ struct Outcome {
     std::uint64_t datagrams = 0;
     std::uint64_t path_failures = 0;  // that nodes reported
     // While the graph of who hears whom was not transitive: its time, and the rings installed then,
-    // counted once at each node. No ring can hold there; how often they change is only told.
+    // counted once at each node. Only nodes that relay can hold a ring there.
     Duration torn{};
     std::uint64_t torn_rings = 0;
     // Most rings that one node installed after one heal.
@@ -70,7 +72,13 @@ class World {
     void spring_traps(std::uint32_t node);
     void dispatch(const Event& event);
     void arrive(std::uint32_t node, Packet packet);
+    void plan_next_phase();
+    // Enters the next phase, or moves it and all later ones by the time that nodes stayed away.
+    void on_phase();
     void enter(Phase phase);
+    // When the last of the connected nodes ended its withdrawal, or now if one has not (L12).
+    [[nodiscard]] Instant readmitted();
+    void begin_lasting_cuts();
     void heal(NodeMask core);
     void next_submit(std::uint32_t node);
     void submit(std::uint32_t node);
@@ -100,7 +108,10 @@ class World {
     RecordTraps traps_;
     Instant now_{};
     NodeMask core_;
-    NodeMask dead_ = 0;  // for good
+    NodeMask dead_ = 0;                              // for good
+    std::deque<std::pair<Duration, Phase>> phases_;  // still to come, as planned
+    Duration postponed_{};                           // all of them, by withdrawals
+    Instant waited_until_{};                         // for withdrawals since the last heal
     std::uint64_t power_cuts_ = 0;
     std::uint64_t ended_by_cuts_ = 0;  // cfsds
     std::uint64_t rings_after_heal_ = 0;

@@ -17,11 +17,56 @@ constexpr std::uint64_t kRingsAfterHeal = 5;
 
 }  // namespace
 
+void World::plan_next_phase() {
+    if (!phases_.empty()) {
+        queue_.push({.at = after(phases_.front().first + postponed_), .kind = EventKind::kPhase});
+    }
+}
+
+void World::on_phase() {
+    if (const Instant back = healed_ ? readmitted() : waited_until_; back > waited_until_) {
+        postponed_ += back - std::exchange(waited_until_, back);
+    } else {
+        const Phase phase = phases_.front().second;
+        phases_.pop_front();
+        enter(phase);
+    }
+    plan_next_phase();
+}
+
+Instant World::readmitted() {
+    Instant last = healed_at_;
+    for (std::uint32_t node = 0; node < options_.nodes; ++node) {
+        if ((core_ & mask_of(node)) == 0 || core_ == mask_of(node)) {
+            continue;
+        }
+        const Instant back = std::min(nodes_[node]->withdrawn_until(), now_);
+        last = std::max(last, back);
+        if (back - healed_at_ > readmission_bound(options_)) {
+            recorder_.report({"liveness",
+                              "L12",
+                              "still withdrawn " + text(back - healed_at_) + " after the heal",
+                              {now_, node, nodes_[node]->life()}});
+        }
+    }
+    return last;
+}
+
+// A node that an administrator has removed may have been the only bridge.
+void World::begin_lasting_cuts() {
+    if (connects(graph_with(options_.nodes, options_.lasting_cuts), core_)) {
+        for (const Fault& cut : options_.lasting_cuts) {
+            faults_.begin(now_, cut);
+        }
+    }
+}
+
 void World::enter(Phase phase) {
     switch (phase) {
         case Phase::kHeal:
             healed_ = true;
             heal(options_.core);
+            begin_lasting_cuts();
             return;
         case Phase::kWhole:
             check_formed(false);
@@ -37,9 +82,8 @@ void World::enter(Phase phase) {
             return;
         case Phase::kEnd:
             if (messages_move()) {
-                queue_.push({.at = now_ + sending_bound(options_),
-                             .kind = EventKind::kPhase,
-                             .a = static_cast<std::uint32_t>(Phase::kEnd)});
+                phases_.emplace_back(now_.time_since_epoch() - postponed_ + sending_bound(options_),
+                                     Phase::kEnd);
                 return;
             }
             check_formed(true);
@@ -70,7 +114,7 @@ void World::heal(NodeMask core) {
     faults_.heal(now_, core);
     dead_ |= all_nodes(options_.nodes) & ~faults_.listed();
     core_ = core & ~dead_;
-    healed_at_ = now_;
+    healed_at_ = waited_until_ = now_;
     stragglers_.clear();
     installs_.clear();
     for (const auto& node : nodes_) {
@@ -100,7 +144,8 @@ void World::check_churn() {
 }
 
 // L1: the last of the set installed its ring in time. L1 assumes that nobody outside the set is
-// heard and no frame is late, which holds once the queues from before the heal have run empty.
+// heard and no frame is late, which holds once the queues from before the heal have run empty, and
+// that no node is withdrawn.
 void World::check_speed(std::uint32_t node, NodeMask members) {
     Instant formed = healed_at_;
     for (std::uint32_t member = 0; member < options_.nodes; ++member) {
@@ -115,6 +160,7 @@ void World::check_speed(std::uint32_t node, NodeMask members) {
             stable = arrival.at;
         }
     }
+    stable = members == core_ ? std::max(stable, std::min(readmitted(), formed)) : stable;
     const Duration took = formed - stable;
     const Duration bound = formation_bound(options_);
     const auto tenths = static_cast<std::size_t>(10 * took / bound);

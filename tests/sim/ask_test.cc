@@ -89,6 +89,7 @@ TEST(AskTimeouts, MoreLossNeedsMoreRetransmits) {
         experiment.cluster.totem.timers = recommended_timers(experiment.cluster, rotation, 2s);
         const auto timers = experiment.cluster.timers();
         EXPECT_GT(timers.token_retransmits_before_loss, before);
+        EXPECT_LT(mixed_failures_a_year(timers, rotation), 1);
         EXPECT_LT(false_failures_a_year(timers, rotation), 1);
         EXPECT_GE(pause_survived(timers, rotation), 2s);
         EXPECT_EQ(experiment_error(experiment), std::nullopt);

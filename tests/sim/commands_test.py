@@ -86,7 +86,7 @@ class Partition(SimulatorTest):
         self.assertEqual(printed, shown)
 
     def test_the_times_follow_the_timeouts_of_the_file(self):
-        self.write("corosync.conf", conf(["a", "b", "c", "d", "e"], totem="token: 1000"))
+        self.write("corosync.conf", conf(["a", "b", "c", "d", "e"], totem="token: 1000\n  fast_exclusion: no"))
         answer = self.json("partition --config corosync.conf --split a,2/3-5 --for 12s --after 2s --seeds 2")
         self.assertEqual((answer["token_ms"], answer["consensus_ms"], answer["grade"]), (2950, 3540, "good"))
         small, large = answer["sides"]
@@ -99,6 +99,20 @@ class Partition(SimulatorTest):
         self.assertAlmostEqual(large["writable_s"], large["own_ring_s"], delta=0.1)
         self.assertAlmostEqual(small["unwritable_s"], 12 + answer["heal"]["writable_s"], delta=0.05)
         self.assertEqual((small["writable_s"], large["loses_quorum_s"], len(answer["other_seeds"])), (None, None, 1))
+
+    def test_with_fast_exclusion_the_size_does_not_matter(self):
+        for nodes in (3, 12):
+            answer = self.json("partition --nodes %d --split 1 --for 5s --after 1s --seeds 1" % nodes)
+            small, large = answer["sides"]
+            self.assertEqual(answer["fast_exclusion_ms"], 3000)
+            self.assertAlmostEqual(large["writable_s"], 3.15, delta=0.25)
+            self.assertLess(small["loses_quorum_s"], large["own_ring_s"])
+
+    def test_tuned_timeouts_switch_fast_exclusion_off(self):
+        command = "partition --nodes 3 --split 1 --for 1s --after 1s --seeds 1 --consensus 5s"
+        self.assertEqual(self.json(command)["fast_exclusion_ms"], 0)
+        self.assertEqual(self.json(command + " --fast-exclusion yes")["fast_exclusion_ms"], 3000)
+        self.refused(command + " --fast-exclusion maybe", "must be yes or no")
 
     def test_verdicts(self):
         self.write("two.conf", conf(["a", "b"], quorum="two_node: 1"))
@@ -135,7 +149,7 @@ class Latency(SimulatorTest):
         self.assertTrue(10 <= far["steady"]["delivery"]["p50_ms"] <= 41, far)
         self.assertGreater(far["steady"]["writes"]["p50_ms"], 4 * rule["steady"]["writes"]["p50_ms"])
         self.assertGreater(rule["messages_per_s"], 4 * far["messages_per_s"])
-        self.assertAlmostEqual(far["failover_s"], 3.65 + 4.38, delta=0.8)
+        self.assertAlmostEqual(far["failover_s"], 3.3, delta=0.5)
         self.assertIn("is not needed to hold the ring together", answer["verdict"][0])
 
     def test_heavy_loss_breaks_the_ring_within_the_rule(self):
@@ -158,7 +172,7 @@ class Plan(SimulatorTest):
         answer = self.json("plan --config corosync.conf --preflight links.json", 1)
         self.assertIn("would reset healthy nodes", answer["verdict"][0])
         self.assertEqual(answer["remove"], ["consensus"])
-        lines = "\n".join("%s: %d" % each for each in answer["set"].items())
+        lines = "\n".join("%s: %s" % each for each in answer["set"].items())
         self.write("corosync.conf", conf(self.NAMES, totem=lines))
         again = self.json("plan --config corosync.conf --preflight links.json")
         self.assertEqual((again["grade"], again["present"]), ("good", answer["recommended"]))

@@ -1,6 +1,7 @@
 // Experiments: what a scenario file says is what happens, and what happened is judged rightly.
 #include <algorithm>
 #include <chrono>
+#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <future>
@@ -243,7 +244,7 @@ TEST(Experiment, SaysWhyAnExpectationIsNotMet) {
              "{that = 'no-membership-change'}, {that = 'write-p99', at_most = '1h'},\n"
              "{that = 'delivery-p99', at_most = '10ms'}, {that = 'not-quorate', within = '9s'},\n"
              "{that = 'writable'}, {that = 'one-ring', within = '9s'}]"));
-    const std::vector<std::string> details = {"only after 6.",
+    const std::vector<std::string> details = {"only after 3.",
                                               "node2 was read-only (",
                                               "both had quorum",
                                               "left its ring at 3.",
@@ -259,6 +260,26 @@ TEST(Experiment, SaysWhyAnExpectationIsNotMet) {
             << seen.expectations[index].detail;
     }
     EXPECT_FALSE(seen.passed());
+}
+
+// Ten minutes with QUORATE_FULL. Every 5 s another host stands still, for up to half of `token`.
+TEST(Experiment, LossAndPausesExcludeNobodyOf32Nodes) {
+    sim::Experiment experiment = load("nodes = 32\nlink.loss = '1%'\nworkload.writes = '0.2/s'");
+    experiment.length = std::getenv("QUORATE_FULL") != nullptr ? 600s : 10s;
+    for (std::uint32_t turn = 0; turn * 5s < experiment.length; ++turn) {
+        experiment.timeline.push_back({.kind = sim::Incident::Kind::kFreeze,
+                                       .at = turn * 5s + turn * 37 % 150 * 1ms,
+                                       .lasts = 1500ms / (turn % 2 == 0 ? 1 : 1 + turn % 5),
+                                       .nodes = {turn * 7 % 32}});
+    }
+    ASSERT_EQ(sim::experiment_error(experiment), std::nullopt);
+    const sim::Observation seen = sim::run_experiment(experiment);
+    ASSERT_TRUE(seen.formed && seen.passed());
+    EXPECT_TRUE(seen.failed_writes.empty());
+    for (const std::vector<sim::NodeState>& states : seen.nodes) {
+        EXPECT_EQ(first_change_of_ring(states), 1h);
+        EXPECT_TRUE(std::ranges::all_of(states, &sim::NodeState::quorate));
+    }
 }
 
 TEST(Experiment, ANodeStaysDownWhileAnyFaultHoldsIt) {

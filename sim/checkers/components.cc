@@ -1,0 +1,178 @@
+#include "sim/checkers/components.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+namespace sim {
+
+namespace {
+
+// Whether any two nodes of a component have a two-way link, or a common neighbour.
+bool one_relay_suffices(const Graph& graph, const std::vector<NodeMask>& components) {
+    const auto count = static_cast<std::uint32_t>(graph.size());
+    std::vector<NodeMask> near(count);
+    for (const Direction pair : all_directions(1, count)) {
+        const bool linked = (graph[pair.from] & components[pair.from] & mask_of(pair.to)) != 0 &&
+                            (graph[pair.to] & mask_of(pair.from)) != 0;
+        near[pair.from] |= mask_of(pair.from) | (linked ? mask_of(pair.to) : 0);
+    }
+    return std::ranges::all_of(all_directions(1, count), [&](Direction pair) {
+        return (components[pair.from] & mask_of(pair.to)) == 0 ||
+               (near[pair.from] & near[pair.to]) != 0;
+    });
+}
+
+}  // namespace
+
+Components::Components(Findings& findings, const Options& options)
+    : Checker("components", findings),
+      options_(options),
+      nodes_(options.nodes),
+      graph_(graph_with(options.nodes, {})),
+      components_(options.nodes) {}
+
+void Components::on(const ReachChanged& event) {
+    advance(event.where.at);
+    graph_ = event.graph;
+    paused_ = event.paused;
+    changed_at_ = event.where.at;
+}
+
+void Components::on(const Started& event) {
+    advance(event.where.at);
+    alive_ |= mask_of(event.where.node);
+    nodes_[event.where.node] = {};
+    changed_at_ = event.where.at;
+}
+
+void Components::on(const Failed& event) {
+    advance(event.where.at);
+    alive_ &= ~mask_of(event.where.node);
+    withdrawn_ &= alive_;
+    changed_at_ = event.where.at;
+}
+
+void Components::on(const ContactChanged& event) {
+    advance(event.where.at);
+    if (const auto withdrawn = event.withdraws()) {
+        const NodeMask node = mask_of(event.where.node);
+        withdrawn_ = *withdrawn ? withdrawn_ | node : withdrawn_ & ~node;
+        backs_off_ = backs_off_ || *withdrawn;
+    }
+}
+
+void Components::on(const StateChanged& event) {
+    advance(event.where.at);
+    nodes_[event.where.node].operational = event.to == totem::State::kOperational;
+    if (since_ == Since::kNothing && !changed_at_) {
+        violate(event.where, "L7",
+                "left its ring, although two-way links still connect exactly " +
+                    members_text(components_[event.where.node]));
+    }
+}
+
+void Components::on(const Configured& event) {
+    advance(event.where.at);
+    if (!event.regular) {
+        return;
+    }
+    Node& node = nodes_[event.where.node];
+    const NodeMask excluded = node.members & ~event.members;
+    if (excluded != 0 && too_early(event.where.at)) {
+        violate(event.where, "L11",
+                "excluded " + members_text(excluded) + " for a stall of less than 0.8 of " +
+                    text(Duration{options_.networks.detection}));
+    }
+    node.ring = event.ring;
+    node.members = event.members;
+    check_losers(event);
+}
+
+void Components::on(const QuorumView& event) {
+    advance(event.where.at);
+    const bool was_quorate = std::exchange(nodes_[event.where.node].quorate, event.quorate);
+    if (was_quorate && !event.quorate && too_early(event.where.at)) {
+        violate(event.where, "L11",
+                "gave up quorum for a stall of less than 0.8 of " +
+                    text(Duration{options_.networks.detection}));
+    }
+}
+
+bool Components::too_early(Instant now) const {
+    const bool brief = now - disturbed_at_ < Duration{options_.networks.detection} * 4 / 5;
+    return !changed_at_ && (since_ == Since::kStall || (since_ == Since::kSplit && brief));
+}
+
+void Components::check_losers(const Configured& event) {
+    const bool majority = 2 * options_.votes.of_all(event.members) > options_.votes_of_all();
+    if (since_ != Since::kSplit || changed_at_ || !majority || options_.two_node) {
+        return;
+    }
+    for (std::uint32_t node = 0; node < nodes_.size(); ++node) {
+        if (running(node) && nodes_[node].quorate && (event.members & mask_of(node)) == 0) {
+            violate(event.where, "Q17",
+                    "installed the ring of " + members_text(event.members) + " while node " +
+                        std::to_string(node + 1) + " was still quorate");
+        }
+    }
+}
+
+void Components::follow_change(Instant at) {
+    components_ = components_of(graph_, alive_ & ~paused_);
+    const bool as_settled = components_ == settled_;
+    // A longer route takes a heartbeat for each hop to be found, and the token may time out first.
+    const bool near = one_relay_suffices(graph_, components_);
+    if (since_ == Since::kNothing && as_settled && near) {
+        return;
+    }
+    const bool fast = options_.networks.detection.count() != 0 && withdrawn_ == 0 && near;
+    const bool split = std::ranges::equal(
+        components_, settled_, [](NodeMask now, NodeMask before) { return (now & ~before) == 0; });
+    if (since_ == Since::kNothing && split && fast) {
+        since_ = Since::kSplit;
+    } else {
+        const bool stall = since_ == Since::kSplit && as_settled && too_early(at);
+        since_ = stall ? Since::kStall : Since::kAnything;
+    }
+    disturbed_at_ = at;
+    backs_off_ = withdrawn_ != 0;
+}
+
+void Components::advance(Instant now) {
+    if (now.time_since_epoch() >= options_.heal_at) {
+        since_ = Since::kAnything;  // the world checks its own phases
+        return;
+    }
+    if (changed_at_ && now > *changed_at_) {
+        follow_change(*std::exchange(changed_at_, std::nullopt));
+    }
+    const Duration bound =
+        since_ == Since::kSplit
+            ? exclusion_bound(options_)
+            : formation_bound(options_) + (backs_off_ ? readmission_bound(options_) : Duration{});
+    if (since_ != Since::kNothing && !changed_at_ && now > disturbed_at_ + bound) {
+        check_settled(now);
+    }
+}
+
+void Components::check_settled(Instant now) {
+    for (std::uint32_t index = 0; index < nodes_.size(); ++index) {
+        const Node& node = nodes_[index];
+        const NodeMask component = components_[index];
+        if (!running(index)) {
+            continue;
+        }
+        const std::uint32_t lowest = count_of(~component & (component - 1));
+        if (!node.operational || node.members != component || !(node.ring == nodes_[lowest].ring)) {
+            const char* const slow = (withdrawn_ & component) != 0 ? "L12" : "L7";
+            violate(Where{now, index, 0}, since_ == Since::kSplit ? "L10" : slow,
+                    "not in one operational ring of " + members_text(component) + ", " +
+                        text(now - disturbed_at_) + " after these were left connected");
+        }
+    }
+    settled_ = components_;
+    since_ = Since::kNothing;
+}
+
+}  // namespace sim

@@ -1,0 +1,66 @@
+// L7, L10, L11 and Q17: the rings follow the connected components of the two-way links, in time,
+// and for no other reason. For runs in which nothing but cuts, pauses and crashes happen.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "sim/checkers/checker.h"
+#include "sim/world/graph.h"
+#include "sim/world/options.h"
+
+namespace sim {
+
+class Components : public Checker {
+  public:
+    Components(Findings& findings, const Options& options);
+
+    using Checker::on;
+    void on(const ReachChanged& event) override;
+    void on(const Started& event) override;
+    void on(const Failed& event) override;
+    void on(const ContactChanged& event) override;
+    void on(const StateChanged& event) override;
+    void on(const Configured& event) override;
+    void on(const QuorumView& event) override;
+    void on(const Woke& event) override { advance(event.where.at); }
+
+  private:
+    // What has happened since the rings were last found to be right.
+    enum class Since : std::uint8_t {
+        kNothing,   // or only cuts that left the components as they were
+        kSplit,     // components fell apart, once
+        kStall,     // and were whole again before anybody may be excluded
+        kAnything,  // more than that
+    };
+    struct Node {
+        RingId ring;
+        NodeMask members = 0;
+        bool operational = false;
+        bool quorate = false;
+    };
+
+    // Takes in the changes before `now`, and checks the deadline.
+    void advance(Instant now);
+    void follow_change(Instant at);
+    void check_settled(Instant now);
+    void check_losers(const Configured& event);
+    [[nodiscard]] bool running(std::uint32_t node) const { return components_[node] != 0; }
+    // Nobody may be excluded, or lose quorum, yet.
+    [[nodiscard]] bool too_early(Instant now) const;
+
+    Options options_;
+    std::vector<Node> nodes_;
+    Graph graph_;
+    NodeMask alive_ = 0;
+    NodeMask paused_ = 0;
+    NodeMask withdrawn_ = 0;
+    std::optional<Instant> changed_at_;  // several changes at one instant count as one
+    std::vector<NodeMask> components_;
+    std::vector<NodeMask> settled_;  // the components when the rings were last right
+    Since since_ = Since::kAnything;
+    Instant disturbed_at_{};
+    bool backs_off_ = false;  // a node has been withdrawn since then
+};
+
+}  // namespace sim
