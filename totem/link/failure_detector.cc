@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "totem/core/mutant.h"
+
 namespace totem::link {
 
 FailureDetector::FailureDetector(const Settings& settings, ContactTable& table,
@@ -69,7 +71,9 @@ void FailureDetector::judge(Instant now, const Contact& contact, Findings& findi
     const auto found = std::ranges::lower_bound(candidates_, contact.node, {}, &Candidate::node);
     const bool candidate = found != candidates_.end() && found->node == contact.node;
     const Instant grace = candidate ? found->since + timing.contact / 2 : now;
-    const Instant lapse = contact.confirmed_at ? *contact.confirmed_at + timing.contact : grace;
+    const Duration timeout =
+        TOTEM_MUTANT(excluded_too_early) ? timing.contact * 3 / 4 : timing.contact;
+    const Instant lapse = contact.confirmed_at ? *contact.confirmed_at + timeout : grace;
     if (probation_.withdrawal() != Withdrawal::kNone) {
         if (candidate) {
             findings.silent.push_back(contact.node);
@@ -83,7 +87,8 @@ void FailureDetector::judge(Instant now, const Contact& contact, Findings& findi
         }
     } else if (candidate) {
         findings.silent.push_back(contact.node);
-        const Instant due = std::max({lapse + 2 * timing.unit, grace, excused_until_});
+        const Duration wait = TOTEM_MUTANT(excluded_too_late) ? timing.contact : 2 * timing.unit;
+        const Instant due = std::max({lapse + wait, grace, excused_until_});
         findings.overdue = reached(now, due) || findings.overdue;
     }
 }
@@ -93,8 +98,8 @@ void FailureDetector::judge(Instant now, const Contact& contact, Findings& findi
 void FailureDetector::decide(Instant now, Findings findings, Decisions& out) {
     const Config& config = settings_->config;
     const bool all_present = findings.in_contact.size() == table_->contacts().size();
-    if (!all_present && !votes_->keeps_quorum(findings.in_contact) &&
-        votes_->keeps_quorum(config.nodes)) {
+    if (!all_present && !TOTEM_MUTANT(loser_keeps_quorum) &&
+        !votes_->keeps_quorum(findings.in_contact) && votes_->keeps_quorum(config.nodes)) {
         out.gives_up_quorum = owes_gather_ = true;
         out.traces.push_back(
             {.kind = TraceKind::kContactLost, .ring = {}, .a = findings.in_contact.size()});

@@ -221,7 +221,7 @@ void Layer::receive_ring_frame(Instant now, const Received& received, Effects& o
     if (withdrawn() && sender != settings_.config.self) {
         return;
     }
-    if (all_capable_ && !admission_.admits(now, sender) &&
+    if (all_capable_ && !TOTEM_MUTANT(one_way_peer_admitted) && !admission_.admits(now, sender) &&
         !(introduction && introduction->leaves)) {
         if (introduction) {
             admission_.keep(now, sender, received);

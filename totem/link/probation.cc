@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "totem/core/mutant.h"
+
 namespace totem::link {
 
 namespace {
@@ -87,7 +89,7 @@ void Probation::review(Instant now, bool allowed, std::vector<Trace>& traces) {
     const bool recovered = lasts(good_since_, peers.any_good, now, hold_);
     const bool needed = lasts(needed_since_, peers.any_answers && !peers.any_steady, now,
                               settings_->timing.contact / 2);
-    if (recovered || needed || !allowed) {
+    if ((recovered && !TOTEM_MUTANT(withdrawn_for_good)) || needed || !allowed) {
         withdrawal_ = Withdrawal::kNone;
         returned_at_ = isolated_at_ = now;
         table_->forget_lateness();

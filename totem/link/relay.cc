@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "totem/core/mutant.h"
+
 namespace totem::link {
 
 namespace {
@@ -24,7 +26,8 @@ void Relay::plan(Instant now) {
 void Relay::send(const Datagram& datagram, std::vector<Datagram>& out) {
     const NodeId self = settings_->config.self;
     for (const Route& route : routes_) {
-        if (datagram.to == kNoNode || datagram.to == route.to) {
+        if ((datagram.to == kNoNode && !TOTEM_MUTANT(only_unicast_relayed)) ||
+            datagram.to == route.to) {
             send_envelope({self, self, route.to, kForwardsMax}, route.via,
                           datagram.head_size == 0 ? datagram.body : flatten(*pool_, datagram), out);
         }
@@ -51,7 +54,8 @@ std::optional<Received> Relay::receive(Instant now, const Received& received,
     const bool back = via == envelope->from || via == envelope->origin;
     const auto left = static_cast<std::uint8_t>(envelope->forwards_left - 1);
     send_envelope({self, envelope->origin, envelope->to, left},
-                  via == kNoNode || back ? envelope->to : via, std::move(frame), out);
+                  via == kNoNode || back || TOTEM_MUTANT(one_relay_only) ? envelope->to : via,
+                  std::move(frame), out);
     return std::nullopt;
 }
 
