@@ -53,9 +53,15 @@ std::optional<Received> Relay::receive(Instant now, const Received& received,
     const NodeId via = table_->relay_for(now, *receiver);
     const bool back = via == envelope->from || via == envelope->origin;
     const auto left = static_cast<std::uint8_t>(envelope->forwards_left - 1);
-    send_envelope({self, envelope->origin, envelope->to, left},
-                  via == kNoNode || back || TOTEM_MUTANT(one_relay_only) ? envelope->to : via,
-                  std::move(frame), out);
+    const Envelope next{self, envelope->origin, envelope->to, left};
+    const bool detour = via != kNoNode && !back && !TOTEM_MUTANT(one_relay_only);
+    // A path that has just been repaired still counts as poor, and may be the only one.
+    if (!detour || table_->recent(now, *receiver)) {
+        send_envelope(next, envelope->to, frame, out);
+    }
+    if (detour) {
+        send_envelope(next, via, std::move(frame), out);
+    }
     return std::nullopt;
 }
 
