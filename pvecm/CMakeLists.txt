@@ -18,7 +18,8 @@ quorate_shell(pvecm_commands
     change/node_sessions.cc change/qdevice_tools.cc commands/qdevice.cc commands/rotate_key.cc
     backup/restore_plan.cc commands/backup.cc
     commands/history.cc history/file_history.cc history/undo.cc
-    DEPENDS cfs_backup cfs_control totem_config totem_core totem_host totem_net totem_process totem_seal totemctl_engine)
+    commands/explain.cc diagnosis/explanation.cc diagnosis/metrics.cc diagnosis/sentences.cc diagnosis/snapshot.cc diagnosis/watch.cc
+    DEPENDS cfs_backup cfs_control totem_config totem_core totem_diagnosis totem_host totem_net totem_process totem_seal totemctl_engine)
 # It waits for ssh and the cluster, not for the processor, and compiles in half the time so.
 target_compile_options(pvecm_commands PRIVATE -Og)
 find_package(nlohmann_json REQUIRED)

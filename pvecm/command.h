@@ -40,6 +40,7 @@ struct Context {
     std::string var_lib = "/var/lib";  // holds the daemons' state directories
     bool interactive = false;          // `in` is a terminal
     bool packaged = false;             // installed from the Debian package
+    bool terminal = false;             // `out` is a terminal that can be redrawn
 };
 
 struct Command {

@@ -1,4 +1,5 @@
 // pvecm: makes, shows and repairs a cluster. Real machine, real cluster engine, real files.
+#include <cstdlib>
 #include <iostream>
 #include <string>
 #include <unistd.h>
@@ -27,6 +28,9 @@ int main(int argc, char** argv) {
                            .daemons = daemons};
     context.cfsd_socket = cfs::control::kDefaultSocket;
     context.interactive = ::isatty(STDIN_FILENO) != 0;
+    const char* term = std::getenv("TERM");  // NOLINT(concurrency-mt-unsafe): no thread runs yet
+    context.terminal =
+        ::isatty(STDOUT_FILENO) != 0 && term != nullptr && std::string(term) != "dumb";
     context.packaged = pvecm::is_packaged();
     const int status = pvecm::run_program(context, words);
     std::cout.flush();

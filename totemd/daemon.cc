@@ -93,6 +93,7 @@ Daemon::Daemon(CommandLine command_line, Configuration configuration, Log& log)
     entrance_->io = &io_;
     services_.add_to(stack_);
     services_.cmap_door().set_stats(statistics_);
+    statistics_.set_filler(std::bind_front(&DiagnosisAgent::fill, &diagnosis_));
     services_.set_networks(network_status_);
     process::LastWords::set_evidence([this] { return flight_recorder_.lines(now()); });
 }
@@ -209,6 +210,7 @@ std::optional<int> Daemon::run(bool restarted) {
                         configuration_.resolved.ring.consensus);
     }
     watch_counters();
+    diagnosis_.start(restarted);
     rejoin_.configure();
     driver_.input(Input(Start{stored_ring_seq_}));
     if (!stopping_) {
@@ -229,6 +231,7 @@ void Daemon::on_notice(const group::Notice& notice) {
         statistics_.clients().count_invalid(
             group::ConnectionId{static_cast<std::uint32_t>(notice.a)});
     }
+    diagnosis_.on_notice(notice);
     rejoin_.note_members();
     if (notice.kind == group::Notice::Kind::kConfigVersionTooOld) {
         restart_ = !stopping_ && rejoin_.restart_helps(restarted_);
@@ -250,6 +253,7 @@ void Daemon::on_notice(const group::Notice& notice) {
 void Daemon::on_trace(const Trace& trace) {
     flight_recorder_.add(now(), trace);
     id_watch_.on_trace(trace);
+    diagnosis_.recorder().on_trace(trace);
     if (trace.kind == TraceKind::kLeft) {
         announced_leave_.insert(trace.peer);
     } else if (trace.kind == TraceKind::kRequested) {
@@ -271,13 +275,15 @@ void Daemon::on_trace(const Trace& trace) {
             say(Severity::kWarning, "MAIN", text);
         }
     }
-    if (const auto line = notice_limit_.line(std::chrono::steady_clock::now(), trace,
-                                             configuration_.resolved.ring)) {
+    if (const auto line =
+            notice_limit_.line(std::chrono::steady_clock::now(), diagnosis_.with_own_cause(trace),
+                               configuration_.resolved.ring)) {
         say(line->severity, line->subsystem, line->text);
     }
 }
 
 void Daemon::on_link_change(LinkId link, bool up) {
+    diagnosis_.recorder().on_interface(link, up);
     const auto& links = configuration_.resolved.links;
     const auto network = std::ranges::find(links, link, &config::ResolvedLink::number);
     say(up ? Severity::kNotice : Severity::kWarning, "TOTEM",
@@ -289,18 +295,21 @@ void Daemon::on_path_change(const link::PathChange& change) {
     if (configuration_.knet()) {
         return;  // libknet reports its links
     }
+    diagnosis_.recorder().on_path_change(change);
     const LogLine line =
         path_line(change, std::ranges::count(services_.members(), change.status.peer) != 0);
     say(line.severity, line.subsystem, line.text);
 }
 
 void Daemon::on_seal_event(const net::SealEvent& event) {
+    diagnosis_.on_seal_event(event);
     const LogLine line = to_line(event);
     say(line.severity, line.subsystem, line.text);
 }
 
 void Daemon::on_stranger(NodeId node, const net::IpAddress& source) {
     const std::string who = source.to_string();
+    diagnosis_.on_claim(node, who);
     if (node == configuration_.resolved.ring.self) {
         id_watch_.on_claim(source);
         say(Severity::kError, "TOTEM",
@@ -402,6 +411,7 @@ void Daemon::on_signal(int signal) {
         dump_state();
     } else if (std::exchange(restart_, false) || !stopping_) {
         say(Severity::kNotice, "MAIN", "Node was shut down by a signal");
+        diagnosis_.recorder().set_stop_reason("signal");
         stop(0);
     }
 }
@@ -420,6 +430,7 @@ void Daemon::dump_state() {
 
 void Daemon::give_up_id(const std::string& why) {
     say(Severity::kError, "MAIN", why);
+    diagnosis_.recorder().set_stop_reason("duplicate_id");
     transport_.close();  // a leave message would be taken for the other one's
     stop(kExitConfiguration);
 }
@@ -474,6 +485,7 @@ void Daemon::leave() {
     driver_.perform();
     transport_.close();
     tell_of_services("unloaded", false);
+    diagnosis_.stop(restart_ ? "restart" : "error");
     ring_ids_.reset();
     votes_.reset();
 }

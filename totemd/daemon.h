@@ -26,6 +26,7 @@
 #include "totem/process/log.h"
 #include "totem/process/process.h"
 #include "totemd/configuration.h"
+#include "totemd/diagnosis_agent.h"
 #include "totemd/driver.h"
 #include "totemd/duplicate_id_watch.h"
 #include "totemd/knet_agent.h"
@@ -152,6 +153,7 @@ class Daemon final : private DriverListener {
     ResourceMonitor resources_;
     ipc::Server server_;
     NetworkStatus network_status_{stack_, link_, knet_.transport()};
+    DiagnosisAgent diagnosis_{{io_, stack_, services_, network_status_, configuration_, log_}};
     Driver driver_;
     RingWatch ring_watch_;
     LinkWatch link_watch_;
@@ -172,8 +174,9 @@ class Daemon final : private DriverListener {
     std::set<NodeId> announced_leave_;     // since the last membership
     SlowWork slow_work_;
     Reloader reloader_;
-    RejoinAgent rejoin_{{io_, transport_, services_, configuration_, command_line_, log_},
-                        [this](bool needs_restart) { on_installed(needs_restart); }};
+    RejoinAgent rejoin_{
+        {io_, transport_, services_, configuration_, command_line_, log_, diagnosis_},
+        [this](bool needs_restart) { on_installed(needs_restart); }};
     bool restarted_ = false;
     bool restart_ = false;  // once it has stopped
     bool stopping_ = false;

@@ -76,6 +76,7 @@ std::optional<Failure> Daemon::open_ring_id() {
     if (std::string problem = state_directory_problem(directory); !problem.empty()) {
         return Failure{std::move(problem), kExitStateDirectory};
     }
+    diagnosis_.open(directory);
     const NodeId self = configuration_.resolved.self;
     const NumberFile file = ring_id_file(directory, self);
     const auto stored = read_number(file);
@@ -119,6 +120,7 @@ void Daemon::on_persist(std::uint64_t ring_seq) {
     asked_ring_seq_ = ring_seq;
     memo_->bound_asked(ring_seq);
     slow_work_.begin(storing());
+    diagnosis_.on_ring_id_write(true);
     ring_ids_->persist(ring_seq);
 }
 
@@ -126,6 +128,7 @@ void Daemon::on_persisted(std::uint64_t seq, const std::string& problem) {
     if (!problem.empty() || seq == asked_ring_seq_) {
         slow_work_.end(storing());
     }
+    diagnosis_.on_ring_id_write(!problem.empty() || seq != asked_ring_seq_);
     if (problem.empty()) {
         ring_id_stored_ = true;
         memo_->bound_durable(seq);

@@ -150,6 +150,7 @@ bool RejoinAgent::intercept(LinkId link, const net::IpAddress& source,
     if (auto message = rejoin::decode(bytes); message && !stopped_) {
         const rejoin::Responder::Request request{
             now(), {link, to_config(source)}, std::move(*message)};
+        parts_.diagnosis.on_rejoin(setup_, request.from, request.message);
         rejoin::Effects effects;
         responder_.answer(request, ring_state(), effects);
         check_.on_message(request.now, request.from, request.message);

@@ -19,6 +19,7 @@
 #include "totem/process/log.h"
 #include "totem/rejoin/responder.h"
 #include "totem/rejoin/version_check.h"
+#include "totemd/diagnosis_agent.h"
 #include "totemd/fetched_config.h"
 #include "totemd/services.h"
 
@@ -34,6 +35,7 @@ class RejoinAgent {
         const Configuration& configuration;  // the running one
         const CommandLine& command_line;
         process::Log& log;
+        DiagnosisAgent& diagnosis;
     };
     // Called from the loop when a newer file is in place and is to be used.
     using OnInstalled = std::function<void(bool needs_restart)>;

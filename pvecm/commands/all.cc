@@ -25,6 +25,8 @@ std::span<const Command> commands() {
         list.push_back(leave_command());
         list.push_back(updatecerts_command());
         list.push_back(expected_command());
+        list.push_back(explain_command());
+        list.push_back(metrics_command());
         list.push_back(help_command());
         list.push_back(keygen_command());
         list.push_back(nodes_command());

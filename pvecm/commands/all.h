@@ -26,6 +26,8 @@ namespace pvecm {
 [[nodiscard]] Command leave_command();
 [[nodiscard]] Command updatecerts_command();
 [[nodiscard]] Command expected_command();
+[[nodiscard]] Command explain_command();
+[[nodiscard]] Command metrics_command();
 [[nodiscard]] Command help_command();
 [[nodiscard]] Command keygen_command();
 [[nodiscard]] Command nodes_command();

@@ -10,6 +10,7 @@
 #include "pvecm/commands/all.h"
 #include "pvecm/commands/look.h"
 #include "pvecm/conflict/files_report.h"
+#include "pvecm/diagnosis/watch.h"
 #include "pvecm/lowered_votes.h"
 #include "totemctl/engine/quorum_json.h"
 #include "totemctl/engine/quorum_text.h"
@@ -18,7 +19,26 @@ namespace pvecm {
 
 namespace {
 
+int run_watch(Context& context, const Values& values) {
+    if (!values.flag("watch")) {
+        context.err << "--count needs --watch\n";
+        return kFailed;
+    }
+    if (values.flag("json")) {
+        context.err << "--watch prints no JSON; repeat 'pvecm explain --json' instead\n";
+        return kFailed;
+    }
+    const bool limited = values.find("count") != nullptr;
+    return require_cluster(context)
+               ? watch_status(context,
+                              limited ? std::optional(values.number("count")) : std::nullopt)
+               : kFailed;
+}
+
 int run_status(Context& context, const Values& values) {
+    if (values.flag("watch") || values.find("count") != nullptr) {
+        return run_watch(context, values);
+    }
     const Looked looked = look(context);
     if (!looked.view && looked.exit_code == kFailed) {
         return kFailed;
@@ -53,10 +73,13 @@ int run_status(Context& context, const Values& values) {
 }  // namespace
 
 Command status_command() {
-    return {"status",
-            "Show quorum, votes and members of the cluster, and any trouble with its files.",
-            {.options = {{"json", Format::kFlag, "Print JSON."}}},
-            run_status};
+    return {
+        "status",
+        "Show quorum, votes and members of the cluster, and any trouble with its files.",
+        {.options = {{"json", Format::kFlag, "Print JSON."},
+                     {"watch", Format::kFlag, "Show members, paths and files until interrupted."},
+                     {"count", Format::kInteger, "With --watch: end after so many views.", 1}}},
+        run_status};
 }
 
 }  // namespace pvecm

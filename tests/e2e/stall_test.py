@@ -147,7 +147,7 @@ class Stall(harness.LabTest):
         cluster.start(3)
         cluster.wait_members((2, 3), 10)
         self.assertFalse(cluster.members(1)[0])
-        cluster.wait_log(1, "The ring id file is not written")
+        cluster.wait_log(1, "cannot write its ring id file")
         self.let_go(cluster)
         cluster.wait_members((1, 2, 3), 10)
 
@@ -245,7 +245,7 @@ class Stall(harness.LabTest):
         cluster.run(3, "sh", "-c", "rm " + MEMO)
         cluster.start(3)
         cluster.wait_members((2, 3), 15)
-        cluster.wait_log(1, "The ring id file is not written")
+        cluster.wait_log(1, "cannot write its ring id file")
         self.assertFalse(cluster.members(1)[0])
         cluster.run(1, "umount", ring_id)
         cluster.wait_members((1, 2, 3), 15)

@@ -38,6 +38,7 @@ const std::vector<Room>& rooms() {
         {"totem/link", {"totem/core"}, true},
         {"totem/rejoin", {"totem/core", "totem/config"}, true},
         {"totem/group", {"totem/core", "totem/link"}, true},
+        {"totem/diagnosis", {"totem/core", "totem/link", "totem/group"}, true},
         {"votequorum/core", {"totem/core", "totem/group"}, true},
         {"totem/client", {"totem/core", "totem/group", "totem/api", "votequorum/api"}, true},
         {"totem/api", {"totem/core", "totem/link", "totem/group"}, true},
@@ -60,12 +61,12 @@ const std::vector<Room>& rooms() {
         {"totemd",
          {"totem/core", "totem/link", "totem/group", "totem/config", "totem/host", "totem/process",
           "totem/net", "totem/ipc", "totem/api", "totem/client", "votequorum/core",
-          "votequorum/api", "totem/rejoin"}},
+          "votequorum/api", "totem/rejoin", "totem/diagnosis"}},
         {"totemctl/engine", {"totem/core", "totem/host"}},
         {"totemctl", {"totem/core", "totem/net", "totemctl/engine"}},
         {"pvecm",
          {"cfs/control", "totem/core", "totem/config", "totem/host", "totem/net", "totem/process",
-          "totemctl/engine", "cfs/backup", "cfs/core"}},
+          "totemctl/engine", "cfs/backup", "cfs/core", "totem/diagnosis"}},
         // The simulator runs cores only; sealing is the one shell it borrows, for its sealed
         // profile.
         {"sim",

@@ -197,6 +197,32 @@ TEST(NoticeLimit, waits_for_the_disk) {
     EXPECT_TRUE(limit.line(now + totem::ipc::LineLimit::kInterval, trace, {}));
 }
 
+TEST(NoticeText, contact) {
+    using totem::TraceKind;
+    totem::RingConfig config;
+    config.self = NodeId{1};
+    totem::daemon::NoticeLimit limit;
+    const auto text = [&](TraceKind kind, std::uint32_t peer, std::uint64_t a,
+                          std::uint64_t b = 0) {
+        const totem::Trace trace{.kind = kind, .peer = NodeId{peer}, .ring = {}, .a = a, .b = b};
+        return limit.line({}, trace, config).value_or(LogLine{}).text;
+    };
+    const auto silent = static_cast<std::uint64_t>(totem::FailCause::kSilent);
+    for (int i = 0; i < 2; ++i) {  // monitoring counts this line
+        EXPECT_EQ(text(TraceKind::kFailed, 3, silent),
+                  "A processor failed, forming new configuration: no member has contact with node "
+                  "3. See 'pvecm explain'");
+    }
+    EXPECT_EQ(text(TraceKind::kRelayed, 3, 2),
+              "No direct contact with node 3: relaying frames through node 2");
+    EXPECT_EQ(text(TraceKind::kRelayed, 3, 0), "Frames to node 3 are no longer relayed");
+    EXPECT_EQ(text(TraceKind::kRelayed, 3, 2), "");
+    EXPECT_TRUE(text(TraceKind::kWithdrawn, 1, 1, 8'000'000'000)
+                    .starts_with("This node stays out of the ring for at least 8 s: most"));
+    EXPECT_EQ(text(TraceKind::kWithdrawn, 3, 0), "Node 3 may join the ring again");
+    EXPECT_TRUE(text(TraceKind::kContactLost, 0, 1).starts_with("Lost contact with a quorum"));
+}
+
 // A member that sends rubbish is named with what was wrong, once a minute (properties.md C9).
 TEST(NoticeLimit, malformed_frames) {
     using totem::DecodeError;

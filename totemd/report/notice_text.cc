@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "totem/core/codec.h"
+#include "totemd/report/path_text.h"
 
 namespace totem::daemon {
 
@@ -92,6 +93,12 @@ LogLine failed_line(const Trace& trace, const RingConfig& config) {
     if (static_cast<FailCause>(trace.a) == FailCause::kCannotReceive) {
         return cannot_receive(trace, config);
     }
+    if (static_cast<FailCause>(trace.a) == FailCause::kSilent) {
+        return {Severity::kNotice, "TOTEM",
+                fmt::format("A processor failed, forming new configuration: no member has contact "
+                            "with node {}. See 'pvecm explain'",
+                            raw(trace.peer))};
+    }
     if (static_cast<FailCause>(trace.a) != FailCause::kNoConsensus) {
         return {Severity::kDebug, "TOTEM",
                 fmt::format("node {} is excluded (cause {})", raw(trace.peer), trace.a)};
@@ -154,7 +161,7 @@ LogLine to_line(const Trace& trace, const RingConfig& config) {
                                 "limit: dropped. Is its ring id file damaged?",
                                 raw(trace.peer), trace.a)};
         default:
-            return {};
+            return contact_line(trace, config.self);
     }
 }
 
@@ -272,8 +279,9 @@ std::vector<LogLine> to_lines(const Notice& notice) {
             return {quorum_line(notice)};
         case Notice::Kind::kAdrift:
             return {{Severity::kWarning, "QUORUM",
-                     "The ring id file is not written yet, is the disk stuck? This node gives up "
-                     "quorum, since the others may have formed a ring without it"}};
+                     "This node gives up quorum, since the others may have formed a ring without "
+                     "it: it has lost contact with them, or cannot write its ring id file. See "
+                     "'pvecm explain'"}};
         case Notice::Kind::kWaitingForAll:
         case Notice::Kind::kWaitForAllCleared:
         case Notice::Kind::kWaitForAllCancelled:
@@ -319,10 +327,14 @@ std::optional<LogLine> NoticeLimit::line(ipc::LineLimit::Time now, const Trace& 
     LogLine line = to_line(trace, config);
     if (trace.kind == TraceKind::kNumberRefused) {
         line.text = numbers_.line(now, raw(trace.peer), line.text);
-    } else if (trace.kind == TraceKind::kFailed && line.severity != Severity::kDebug) {
+    } else if (trace.kind == TraceKind::kFailed && line.severity != Severity::kDebug &&
+               static_cast<FailCause>(trace.a) != FailCause::kSilent) {
         line.text = excluded_.line(now, raw(trace.peer), line.text);
     } else if (trace.kind == TraceKind::kPersistWaited) {
         line.text = waits_.line(now, 0, line.text);
+    } else if (trace.kind == TraceKind::kRelayed) {
+        line.text = relays_.line(now, 2 * std::uint64_t{raw(trace.peer)} + (trace.a == 0 ? 0 : 1),
+                                 line.text);
     }
     return line.text.empty() ? std::nullopt : std::optional(std::move(line));
 }
@@ -398,7 +410,9 @@ TraceMask traces_for_log() noexcept {
     return trace_bit(TraceKind::kState) | trace_bit(TraceKind::kFailed) |
            trace_bit(TraceKind::kPersistWaited) | trace_bit(TraceKind::kLeft) |
            trace_bit(TraceKind::kRequested) | trace_bit(TraceKind::kPaused) |
-           trace_bit(TraceKind::kNumberRefused) | trace_bit(TraceKind::kFrameRejected);
+           trace_bit(TraceKind::kNumberRefused) | trace_bit(TraceKind::kFrameRejected) |
+           trace_bit(TraceKind::kRelayed) | trace_bit(TraceKind::kWithdrawn) |
+           trace_bit(TraceKind::kContactLost);
 }
 
 }  // namespace totem::daemon

@@ -40,6 +40,33 @@ std::string reason(const DirectionStatus& direction, NodeId peer) {
     return {};
 }
 
+LogLine relay_line(const Trace& trace) {
+    if (trace.a == 0) {
+        return {Severity::kNotice, "TOTEM",
+                fmt::format("Frames to node {} are no longer relayed", raw(trace.peer))};
+    }
+    return {Severity::kWarning, "TOTEM",
+            fmt::format("No direct contact with node {}: relaying frames through node {}",
+                        raw(trace.peer), trace.a)};
+}
+
+LogLine withdrawal_line(const Trace& trace, NodeId self) {
+    const std::string who =
+        trace.peer == self ? "This node" : fmt::format("Node {}", raw(trace.peer));
+    const auto reason = static_cast<link::Withdrawal>(trace.a);
+    if (reason == link::Withdrawal::kNone) {
+        return {Severity::kNotice, "TOTEM", who + " may join the ring again"};
+    }
+    const std::string time =
+        trace.b == 0 ? ""
+                     : fmt::format(" for at least {:.0f} s", static_cast<double>(trace.b) / 1e9);
+    return {Severity::kWarning, "TOTEM",
+            fmt::format("{} stays out of the ring{}: {}. Check its network and its load", who, time,
+                        reason == link::Withdrawal::kFlapping
+                            ? "it has lost contact with all other nodes several times"
+                            : "most of its heartbeats are lost or late")};
+}
+
 }  // namespace
 
 std::string path_reason(const link::PathStatus& path) {
@@ -71,6 +98,22 @@ LogLine path_line(const link::PathChange& change, bool member) {
         severity, "TOTEM",
         fmt::format("Path to node {} on network {} is {} {}", raw(path.peer),
                     static_cast<unsigned>(path.link), to_string(path.state), path_reason(path))};
+}
+
+LogLine contact_line(const Trace& trace, NodeId self) {
+    switch (trace.kind) {
+        case TraceKind::kRelayed:
+            return relay_line(trace);
+        case TraceKind::kWithdrawn:
+            return withdrawal_line(trace, self);
+        case TraceKind::kContactLost:
+            return {Severity::kWarning, "TOTEM",
+                    fmt::format("Lost contact with a quorum. Members in contact, including this "
+                                "node: {}",
+                                trace.a)};
+        default:
+            return {};
+    }
 }
 
 }  // namespace totem::daemon

@@ -56,6 +56,7 @@ constexpr std::array<Counter, 23> kCounters{{
 
 void Statistics::fill(group::CmapStore& stats, std::string_view about) {
     clients_.fill(stats, about);
+    filler_(stats, about);
     if (ipc::concerns(about, "stats.pg.")) {
         fill_queue(stats);
     }

@@ -10,8 +10,10 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "totem/api/cmap_door.h"
@@ -41,6 +43,10 @@ class Statistics final : public ipc::StatsSource {
     void fill_services(group::CmapStore& icmap) override;
     void clear(std::string_view what) override;
 
+    // Fills further keys of the statistics, whenever fill() is called.
+    using Filler = std::function<void(group::CmapStore& stats, std::string_view about)>;
+    void set_filler(Filler filler) { filler_ = std::move(filler); }
+
     [[nodiscard]] ClientStatistics& clients() noexcept { return clients_; }
     // The daemon did not run when it should have.
     void on_pause(std::chrono::system_clock::time_point end, Duration late);
@@ -56,6 +62,7 @@ class Statistics final : public ipc::StatsSource {
     void fill_queue(group::CmapStore& stats) const;
     void fill_pauses(group::CmapStore& stats) const;
 
+    Filler filler_ = [](group::CmapStore&, std::string_view) {};
     ClientStatistics clients_;
     PathStatistics paths_;
     KnetStatistics knet_keys_;

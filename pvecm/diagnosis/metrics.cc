@@ -1,0 +1,202 @@
+#include "pvecm/diagnosis/metrics.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "cfs/core/status/utf8.h"
+#include "totem/diagnosis/timeline.h"
+
+namespace pvecm {
+
+namespace {
+
+// The format allows any UTF-8 in a label's value, with three escapes.
+std::string label(std::string_view name, std::string_view value) {
+    std::string text = std::string(name) + "=\"";
+    while (!value.empty()) {
+        const cfs::Utf8Character character = cfs::first_character(value);
+        if (character.code == '\n') {
+            text += "\\n";
+        } else if (character.code == cfs::kReplacementCharacter || character.code < ' ') {
+            text += "\xEF\xBF\xBD";
+        } else {
+            text += character.code == '"' || character.code == '\\' ? "\\" : "";
+            text += value.substr(0, character.bytes);
+        }
+        value.remove_prefix(character.bytes);
+    }
+    return text + '"';
+}
+
+struct Metric {
+    std::string_view name;  // without the prefix; that of a counter ends in _total
+    std::string_view help;
+};
+
+// Collects samples, and prints those of one metric together, each series once.
+class Exposition {
+  public:
+    template <typename Number>
+    void add(const Metric& metric, Number value, const std::string& labels = {}) {
+        std::array<char, 64> digits{};
+        char* end = std::to_chars(digits.data(), digits.data() + digits.size(),
+                                  static_cast<double>(value), std::chars_format::fixed)
+                        .ptr;
+        Family& family = families_[metric.name];
+        family.help = metric.help;
+        family.samples[labels].assign(digits.data(), end);
+    }
+
+    [[nodiscard]] std::string text() const {
+        std::string text;
+        for (const auto& [suffix, family] : families_) {
+            const std::string name = "quorate_" + std::string(suffix);
+            text.append("# HELP ").append(name).append(" ").append(family.help);
+            text.append("\n# TYPE ").append(name);
+            text.append(name.ends_with("_total") ? " counter\n" : " gauge\n");
+            for (const auto& [labels, value] : family.samples) {
+                text.append(name).append(labels.empty() ? " " : '{' + labels + "} ");
+                text.append(value).append("\n");
+            }
+        }
+        return text;
+    }
+
+  private:
+    struct Family {
+        std::string_view help;
+        std::map<std::string, std::string> samples;  // by labels
+    };
+    std::map<std::string_view, Family> families_;
+};
+
+double scaled(std::int64_t value, double per_unit) { return static_cast<double>(value) / per_unit; }
+
+std::string node_labels(const Snapshot& snapshot, totem::NodeId node) {
+    const auto name = snapshot.names.find(node);
+    return label("node_id", std::to_string(totem::raw(node))) + ',' +
+           label("node", name == snapshot.names.end() ? "" : name->second);
+}
+
+void add_quorum_metrics(const Snapshot& snapshot, const View& view, Exposition& out) {
+    out.add({"members", "Nodes in the ring of this node."}, snapshot.members.size());
+    if (view.votequorum) {
+        out.add({"votes_present", "Votes in the ring of this node."}, view.sums.total);
+        out.add({"votes_expected", "Votes that are expected."}, view.sums.expected);
+        out.add({"votes_needed", "Votes that make a quorum."}, view.sums.threshold);
+    }
+    for (const totem::NodeId node : snapshot.nodes()) {
+        out.add({"node_member", "1 if the node is in the ring of this node."},
+                diagnosis::contains(snapshot.members, node), node_labels(snapshot, node));
+    }
+}
+
+void add_ring_counters(const MapKeys& statistics, Exposition& out) {
+    constexpr auto kCounters = std::to_array<std::pair<std::string_view, Metric>>({
+        {"operational_entered", {"membership_changes_total", "Rings that this node has formed."}},
+        {"operational_token_lost", {"token_timeouts_total", "Token timeouts in a working ring."}},
+        {"orf_token_rx", {"tokens_received_total", "Tokens received."}},
+        {"mcast_tx", {"messages_sent_total", "Ring messages sent."}},
+        {"mcast_rx", {"messages_received_total", "Ring messages received."}},
+        {"mcast_retx", {"messages_retransmitted_total", "Ring messages sent again."}},
+    });
+    for (const auto& [key, metric] : kCounters) {
+        const auto found = statistics.find("stats.srp." + std::string(key));
+        const std::string_view text =
+            found == statistics.end() ? std::string_view() : found->second;
+        std::uint64_t value = 0;
+        if (std::from_chars(text.data(), text.data() + text.size(), value).ec == std::errc{}) {
+            out.add(metric, value);
+        }
+    }
+}
+
+void add_path_metrics(const diagnosis::Event& path, const std::string& node, Exposition& out) {
+    const std::string labels =
+        node + ',' + label("network", std::to_string(path.network.value_or(0)));
+    for (const std::string_view state : {"up", "degraded", "down", "unknown"}) {
+        out.add({"path_state", "1 for the state of the path to the node over the network."},
+                path.what == state, labels + ',' + label("state", state));
+    }
+    if (path.latency_us) {
+        out.add({"path_round_trip_seconds", "Smoothed round-trip time of the path."},
+                scaled(*path.latency_us, 1e6), labels);
+    }
+    for (const bool in : {true, false}) {
+        const std::string directed = labels + ',' + label("direction", in ? "in" : "out");
+        if (path.what != "unknown") {
+            out.add({"path_loss_ratio", "Share of the last 64 heartbeats that were lost."},
+                    scaled((in ? path.loss_in : path.loss_out).value_or(0), 100), directed);
+        }
+        if (const diagnosis::Number mtu = in ? path.mtu_in : path.mtu_out) {
+            out.add({"path_mtu_bytes", "Largest packet that passes, if full-size ones do not."},
+                    *mtu, directed);
+        }
+    }
+}
+
+void add_peer_metrics(const Snapshot& snapshot, totem::NodeId node, Exposition& out) {
+    const std::string labels = node_labels(snapshot, node);
+    for (const diagnosis::Event* path : snapshot.paths(node)) {
+        add_path_metrics(*path, labels, out);
+    }
+    const diagnosis::Event* peer = snapshot.peer(node);
+    if (peer != nullptr && peer->heard) {
+        out.add({"node_last_heard_seconds", "Time since the node was last heard."},
+                scaled(*peer->heard, 1e3), labels);
+        out.add({"node_relayed", "1 if frames to the node go through a third node."},
+                peer->via != totem::kNoNode, labels);
+    }
+}
+
+void add_problem_metrics(const Snapshot& snapshot, Exposition& out) {
+    out.add({"problems", "Problems that 'pvecm explain' lists now."}, snapshot.problems.size());
+    for (const diagnosis::Finding& finding : snapshot.problems) {
+        for (const totem::NodeId node : finding.nodes) {
+            out.add({"problem", "1 for each cause and node that 'pvecm explain' lists now."}, 1,
+                    label("cause", to_string(finding.cause)) + ',' + node_labels(snapshot, node));
+        }
+    }
+    const diagnosis::Timeline timeline(snapshot.records);
+    const auto* change = timeline.last({diagnosis::Kind::kMembership, timeline.self()});
+    if (change != nullptr && snapshot.recording) {
+        out.add({"last_membership_change_timestamp_seconds", "When the current ring formed."},
+                scaled(change->time, 1e3));
+    }
+}
+
+void add_files_metrics(const FilesStatus& files, Exposition& out) {
+    out.add({"files_writable", "1 if /etc/pve is writable."}, files.writable);
+    if (!files.writable) {
+        out.add({"files_read_only", "1 for the reason why /etc/pve is not writable."}, 1,
+                label("reason", files.reason));
+    }
+    out.add({"files_saved_sets", "Sets of divergent changes that 'pvecm conflict show' lists."},
+            std::ranges::count_if(files.saved, [](const auto& set) { return set.files > 0; }));
+}
+
+}  // namespace
+
+std::string metrics_text(const Snapshot& snapshot, const FilesStatus& files) {
+    Exposition out;
+    out.add({"up", "1 if the ring daemon answers."}, snapshot.view.has_value());
+    out.add({"quorate", "1 if this node has quorum."}, snapshot.view && snapshot.view->quorate);
+    if (snapshot.view) {
+        add_quorum_metrics(snapshot, *snapshot.view, out);
+    }
+    add_ring_counters(snapshot.ring_statistics, out);
+    for (const totem::NodeId node : snapshot.nodes()) {
+        add_peer_metrics(snapshot, node, out);
+    }
+    add_problem_metrics(snapshot, out);
+    if (files.reason != kCfsdUnused) {
+        add_files_metrics(files, out);
+    }
+    return out.text();
+}
+
+}  // namespace pvecm

@@ -1,0 +1,14 @@
+// The output of `pvecm metrics`, in the Prometheus text format. docs/diagnosis.md lists the
+// metrics.
+#pragma once
+
+#include <string>
+
+#include "pvecm/cfsd.h"
+#include "pvecm/diagnosis/snapshot.h"
+
+namespace pvecm {
+
+[[nodiscard]] std::string metrics_text(const Snapshot& snapshot, const FilesStatus& files);
+
+}  // namespace pvecm

@@ -1,0 +1,359 @@
+#!/usr/bin/env python3
+"""pvecm explain names the true cause of faults that are planted in a cluster of real daemons.
+
+Also pvecm status --watch and pvecm metrics. With EXPLAIN_SHOW=1 each explanation is printed.
+"""
+
+import json
+import os
+import signal
+import subprocess
+import time
+import unittest
+
+import harness
+from harness import wait_for
+
+PVECM = os.path.join(harness.BIN, "pvecm")
+CONF = "/etc/corosync/corosync.conf"
+RECORDS = "/var/lib/corosync/totemd_records"
+MEMO = "/run/totemd.ringid_*"  # goes with a boot
+ALL = (1, 2, 3)
+
+
+def ids(nodes):
+    return {node["id"] for node in nodes}
+
+
+class Explain(harness.LabTest):
+    def ring(self, daemons=(harness.OURS,) * 3, start=True, **options):
+        options = {"secauth": True, "totem": "config_version: 2", **options}
+        self.lab = self.cluster(list(daemons), **options)
+        if start:
+            self.lab.start()
+            self.lab.wait_members(self.lab.nodes(), 20)
+        return self.lab
+
+    def explain(self, node):
+        return json.loads(self.lab.run(node, PVECM, "explain", "--json", "--last", "100", check=False))
+
+    def expect(self, observers, pick, cause, nodes, others=None, seconds=15):
+        """On each observer, a finding of `pick(explanation)` has the cause and names `nodes`. `others` is for
+        causes with a direction; without it, `nodes` may stand on either side."""
+        def matches(finding):
+            first, second = ids(finding["nodes"]), ids(finding["others"])
+            if others is None:
+                return finding["cause"] == cause and nodes <= first | second
+            return finding["cause"] == cause and first <= nodes and second <= others
+        for node in observers:
+            try:
+                wait_for("%s of %s, on node %d" % (cause, nodes, node),
+                         lambda: any(map(matches, pick(self.explain(node)))), seconds)
+            finally:
+                text = self.lab.run(node, PVECM, "explain", "--last", "3", check=False)
+                if os.environ.get("EXPLAIN_SHOW"):
+                    print("---- %s, on node %d\n%s" % (cause, node, text), flush=True)
+        return text
+
+    def problem(self, observers, *what, **options):
+        return self.expect(observers, lambda said: said["problems"], *what, **options)
+
+    def departure(self, observers, *what, **options):
+        """The cause of the last change in which a node left."""
+        def last(said):
+            return next((change["causes"] for change in said["changes"] if change["left"]), [])
+        return self.expect(observers, last, *what, **options)
+
+    def wait_recorded(self, node):
+        """Until the file has the node's present ring."""
+        ring = "text=%s " % self.lab.members(node)[1]
+        wait_for("the records of node %d" % node, lambda: ring in self.lab.run(node, "cat", RECORDS, check=False), 10)
+
+    def healthy(self):
+        self.lab.wait_members(self.lab.nodes(), 30)
+
+    def firewall(self, node, hook, match):
+        self.lab.run(node, "nft", "add table inet wall; add chain inet wall totem { type filter hook %s priority 0; };"
+                     "add rule inet wall totem %s udp dport 5405 drop" % (hook, match))
+
+    def crash(self):
+        lab = self.lab
+        self.wait_recorded(3)
+        lab.kill(3)
+        self.assertIn("last heard node3", self.departure((1, 2), "silent", {3}))
+        for node in 1, 2:
+            lab.wait_log(node, "A processor failed, forming new configuration")
+        self.assertIn("totemd is not running", self.problem((3,), "crash", {3}))
+        lab.start(3)
+        self.departure((1, 2), "crash", {3})
+        self.expect((3,), lambda said: [cause for change in said["changes"][:3] for cause in change["causes"]],
+                    "crash", {3})
+
+    def pause(self):
+        self.lab.signal(3, signal.SIGSTOP)
+        self.lab.wait_members((1, 2), 15)
+        self.lab.signal(3, signal.SIGCONT)
+        self.healthy()
+        self.departure(ALL, "pause", {3})
+
+    def clean_stop(self):
+        self.lab.stop(3)
+        self.departure((1, 2), "clean_stop", {3})
+        self.problem(ALL, "clean_stop", {3})
+
+
+class Faults(Explain):
+    def test_crash_pause_and_clean_stop(self):
+        lab = self.ring()
+        self.assertEqual([problem for problem in self.explain(1)["problems"]
+                          if problem["cause"] not in ("pause", "slow_disk")], [])  # this machine may be busy
+        self.crash()
+        self.pause()
+        self.clean_stop()
+        lab.stop(2)
+        lab.wait_members((1,), 10, quorate=False)
+        self.assertIn("node1 has no quorum: 1 of 3 votes present, 2 needed. Missing: node2 and node3.",
+                      self.problem((1,), "clean_stop", {2, 3}))
+        before = self.explain(1)["changes"]
+        lab.stop(1)
+        self.assertEqual(self.explain(1)["changes"][1:], before)
+
+    @harness.long_only
+    def test_power_off(self):
+        lab = self.ring()
+        self.wait_recorded(3)
+        lab.kill(3)
+        lab.lab("link", "3", "down")
+        self.assertIn("a power failure, a crash", self.departure((1, 2), "silent", {3}))
+        lab.run(3, "sh", "-ec", "rm %s; cat /proc/sys/kernel/random/uuid >/run/boot_id;"
+                "mount --bind /run/boot_id /proc/sys/kernel/random/boot_id" % MEMO)
+        lab.lab("link", "3", "up")
+        self.problem((3,), "power_off", {3})
+        lab.start(3)
+        self.departure((1, 2), "power_off", {3})
+
+    @harness.long_only
+    def test_cut(self):
+        lab = self.ring()
+        lab.lab("partition", "1,2", "3")
+        lab.wait_members((1, 2), 15)
+        self.assertIn("node3 has no quorum", self.problem((3,), "isolated", {3}))
+        lab.lab("heal")
+        self.healthy()
+        self.departure(ALL, "network_cut", {3})
+
+    @harness.long_only
+    def test_interface_down(self):
+        lab = self.ring()
+        lab.lab("link", "3", "down")
+        lab.wait_members((1, 2), 15)
+        self.problem((3,), "interface_down", {3})
+        lab.lab("link", "3", "up")
+        self.healthy()
+        self.departure(ALL, "interface_down", {3})
+
+    @harness.long_only
+    def test_firewall_on_the_way_in(self):
+        lab = self.ring()
+        self.firewall(3, "input", "")
+        self.departure((1, 2), "one_way", {1, 2}, {3})
+        self.problem((1, 2), "one_way", {1, 2}, {3})
+        lab.run(3, "nft", "delete table inet wall")
+        self.healthy()
+        self.departure(ALL, "one_way", {1, 2}, {3})
+
+    @harness.long_only
+    def test_firewall_on_the_way_out(self):
+        lab = self.ring()
+        self.firewall(3, "output", "")
+        lab.wait_members((1, 2), 15)
+        self.problem((3,), "one_way", {3}, {1, 2})
+        lab.run(3, "nft", "delete table inet wall")
+        self.healthy()
+        self.departure(ALL, "one_way", {3}, {1, 2})
+
+    @harness.long_only
+    def test_bridged_pair(self):
+        lab = self.ring()
+        lab.lab("cut", "1", "3")
+        self.problem(ALL, "one_way", {1}, {3})
+        lab.lab("cut", "3", "1")
+        self.assertIn("through node2", self.problem(ALL, "network_cut", {1, 3}))
+        lab.lab("heal")
+        for node in ALL:
+            wait_for("the end of the cut", lambda: "network_cut" not in str(self.explain(node)["problems"]), 30)
+
+    @harness.long_only
+    def test_loss(self):
+        self.ring().lab("loss", "3", "10")
+        self.problem(ALL, "loss", {3}, seconds=40)
+
+    @harness.long_only
+    def test_mtu(self):
+        self.ring().lab("mtu", "3", "1200")
+        self.assertIn("the largest packet that passes has 1", self.problem(ALL, "mtu", {3}, seconds=40))
+
+    @harness.long_only
+    def test_one_of_two_networks(self):
+        self.ring(networks=2).lab("network", "1", "cut", "1", "3")
+        self.assertIn("Network 1, from node1 to node3: nothing arrives", self.problem((1, 3), "one_way", {1}, {3}))
+
+    @harness.long_only
+    def test_slow_disk(self):
+        """A node that has booted makes all others store a new ring number, which node 1 cannot."""
+        lab = self.ring(start=False)
+        lab.node_env[1] = ["LD_PRELOAD=" + harness.library("slow_disk"), "SLOW_DISK=/var/lib/corosync",
+                           "SLOW_DISK_SWITCH=/run/slow_disk"]
+        lab.start()
+        self.healthy()
+        lab.stop(3)
+        lab.run(3, "sh", "-c", "rm " + MEMO)
+        lab.write(1, "/run/slow_disk", "600000\n")
+        lab.start(3)
+        lab.wait_members((2, 3), 20)
+        self.assertIn("a write of the ring id file had not finished", self.problem((1,), "slow_disk", {1}))
+        lab.run(1, "rm", "/run/slow_disk")
+        self.healthy()
+        self.departure((2,), "slow_disk", {1})
+        self.problem(ALL, "slow_disk", {1})
+
+    @harness.long_only
+    def test_wrong_key(self):
+        lab = self.ring()
+        lab.stop(3)
+        lab.write(3, "/etc/corosync/authkey", "another key here " * 16, "400")
+        lab.start(3)
+        self.problem(ALL, "wrong_key", {3})
+
+    @harness.long_only
+    def test_duplicate_id(self):
+        """Machine 4 is a clone of node 3 at another address."""
+        for secauth in True, False:
+            with self.subTest(secauth=secauth):
+                lab = self.ring(secauth=secauth, strangers=1)
+                lab.write_files(4)
+                lab.write(4, CONF, lab.conf().replace(lab.address(3), lab.address(4)))
+                lab.lab("start", "4", "clone", os.path.join(harness.BIN, "totemd"), "-f")
+                self.assertIn("from a second machine, 10.99.0.4", self.problem((1, 2), "duplicate_id", {3}))
+                self.problem((4,), "duplicate_id", {3})
+                lab.close()
+
+    @harness.long_only
+    def test_stale_configuration(self):
+        """Without secauth the newer file is not sent, so the node stays out."""
+        lab = self.ring(secauth=False)
+        lab.stop(3)
+        lab.write(3, CONF, lab.conf().replace("config_version: 2", "config_version: 1"))
+        lab.start(3)
+        self.assertIn("node3 ran corosync.conf version 1", self.problem(ALL, "stale_config", {3}))
+
+
+@harness.long_only
+class OtherRings(Explain):
+    def test_with_corosync(self):
+        lab = self.ring((harness.OURS, harness.PEERS, harness.OURS), secauth=False)
+        self.crash_beside_corosync()
+        self.assertIn("keeps no records", lab.run(2, PVECM, "explain"))
+        self.assertIn("quorate_members 3\n", lab.run(2, PVECM, "metrics"))
+        lab.stop(2)
+        self.departure((1, 3), "clean_stop", {2})
+        lab.write(2, CONF, lab.conf().replace("config_version: 2", "config_version: 1"))
+        lab.start(2)
+        self.departure((1, 3), "stale_config", {2})
+
+    def crash_beside_corosync(self):
+        self.wait_recorded(3)
+        self.lab.kill(3)
+        self.departure((1,), "silent", {3})
+        self.lab.start(3)
+        self.healthy()
+        self.departure((1,), "crash", {3})
+
+    def test_with_the_last_release(self):
+        lab = self.ring(start=False)
+        lab.programs[2] = harness.released()
+        lab.start()
+        self.healthy()
+        self.crash_beside_corosync()
+        self.assertIn("keeps no records", lab.run(2, PVECM, "explain"))
+
+    def test_on_knet(self):
+        lab = self.ring(transport="knet", networks=2)
+        self.crash()
+        lab.lab("network", "1", "partition", "1", "3")
+        self.assertIn("Network 1", self.problem((1, 3), "network_cut", {1, 3}, seconds=30))
+
+
+@harness.long_only
+class Records(Explain):
+    def test_files_that_are_torn_foreign_or_large(self):
+        lab = self.ring((harness.OURS,), start=False)
+        line = "membership 1 %d %d what=other text=1.%x duration=1000 members=1\n"
+        large = "quorate-records 1 1\n" + "".join(line % (i, 10**12 + i, i) for i in range(1, 9000)) + "lost 1 9"
+        for content in "\0" * 4096, "quorate-records 2 1\nnew\n", "quorate-records 1 7\n", large:
+            lab.write(1, RECORDS, content)
+            lab.start(1)
+            self.healthy()
+            said = self.explain(1)
+            self.assertEqual((said["note"], len(said["changes"])), ("", 100 if content is large else 1))
+            lab.stop(1)
+            self.assertLess(int(lab.run(1, "stat", "-c", "%s", RECORDS)), 132 * 1024)
+            if content is not large:
+                self.assertEqual(lab.run(1, "cat", RECORDS + ".old"), content)
+
+
+class Monitoring(Explain):
+    def test_watch_and_metrics(self):
+        lab = self.ring((harness.OURS,) * 2)
+        wait_for("a measured path", lambda: "quorate_path_round_trip_seconds{" in lab.run(1, PVECM, "metrics"), 10)
+        terminal = lab.run(1, "env", "TERM=xterm", "script", "-qec", PVECM + " status --watch --count 1", "/dev/null")
+        self.assertRegex(terminal, r"(?s)\x1b\[H.*node2 +member +up \d+\.\d\d ms")
+        lab.lab("start", "1", "watch", PVECM, "status", "--watch")
+        harness.wait_text("the watch", lambda: lab.log_of("watch"), "node2  member     up\n")
+        lab.stop(2)
+        harness.wait_text("the watch", lambda: lab.log_of("watch"), "node2  missing")
+        self.assertNotIn("\x1b", lab.log_of("watch"))
+        self.assertIn('quorate_problem{cause="clean_stop",node_id="2",node="node2"} 1\n', lab.run(1, PVECM, "metrics"))
+        lab.run(1, "sh", "-c", PVECM + " status --watch | head -1", timeout=10)
+
+    @harness.long_only
+    def test_a_frozen_daemon(self):
+        lab = self.ring((harness.OURS,))
+        self.wait_recorded(1)
+        lab.signal(1, signal.SIGSTOP)
+        lab.lab("start", "1", "watch", PVECM, "status", "--watch")
+        said = self.explain(1)
+        self.assertEqual((said["daemon"], len(said["changes"])), ("no_answer", 1))
+        self.assertIn("quorate_up 0\n", lab.run(1, PVECM, "metrics"))
+        time.sleep(18)  # the fault itself: longer than other commands wait
+        lab.signal(1, signal.SIGCONT)
+        harness.wait_text("the watch", lambda: lab.log_of("watch"), "Problem: totemd on node1 was paused")
+
+    @harness.long_only
+    def test_promtool_accepts_the_metrics(self):
+        unpacked = os.path.join(harness.BUILD, "promtool")
+        subprocess.run([os.path.join(harness.SOURCE, "packaging", "unpack-peer"), unpacked, "promtool"], check=True)
+        lab = self.ring(start=False, networks=2)
+        for node in ALL:
+            lab.write(node, CONF, lab.conf().replace("name: node2", 'name: a"b\\c é'))
+        lab.start()
+        self.healthy()
+        lab.lab("start", "1", "cfsd", os.path.join(harness.BIN, "cfsd"), "-f")
+        lab.lab("network", "1", "mtu", "2", "1200")
+        lab.kill(3)
+        self.problem((1,), "mtu", {2}, seconds=40)
+        self.problem((1,), "silent", {3})
+        texts = {}
+        for node in 1, 3:
+            lab.run(node, PVECM, "metrics", "--output", "/run/quorate.prom")
+            texts[node] = lab.run(node, "cat", "/run/quorate.prom")
+            done = subprocess.run([os.path.join(unpacked, "usr/bin/promtool"), "check", "metrics"], text=True,
+                                  input=texts[node], stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+            self.assertEqual((done.returncode, done.stdout), (0, ""), texts[node])
+        for wanted in 'node="a\\"b\\\\c é"', "quorate_path_mtu_bytes{", "quorate_files_writable ":
+            self.assertIn(wanted, texts[1])
+        self.assertIn("quorate_up 0\n", texts[3])
+
+
+if __name__ == "__main__":
+    unittest.main()

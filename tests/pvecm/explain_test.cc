@@ -1,0 +1,105 @@
+// pvecm explain, metrics and status --watch on an invented cluster.
+#include <gtest/gtest.h>
+
+#include "tests/pvecm/fakes.h"
+
+namespace pvecm_test::explain {
+namespace {
+
+void expect_in(const std::string& text, std::initializer_list<const char*> parts) {
+    for (const char* part : parts) {
+        EXPECT_NE(text.find(part), std::string::npos) << part << " is not in\n" << text;
+    }
+}
+
+// Node 1 is alone. Node 2 has another key, and node 3 does not receive.
+void split(Program& program) {
+    program.configured();
+    program.cluster.view = view_of({1}, 3, 9);
+    program.cluster.map = {
+        {"stats.diagnosis.records", "quorate-records 1 1\n"},
+        {"stats.diagnosis.present",
+         "key 1 0 90000 peer=2 what=other_key\n"
+         "peer 1 0 90000 peer=3 what=none network=1 heard=100 echoed=9000 fresh=1500\n"
+         "path 1 0 90000 peer=3 what=up network=1 loss_in=25 loss_out=0 latency_us=250\n"},
+        {"stats.srp.mcast_retx", "12"}};
+}
+
+TEST(Explain, SaysWhyThereIsNoQuorum) {
+    Program program;
+    split(program);
+    EXPECT_EQ(program.run({"explain"}), 2);
+    expect_in(
+        program.out,
+        {"pve1 has no quorum: 1 of 3 votes present, 2 needed. Missing: pve2 and pve3.\n",
+         "The key of pve2 differs from that of pve1.", "Frames from pve1 do not reach pve3",
+         "on network 1, but pve3 had confirmed no frame from pve1", "into pve3 or out of pve1.\n"});
+    EXPECT_EQ(program.run({"explain", "--json"}), 2);
+    expect_in(program.out, {R"("cause": "wrong_key")", R"("heard_ms": 89900)"});
+}
+
+// The file was written by totemd in format 1, and must stay readable.
+TEST(Explain, ReadsTheFileWhenTheDaemonIsDown) {
+    Program program;
+    write_file(program.config.path(),
+               "totem {\n}\nnodelist {\nnode {\nnodeid: 3\nname: tre\n}\n}\n"
+               "system {\nstate_dir: " +
+                   program.directory / "state" + "\n}\n");
+    program.cluster.down = "no daemon";
+    const std::string path = program.directory / "state/totemd_records";
+    write_file(path, recorded("totemd_records"));
+    EXPECT_EQ(program.run({"explain", "--last", "100"}), 1);
+    expect_in(program.out,
+              {"totemd is not running", "totemd on tre crashed or was killed",
+               "totemd on tre was paused", "last heard tre at ", "left the ring cleanly"});
+    write_file(path, "quorate-records 2 1\n");
+    EXPECT_EQ(program.run({"explain"}), 1);
+    expect_in(program.out, {"totemd_records: not a records file that this version can read"});
+}
+
+TEST(Explain, SaysWhatItCanWithoutRecords) {
+    Program program;
+    EXPECT_EQ(program.run({"explain"}), 255);
+    program.configured();
+    program.cluster.view = view_of({1, 2}, 3, 9);
+    EXPECT_EQ(program.run({"explain"}), 0);
+    expect_in(program.out, {"keeps no records", "Nothing is heard from pve3"});
+}
+
+TEST(Metrics, HaveBaseUnitsAndEscapedNames) {
+    Program program;
+    split(program);
+    program.cluster.view.listed[1].name = "a\"b\\c\nd\xff";
+    EXPECT_EQ(program.run({"metrics"}), 0);
+    expect_in(program.out,
+              {"quorate_quorate 0\n", "node=\"a\\\"b\\\\c\\nd\xEF\xBF\xBD\"} 0\n",
+               "_retransmitted_total counter\nquorate_messages_retransmitted_total 12\n",
+               "network=\"1\",direction=\"in\"} 0.25\n", "network=\"1\"} 0.00025\n",
+               "quorate_problem{cause=\"wrong_key\",node_id=\"2\","});
+}
+
+TEST(Metrics, ReplaceOnlyARegularFile) {
+    Program program;
+    program.cluster.down = "no daemon";
+    const std::string path = program.directory / "quorate.prom";
+    write_file(path, "old");
+    EXPECT_EQ(program.run({"metrics", "--output", path}), 0);
+    expect_in(read_file(path), {"quorate_up 0\n"});
+    std::filesystem::create_symlink(path, program.directory / "link");
+    EXPECT_EQ(program.run({"metrics", "--output", program.directory / "link"}), 255);
+    expect_in(program.err, {"must name a regular file"});
+}
+
+TEST(Watch, PrintsPlainViewsWithoutATerminal) {
+    Program program;
+    split(program);
+    program.cluster.view.listed[1].name = "\x1b[2J";
+    EXPECT_EQ(program.run({"status", "--watch", "--count", "1"}), 2);
+    expect_in(program.out, {"State      Network 1\n", "missing    up\n", "Problem: Frames from"});
+    EXPECT_EQ(program.out.find('\x1b'), std::string::npos);
+    EXPECT_EQ(program.run({"status", "--watch", "--json"}), 255);
+    EXPECT_EQ(program.run({"status", "--count", "1"}), 255);
+}
+
+}  // namespace
+}  // namespace pvecm_test::explain

@@ -1,0 +1,4 @@
+# What a node records about faults, and the causes that follow from the records.
+quorate_core(totem_diagnosis
+    event.cc exchange.cc journal.cc recorder.cc timeline.cc finding.cc changes.cc problems.cc
+    DEPENDS totem_core totem_group totem_link)

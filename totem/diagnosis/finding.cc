@@ -1,0 +1,125 @@
+#include "totem/diagnosis/finding.h"
+
+#include <algorithm>
+#include <array>
+
+namespace totem::diagnosis {
+
+namespace {
+
+// In the order of Cause.
+constexpr auto kCauseNames = std::to_array<std::string_view>(
+    {"clean_stop",     "crash",        "power_off",       "pause",    "slow_disk",
+     "interface_down", "network_cut",  "one_way",         "loss",     "mtu",
+     "latency",        "no_multicast", "network_missing", "flapping", "wrong_key",
+     "duplicate_id",   "stale_config", "removed",         "silent",   "isolated",
+     "not_receiving",  "unresponsive", "token_lost",      "started",  "reconnected",
+     "requested",      "votes_changed"});
+static_assert(kCauseNames.size() == static_cast<std::size_t>(Cause::kVotesChanged) + 1);
+
+// Four of the last 64 heartbeats. One short outage loses up to three.
+constexpr std::int64_t kLossMin = 6;
+
+Cause cause_of_stop(const Event& stopped) {
+    if (stopped.what == "duplicate_id") {
+        return Cause::kDuplicateId;
+    }
+    return stopped.what == "stale_config" || stopped.what == "restart" ? Cause::kStaleConfig
+                                                                       : Cause::kCleanStop;
+}
+
+Cause cause_of_start(const Event& started) {
+    if (started.what == "crash") {
+        return Cause::kCrash;
+    }
+    return started.what == "reset" ? Cause::kPowerOff : Cause::kStarted;
+}
+
+}  // namespace
+
+std::string_view to_string(Cause cause) { return kCauseNames[static_cast<std::size_t>(cause)]; }
+
+void merge(std::vector<Finding>& findings, const Finding& finding) {
+    const auto same = std::ranges::find_if(findings, [&finding](const Finding& old) {
+        return old.cause == finding.cause &&
+               (old.nodes == finding.nodes || old.others == finding.others);
+    });
+    if (same == findings.end()) {
+        findings.push_back(finding);
+        return;
+    }
+    for (const NodeId node : finding.nodes) {
+        insert(same->nodes, node);
+    }
+    for (const NodeId node : finding.others) {
+        insert(same->others, node);
+    }
+    for (const Event& event : finding.evidence) {
+        if (std::ranges::find(same->evidence, event) == same->evidence.end()) {
+            same->evidence.push_back(event);
+        }
+    }
+}
+
+Finding finding_of(const Event& event) {
+    const auto about = [&event](Cause cause, NodeId node) {
+        return Finding{cause, {node}, {}, {event}};
+    };
+    switch (event.kind) {
+        case Kind::kKey:
+            return {Cause::kWrongKey, {event.peer}, {event.node}, {event}};
+        case Kind::kDuplicateId:
+            return about(Cause::kDuplicateId, event.peer);
+        case Kind::kStaleConfig:
+            return about(event.what == "removed" ? Cause::kRemoved : Cause::kStaleConfig,
+                         event.peer);
+        case Kind::kPaused:
+            return about(Cause::kPause, event.node);
+        case Kind::kDisk:
+            return about(Cause::kSlowDisk, event.node);
+        case Kind::kInterface:
+            return about(Cause::kInterfaceDown, event.node);
+        case Kind::kWithdrawn:
+            return about(event.what == "flapping" ? Cause::kFlapping : Cause::kLoss, event.peer);
+        case Kind::kStopped:
+            return about(cause_of_stop(event), event.node);
+        default:
+            return about(cause_of_start(event), event.node);
+    }
+}
+
+std::vector<Finding> path_findings(const Event& path) {
+    const auto has = [&path](std::string_view fault) {
+        return path.in == fault || path.out == fault;
+    };
+    const auto between = [&path](Cause cause) {
+        return Finding{cause, {path.peer}, {path.node}, {path}};
+    };
+    if (has("interface_down") || has("peer_interface_down")) {
+        const NodeId node = has("interface_down") ? path.node : path.peer;
+        return {{Cause::kInterfaceDown, {node}, {}, {path}}};
+    }
+    if (has("not_configured")) {
+        return {between(Cause::kNetworkMissing)};
+    }
+    if (has("dead") && path.in == path.out) {
+        return {between(Cause::kNetworkCut)};
+    }
+    if (has("dead")) {
+        return {path.in == "dead" ? between(Cause::kOneWay)
+                                  : Finding{Cause::kOneWay, {path.node}, {path.peer}, {path}}};
+    }
+    std::vector<Finding> findings;
+    const auto add_if = [&](bool found, Cause cause) {
+        if (found && !has("peer_silent")) {
+            findings.push_back(between(cause));
+        }
+    };
+    add_if(has("lossy") || std::max(path.loss_in, path.loss_out) >= kLossMin, Cause::kLoss);
+    add_if(has("small_mtu") || path.mtu_in || path.mtu_out, Cause::kMtu);
+    add_if(has("slow"), Cause::kLatency);
+    add_if(has("no_multicast"), Cause::kNoMulticast);
+    return findings;
+}
+
+}  // namespace totem::diagnosis

@@ -1,0 +1,265 @@
+#include "totemd/diagnosis_agent.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <chrono>
+#include <system_error>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "totem/host/boot.h"
+#include "totem/process/read_file.h"
+#include "totemd/driver.h"
+
+namespace totem::daemon {
+
+namespace {
+
+diagnosis::Number version_number(std::uint64_t version) {
+    return static_cast<std::int64_t>(std::min<std::uint64_t>(version, diagnosis::kNumberMax));
+}
+
+struct NodeVersion {
+    NodeId node = kNoNode;
+    std::uint64_t version = 0;
+};
+
+diagnosis::Event stale_config(const NodeVersion& older, const NodeVersion& newer, bool removed) {
+    return {.kind = diagnosis::Kind::kStaleConfig,
+            .peer = older.node,
+            .via = newer.node,
+            .what = removed ? "removed" : "",
+            .version = version_number(older.version),
+            .newer = version_number(newer.version)};
+}
+
+}  // namespace
+
+DiagnosisAgent::DiagnosisAgent(const Parts& parts)
+    : parts_(parts), journal_(parts.configuration.resolved.self), timer_(parts.io) {
+    parts_.stack.add(exchange_);
+}
+
+void DiagnosisAgent::open(const std::string& state_directory) {
+    path_ = state_directory + '/' + std::string(diagnosis::kRecordsFile);
+    boot_id_ = host::boot_id();
+    const auto text = process::read_file(path_);
+    auto records = text ? diagnosis::decode_records(*text) : std::nullopt;
+    if (!records || records->self != journal_.self()) {
+        keep_old_ = text || text.error() != ENOENT;
+        records.emplace();
+    }
+    if (keep_old_) {
+        parts_.log.write(
+            process::Severity::kWarning, "MAIN",
+            fmt::format("{} is unreadable, of a newer version or of another node. It is renamed to "
+                        "{}, and 'pvecm explain' starts with no records",
+                        path_, RecordsStore::old_path(path_)));
+    }
+    for (const diagnosis::Event& event : records->events) {
+        journal_.add(event);
+    }
+    previous_end_ = how_it_ended(*records, boot_id_);
+}
+
+void DiagnosisAgent::start(bool restarted) {
+    recorder().on_start({.kind = diagnosis::Kind::kStarted,
+                         .what = restarted ? "stop" : previous_end_,
+                         .text = boot_id_,
+                         .duration = host::uptime().count()});
+    store_.emplace(path_, keep_old_);
+    tick();
+}
+
+void DiagnosisAgent::stop(std::string_view reason) {
+    timer_.cancel();
+    recorder().set_stop_reason(reason);
+    recorder_.on_stop();
+    save();
+    store_.reset();
+}
+
+diagnosis::Recorder& DiagnosisAgent::recorder() {
+    journal_.set_clock(now(),
+                       diagnosis::to_millis(std::chrono::system_clock::now().time_since_epoch()));
+    return recorder_;
+}
+
+diagnosis::Observation DiagnosisAgent::observe() const {
+    const votequorum::Ballot* ballot = parts_.services.ballot();
+    return {parts_.stack.paths(), parts_.stack.contacts(), ballot == nullptr || ballot->quorate(),
+            !parts_.networks.uses_knet()};
+}
+
+void DiagnosisAgent::tick() {
+    const std::chrono::milliseconds detection{parts_.configuration.resolved.timers.detection};
+    const Duration token = parts_.configuration.resolved.ring.token;
+    recorder().on_tick(observe());
+    recorder_.configure({detection.count() == 0 ? token : Duration(detection), token});
+    const RecordsStore::Status status = store_->status();
+    const auto writing = status.writing_since;
+    recorder_.on_write(
+        "records", writing ? std::optional(Instant(writing->time_since_epoch())) : std::nullopt);
+    recorder_.on_write("ring_id", ring_id_since_);
+    if (std::exchange(logged_error_, status.error) != status.error && status.error != 0) {
+        parts_.log.write(process::Severity::kWarning, "MAIN",
+                         fmt::format("Cannot write {}: {}. 'pvecm explain' will lack the newest "
+                                     "records after a restart",
+                                     path_, std::generic_category().message(status.error)));
+    }
+    save();
+    timer_.expires_after(recorder_.tick_interval());
+    timer_.async_wait([this](const boost::system::error_code& error) {
+        if (!error && store_) {
+            tick();
+        }
+    });
+}
+
+void DiagnosisAgent::save() {
+    if (std::exchange(saved_, journal_.revision()) != journal_.revision()) {
+        store_->write(journal_.text());
+    }
+}
+
+// Every member logs the silence, not only the one whose timer ran out first.
+Trace DiagnosisAgent::with_own_cause(Trace trace) const {
+    if (trace.kind != TraceKind::kFailed ||
+        static_cast<FailCause>(trace.a) != FailCause::kToldByMember) {
+        return trace;
+    }
+    const std::chrono::milliseconds detection{parts_.configuration.resolved.timers.detection};
+    const link::Contacts contacts = parts_.stack.contacts();
+    const auto peer = std::ranges::find(contacts.peers, trace.peer, &link::ContactStatus::peer);
+    if (contacts.fast_exclusion && peer != contacts.peers.end() && peer->confirmed_at &&
+        now() - *peer->confirmed_at >= detection * 4 / 5) {
+        trace.a = static_cast<std::uint64_t>(FailCause::kSilent);
+    }
+    return trace;
+}
+
+void DiagnosisAgent::on_notice(const group::Notice& notice) {
+    if (notice.kind == group::Notice::Kind::kMembershipFormed) {
+        note_outdated(notice);
+    }
+    if (diagnosis::Recorder::needs(notice)) {
+        recorder().on_notice(notice, observe());
+    }
+}
+
+// A corosync with an older file joins, learns of the newer one in the synchronisation, and stops.
+void DiagnosisAgent::note_outdated(const group::Notice& membership) {
+    constexpr std::chrono::seconds kStopsWithin{10};
+    const NodeVersion own{journal_.self(), parts_.configuration.cluster.totem.config_version};
+    for (const NodeId node : membership.others) {
+        const std::uint64_t version =
+            parts_.services.map()
+                .find_u64(fmt::format("runtime.members.{}.config_version", raw(node)))
+                .value_or(0);
+        if (version != 0 && version < own.version && now() - last_change_ < kStopsWithin &&
+            std::ranges::count(last_joined_, node) != 0) {
+            recorder().on_condition(stale_config({node, version}, own, false));
+        }
+    }
+    last_joined_ = membership.nodes;
+    last_change_ = now();
+}
+
+void DiagnosisAgent::on_seal_event(const net::SealEvent& event) {
+    using Kind = net::SealEvent::Kind;
+    if (event.kind == Kind::kDuplicateId) {
+        on_claim(event.node, {});
+    } else if (event.kind != Kind::kSessionStarted) {
+        recorder().on_condition(
+            {.kind = diagnosis::Kind::kKey,
+             .peer = event.node,
+             .what = event.kind == Kind::kOtherKey ? "other_key" : "not_sealed"});
+    }
+}
+
+void DiagnosisAgent::on_claim(NodeId node, const std::string& source) {
+    const auto& nodes = parts_.configuration.resolved.nodes;
+    if (std::ranges::find(nodes, node, &config::ResolvedNode::id) != nodes.end()) {
+        recorder().on_condition(
+            {.kind = diagnosis::Kind::kDuplicateId, .peer = node, .text = source});
+    }
+}
+
+void DiagnosisAgent::on_rejoin(const rejoin::Setup& setup, const rejoin::Endpoint& from,
+                               const rejoin::Message& message) {
+    const NodeVersion own{setup.self, setup.version};
+    const NodeId listed = setup.node_at(from);
+    const auto* query = std::get_if<rejoin::Query>(&message.body);
+    if (query != nullptr && query->cluster == rejoin::digest_of(setup.cluster_name)) {
+        const rejoin::ListedNode* entry = setup.find(message.sender);
+        // On a multicast network the nodelist need not have addresses.
+        const bool elsewhere =
+            entry != nullptr && listed != message.sender &&
+            std::ranges::count(entry->endpoints, from.link, &rejoin::Endpoint::link) != 0;
+        if (query->version < own.version) {
+            recorder().on_condition(
+                stale_config({message.sender, query->version}, own, entry == nullptr));
+        } else if (elsewhere && query->version == own.version) {
+            on_claim(message.sender, from.address.to_string());
+        }
+    }
+    const auto* status = std::get_if<rejoin::Status>(&message.body);
+    if (status == nullptr || listed == kNoNode) {
+        return;
+    }
+    if (status->version > own.version) {
+        recorder().on_condition(stale_config(own, {listed, status->version},
+                                             status->listing == rejoin::Listing::kAbsent));
+    } else if (status->version == own.version &&
+               status->listing == rejoin::Listing::kOtherAddress) {
+        recorder().on_condition(
+            {.kind = diagnosis::Kind::kDuplicateId, .peer = own.node, .what = "listed_elsewhere"});
+    }
+}
+
+void DiagnosisAgent::on_ring_id_write(bool under_way) {
+    ring_id_since_ = under_way ? std::optional(ring_id_since_.value_or(now())) : std::nullopt;
+    recorder().on_write("ring_id", ring_id_since_);
+}
+
+// libknet knows only whether a link works in both directions.
+void DiagnosisAgent::add_knet_links(diagnosis::Observation& seen) const {
+    const std::vector<link::PathStatus> own = std::exchange(seen.paths, {});
+    for (const config::ResolvedNode& node : parts_.configuration.resolved.nodes) {
+        const auto status = parts_.networks.knet_status(node.id);
+        if (node.id == journal_.self() || !status) {
+            continue;
+        }
+        const auto measured = std::ranges::find(own, node.id, &link::PathStatus::peer);
+        const link::Fault down = status->reachable ? link::Fault::kDead : link::Fault::kPeerSilent;
+        for (const ipc::KnetNodeStatus::Link& knet : status->links) {
+            link::PathStatus path = measured == own.end() ? link::PathStatus{} : *measured;
+            path.peer = node.id;
+            path.link = knet.link;
+            if (!knet.connected) {
+                path.state = link::PathState::kDown;
+                path.in.fault = path.out.fault = down;
+            } else if (path.state == link::PathState::kUnknown) {
+                path.state = link::PathState::kUp;
+            }
+            seen.paths.push_back(path);
+        }
+    }
+}
+
+void DiagnosisAgent::fill(group::CmapStore& stats, std::string_view about) {
+    if (about == diagnosis::kKeyPrefix) {
+        diagnosis::Observation seen = observe();
+        if (parts_.networks.uses_knet()) {
+            add_knet_links(seen);
+        }
+        stats.set_internal(diagnosis::kPresentKey,
+                           group::CmapValue::text(encode(recorder().present(seen))));
+        stats.set_internal(diagnosis::kRecordsKey, group::CmapValue::text(journal_.text()));
+    } else if (diagnosis::kKeyPrefix.starts_with(about)) {
+        stats.erase_prefix_internal(diagnosis::kKeyPrefix);
+    }
+}
+
+}  // namespace totem::daemon

@@ -1,0 +1,86 @@
+// DiagnosisAgent: runs the cores of totem/diagnosis in the daemon. It gives them the clocks and the
+// state of the stack, keeps the records file, and fills the keys that `pvecm explain` reads.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/steady_timer.hpp>
+
+#include "totem/diagnosis/exchange.h"
+#include "totem/diagnosis/recorder.h"
+#include "totem/net/packet_seal.h"
+#include "totem/process/log.h"
+#include "totem/rejoin/setup.h"
+#include "totemd/services.h"
+#include "totemd/state/records_store.h"
+
+namespace totem::daemon {
+
+class DiagnosisAgent {
+  public:
+    // All must outlive the agent.
+    struct Parts {
+        boost::asio::io_context& io;
+        group::Stack& stack;
+        Services& services;
+        const ipc::NetworkSource& networks;
+        const Configuration& configuration;  // the running one
+        process::Log& log;
+    };
+
+    // Adds its service to the stack.
+    explicit DiagnosisAgent(const Parts& parts);
+
+    // Reads the records of earlier runs, before anything else is recorded.
+    void open(const std::string& state_directory);
+    // `restarted`: this process has run a daemon before.
+    void start(bool restarted);
+    // Records the stop, and waits a short while for the file.
+    void stop(std::string_view reason);
+
+    // With the clock set, for events that need no translation.
+    [[nodiscard]] diagnosis::Recorder& recorder();
+    void on_notice(const group::Notice& notice);
+    void on_seal_event(const net::SealEvent& event);
+    // A frame from `source` names `node`, which has another address.
+    void on_claim(NodeId node, const std::string& source);
+    // A message with which nodes outside the ring compare their configurations.
+    void on_rejoin(const rejoin::Setup& setup, const rejoin::Endpoint& from,
+                   const rejoin::Message& message);
+    void on_ring_id_write(bool under_way);
+
+    // For the log: an exclusion on another member's word becomes kSilent if this node agrees.
+    [[nodiscard]] Trace with_own_cause(Trace trace) const;
+
+    // See diagnosis::kKeyPrefix. The values are large, so a listing of all keys removes them.
+    void fill(group::CmapStore& stats, std::string_view about);
+
+  private:
+    [[nodiscard]] diagnosis::Observation observe() const;
+    void note_outdated(const group::Notice& membership);
+    void add_knet_links(diagnosis::Observation& seen) const;
+    void tick();
+    void save();
+
+    Parts parts_;
+    diagnosis::Journal journal_;
+    diagnosis::Recorder recorder_{journal_};
+    diagnosis::Exchange exchange_{journal_};
+    boost::asio::steady_timer timer_;
+    std::string path_;
+    std::string boot_id_;
+    std::string previous_end_;           // see Kind::kStarted
+    bool keep_old_ = false;              // the file that is there is not ours to overwrite
+    std::optional<RecordsStore> store_;  // between start() and stop()
+    std::uint64_t saved_ = 0;            // a revision of the journal
+    int logged_error_ = 0;
+    std::optional<Instant> ring_id_since_;
+    diagnosis::Nodes last_joined_;  // in the last membership change, at last_change_
+    Instant last_change_{};
+};
+
+}  // namespace totem::daemon
