@@ -26,6 +26,7 @@ MARK = b"QL\x01\0"
 ASSEMBLY_LIMIT = 1 << 20
 SYNC_SERVICES = 128
 CAPABILITIES = 32  # a service that no corosync has; it drops what our members tell each other
+EVENTS = 33  # likewise: the sender's clock, then lines for pvecm explain
 # Of the message (service, function), where it has one size.
 SIZES = {(1, 0): 32, (1, 1): 288, (1, 2): 16, (1, 3): 32, (1, 4): 24, (2, 0): 168, (2, 1): 168,
          (2, 4): 1560, (2, 5): 1568, (5, 0): 32, (5, 1): 32, (5, 2): 280, (5, 3): 528,
@@ -225,13 +226,15 @@ class Sender:
         need(data.startswith(b"\x01\0\x01\0a") and len(data) >= 21, "prefix of a message")
         data = data[5:]
         function, service, pad, size, pad2 = struct.unpack_from("<HHIiI", data)
-        need(service <= 5 or service == CAPABILITIES, "service %d" % service)
+        need(service <= 5 or service in (CAPABILITIES, EVENTS), "service %d" % service)
         need(size == len(data), "size %d of a message of %d bytes (%d.%d)" % (
             size, len(data), service, function))
         if (service, function) in SIZES:
             need(size == SIZES[service, function], "size of message %d.%d" % (service, function))
         elif service == 2:
             self.cpg(function, data)
+        elif service == EVENTS:
+            need(function == 0 and 24 < size <= 4096 and data[24:].isascii() and data.endswith(b"\n"), "events")
         else:
             need((service, function) == (0, 0), "message %d.%d" % (service, function))
             need(data[24] == 1 and not any(data[32:48]), "cmap message")
