@@ -89,7 +89,8 @@ void FailureDetector::judge(Instant now, const Contact& contact, Findings& findi
         findings.silent.push_back(contact.node);
         const Duration wait = TOTEM_MUTANT(excluded_too_late) ? timing.contact : 2 * timing.unit;
         const Instant due = std::max({lapse + wait, grace, excused_until_});
-        findings.overdue = reached(now, due) || findings.overdue;
+        // They go together, so each must have had its time to give up quorum.
+        findings.overdue = reached(now, due) && (findings.overdue || findings.silent.size() == 1);
     }
 }
 
