@@ -84,7 +84,11 @@ void draw_graphs(Draws& draws, const Options& options, Schedule& schedule) {
         const Duration lasts = draws.chance(150)
                                    ? microseconds{options.ring.token} * draws.between(1, 20) / 10
                                    : draw_long(draws, options);
-        for (Fault cut : draw_cuts(draws, all_nodes(options.nodes))) {
+        const Schedule cuts = draw_cuts(draws, all_nodes(options.nodes));
+        // A node that has never had contact with a peer takes it for a corosync, and heeds it.
+        const bool meet = connects(graph_with(options.nodes, cuts), all_nodes(options.nodes));
+        at = at == Duration{} && !meet ? options.ring.token + milliseconds{500} : at;
+        for (Fault cut : cuts) {
             cut.at = at;
             cut.lasts = lasts;
             schedule.push_back(cut);

@@ -97,16 +97,15 @@ TEST(AskTimeouts, MoreLossNeedsMoreRetransmits) {
     }
 }
 
-TEST(AskTimeouts, TheEstimateOfFalseFailuresIsHighButNotAbsurd) {
+TEST(AskTimeouts, LossThatWouldBreakAMixedRingOftenBreaksNoRingOfTotemds) {
     Experiment experiment = lossy(5, 5ms, 150'000);
     experiment.workload = {.messages_per_second = 5, .writes_per_second = 0, .files = false};
-    experiment.length = 1800s;
-    const Observation seen = run_experiment(experiment);
-    const auto simulated = static_cast<double>(service_during(seen, {0s, 1800s}).ring_changes);
-    const double estimated =
-        false_failures_a_year(experiment.cluster.timers(), rotation_of(experiment)) / 365 / 48;
-    EXPECT_LE(simulated, estimated);
-    EXPECT_GE(simulated, estimated / 10);
+    experiment.length = 600s;
+    const double runs_a_year = 365.0 * 24 * 6;
+    const auto timers = experiment.cluster.timers();
+    EXPECT_GT(mixed_failures_a_year(timers, rotation_of(experiment)) / runs_a_year, 1);
+    EXPECT_LT(false_failures_a_year(timers, rotation_of(experiment)) / runs_a_year, 0.01);
+    EXPECT_EQ(service_during(run_experiment(experiment), {0s, 600s}).ring_changes, 0U);
 }
 
 TEST(AskTimeouts, ThePauseThatIsCalledHarmlessIs) {

@@ -53,8 +53,18 @@ TEST(Networks, AFaultHitsTheNetworkItNamesOrElseAll) {
     EXPECT_TRUE(network.carries_rings());
     network.begin({FaultKind::kCut, 0s, 1s, 0b001, 0b010});
     EXPECT_FALSE(arrives(network, {0, 0, 1}));
-    EXPECT_FALSE(network.carries_rings());
+    EXPECT_TRUE(network.carries_rings());  // through the third node
     EXPECT_FALSE(network.state().every_pair_works());
+}
+
+TEST(Networks, OnlyTwoWayLinksConnectAComponent) {
+    PacketNetwork network = two_networks();
+    network.begin({FaultKind::kCut, 0s, 1s, 0b001, 0b010});
+    EXPECT_TRUE(sim::connects(network.graph(), kAll));
+    EXPECT_FALSE(sim::connects(network.graph(), 0b011));
+    network.begin({FaultKind::kCut, 0s, 1s, 0b100, 0b001});
+    EXPECT_TRUE((sim::components_of(network.graph(), kAll) ==
+                 std::vector<sim::NodeMask>{0b001, 0b110, 0b110}));
 }
 
 TEST(Networks, TheMtuCountsPacketHeaders) {

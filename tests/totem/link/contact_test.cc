@@ -98,6 +98,21 @@ TEST(Exclusion, TheSmallerSideGivesUpQuorumBeforeItIsExcluded) {
     }
 }
 
+TEST(Exclusion, AMemberThatFallsSilentLaterHasItsTimeToo) {
+    Ring ring(5);
+    ring.at(5).running = false;
+    ring.run(kTimeout / 10);
+    ring.isolate(4);
+    for (auto waited = 0ms; waited < kTimeout && !ring.at(4).gave_up_quorum; ++waited) {
+        ring.run(1ms);
+    }
+    ASSERT_TRUE(ring.at(4).gave_up_quorum);
+    ring.run(kTimeout / 20);
+    EXPECT_FALSE(ring.excluded(1).contains(4));
+    ring.run(kTimeout / 10);
+    EXPECT_EQ(ring.excluded(1), (Nodes{4, 5}));
+}
+
 TEST(Exclusion, ANodeThatCannotReceiveIsExcludedAndThenNotHeard) {
     Ring ring(3);
     ring.delay_of = dropping([](const Packet& p) { return p.to == 3; });
@@ -213,6 +228,17 @@ TEST(Relaying, CrossesAChainAndNoticesWhenItBreaks) {
     ring.at(5).running = false;
     ring.run(kTimeout * 111 / 100);
     EXPECT_EQ(ring.excluded(1), (Nodes{5, 6}));
+}
+
+TEST(Relaying, UsesPathsThatHaveJustBeenRepaired) {
+    Ring ring(5);
+    for (const unsigned hub : {4U, 1U}) {
+        ring.delay_of = dropping([hub](const Packet& p) { return p.from != hub && p.to != hub; });
+        ring.run(hub == 4 ? 10 * kTimeout : kTimeout / 2);
+    }
+    ring.send(2, 3, ring.token(2, 1));
+    ring.run(1ms);
+    EXPECT_TRUE(ring.receives(3, ring.token(2, 1)));
 }
 
 TEST(Relaying, ADeadNodeIsNotReportedAsRelayed) {
