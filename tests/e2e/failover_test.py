@@ -5,7 +5,6 @@ The deadlines tell fast exclusion from Totem's timers, which cannot exclude a no
 timeout. bench/failover measures the times.
 """
 
-import re
 import time
 import unittest
 
@@ -102,6 +101,7 @@ class Sample(FailoverTest):
     def test_a_cut_and_two_stalls_exclude_nobody_and_silence_does(self):
         self.begin_with_traffic(secauth=True)
         self.cut(self.effective_token() + 0.2, "partition", "1", "2")
+        self.lab.wait_log(1, "No direct contact with node 2")
         self.traffic.finish()
         self.stall_network()
         self.stall_host(1)
@@ -237,6 +237,14 @@ class Stalls(FailoverTest):
         time.sleep(KNET_SETTLES)
         self.each_stall()
 
+    def test_full_load_on_knet_is_no_stall(self):
+        self.begin(FIVE[:3], transport="knet", secauth=True)
+
+        def load():
+            harness.finish([self.lab.load(node, 3, 40000, 120000, sizes=(24, 1000), deadline=200)
+                            for node in self.lab.nodes()], 210)
+        self.assert_no_change(load, self.base_token())
+
     def test_knet_with_two_links_also_survives_the_loss_of_one(self):
         """libknet's usual ping timeout, half the effective token, would be longer than the detection time."""
         self.begin([harness.OURS] * 8, token=2000, transport="knet", networks=2)
@@ -261,7 +269,7 @@ class LossyMember(FailoverTest):
         self.begin(FIVE)
         healthy = [1, 2, 3, 4]
         self.lab.lab("loss", "5", "65")
-        self.lab.wait_log(1, re.compile(r"[Nn]ode 5 .*(withdr|stays out)"), 60)
+        self.lab.wait_log(1, "Node 5 stays out of the ring", 60)
         self.lab.wait_members(healthy, 15)
         self.assert_no_change(lambda: None, 15, nodes=healthy)
         self.heal()

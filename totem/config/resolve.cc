@@ -26,6 +26,9 @@ constexpr std::size_t kFrameDataMin = 256;
 constexpr std::uint32_t kNetmtuMax = 65000;
 // With its envelope of 23 bytes, a relayed frame must fit the 16-bit size of a fragmented one.
 constexpr std::size_t kRelayedFrameMax = 65535 - 23;
+// Heartbeats wait in libknet behind the frames of a token visit, so a short detection time needs
+// smaller frames. The default of 3 s allows the largest.
+constexpr std::size_t kKnetBytesPerDetectionMs = 22;
 
 class Resolver {
   public:
@@ -236,7 +239,10 @@ void Resolver::frame_size() {
                   std::to_string(spent + kFrameDataMin) + " and " + std::to_string(most));
         return;
     }
-    out_.ring.frame_data_max = std::min(netmtu, kRelayedFrameMax) - spent;
+    const std::size_t detection = knet ? effective_timers(config_).detection : 0;
+    const std::size_t timely = detection != 0 ? detection * kKnetBytesPerDetectionMs : netmtu;
+    const std::size_t frame = std::min({netmtu, kRelayedFrameMax, timely});
+    out_.ring.frame_data_max = std::max(frame, spent + kFrameDataMin) - spent;
 }
 
 void Resolver::users() {

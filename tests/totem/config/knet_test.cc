@@ -74,6 +74,12 @@ TEST(KnetFile, DetectionLeavesLibknetTimeToChangeLinks) {
     EXPECT_EQ(detection(" interface {\n knet_ping_timeout: 4000\n }\n"), 0U);
 }
 
+TEST(KnetFile, AShortDetectionTimeMakesFramesSmaller) {
+    EXPECT_EQ(running_knet(" token: 1000\n").resolved.ring.frame_data_max, 22000U - 90U);
+    EXPECT_EQ(running_knet(" token: 1000\n fast_exclusion: no\n").resolved.ring.frame_data_max,
+              running_knet("").resolved.ring.frame_data_max);
+}
+
 // "interval/timeout" of both links.
 std::string fast_pings(const std::string& totem) {
     const ClusterConfig config = running_knet(totem).cluster;
