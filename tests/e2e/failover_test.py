@@ -62,6 +62,11 @@ class FailoverTest(files.FilesTest):
             meanwhile()
             self.assertEqual(reports(), before)
 
+    def assert_delivers(self, count, sizes):
+        nodes = self.lab.nodes()
+        loads = [self.lab.load(node, len(nodes), count, count * len(nodes), sizes, deadline=200) for node in nodes]
+        self.assertEqual(len(harness.orders(harness.finish(loads, 210))), 1)
+
     def cut(self, seconds, *words):
         self.assert_no_change(lambda: self.lab.lab(*words), seconds, self.traffic.wait_progress)
         self.lab.lab("heal")
@@ -99,10 +104,11 @@ class FailoverTest(files.FilesTest):
 
 class Sample(FailoverTest):
     def test_a_cut_and_two_stalls_exclude_nobody_and_silence_does(self):
-        self.begin_with_traffic(secauth=True)
-        self.cut(self.effective_token() + 0.2, "partition", "1", "2")
+        self.begin(FIVE, secauth=True)
+        self.assert_no_change(lambda: self.lab.lab("partition", "1", "2"), self.effective_token() + 0.2)
+        self.assert_no_change(lambda: self.assert_delivers(20, (1, 4000)), 0.1)
         self.lab.wait_log(1, "No direct contact with node 2")
-        self.traffic.finish()
+        self.lab.lab("heal")
         self.stall_network()
         self.stall_host(1)
         self.assert_fast_failover(3)
@@ -194,10 +200,9 @@ class CutPair(FailoverTest):
         self.both_ways_and_one_way(15, transport="knet", secauth=True)
 
     def test_the_largest_messages_are_relayed_on_knet(self):
-        self.begin(FIVE, transport="knet")
+        self.begin(FIVE, transport="knet", token=None)
         self.assert_no_change(lambda: self.lab.lab("partition", "1", "2"), self.base_token())
-        loads = [self.lab.load(node, 5, 5, 25, sizes=(300000, 300000)) for node in self.lab.nodes()]
-        self.assertEqual(len(harness.orders(harness.finish(loads, 70))), 1)
+        self.assert_delivers(5, (300000, 300000))
 
     def restart_during_the_cut(self, **options):
         self.begin(FIVE, **options)
@@ -239,11 +244,7 @@ class Stalls(FailoverTest):
 
     def test_full_load_on_knet_is_no_stall(self):
         self.begin(FIVE[:3], transport="knet", secauth=True)
-
-        def load():
-            harness.finish([self.lab.load(node, 3, 40000, 120000, sizes=(24, 1000), deadline=200)
-                            for node in self.lab.nodes()], 210)
-        self.assert_no_change(load, self.base_token())
+        self.assert_no_change(lambda: self.assert_delivers(40000, (24, 1000)), self.base_token())
 
     def test_knet_with_two_links_also_survives_the_loss_of_one(self):
         """libknet's usual ping timeout, half the effective token, would be longer than the detection time."""
