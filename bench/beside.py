@@ -9,6 +9,7 @@ import contextlib
 import glob
 import os
 import pathlib
+import signal
 import statistics
 import sys
 
@@ -30,31 +31,31 @@ def parser(text, seconds, slices):
     return options
 
 
-def ring(daemon, transport, options, token):
-    """`sealed` is the encrypted ring that each daemon makes by default: ours on udpu, corosync's on knet."""
+@contextlib.contextmanager
+def ring(daemon, transport, options, token=3000):
+    """A ring with all its members. knet encrypts with aes256 and sha256. `sealed` is the encrypted ring that each
+    daemon makes by default: ours on udpu, corosync's on knet."""
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))  # so that the lab is taken down
     secauth = transport in ("knet", "sealed")
     if transport == "sealed":
         transport = "udpu" if daemon == harness.OURS else "knet"
-    return harness.Cluster([daemon] * options.nodes, transport=transport, token=token,
-                           realtime=options.realtime, secauth=secauth)
+    cluster = harness.Cluster([daemon] * options.nodes, transport=transport, token=token,
+                              realtime=options.realtime, secauth=secauth)
+    try:
+        for node in cluster.nodes() if not options.cable else ():
+            cluster.lab("offload", str(node), "on")
+        cluster.start()
+        cluster.wait_members(cluster.nodes(), 20 + 2 * options.nodes)
+        yield cluster
+    finally:
+        cluster.close()
 
 
 @contextlib.contextmanager
-def both(transport, options, token=3000):
-    """(ours, theirs): a ring of each, all members there. knet encrypts with aes256 and sha256."""
-    clusters = []
-    try:
-        for name in (harness.OURS, harness.PEERS):
-            clusters.append(ring(name, transport, options, token))
-            for node in clusters[-1].nodes() if not options.cable else ():
-                clusters[-1].lab("offload", str(node), "on")
-        for cluster in clusters:
-            cluster.start()
-            cluster.wait_members(cluster.nodes(), 20 + 2 * options.nodes)
-        yield clusters
-    finally:
-        for cluster in clusters:
-            cluster.close()
+def both(transport, options):
+    """(ours, theirs): a ring of each."""
+    with ring(harness.OURS, transport, options) as ours, ring(harness.PEERS, transport, options) as theirs:
+        yield [ours, theirs]
 
 
 def processor_clock(cluster, node):

@@ -29,6 +29,13 @@ bool measures_path(const Received& received) {
            type == link::LinkFrameType::kProbe;
 }
 
+bool asks_for_more_than_a_deadline(const group::StackEffects& effects) {
+    const Effects& ring = effects.ring;
+    return ring.persist || ring.adrift || !ring.datagrams.empty() || !ring.deliveries.empty() ||
+           !ring.traces.empty() || !effects.clients.empty() || !effects.notices.empty() ||
+           !effects.host.empty() || !effects.paths.empty();
+}
+
 }  // namespace
 
 struct Driver::Performer {
@@ -143,7 +150,11 @@ bool Driver::requests_wait() {
 // ----------------------------------------------------------------------------------------
 
 void Driver::on_frames(std::span<Received> frames) {
-    traffic_ = traffic_ || !std::ranges::all_of(frames, measures_path);
+    if (std::ranges::all_of(frames, measures_path)) {
+        step_heartbeats(frames);
+        return;
+    }
+    traffic_ = true;
     const auto type = peek_type(frames.back().frame.bytes());
     const bool with_token = type && *type == FrameType::kOrfToken;
     step_frames(frames.first(frames.size() - (with_token ? 1 : 0)));
@@ -162,6 +173,19 @@ void Driver::on_frames(std::span<Received> frames) {
     } else {
         step_token(std::move(token));
     }
+}
+
+// Most heartbeats only move the deadline, and then services and clients need not be looked at.
+void Driver::step_heartbeats(std::span<Received> frames) {
+    const bool was_dirty = dirty_;
+    step_frames(frames);
+    if (was_dirty || asks_for_more_than_a_deadline(effects_)) {
+        perform();
+        return;
+    }
+    deadline_ = effects_.ring.wake_at;
+    effects_.clear();
+    dirty_ = false;
 }
 
 // Not from on_frames(): the link reads nothing as long as it hands over.

@@ -129,6 +129,7 @@ class Driver final : private net::LinkListener, private net::Readable {
     void pass_kept_token();
     void step_token(KeptToken token);
     void step_frames(std::span<Received> frames);
+    void step_heartbeats(std::span<Received> frames);
     // True when there is more to do at once.
     bool turn();
     // Clients asked something that can be looked at now.
