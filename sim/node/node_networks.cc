@@ -53,18 +53,18 @@ bool NodeNetworks::has(totem::LinkId link) const {
 }
 
 totem::FrameRef NodeNetworks::for_the_ring(const totem::FrameRef& frame, totem::FramePool& pool) {
-    using namespace totem::link;
+    namespace link = totem::link;
     totem::FrameRef whole = frame;
-    if (const auto fragment = decode_fragment(frame.bytes())) {
-        whole = reassembler_.add(*fragment, frame.bytes().subspan(kFragmentHeaderBytes));
+    if (const auto fragment = link::decode_fragment(frame.bytes())) {
+        whole = reassembler_.add(*fragment, frame.bytes().subspan(link::kFragmentHeaderBytes));
         whole = whole.empty() ? whole : pool.copy(whole.bytes());
     }
-    if (whole.empty() || !peek_link_type(whole.bytes())) {
+    if (whole.empty() || !link::peek_link_type(whole.bytes())) {
         return whole;
     }
-    const auto envelope = decode_envelope(whole.bytes());
+    const auto envelope = link::decode_envelope(whole.bytes());
     return envelope && envelope->to == config_.self
-               ? whole.slice(kEnvelopeBytes, whole.size() - kEnvelopeBytes)
+               ? whole.slice(link::kEnvelopeBytes, whole.size() - link::kEnvelopeBytes)
                : totem::FrameRef{};
 }
 
