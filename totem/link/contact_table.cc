@@ -199,7 +199,13 @@ void ContactTable::record_lateness(Instant now, std::size_t units, Contact& cont
     contact.late <<= units;
     for (std::size_t ago = 0; ago < std::min(units, Contact::kHistory); ++ago) {
         const Instant then = now - timing.unit * static_cast<Duration::rep>(ago);
-        contact.late[ago] = !echoed_within(timing.unit * 7 / 2, then, contact);
+        contact.late[ago] = contact.lossy || !echoed_within(timing.unit * 7 / 2, then, contact);
+    }
+}
+
+void ContactTable::set_lossy(NodeId peer, bool lossy) {
+    if (Contact* contact = entry(peer)) {
+        contact->lossy = lossy;
     }
 }
 

@@ -39,6 +39,7 @@ struct Contact {
     std::optional<Instant> echoed_at;     // direct contact
     std::optional<Instant> confirmed_at;  // direct or not; never before echoed_at
     std::bitset<kHistory> late;           // bit i: the echo was overdue, i units ago
+    bool lossy = false;                   // counts as late, though some echoes come in time
     std::size_t observed = 0;             // units since contact began
 
     NodeId via = kNoNode;  // offers the shortest route
@@ -71,6 +72,7 @@ class ContactTable {
     bool on_heartbeat(Instant now, const Heartbeat& heartbeat);
     // In each round. Records which echoes are late, and traces changes of routes.
     void tick(Instant now, std::vector<Trace>& traces);
+    void set_lossy(NodeId peer, bool lossy);
     void forget_lateness();
     // What this node's heartbeats say of itself.
     void announce(Withdrawal withdrawal, bool steady);

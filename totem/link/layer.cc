@@ -391,6 +391,10 @@ void Layer::wake(Instant now, Effects& out) {
         detector_.on_own_pause(now, now - *round_at_);
     }
     if (round) {
+        // On several networks heartbeats have copies and hurry, which hides loss from the table.
+        for (const Peer& peer : peers_) {
+            table_.set_lossy(peer.node(), settings_.config.redundant() && peer.lossy_everywhere());
+        }
         table_.tick(now, out.decisions.traces);
         admission_.release(now, out.frames);
     }

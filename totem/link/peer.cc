@@ -268,12 +268,15 @@ Report Peer::report(std::size_t network) const {
     const bool up = settings_->config.networks[network].up;
     const Rank by_size = path.size.limit() != 0 ? Rank::kFaulty : Rank::kGood;
     const Rank least = up ? by_size : Rank::kDead;
+    // A peer that was heard before and still receives this has a one-way fault.
+    const bool unheard = silent_ && incarnation_ != 0 && up;
+    const Fault fault = unheard ? Fault::kDead : inbound_fault(path);
     return {.link = path.link,
             .interface_up = up,
             .rank = std::max(least, path.unicast.rank()),
             .multicast_rank = std::max(least, path.multicast.rank()),
-            .fault = TOTEM_MUTANT(fault_kept_from_peer) ? Fault::kNone : inbound_fault(path),
-            .loss_percent = path.unicast.loss_percent(),
+            .fault = TOTEM_MUTANT(fault_kept_from_peer) ? Fault::kNone : fault,
+            .loss_percent = unheard ? std::uint8_t{100} : path.unicast.loss_percent(),
             .frame_limit = path.size.limit(),
             .wanted_probe = path.size.wanted(),
             .proven_limit = path.size.proven_limit()};
@@ -307,6 +310,14 @@ bool Peer::has_news() const {
         }
     }
     return false;
+}
+
+bool Peer::lossy_everywhere() const {
+    constexpr std::uint8_t kHeavyLossPercent = 45;
+    return reachable() && std::ranges::all_of(paths_, [](const Path& path) {
+               return !path.at_peer || std::max(path.unicast.loss_percent(),
+                                                path.out.loss_percent) >= kHeavyLossPercent;
+           });
 }
 
 bool Peer::in_doubt() const {

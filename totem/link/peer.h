@@ -50,6 +50,8 @@ class Peer {
     [[nodiscard]] bool silent() const noexcept { return silent_; }
     // The peer's reports are there and current.
     [[nodiscard]] bool reachable() const noexcept { return !silent_ && reported_; }
+    // Every network loses about half of the heartbeats, or more, in one direction at least.
+    [[nodiscard]] bool lossy_everywhere() const;
     // The peer's last report about frames from this node.
     [[nodiscard]] const Report& outbound(std::size_t network) const { return paths_[network].out; }
     // How much later than the first a network in use has lately delivered the same round.

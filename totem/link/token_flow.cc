@@ -82,7 +82,9 @@ void TokenRepeater::on_token(Instant now, const OrfToken& token) {
     if (std::exchange(measuring_, false)) {
         // Capped, so that rotations with a loss in them do not slow down the answer to the next.
         const Duration most = std::max<Duration>(2 * rotation_, kTimeoutMin);
-        rotation_ += (std::min(now - first_sent_at_, most) - rotation_) / 8;
+        const Duration sample = std::min(now - first_sent_at_, most);
+        // Under heavy loss the rare rotation without one must outweigh the others.
+        rotation_ = sample < rotation_ / 4 ? rotation_ / 4 : rotation_ + (sample - rotation_) / 8;
     }
 }
 

@@ -17,11 +17,12 @@ using Nodes = std::set<unsigned>;
 
 constexpr std::chrono::milliseconds kTimeout = 1000ms;
 
-// A ring on one network, with fast exclusion.
+// A ring with fast exclusion.
 class Ring : public Fabric {
   public:
-    explicit Ring(unsigned nodes, std::chrono::milliseconds detection = kTimeout)
-        : Fabric(nodes, 1), nodes_(nodes) {
+    explicit Ring(unsigned nodes, std::chrono::milliseconds detection = kTimeout,
+                  unsigned networks = 1)
+        : Fabric(nodes, networks), nodes_(nodes) {
         for (unsigned node = 1; node <= nodes; ++node) {
             at(node).config.token = detection == 0ms ? kTimeout : 20 * kTimeout;
             at(node).config.detection = detection;
@@ -206,6 +207,8 @@ TEST(Relaying, BridgesAPairThatIsCutInOneOrBothDirections) {
         EXPECT_TRUE(std::ranges::all_of(
             ring.sent, [&](const Packet& p) { return p.frame.size() <= largest.size(); }));
         EXPECT_TRUE(ring.undisturbed());
+        EXPECT_EQ(ring.path(1, 2, 0).state, totem::link::PathState::kDown);
+        EXPECT_EQ(ring.path(1, 2, 0).out.loss_percent, 100);
         ring.delay_of = dropping(nothing);
         ring.run(2 * kTimeout);
         const std::vector<totem::Trace>& traces = ring.at(1).traces;
@@ -267,6 +270,21 @@ TEST(Repeats, ALostTokenAndALostHoldCancelComeWithinMilliseconds) {
     EXPECT_TRUE(ring.at(3).frames.empty());
 }
 
+TEST(Repeats, StayQuickWhenMostRotationsHaveALoss) {
+    Ring ring(2);
+    for (std::uint32_t pass = 1; pass < 400; pass += 2) {
+        ring.send(1, 2, ring.token(pass, pass));
+        ring.run(pass % 10 == 1 ? 200us : 100ms);
+        ring.send(2, 1, ring.token(pass + 1, pass));
+        ring.run(200us);
+    }
+    ring.send(1, 2, ring.token(401, 401));
+    ring.run(1ms);
+    ring.at(2).frames.clear();
+    ring.run(15ms);
+    EXPECT_TRUE(ring.receives(2, ring.token(401, 401)));
+}
+
 TEST(Repeats, AnIdleMemberRepeatsOnlyWhenACopyComes) {
     Ring ring(3);
     for (std::uint32_t pass = 1; pass <= 6; ++pass) {
@@ -320,6 +338,16 @@ TEST(Withdrawal, NobodyLeavesForLightLossLossEverywhereOrIfTheRestNeedIt) {
         }));
     }
     EXPECT_TRUE(light.undisturbed());
+}
+
+TEST(Withdrawal, HeavyLossOnEveryNetworkCountsThoughHeartbeatsGetThrough) {
+    Ring ring(3, kTimeout, 2);
+    ring.lose(3, 60);
+    ring.run(12 * kTimeout);
+    EXPECT_EQ(ring.withdrawal(3), Withdrawal::kUnresponsive);
+    ring.delay_of = dropping(network_one);
+    ring.run(6 * kTimeout);
+    EXPECT_EQ(ring.withdrawal(3), Withdrawal::kNone);
 }
 
 TEST(Withdrawal, EndsWhenTheOthersChangeTheirSettings) {
