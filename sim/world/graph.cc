@@ -40,12 +40,12 @@ Graph graph_with(std::uint32_t nodes, const Schedule& cuts) {
 std::vector<NodeMask> components_of(const Graph& graph, NodeMask among) {
     std::vector<NodeMask> components(graph.size());
     for (std::uint32_t node = 0; node < graph.size(); ++node) {
-        if ((among & mask_of(node)) != 0) {
-            const auto known = std::ranges::find_if(
-                components, [node](NodeMask each) { return (each & mask_of(node)) != 0; });
-            components[node] =
-                known != components.end() ? *known : component_of(graph, node, among);
+        if ((among & mask_of(node)) == 0) {
+            continue;
         }
+        const auto known = std::ranges::find_if(
+            components, [node](NodeMask each) { return (each & mask_of(node)) != 0; });
+        components[node] = known != components.end() ? *known : component_of(graph, node, among);
     }
     return components;
 }
