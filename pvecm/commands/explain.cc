@@ -31,6 +31,9 @@ std::optional<std::string> replace_metrics_file(const std::string& name, const s
     if (name.empty() || (exists(status) && !is_regular_file(status))) {
         return "--output '" + name + "': must name a regular file";
     }
+    if (!std::filesystem::is_directory(path.parent_path(), error)) {
+        return "--output '" + name + "': its directory does not exist";
+    }
     return membership::overwrite_file(path, 0644, text);
 }
 

@@ -104,9 +104,12 @@ nlohmann::ordered_json change_json(const Snapshot& snapshot, const diagnosis::Ch
 
 }  // namespace
 
-std::string files_sentence(const FilesStatus& files) {
+std::string files_sentence(const Snapshot& snapshot, const FilesStatus& files) {
     if (files.reason == kCfsdUnused) {
         return {};
+    }
+    if (files.writable && snapshot.running && !snapshot.view) {
+        return "Writes to /etc/pve wait as long as totemd does not answer.";
     }
     return files.writable ? "/etc/pve is writable."
                           : "/etc/pve is not writable: " + printable_path(files.reason_text) +
@@ -118,7 +121,7 @@ std::string explanation_text(const Snapshot& snapshot, const FilesStatus& files,
     const Sentences say(snapshot.names);
     std::string text;
     for (const std::string& line :
-         {say.quorum(snapshot), files_sentence(files), records_note(snapshot)}) {
+         {say.quorum(snapshot), files_sentence(snapshot, files), records_note(snapshot)}) {
         text += line.empty() ? "" : line + '\n';
     }
     if (!snapshot.problems.empty()) {

@@ -16,6 +16,6 @@ namespace pvecm {
                                            std::size_t count);
 
 // "/etc/pve is writable.", or why not. Empty if this node does not use cfsd.
-[[nodiscard]] std::string files_sentence(const FilesStatus& files);
+[[nodiscard]] std::string files_sentence(const Snapshot& snapshot, const FilesStatus& files);
 
 }  // namespace pvecm

@@ -75,15 +75,28 @@ std::string node_table(const Snapshot& snapshot, bool figures) {
     for (const totem::NodeId node : snapshot.nodes()) {
         Row row{std::to_string(totem::raw(node)), Sentences(snapshot.names).name(node),
                 state_cell(snapshot, node, figures)};
+        Row heading(rows.front().begin(), rows.front().begin() + 3);
         for (const diagnosis::Event* path : snapshot.paths(node)) {
             row.push_back(path_cell(*path, figures));
-            if (rows.front().size() < row.size()) {
-                rows.front().push_back("Network " + std::to_string(path->network.value_or(0)));
-            }
+            heading.push_back("Network " + std::to_string(path->network.value_or(0)));
+        }
+        if (heading.size() > rows.front().size()) {
+            rows.front() = heading;
         }
         rows.push_back(std::move(row));
     }
     return aligned(rows);
+}
+
+// A pause or a write that is over comes with its time.
+std::string problem_lines(const Sentences& say, const diagnosis::Finding& finding) {
+    std::string text = "Problem: " + say.cause(finding, Tense::kPresent) + '\n';
+    for (const diagnosis::Event& event : finding.evidence) {
+        if (event.kind == diagnosis::Kind::kPaused || event.text == "done") {
+            text += "  - " + say.event(event) + '\n';
+        }
+    }
+    return text;
 }
 
 // Overwrites the screen in place, which does not flicker. What does not fit is left out.
@@ -117,14 +130,14 @@ bool wait_for_next_view() {
 std::string watch_view(const Snapshot& snapshot, const FilesStatus& files, bool figures) {
     const Sentences say(snapshot.names);
     std::string text = say.quorum(snapshot) + '\n';
-    if (const std::string line = files_sentence(files); !line.empty()) {
+    if (const std::string line = files_sentence(snapshot, files); !line.empty()) {
         text += line + '\n';
     }
     if (std::ranges::any_of(files.saved, [](const auto& set) { return set.files > 0; })) {
         text += "Divergent changes were saved. See 'pvecm conflict show'.\n";
     }
     for (const diagnosis::Finding& finding : snapshot.problems) {
-        text += "Problem: " + say.cause(finding, Tense::kPresent) + '\n';
+        text += problem_lines(say, finding);
     }
     if (snapshot.view) {
         text += "\nRing " + totemctl::ring_text(snapshot.view->ring) + '\n' +

@@ -189,6 +189,11 @@ class Faults(Explain):
         self.problem(ALL, "loss", {3}, seconds=40)
 
     @harness.long_only
+    def test_heavy_loss(self):
+        self.ring().lab("loss", "3", "60")
+        self.problem(ALL, "loss", {3}, seconds=40)
+
+    @harness.long_only
     def test_mtu(self):
         self.ring().lab("mtu", "3", "1200")
         self.assertIn("the largest packet that passes has 1", self.problem(ALL, "mtu", {3}, seconds=40))

@@ -66,6 +66,16 @@ TEST(Explain, SaysWhatItCanWithoutRecords) {
     expect_in(program.out, {"keeps no records", "Nothing is heard from pve3"});
 }
 
+TEST(Explain, DoesNotCallTheFilesWritableWhileTheDaemonIsFrozen) {
+    Program program;
+    program.configured();
+    program.cluster.down = "no answer";
+    program.daemons.running.insert(pvecm::Daemon::kRing);
+    write_file(program.directory / "pve/.status", R"({"writable": true, "obstacle": "none"})");
+    EXPECT_EQ(program.run({"explain"}), 1);
+    expect_in(program.out, {"totemd does not answer", "Writes to /etc/pve wait"});
+}
+
 TEST(Metrics, HaveBaseUnitsAndEscapedNames) {
     Program program;
     split(program);
@@ -88,6 +98,8 @@ TEST(Metrics, ReplaceOnlyARegularFile) {
     std::filesystem::create_symlink(path, program.directory / "link");
     EXPECT_EQ(program.run({"metrics", "--output", program.directory / "link"}), 255);
     expect_in(program.err, {"must name a regular file"});
+    EXPECT_EQ(program.run({"metrics", "--output", program.directory / "typo/a.prom"}), 255);
+    expect_in(program.err, {"its directory does not exist"});
 }
 
 TEST(Watch, PrintsPlainViewsWithoutATerminal) {

@@ -147,7 +147,8 @@ class Departure {
     // A bad path explains nothing about a peer that may be dead.
     [[nodiscard]] std::optional<Finding> faulty_path() const {
         const bool withdrawn = lost_.what == "withdrawn";
-        if (!hears(lost_) && !withdrawn && lost_.what != "cannot_receive") {
+        const bool lossy = lost_.in == "lossy" && (hears(lost_) || account_ != nullptr);
+        if (!hears(lost_) && !withdrawn && !lossy && lost_.what != "cannot_receive") {
             return std::nullopt;
         }
         const Event* start = timeline_->last({Kind::kStarted, self(), kNoNode, {0, change_->time}});
@@ -165,14 +166,18 @@ class Departure {
                 timeline_->last({Kind::kWithdrawn, kNoNode, peer_, period_, "flapping"})) {
             return finding_of(*event);
         }
-        return withdrawn ? std::optional(Finding{Cause::kLoss, {peer_}}) : std::nullopt;
+        return withdrawn || lossy ? std::optional(Finding{Cause::kLoss, {peer_}}) : std::nullopt;
     }
 
     [[nodiscard]] std::optional<Finding> cut_off() const {
         if (account_ == nullptr || (hears(lost_) && hears(*account_))) {
             return std::nullopt;
         }
-        return Finding{Cause::kNetworkCut, {peer_}, {self()}};
+        Finding finding{Cause::kNetworkCut, {peer_}, {self()}};
+        for (const Event& witness : witnesses_) {
+            insert(finding.others, witness.node);
+        }
+        return finding;
     }
 
     [[nodiscard]] Finding symptom() const {
@@ -247,6 +252,11 @@ Finding explain_renewal(const Timeline& timeline, const Event& change) {
     return {Cause::kTokenLost};
 }
 
+bool is_change(const Event& event) {
+    return event.kind == Kind::kMembership || event.kind == Kind::kStopped ||
+           (event.kind == Kind::kQuorum && event.text.empty());
+}
+
 Change explain_membership(const Timeline& timeline, const Event& event, const Event* previous) {
     Change change{event, std::nullopt, {}};
     for (const Event* quorum : timeline.all({Kind::kQuorum, timeline.self()})) {
@@ -279,8 +289,7 @@ std::vector<Change> explain_changes(const Records& records, std::size_t count) {
     std::vector<const Event*> own;
     std::size_t remaining = 0;
     for (const Event& event : records.events) {
-        const bool change = event.kind == Kind::kMembership || event.kind == Kind::kStopped ||
-                            (event.kind == Kind::kQuorum && event.text.empty());
+        const bool change = is_change(event);
         if (event.node == records.self && (change || event.kind == Kind::kStarted)) {
             own.push_back(&event);
             remaining += change ? 1 : 0;

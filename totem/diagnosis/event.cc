@@ -171,8 +171,10 @@ bool hears(const Event& event) {
     return event.heard && event.fresh && *event.heard <= *event.fresh;
 }
 
+// Heavy loss in both directions starves the echoes too. The recorder marks that in `in`.
 bool one_way(const Event& event) {
-    return hears(event) && event.echoed && *event.echoed > *event.heard + *event.fresh;
+    return hears(event) && event.in != "lossy" && event.echoed &&
+           *event.echoed > *event.heard + *event.fresh;
 }
 
 Event relay_of(const Event& peer) {

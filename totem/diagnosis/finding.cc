@@ -35,26 +35,39 @@ Cause cause_of_start(const Event& started) {
     return started.what == "reset" ? Cause::kPowerOff : Cause::kStarted;
 }
 
+// A fault between two nodes may be reported from either end.
+Finding oriented(const std::vector<Finding>& findings, Finding finding) {
+    const bool symmetric = finding.cause == Cause::kLoss || finding.cause == Cause::kNetworkCut;
+    const auto reversed = [&finding](const Finding& old) {
+        return old.cause == finding.cause &&
+               (old.nodes == finding.others || old.others == finding.nodes);
+    };
+    if (symmetric && !finding.others.empty() && std::ranges::any_of(findings, reversed)) {
+        std::swap(finding.nodes, finding.others);
+    }
+    return finding;
+}
+
 }  // namespace
 
 std::string_view to_string(Cause cause) { return kCauseNames[static_cast<std::size_t>(cause)]; }
 
 void merge(std::vector<Finding>& findings, const Finding& finding) {
-    const auto same = std::ranges::find_if(findings, [&finding](const Finding& old) {
-        return old.cause == finding.cause &&
-               (old.nodes == finding.nodes || old.others == finding.others);
+    const Finding added = oriented(findings, finding);
+    const auto same = std::ranges::find_if(findings, [&added](const Finding& old) {
+        return old.cause == added.cause && (old.nodes == added.nodes || old.others == added.others);
     });
     if (same == findings.end()) {
-        findings.push_back(finding);
+        findings.push_back(added);
         return;
     }
-    for (const NodeId node : finding.nodes) {
+    for (const NodeId node : added.nodes) {
         insert(same->nodes, node);
     }
-    for (const NodeId node : finding.others) {
+    for (const NodeId node : added.others) {
         insert(same->others, node);
     }
-    for (const Event& event : finding.evidence) {
+    for (const Event& event : added.evidence) {
         if (std::ranges::find(same->evidence, event) == same->evidence.end()) {
             same->evidence.push_back(event);
         }

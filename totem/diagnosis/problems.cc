@@ -84,7 +84,7 @@ class Problems {
         if (one_way(peer)) {
             return {Cause::kOneWay, {self()}, {peer.peer}};
         }
-        if (peer.what != "none") {
+        if (peer.what != "none" || peer.in == "lossy") {
             return {peer.what == "flapping" ? Cause::kFlapping : Cause::kLoss, {peer.peer}};
         }
         // The last heartbeat of a node that has just left is still recent.
@@ -126,15 +126,21 @@ class Problems {
         }
     }
 
+    // By observer and peer.
+    using Relays = std::map<std::pair<NodeId, NodeId>, Event>;
+
+    static void forget(NodeId observer, Relays& relays) {
+        std::erase_if(relays, [observer](const auto& old) { return old.first.first == observer; });
+    }
+
     // Either end of a pair may report the relay, but only one end can see that it is one-way.
     void add_relays() {
-        std::map<std::pair<NodeId, NodeId>, Event> relays;
+        Relays relays;
         for (const Event& event : past_.events()) {
             if (event.kind == Kind::kRelay && event.node != self()) {
                 relays[{event.node, event.peer}] = event;
             } else if (event.kind == Kind::kStarted) {
-                std::erase_if(relays,
-                              [&](const auto& old) { return old.first.first == event.node; });
+                forget(event.node, relays);
             }
         }
         for (const Event* peer : present_.all({Kind::kPeer})) {

@@ -60,6 +60,12 @@ std::string failure_name(FailCause cause) {
     }
 }
 
+// A silent peer counts as 100 % loss.
+bool loses_much(const link::DirectionStatus& direction) {
+    return direction.fault == link::Fault::kLossy ||
+           (direction.loss_percent >= 20 && direction.loss_percent < 100);
+}
+
 Event path_event(const link::PathStatus& path) {
     const auto unless_zero = [](std::uint32_t mtu) { return mtu == 0 ? Number() : Number(mtu); };
     Event event{.kind = Kind::kPath,
@@ -219,6 +225,7 @@ Event Recorder::peer_event(NodeId peer, const Observation& seen) const {
         if (path.peer == peer && path.heard_at &&
             age(*path.heard_at) < event.heard.value_or(kNumberMax)) {
             event.heard = age(*path.heard_at);
+            event.in = loses_much(path.in) ? "lossy" : "";
             event.network =
                 seen.knows_networks ? Number(static_cast<std::int64_t>(path.link)) : Number();
         }

@@ -231,6 +231,20 @@ TEST(Problems, AStopIsOverWhenTheNodeIsHeardAgain) {
               "slow_disk 1");
 }
 
+TEST(Problems, HeavyLossIsListedOnceAndIsNoOneWayFault) {
+    const std::string starved = "in=lossy heard=9 echoed=9000 fresh=1500";
+    const std::string peer = "peer 1 0 1 peer=3 what=none " + starved;
+    const std::string path = "\npath 1 0 1 peer=3 in=lossy\n";
+    EXPECT_EQ(problems({kThree}, peer + path), "loss 3>1");
+    EXPECT_EQ(problems({}, peer + " via=2" + path), "loss 1>3");
+    EXPECT_EQ(why_three_left(starved), "loss 3");
+}
+
+TEST(Departure, ACutNamesAllThatLostTheNode) {
+    EXPECT_EQ(why_three_left(kSilence, std::string(kCutReport) + "lost 2 5 100000 peer=3\n"),
+              "network_cut 3>12");
+}
+
 TEST(Problems, ThatChangeNoMembership) {
     EXPECT_EQ(problems({}, "path 1 0 1 peer=3 what=up in=none out=none loss_in=5 loss_out=0\n"),
               "");
