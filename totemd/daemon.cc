@@ -183,6 +183,7 @@ std::optional<Failure> Daemon::open_doors() {
         say(Severity::kInfo, "TOTEM", configured_link_text(network));
     }
     tell_of_peers({});
+    say(Severity::kNotice, "TOTEM", fast_exclusion_text(configuration_));
     return std::nullopt;
 }
 

@@ -330,6 +330,9 @@ void Daemon::apply(Reloaded fresh) {
     }
     const auto before = std::exchange(configuration_, std::move(fresh.configuration)).resolved;
     tell_of_peers(before.nodes);
+    if (before.timers.detection != configuration_.resolved.timers.detection) {
+        say(Severity::kNotice, "TOTEM", fast_exclusion_text(configuration_));
+    }
     log_.configure(configuration_.cluster.logging,
                    when_logs_are_open([this](const std::string& problem) {
                        if (!problem.empty()) {

@@ -87,6 +87,17 @@ link::Config link_layer_config(const config::ResolvedConfig& resolved,
     return layer;
 }
 
+std::string fast_exclusion_text(const Configuration& configuration) {
+    if (const std::uint32_t detection = configuration.resolved.timers.detection; detection != 0) {
+        return "Fast exclusion is on, with a detection time of " + std::to_string(detection) +
+               " ms. It applies while all members support it";
+    }
+    return configuration.cluster.find("totem.fast_exclusion") != nullptr
+               ? "Fast exclusion is off, as configured"
+               : "Fast exclusion is off because the file sets consensus or token_coefficient. "
+                 "'fast_exclusion: yes' switches it on";
+}
+
 std::vector<NodeId> node_ids(const config::ResolvedConfig& resolved) {
     std::vector<NodeId> ids;
     for (const config::ResolvedNode& node : resolved.nodes) {

@@ -1,6 +1,7 @@
 // From the configuration to what the link, the seal and the process are told.
 #pragma once
 
+#include <string>
 #include <vector>
 
 #include "totem/link/config.h"
@@ -18,6 +19,8 @@ namespace totem::daemon {
 // `networks` has been opened from the same configuration, unless that is for knet.
 [[nodiscard]] link::Config link_layer_config(const config::ResolvedConfig& resolved,
                                              const net::Networks& networks);
+// For the log: whether the file has fast exclusion on, and if not, why.
+[[nodiscard]] std::string fast_exclusion_text(const Configuration& configuration);
 [[nodiscard]] std::vector<NodeId> node_ids(const config::ResolvedConfig& resolved);
 [[nodiscard]] process::Scheduling scheduling_of(const config::SystemConfig& system);
 

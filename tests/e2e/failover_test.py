@@ -152,10 +152,13 @@ class SilentNode(FailoverTest):
         for node in self.lab.nodes():
             self.lab.write_files(node)
         self.assert_no_change(lambda: self.lab.tool(1, "corosync-cfgtool", "-R", check=True), self.base_token())
+        self.lab.wait_log(1, "Fast exclusion is off, as configured")
+        self.lab.wait_log(1, "Fast exclusion is on, with a detection time of 1000 ms")
         self.assert_fast_failover(5)
 
     def test_a_tuned_consensus_keeps_the_timers_of_totem(self):
         self.begin(FIVE, totem="consensus: 3600")
+        self.lab.wait_log(1, "Fast exclusion is off because the file sets consensus")
         self.assert_slow_failover(5)
 
     def until_the_last_node_leaves(self, daemon, **options):

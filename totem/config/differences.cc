@@ -53,6 +53,7 @@ Settings settings_of(const ClusterConfig& config, const ClusterConfig& other) {
     // Other lines can change what a missing line means.
     settings.emplace("totem.transport", to_string(config.totem.transport));
     settings["totem.secauth"] = config.totem.secauth ? "on" : "off";
+    settings["totem.fast_exclusion"] = config.totem.timers.fast_exclusion ? "yes" : "no";
     for (const UidGid& entry : config.uidgid) {
         settings[(entry.group ? "uidgid.gid." : "uidgid.uid.") + entry.text] = "allowed";
     }

@@ -65,7 +65,9 @@ constexpr auto kTotemOptions = std::to_array<Option>({
     {"totem", "token", kU32, kUsed},
     {"totem", "token_warning", kU32, kUsed},
     {"totem", "token_coefficient", kU32, kUsed},
-    {"totem", "fast_exclusion", kString, kUsed, kYesNo},  // totemd's own; corosync ignores it
+    // totemd's own; corosync ignores it.
+    {"totem", "fast_exclusion", kString, kUsed, kYesNo,
+     "Invalid totem.fast_exclusion value. Should be yes or no"},
     {"totem", "token_retransmit", kU32, kUsed},
     {"totem", "hold", kU32, kUsed},
     {"totem", "token_retransmits_before_loss_const", kU32, kUsed},

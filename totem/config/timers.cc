@@ -155,8 +155,10 @@ EffectiveTimers effective_timers(const ClusterConfig& config) {
     timers.miss_count_const = given_or(given.miss_count_const, defaults.miss_count_const);
     timers.max_network_delay = given_or(given.max_network_delay, defaults.max_network_delay);
     if (given.fast_exclusion) {
+        // Not corosync 2's default: a line such as rrp_mode must not shorten it.
+        const std::uint64_t wanted = given_or(given.token, kToken3);
         timers.detection =
-            narrow(std::min(token, std::max({base, kDetectionMin, knet_detection_min(config)})));
+            narrow(std::min(token, std::max({wanted, kDetectionMin, knet_detection_min(config)})));
     }
     return timers;
 }

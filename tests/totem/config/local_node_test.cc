@@ -132,6 +132,8 @@ TEST(Timers, FastExclusionUsesTheBaseTokenAtAnySize) {
     EXPECT_EQ(detection("", 32), 3000U);
     EXPECT_EQ(detection("token: 500\n"), 500U);
     EXPECT_EQ(detection("fast_exclusion: no\n"), 0U);
+    EXPECT_EQ(detection("rrp_mode: passive\n"), 3000U);
+    EXPECT_EQ(detection("rrp_mode: passive\n", 3), 1650U);
 }
 
 TEST(Timers, TunedTimersSwitchFastExclusionOffUnlessItIsAskedFor) {
