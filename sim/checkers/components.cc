@@ -65,6 +65,11 @@ void Components::on(const ContactChanged& event) {
 void Components::on(const StateChanged& event) {
     advance(event.where.at);
     nodes_[event.where.node].operational = event.to == totem::State::kOperational;
+    // While the token still passes a one-way cut, Totem's own rule (R12) can come first.
+    if (since_ == Since::kSplit && event.to == totem::State::kGather &&
+        event.reason == totem::GatherReason::kFailedToReceive) {
+        since_ = Since::kAnything;
+    }
     if (since_ == Since::kNothing && !changed_at_) {
         violate(event.where, "L7",
                 "left its ring, although two-way links still connect exactly " +

@@ -109,9 +109,15 @@ bool ContactTable::on_heartbeat(Instant now, const Heartbeat& heartbeat) {
     contact->capable = true;
     contact->left = false;
     contact->differs = report.fingerprint != own_.fingerprint;
-    contact->their_incarnation = heartbeat.origin.incarnation;
-    contact->their_time = heartbeat.sent_at;
-    contact->their_time_at = now;
+    // The echo of a late copy, from a slower network, would make the peer look late.
+    const bool overtaken = heartbeat.origin.incarnation == contact->their_incarnation &&
+                           heartbeat.sent_at <= contact->their_time &&
+                           now - contact->their_time_at <= settings_->timing.recent;
+    if (!overtaken) {
+        contact->their_incarnation = heartbeat.origin.incarnation;
+        contact->their_time = heartbeat.sent_at;
+        contact->their_time_at = now;
+    }
     if (report.echoed_incarnation != settings_->config.incarnation ||
         report.echoed_time > nanoseconds(now.time_since_epoch())) {
         return news;
