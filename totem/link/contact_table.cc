@@ -239,7 +239,13 @@ bool ContactTable::lapsed(Instant now, const Contact& contact) const {
 NodeId ContactTable::relay_for(Instant now, const Contact& contact) const {
     const bool offered = contact.via != kNoNode && now - contact.via_at <= settings_->timing.recent;
     const bool direct = recent(now, contact) && !contact.poor();
-    return offered && !direct && contact.judged() && !lapsed(now, contact) ? contact.via : kNoNode;
+    if (!offered || direct || !contact.judged() || lapsed(now, contact)) {
+        return kNoNode;
+    }
+    // On a congested network every peer is late, and copies would only add to the load.
+    const Contact* via = find(contact.via);
+    const bool helps = via != nullptr && (recent(now, *via) || wants_answer(now, contact));
+    return helps ? contact.via : kNoNode;
 }
 
 std::vector<ContactStatus> ContactTable::status() const {

@@ -244,6 +244,15 @@ TEST(Relaying, UsesPathsThatHaveJustBeenRepaired) {
     EXPECT_TRUE(ring.receives(3, ring.token(2, 1)));
 }
 
+TEST(Relaying, SendsNoCopiesThroughNodesThatAreJustAsLate) {
+    Ring ring(4);
+    ring.delay_of = [](const Packet&) { return std::optional<Duration>(kTimeout * 15 / 100); };
+    ring.run(3 * kTimeout);
+    ring.sent.clear();
+    ring.send(1, 0, ring.data(1));
+    EXPECT_EQ(ring.sent.size(), 3U);
+}
+
 TEST(Relaying, ADeadNodeIsNotReportedAsRelayed) {
     Ring ring(5);
     ring.at(5).running = false;
