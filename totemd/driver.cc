@@ -79,6 +79,7 @@ void Driver::input(const group::StackInput& input) {
 
 void Driver::run(std::optional<Instant> until) {
     quit_ = false;
+    parts_.io.restart();  // it has stopped if the last run left no timer set
     asio::steady_timer limit(parts_.io);
     if (until) {
         limit.expires_at(std::chrono::steady_clock::time_point(until->time_since_epoch()));

@@ -301,6 +301,7 @@ void Layer::receive_link_frame(Instant now, LinkFrameType type, const Received& 
         return;
     }
     if (type == LinkFrameType::kFragment) {
+        fragment_at_ = now;
         const auto fragment = decode_fragment(bytes);
         FrameRef whole = fragment ? reassembler_.add(*fragment, bytes.subspan(kFragmentHeaderBytes))
                                   : FrameRef{};
@@ -384,6 +385,10 @@ void Layer::wake(Instant now, Effects& out) {
     repeat_token(now, out);
     if (!due(round_at_) && !due(peers_at_) && !due(detector_.deadline())) {
         return;
+    }
+    if (fragment_at_ && now - *fragment_at_ > settings_.timing.silence) {
+        fragment_at_.reset();
+        reassembler_ = Reassembler(*pool_);
     }
     const bool paused = round_at_ && now - *round_at_ > settings_.timing.interval;
     const bool round = due(round_at_);

@@ -94,6 +94,7 @@ class Layer {
     Router router_;
     Relay relay_;
     Reassembler reassembler_;
+    std::optional<Instant> fragment_at_;  // the last one came; incomplete frames may be left
     TokenGate gate_;
     TokenRepeater repeater_;
     SentToken last_token_;
