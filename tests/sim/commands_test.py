@@ -154,7 +154,7 @@ class Latency(SimulatorTest):
 
     def test_heavy_loss_breaks_the_ring_within_the_rule(self):
         self.assertIn("Keeping the manual's rule of 2 ms is not enough",
-                      self.text("latency --nodes 3 --latency 1ms --loss 60% --token 300ms", 1))
+                      self.text("latency --nodes 3 --latency 1ms --loss 75% --token 150ms", 1))
 
 
 class Plan(SimulatorTest):
