@@ -57,8 +57,12 @@ class TwoNodes(chaos.ChaosTest):
         self.revive(both)
         self.wait_writable([1, 2])
 
-        both = [(1, k) for k in chaos.KINDS]
-        self.kill_at_once(both)
+        # cfsd first, so that node 2 gets all that node 1 has stored. A write that only the tie-break node
+        # has would win over the override (cfsd_conflict_test.py).
+        self.kill_at_once([(1, "cfsd")])
+        self.wait_status([2], writable=False, obstacle="insufficient")
+        self.kill_at_once([(1, "totemd")])
+        self.lab.wait_members([2], 15)
         self.wait_status([2], writable=False, obstacle="insufficient")
         self.wait_log(2, "too few members take part")
         self.assertIn("Permission denied", self.cannot_write(2))
