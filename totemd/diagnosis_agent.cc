@@ -34,6 +34,16 @@ diagnosis::Event stale_config(const NodeVersion& older, const NodeVersion& newer
             .newer = version_number(newer.version)};
 }
 
+link::PathStatus with_knet_state(link::PathStatus path, bool connected, link::Fault down) {
+    if (!connected) {
+        path.state = link::PathState::kDown;
+        path.in.fault = path.out.fault = down;
+    } else if (path.state == link::PathState::kUnknown) {
+        path.state = link::PathState::kUp;
+    }
+    return path;
+}
+
 }  // namespace
 
 DiagnosisAgent::DiagnosisAgent(const Parts& parts)
@@ -237,13 +247,7 @@ void DiagnosisAgent::add_knet_links(diagnosis::Observation& seen) const {
             link::PathStatus path = measured == own.end() ? link::PathStatus{} : *measured;
             path.peer = node.id;
             path.link = knet.link;
-            if (!knet.connected) {
-                path.state = link::PathState::kDown;
-                path.in.fault = path.out.fault = down;
-            } else if (path.state == link::PathState::kUnknown) {
-                path.state = link::PathState::kUp;
-            }
-            seen.paths.push_back(path);
+            seen.paths.push_back(with_knet_state(path, knet.connected, down));
         }
     }
 }

@@ -265,6 +265,7 @@ TEST(Experiment, SaysWhyAnExpectationIsNotMet) {
 // Ten minutes with QUORATE_FULL. Every 5 s another host stands still, for up to half of `token`.
 TEST(Experiment, LossAndPausesExcludeNobodyOf32Nodes) {
     sim::Experiment experiment = load("nodes = 32\nlink.loss = '1%'\nworkload.writes = '0.2/s'");
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread runs yet
     experiment.length = std::getenv("QUORATE_FULL") != nullptr ? 600s : 10s;
     for (std::uint32_t turn = 0; turn * 5s < experiment.length; ++turn) {
         experiment.timeline.push_back({.kind = sim::Incident::Kind::kFreeze,

@@ -162,6 +162,7 @@ struct Pair {
             one.send(two.node, type, text, one.node);
         }
         one.link.flush();
+        // NOLINTNEXTLINE(cppcoreguidelines-prefer-member-initializer): after the sends
         arrived = run_until(io, [this] { return two.received.size() == 3; });
     }
     boost::asio::io_context io;
