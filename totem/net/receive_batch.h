@@ -5,7 +5,7 @@
 // very long commit tokens, and datagrams that the kernel has coalesced (UDP_GRO). Each of those
 // gets a frame of its own, so that one which is kept does not keep its neighbours' memory.
 //
-// Source: wire.md 2.5 (a receiver accepts far more than a frame), recvmmsg(2), udp(7).
+// A receiver accepts datagrams far larger than a frame. See recvmmsg(2) and udp(7).
 #pragma once
 
 #include <array>
