@@ -1,6 +1,7 @@
 #include "totem/diagnosis/changes.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <map>
 
 namespace totem::diagnosis {
@@ -59,7 +60,7 @@ class Departure {
             if (lost->node == self() && lost->id < change.id) {
                 lost_ = *lost;
             } else if (lost->node != self()) {
-                witnesses_.push_back(*lost);
+                add_witness(*lost);
             }
         }
         account_ = timeline.first({Kind::kLost, peer, self(), absence_});
@@ -79,8 +80,24 @@ class Departure {
   private:
     [[nodiscard]] NodeId self() const { return timeline_->self(); }
 
+    // A node may have lost the peer twice in the period. The time nearest to the change counts.
+    void add_witness(const Event& lost) {
+        const auto other = std::ranges::find(witnesses_, lost.node, &Event::node);
+        if (other == witnesses_.end()) {
+            witnesses_.push_back(lost);
+        } else if (std::abs(lost.time - change_->time) < std::abs(other->time - change_->time)) {
+            *other = lost;
+        }
+    }
+
+    // The leave message is sent once. A copy can be lost, or overtaken by the new ring.
+    [[nodiscard]] bool announced_leave() const {
+        return lost_.what == "left" ||
+               (account_ == nullptr && std::ranges::count(witnesses_, "left", &Event::what) != 0);
+    }
+
     [[nodiscard]] Finding with_sightings(Finding finding) const {
-        if (lost_.what == "left") {
+        if (announced_leave()) {
             return finding;
         }
         if (lost_.kind == Kind::kLost) {
@@ -101,7 +118,7 @@ class Departure {
         if (stop != nullptr && (lost_.what == "left" || account_ == nullptr)) {
             return finding_of(*stop);
         }
-        if (lost_.what != "left") {
+        if (!announced_leave()) {
             return std::nullopt;
         }
         const Period now{change_->time - kClockSlack, change_->time + kClockSlack};

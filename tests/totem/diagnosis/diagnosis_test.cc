@@ -144,6 +144,20 @@ TEST(Departure, UnrelatedEventsAreNotBlamed) {
               "network_cut 3>1");
 }
 
+TEST(Departure, IsCleanIfAnotherMemberGotTheLeaveMessage) {
+    const std::string overtaken = "what=silent heard=10 echoed=100 fresh=1500";
+    EXPECT_EQ(why_three_left(overtaken, "lost 2 5 99999 peer=3 what=left\n"), "clean_stop 3");
+    // That member saw two departures in quick succession, and the stop was the other one.
+    EXPECT_EQ(why_three_left(kSilence,
+                             "lost 2 5 100000 peer=3 what=silent\n"
+                             "lost 2 6 100900 peer=3 what=left\n"),
+              "silent 3");
+    EXPECT_EQ(why_three_left(kSilence,
+                             "lost 2 5 97000 peer=3 what=left\n"
+                             "lost 2 6 100000 peer=3 what=silent\n"),
+              "silent 3");
+}
+
 TEST(Departure, OfANodeThatIsStillHeard) {
     const std::string fine = "what=silent heard=100 echoed=200 fresh=1500";
     EXPECT_EQ(why_three_left("what=silent heard=100 echoed=3400 fresh=1500"), "one_way 1>3");
