@@ -18,6 +18,7 @@ using FilesStatus = cfs::control::State;
 inline constexpr std::string_view kCfsdUnused = "unused";  // no sign that this node uses cfsd
 inline constexpr std::string_view kCfsdNotRunning = "not-running";
 inline constexpr std::string_view kCfsdNoAnswer = "no-answer";
+inline constexpr std::string_view kRingNoAnswer = "ring-no-answer";
 
 class Cfsd {
   public:

@@ -19,7 +19,7 @@ int run_explain(Context& context, const Values& values) {
     }
     const Snapshot snapshot = SnapshotSource(context).take();
     const auto write = values.flag("json") ? explanation_json : explanation_text;
-    context.out << write(snapshot, Cfsd(context).status(), values.number("last", kChangesShown));
+    context.out << write(snapshot, values.number("last", kChangesShown));
     return snapshot.exit_status();
 }
 
@@ -39,7 +39,7 @@ std::optional<std::string> replace_metrics_file(const std::string& name, const s
 
 // A daemon that is down is a value to report, not a failure.
 int run_metrics(Context& context, const Values& values) {
-    const std::string text = metrics_text(SnapshotSource(context).take(), Cfsd(context).status());
+    const std::string text = metrics_text(SnapshotSource(context).take());
     const std::string* path = values.find("output");
     if (path == nullptr) {
         context.out << text;

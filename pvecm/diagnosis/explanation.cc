@@ -104,11 +104,11 @@ nlohmann::ordered_json change_json(const Snapshot& snapshot, const diagnosis::Ch
 
 }  // namespace
 
-std::string files_sentence(const Snapshot& snapshot, const FilesStatus& files) {
+std::string files_sentence(const FilesStatus& files) {
     if (files.reason == kCfsdUnused) {
         return {};
     }
-    if (files.writable && snapshot.running && !snapshot.view) {
+    if (files.reason == kRingNoAnswer) {
         return "Writes to /etc/pve wait as long as totemd does not answer.";
     }
     return files.writable ? "/etc/pve is writable."
@@ -116,12 +116,11 @@ std::string files_sentence(const Snapshot& snapshot, const FilesStatus& files) {
                                 ". See 'pvecm status'.";
 }
 
-std::string explanation_text(const Snapshot& snapshot, const FilesStatus& files,
-                             std::size_t count) {
+std::string explanation_text(const Snapshot& snapshot, std::size_t count) {
     const Sentences say(snapshot.names);
     std::string text;
     for (const std::string& line :
-         {say.quorum(snapshot), files_sentence(snapshot, files), records_note(snapshot)}) {
+         {say.quorum(snapshot), files_sentence(snapshot.files), records_note(snapshot)}) {
         text += line.empty() ? "" : line + '\n';
     }
     if (!snapshot.problems.empty()) {
@@ -147,8 +146,7 @@ std::string explanation_text(const Snapshot& snapshot, const FilesStatus& files,
     return text;
 }
 
-std::string explanation_json(const Snapshot& snapshot, const FilesStatus& files,
-                             std::size_t count) {
+std::string explanation_json(const Snapshot& snapshot, std::size_t count) {
     auto changes = nlohmann::ordered_json::array();
     for (const diagnosis::Change& change : newest_changes(snapshot, count)) {
         changes.push_back(change_json(snapshot, change));
@@ -160,7 +158,7 @@ std::string explanation_json(const Snapshot& snapshot, const FilesStatus& files,
                         {"note", records_note(snapshot)},
                         {"members", nodes_json(snapshot, snapshot.members)},
                         {"missing", nodes_json(snapshot, snapshot.missing)},
-                        {"files", files_json(files)},
+                        {"files", files_json(snapshot.files)},
                         {"problems", findings_json(snapshot, snapshot.problems, Tense::kPresent)},
                         {"changes", changes}});
 }

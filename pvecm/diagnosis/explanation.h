@@ -10,12 +10,10 @@
 namespace pvecm {
 
 // With the last `count` changes, newest first.
-[[nodiscard]] std::string explanation_text(const Snapshot& snapshot, const FilesStatus& files,
-                                           std::size_t count);
-[[nodiscard]] std::string explanation_json(const Snapshot& snapshot, const FilesStatus& files,
-                                           std::size_t count);
+[[nodiscard]] std::string explanation_text(const Snapshot& snapshot, std::size_t count);
+[[nodiscard]] std::string explanation_json(const Snapshot& snapshot, std::size_t count);
 
 // "/etc/pve is writable.", or why not. Empty if this node does not use cfsd.
-[[nodiscard]] std::string files_sentence(const Snapshot& snapshot, const FilesStatus& files);
+[[nodiscard]] std::string files_sentence(const FilesStatus& files);
 
 }  // namespace pvecm

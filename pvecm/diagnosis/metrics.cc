@@ -181,7 +181,7 @@ void add_files_metrics(const FilesStatus& files, Exposition& out) {
 
 }  // namespace
 
-std::string metrics_text(const Snapshot& snapshot, const FilesStatus& files) {
+std::string metrics_text(const Snapshot& snapshot) {
     Exposition out;
     out.add({"up", "1 if the ring daemon answers."}, snapshot.view.has_value());
     out.add({"quorate", "1 if this node has quorum."}, snapshot.view && snapshot.view->quorate);
@@ -193,8 +193,8 @@ std::string metrics_text(const Snapshot& snapshot, const FilesStatus& files) {
         add_peer_metrics(snapshot, node, out);
     }
     add_problem_metrics(snapshot, out);
-    if (files.reason != kCfsdUnused) {
-        add_files_metrics(files, out);
+    if (snapshot.files.reason != kCfsdUnused) {
+        add_files_metrics(snapshot.files, out);
     }
     return out.text();
 }

@@ -4,11 +4,10 @@
 
 #include <string>
 
-#include "pvecm/cfsd.h"
 #include "pvecm/diagnosis/snapshot.h"
 
 namespace pvecm {
 
-[[nodiscard]] std::string metrics_text(const Snapshot& snapshot, const FilesStatus& files);
+[[nodiscard]] std::string metrics_text(const Snapshot& snapshot);
 
 }  // namespace pvecm

@@ -88,6 +88,16 @@ void add_view(const View& view, Snapshot& snapshot) {
                                          {snapshot.members, snapshot.missing, snapshot.present});
 }
 
+// cfsd cannot tell a frozen ring daemon from an idle one.
+void add_files(Context& context, Snapshot& snapshot) {
+    snapshot.files = Cfsd(context).status();
+    if (snapshot.files.writable && snapshot.running && !snapshot.view) {
+        snapshot.files.writable = false;
+        snapshot.files.reason = kRingNoAnswer;
+        snapshot.files.reason_text = "totemd does not answer";
+    }
+}
+
 }  // namespace
 
 const diagnosis::Event* Snapshot::peer(totem::NodeId node) const {
@@ -135,6 +145,7 @@ Snapshot SnapshotSource::take() {
     } else if (!snapshot.running) {
         snapshot.problems = explain_downtime(snapshot.records, totem::host::boot_id());
     }
+    add_files(*context_, snapshot);
     return snapshot;
 }
 

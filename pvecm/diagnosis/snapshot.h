@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "pvecm/cfsd.h"
 #include "pvecm/command.h"
 #include "totem/diagnosis/finding.h"
 #include "totem/diagnosis/journal.h"
@@ -33,6 +34,7 @@ struct Snapshot {
     diagnosis::Nodes members;
     diagnosis::Nodes missing;
     std::vector<diagnosis::Finding> problems;
+    FilesStatus files;
 
     // Null if the present state has no such event.
     [[nodiscard]] const diagnosis::Event* peer(totem::NodeId node) const;

@@ -127,13 +127,13 @@ bool wait_for_next_view() {
 
 }  // namespace
 
-std::string watch_view(const Snapshot& snapshot, const FilesStatus& files, bool figures) {
+std::string watch_view(const Snapshot& snapshot, bool figures) {
     const Sentences say(snapshot.names);
     std::string text = say.quorum(snapshot) + '\n';
-    if (const std::string line = files_sentence(snapshot, files); !line.empty()) {
+    if (const std::string line = files_sentence(snapshot.files); !line.empty()) {
         text += line + '\n';
     }
-    if (std::ranges::any_of(files.saved, [](const auto& set) { return set.files > 0; })) {
+    if (std::ranges::any_of(snapshot.files.saved, [](const auto& set) { return set.files > 0; })) {
         text += "Divergent changes were saved. See 'pvecm conflict show'.\n";
     }
     for (const diagnosis::Finding& finding : snapshot.problems) {
@@ -151,7 +151,7 @@ int watch_status(Context& context, std::optional<std::uint32_t> count) {
     std::string shown;
     for (std::uint32_t views = 0;;) {
         const Snapshot snapshot = source.take();
-        const std::string view = watch_view(snapshot, Cfsd(context).status(), context.terminal);
+        const std::string view = watch_view(snapshot, context.terminal);
         if (context.terminal || view != shown) {
             const std::string dated = context.host.date() + '\n' + view;
             context.out << (context.terminal ? redrawn(dated) : dated + '\n') << std::flush;

@@ -74,6 +74,10 @@ TEST(Explain, DoesNotCallTheFilesWritableWhileTheDaemonIsFrozen) {
     write_file(program.directory / "pve/.status", R"({"writable": true, "obstacle": "none"})");
     EXPECT_EQ(program.run({"explain"}), 1);
     expect_in(program.out, {"totemd does not answer", "Writes to /etc/pve wait"});
+    EXPECT_EQ(program.run({"explain", "--json"}), 1);
+    expect_in(program.out, {R"("writable": false)", R"("reason": "ring-no-answer")"});
+    EXPECT_EQ(program.run({"metrics"}), 0);
+    expect_in(program.out, {"quorate_files_writable 0\n", "{reason=\"ring-no-answer\"} 1\n"});
 }
 
 TEST(Metrics, HaveBaseUnitsAndEscapedNames) {
