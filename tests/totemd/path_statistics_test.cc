@@ -65,6 +65,15 @@ TEST_F(PathStatisticsTest, HealthyPath) {
     EXPECT_EQ(map.find_u8("stats.path.node2.link1.in_use"), 1U);
 }
 
+TEST_F(PathStatisticsTest, APathThatHasStoppedLosingShowsNoPercentage) {
+    PathStatus path = healthy_path(2, 0);
+    path.state = PathState::kDegraded;
+    path.in = {Fault::kLossy, 0, 0};
+    fill({path});
+    EXPECT_EQ(map.find_text("stats.path.node2.link0.reason"),
+              "from node 2: heartbeats were lost a short while ago");
+}
+
 TEST_F(PathStatisticsTest, FaultsShowTheirDirectionUntilThePathHeals) {
     PathStatus path = healthy_path(2, 0);
     path.state = PathState::kDegraded;

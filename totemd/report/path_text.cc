@@ -17,7 +17,10 @@ std::string reason(const DirectionStatus& direction, NodeId peer) {
         case Fault::kDead:
             return "no heartbeat arrives";
         case Fault::kLossy:
-            return fmt::format("{} % of the heartbeats are lost", direction.loss_percent);
+            // A path stays degraded for a while after its last loss.
+            return direction.loss_percent == 0
+                       ? "heartbeats were lost a short while ago"
+                       : fmt::format("{} % of the heartbeats are lost", direction.loss_percent);
         case Fault::kSlow:
             return "frames arrive much later than on the fastest network";
         case Fault::kSmallMtu:
