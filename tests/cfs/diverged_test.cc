@@ -200,6 +200,29 @@ TEST(Diverged, TwoOverridesThatWroteWaitForAChoice) {
     }
 }
 
+TEST(Diverged, AWriterThatIsASecondLateStillCausesTheConflict) {
+    Site site;
+    site.make_conflict();
+    site.node(3).paused = true;
+    site.restart(1);
+    site.node(3).paused = false;
+    site.run(1s);
+    EXPECT_EQ(site.status(1).obstacle, Obstacle::kConflict);
+    EXPECT_EQ(site.saved(3), 0U);
+}
+
+// `pvecm conflict` looks for the saved changes as soon as the node is writable.
+TEST(Diverged, TheLoserIsWritableOnlyWithItsChangesSaved) {
+    Site site;
+    site.make_conflict();
+    site.keep(1, NodeId{3});
+    for (int i = 0; i < 5000 && !site.replica(2).writable(); ++i) {
+        static_cast<void>(site.act(0) || site.next_instant(site.now + 10ms));
+    }
+    EXPECT_TRUE(site.replica(2).writable());
+    EXPECT_EQ(site.saved(2), 1U);
+}
+
 TEST(Diverged, AChoiceDoesNotCoverWritesThatCameAfterIt) {
     Site site;
     site.make_conflict();

@@ -198,6 +198,32 @@ TEST(ReplicaCatchUp, AProposerThatFallsSilentBeforeItsEpochIsOpenIsLeftOut) {
     cluster.check_final();
 }
 
+// Node 3 starts at each moment of a write, which one of the others may then have applied alone.
+TEST(ReplicaCatchUp, AMemberThatAJoinLeavesOneWriteBehindRefusesNothing) {
+    int transfers = 0;
+    for (std::uint64_t round = 0; round < 120; ++round) {
+        RunningCluster cluster;
+        cluster.kill(3);
+        cluster.run(50ms);
+        const auto first = cluster.make(1, "a");
+        for (std::uint64_t step = 0; step < round % 15; ++step) {
+            cluster.act(round / 15 * (step + 1));
+        }
+        cluster.start(3);
+        const auto end = cluster.now + 100ms;
+        while (cluster.act(0) || (cluster.now < end && cluster.next_instant(end))) {
+            for (const std::uint32_t id : {1U, 2U}) {
+                const Obstacle obstacle = cluster.status(id).obstacle;
+                ASSERT_TRUE(obstacle == Obstacle::kNone || obstacle == Obstacle::kExchange)
+                    << cfs::to_string(obstacle) << " in round " << round;
+            }
+        }
+        EXPECT_TRUE(cluster.done(first));
+        transfers += cluster.told(1, Notice::Kind::kSynced) ? 1 : 0;
+    }
+    EXPECT_GT(transfers, 0);
+}
+
 TEST(ReplicaCatchUp, TooManyTurnsToWaitForMeanANewerState) {
     ClusterOptions options;
     RunningCluster cluster(options,

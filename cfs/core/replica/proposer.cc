@@ -20,11 +20,22 @@ std::vector<NodeId> Proposer::awaited_by_half() const {
     return nodes;
 }
 
+// After an override, a late member may have written too. Going on without it would decide the
+// conflict against it.
+std::chrono::milliseconds Proposer::wait_for_hellos() const {
+    const bool overridden = std::ranges::any_of(exchange_->facts().heard, [](const auto& each) {
+        const Lineage& lineage = each.second.history.lineage;
+        const WriteMark write = lineage.last_write();
+        return !write.regular() && write.position.epoch > lineage.regular_epoch();
+    });
+    return overridden ? context_->options().votes_wait : context_->options().hello_wait;
+}
+
 bool Proposer::ready() {
     const ReplicaOptions& options = context_->options();
     const std::vector<NodeId> unheard = exchange_->unheard();
     if (!group_->may_act() || !group_->listed(options.node) ||
-        (!unheard.empty() && context_->waits_until(exchange_->since() + options.hello_wait))) {
+        (!unheard.empty() && context_->waits_until(exchange_->since() + wait_for_hellos()))) {
         return false;
     }
     // Such a member mostly learns a moment after the ring has changed that its override has ended.

@@ -2,6 +2,7 @@
 // replica's history wins or the winners before it stay silent.
 #pragma once
 
+#include <chrono>
 #include <optional>
 #include <set>
 #include <string>
@@ -34,6 +35,7 @@ class Proposer {
         bool conflict_logged = false;
     };
 
+    [[nodiscard]] std::chrono::milliseconds wait_for_hellos() const;
     [[nodiscard]] bool ready();
     void log_conflict();
     void name_silent(const std::vector<NodeId>& nodes, const std::string& why);

@@ -101,8 +101,8 @@ class Replica::Machine {
     replication::Acceptor acceptor_{context_, group_, storage_, exchange_, catch_up_};
     replication::Ordering ordering_{context_, storage_, publisher_, callers_, catch_up_};
     replication::Chooser chooser_{context_, storage_};
-    replication::StatusTracker tracker_{context_,
-                                        {&group_, &exchange_, &proposer_, &catch_up_, &epoch_}};
+    replication::StatusTracker tracker_{
+        context_, {&group_, &exchange_, &proposer_, &catch_up_, &storage_, &epoch_}};
 };
 
 // ---- one step -----------------------------------------------------------------------------------

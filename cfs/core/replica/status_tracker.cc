@@ -36,14 +36,26 @@ std::vector<NodeId> members_that_wrote(const std::vector<Side>& sides) {
 Obstacle StatusTracker::obstacle(Obstacle own) {
     const Obstacle present =
         own != Obstacle::kNone || context_->options().local ? own : group_obstacle();
-    if (present != Obstacle::kExchange) {
+    const bool brief = present == Obstacle::kBehind && missed_only_last_operations();
+    if (present != Obstacle::kExchange && !brief) {
         exchanging_since_.reset();
+        const bool writable = present == Obstacle::kNone && *from_.epoch;
+        writable_in_ = writable ? (*from_.epoch)->proposal.epoch : 0;
         return present;
     }
     exchanging_since_ = exchanging_since_.value_or(context_->now());
-    return context_->before(*exchanging_since_ + context_->options().exchange_wait)
-               ? present
-               : Obstacle::kStalled;
+    if (context_->before(*exchanging_since_ + context_->options().exchange_wait)) {
+        return Obstacle::kExchange;
+    }
+    return brief ? present : Obstacle::kStalled;
+}
+
+// A new view can end an epoch after only some members have applied its last operations. The others
+// fetch those as part of the exchange.
+bool StatusTracker::missed_only_last_operations() const {
+    const Epoch& epoch = **from_.epoch;
+    return writable_in_ != 0 && epoch.proposal.parent.position.epoch <= writable_in_ &&
+           !epoch.promise_given && !epoch.yields;
 }
 
 Obstacle StatusTracker::group_obstacle() const {
@@ -111,7 +123,8 @@ Obstacle StatusTracker::epoch_obstacle(const Epoch& epoch) const {
         return from_.exchange->next_round_wanted() ? Obstacle::kExchange
                                                    : once_votes_have_spread(Obstacle::kVoting);
     }
-    if (!epoch.following) {
+    // A member that yields has promised before it saves its changes.
+    if (!epoch.following || (epoch.yields && from_.storage->adopting())) {
         return Obstacle::kBehind;
     }
     return epoch.open && epoch.turns.synced(context_->self()) ? Obstacle::kNone

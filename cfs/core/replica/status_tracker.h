@@ -1,6 +1,7 @@
 // StatusTracker: why the replica is read-only, which nodes it waits for, and since when.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <vector>
 
@@ -17,6 +18,7 @@ class StatusTracker {
         const Exchange* exchange;
         const Proposer* proposer;
         const CatchUp* catch_up;
+        const Storage* storage;
         const CurrentEpoch* epoch;
     };
     StatusTracker(Context& context, Sources sources) : context_(&context), from_(sources) {}
@@ -28,6 +30,7 @@ class StatusTracker {
     [[nodiscard]] const Status& status() const noexcept { return status_; }
 
   private:
+    [[nodiscard]] bool missed_only_last_operations() const;
     [[nodiscard]] Obstacle group_obstacle() const;
     [[nodiscard]] Obstacle exchange_obstacle() const;
     [[nodiscard]] Obstacle election_obstacle() const;
@@ -40,6 +43,7 @@ class StatusTracker {
     Sources from_;
     Status status_;
     std::optional<Instant> exchanging_since_;
+    std::uint64_t writable_in_ = 0;  // the epoch before this exchange; 0: it was read-only
 };
 
 }  // namespace cfs::replication
