@@ -315,6 +315,33 @@ TEST(EmptyReplica, ASilentFounderKeepsItsFiles) {
     EXPECT_TRUE(cluster.all_writable() && cluster.has(2, "founder"));
 }
 
+// Node 1 is a quorum alone. Node 2 has no vote, and is not needed to found the cluster.
+TEST(EmptyReplica, WaitsForANodeWithoutAVoteThatMayHaveItsWrites) {
+    cfs::Voting voting = cfs::testing::equal_votes({1, 2, 3});
+    voting.voters = {{NodeId{1}, 2}, {NodeId{2}, 0}, {NodeId{3}, 1}};
+    cfs::testing::Cluster cluster({.voting = voting});
+    cluster.start(1);
+    cluster.start(3);
+    cluster.run(1s);
+    EXPECT_TRUE(cluster.replica(3).writable());
+    cluster.start(2);
+    cluster.kill(3);
+    const auto ticket = cluster.make(1, "a");
+    cluster.run(1s);
+    ASSERT_TRUE(cluster.done(ticket));
+    cluster.kill(1);
+    cluster.kill(2);
+    cluster.node(1).disk = std::make_unique<cfs::testing::MemoryDisk>();
+    cluster.start(1);
+    cluster.start(3);
+    cluster.run(5s);
+    EXPECT_EQ(cluster.status(3).obstacle, Obstacle::kEmptyReplica);
+    EXPECT_EQ(cluster.status(3).waiting_for, std::vector{NodeId{2}});
+    cluster.start(2);
+    cluster.run(1s);
+    EXPECT_TRUE(cluster.all_writable() && cluster.has(1, "a"));
+}
+
 TEST(EmptyReplica, ANodeBeingAddedCountsWhileAnOldOneIsDown) {
     cfs::testing::Cluster cluster(
         {.nodes = {1, 2, 3, 4}, .voting = cfs::testing::equal_votes({1, 2, 3})});

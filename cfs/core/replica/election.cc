@@ -45,15 +45,16 @@ bool opens(const Propose& proposal, const std::vector<NodeId>& nodes,
     if (!suffice(nodes) || !satisfies_earlier_votes(proposal, nodes)) {
         return false;
     }
+    std::vector<NodeId> proven = nodes;
+    std::erase_if(proven, [&](NodeId node) { return among(newcomers, node); });
+    // A node without a vote may have what a newcomer has lost, unless the cluster itself is new.
     const bool all = std::ranges::all_of(voting.voters, [&](const Voter& each) {
-        return each.votes == 0 || among(nodes, each.node);
+        return among(nodes, each.node) || (each.votes == 0 && proven.empty());
     });
     if (all || voting.lowered() || TOTEM_MUTANT(empty_replica_votes)) {
         return true;
     }
     // A quorum by all earlier votes has every acknowledged write, so a node being added counts.
-    std::vector<NodeId> proven = nodes;
-    std::erase_if(proven, [&](NodeId node) { return among(newcomers, node); });
     const bool earlier_known = !proposal.device_half && !proposal.earlier.opened().asked.empty();
     return satisfies_earlier_votes(proposal, proven) && (earlier_known || suffice(proven));
 }
