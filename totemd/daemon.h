@@ -85,7 +85,7 @@ class Daemon final : private DriverListener {
         statistics_.clients().count_overload(client);
     }
     void before_effects() override;
-    [[nodiscard]] bool withholds(const Datagram& datagram) const override {
+    [[nodiscard]] bool withholds(const Datagram& datagram) override {
         return rejoin_.muted() || id_watch_.withholds(datagram);
     }
     void on_ready() override;

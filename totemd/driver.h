@@ -58,7 +58,7 @@ class DriverListener {
     // must be in force. More input is welcome here.
     virtual void before_effects() = 0;
     // Whether a datagram for other nodes is dropped instead of sent.
-    [[nodiscard]] virtual bool withholds(const Datagram& datagram) const = 0;
+    [[nodiscard]] virtual bool withholds(const Datagram& datagram) = 0;
     // The first synchronisation is complete.
     virtual void on_ready() = 0;
 };

@@ -15,13 +15,20 @@ void DuplicateIdWatch::start(Duration probation) {
     withhold_until_ = std::chrono::steady_clock::now() + probation;
 }
 
-bool DuplicateIdWatch::withholds(const Datagram& datagram) const {
+bool DuplicateIdWatch::withholds(const Datagram& datagram) {
     if (established_ || !withhold_until_) {
         return false;
     }
     const Bytes start = datagram.head_size > 0 ? Bytes(datagram.head) : datagram.body.bytes();
     const auto type = peek_type(start);
-    return type && *type == FrameType::kData &&
+    if (!type) {
+        return false;
+    }
+    if (*type == FrameType::kCommitToken) {
+        return std::exchange(gathering_, false) && rival_;
+    }
+    gathering_ = gathering_ || *type == FrameType::kJoin;
+    return *type == FrameType::kData &&
            (rival_ || std::chrono::steady_clock::now() < *withhold_until_);
 }
 

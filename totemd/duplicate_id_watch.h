@@ -41,7 +41,10 @@ class DuplicateIdWatch {
     // id, and a corosync that takes our messages for that ring's dies of an assertion. Nobody needs
     // them, so they are dropped while a rival is known, and for one probation after the start, when
     // it may be unknown. No longer than that: they are how a ring that is never idle gets merged.
-    [[nodiscard]] bool withholds(const Datagram& datagram) const;
+    //
+    // A corosync also dies if our commit token reaches it before it has made its own. So with a
+    // rival, only the repeats of a commit token go out. A rightful owner needs those to be let in.
+    [[nodiscard]] bool withholds(const Datagram& datagram);
 
   private:
     void begin_probation();
@@ -52,6 +55,7 @@ class DuplicateIdWatch {
     std::optional<net::IpAddress> rival_;
     std::optional<Duration> probation_;                                    // until it begins
     std::optional<std::chrono::steady_clock::time_point> withhold_until_;  // set by start()
+    bool gathering_ = false;  // a join was sent, and no commit token since
     bool third_heard_ = false;
     bool established_ = false;
 };

@@ -174,7 +174,7 @@ class DriverTest : public ::testing::Test, public DriverListener {
     void on_stranger(NodeId /*node*/, const net::IpAddress& /*source*/) override {}
     [[nodiscard]] bool awaits_parts() const override { return false; }
     void on_overload(totem::group::ConnectionId /*client*/) override {}
-    [[nodiscard]] bool withholds(const totem::Datagram& /*sent*/) const override { return false; }
+    [[nodiscard]] bool withholds(const totem::Datagram& /*sent*/) override { return false; }
     void before_effects() override {
         if (meanwhile_ && stack_.node().stats().mcast_rx > mcast_rx_) {
             peer_.send(*meanwhile_);

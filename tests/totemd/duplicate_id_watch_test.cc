@@ -33,6 +33,13 @@ class DuplicateIdWatchTest : public ::testing::Test {
         return watch_.withholds(datagram);
     }
 
+    void send_join() { EXPECT_FALSE(watch_.withholds({.body = encode(pool_, Join{})})); }
+    bool withholds_commit_token() {
+        CommitToken token;
+        token.from = kSelf;
+        return watch_.withholds({.body = encode(pool_, token)});
+    }
+
     FramePool pool_;
     boost::asio::io_context io_;
     int refusals_ = 0;
@@ -84,6 +91,20 @@ TEST_F(DuplicateIdWatchTest, LaterMessagesAreWithheldOnlyWithARival) {
     EXPECT_FALSE(withholds_messages());
     claim();
     EXPECT_TRUE(withholds_messages());
+}
+
+TEST_F(DuplicateIdWatchTest, WithARivalOnlyTheRepeatsOfACommitTokenGoOut) {
+    send_join();
+    EXPECT_FALSE(withholds_commit_token());
+    claim();
+    for (int attempt = 0; attempt < 2; ++attempt) {
+        send_join();
+        EXPECT_TRUE(withholds_commit_token());
+        EXPECT_FALSE(withholds_commit_token());
+    }
+    send_join();
+    hear(TraceKind::kCommitReceived, kThird);
+    EXPECT_FALSE(withholds_commit_token());
 }
 
 }  // namespace
