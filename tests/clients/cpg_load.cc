@@ -26,6 +26,7 @@
 #include <sstream>
 #include <string>
 #include <sys/uio.h>
+#include <unistd.h>
 #include <utility>
 #include <vector>
 
@@ -116,7 +117,11 @@ class Load {
         if (complete) {
             linger(deadline);
         }
-        return bad_ || !complete ? 1 : 0;
+        if (bad_ || !complete) {
+            return 1;
+        }
+        leave();
+        return 0;
     }
 
     void on_deliver(std::uint32_t node, std::uint32_t pid, const void* data, std::size_t size) {
@@ -155,6 +160,8 @@ class Load {
     void on_members(std::size_t count, const cpg_address* left, std::size_t left_count) {
         members_ = static_cast<std::uint32_t>(count);
         for (std::size_t i = 0; i < left_count; ++i) {
+            gone_ = gone_ || (left[i].nodeid == node_ &&
+                              left[i].pid == static_cast<std::uint32_t>(::getpid()));
             next_.erase(
                 {left[i].nodeid, left[i].pid});  // its pid may come again, and counts from 0
         }
@@ -278,6 +285,17 @@ class Load {
         }
     }
 
+    // The daemon would notice the exit too, but so late that the next run could count this process
+    // as a member.
+    void leave() {
+        const cpg_name name = clients::group_named("quorate-load");
+        const auto until = Clock::now() + std::chrono::seconds(2);
+        const bool asked = cpg_leave(handle_, &name) == CS_OK;
+        while (asked && !gone_ && !bad_ && Clock::now() < until) {
+            dispatch(10);
+        }
+    }
+
     void fail(std::uint32_t node, const std::string& what) {
         std::cerr << "from node " << node << ": " << what << "\n";
         bad_ = true;
@@ -288,6 +306,7 @@ class Load {
     std::uint32_t node_ = 0;
     std::uint64_t random_ = 0;
     Clock::time_point started_;
+    bool gone_ = false;  // its own leave has been delivered
     std::vector<unsigned char> pending_;
     std::map<std::pair<std::uint32_t, std::uint32_t>, std::uint64_t> next_;  // of node and pid
     std::ofstream trace_;

@@ -341,7 +341,7 @@ print(*sorted(kinds))
         cluster = self.cluster([harness.OURS] * 3, token=1000, **options)
         cluster.start(1, 2)
         cluster.wait_members((1, 2), 10)
-        ring, formed = cluster.members(1), cluster.log(2).count("A new membership")
+        ring, formed = cluster.members(1), {node: cluster.rings_formed(node) for node in (1, 2)}
         self.misnumber(cluster, first)
         cluster.start(3)
         said = "Another node (10.99.0.3) uses the id of this node, %d" % first
@@ -354,7 +354,7 @@ print(*sorted(kinds))
         harness.finish([load], 40)
         for node in (1, 2):
             self.assertEqual(cluster.members(node), ring)
-            self.assertEqual(cluster.log(node).count("A new membership"), formed)
+            self.assertEqual(cluster.rings_formed(node), formed[node])
         self.assertEqual(cluster.log(first).count(said), 1)
 
     def test_of_the_representative(self):

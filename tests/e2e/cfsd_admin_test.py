@@ -23,11 +23,14 @@ def write():
 def make():
     os.mkdir(sys.argv[1] + '.d')
 longest = 0
+has_begun, begun = os.pipe()
 for change in (write, make):
     child = os.fork()
     if child == 0:
+        os.write(begun, b'x')
         change()
         os._exit(0)
+    os.read(has_begun, 1)
     time.sleep(0.3)
     if os.waitpid(child, os.WNOHANG)[0]:
         sys.exit('it did not wait')
@@ -84,6 +87,8 @@ class Damaged(files.FilesTest):
         """It is refused with what to do, and that helps."""
         self.ring([OURS] * 3)
         self.write(1, "f", "Q" * 500)
+        wait_for("the content on the disk of node 3", lambda: self.lab.run(
+            3, "grep", "-ls", "Q" * 500, files.DATABASE, files.DATABASE + "-wal", check=False), 10)
         self.stop(3)
         self.lab.run(3, "python3", "-c", "import sys; f = open(sys.argv[1], 'r+b'); "
                      "f.seek(f.read().index(b'Q' * 500) + 100); f.write(b'z')", files.DATABASE)
@@ -126,6 +131,7 @@ class FormerCluster(files.FilesTest):
         self.start(2)
         self.wait_writable([1, 2])
         self.write(1, "mine", "x")
+        self.spread(1, 2)
         self.assertEqual(self.listing(2), self.listing(1))
         self.assertNotIn("a", self.listing(2))
 
@@ -139,6 +145,7 @@ class LocalMode(files.FilesTest):
         self.ring([OURS] * 3, token=500)
         self.write(1, "shared", "of all")
         self.write(1, "unwanted", "of all")
+        self.spread(1, 3)
         self.stop(3)
         self.start(3, "-l")
         self.wait_status([3], writable=True, local=True)
@@ -179,6 +186,7 @@ class LocalMode(files.FilesTest):
         self.start(3)
         self.wait_writable([1, 2, 3])
         self.lab.run(3, "cp", "-r", "/run/aside/sub", MOUNT)
+        self.spread(3, 1)
         self.assertEqual(self.read(1, "sub/alone"), "written alone")
 
     def test_the_hosts_corosync_conf(self):

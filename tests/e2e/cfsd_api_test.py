@@ -212,6 +212,7 @@ class ThreeNodes(ApiTest):
         self.assertEqual(list(before)[:4] + list(before)[-1:],
                          ["starttime", "clinfo", "vmlist", "corosync.conf", "kvstore"])
         self.write(1, "user.cfg", "x")
+        self.spread(1, 2)
         self.root[1](pve2.set_status("nodeip", b"10.99.0.101\0"))
         wait_for("the new address", lambda: self.www[2].json(MEMBERS)["nodelist"]["node1"]["ip"] == "10.99.0.101", 15)
         after = self.www[2].json(VERSION)
@@ -339,7 +340,7 @@ class OneNode(ApiTest):
         self.signal_rrdcached(1, signal.SIGSTOP)
         self.assertEqual(self.client(sample(2)), OK)
         self.write(1, "written", "x")
-        self.hang_disk(1, 1500)
+        self.hang_disk(1, 20000)
         writer = self.lab.popen(1, "touch", MOUNT + "/waits")
         self.wait_log(1, "is the disk stuck?")
         self.assertEqual(self.client(pve2.set_status("kv/a", b"1")), OK)

@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 """Histories that part after an override: which side is kept, what pvecm status says, and pvecm conflict."""
 
-import itertools
 import json
 import os
 import unittest
@@ -14,6 +13,10 @@ from harness import OURS, wait_for
 PVECM = os.path.join(harness.BIN, "pvecm")
 HOST_CONF = "/etc/corosync/corosync.conf"
 STATE = "/var/lib/pve-cluster"
+
+
+def lab_groups(*groups):
+    return [",".join(map(str, group)) for group in groups]
 
 
 class AdminTest(files.FilesTest):
@@ -144,10 +147,10 @@ class BothSidesWrote(AdminTest):
             self.write(1, name, "before")
 
     def part(self, groups):
-        self.ring([OURS] * sum(map(len, groups)), token=500, totem="config_version: 1")
+        self.ring([OURS] * sum(map(len, groups)), totem="config_version: 1")
         self.write_before()
-        for pair in itertools.combinations(groups, 2):
-            self.lab.lab("partition", *(",".join(map(str, group)) for group in pair))
+        self.spread(1, *self.lab.nodes())
+        self.lab.lab("partition", *lab_groups(*groups))
 
     def write_as_loser(self, node):
         self.write(node, "both", "of the loser")
@@ -163,6 +166,9 @@ class BothSidesWrote(AdminTest):
             self.override(group)
         self.write_as_loser(losers[0])
         self.write(here, "both", "of the winner")
+        # The writers meet first. Either of them and the idle nodes would be a majority, whose files are kept.
+        self.lab.lab("heal", *lab_groups(losers + winners, idle))
+        self.wait_status(losers + winners, obstacle="conflict")
         self.heal()
         self.wait_status(self.lab.nodes(), obstacle="conflict")
         self.assertIn("Permission denied", self.cannot_write(here))
@@ -195,6 +201,7 @@ class BothSidesWrote(AdminTest):
 
         said = self.pvecm(here, "conflict", "restore", code=1)
         self.assertIn("skipped: /etc/pve/both", said)
+        self.spread(here, losers[0])
         self.assertEqual(self.read(losers[0], "new/large file"), self.LARGE)
         self.assertEqual((self.read(here, "both"), self.read(here, "dir/removed")), ("of the winner", "before"))
         self.assertEqual(self.listing(here, "priv/lock"), [])
@@ -202,6 +209,7 @@ class BothSidesWrote(AdminTest):
                          "replaced: /etc/pve/both\n")
         self.pvecm(here, "conflict", "restore", "-force", "dir/")
         self.assertNotIn("dir", self.listing(here))
+        self.spread(here, *self.lab.nodes())
         self.pvecm(here, "conflict", "dismiss")
         wait_for("no saved changes", lambda: not any(self.files_status(n)["saved"] for n in self.lab.nodes()), 5)
         self.assert_nothing_lost(both="of the loser", same="before")

@@ -29,8 +29,17 @@ class History(files.FilesTest):
     def shell(self, node, script):
         return self.lab.run(node, "sh", "-ec", "cd %s; %s" % (MOUNT, script))
 
+    def edit(self, script):
+        """On node 1."""
+        self.shell(1, script)
+        self.spread(1, 2, 3)
+
     def pvecm(self, node, *words, check=True):
         return self.lab.run(node, PVECM, *words, check=check)
+
+    def revert(self, node, name):
+        self.pvecm(node, "revert", name)
+        self.spread(node, *{1, 2, 3} - {node})
 
     def changes(self, node, *words):
         return json.loads(self.pvecm(node, "log", "-json", *words))["changes"]
@@ -42,7 +51,7 @@ class History(files.FilesTest):
     def tools_succeed(self):
         self.lab.run(1, "sh", "-c", SOURCE)
         self.shell(1, "rsync -a /run/src/ .; cp -a /run/src copied; mkdir unpacked")
-        self.shell(1, "tar -C /run/src -c . | tar -C unpacked -x; install -m 640 /run/src/secret installed")
+        self.edit("tar -C /run/src -c . | tar -C unpacked -x; install -m 640 /run/src/secret installed")
         for name in "sub/a", "copied/sub/a", "unpacked/sub/a":
             self.assertEqual(self.shell(2, "stat -c '%a %U %G %Y' " + name), "640 root www-data 1000000\n")
         self.assertEqual([self.group_reads(2, name) for name in ("installed", "secret", "copied/secret")],
@@ -54,8 +63,8 @@ class History(files.FilesTest):
         for edit in ("echo bad >storage.cfg", "echo bad >>storage.cfg", "sed -i s/good/bad/ storage.cfg",
                      "install -m 600 /run/src/secret storage.cfg", "rsync -a /run/src/sub/a storage.cfg",
                      "python3 -c \"%s\" $PWD/storage.cfg" % ANSIBLE, "mv storage.cfg storage.old", "rm storage.cfg"):
-            self.shell(1, edit)
-            self.pvecm(2, "revert", "storage.cfg")
+            self.edit(edit)
+            self.revert(2, "storage.cfg")
             self.assertEqual(self.shell(3, "cat storage.*; stat -c %a storage.cfg"), "good\n640\n", edit)
         changes = self.changes(3, MOUNT + "/storage.cfg")
         self.assertEqual([change["node"]["name"] for change in changes], ["node2", "node1"] * 8 + ["node1"])
@@ -69,13 +78,13 @@ class History(files.FilesTest):
 
     def a_node_is_renamed_with_its_guests(self):
         self.shell(1, "mkdir -p nodes/old/lxc; echo guest >nodes/old/lxc/100.conf; cat .vmlist")
-        self.shell(1, "mv nodes/old nodes/node2")
+        self.edit("mv nodes/old nodes/node2")
         self.assertEqual(json.loads(self.read(3, ".vmlist"))["ids"]["100"]["node"], "node2")
-        self.pvecm(2, "revert", "lxc/100.conf")
+        self.revert(2, "lxc/100.conf")
         self.assertEqual(json.loads(self.read(3, ".vmlist"))["ids"]["100"]["node"], "old")
 
     def priv_is_not_kept(self):
-        self.shell(1, "echo 1 >priv/key; echo 2 >priv/key")
+        self.edit("echo 1 >priv/key; echo 2 >priv/key")
         self.assertEqual([change["content_kept"] for change in self.changes(2, "priv")], [False, False])
         self.assertIn("keeps no old content", self.pvecm(2, "revert", "priv/key", check=False))
 
@@ -88,7 +97,7 @@ class History(files.FilesTest):
         after = self.changes(3, "storage.cfg")
         self.assertEqual([change["version"] for change in after[1:]], [change["version"] for change in before])
         self.assertFalse(after[0]["exact"])
-        self.pvecm(3, "revert", "storage.cfg")
+        self.revert(3, "storage.cfg")
         self.assertEqual(self.read(1, "storage.cfg"), "better\n")
         self.assertFalse(self.group_reads(3, "secret"))
 

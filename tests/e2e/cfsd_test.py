@@ -195,8 +195,9 @@ class Stalls(files.FilesTest):
         harness.record("cfsd", "writes, a disk stays full", "longest %d ms" % longest)
         self.assertLess(longest, 1000)
         self.wait_status([3], obstacle="disk-full")
-        self.assertIn("No space left on device", self.cannot_write(3))
-        self.assertTrue(self.status(1)["writable"])
+        # It tries to return now and then, and is read-only for another reason meanwhile.
+        wait_for("ENOSPC", lambda: "No space left on device" in self.cannot_write(3), 10)
+        self.wait_writable([1], 5)
         wait_for("node 3 is missed", lambda: "with node1, node2; without node3" in self.log(1), 5)
         self.write(1, "without3", "yes")
         self.lab.run(3, "rm", "/var/lib/pve-cluster/other")

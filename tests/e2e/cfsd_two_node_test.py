@@ -57,9 +57,12 @@ class TwoNodes(chaos.ChaosTest):
         self.revive(both)
         self.wait_writable([1, 2])
 
-        # cfsd first, so that node 2 gets all that node 1 has stored. A write that only the tie-break node
-        # has would win over the override (cfsd_conflict_test.py).
-        self.kill_at_once([(1, "cfsd")])
+        # A write that only the tie-break node has would win over the override (cfsd_conflict_test.py).
+        with self.writers_paused():
+            self.write(2, "last-of-2", "x")
+            self.write(1, "last-of-1", "x")
+            self.spread(1, 2)
+            self.kill_at_once([(1, "cfsd")])
         self.wait_status([2], writable=False, obstacle="insufficient")
         self.kill_at_once([(1, "totemd")])
         self.lab.wait_members([2], 15)

@@ -48,6 +48,8 @@ class Writes(files.FilesTest):
     def appends_of_two_nodes_are_all_there(self):
         script = 'for i in $(seq 200); do echo "node$0 line $i" >>%s/log || exit; done' % MOUNT
         harness.finish([self.lab.popen(node, "sh", "-c", script, str(node)) for node in (1, 2)], 60)
+        for node in 1, 2:
+            self.spread(node, 3)
         lines = self.read(3, "log").splitlines()
         self.assertEqual(len(lines), 400)
         for name in "node1", "node2":
@@ -57,6 +59,7 @@ class Writes(files.FilesTest):
     def a_write_survives_the_death_of_cfsd(self):
         self.assertEqual(self.write_through(self.hold(1, "synced", "O_SYNC"), "stored"), 0)
         self.kill(1)
+        self.wait_status([2], writable=True, synced=[2, 3])
         self.assertEqual(self.read(2, "synced"), "stored\n")
         self.start(1)
         self.wait_status([1, 2, 3], writable=True, synced=[1, 2, 3])

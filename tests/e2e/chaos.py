@@ -1,5 +1,6 @@
 """Writers on every mount of a cluster while daemons die and networks are cut, by one random seed."""
 
+import contextlib
 import json
 import os
 import random
@@ -118,6 +119,17 @@ class ChaosTest(files.FilesTest):
         wait_for("writers at work on every node", lambda: all(
             write_history.counts(self.attempts([n]))[write_history.ACKNOWLEDGED] > 5
             for n in nodes), 20)
+
+    @contextlib.contextmanager
+    def writers_paused(self):
+        def send(name):
+            for node in self.lab.nodes():
+                self.lab.run(node, "pkill", name, "-f", "^(sh|.*/file_writer) ")
+        send("-STOP")
+        yield
+        send("-CONT")
+        for writer in self.writers:  # nsenter stops with its child
+            writer.send_signal(signal.SIGCONT)
 
     def stop_writers(self):
         for path in [*self.logs.values(), *self.shell_logs]:

@@ -111,6 +111,9 @@ class Device(files.FilesTest):
                 cluster.write_files(node)
             cluster.tool(1, "corosync-cfgtool", "-R", check=True)
         reload(DEVICE)
+        for node in 1, 2:  # the tool waits only for its own node
+            harness.wait_text("the map of node %d" % node,
+                              lambda n=node: cluster.tool(n, "corosync-cmapctl", "-g", "quorum.device.model"), "= net")
         self.start_devices(cluster)
         keys = cluster.tool(2, "corosync-cmapctl", "runtime.votequorum.")
         self.assertIn("runtime.votequorum.qdevice_can_operate (u8) = 1\n", keys)

@@ -104,7 +104,8 @@ class FailoverTest(files.FilesTest):
 
 class Sample(FailoverTest):
     def test_a_cut_and_two_stalls_exclude_nobody_and_silence_does(self):
-        self.begin(FIVE, secauth=True)
+        """With the default timers and priority: other tests run beside it, and a stall leaves little margin."""
+        self.begin(FIVE, secauth=True, token=None, realtime=True)
         self.assert_no_change(lambda: self.lab.lab("partition", "1", "2"), self.effective_token() + 0.2)
         self.assert_no_change(lambda: self.assert_delivers(20, (1, 4000)), 0.1)
         self.lab.wait_log(1, "No direct contact with node 2")

@@ -169,6 +169,13 @@ class FilesTest(harness.LabTest):
     def wait_writable(self, nodes, seconds=20):
         self.wait_status(nodes, seconds, writable=True)
 
+    def spread(self, writer, *readers):
+        """Until the readers show all that `writer` shows. A write waits for a busy node for 100 ms only."""
+        version = self.status(writer)["version"]
+        for node in readers:
+            wait_for("version %d on node %d" % (version, node),
+                     lambda n=node: self.status(n).get("version", -1) >= version, 15)
+
     # ---- files -----------------------------------------------------------------------------
 
     def write(self, node, name, text):

@@ -277,6 +277,11 @@ class Cluster:
     def wait_log(self, node, wanted, seconds=15):
         wait_text("the log of node %d" % node, lambda: self.log(node), wanted, seconds)
 
+    def rings_formed(self, node):
+        """How many memberships the node has logged, up to its present one."""
+        self.wait_log(node, "A new membership (%s)" % self.members(node)[1])
+        return self.log(node).count("A new membership")
+
     # ---- what clients see ------------------------------------------------------------------------
 
     def tool(self, node, name, *words, check=False):

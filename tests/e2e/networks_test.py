@@ -111,7 +111,7 @@ class NetworksTest(files.FilesTest):
         self.on(network, "cut", 1, 2)
         self.wait_path(1, 2, network, "down to node 2: no heartbeat arrives")
         self.wait_path(2, 1, network, "down from node 1: no heartbeat arrives")
-        self.assertEqual(self.reports(1, 3, network)[-1], UP)
+        self.wait_path(1, 3, network, UP)
         shown = json.loads(self.lab.run(1, harness.client("totemctl"), "cfg", "-s", "--json"))
         path = shown["nodes"][1]["links"][network]["path"]
         self.assertEqual((path["state"], path["in_use"], path["out"]["fault"]), ("down", False, "dead"))

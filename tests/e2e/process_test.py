@@ -264,8 +264,8 @@ class Scheduling(Process):
         cluster = self.machine(realtime=True)
         cluster.start()
         cluster.wait_members((1,), 10)
-        self.assertRegex(cluster.log(1), r"running with SCHED_RR priority \d+|"
-                         r"Could not set SCHED_RR at priority \d+: .*; running with \w+ scheduling")
+        cluster.wait_log(1, re.compile(r"running with SCHED_RR priority \d+|"
+                                       r"Could not set SCHED_RR at priority \d+: .*; running with \w+ scheduling"))
         self.assertLess(self.share_used(cluster), 0.2)
         cluster.lab("link", "1", "down")
         wait_for("a look at the network", lambda: "is now down" in cluster.log(1), 10)

@@ -71,9 +71,13 @@ class Readme(machines.MachinesTest):
         if words[0] == "systemctl":
             self.systemctl(node, *words[1:])
         else:
-            _, out, err = self.lab.attempt(node, "bash", "-c", command)
-            self.assertEqual(without_varying("\n".join(output)), without_varying(out + err),
-                             "what node%d# %s prints" % (node, command))
+            def printed():
+                return without_varying("".join(self.lab.attempt(node, "bash", "-c", command)[1:]))
+            wanted = without_varying("\n".join(output))
+            if re.fullmatch(r"(cat|ls) [^<>]*", command):  # a write waits for a busy node for 100 ms only
+                wait_for("%r from node%d# %s" % (wanted, node, command), lambda: printed() == wanted, 10)
+            else:
+                self.assertEqual(wanted, printed(), "what node%d# %s prints" % (node, command))
 
     def systemctl(self, node, what, *services):
         if what == "start":

@@ -9,7 +9,6 @@ import harness
 from harness import OURS, PEERS, wait_for
 
 CONF = "/etc/corosync/corosync.conf"
-FORMED = "A new membership"
 
 
 class Rejoin(harness.LabTest):
@@ -53,12 +52,12 @@ class Rejoin(harness.LabTest):
 
     def joins(self, text, members):
         """Node 3 starts, and costs the others one membership."""
-        old, before = self.file(3), self.lab.log(1).count(FORMED)
+        old, before = self.file(3), self.lab.rings_formed(1)
         self.lab.start(3)
         self.lab.wait_members(members, 15)
         self.assertEqual(self.file(3), text)
         self.assertEqual(self.file(3, ".totemd-old"), old)
-        self.assertEqual(self.lab.log(1).count(FORMED), before + 1)
+        self.assertEqual(self.lab.rings_formed(1), before + 1)
 
     def stays_out(self, line):
         """Node 3 starts and logs `line`. The others do not even gather, for many of its merge periods."""
@@ -96,8 +95,8 @@ class Rejoin(harness.LabTest):
     def test_without_secauth_the_log_names_the_command(self):
         self.begin(secauth=False)
         text = self.add_node_4(2)
-        self.stays_out("Without secauth the file is not sent. To copy it, run: scp root@10.99.0.1:%s %s && "
-                       "systemctl restart corosync" % (CONF, CONF))
+        self.stays_out(re.compile(r"Without secauth the file is not sent\. To copy it, run: scp root@10\.99\.0\.[12]:"
+                                  "%s %s && systemctl restart corosync" % (CONF, CONF)))
         self.lab.write(3, CONF, text)
         self.lab.tool(3, "corosync-cfgtool", "-R", check=True)
         self.lab.wait_members([1, 2, 3, 4], 15)

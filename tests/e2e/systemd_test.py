@@ -93,7 +93,7 @@ class Units(unittest.TestCase):
 
     def wait_journal(self, text, *which):
         harness.wait_text("the journal",
-                          lambda: "\n" + self.machine.run("journalctl", "-o", "cat", *which), text)
+                          lambda: "\n%s\n" % self.machine.run("journalctl", "-o", "cat", *which), text)
 
     def test_service(self):
         """From the start to the stop, by the names that people and scripts know."""

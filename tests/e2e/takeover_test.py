@@ -58,8 +58,10 @@ class Takeover(files.FilesTest):
         self.assertEqual(self.shell(1, "stat -c %a /run/backup.db*"), "600\n")
         self.assertIn("-force replaces it", self.pvecm(1, "backup", "/run/backup.db", status=255))
         self.assertIn("is inside /etc/pve", self.pvecm(1, "backup", "/etc/pve/backup.db", status=255))
+        self.spread(1, 2)
         self.shell(2, "cd /etc/pve && echo bad >storage.cfg && rm -r priv/key user.cfg hidden && mkdir -p user.cfg/x "
                       "&& chmod 700 open && mv %s nodes/node2/qemu-server/" % GUEST)
+        self.spread(2, 1)
         damaged = self.shell(1, LISTING)
         self.assertIn("replace: /etc/pve/storage.cfg", self.pvecm(1, "restore", "/run/backup.db", "-dry-run"))
         self.assertIn("nothing was restored", self.pvecm(1, "restore", "/run/backup.db", status=255))

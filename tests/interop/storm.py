@@ -70,6 +70,7 @@ class Storm:
         self.starts = dict.fromkeys(self.nodes, 1)
         self.lab.start()
         for node in self.nodes:
+            wait_for("daemon %d" % node, lambda n=node: self.pid(n), 10)
             self.lab.lab("start", str(node), "watch%d" % node, harness.client("quorum_watch"))
             self.lab.lab("start", str(node), "trace%d" % node, harness.client("cpg_trace"),
                          self.trace_path(node), str(value % 10**6 + node), str(RATE), str(SIZE))

@@ -190,7 +190,7 @@ class Tools(harness.LabTest):
 
 class EveryOption(Tools):
     def check(self, daemon):
-        cluster = self.ring(daemon)
+        cluster = self.ring(daemon, token=None)  # a busy machine must not mark a path as down between two calls
         for node, group in ((1, "lab_one"), (2, "lab_one"), (3, "lab_one"), (2, "back\\slash")):
             member = cluster.popen(node, harness.client("cpg_member"), group)
             self.assertEqual(member.stdout.readline(), "joined\n")

@@ -2,6 +2,7 @@
 // and the rows of section 11 that are about them.
 #include <algorithm>
 #include <array>
+#include <ctime>
 #include <dirent.h>
 #include <nlohmann/json.hpp>
 #include <set>
@@ -442,15 +443,14 @@ TEST_F(MountNames, ManyFilesAreListedInLinearTime) {
     };
     fill("small", 500);
     fill("large", 10000);
-    // The best of several, so that a busy machine does not decide.
+    // Processor time of caller and mount, the best of several, so that a busy machine does not
+    // decide.
     const auto seconds = [&](const char* path) {
         double best = 1e9;
         for (int i = 0; i < 7; ++i) {
-            const auto start = std::chrono::steady_clock::now();
+            const std::clock_t start = std::clock();
             list(at(path));
-            best = std::min(
-                best,
-                std::chrono::duration<double>(std::chrono::steady_clock::now() - start).count());
+            best = std::min(best, static_cast<double>(std::clock() - start) / CLOCKS_PER_SEC);
         }
         return best;
     };
