@@ -1,6 +1,7 @@
 #include "sim/checkers/components.h"
 
 #include <algorithm>
+#include <functional>
 #include <string>
 #include <utility>
 
@@ -30,6 +31,7 @@ Components::Components(Findings& findings, const Options& options)
       options_(options),
       nodes_(options.nodes),
       graph_(graph_with(options.nodes, {})),
+      graph_before_(graph_),
       components_(options.nodes) {}
 
 void Components::on(const ReachChanged& event) {
@@ -125,15 +127,20 @@ void Components::check_losers(const Configured& event) {
 
 void Components::follow_change(Instant at) {
     components_ = components_of(graph_, alive_ & ~paused_);
-    const bool as_settled = components_ == settled_;
+    // A heartbeat from before the change can be echoed after it. If a link turns round, that cannot
+    // be told from a moment in which it worked both ways.
+    Graph both = std::exchange(graph_before_, graph_);
+    std::ranges::transform(both, graph_, both.begin(), std::bit_or{});
+    const auto within_settled = [](NodeMask now, NodeMask before) { return (now & ~before) == 0; };
+    const bool split =
+        std::ranges::equal(components_of(both, alive_ & ~paused_), settled_, within_settled);
+    const bool as_settled = split && components_ == settled_;
     // A longer route takes a heartbeat for each hop to be found, and the token may time out first.
     const bool near = one_relay_suffices(graph_, components_);
     if (since_ == Since::kNothing && as_settled && near) {
         return;
     }
     const bool fast = options_.networks.detection.count() != 0 && withdrawn_ == 0 && near;
-    const bool split = std::ranges::equal(
-        components_, settled_, [](NodeMask now, NodeMask before) { return (now & ~before) == 0; });
     if (since_ == Since::kNothing && split && fast) {
         since_ = Since::kSplit;
     } else {
