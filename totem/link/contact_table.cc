@@ -126,6 +126,11 @@ bool ContactTable::on_heartbeat(Instant now, const Heartbeat& heartbeat) {
     if (contact->echoed_at && echoed <= *contact->echoed_at) {
         return news;  // a copy, overtaken, or its sender no longer hears this node
     }
+    // The path was cut and is repaired. That says nothing about its quality now.
+    if (!echoed_within(settings_->timing.contact, now, *contact)) {
+        contact->late.reset();
+        contact->observed = 0;
+    }
     contact->echoed_at = echoed;
     keep_later(contact->confirmed_at, echoed);
     contact->withdrawal = report.withdrawal;
@@ -303,6 +308,12 @@ ContactReport ContactTable::report(Instant now, NodeId peer) {
         report.held_us = static_cast<std::uint32_t>(std::min<Duration::rep>(held, UINT32_MAX));
         report.steady = report.steady && !contact->reliable();
         report.wants_answer = wants_answer(now, *contact);
+    }
+    // Poison reverse, as in RFC 2453: a route through the peer is no route for the peer.
+    for (std::size_t i = 0; i < report.gossip.size(); ++i) {
+        if (contacts_[i].via == peer && relay_for(now, contacts_[i]) != kNoNode) {
+            report.gossip[i].hops = 0;
+        }
     }
     return report;
 }

@@ -17,6 +17,12 @@ using Nodes = std::set<unsigned>;
 
 constexpr std::chrono::milliseconds kTimeout = 1000ms;
 
+auto between(unsigned node, const Nodes& peers) {
+    return [=](const Packet& p) {
+        return (p.from == node && peers.contains(p.to)) || (p.to == node && peers.contains(p.from));
+    };
+}
+
 // A ring with fast exclusion.
 class Ring : public Fabric {
   public:
@@ -244,6 +250,22 @@ TEST(Relaying, UsesPathsThatHaveJustBeenRepaired) {
     EXPECT_TRUE(ring.receives(3, ring.token(2, 1)));
 }
 
+// Nodes 1 and 3 lose node 4 at once, and node 2, which still has it, was late a moment ago.
+TEST(Relaying, TwoNodesDoNotRouteThroughEachOther) {
+    Ring ring(4);
+    for (int time = 0; time < 6; ++time) {
+        ring.delay_of = dropping(between(4, {2}));
+        ring.run(kTimeout * 8 / 10);
+        ring.delay_of = dropping(nothing);
+        ring.run(kTimeout / 10);
+    }
+    ring.delay_of = dropping(between(4, {1, 3}));
+    ring.run(kTimeout * 6 / 10);
+    ring.send(3, 4, ring.token(3, 1));
+    ring.run(1ms);
+    EXPECT_TRUE(ring.receives(4, ring.token(3, 1)));
+}
+
 TEST(Relaying, SendsNoCopiesThroughNodesThatAreJustAsLate) {
     Ring ring(4);
     ring.delay_of = [](const Packet&) { return std::optional<Duration>(kTimeout * 15 / 100); };
@@ -347,6 +369,21 @@ TEST(Withdrawal, NobodyLeavesForLightLossLossEverywhereOrIfTheRestNeedIt) {
         }));
     }
     EXPECT_TRUE(light.undisturbed());
+}
+
+TEST(Withdrawal, RepairedCutsDoNotAddUpWithAStall) {
+    Ring ring(5);
+    for (const Nodes& peers : {Nodes{1, 2}, Nodes{3, 4}}) {
+        ring.delay_of = dropping(between(5, peers));
+        ring.run(2 * kTimeout);
+    }
+    ring.delay_of = dropping(nothing);
+    ring.run(kTimeout / 2);
+    ring.isolate(5);
+    ring.run(kTimeout * 75 / 100);
+    ring.delay_of = dropping(nothing);
+    ring.run(kTimeout);
+    EXPECT_TRUE(ring.undisturbed());
 }
 
 TEST(Withdrawal, HeavyLossOnEveryNetworkCountsThoughHeartbeatsGetThrough) {
