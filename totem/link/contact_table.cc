@@ -11,8 +11,9 @@ namespace {
 
 constexpr std::size_t kGoodWindow = 32;
 constexpr std::size_t kGoodLateMax = 3;
-constexpr int kExtraHeartbeatsMax = 2;  // a greeting and an answer
-constexpr unsigned kPoorHops = 3;       // what a poor path adds to the length of a route
+constexpr std::size_t kRepairUnits = 6;  // more than one echo can keep punctual
+constexpr int kExtraHeartbeatsMax = 2;   // a greeting and an answer
+constexpr unsigned kPoorHops = 3;        // what a poor path adds to the length of a route
 
 std::uint64_t nanoseconds(Duration duration) {
     return static_cast<std::uint64_t>(duration.count());
@@ -24,6 +25,19 @@ std::uint8_t hops(unsigned count) {
 
 bool echoed_within(Duration period, Instant now, const Contact& contact) {
     return contact.echoed_at && now - *contact.echoed_at <= period;
+}
+
+// The path was silent for the `timeout`, in units, and has been punctual since. So it was cut,
+// which says nothing about its quality now.
+bool was_repaired(const std::bitset<Contact::kHistory>& late, std::size_t timeout) {
+    constexpr std::size_t kUntilLate = 4;
+    const std::size_t end = std::clamp(timeout, 2 * kUntilLate, kGoodWindow) - kUntilLate;
+    for (std::size_t ago = 0; ago < kRepairUnits + end; ++ago) {
+        if (late[ago] != (ago >= kRepairUnits)) {
+            return false;
+        }
+    }
+    return true;
 }
 
 void keep_later(std::optional<Instant>& known, Instant at) {
@@ -126,11 +140,6 @@ bool ContactTable::on_heartbeat(Instant now, const Heartbeat& heartbeat) {
     if (contact->echoed_at && echoed <= *contact->echoed_at) {
         return news;  // a copy, overtaken, or its sender no longer hears this node
     }
-    // The path was cut and is repaired. That says nothing about its quality now.
-    if (!echoed_within(settings_->timing.contact, now, *contact)) {
-        contact->late.reset();
-        contact->observed = 0;
-    }
     contact->echoed_at = echoed;
     keep_later(contact->confirmed_at, echoed);
     contact->withdrawal = report.withdrawal;
@@ -211,6 +220,10 @@ void ContactTable::record_lateness(Instant now, std::size_t units, Contact& cont
     for (std::size_t ago = 0; ago < std::min(units, Contact::kHistory); ++ago) {
         const Instant then = now - timing.unit * static_cast<Duration::rep>(ago);
         contact.late[ago] = contact.lossy || !echoed_within(timing.unit * 7 / 2, then, contact);
+    }
+    if (was_repaired(contact.late, static_cast<std::size_t>(timing.contact / timing.unit))) {
+        contact.late.reset();
+        contact.observed = kRepairUnits;
     }
 }
 

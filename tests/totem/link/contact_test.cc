@@ -371,6 +371,14 @@ TEST(Withdrawal, NobodyLeavesForLightLossLossEverywhereOrIfTheRestNeedIt) {
     EXPECT_TRUE(light.undisturbed());
 }
 
+// Each of its paths is often silent for a whole timeout, which must not pass for a repaired cut.
+TEST(Withdrawal, AMemberOfALargerRingThatLosesNearlyEverythingLeaves) {
+    Ring ring(12);
+    ring.lose(12, 85);
+    ring.run(4 * kTimeout);
+    EXPECT_EQ(ring.withdrawal(12), Withdrawal::kUnresponsive);
+}
+
 TEST(Withdrawal, RepairedCutsDoNotAddUpWithAStall) {
     Ring ring(5);
     for (const Nodes& peers : {Nodes{1, 2}, Nodes{3, 4}}) {
