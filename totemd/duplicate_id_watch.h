@@ -43,7 +43,8 @@ class DuplicateIdWatch {
     // it may be unknown. No longer than that: they are how a ring that is never idle gets merged.
     //
     // A corosync also dies if our commit token reaches it before it has made its own. So with a
-    // rival, only the repeats of a commit token go out. A rightful owner needs those to be let in.
+    // rival, only the repeats of a commit token go out. A rightful owner needs those to be
+    // admitted.
     [[nodiscard]] bool withholds(const Datagram& datagram);
 
   private:

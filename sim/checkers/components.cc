@@ -127,8 +127,8 @@ void Components::check_losers(const Configured& event) {
 
 void Components::follow_change(Instant at) {
     components_ = components_of(graph_, alive_ & ~paused_);
-    // A heartbeat from before the change can be echoed after it. If a link turns round, that cannot
-    // be told from a moment in which it worked both ways.
+    // A heartbeat from before the change can be echoed after it. If a link reverses direction, that
+    // cannot be told from a moment in which it worked both ways.
     Graph both = std::exchange(graph_before_, graph_);
     std::ranges::transform(both, graph_, both.begin(), std::bit_or{});
     const auto within_settled = [](NodeMask now, NodeMask before) { return (now & ~before) == 0; };

@@ -52,7 +52,7 @@ class Components : public Checker {
     Options options_;
     std::vector<Node> nodes_;
     Graph graph_;
-    Graph graph_before_;  // until the last change is taken in
+    Graph graph_before_;  // until the last change is processed
     NodeMask alive_ = 0;
     NodeMask paused_ = 0;
     NodeMask withdrawn_ = 0;

@@ -47,7 +47,7 @@ bool opens(const Propose& proposal, const std::vector<NodeId>& nodes,
     }
     std::vector<NodeId> proven = nodes;
     std::erase_if(proven, [&](NodeId node) { return among(newcomers, node); });
-    // A node without a vote may have what a newcomer has lost, unless the cluster itself is new.
+    // A node without a vote may have what a newcomer has lost. Only founders do not wait for it.
     const bool all = std::ranges::all_of(voting.voters, [&](const Voter& each) {
         return among(nodes, each.node) || (each.votes == 0 && proven.empty());
     });

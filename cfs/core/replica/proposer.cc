@@ -20,8 +20,8 @@ std::vector<NodeId> Proposer::awaited_by_half() const {
     return nodes;
 }
 
-// After an override, a late member may have written too. Going on without it would decide the
-// conflict against it.
+// After an override or a device half, a late member may have written too. Going on without it would
+// decide the conflict against it.
 std::chrono::milliseconds Proposer::wait_for_hellos() const {
     const bool overridden = std::ranges::any_of(exchange_->facts().heard, [](const auto& each) {
         const Lineage& lineage = each.second.history.lineage;

@@ -36,11 +36,10 @@ std::vector<NodeId> members_that_wrote(const std::vector<Side>& sides) {
 Obstacle StatusTracker::obstacle(Obstacle own) {
     const Obstacle present =
         own != Obstacle::kNone || context_->options().local ? own : group_obstacle();
-    const bool brief = present == Obstacle::kBehind && missed_only_last_operations();
+    const bool brief = present == Obstacle::kBehind && catches_up_in_exchange();
     if (present != Obstacle::kExchange && !brief) {
         exchanging_since_.reset();
-        const bool writable = present == Obstacle::kNone && *from_.epoch;
-        writable_in_ = writable ? (*from_.epoch)->proposal.epoch : 0;
+        was_writable_ = present == Obstacle::kNone;
         return present;
     }
     exchanging_since_ = exchanging_since_.value_or(context_->now());
@@ -52,10 +51,9 @@ Obstacle StatusTracker::obstacle(Obstacle own) {
 
 // A new view can end an epoch after only some members have applied its last operations. The others
 // fetch those as part of the exchange.
-bool StatusTracker::missed_only_last_operations() const {
+bool StatusTracker::catches_up_in_exchange() const {
     const Epoch& epoch = **from_.epoch;
-    return writable_in_ != 0 && epoch.proposal.parent.position.epoch <= writable_in_ &&
-           !epoch.promise_given && !epoch.yields;
+    return was_writable_ && !epoch.promise_given && !epoch.yields;
 }
 
 Obstacle StatusTracker::group_obstacle() const {

@@ -1,7 +1,6 @@
 // StatusTracker: why the replica is read-only, which nodes it waits for, and since when.
 #pragma once
 
-#include <cstdint>
 #include <optional>
 #include <vector>
 
@@ -30,7 +29,7 @@ class StatusTracker {
     [[nodiscard]] const Status& status() const noexcept { return status_; }
 
   private:
-    [[nodiscard]] bool missed_only_last_operations() const;
+    [[nodiscard]] bool catches_up_in_exchange() const;
     [[nodiscard]] Obstacle group_obstacle() const;
     [[nodiscard]] Obstacle exchange_obstacle() const;
     [[nodiscard]] Obstacle election_obstacle() const;
@@ -43,7 +42,7 @@ class StatusTracker {
     Sources from_;
     Status status_;
     std::optional<Instant> exchanging_since_;
-    std::uint64_t writable_in_ = 0;  // the epoch before this exchange; 0: it was read-only
+    bool was_writable_ = false;  // when the exchange began
 };
 
 }  // namespace cfs::replication
