@@ -222,9 +222,10 @@ void Peer::judge(Instant now, std::size_t network) {
     }
     // Unicast that is in doubt, or has only just recovered, shares its cause with multicast.
     const bool own_cause = !path.unicast.in_doubt() && !path.multicast.recovering();
-    path.only_multicast_dead = path.multicast.fault() == Fault::kDead &&
-                               path.unicast.fault() == Fault::kNone &&
-                               (own_cause || path.only_multicast_dead);
+    path.only_multicast_dead =
+        path.multicast.fault() == Fault::kDead &&
+        (path.unicast.fault() == Fault::kNone || path.unicast.recovering()) &&
+        (own_cause || path.only_multicast_dead);
     if (path.announced_probe.bytes != 0 && path.announced_round <= round) {
         const ProbeSize probe = std::exchange(path.announced_probe, {});
         if (path.probe_round < path.announced_round) {

@@ -194,5 +194,26 @@ TEST(Health, ASmallMtuIsFoundExactlyAndSoIsItsRepair) {
     EXPECT_EQ(fabric.path(1, 2, 0).state, PathState::kUp);
 }
 
+TEST(Health, AMulticastFaultDuringAHoldDownIsNotReportedAsADeadPath) {
+    Fabric fabric(2, 2, true);
+    fabric.settle();
+    fabric.delay_of = [](const Packet& p) {
+        return std::optional<Duration>(network_one(p) ? 150ms : Fabric::kDelay);
+    };
+    fabric.run(600ms);
+    fabric.delay_of = dropping(nothing);
+    fabric.run(600ms);
+    ASSERT_EQ(fabric.path(1, 2, 1).in.fault, Fault::kSlow);
+    fabric.at(1).changes.clear();
+    fabric.delay_of = dropping([](const Packet& p) { return network_one(p) && p.multicast; });
+    fabric.run(900ms);
+    fabric.delay_of = dropping(nothing);
+    fabric.run(6s);
+    for (const auto& change : fabric.at(1).changes) {
+        EXPECT_NE(change.status.state, PathState::kDown);
+    }
+    EXPECT_EQ(fabric.path(1, 2, 1).state, PathState::kUp);
+}
+
 }  // namespace
 }  // namespace link_test
