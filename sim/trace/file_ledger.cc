@@ -99,8 +99,10 @@ void FileLedger::on(const FilesFailed& event) {
     replica.alive = false;
     replica.writable = false;
     // Of a stranger's disk an earlier state may come back.
-    replica.strange =
-        event.fate == DiskFate::kStranger || (replica.strange && !find(event.durable));
+    const bool may_return =
+        replica.strange || (replica.was_strange && event.fate == DiskFate::kRestored);
+    replica.strange = event.fate == DiskFate::kStranger || (may_return && !find(event.durable));
+    replica.was_strange = replica.was_strange || replica.strange;
     if (replica.strange) {
         strange_.push_back(event.durable);
     }

@@ -54,6 +54,7 @@ class FileLedger {
         Ref durable = kRoot;        // on its disk
         std::uint64_t promise = 0;  // on its disk
         bool strange = false;       // its disk is that of another cluster
+        bool was_strange = false;   // at any time
         FileQuorum quorum;          // now
         FileQuorum promised_by;     // when it began to store its promise
         std::vector<FileQuorum> earlier_quorums;

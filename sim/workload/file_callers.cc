@@ -372,7 +372,9 @@ cfs::Change FileCallers::set_limits(std::uint64_t h) const {
     if (chance(h, 600)) {
         limits.file_bytes_max = 500 + below(mix(h + 1), 4000);
         limits.total_bytes_max = 1000 + below(mix(h + 2), 20'000);
-        limits.inodes_max = std::uint64_t{3} * std::max(options_->nodes, 32U);
+        if (!options_->files.tools) {  // their moves make room for ever more directories
+            limits.inodes_max = std::uint64_t{3} * std::max(options_->nodes, 32U);
+        }
         limits.name_bytes_max = 12;
     }
     return cfs::SetLimits{limits};

@@ -327,5 +327,21 @@ TEST(FileCheckers, ForgiveWhatLostDisksTookAlong) {
     EXPECT_EQ(h.property(), "");
 }
 
+TEST(FileCheckers, KnowAnotherClustersDiskAgainInAnOldBackup) {
+    FileTale h;
+    h.form_files();
+    static_cast<void>(h.write(0, 0b111));
+    const FilePlace ours = h.place(0);
+    FilePlace foreign = ours;
+    foreign.digest.words[0] ^= 1U;
+    FilePlace later = foreign;
+    later.position.index += 5;
+    h.publish(FilesFailed{FileTale::at(1), DiskFate::kStranger, later, 1});
+    h.publish(FileStored{FileTale::at(1), ours, 1});
+    h.publish(FilesFailed{FileTale::at(1), DiskFate::kRestored, foreign, 1});
+    h.publish(FilesStarted{FileTale::at(1), foreign, 1});
+    EXPECT_EQ(h.property(), "");
+}
+
 }  // namespace
 }  // namespace sim
