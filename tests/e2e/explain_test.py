@@ -6,6 +6,7 @@ Also pvecm status --watch and pvecm metrics. With EXPLAIN_SHOW=1 each explanatio
 
 import json
 import os
+import re
 import signal
 import subprocess
 import time
@@ -117,6 +118,14 @@ class Faults(Explain):
         before = self.explain(1)["changes"]
         lab.stop(1)
         self.assertEqual(self.explain(1)["changes"][1:], before)
+
+    @harness.long_only
+    def test_a_leave_message_that_reaches_one_member(self):
+        lab = self.ring(token=None)
+        self.pause()
+        lab.lab("cut", "3", "2")
+        self.clean_stop()
+        lab.wait_log(2, re.compile(r"(?s)(Failed to receive the leave message.*){2}"))
 
     @harness.long_only
     def test_power_off(self):

@@ -28,6 +28,26 @@ Period period_of(const Timeline& timeline, const Event& change, NodeId peer) {
     return period;
 }
 
+// From the start of that period until the peer is back.
+Period absence_of(const Timeline& timeline, const Event& change, NodeId peer) {
+    const Event* arrival = timeline.arrival(peer, change);
+    return {period_of(timeline, change, peer).from,
+            arrival == nullptr ? Period{}.to : arrival->time + kClockSlack};
+}
+
+// The peer's kLost event about this node. One that it recorded as it returned from its previous
+// absence belongs to that.
+const Event* account_of(const Timeline& timeline, const Event& change, NodeId peer) {
+    const auto during = [&](const Event& departure) {
+        return Query{Kind::kLost, peer, timeline.self(), absence_of(timeline, departure, peer)};
+    };
+    std::vector<const Event*> accounts = timeline.all(during(change));
+    if (const Event* previous = timeline.departure(peer, change.id)) {
+        std::erase(accounts, timeline.first(during(*previous)));
+    }
+    return accounts.empty() ? nullptr : accounts.front();
+}
+
 std::optional<Finding> finding_if(const Event* event) {
     return event == nullptr ? std::nullopt : std::optional(finding_of(*event));
 }
@@ -53,9 +73,9 @@ class Departure {
         : timeline_(&timeline),
           change_(&change),
           peer_(peer),
-          period_(period_of(timeline, change, peer)) {
-        const Event* arrival = timeline.arrival(peer, change);
-        absence_ = {period_.from, arrival == nullptr ? Period{}.to : arrival->time + kClockSlack};
+          period_(period_of(timeline, change, peer)),
+          absence_(absence_of(timeline, change, peer)),
+          account_(account_of(timeline, change, peer)) {
         for (const Event* lost : timeline.all({Kind::kLost, kNoNode, peer, period_})) {
             if (lost->node == self() && lost->id < change.id) {
                 lost_ = *lost;
@@ -63,7 +83,6 @@ class Departure {
                 add_witness(*lost);
             }
         }
-        account_ = timeline.first({Kind::kLost, peer, self(), absence_});
     }
 
     [[nodiscard]] Finding explain() const {
@@ -92,8 +111,9 @@ class Departure {
 
     // The leave message is sent once. A copy can be lost, or overtaken by the new ring.
     [[nodiscard]] bool announced_leave() const {
-        return lost_.what == "left" ||
-               (account_ == nullptr && std::ranges::count(witnesses_, "left", &Event::what) != 0);
+        return lost_.what == "left" || std::ranges::any_of(witnesses_, [this](const Event& lost) {
+                   return lost.what == "left" && contains(change_->members, lost.node);
+               });
     }
 
     [[nodiscard]] Finding with_sightings(Finding finding) const {
@@ -214,11 +234,11 @@ class Departure {
     const Timeline* timeline_;
     const Event* change_;
     NodeId peer_;
-    Period period_;                   // in which the cause lies
-    Period absence_;                  // from then until the peer is back
-    Event lost_;                      // this node's kLost event; empty if it has been displaced
-    std::vector<Event> witnesses_;    // those of other nodes
-    const Event* account_ = nullptr;  // the peer's kLost event about this node
+    Period period_;                 // in which the cause lies
+    Period absence_;                // from then until the peer is back
+    Event lost_;                    // this node's kLost event; empty if it has been displaced
+    std::vector<Event> witnesses_;  // those of other nodes
+    const Event* account_;          // the peer's kLost event about this node
 };
 
 Finding explain_arrival(const Timeline& timeline, const Event& change, NodeId peer) {

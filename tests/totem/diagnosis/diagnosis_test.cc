@@ -147,6 +147,11 @@ TEST(Departure, UnrelatedEventsAreNotBlamed) {
 TEST(Departure, IsCleanIfAnotherMemberGotTheLeaveMessage) {
     const std::string overtaken = "what=silent heard=10 echoed=100 fresh=1500";
     EXPECT_EQ(why_three_left(overtaken, "lost 2 5 99999 peer=3 what=left\n"), "clean_stop 3");
+    // Node 3 has just come back from a pause, and has reported the loss of this node for that.
+    EXPECT_EQ(why_three_left(overtaken, "lost 3 5 99100 peer=1\nlost 2 5 99999 peer=3 what=left\n"),
+              "clean_stop 3");
+    // Node 4 is not in the new ring, so it saw another departure.
+    EXPECT_EQ(why_three_left(kSilence, "lost 4 5 100500 peer=3 what=left\n"), "silent 3");
     // That member saw two departures in quick succession, and the stop was the other one.
     EXPECT_EQ(why_three_left(kSilence,
                              "lost 2 5 100000 peer=3 what=silent\n"
@@ -156,6 +161,17 @@ TEST(Departure, IsCleanIfAnotherMemberGotTheLeaveMessage) {
                              "lost 2 5 97000 peer=3 what=left\n"
                              "lost 2 6 100000 peer=3 what=silent\n"),
               "silent 3");
+}
+
+// A paused node records the loss of the others only as it returns.
+TEST(Departure, IsNotExplainedByTheReportAboutThePreviousOne) {
+    const Records records = records_with(
+        "membership 1 4 95000 duration=4000 members=1,2 left=3\n"
+        "membership 1 5 97000 members=1,2,3 joined=3\n"
+        "lost 3 1 97000 peer=1 what=silent\n"
+        "started 3 2 199000 what=crash\n" +
+        std::string(kThreeLeaves) + kThreeReturns);
+    EXPECT_EQ(summary(explain_changes(records, 2).front().findings), "crash 3");
 }
 
 TEST(Departure, OfANodeThatIsStillHeard) {
