@@ -1,4 +1,4 @@
-# Quorate: a corosync-free cluster stack. One target per room; docs/architecture.md names the rooms.
+# Quorate: a corosync-free cluster stack. One target per room; docs/internals/architecture.md names the rooms.
 cmake_minimum_required(VERSION 3.25)
 project(quorate VERSION 0.1.0 LANGUAGES CXX)
 

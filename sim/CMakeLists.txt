@@ -1,8 +1,8 @@
 # The simulated world. Cores only, and the seal, which needs libsodium but no socket; toml++ (headers)
 # for scenario files.
 
-# A violation names its property in the words of docs/properties.md: the first three columns, without markup.
-set(properties_page ../docs/properties.md)
+# A violation names its property in the words of docs/internals/properties.md: the first three columns, without markup.
+set(properties_page ../docs/internals/properties.md)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${properties_page})
 file(READ ${properties_page} page)
 string(REPLACE ";" "," page "${page}")

@@ -1,4 +1,4 @@
-// totem-sim: the cluster in a simulated world. See docs/what-if.md and docs/simulation.md.
+// totem-sim: the cluster in a simulated world. See admin/what-if.md and internals/simulation.md.
 #include <algorithm>
 #include <array>
 #include <cctype>

@@ -1,6 +1,6 @@
 // Reads a database in pmxcfs's format: its config.db, an export, or a backup.
 //
-// Source: docs/backup.md, "The format".
+// Source: docs/internals/files.md, "The backup format".
 #pragma once
 
 #include <string>

@@ -1,6 +1,6 @@
 // Writes a tree as a database in pmxcfs's format, for pmxcfs itself or as a backup.
 //
-// Source: docs/backup.md, "The format".
+// Source: docs/internals/files.md, "The backup format".
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// Alone or in a cluster (docs/cfsd.md, "Local mode").
+// Alone or in a cluster (docs/admin/cfsd.md, "Local mode").
 #include <string>
 
 #include "cfs/daemon/config_copy.h"

@@ -1,6 +1,6 @@
 // What the replica reports, as lines for people: nodes by name, since when, until when.
 //
-// docs/cfsd.md lists the lines.
+// docs/admin/cfsd.md lists the lines.
 #pragma once
 
 #include <chrono>

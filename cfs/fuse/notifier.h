@@ -4,7 +4,7 @@
 // under way (of mapped files; others have no pages). Those are answered by the mount's loop, which
 // waits for nobody; but who answers requests must never be the one that waits here. Entries (names)
 // are not told: the kernel would take the lock of their directory, which it holds as long as a
-// change in there waits for the cluster. They are not cached instead (docs/mount.md).
+// change in there waits for the cluster. They are not cached instead (docs/internals/files.md).
 #pragma once
 
 #include <condition_variable>

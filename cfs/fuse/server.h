@@ -2,7 +2,7 @@
 // request is answered from the tree that was published last, or when its change is acknowledged.
 //
 // Requests come in one thread (Mount's loop), which never waits: a change that takes long holds up
-// nothing but its own caller. Answers are given in any thread. docs/mount.md says what the kernel
+// nothing but its own caller. Answers are given in any thread. files.md says what the kernel
 // may cache.
 #pragma once
 

@@ -1,4 +1,4 @@
-// Retention: which versions the history deletes. docs/history.md gives the rules for users.
+// Retention: which versions the history deletes. docs/admin/backup.md gives the rules for users.
 #pragma once
 
 #include <cstddef>

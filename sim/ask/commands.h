@@ -1,4 +1,4 @@
-// The questions that totem-sim answers for an administrator (docs/what-if.md).
+// The questions that totem-sim answers for an administrator (docs/admin/what-if.md).
 //
 // Each runs its experiments on `jobs` threads. The reply does not depend on that number. An error
 // means that the question was wrong, and that nothing was run.

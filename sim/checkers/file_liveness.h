@@ -2,7 +2,7 @@
 // files are writable, or a node says for whom it waits (properties.md sections 6 and 7).
 //
 // A replica answers 10 s after a wish came, or after the last epoch opened or ended, by its own
-// clock (docs/replication.md, "Not writable, and why"). What stands still does not answer.
+// clock (internals/replication.md, "Not writable, and why"). What stands still does not answer.
 #pragma once
 
 #include <map>

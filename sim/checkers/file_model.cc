@@ -22,7 +22,7 @@ bool is_lock(const Path& path) { return path != kLocks && directory_of(path) == 
 bool is_within(const Path& path, const Path& top) { return (path + "/").starts_with(top + "/"); }
 bool among_locks(const Path& path) { return path.starts_with(Path(kLocks) + "/"); }
 
-// Shown in the root and never stored (cfs.md section 5; docs/mount.md).
+// Shown in the root and never stored (cfs.md section 5; docs/admin/filesystem.md).
 bool is_view(const Path& path) {
     static constexpr std::array<std::string_view, 12> kViews{
         "/.version", "/.members", "/.vmlist", "/.rrd",        "/.clusterlog", "/.debug",

@@ -1,6 +1,6 @@
 // What the tree must be, in the plainest way: a map from path to what is there.
 //
-// It is written from POSIX and from the rules in docs/files.md, and takes nothing of cfs/core but
+// It is written from POSIX and from the rules in files.md, and takes nothing of cfs/core but
 // the words for operations and their answers: so a mistake that every replica makes alike is a
 // difference from it. It may be slow, since an operation is done here once in a run, not once a
 // node.

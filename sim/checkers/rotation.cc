@@ -145,7 +145,7 @@ void Rotation::check_answers(const TokenSent& event, const Ring& ring, const Mem
     }
 }
 
-// The member itself has F visits to notice, the others twice as many (docs/protocol.md).
+// The member itself has F visits to notice, the others twice as many (docs/internals/protocol.md).
 void Rotation::check_stuck(const TokenSent& event, Ring& ring) {
     const totem::OrfToken& token = *event.token;
     const bool stuck = ring.started && token.aru_addr != totem::kNoNode &&

@@ -1,4 +1,4 @@
-// Q15: two rings are never quorate at once, unless docs/quorum-options.md says that the
+// Q15: two rings are never quorate at once, unless docs/admin/quorum.md says that the
 // options need fencing.
 //
 // A ring counts while all its members are still in it; StaleQuorum judges one that some have left.

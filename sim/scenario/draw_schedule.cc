@@ -134,7 +134,7 @@ void draw_host_pauses(const Options& options, Schedule& schedule) {
 }
 
 // Wall clocks are set back, by a little or to 1970. Their nodes keep their ring id files then: who
-// has neither cannot know which numbers it used (docs/protocol.md, "Start, and ring numbers"). Only
+// has neither cannot know which numbers it used (protocol.md, "Start, and ring numbers"). Only
 // `hostile-disk` asks for both.
 void draw_clocks(const Options& options, Schedule& schedule) {
     const bool hostile = options.profile == "hostile-disk";

@@ -1,5 +1,5 @@
 // Seed files. A run as a file: seed, size, profile and the list of faults, in TOML, so that a
-// failing run can be kept, shrunk, read and turned into a test. docs/simulation.md shows one.
+// failing run can be kept, shrunk, read and turned into a test. internals/simulation.md shows one.
 #pragma once
 
 #include <cstdint>

@@ -155,7 +155,7 @@ class FileLedger {
     [[nodiscard]] std::size_t epochs() const noexcept { return epochs_.size(); }
     // Every node lost its power since then.
     [[nodiscard]] bool power_cut_since() const noexcept;
-    // False once disks have forgotten more than any protocol can make up for (docs/properties.md,
+    // False once disks have forgotten more than any protocol can make up for (properties.md,
     // "Exceptions"). True again when all nodes have settled on one state without an override: that
     // state counts as acknowledged then.
     [[nodiscard]] bool trusted() const noexcept { return trusted_; }

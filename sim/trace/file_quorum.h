@@ -1,6 +1,6 @@
 // FileQuorum: which sets of replicas may decide, by what the simulator told one cfsd.
 //
-// It is written from docs/replication.md and shares no code with cfs::Voting, which it checks.
+// It is written from internals/replication.md and shares no code with cfs::Voting, which it checks.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // What a run's quorum options amount to under one version of corosync.conf, as
-// docs/quorum-options.md describes it.
+// docs/admin/quorum.md describes it.
 #pragma once
 
 #include <cstdint>

@@ -12,7 +12,7 @@ namespace sim {
 namespace {
 
 // The target of L6 is 3; timers that expire at unlucky moments cost one or two more (measured:
-// docs/protocol.md, GATHER).
+// docs/internals/protocol.md, GATHER).
 constexpr std::uint64_t kRingsAfterHeal = 5;
 
 }  // namespace

@@ -1,4 +1,4 @@
-// Overrides, emptied databases and quorum devices: which history is kept (docs/replication.md).
+// Overrides, emptied databases and quorum devices: which history is kept (replication.md).
 #include <gtest/gtest.h>
 
 #include "cfs/core/replica/promise_record.h"

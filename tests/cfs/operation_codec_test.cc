@@ -1,4 +1,4 @@
-// Operations as bytes: the table of docs/files.md, and whatever else may arrive.
+// Operations as bytes: the table of docs/internals/files.md, and whatever else may arrive.
 //
 // tests/data/operations is the seed corpus: one operation of each kind, written from the table and
 // not by the encoder.

@@ -1,4 +1,4 @@
-// What a replica takes no part in, or gives no certain answer to (docs/replication.md).
+// What a replica takes no part in, or gives no certain answer to (docs/internals/replication.md).
 #include <algorithm>
 #include <variant>
 

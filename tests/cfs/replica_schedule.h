@@ -18,7 +18,7 @@ struct ScheduleResult {
 // everywhere at the same time; at the end they take back what they have added.
 [[nodiscard]] ScheduleResult run_schedule_with_votes(std::uint64_t seed, std::size_t steps = 8000);
 
-// The power cut of docs/replication.md, "Why ordered before stored": a node that was cut off alone
+// The power cut of replication.md, "Why ordered before stored": a node that was cut off alone
 // delivers an operation in the turn in which the others had another one, which was acknowledged;
 // then all lose power, and who had acknowledged it does not come back. What went wrong, or "".
 [[nodiscard]] std::string run_power_cut_of_all();
@@ -31,7 +31,7 @@ struct ScheduleResult {
 // off when 4 and 5 get votes. What went wrong, or "".
 [[nodiscard]] std::string run_votes_of_two_more();
 
-// The old Hello of docs/replication.md, "Why who has more does not promise": of 5 nodes 3, 4 and 5
+// The old Hello of replication.md, "Why who has more does not promise": of 5 nodes 3, 4 and 5
 // have what was acknowledged. 1 and 2, whose disks were full, come back into a view of the same
 // name, and what 5 said in that view before it had this is heard once more. What went wrong, or "".
 [[nodiscard]] std::string run_old_hello();

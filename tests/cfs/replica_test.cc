@@ -1,4 +1,4 @@
-// The replication protocol rule by rule (docs/replication.md), on a ring in memory.
+// The replication protocol rule by rule (docs/internals/replication.md), on a ring in memory.
 #include <gtest/gtest.h>
 
 #include "cfs/core/replica/messages.h"

@@ -1,4 +1,4 @@
-// Messages of a transfer as bytes: the table of docs/replication.md, and whatever else may arrive.
+// Messages of a transfer as bytes: the table of replication.md, and whatever else may arrive.
 //
 // tests/data/transfer is the seed corpus: one message of each kind, written from the table and not
 // by the encoder.

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 INDEX = "docs/README.md"
-PROPERTIES = "docs/properties.md"
+PROPERTIES = "docs/internals/properties.md"
 MAN_PAGES = "packaging/man/"
 # Test inputs, and this test with its planted faults.
 NOT_SEARCHED = ("tests/data/", "tests/docs/")
@@ -133,8 +133,8 @@ class Repository:
             yield f"no such heading: {target}"
 
     def check_mention(self, page: str, name: str, anchor: str) -> Iterator[str]:
-        """A page that is named without a link may be beside this one, in docs/ or at the top."""
-        for folder in (posixpath.dirname(page), "docs", ""):
+        """A page that is named without a link may be beside this one, in docs/ or its folders, or at the top."""
+        for folder in (posixpath.dirname(page), "docs", "docs/admin", "docs/internals", ""):
             path = posixpath.normpath(posixpath.join(folder, name))
             if path in self.files:
                 if anchor and anchor[1:] not in anchors(self.read(path)):

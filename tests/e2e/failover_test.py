@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Fast exclusion, relaying and lossy members on real daemons (docs/failover.md).
+"""Fast exclusion, relaying and lossy members on real daemons (docs/admin/failover.md).
 
 The deadlines tell fast exclusion from Totem's timers, which cannot exclude a node before the effective token
 timeout. bench/failover measures the times.

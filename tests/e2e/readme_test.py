@@ -1,4 +1,4 @@
-"""The commands of the README and of docs/install.md, run on the machines of a lab, with what they print.
+"""The commands of the README and of docs/admin/guide.md, run on the machines of a lab, with what they print.
 
 A line `nodeN# COMMAND` of a console block runs on machine N; what follows until the next prompt is its
 input, if it is a here-document, and else its output. Only what a lab has not is done in another way:
@@ -20,8 +20,11 @@ LOG_TIME = re.compile(r"^[A-Z][a-z]{2} [ \d]\d \d\d:\d\d:\d\d\.\d{3} ", re.M)
 VARYING = re.compile(r"^(Date:|Ring ID:|bash:)(?: line \d+:)?.*?(: Permission denied)?$", re.M)
 
 
-def console_blocks(text):
-    return re.findall(r"^```console\n(.*?)^```$", text, re.M | re.S)
+def console_blocks(*headings):
+    """The console blocks in these sections of the guide, including their subsections."""
+    with open(os.path.join(harness.SOURCE, "docs/admin/guide.md")) as file:
+        sections = {text.split("\n", 1)[0]: text for text in file.read().split("\n## ")}
+    return re.findall(r"^```console\n(.*?)^```$", "\n".join(sections[name] for name in headings), re.M | re.S)
 
 
 def steps(block):
@@ -51,8 +54,7 @@ class Readme(machines.MachinesTest):
         self.lab = self.machines(3)
         self.lab.start_daemons(1, ["cfsd"])  # as the package does
         self.lab.wait_writable([1])
-        with open(os.path.join(harness.SOURCE, "docs/install.md")) as file:
-            blocks = console_blocks(file.read())
+        blocks = console_blocks("A first cluster")
         self.assertGreaterEqual(len(blocks), 3)
         self.running = set(self.lab.nodes())
         for block in blocks:
@@ -99,8 +101,9 @@ class Guide(machines.MachinesTest):
         lab = self.machines(2)
         lab.start_daemons(1, ["cfsd"])  # as the package does
         lab.wait_writable([1])
-        with open(os.path.join(harness.SOURCE, "docs/guide.md")) as file:
-            blocks = console_blocks(file.read())[:4]
+        blocks = console_blocks("Create a cluster", "Add a node", "Remove a node",
+                                "Separate a node without reinstalling")
+        self.assertGreaterEqual(len(blocks), 4)
         for node, command, output in [step for block in blocks for step in steps(block)]:
             wanted, said = (re.sub(r"-\d{10}'", "'", text) for text in ("\n".join(output), lab.shell(node, command)))
             self.assertEqual([line.rstrip() for line in said.splitlines()], wanted.splitlines(), command)

@@ -8,7 +8,7 @@ it are left out, since no corosync gets them. Sent anywhere else, they are kept 
 
 Written from the description of the formats alone, without the codec of totem/core, so that both would
 have to be wrong in the same way. Every check is one `need`: sizes to the byte, unused fields zero, and
-nothing that is known to end a real corosync (docs/protocol.md).
+nothing that is known to end a real corosync (docs/internals/protocol.md).
 """
 
 import os

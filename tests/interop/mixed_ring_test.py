@@ -20,7 +20,7 @@ MESSAGES = 7000 if harness.FULL else 1000
 if harness.FULL:
     RINGS = SOME_RINGS = [(transport, shape) for transport in ("udpu", "udp") for shape in SHAPES]
 else:
-    # Over udp one corosync can end another (docs/mixed-rings.md).
+    # Over udp one corosync can end another (docs/admin/migration.md).
     RINGS = list(zip(("udpu", "udp", "udpu", "udpu"), SHAPES))
     SOME_RINGS = RINGS[:2]  # for deaths and leaves, which the storm has on rings of three
 

@@ -1,4 +1,4 @@
-// docs/paper.md promises a test for every rule of the paper: each row names one, and it exists.
+// paper.md promises a test for every rule of the paper: each row names one, and it exists.
 #include <filesystem>
 #include <fstream>
 #include <iterator>
@@ -35,7 +35,7 @@ TEST(PaperPage, EveryRuleNamesATestThatExists) {
         }
     }
     std::size_t rules = 0;
-    std::ifstream page(root / "docs/paper.md");
+    std::ifstream page(root / "docs/internals/paper.md");
     for (std::string line; std::getline(page, line);) {
         if (!line.starts_with("| ") || line.starts_with("| rule |") ||
             line.starts_with("| --- |")) {

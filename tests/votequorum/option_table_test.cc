@@ -1,4 +1,4 @@
-// docs/quorum-options.md: what each set of votequorum's options promises (properties.md Q15).
+// docs/admin/quorum-tables.md: what each set of votequorum's options promises (properties.md Q15).
 //
 // The page is made here, from the daemon's own reading of a file with those options and from every
 // state that its votequorum can reach with them. When a change moves the page, run with
@@ -24,7 +24,7 @@ namespace {
 using votequorum_test::explore;
 using votequorum_test::Found;
 
-constexpr const char* kPage = "docs/quorum-options.md";
+constexpr const char* kPage = "docs/admin/quorum-tables.md";
 constexpr std::uint32_t kNodesMin = 2;
 constexpr std::uint32_t kNodesMax = 6;
 

@@ -2,7 +2,7 @@
 //
 // corosync 2 reads such a file as udp and on, corosync 3 as knet and off. totemd follows the
 // version that ran the file: the host's History where there is one, otherwise the options that only
-// one version has. See "Missing transport or secauth" in docs/configuration.md.
+// one version has. See "Missing transport or secauth" in docs/admin/configuration.md.
 #pragma once
 
 #include "totem/config/cluster_config.h"

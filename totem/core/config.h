@@ -21,7 +21,7 @@ struct RingConfig {
     std::chrono::milliseconds join{50};         // resend join while gathering
     std::chrono::milliseconds consensus{3600};  // give up on members that do not agree
     std::chrono::milliseconds merge{200};       // idle ring to merge_detect
-    // How long COMMIT waits for the commit token; a deviation (docs/protocol.md): the peer waits
+    // How long COMMIT waits for the commit token; a deviation (protocol.md): the peer waits
     // for the whole token timeout.
     std::chrono::milliseconds commit{300};
     std::chrono::milliseconds send_join{0};  // most random delay before a join; 0 = none

@@ -7,7 +7,7 @@
 // whoever hears a ring gathers with it (totem.md 6.1). Only two that took each other for deaf, one
 // after the other, wait until the first of them forgets.
 //
-// Source: properties.md L7; docs/protocol.md, "Nodes that do not hear".
+// Source: properties.md L7; docs/internals/protocol.md, "Nodes that do not hear".
 #pragma once
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 // Hands messages and configuration changes over in their total order.
 //
 // Source: totem.md 5.8 and 6.2 (paper, sections 3, 4 and 7); safe delivery is ours:
-// docs/protocol.md, "Safe delivery".
+// docs/internals/protocol.md, "Safe delivery".
 #pragma once
 
 #include "totem/core/effects.h"

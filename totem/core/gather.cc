@@ -146,7 +146,7 @@ void Machine::on_join(const FrameRef& frame) {
 // A ring that stands does not end for somebody new before this node can form the next one, which
 // may take its disk long, nor before the token came back and so every member has installed it. A
 // real corosync that is still in RECOVERY ends with an assertion when it reads a join of another
-// member, which has gone on to GATHER, while it holds the token (docs/protocol.md).
+// member, which has gone on to GATHER, while it holds the token (docs/internals/protocol.md).
 bool Machine::admits_newcomers() const {
     return everybody_installed_ && numbers_.durable(numbers_.next());
 }

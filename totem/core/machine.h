@@ -5,7 +5,7 @@
 // (recovery, and installing a ring). Decisions that need no effects live in Membership, Ordering,
 // Recovery, FlowControl, HoldRule and StuckRule.
 //
-// Source: totem.md sections 4 to 6; deviations in docs/protocol.md.
+// Source: totem.md sections 4 to 6; deviations in docs/internals/protocol.md.
 #pragma once
 
 #include <cstdint>

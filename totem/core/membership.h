@@ -3,7 +3,7 @@
 // Knows no timers and no states: it is told what was heard and says what that means. The caller
 // gathers, commits or does nothing.
 //
-// Source: totem.md 3 and 4.2 (paper, section 6); differences in docs/protocol.md: leaves.
+// Source: totem.md 3 and 4.2 (paper, section 6); differences in docs/internals/protocol.md: leaves.
 #pragma once
 
 #include <array>

@@ -4,7 +4,7 @@
 // It does nothing on its own: no clock, no socket, no file, no log, no thread, no exception.
 //
 // Source: Amir et al. 1995; behaviour towards deployed peers as totem.md; deviations in
-// docs/protocol.md.
+// docs/internals/protocol.md.
 #pragma once
 
 #include <memory>

@@ -4,7 +4,7 @@
 // A node has two of these: of the ring it last installed, and, while it recovers, of the ring that
 // is being formed. It knows nothing of states, peers or time.
 //
-// Source: totem.md 5.2 (steps 5, 12) and 5.8; safe delivery: docs/protocol.md, "Safe delivery".
+// Source: totem.md 5.2 (steps 5, 12) and 5.8; safe delivery: protocol.md, "Safe delivery".
 #pragma once
 
 #include <algorithm>

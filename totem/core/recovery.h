@@ -1,7 +1,7 @@
 // Carries the messages of the old ring over to a new one: which to send again, when all is
 // exchanged, and what must be delivered come what may.
 //
-// Source: totem.md 5.5 and 6.2 (paper, section 7). Ours: obligations, docs/protocol.md, "Recovery
+// Source: totem.md 5.5 and 6.2 (paper, section 7). Ours: obligations, protocol.md, "Recovery
 // that fails late".
 #pragma once
 

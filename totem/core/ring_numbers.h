@@ -3,7 +3,7 @@
 // A ring number must never be used twice by a representative, not even over a crash (properties.md
 // M1, M2). The file therefore holds an upper bound that is raised ahead of need, so that a commit
 // normally waits for nothing. Where a new life starts is decided in used_numbers.h, and explained
-// in docs/protocol.md, "Start, and ring numbers".
+// in docs/internals/protocol.md, "Start, and ring numbers".
 #pragma once
 
 #include <algorithm>

@@ -208,7 +208,7 @@ FrameRef Machine::next_frame(Seq seq, ReceiveWindow::Entry& entry) {
         frame = context_.pool->allocate(kDataHeaderBytes + inner.size());
         copy_bytes(inner, frame.writable().subspan(kDataHeaderBytes));
         header.encapsulated = true;
-        // Says that a member may have delivered this message already (docs/protocol.md).
+        // Says that a member may have delivered this message already (docs/internals/protocol.md).
         header.guarantee = recovery_.obliged(old) ? Guarantee::kSafe : Guarantee::kAgreed;
     }
     TOTEM_CHECK(frame.size() >= kDataHeaderBytes);

@@ -1,7 +1,7 @@
 // What a node remembers of the tokens it has seen on one ring, and the two rules that read it: when
 // an idle token is held, and when a member must be taken for unable to receive.
 //
-// Source: totem.md 5.2 (steps 2, 4, 7, 9), 5.6, 5.7; differences in docs/protocol.md, "Holding the
+// Source: totem.md 5.2 (steps 2, 4, 7, 9), 5.6, 5.7; differences in protocol.md, "Holding the
 // token" and "Fail to receive".
 #pragma once
 

@@ -1,7 +1,7 @@
 // Nodes that pass tokens and joins but not messages, such as one behind a port with a small MTU.
 //
 // Such a node agrees on every membership, so without a back-off it would rejoin at once and stall
-// the next ring too. See docs/protocol.md, "Fail to receive".
+// the next ring too. See docs/internals/protocol.md, "Fail to receive".
 #pragma once
 
 #include "totem/core/codec.h"

@@ -6,7 +6,7 @@
 // (totemd/state/ring_number_memo.h), the simulator in its node. The wall clock may be set back.
 // What is believed is decided here, for both.
 //
-// Source: properties.md M1, M2, E2.7; docs/protocol.md, "Start, and ring numbers".
+// Source: properties.md M1, M2, E2.7; docs/internals/protocol.md, "Start, and ring numbers".
 #pragma once
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// The link layer's own frames, as values and as bytes. docs/link-layer.md has the layouts.
+// The link layer's own frames, as values and as bytes. internals/link-layer.md has the layouts.
 //
 // They start with the ring's 13-byte header and use frame types from 64 on, which the ring does not
 // have. Decoding trusts nothing, and ignores trailing bytes so that a later release can add fields.

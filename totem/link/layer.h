@@ -1,6 +1,6 @@
 // The link layer: it lies between the ring and 1 to 8 networks, and makes them look like one
 // network on which every node reaches every other, directly or through relays. It also tells the
-// ring which nodes have fallen silent. docs/link-layer.md has the protocol.
+// ring which nodes have fallen silent. docs/internals/link-layer.md has the protocol.
 //
 // Like every core it has no clock and no I/O. Each call appends to Effects; the owner passes the
 // frames to the ring, sends the datagrams, and calls wake() at deadline().

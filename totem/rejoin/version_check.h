@@ -1,5 +1,5 @@
 // VersionCheck: finds out whether the other nodes have a newer corosync.conf, keeps this node off
-// the ring while they do, and fetches the file. docs/totemd.md describes the rules for users.
+// the ring while they do, and fetches the file. docs/admin/totemd.md describes the rules for users.
 //
 // A node asks the listed nodes outside its ring, and believes only answers from their addresses.
 // It stops asking while it is in a ring that is quorate without an override, so no answer can take

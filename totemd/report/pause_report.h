@@ -1,7 +1,7 @@
 // Tells the administrator that the daemon stood still, in the words that people search for, without
 // filling the log of a machine where it happens again and again.
 //
-// Source: the pause rule of docs/protocol.md says when; corosync's line is "Corosync main process
+// Source: the pause rule of protocol.md says when; corosync's line is "Corosync main process
 // was not scheduled (@...) for 1234.5678 ms (threshold is 800.0000 ms). Consider token timeout
 // increase."
 #pragma once

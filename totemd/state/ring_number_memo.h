@@ -9,7 +9,7 @@
 // Writing it never waits: it is used only on a tmpfs. Where it cannot be used, everything works as
 // without it.
 //
-// Source: properties.md M1, M2, E2.7; docs/protocol.md, "Ring numbers".
+// Source: properties.md M1, M2, E2.7; docs/internals/protocol.md, "Ring numbers".
 #pragma once
 
 #include <array>

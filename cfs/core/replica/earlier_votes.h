@@ -3,7 +3,7 @@
 // Two sufficient sets share a node only when both are sufficient by the same votes. So while votes
 // change, an epoch opens only with a set that is sufficient by the new votes and by all those by
 // which an earlier one may have acknowledged something; from then on the new votes are enough
-// (joint consensus: Ongaro and Ousterhout 2014, section 6). docs/replication.md has the argument.
+// (joint consensus: Ongaro and Ousterhout 2014, section 6). replication.md has the argument.
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,7 @@
 // Election: what follows from the Hellos of an exchange round: who votes, whose history wins, and
 // which members suffice to open an epoch. It has no clock and sends nothing.
 //
-// Source: docs/replication.md, "The life of an epoch" and "Why it is safe".
+// Source: docs/internals/replication.md, "The life of an epoch" and "Why it is safe".
 #pragma once
 
 #include <cstdint>

@@ -3,7 +3,7 @@
 // Little-endian, one encoding per message, a format version first. Decoding trusts nothing: it
 // checks form; whether a message means anything here and now is the replica's business.
 //
-// Source: docs/replication.md, which has the table of bytes and says what each message is for.
+// Source: internals/replication.md, which has the table of bytes and says what each message is for.
 #pragma once
 
 #include <cstddef>

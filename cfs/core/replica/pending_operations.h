@@ -1,7 +1,7 @@
 // PendingOperations: operations submitted on this node that have no reply yet, in the order of
 // submission. Each new epoch resends them under their original ids.
 //
-// Source: docs/replication.md, "Not writable, and why".
+// Source: docs/internals/replication.md, "Not writable, and why".
 #pragma once
 
 #include <algorithm>

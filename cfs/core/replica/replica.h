@@ -2,7 +2,7 @@
 //
 // It exchanges with the other members who has what, promises epochs, applies operations in the one
 // order, gives them to the store, counts who has them on stable storage, and answers callers. How
-// and why is in docs/replication.md; the words are those of that page.
+// and why is in docs/internals/replication.md; the words are those of that page.
 //
 // The host performs the effects of a step: multicasts in order (they arrive as Delivered at every
 // member, here too), the commit (answered by Stored or StoreFailed; at most one is out at a time),

@@ -4,7 +4,7 @@
 // It knows nothing of messages, states or stores; time only for one thing: who has kept others
 // waiting for too long is lagging, and is not waited for until it has caught up.
 //
-// Source: docs/replication.md, "The life of an epoch" 5 and 6.
+// Source: docs/internals/replication.md, "The life of an epoch" 5 and 6.
 #pragma once
 
 #include <chrono>

@@ -3,7 +3,7 @@
 // Without overrides that is the highest position, as in Raft. Where histories have diverged, writes
 // decide: the only side that wrote, else the side that had a majority, else an administrator.
 //
-// Source: docs/replication.md, "Diverged histories".
+// Source: docs/internals/replication.md, "Diverged histories".
 #pragma once
 
 #include <map>

@@ -3,7 +3,7 @@
 // Any two sufficient sets share a node as long as no administrator lowers the votes in force
 // (properties.md Q2, Q9); everything that replicas promise and acknowledge rests on that.
 //
-// Source: architecture.md decision 7; docs/replication.md.
+// Source: architecture.md decision 7; docs/internals/replication.md.
 #pragma once
 
 #include <cstdint>

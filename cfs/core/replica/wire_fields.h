@@ -1,6 +1,6 @@
 // The encoding of values that occur both in messages and in the stored promise record.
 //
-// Source: docs/replication.md, "Formats".
+// Source: docs/internals/replication.md, "Formats".
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // What a replica that catches up and the one that helps it say to each other, as values and as
-// bytes. Little-endian, one format version, one encoding only (docs/replication.md has the table).
+// bytes. Little-endian, one format version, one encoding only (replication.md has the table).
 //
 // Every question has exactly one answer, and one that fits into a message: the asker asks for no
 // more than that. All of it is multicast to the whole group, so each message says whose it is.
@@ -7,7 +7,7 @@
 // Decoding trusts nothing and checks form only; what an answer says is checked by who asked
 // (transfer_receiver.h). Views in decoded values point into the message.
 //
-// Source: docs/replication.md, "Catching up".
+// Source: docs/internals/replication.md, "Catching up".
 #pragma once
 
 #include <compare>

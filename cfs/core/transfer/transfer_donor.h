@@ -4,7 +4,7 @@
 // that comes twice is answered twice with the same bytes. Work per question is bounded by the size
 // of a message.
 //
-// Source: docs/replication.md, "Catching up"; properties.md S19.
+// Source: docs/internals/replication.md, "Catching up"; properties.md S19.
 #pragma once
 
 #include <cstdint>

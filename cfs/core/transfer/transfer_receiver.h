@@ -13,7 +13,7 @@
 //     if (receiver.done()) state.adopt(receiver.image());
 //     cache = receiver.take_cache();        // if it failed, or the donor did
 //
-// Source: docs/replication.md, "Catching up"; properties.md S10, S19.
+// Source: docs/internals/replication.md, "Catching up"; properties.md S10, S19.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // Operations to bytes and back. Little-endian, nothing optional: an operation has exactly one
-// encoding, and what decodes encodes to the same bytes again (docs/files.md has the table). Each
+// encoding, and what decodes encodes to the same bytes again (files.md has the table). Each
 // kind has the number of the format that brought it, so that those of an earlier version understand
 // everything but what is new.
 //

@@ -3,7 +3,7 @@
 // It is a function of the operations applied, in their order: no clock, no chance, nothing of the
 // machine. Two replicas at the same position have equal digests, or one of them is broken.
 //
-// The seam to the replication above it, and to the store below it, is in docs/files.md: operations
+// The seam to the replication above it, and to the store below it, is in files.md: operations
 // go in by apply(); what must become durable comes out by take_batch() (store.h); another replica's
 // state comes in by adopt(), whole or as a difference.
 #pragma once

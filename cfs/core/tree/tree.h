@@ -7,7 +7,7 @@
 // sets too); what was changed gets that version, the operation's sender as writer and its time as
 // mtime, and so does a directory in which a name came or went.
 //
-// Source: cfs.md sections 2 to 4; docs/files.md lists where we differ.
+// Source: cfs.md sections 2 to 4; docs/internals/files.md lists where we differ.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// The lines of docs/cfsd.md, letter by letter.
+// The lines of docs/admin/cfsd.md, letter by letter.
 #include "cfs/daemon/status_text.h"
 
 #include <gtest/gtest.h>

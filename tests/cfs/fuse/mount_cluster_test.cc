@@ -42,7 +42,7 @@ TEST_F(MountCluster, NothingCanBeChangedWithoutQuorumAndEverythingRead) {
     EXPECT_EQ(nlohmann::json::parse(get(at(".members")))["cluster"]["quorate"], 0);
 }
 
-// docs/replication.md, "Not writable, and why": what is asked for during an exchange waits for its
+// replication.md, "Not writable, and why": what is asked for during an exchange waits for its
 // end, and clients that look at modes to know of quorum do not see it.
 TEST_F(MountCluster, WhatIsAskedForDuringAnExchangeWaitsForItsEnd) {
     put(at("f"), "text");

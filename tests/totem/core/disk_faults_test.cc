@@ -1,5 +1,5 @@
 // The disk that keeps the ring numbers is slow or hangs while a ring is to form: who waits for
-// whom, and who excludes whom (properties.md M1, M2; docs/protocol.md, "Start, and ring numbers").
+// whom, and who excludes whom (properties.md M1, M2; protocol.md, "Start, and ring numbers").
 #include <array>
 
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-// Rules of the Totem paper that no other test states by itself; docs/paper.md lists all of them.
+// Rules of the Totem paper that no other test states by itself; paper.md lists all of them.
 #include <memory>
 #include <optional>
 #include <set>

@@ -1,5 +1,5 @@
 // Recovery and the delivery at a configuration change, one rule at a time (totem.md 5.5, 6.2;
-// docs/protocol.md, "RECOVERY").
+// docs/internals/protocol.md, "RECOVERY").
 #include "totem/core/recovery.h"
 
 #include <gtest/gtest.h>
