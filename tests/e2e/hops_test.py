@@ -2,7 +2,7 @@
 """What the hop of a token costs the protocol thread of a loaded ring: one receive, one send, no timer.
 
 Over udp there is a second receive: what was multicast lies in another socket and must be read before the
-token is believed (docs/admin/performance.md). bench/hops prints all calls, beside those of corosync.
+token is believed (docs/internals/architecture.md). bench/hops prints all calls, beside those of corosync.
 """
 
 import unittest

@@ -108,6 +108,35 @@ class Guide(machines.MachinesTest):
             wanted, said = (re.sub(r"-\d{10}'", "'", text) for text in ("\n".join(output), lab.shell(node, command)))
             self.assertEqual([line.rstrip() for line in said.splitlines()], wanted.splitlines(), command)
 
+    def follow(self, lab, heading):
+        """Runs the commands of a section that shows no output. Each must succeed."""
+        for block in console_blocks(heading):
+            for node, command, output in steps(block):
+                self.assertEqual([], output)
+                lab.shell(node, command)
+
+    @harness.long_only
+    def test_lost_quorum_and_a_dead_node(self):
+        lab = self.machines(3)
+        lab.form()
+        lab.shell(3, "echo 'name: guest' >/etc/pve/qemu-server/100.conf")
+        old_key = lab.shell(1, "sha256sum " + machines.KEY)
+        for node in (2, 3):
+            lab.stop_daemons(node, signal="KILL")
+        wait_for("node1 alone", lambda: re.search(r"Total votes: +1\b", lab.attempt(1, "pvecm", "status")[1]), 20)
+
+        self.follow(lab, "Quorum is lost")
+        lab.start_daemons(2)
+        lab.wait_writable([2, 1])
+        self.assertEqual("alone\n", lab.shell(2, "cat /etc/pve/hello"))
+
+        lab.shell(3, "umount -l /etc/pve; rm -r /etc/corosync/* /var/lib/corosync/* /var/lib/pve-cluster")
+        self.follow(lab, "Replace a dead node")
+        lab.wait_writable(lab.nodes())
+        self.assertEqual("alone\nname: guest\n", lab.shell(3, "cd /etc/pve; cat hello nodes/node1/qemu-server/*"))
+        self.assertRegex(lab.pvecm(3, "nodes"), r"3 +1 node3 \(local\)")
+        self.assertNotEqual(old_key, lab.shell(3, "sha256sum " + machines.KEY))
+
 
 if __name__ == "__main__":
     unittest.main()
