@@ -15,9 +15,9 @@ GOOD = {
                  "[web](https://example.org/elsewhere.md#nothing), docs/guide.md, ./check, /etc/totem/other.\n",
     "check": "cat $here/docs/guide.md ../README.md\n",
     "docs/README.md": "<!-- outside pages -->\n| `wire.md` 5 | [guide.md](guide.md) |\n<!-- end -->\n",
-    "docs/internals/properties.md": "| id | name | property |\n| E4 | atomicity | Same set. |\n| E2.1 | self | Included. |\n"
-                          "| E3b | sent | Sent. |\n",
-    "docs/guide.md": "# First steps, with `ring.conf`\n\nE4, E2.1 and E3b. See internals/properties.md, `totem/core/node.h`,\n"
+    "docs/internals/properties.md": "| id | name | property |\n| E4 | atomicity | Same set. |\n"
+                                    "| E2.1 | self | Included. |\n| E3b | sent | Sent. |\n",
+    "docs/guide.md": "# First steps, with `ring.conf`\n\nE4, E2.1 and E3b. See properties.md, `totem/core/node.h`,\n"
                      "`totem/core/node`, `totem/core/{node,codec}.h`, `node.h`, `core/co*.h`, read/write, -O2.\n"
                      "## Twice\n## Twice\n[second](#twice-1), `array[1](x)`\n```\n# not a heading\n```\n",
     "packaging/man/totemd.8": "See \\fIdocs/guide.md\\fR.\n",
