@@ -171,4 +171,54 @@ TEST_F(ExpectedVotes, AReloadEndsWhatAnOldFileMadeAllExpect) {
     EXPECT_EQ(numbers(node), (Numbers{true, 3, 3, 2, 2}));
 }
 
+TEST_F(ExpectedVotes, AnOverrideOutlivesAReloadThatLeavesTheVotesAlone) {
+    cluster.start_all(3);
+    cluster.form(ids({1}));
+    set_expected(1, 1, ids({1}));
+    auto& node = cluster.at(1);
+    votequorum::Options options = node.votes.ballot().options();
+    node.votes.reconfigure(options, node.out);
+    cluster.settle(ids({1}));
+    EXPECT_EQ(numbers(node), (Numbers{true, 1, 1, 1, 1}));
+
+    options.expected_votes = 4;
+    node.votes.reconfigure(options, node.out);
+    cluster.settle(ids({1}));
+    EXPECT_EQ(numbers(node), (Numbers{false, 4, 4, 1, 3}));
+}
+
+// Node 1 is off, so the votes present do not reach the configured ones.
+TEST_F(ExpectedVotes, AnOverrideEndsWhenItsNodeJoinsAMajority) {
+    cluster.start_all(5);
+    cluster.form(ids({2}));
+    cluster.form(ids({3, 4, 5}));
+    set_expected(2, 1, ids({2}));
+    cluster.form(ids({2, 3, 4, 5}));
+    for (const std::uint32_t each : {2, 3, 4, 5}) {
+        EXPECT_EQ(numbers(cluster.at(each)), (Numbers{true, 5, 5, 4, 3})) << each;
+    }
+}
+
+// The three votes present exceed the two of its old file, but not the seven that the others expect.
+TEST_F(ExpectedVotes, ANodeWithAnOldFileDoesNotLowerWhatOthersExpect) {
+    cluster.start_all(7);
+    cluster.start({.self = NodeId{3}, .expected_votes = 2});
+    EXPECT_FALSE(cluster.quorate({1, 2, 3}));
+    EXPECT_EQ(numbers(cluster.at(3)), (Numbers{false, 7, 7, 3, 4}));
+}
+
+TEST_F(ExpectedVotes, AHostCanGiveUpAnOverride) {
+    cluster.start_all(5);
+    const Nodes side = ids({1, 2});
+    cluster.form(side);
+    set_expected(1, 2, side);
+    set_votes(1, 2, side);
+    ASSERT_TRUE(cluster.at(2).quorate());
+    cluster.at(1).votes.give_up_override(cluster.at(1).out);
+    cluster.settle(side);
+    for (const std::uint32_t each : {1, 2}) {
+        EXPECT_EQ(numbers(cluster.at(each)), (Numbers{false, 5, 5, 2, 3})) << each;
+    }
+}
+
 }  // namespace

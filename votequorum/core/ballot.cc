@@ -63,6 +63,16 @@ std::uint32_t Ballot::expected_by_file() const {
                : all_votes();
 }
 
+bool Ballot::keeps_expected_with(const Options& options) const {
+    const auto device_votes = [](const Options& of) { return of.device ? of.device->votes : 0; };
+    const bool same_votes = options.votes == options_.votes &&
+                            device_votes(options) == device_votes(options_) &&
+                            std::ranges::is_permutation(options.listed, options_.listed);
+    const bool lowered = self().expected_votes < all_votes();
+    return options.expected_votes == options_.expected_votes &&
+           (last_man_standing() || (lowered && same_votes));
+}
+
 void Ballot::keep_only(std::span<const NodeId> nodes) {
     if (!quorate_) {
         expect_everybody();
@@ -90,6 +100,10 @@ void Ballot::admit(std::span<const NodeId> members, const Records& records) {
         if (const auto at = records.find(node); at != records.end()) {
             take_over(at->second);
         }
+    }
+    // Where quorate sides merge, the lower expected votes of an override end.
+    if (quorate_) {
+        expect_of_members(clamped(tally().highest_expected));
     }
 }
 
@@ -227,7 +241,7 @@ void Ballot::reconfigure(const Options& options) {
 void Ballot::raise_expected(Verdict& verdict) {
     const Votes total = std::max(votes_if_device_votes(), std::exchange(assumed_votes_, 0));
     if (total > self().expected_votes) {
-        verdict.expected_raised = clamped(total);
+        verdict.expected_raised = clamped(std::max(total, tally().highest_expected));
         expect_of_members(*verdict.expected_raised);
     }
     if (tracked_ && self().expected_votes > *tracked_) {

@@ -441,24 +441,18 @@ Outcome VoteQuorum::cancel_wait_for_all(Outbox& out) {
 }
 
 void VoteQuorum::reconfigure(const Options& options, Outbox& out) {
-    // A reload for another reason does not call for the votes that last_man_standing has given up.
-    const bool stands =
-        ballot_.last_man_standing() && options.expected_votes == ballot_.options().expected_votes;
+    const bool keeps_expected = ballot_.keeps_expected_with(options);
     const std::uint32_t device_votes = ballot_.device_votes();
     const bool waited = ballot_.waiting_for_all();
     ballot_.reconfigure(options);
     if (!waited) {
         tell_of_waiting(out);
     }
-    told_expected_ = ballot_.all_votes();
     device_.configure(options.device);
     device_due_ = device_due_ || ballot_.device_votes() != device_votes;
-    if (options.votes != own_votes_) {
-        own_votes_ = options.votes;
-        record_due_ = true;
-    }
-    if (!stands && ballot_.expected_by_file() != ballot_.self().expected_votes) {
-        expected_due_ = true;
+    restore_own_votes();
+    if (!keeps_expected) {
+        restore_expected();
     }
     decide(Report::kChanges, out);
     send_due(out);

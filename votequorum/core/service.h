@@ -106,8 +106,12 @@ class VoteQuorum final : public totem::group::Service {
                                     totem::group::Outbox& out);
     [[nodiscard]] Outcome cancel_wait_for_all(totem::group::Outbox& out);
     // The configuration was read again; what differs from what is in force is told to all. Options
-    // that count only at start (wait_for_all) are left as they are.
+    // that count only at start (wait_for_all) are left as they are, and so are lowered expected
+    // votes if the votes of the file are the same.
     void reconfigure(const Options& options, totem::group::Outbox& out);
+    // This node's votes and the expected votes go back to those of the file. Expected votes are the
+    // ring's, so that ends an override for all its members. Without an override nothing is sent.
+    void give_up_override(totem::group::Outbox& out);
 
     // This node is about to stop. With allow_downscale it gives up its votes and its quorum for
     // good, and says so; without, nothing happens.
@@ -200,6 +204,8 @@ class VoteQuorum final : public totem::group::Service {
     void plan_wake(totem::group::Outbox& out) const;
     void open_window(totem::group::Outbox& out);
     void close_window(totem::group::Outbox& out);
+    void restore_own_votes();
+    void restore_expected();
     void scale_down(totem::group::Outbox& out);
     void tell_of_fewer_votes(std::string_view option, std::uint32_t before,
                              totem::group::Outbox& out) const;

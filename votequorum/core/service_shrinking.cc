@@ -1,5 +1,6 @@
 // VoteQuorum: the options by which only those that are here are expected. last_man_standing: some
-// time after a loss; allow_downscale: as soon as a node says that it leaves.
+// time after a loss; allow_downscale: as soon as a node says that it leaves. And the way
+// back to the votes of the file.
 #include "votequorum/core/service.h"
 
 namespace votequorum {
@@ -48,6 +49,22 @@ void VoteQuorum::scale_down(Outbox& out) {
     if (ballot_.self().expected_votes != before) {
         tell_of_fewer_votes("allow_downscale", before, out);
     }
+}
+
+void VoteQuorum::give_up_override(Outbox& out) {
+    restore_own_votes();
+    restore_expected();
+    send_due(out);
+}
+
+void VoteQuorum::restore_own_votes() {
+    record_due_ = record_due_ || own_votes_ != ballot_.options().votes;
+    own_votes_ = ballot_.options().votes;
+}
+
+void VoteQuorum::restore_expected() {
+    told_expected_ = ballot_.all_votes();
+    expected_due_ = expected_due_ || ballot_.expected_by_file() != ballot_.self().expected_votes;
 }
 
 }  // namespace votequorum
