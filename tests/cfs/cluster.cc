@@ -298,6 +298,9 @@ void Cluster::input(std::uint32_t id, ReplicaInput input) { step(node(id), std::
 void Cluster::step(Node& node, ReplicaInput input) {
     ReplicaEffects out;
     node.replica->step(now, std::move(input), out);
+    if (const auto invariant = node.replica->broken_invariant()) {
+        fail("S24: " + std::string(*invariant));
+    }
     take(node, out);
 }
 

@@ -234,6 +234,73 @@ TEST(ReplicaVotes, OfAStrangerOnTheRingHoldUpNobody) {
     }
 }
 
+// Node 3 was cut off while node 5 was removed. Its corosync.conf is among the files that it lacks.
+TEST(ReplicaVotes, AMemberWithOtherVotesCatchesUpAndFollowsWithoutCounting) {
+    cfs::testing::RunningCluster cluster({.nodes = {1, 2, 3, 4, 5}});
+    cluster.power_cut(5);
+    cluster.split({{1, 2, 4}, {3}});
+    cluster.options.voting = equal_votes({1, 2, 3, 4});
+    for (const std::uint32_t id : {1U, 2U, 4U}) {
+        cluster.set_voting(id, cluster.options.voting);
+    }
+    cluster.run(3s);
+    cluster.make(1, "missed");
+    cluster.run(100ms);
+    EXPECT_FALSE(cluster.status(3).in_sync);
+    cluster.heal();
+    cluster.run(4s);
+    EXPECT_TRUE(cluster.status(3).in_sync && cluster.has(3, "missed"));
+    cluster.make(1, "later");
+    cluster.run(100ms);
+    EXPECT_TRUE(cluster.has(3, "later"));
+    EXPECT_EQ(cluster.status(3).obstacle, Obstacle::kVoting);
+    EXPECT_EQ(cluster.status(1).absent, std::vector{totem::NodeId{3}});
+    cluster.kill(3);
+    cluster.start(3);
+    EXPECT_TRUE(cluster.has(3, "later"));
+    cluster.run(4s);
+    EXPECT_TRUE(cluster.status(3).in_sync);
+    cluster.set_voting(3, cluster.options.voting);
+    cluster.run(2s);
+    EXPECT_TRUE(cluster.replica(3).writable() && cluster.status(3).in_sync);
+}
+
+// It alone has written, so its history wins as soon as the votes agree.
+TEST(ReplicaVotes, AMemberWithOtherVotesKeepsAHistoryThatWouldWinAndDisturbsNobody) {
+    cfs::testing::RunningCluster cluster({.always_quorate = true, .overrides = true});
+    cluster.split({{1, 2}, {3}});
+    cfs::Voting lowered = cluster.options.voting;
+    lowered.expected = 1;
+    cluster.set_voting(3, lowered);
+    cluster.run(2s);
+    cluster.make(3, "alone");
+    cluster.run(100ms);
+    cluster.set_voting(3, equal_votes({1, 2, 3, 4}));
+    cluster.heal();
+    cluster.run(5s);
+    const std::uint64_t epoch = cluster.status(1).epoch;
+    cluster.run(20s);
+    EXPECT_TRUE(cluster.replica(1).writable());
+    EXPECT_EQ(cluster.status(1).epoch, epoch);
+    EXPECT_FALSE(cluster.status(3).in_sync);
+    cluster.set_voting(3, cluster.options.voting);
+    cluster.run(3s);
+    EXPECT_TRUE(cluster.all_writable() && cluster.has(1, "alone"));
+}
+
+TEST(ReplicaVotes, ARemovedNodeDoesNotCatchUp) {
+    cfs::testing::RunningCluster cluster({.nodes = {1, 2, 3, 4}});
+    cluster.options.voting = equal_votes({1, 2, 3});
+    for (const std::uint32_t id : {1U, 2U, 3U}) {
+        cluster.set_voting(id, cluster.options.voting);
+    }
+    cluster.run(4s);
+    const auto ticket = cluster.make(1, "later");
+    cluster.run(1s);
+    EXPECT_TRUE(cluster.done(ticket));
+    EXPECT_FALSE(cluster.status(4).in_sync || cluster.has(4, "later"));
+}
+
 // Who hears of them first must not refuse what the others would have taken.
 TEST(ReplicaVotes, ThatChangeLetWritersWait) {
     Cluster cluster({.nodes = {1, 2, 3, 4}, .voting = equal_votes({1, 2, 3})});

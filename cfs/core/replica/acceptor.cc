@@ -9,16 +9,16 @@ namespace cfs::replication {
 namespace {
 
 HistoryReport parent_of(const Epoch& epoch) {
-    return {epoch.proposal.parent, {}, epoch.origin, false, epoch.proposal.lineage};
+    return {epoch.proposal().parent, {}, epoch.origin(), false, epoch.proposal().lineage};
 }
 
 // Whether the history of an open epoch wins against `own`, which its proposer did not consider.
 bool wins_against(const Epoch& epoch, NodeId self, const HistoryReport& own) {
     HistoryReport theirs = parent_of(epoch);
-    theirs.last.position = {epoch.proposal.epoch, theirs.last.position.index + 1};
-    theirs.lineage.add(epoch.terms, theirs.last.position, false);
-    const ResolutionRules rules{epoch.proposal.voting, epoch.proposal.choice};
-    return resolve({{self, own}, {epoch.proposer, theirs}}, rules).winner == epoch.proposer;
+    theirs.last.position = {epoch.number(), theirs.last.position.index + 1};
+    theirs.lineage.add(epoch.terms(), theirs.last.position, false);
+    const ResolutionRules rules{epoch.proposal().voting, epoch.proposal().choice};
+    return resolve({{self, own}, {epoch.proposer(), theirs}}, rules).winner == epoch.proposer();
 }
 
 }  // namespace
@@ -27,31 +27,38 @@ void Acceptor::step(Epoch& epoch) {
     if (!group_->may_act()) {
         return;
     }
-    if (epoch.promise_given) {
+    if (epoch.is_promised()) {
         follow_up(epoch);
-    } else if (!accepts_votes(epoch)) {
+    } else if (!may_join(epoch)) {
         return;
-    } else if (epoch.following) {
-        storage_->follow(epoch.proposal.lineage);
-        epoch.promise_wanted = true;
+    } else if (epoch.is_following()) {
+        storage_->follow(epoch.proposal().lineage);
+        epoch.want_promise();
     } else {
         join_with_other_state(epoch);
     }
 }
 
-bool Acceptor::accepts_votes(const Epoch& epoch) {
-    const Propose& proposal = epoch.proposal;
+// Votes decide only whether this replica's promise counts. It may always follow an open epoch that
+// lists it, since the files may hold the corosync.conf that it has missed.
+bool Acceptor::may_join(Epoch& epoch) {
+    const Propose& proposal = epoch.proposal();
     const NodeId self = context_->self();
     const bool half_allowed = group_->is_device_half() && exchange_->may_use_device();
-    if (proposal.voting != group_->voting() || !group_->listed(self) ||
-        (proposal.device_half && !half_allowed)) {
+    const bool agrees =
+        proposal.voting == group_->voting() && (!proposal.device_half || half_allowed);
+    const bool learns = epoch.is_open() && !TOTEM_MUTANT(no_catch_up_with_other_votes);
+    if (!proposal.voting.listed(self) || (!agrees && !learns)) {
         return false;
     }
     if (proposal.epoch <= storage_->promised()) {
         exchange_->want_next_round();
         return false;
     }
-    if (epoch.open || waives_earlier_votes(proposal.voting) ||
+    if (!agrees) {
+        epoch.become_learner();
+    }
+    if (epoch.is_open() || waives_earlier_votes(proposal.voting) ||
         votes_after(proposal).covers(storage_->record().earlier) ||
         !related(storage_->report(), parent_of(epoch))) {
         return true;
@@ -72,56 +79,49 @@ void Acceptor::join_with_other_state(Epoch& epoch) {
     const bool contradicted = exchange_->facts().contradicting.contains(context_->self());
     const bool behind =
         !own.branch && (supersedes(parent_of(epoch), own) || TOTEM_MUTANT(promise_above_parent));
-    if (epoch.yields && !epoch.open) {
-        epoch.promise_wanted = true;
-    } else if (epoch.yields || (!contradicted && behind) ||
-               (!contradicted && epoch.open && wins_against(epoch, context_->self(), own))) {
+    if (epoch.yields() && !epoch.is_open()) {
+        epoch.want_promise();
+    } else if (epoch.yields() || (!contradicted && behind) ||
+               (!contradicted && epoch.is_open() && wins_against(epoch, context_->self(), own))) {
         catch_up_->step(epoch);
-    } else if (contradicted || epoch.open) {
+    } else if (!epoch.is_learner() && (contradicted || epoch.is_open())) {
         exchange_->want_next_round();
     }
 }
 
 void Acceptor::follow_up(Epoch& epoch) {
-    const bool durable = epoch.promise_stored || TOTEM_MUTANT(promise_before_stored);
-    if (durable && context_->due(epoch.promised)) {
+    const bool durable =
+        epoch.promise() == Epoch::PromiseState::kStored || TOTEM_MUTANT(promise_before_stored);
+    if (durable && !epoch.is_learner() && context_->due(promised_)) {
         const bool newcomer =
             storage_->record().newcomer || !related(storage_->report(), parent_of(epoch));
-        context_->send(Promised{epoch.terms.name, newcomer});
+        context_->send(Promised{epoch.name(), newcomer});
     }
-    if (!epoch.following && (epoch.open || !epoch.yields)) {
+    if (!epoch.is_following() && (epoch.is_open() || !epoch.yields())) {
         catch_up_->step(epoch);
         // The epoch may have opened with no other holder of its parent than a silent one.
-        if (epoch.yields && catch_up_->has_tried_all_donors()) {
+        if (epoch.yields() && catch_up_->has_tried_all_donors()) {
             exchange_->want_next_round();
         }
     }
-    if (epoch.open && epoch.following && epoch.turns.synced(context_->self()) &&
+    if (epoch.is_open() && epoch.is_following() && epoch.turns().synced(context_->self()) &&
         (!group_->kept_quorum() || !group_->unmet().empty())) {
-        group_->shares_epoch(epoch.proposal.voting, epoch.turns.synced());
+        group_->shares_epoch(epoch.proposal().voting, epoch.turns().synced());
     }
 }
 
 bool Acceptor::on(NodeId sender, const Promised& promised, Epoch& epoch) {
-    if (promised.epoch != epoch.terms.name || !epoch.proposal.voting.listed(sender)) {
+    if (promised.epoch != epoch.name() || !epoch.proposal().voting.listed(sender)) {
         return false;
     }
-    epoch.promised.back = epoch.promised.back || sender == context_->self();
-    if (!epoch.turns.synced(sender)) {
-        epoch.turns.add_synced(sender);
-        epoch.active = context_->now();
-        if (promised.newcomer) {
-            epoch.newcomers.push_back(sender);
-        }
-    }
-    if (epoch.open || !opens(epoch.proposal, epoch.turns.synced(), epoch.newcomers)) {
+    promised_.back = promised_.back || sender == context_->self();
+    if (!epoch.count_promise(sender, promised.newcomer, context_->now())) {
         return false;
     }
-    epoch.open = true;
-    const char* const kind = epoch.proposal.device_half        ? "with the quorum device"
-                             : epoch.proposal.voting.lowered() ? "override"
-                                                               : "";
-    context_->notify(Notice::Kind::kEpochOpened, epoch.proposer, epoch.proposal.epoch, kind);
+    const char* const kind = epoch.proposal().device_half        ? "with the quorum device"
+                             : epoch.proposal().voting.lowered() ? "override"
+                                                                 : "";
+    context_->notify(Notice::Kind::kEpochOpened, epoch.proposer(), epoch.number(), kind);
     return true;
 }
 

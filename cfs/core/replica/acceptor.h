@@ -19,11 +19,12 @@ class Acceptor {
           catch_up_(&catch_up) {}
 
     void step(Epoch& epoch);
+    void end_epoch() { promised_ = {}; }
     // Returns whether this promise opens the epoch.
     bool on(NodeId sender, const Promised& promised, Epoch& epoch);
 
   private:
-    [[nodiscard]] bool accepts_votes(const Epoch& epoch);
+    [[nodiscard]] bool may_join(Epoch& epoch);
     void follow_up(Epoch& epoch);
     void join_with_other_state(Epoch& epoch);
 
@@ -32,6 +33,7 @@ class Acceptor {
     Storage* storage_;
     Exchange* exchange_;
     CatchUp* catch_up_;
+    Resend promised_;
 };
 
 }  // namespace cfs::replication

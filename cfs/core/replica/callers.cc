@@ -78,10 +78,11 @@ void Callers::apply_local(PendingOperation& pending) {
 }
 
 void Callers::end_epoch() {
-    if (*epoch_ && (*epoch_)->open) {
+    if (*epoch_ && (*epoch_)->is_open()) {
         timeouts_from_ = context_->now();
     }
     pending_.begin_epoch();
+    renewal_asked_ = false;
 }
 
 PendingOperation* Callers::find(const OperationId& id) {
@@ -102,7 +103,7 @@ void Callers::applied(const Turns::Turn& turn, const Applied& applied) {
         pending->outcome = applied.outcome;
         pending->forgotten = applied.turn == Applied::Turn::kForgotten;
         pending->earlier = applied.turn == Applied::Turn::kRepeated &&
-                           applied.position.epoch != (*epoch_)->proposal.epoch;
+                           applied.position.epoch != (*epoch_)->number();
     }
 }
 
@@ -115,8 +116,7 @@ void Callers::adopted(std::uint64_t turn) {
         switch (history.known(pending.id)) {
             case History::Known::kRepeated:
                 pending.outcome = history.record(pending.id).outcome;
-                pending.earlier =
-                    history.record(pending.id).position.epoch != (*epoch_)->proposal.epoch;
+                pending.earlier = history.record(pending.id).position.epoch != (*epoch_)->number();
                 break;
             case History::Known::kForgotten:
                 pending.outcome = Outcome{Errno::kStale, {}, storage_->state().tree().version()};
@@ -134,8 +134,8 @@ void Callers::adopted(std::uint64_t turn) {
 std::vector<PendingOperation*> Callers::due_to_send() {
     // What is not ordered yet is held by every member, and who cannot hold it gives up following.
     // So all members together keep to half of what one can hold.
-    const std::size_t held = (*epoch_)->turns.held_bytes();
-    const std::size_t senders = (*epoch_)->turns.synced().size();
+    const std::size_t held = (*epoch_)->turns().held_bytes();
+    const std::size_t senders = (*epoch_)->turns().synced().size();
     std::vector<PendingOperation*> due;
     std::size_t underway = 0;
     std::size_t flying = 0;
@@ -175,7 +175,7 @@ void Callers::send() {
     if (pending_.empty()) {
         return;
     }
-    Operate together{(*epoch_)->terms.name, {}};
+    Operate together{(*epoch_)->name(), {}};
     std::size_t bytes = 0;
     for (PendingOperation* const pending : due_to_send()) {
         if (pending->sent && TOTEM_MUTANT(retry_applied_twice)) {
@@ -207,12 +207,12 @@ void Callers::send() {
 // So the proposer writes one, and so does a member whose callers wait for it. Nothing precedes
 // epoch 0. The same operation discards the unfinished large writes of earlier runs of this daemon.
 void Callers::submit_bookkeeping() {
-    Epoch& epoch = **epoch_;
+    const Epoch& epoch = **epoch_;
     const NodeId self = context_->self();
     const Life life = context_->options().life;
-    const bool renew = epoch.renewed == 0 && !epoch.renewal_asked &&
+    const bool renew = epoch.renewed() == 0 && !renewal_asked_ &&
                        !TOTEM_MUTANT(ack_of_earlier_epoch) &&
-                       ((epoch.proposer == self && epoch.proposal.parent.position.epoch != 0) ||
+                       ((epoch.proposer() == self && epoch.proposal().parent.position.epoch != 0) ||
                         std::ranges::any_of(pending_.all(), &PendingOperation::earlier));
     const bool discard =
         !std::exchange(parts_discarded_, true) &&
@@ -220,7 +220,7 @@ void Callers::submit_bookkeeping() {
             return part.id.node == self && part.id.life != life;
         });
     if (renew || discard) {
-        epoch.renewal_asked = true;
+        renewal_asked_ = true;
         submit_own(DiscardChunks{self, life}, storage_->state().history().records().back().time);
     }
 }
@@ -234,11 +234,11 @@ bool Callers::is_durable(const PendingOperation& pending) const {
     }
     const Epoch& epoch = **epoch_;
     if (TOTEM_MUTANT(ack_on_delivery) || TOTEM_MUTANT(ack_without_majority)) {
-        return TOTEM_MUTANT(ack_on_delivery) || pending.turn <= epoch.stored;
+        return TOTEM_MUTANT(ack_on_delivery) || pending.turn <= epoch.stored();
     }
     const bool sure = !pending.earlier || TOTEM_MUTANT(ack_of_earlier_epoch) ||
-                      (epoch.renewed != 0 && epoch.turns.settled(epoch.renewed));
-    return sure && epoch.turns.settled(pending.turn);
+                      (epoch.renewed() != 0 && epoch.turns().settled(epoch.renewed()));
+    return sure && epoch.turns().settled(pending.turn);
 }
 
 void Callers::answer_durable() {
@@ -291,7 +291,7 @@ void Callers::answer(const PendingOperation& pending, Refusal refusal, Outcome o
     if (!pending.ticket) {
         return;
     }
-    const std::uint64_t epoch = *epoch_ && (*epoch_)->open ? (*epoch_)->proposal.epoch : 0;
+    const std::uint64_t epoch = *epoch_ && (*epoch_)->is_open() ? (*epoch_)->number() : 0;
     context_->out().answers.push_back({*pending.ticket, refusal, outcome, epoch});
     if (refusal == Refusal::kUncertain) {
         context_->notify(Notice::Kind::kUncertain, context_->self(), pending.id.number);

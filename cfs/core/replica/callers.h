@@ -56,6 +56,7 @@ class Callers {
     std::uint64_t number_ = 0;  // of the last operation
     Instant timeouts_from_;     // when an epoch last opened or ended
     bool parts_discarded_ = false;
+    bool renewal_asked_ = false;  // in this epoch
 };
 
 }  // namespace cfs::replication

@@ -5,7 +5,6 @@
 
 #include "cfs/core/replica/resolution.h"
 #include "cfs/core/replica/wire_fields.h"
-#include "totem/core/mutant.h"
 
 namespace cfs::replication {
 
@@ -53,13 +52,13 @@ std::optional<NodeId> CatchUp::next_donor(const Epoch& epoch) const {
     const auto usable = [&](NodeId node) {
         return node != context_->self() && !failed_donors_.contains(node);
     };
-    if (usable(epoch.proposer) &&
-        (!epoch.open || epoch.yields || epoch.turns.synced(epoch.proposer))) {
-        return epoch.proposer;
+    if (usable(epoch.proposer()) &&
+        (!epoch.is_open() || epoch.yields() || epoch.turns().synced(epoch.proposer()))) {
+        return epoch.proposer();
     }
-    const std::vector<NodeId> synced = epoch.turns.synced();
+    const std::vector<NodeId> synced = epoch.turns().synced();
     const auto found = std::ranges::find_if(synced, usable);
-    return epoch.open && found != synced.end() ? std::optional(*found) : std::nullopt;
+    return epoch.is_open() && found != synced.end() ? std::optional(*found) : std::nullopt;
 }
 
 void CatchUp::step(Epoch& epoch) {
@@ -82,7 +81,7 @@ void CatchUp::step(Epoch& epoch) {
 }
 
 bool CatchUp::begin_transfer(const Epoch& epoch) {
-    if (!next_donor(epoch) && epoch.open) {
+    if (!next_donor(epoch) && epoch.is_open()) {
         failed_donors_.clear();  // each of them once more
         tried_all_ = true;
     }
@@ -149,10 +148,11 @@ void CatchUp::end_epoch() {
 
 std::optional<Aside> CatchUp::changes_to_save(const Adoption& next, const Epoch& epoch) const {
     const HistoryReport own = storage_->report();
-    if (own.imported && has_cluster_writes(epoch.proposal.lineage)) {
+    if (own.imported && has_cluster_writes(epoch.proposal().lineage)) {
         return std::nullopt;  // it counts as empty, and its files are still in config.db
     }
-    const HistoryReport theirs{{next.state.position(), {}}, {}, epoch.origin, false, next.lineage};
+    const HistoryReport theirs{
+        {next.state.position(), {}}, {}, epoch.origin(), false, next.lineage};
     const History& history = storage_->state().history();
     const bool loses_writes = !covers(theirs, own);
     std::uint64_t common = last_common(history, next.state.history());
@@ -184,12 +184,12 @@ std::optional<Aside> CatchUp::changes_to_save(const Adoption& next, const Epoch&
 // The old state stays until the store is free to take the new one in one transaction.
 void CatchUp::adopt(Epoch& epoch) {
     const TransferGoal goal = *receiver_->goal();
-    if (goal.turn < epoch.turns.forgotten() || goal.turn > epoch.turns.received()) {
+    if (goal.turn < epoch.turns().forgotten() || goal.turn > epoch.turns().received()) {
         drop_transfer();  // too old: the operations after it were not kept
         context_->wake_at(context_->now() + context_->options().repeat);
         return;
     }
-    if (!lineage_ || !plausible(epoch.proposal, goal)) {
+    if (!lineage_ || !plausible(epoch.proposal(), goal)) {
         give_up_donor("its state does not belong to the current epoch");
         return;
     }
@@ -210,10 +210,7 @@ void CatchUp::adopt(Epoch& epoch) {
                                            "imported ones, which are saved where they differ"
                                          : "; the cluster's files have replaced the imported ones";
     }
-    epoch.applied = goal.turn + (TOTEM_MUTANT(turn_after_transfer_lost) ? 1 : 0);
-    epoch.following = epoch.promise_wanted = true;
-    epoch.renewed = goal.position.epoch == epoch.proposal.epoch ? goal.turn : 0;
-    epoch.turns.forget(goal.turn);
+    epoch.state_adopted(goal.turn, goal.position);
     receiver_.reset();
     fetched_ = {};
     storage_->adopt(std::move(next));

@@ -11,7 +11,7 @@ constexpr std::chrono::seconds kSnapshotKept{10};
 
 void Donor::answer(const Epoch& epoch, const TransferHead& head, Bytes question) {
     const NodeId self = context_->self();
-    if (!epoch.following || (epoch.proposer != self && !epoch.turns.synced(self))) {
+    if (!epoch.is_following() || (epoch.proposer() != self && !epoch.turns().synced(self))) {
         return;
     }
     Served& served = transfers_[head.id.asker];
@@ -34,8 +34,8 @@ void Donor::answer(const Epoch& epoch, const TransferHead& head, Bytes question)
 std::shared_ptr<const TransferSnapshot> Donor::snapshot(const Epoch& epoch) {
     auto snapshot = last_snapshot_.lock();
     if (!snapshot || Point{snapshot->position, snapshot->state} != storage_->here() ||
-        snapshot->turn != epoch.applied) {
-        snapshot = transfer_snapshot(storage_->state(), epoch.applied);
+        snapshot->turn != epoch.applied()) {
+        snapshot = transfer_snapshot(storage_->state(), epoch.applied());
         last_snapshot_ = snapshot;
     }
     return snapshot;

@@ -114,18 +114,7 @@ void Exchange::on(NodeId sender, const Propose& proposal) {
         !group_->listed(sender)) {
         return;
     }
-    Epoch& epoch = epoch_->emplace();
-    epoch.proposal = proposal;
-    epoch.proposer = sender;
-    epoch.origin = origin_of(proposal, sender);
-    epoch.terms = {name_of(proposal, sender), proposal.succession, name_of(proposal.voting),
-                   quorum_of(proposal, sender)};
-    epoch.turns = Turns(epoch.terms.quorum);
-    std::erase_if(epoch.terms.quorum.voters,
-                  [&](const Voter& each) { return !group_->nodes().contains(each.node); });
-    epoch.active = context_->now();
-    epoch.following = storage_->here() == proposal.parent;
-    epoch.yields = std::ranges::count(proposal.yielding, storage_->here().state) != 0;
+    epoch_->emplace(proposal, sender, group_->nodes(), storage_->here(), context_->now());
 }
 
 void Exchange::votes_changed() {
@@ -139,10 +128,10 @@ void Exchange::ask_for_next_round() {
     }
     const ReplicaOptions& options = context_->options();
     const CurrentEpoch& epoch = *epoch_;
-    if (epoch && !epoch->open && epoch->proposal.voting == group_->voting()) {
+    if (epoch && !epoch->is_open() && epoch->proposal().voting == group_->voting()) {
         const auto timeout =
             options.donor_wait * (1U << std::min(round_.number, kRoundDoublingsMax));
-        if (!context_->waits_until(epoch->active + timeout)) {
+        if (!context_->waits_until(epoch->last_activity() + timeout)) {
             want_next_round();
         }
     }

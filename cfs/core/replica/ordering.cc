@@ -23,7 +23,7 @@ constexpr std::chrono::milliseconds kUnawaitedDelay{10};
 }  // namespace
 
 bool Ordering::on(NodeId sender, const Operate& operate, Epoch& epoch) {
-    if (!epoch.open || operate.epoch != epoch.terms.name || !epoch.turns.synced(sender)) {
+    if (!epoch.is_open() || operate.epoch != epoch.name() || !epoch.turns().synced(sender)) {
         return true;
     }
     for (const Bytes bytes : operate.operations) {
@@ -41,55 +41,50 @@ bool Ordering::on(NodeId sender, const Operate& operate, Epoch& epoch) {
 }
 
 void Ordering::receive(const OperationId& id, Bytes bytes, Epoch& epoch) {
-    epoch.turns.receive(id, bytes);
+    epoch.turns().receive(id, bytes);
     if (id.node != context_->self()) {
-        epoch.last_of_other_nodes = epoch.turns.received();
+        report_.last_of_other_nodes = epoch.turns().received();
     }
-    callers_->delivered(id, epoch.turns.received());
-    if (epoch.turns.held_bytes() > context_->options().buffered_bytes_max) {
+    callers_->delivered(id, epoch.turns().received());
+    if (epoch.turns().held_bytes() > context_->options().buffered_bytes_max) {
         // Too much to hold. This replica takes another one's state instead.
-        epoch.turns.forget(epoch.turns.received());
-        epoch.following = false;
+        epoch.stop_following();
         catch_up_->drop_transfer();
     }
 }
 
 void Ordering::on(NodeId sender, const Progress& progress, Epoch& epoch) {
-    if (progress.epoch == epoch.terms.name) {
-        epoch.progress.back = epoch.progress.back || sender == context_->self();
-        epoch.turns.on_progress(sender, progress);
+    if (progress.epoch == epoch.name()) {
+        report_.message.back = report_.message.back || sender == context_->self();
+        epoch.turns().on_progress(sender, progress);
     }
 }
 
 void Ordering::apply_ordered(Epoch& epoch) {
-    if (!epoch.following || !epoch.promise_given) {
+    if (!epoch.is_following() || !epoch.is_promised()) {
         return;
     }
     const bool early = TOTEM_MUTANT(store_at_delivery) || TOTEM_MUTANT(ack_on_delivery);
-    const std::uint64_t ready = early ? epoch.turns.received() : epoch.turns.ordered();
-    while (epoch.applied < ready && epoch.applied - epoch.given < kUnstoredMax) {
-        const Turns::Turn* const turn = epoch.turns.find(epoch.applied + 1);
+    const std::uint64_t ready = early ? epoch.turns().received() : epoch.turns().ordered();
+    while (epoch.applied() < ready && epoch.applied() - epoch.handed_over() < kUnstoredMax) {
+        const Turns::Turn* const turn = epoch.turns().find(epoch.applied() + 1);
         TOTEM_CHECK(turn != nullptr);
         const auto operation = decode_operation(turn->operation);
         TOTEM_CHECK(operation.has_value());  // it was decoded when it came
-        epoch.applied += 1;
         const Applied applied = storage_->apply(*operation);
-        if (epoch.renewed == 0 && applied.turn == Applied::Turn::kFirst) {
-            epoch.renewed = epoch.applied;
-        }
         callers_->applied(*turn, applied);
         if (std::holds_alternative<RequestUnlock>(operation->change)) {
             answer_unlock(*operation, epoch);
         }
-        epoch.turns.forget(epoch.applied);
+        epoch.operation_applied(applied.turn == Applied::Turn::kFirst);
     }
 }
 
 // The lowest synced member that is not lagging times the locks. Two that think so do no harm, since
 // the unlock names the version that was seen.
 void Ordering::answer_unlock(const Operation& operation, const Epoch& epoch) {
-    for (const NodeId node : epoch.turns.synced()) {
-        if (node < context_->self() && !epoch.turns.lagging(node)) {
+    for (const NodeId node : epoch.turns().synced()) {
+        if (node < context_->self() && !epoch.turns().lagging(node)) {
             return;
         }
     }
@@ -101,13 +96,13 @@ void Ordering::answer_unlock(const Operation& operation, const Epoch& epoch) {
 
 void Ordering::watch_lagging_members(Epoch& epoch) {
     std::vector<Turns::LagChange> changes;
-    epoch.turns.look(context_->now(), context_->options().member_wait, changes);
+    epoch.turns().look(context_->now(), context_->options().member_wait, changes);
     for (const Turns::LagChange& change : changes) {
         context_->notify(
             change.lagging ? Notice::Kind::kMemberLagging : Notice::Kind::kMemberCaughtUp,
             change.node);
     }
-    if (const auto next = epoch.turns.next_look(context_->options().member_wait)) {
+    if (const auto next = epoch.turns().next_look(context_->options().member_wait)) {
         context_->wake_at(*next);
     }
 }
@@ -115,62 +110,63 @@ void Ordering::watch_lagging_members(Epoch& epoch) {
 // A delivered promise may be a late one from an earlier view of the same name. A member that has
 // yielded counts once the parent is on its disk.
 std::optional<Progress> Ordering::own_progress(const Epoch& epoch) const {
-    if (!epoch.following || !epoch.promise_given || !epoch.turns.synced(context_->self()) ||
-        (epoch.yields && storage_->adopting())) {
+    if (!epoch.is_following() || !epoch.is_promised() || !epoch.turns().synced(context_->self()) ||
+        (epoch.yields() && storage_->adopting())) {
         return std::nullopt;
     }
-    return Progress{epoch.terms.name, epoch.turns.received(), epoch.turns.chain(), epoch.stored,
-                    std::max(epoch.applied, epoch.stored)};
+    return Progress{epoch.name(), epoch.turns().received(), epoch.turns().chain(), epoch.stored(),
+                    std::max(epoch.applied(), epoch.stored())};
 }
 
 void Ordering::count_own_progress(Epoch& epoch) {
     if (const auto progress = own_progress(epoch)) {
-        epoch.turns.on_progress(context_->self(), *progress);
+        epoch.turns().on_progress(context_->self(), *progress);
     }
 }
 
 // When to send what is new. Each message wakes every member, so it goes out at once only if another
 // node waits for it. Of this node's own operations the others need no news while they are a replica
 // quorum themselves, and "shown" can travel with "durable" if the disk is quick.
-std::optional<Instant> Ordering::report_time(const Progress& progress, Epoch& epoch) const {
-    const Progress& sent = epoch.last_progress;
+std::optional<Instant> Ordering::report_time(const Progress& progress, const Epoch& epoch) {
+    const Progress& sent = report_.sent;
     if (progress == sent) {
         return std::nullopt;
     }
     const auto concerns_others = [&](std::uint64_t Progress::*what) {
-        return sent.*what < std::min(progress.*what, epoch.last_of_other_nodes);
+        return sent.*what < std::min(progress.*what, report_.last_of_other_nodes);
     };
     const auto others_lack_quorum_at = [&](std::uint64_t received) {
         return sent.received < progress.received &&
-               !epoch.turns.sufficient_without(context_->self(), received);
+               !epoch.turns().sufficient_without(context_->self(), received);
     };
     const Instant now = context_->now();
     if (sent.epoch != progress.epoch || concerns_others(&Progress::received) ||
         concerns_others(&Progress::durable) || others_lack_quorum_at(0)) {
         return now;
     }
-    epoch.news_since = epoch.news_since.value_or(now);
+    report_.news_since = report_.news_since.value_or(now);
     if (concerns_others(&Progress::shown) || others_lack_quorum_at(progress.received)) {
-        epoch.awaited_since = epoch.awaited_since.value_or(now);
-        return std::min(*epoch.awaited_since + kAwaitedDelay, *epoch.news_since + kUnawaitedDelay);
+        report_.awaited_since = report_.awaited_since.value_or(now);
+        return std::min(*report_.awaited_since + kAwaitedDelay,
+                        *report_.news_since + kUnawaitedDelay);
     }
-    epoch.awaited_since.reset();
-    return *epoch.news_since + kUnawaitedDelay;
+    report_.awaited_since.reset();
+    return *report_.news_since + kUnawaitedDelay;
 }
 
 // One report is on its way at a time.
-void Ordering::report_progress(Epoch& epoch) {
+void Ordering::report_progress(const Epoch& epoch) {
     const auto progress = own_progress(epoch);
     if (!progress) {
         return;
     }
     const std::optional<Instant> at = report_time(*progress, epoch);
-    if (epoch.progress.back) {
-        epoch.progress = {};
+    if (report_.message.back) {
+        report_.message = {};
     }
-    if ((epoch.progress.at || (at && !context_->before(*at))) && context_->due(epoch.progress)) {
-        epoch.last_progress = *progress;
-        epoch.news_since = epoch.awaited_since = std::nullopt;
+    if ((report_.message.at || (at && !context_->before(*at))) && context_->due(report_.message)) {
+        report_.sent = *progress;
+        report_.news_since = report_.awaited_since = std::nullopt;
         context_->send(*progress);
     }
 }

@@ -27,12 +27,22 @@ class Ordering {
     void count_own_progress(Epoch& epoch);
     void apply_ordered(Epoch& epoch);
     void watch_lagging_members(Epoch& epoch);
-    void report_progress(Epoch& epoch);
+    void report_progress(const Epoch& epoch);
+    void end_epoch() { report_ = {}; }
 
   private:
+    // What this replica has reported of its progress in the current epoch.
+    struct Report {
+        Resend message;
+        Progress sent;
+        // Since when there is progress that was not sent, and some that another node may wait for.
+        std::optional<Instant> news_since, awaited_since;
+        std::uint64_t last_of_other_nodes = 0;  // the log index of their last operation
+    };
+
     void receive(const OperationId& id, Bytes bytes, Epoch& epoch);
     [[nodiscard]] std::optional<Progress> own_progress(const Epoch& epoch) const;
-    [[nodiscard]] std::optional<Instant> report_time(const Progress& progress, Epoch& epoch) const;
+    [[nodiscard]] std::optional<Instant> report_time(const Progress& progress, const Epoch& epoch);
     void answer_unlock(const Operation& operation, const Epoch& epoch);
 
     Context* context_;
@@ -40,6 +50,7 @@ class Ordering {
     const Publisher* publisher_;
     Callers* callers_;
     CatchUp* catch_up_;
+    Report report_;
 };
 
 }  // namespace cfs::replication

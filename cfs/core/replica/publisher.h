@@ -21,7 +21,7 @@ class Publisher {
     bool mark() { return !std::exchange(unpublished_, true); }
 
     // The state comes from the store. After a full disk it may be older than what readers have
-    // seen. They keep their tree until the replica is writable again.
+    // seen. They keep their tree until the replica is in sync again.
     void loaded(const State& state, bool again) {
         held_back_ =
             again && !context_->options().local && !TOTEM_MUTANT(disk_shown_when_read_again);
@@ -31,8 +31,8 @@ class Publisher {
         mark();
     }
 
-    void publish(State& state, bool writable) {
-        if (held_back_ && writable) {
+    void publish(State& state, bool in_sync) {
+        if (held_back_ && in_sync) {
             held_back_ = false;
             compare_trees(*published_, state.tree(), context_->out().changed);
         }

@@ -30,6 +30,10 @@ class Replica::Machine {
     [[nodiscard]] const Status& status() const noexcept { return tracker_.status(); }
     [[nodiscard]] const auto& tree() const noexcept { return publisher_.tree(); }
     [[nodiscard]] const replication::Storage& storage() const noexcept { return storage_; }
+    [[nodiscard]] std::optional<std::string_view> broken_invariant() const {
+        const auto broken = epoch_ ? epoch_->broken_invariant() : std::nullopt;
+        return broken || phase_ != Phase::kRunning ? broken : storage_.broken_invariant();
+    }
 
   private:
     enum class Phase : std::uint8_t {
@@ -124,7 +128,7 @@ void Replica::Machine::pump() {
         callers_.fail_all(now);
     }
     callers_.fail_overdue(now);
-    publisher_.publish(storage_.state(), now == Obstacle::kNone);
+    publisher_.publish(storage_.state(), now == Obstacle::kNone || tracker_.in_sync());
     tracker_.update(now, now == Obstacle::kDiskFull ? std::optional(disk_deadline_) : std::nullopt);
     chooser_.step(status(), exchange_.name());
 }
@@ -141,7 +145,7 @@ void Replica::Machine::agree_on_epoch() {
 
 void Replica::Machine::run_epoch() {
     donor_.drop_unused_snapshots();
-    const bool open = epoch_ && epoch_->open;
+    const bool open = epoch_ && epoch_->is_open();
     const bool active = open && group_.may_act();
     if (active) {
         ordering_.count_own_progress(*epoch_);
@@ -188,6 +192,8 @@ bool Replica::Machine::cut_off(Obstacle obstacle) const {
 }
 
 void Replica::Machine::end_epoch() {
+    acceptor_.end_epoch();
+    ordering_.end_epoch();
     catch_up_.end_epoch();
     donor_.end_epoch();
     callers_.end_epoch();
@@ -292,8 +298,8 @@ void Replica::Machine::handle(NodeId sender, const Transfer& transfer) {
     if (!epoch_) {
         return;
     }
-    if (!epoch_->open && sender == epoch_->proposer) {
-        epoch_->active = context_.now();  // it is helping a member to promise
+    if (!epoch_->is_open() && sender == epoch_->proposer()) {
+        epoch_->note_activity(context_.now());  // it is helping a member to promise
     }
     if (!peek->is_question) {
         catch_up_.on_answer(sender, peek->head, transfer);
@@ -396,5 +402,8 @@ const TreeView& Replica::snapshot() const noexcept { return *machine_->tree(); }
 std::shared_ptr<const TreeView> Replica::shared_snapshot() const { return machine_->tree(); }
 const State& Replica::state() const noexcept { return machine_->storage().state(); }
 std::uint64_t Replica::promised() const noexcept { return machine_->storage().stored_promise(); }
+std::optional<std::string_view> Replica::broken_invariant() const {
+    return machine_->broken_invariant();
+}
 
 }  // namespace cfs

@@ -18,6 +18,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <variant>
 #include <vector>
 
@@ -181,6 +182,9 @@ struct Status {
     std::uint64_t epoch = 0;  // the open one; 0: none
     bool override_epoch = false;
     bool local = false;
+    // Readers see the files of the open epoch. That also holds on a replica that is read-only
+    // because it has other votes, and never in local mode.
+    bool in_sync = false;
     std::vector<NodeId> members;  // of the view, ascending
     std::vector<NodeId> synced;   // of the open epoch, ascending
     std::vector<NodeId> lagging;  // synced, but not waited for, ascending
@@ -274,6 +278,8 @@ class Replica {
     // For checkers and tests.
     [[nodiscard]] const State& state() const noexcept;
     [[nodiscard]] std::uint64_t promised() const noexcept;
+    // The first invariant that the last step has broken; absent if all hold. A daemon does not ask.
+    [[nodiscard]] std::optional<std::string_view> broken_invariant() const;
 
   private:
     class Machine;  // replica.cc

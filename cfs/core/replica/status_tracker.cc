@@ -53,7 +53,18 @@ Obstacle StatusTracker::obstacle(Obstacle own) {
 // fetch those as part of the exchange.
 bool StatusTracker::catches_up_in_exchange() const {
     const Epoch& epoch = **from_.epoch;
-    return was_writable_ && !epoch.promise_given && !epoch.yields;
+    return was_writable_ && !epoch.is_promised() && !epoch.yields();
+}
+
+// A member that yields has promised before it saves its changes.
+bool StatusTracker::has_state_of(const Epoch& epoch) const {
+    return epoch.is_following() && !(epoch.yields() && from_.storage->adopting());
+}
+
+bool StatusTracker::in_sync() const {
+    const CurrentEpoch& epoch = *from_.epoch;
+    return from_.group->may_act() && epoch && epoch->is_open() && epoch->is_promised() &&
+           has_state_of(*epoch);
 }
 
 Obstacle StatusTracker::group_obstacle() const {
@@ -116,24 +127,23 @@ Obstacle StatusTracker::once_votes_have_spread(Obstacle obstacle) const {
 }
 
 Obstacle StatusTracker::epoch_obstacle(const Epoch& epoch) const {
-    if (epoch.proposal.voting != from_.group->voting()) {
+    if (epoch.proposal().voting != from_.group->voting()) {
         // The round may have begun long ago, and the next one is on its way.
         return from_.exchange->next_round_wanted() ? Obstacle::kExchange
                                                    : once_votes_have_spread(Obstacle::kVoting);
     }
-    // A member that yields has promised before it saves its changes.
-    if (!epoch.following || (epoch.yields && from_.storage->adopting())) {
+    if (!has_state_of(epoch)) {
         return Obstacle::kBehind;
     }
-    return epoch.open && epoch.turns.synced(context_->self()) ? Obstacle::kNone
-                                                              : Obstacle::kExchange;
+    return epoch.is_open() && epoch.turns().synced(context_->self()) ? Obstacle::kNone
+                                                                     : Obstacle::kExchange;
 }
 
 std::vector<NodeId> StatusTracker::awaited_in_exchange() const {
     std::vector<NodeId> nodes;
     if (const CurrentEpoch& epoch = *from_.epoch) {
         std::ranges::copy_if(from_.group->nodes(), std::back_inserter(nodes),
-                             [&](NodeId node) { return !epoch->turns.synced(node); });
+                             [&](NodeId node) { return !epoch->turns().synced(node); });
         return nodes;
     }
     nodes = from_.exchange->unheard();
@@ -191,6 +201,7 @@ void StatusTracker::update(Obstacle obstacle, std::optional<Instant> until) {
     next.obstacle = obstacle;
     next.waiting_for = waiting_for(obstacle);
     next.local = context_->options().local;
+    next.in_sync = in_sync();
     next.members.assign(from_.group->nodes().begin(), from_.group->nodes().end());
     if (obstacle != Obstacle::kNone) {
         const bool moving = obstacle == Obstacle::kExchange || obstacle == Obstacle::kStalled ||
@@ -202,13 +213,13 @@ void StatusTracker::update(Obstacle obstacle, std::optional<Instant> until) {
     if (obstacle == Obstacle::kConflict) {
         next.sides = from_.exchange->election().resolution().sides;
     }
-    if (const CurrentEpoch& epoch = *from_.epoch; epoch && epoch->open) {
-        next.epoch = epoch->proposal.epoch;
-        next.override_epoch = epoch->proposal.succession == SuccessionName{};
-        next.synced = epoch->turns.synced();
-        next.lagging = epoch->turns.lagging();
+    if (const CurrentEpoch& epoch = *from_.epoch; epoch && epoch->is_open()) {
+        next.epoch = epoch->number();
+        next.override_epoch = epoch->proposal().succession == SuccessionName{};
+        next.synced = epoch->turns().synced();
+        next.lagging = epoch->turns().lagging();
         next.absent = missing_voters(from_.group->voting(),
-                                     [&](NodeId node) { return epoch->turns.synced(node); });
+                                     [&](NodeId node) { return epoch->turns().synced(node); });
     }
     if (next != status_) {
         status_ = std::move(next);

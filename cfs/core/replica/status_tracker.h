@@ -27,9 +27,12 @@ class StatusTracker {
     // `until`: when the replica's own reason is checked again.
     void update(Obstacle obstacle, std::optional<Instant> until);
     [[nodiscard]] const Status& status() const noexcept { return status_; }
+    // See Status::in_sync.
+    [[nodiscard]] bool in_sync() const;
 
   private:
     [[nodiscard]] bool catches_up_in_exchange() const;
+    [[nodiscard]] bool has_state_of(const Epoch& epoch) const;
     [[nodiscard]] Obstacle group_obstacle() const;
     [[nodiscard]] Obstacle exchange_obstacle() const;
     [[nodiscard]] Obstacle election_obstacle() const;

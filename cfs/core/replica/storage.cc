@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "cfs/core/replica/imported.h"
+#include "cfs/core/replica/invariants.h"
 
 namespace cfs::replication {
 
@@ -42,7 +43,7 @@ Applied Storage::apply(const Operation& operation) {
     }
     ChangeWatch watch(state_.tree(), operation);
     const std::uint64_t version = state_.tree().version();
-    const Applied applied = state_.apply(local ? promised() : (*epoch_)->proposal.epoch, operation);
+    const Applied applied = state_.apply(local ? promised() : (*epoch_)->number(), operation);
     note(operation, applied);
     if (state_.tree().version() != version) {
         watch.finish(state_.tree(), applied.outcome.inode, context_->out().changed);
@@ -89,17 +90,19 @@ void Storage::adopt(Adoption adoption) {
 }
 
 void Storage::record_promise(Epoch& epoch) {
-    const Propose& proposal = epoch.proposal;
+    const Propose& proposal = epoch.proposal();
     promised_ = proposal.epoch;
-    record_.epoch = epoch.terms.name;
-    record_.terms = epoch.terms;
+    record_.epoch = epoch.name();
+    record_.terms = epoch.terms();
     record_.override_epoch = proposal.succession == SuccessionName{};
-    record_.device_half = proposal.device_half || (record_.device_half && record_.override_epoch);
+    record_.device_half = (proposal.device_half && !epoch.is_learner()) ||
+                          (record_.device_half && record_.override_epoch);
     record_.earlier.merge(votes_after(proposal));
     if (proposal.choice.epoch > record_.choice.epoch) {
         record_.choice = proposal.choice;
     }
-    epoch.promise_given = record_changed_ = true;
+    record_changed_ = true;
+    epoch.promise_recorded();
 }
 
 void Storage::update_record() {
@@ -107,23 +110,23 @@ void Storage::update_record() {
         return;
     }
     Epoch& epoch = **epoch_;
-    if (epoch.promise_wanted && !epoch.promise_given) {
+    if (epoch.promise() == Epoch::PromiseState::kWanted) {
         record_promise(epoch);
     }
-    if (!epoch.promise_given) {
+    if (!epoch.is_promised()) {
         return;
     }
     // Also if the votes are those of before: other nodes may have promised by votes that were
     // taken back, and insist on those until they hear of a later epoch that has opened.
-    if (epoch.open && record_.earlier.opened().epoch < promised_) {
+    if (epoch.is_open() && record_.earlier.opened().epoch < promised_) {
         record_.earlier.open(promised_);
         record_changed_ = true;
     }
-    const bool newcomer = record_.newcomer && !epoch.open;
-    if (epoch.following &&
-        (record_.branch || record_.origin != epoch.origin || record_.newcomer != newcomer)) {
+    const bool newcomer = record_.newcomer && !epoch.is_open();
+    if (epoch.is_following() &&
+        (record_.branch || record_.origin != epoch.origin() || record_.newcomer != newcomer)) {
         record_.branch.reset();
-        record_.origin = epoch.origin;
+        record_.origin = epoch.origin();
         record_.newcomer = newcomer;
         record_changed_ = true;
     }
@@ -137,8 +140,7 @@ void Storage::commit() {
     if (unstored_ || (record_changed_ && promised_ != 0)) {
         hand_over(state_.take_batch(), {});
     } else if (*epoch_) {
-        (*epoch_)->given = (*epoch_)->stored =
-            (*epoch_)->applied;  // retries leave nothing to store
+        (*epoch_)->nothing_to_store();
     }
 }
 
@@ -146,8 +148,9 @@ void Storage::hand_over(Batch batch, Commit commit) {
     unstored_ = false;
     commit.index = state_.position().index;
     if (*epoch_) {
-        commit.epoch = (*epoch_)->promise_given ? (*epoch_)->terms.name : EpochName{};
-        commit.turn = (*epoch_)->given = (*epoch_)->applied;
+        commit.epoch = (*epoch_)->is_promised() ? (*epoch_)->name() : EpochName{};
+        commit.turn = (*epoch_)->applied();
+        (*epoch_)->batch_handed_over();
     }
     // A database that has never promised has no record. Its lineage is derived when it is loaded.
     if (std::exchange(record_changed_, false) && promised_ != 0) {
@@ -183,11 +186,36 @@ Storage::Done Storage::stored(const Stored& input, bool wanted) {
         context_->notify(Notice::Kind::kSynced, context_->self(), done->turn,
                          *done->caught_up + copy);
     }
-    if (*epoch_ && (*epoch_)->terms.name == done->epoch) {
-        (*epoch_)->stored = done->turn;
-        (*epoch_)->promise_stored = true;
+    if (*epoch_ && (*epoch_)->name() == done->epoch) {
+        (*epoch_)->batch_stored(done->turn);
     }
     return Done::kBatch;
+}
+
+std::optional<std::string_view> Storage::broken_invariant() const {
+    const Position position = state_.position();
+    const auto broken = first_broken({
+        {stored_.epoch <= promised_, "the stored promise is above the last one given"},
+        {position.epoch <= promised_ || promised_ == 0,
+         "the state is of an epoch above the promise"},
+        {adopting() || stored_index_ <= position.index, "stored more than the state has"},
+        {record_.lineage.last_write().position.index <= position.index,
+         "the lineage has a write that the state lacks"},
+    });
+    if (broken || !*epoch_) {
+        return broken;
+    }
+    const Epoch& epoch = **epoch_;
+    const bool durable = epoch.promise() == Epoch::PromiseState::kStored;
+    return first_broken({
+        {!epoch.is_promised() || (promised_ == epoch.number() && record_.epoch == epoch.name()),
+         "the promise record is of another epoch"},
+        {!durable || stored_.epoch == epoch.number(), "the promise counts as stored, and is not"},
+        {!epoch.is_following() || epoch.applied() != 0 || here() == epoch.proposal().parent,
+         "it follows the epoch from another state than the parent"},
+        {epoch.renewed() == 0 || position.epoch == epoch.number(),
+         "the epoch counts as renewed, and the state has no operation of it"},
+    });
 }
 
 }  // namespace cfs::replication

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "cfs/core/replica/context.h"
 #include "cfs/core/replica/epoch.h"
@@ -56,6 +57,8 @@ class Storage {
     [[nodiscard]] bool adopting() const noexcept { return commit_ && commit_->caught_up; }
     // The index of the last stored operation.
     [[nodiscard]] std::uint64_t stored_index() const noexcept { return stored_index_; }
+    // Of the state, the promise and their relation to the current epoch; absent if all hold.
+    [[nodiscard]] std::optional<std::string_view> broken_invariant() const;
 
   private:
     struct Commit {
