@@ -13,6 +13,7 @@ target_precompile_headers(quorate_test_pch PUBLIC
 add_subdirectory(totem/core)
 add_subdirectory(totem/config)
 add_subdirectory(totem/link)
+add_subdirectory(totem/change)
 add_subdirectory(totem/rejoin)
 add_subdirectory(totem/diagnosis)
 add_subdirectory(totem/host)

@@ -35,6 +35,7 @@ const std::vector<Room>& rooms() {
     static const std::vector<Room> kRooms{
         {"totem/core", {}, true},
         {"totem/config", {"totem/core"}, true},
+        {"totem/change", {"totem/core"}, true},
         {"totem/link", {"totem/core"}, true},
         {"totem/rejoin", {"totem/core", "totem/config"}, true},
         {"totem/group", {"totem/core", "totem/link"}, true},
@@ -66,7 +67,7 @@ const std::vector<Room>& rooms() {
         {"totemctl", {"totem/core", "totem/net", "totemctl/engine"}},
         {"pvecm",
          {"cfs/control", "totem/core", "totem/config", "totem/host", "totem/net", "totem/process",
-          "totemctl/engine", "cfs/backup", "cfs/core", "totem/diagnosis"}},
+          "totemctl/engine", "cfs/backup", "cfs/core", "totem/diagnosis", "totem/change"}},
         // The simulator runs cores only; sealing is the one shell it borrows, for its sealed
         // profile.
         {"sim",
