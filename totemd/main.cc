@@ -15,6 +15,7 @@
 
 #include <fmt/format.h>
 
+#include "totem/config/misplaced.h"
 #include "totem/core/check.h"
 #include "totem/host/history.h"
 #include "totem/process/last_words.h"
@@ -148,6 +149,9 @@ int test(const CommandLine& line, const Configuration& configuration, Log& log) 
 void log_remarks(const Configuration& configuration, Log& log) {
     for (const std::string& warning : configuration.warnings) {
         log.write(Severity::kWarning, "MAIN", warning);
+    }
+    if (const auto missing = config::missing_provider(configuration.cluster)) {
+        log.write(Severity::kError, "MAIN", config::to_string(*missing));
     }
     if (const auto& cluster = configuration.cluster; !cluster.totem.assumption.empty()) {
         log.write(Severity::kNotice, "MAIN", cluster.file + ": " + cluster.totem.assumption);

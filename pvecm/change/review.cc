@@ -61,9 +61,8 @@ ConfigReview review_config(Context& context, const std::string& text,
     // A problem that the installed file has too does not stop a change, but it is shown.
     const config::Verdict alone = examine_successor(context, {}, text, file_name);
     for (const auto& problem : new_problems(alone.problems, verdict.problems)) {
-        verdict.warnings.push_back(
-            {problem.file, problem.line,
-             "totemd would not start, as with the installed file: " + problem.text});
+        verdict.warnings.push_back({problem.file, problem.line,
+                                    "the installed file has this problem too: " + problem.text});
     }
     ConfigReview review{verdict.problems, verdict.warnings, false, {}};
     const config::Verdict running = examine_for_cluster(

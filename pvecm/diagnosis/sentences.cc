@@ -73,6 +73,10 @@ constexpr auto kWordings = std::to_array<Wording>({
      "On %n, 'journalctl -u totemd' shows whether it fetches the newer file, or how to copy it."},
     {Cause::kRemoved, "%n was removed from the cluster, but still [runs|ran] totemd.",
      "Run 'pvecm leave' on %n."},
+    {Cause::kNoQuorumProvider,
+     "%n [runs|ran] without a quorum provider, so every part of a split cluster is quorate.",
+     "Write 'provider: corosync_votequorum' in the top-level section quorum of "
+     "/etc/corosync/corosync.conf on every node, and restart totemd."},
     {Cause::kSilent,
      "Nothing [is|was] heard from %n. From outside, a power failure, a crash, a frozen process and "
      "a network cut look the same.",

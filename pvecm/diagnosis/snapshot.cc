@@ -8,6 +8,7 @@
 
 #include "pvecm/commands/look.h"
 #include "totem/config/load.h"
+#include "totem/config/misplaced.h"
 #include "totem/diagnosis/problems.h"
 #include "totem/diagnosis/timeline.h"
 #include "totem/host/boot.h"
@@ -50,10 +51,20 @@ Snapshot ask_daemon(Cluster& cluster) {
     return snapshot;
 }
 
+std::optional<totem::config::ClusterConfig> installed_config(const Context& context) {
+    const auto text = totem::process::read_file(context.config.path());
+    return totem::config::parse(text ? *text : "", context.config.path()).draft;
+}
+
+// A provider that was added to the file takes effect only at a restart.
+bool lacks_provider(const Context& context, const View& view) {
+    const auto config = view.votequorum ? std::nullopt : installed_config(context);
+    return config && (!config->quorum.provider.empty() || missing_provider(*config));
+}
+
 void read_records_file(const Context& context, Snapshot& snapshot) {
     std::string directory = context.var_lib + "/corosync";
-    const auto text = totem::process::read_file(context.config.path());
-    if (const auto config = totem::config::parse(text ? *text : "", context.config.path()).draft) {
+    if (const auto config = installed_config(context)) {
         directory = config->system.state_dir.empty() ? directory : config->system.state_dir;
         for (const totem::config::NodeConfig& node : config->nodes) {
             snapshot.names.emplace(totem::NodeId{node.nodeid}, node.name);
@@ -142,6 +153,10 @@ Snapshot SnapshotSource::take() {
     }
     if (snapshot.view) {
         add_view(*snapshot.view, snapshot);
+        if (lacks_provider(*context_, *snapshot.view)) {
+            snapshot.problems.push_back(
+                {diagnosis::Cause::kNoQuorumProvider, {snapshot.view->self}});
+        }
     } else if (!snapshot.running) {
         snapshot.problems = explain_downtime(snapshot.records, totem::host::boot_id());
     }

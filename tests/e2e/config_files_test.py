@@ -1,5 +1,7 @@
 """Real daemons on configuration files as other tools write them and as people save them."""
 
+import json
+import re
 import unittest
 
 import harness
@@ -47,6 +49,32 @@ class ConfigFiles(harness.LabTest):
         cluster.lab("partition", "1", "2,3")
         cluster.wait_members([2, 3], 20)
         cluster.wait_members([1], 20, quorate=False)
+
+    def test_quorum_options_without_a_provider(self):
+        line = "provider: corosync_votequorum"
+        cluster = self.cluster([OURS] * 2, quorum="two_node: 1")
+
+        def pvecm(*words):
+            return cluster.run(1, cluster.program(1, "pvecm"), *words, check=False)
+
+        def advice():
+            return {one["cause"]: one["advice"] for one in json.loads(pvecm("explain", "--json"))["problems"]}
+        without = cluster.conf().replace(line, "")
+        cluster.write(1, "/run/new", without)
+        self.assertRegex(pvecm("config", "apply", "/run/new"), "(?s)%s.*Nothing was changed" % line)
+
+        self.write_conf(cluster, without)
+        cluster.start()
+        cluster.wait_log(1, re.compile("Members joined:.* 2"), 20)
+        self.assertRegex(cluster.log(1), r"error .*corosync.conf:\d+: 'quorum.two_node' does not .*" + line)
+        self.assertIn(line, advice()["no_quorum_provider"])
+        self.write_conf(cluster, cluster.conf())
+        self.assertIn("restart totemd", advice()["no_quorum_provider"])
+        for node in cluster.nodes():
+            cluster.stop(node)
+            cluster.start(node)
+        cluster.wait_members([1, 2], 20)
+        self.assertNotIn("no_quorum_provider", advice())
 
 
 if __name__ == "__main__":

@@ -115,7 +115,7 @@ ClusterConfig build_config(const FlatConfig& flat, History history, Report& repo
     config.system = build_system(flat, report);
     check_links(config, report);
     check_timers(config, report);
-    check_misplaced(flat, config, report);
+    check_misplaced_sealing(flat, config, report);
     return config;
 }
 

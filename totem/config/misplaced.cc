@@ -39,13 +39,14 @@ bool resembles(const Key& key, std::string_view option) {
 }
 
 bool asks_for_sealing(const Key& key) {
+    const std::string value = lower_case(key.text.substr(0, key.text.find_first_of(" \t#")));
     return (resembles(key, "secauth") || resembles(key, "crypto_cipher") ||
             resembles(key, "crypto_hash")) &&
-           !is_word("off|no|none|false|0", lower_case(key.text));
+           !value.empty() && !is_word("off|no|none|false|0", value);
 }
 
-bool asks_for_quorum(const Key& key) {
-    return lower_case(key.text).find("votequorum") != std::string::npos ||
+bool names_provider(const Key& key) {
+    return lower_case(key.text).find("corosync_votequorum") != std::string::npos ||
            resembles(key, "provider");
 }
 
@@ -63,7 +64,7 @@ const Key* quorum_option(const ClusterConfig& config) {
 
 }  // namespace
 
-void check_misplaced(const FlatConfig& flat, const ClusterConfig& config, Report& report) {
+void check_misplaced_sealing(const FlatConfig& flat, const ClusterConfig& config, Report& report) {
     const auto sealing = std::ranges::find_if(flat.unknown, asks_for_sealing);
     const TotemConfig& totem = config.totem;
     const bool encrypted =
@@ -74,18 +75,22 @@ void check_misplaced(const FlatConfig& flat, const ClusterConfig& config, Report
                            "' is not an option, and frames would be sent unsealed. Write 'secauth: "
                            "on' directly in section totem, or remove this line");
     }
+}
+
+std::optional<Warning> missing_provider(const ClusterConfig& config) {
     if (!config.quorum.provider.empty()) {
-        return;
+        return std::nullopt;
     }
-    const auto unknown = std::ranges::find_if(flat.unknown, asks_for_quorum);
-    const Key* key = unknown != flat.unknown.end() ? &*unknown : quorum_option(config);
-    if (key != nullptr) {
-        report.problem(Stage::kTotem, key->line,
-                       "'" + key->name +
-                           "' does not switch quorum on, so every part of a split cluster would be "
-                           "quorate. Write 'provider: corosync_votequorum' in a top-level section "
-                           "quorum, or remove this line");
+    const auto misplaced = std::ranges::find_if(config.keys, names_provider);
+    const Key* key = misplaced != config.keys.end() ? &*misplaced : quorum_option(config);
+    if (key == nullptr) {
+        return std::nullopt;
     }
+    return Warning{config.file, key->line,
+                   "'" + key->name +
+                       "' does not switch quorum on, so every part of a split cluster is quorate. "
+                       "Write 'provider: corosync_votequorum' in a top-level section quorum, or "
+                       "remove this line"};
 }
 
 }  // namespace totem::config

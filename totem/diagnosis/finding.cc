@@ -8,13 +8,34 @@ namespace totem::diagnosis {
 namespace {
 
 // In the order of Cause.
-constexpr auto kCauseNames = std::to_array<std::string_view>(
-    {"clean_stop",     "crash",        "power_off",       "pause",    "slow_disk",
-     "interface_down", "network_cut",  "one_way",         "loss",     "mtu",
-     "latency",        "no_multicast", "network_missing", "flapping", "wrong_key",
-     "duplicate_id",   "stale_config", "removed",         "silent",   "isolated",
-     "not_receiving",  "unresponsive", "token_lost",      "started",  "reconnected",
-     "requested",      "votes_changed"});
+constexpr auto kCauseNames = std::to_array<std::string_view>({"clean_stop",
+                                                              "crash",
+                                                              "power_off",
+                                                              "pause",
+                                                              "slow_disk",
+                                                              "interface_down",
+                                                              "network_cut",
+                                                              "one_way",
+                                                              "loss",
+                                                              "mtu",
+                                                              "latency",
+                                                              "no_multicast",
+                                                              "network_missing",
+                                                              "flapping",
+                                                              "wrong_key",
+                                                              "duplicate_id",
+                                                              "stale_config",
+                                                              "removed",
+                                                              "no_quorum_provider",
+                                                              "silent",
+                                                              "isolated",
+                                                              "not_receiving",
+                                                              "unresponsive",
+                                                              "token_lost",
+                                                              "started",
+                                                              "reconnected",
+                                                              "requested",
+                                                              "votes_changed"});
 static_assert(kCauseNames.size() == static_cast<std::size_t>(Cause::kVotesChanged) + 1);
 
 // Four of the last 64 heartbeats. One short outage loses up to three.

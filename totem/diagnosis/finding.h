@@ -29,6 +29,7 @@ enum class Cause : std::uint8_t {
     kDuplicateId,
     kStaleConfig,
     kRemoved,
+    kNoQuorumProvider,  // although the file of nodes asks for quorum
     // The following are symptoms, whose cause no record shows.
     kSilent,
     kIsolated,      // nodes, which is this node, lost all others at once

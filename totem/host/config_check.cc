@@ -3,6 +3,8 @@
 #include <filesystem>
 #include <system_error>
 
+#include "totem/config/misplaced.h"
+
 namespace totem::host {
 
 namespace {
@@ -80,6 +82,9 @@ config::Verdict examine_on_host(const config::Candidate& file,
     const config::ClusterConfig& cluster = *file.loaded.draft;
     config::Report report{cluster.file};
     report.merge(verdict.problems, {});
+    if (const auto missing = config::missing_provider(cluster)) {
+        report.problem(Stage::kTotem, missing->line, missing->text);
+    }
     if (cluster.totem.secauth) {
         check_key(cluster, paths, report);
     }

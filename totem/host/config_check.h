@@ -15,7 +15,8 @@ struct ConfigPaths {
 };
 
 // config::examine_for_cluster(), and then the files that the configuration names: the key, the log
-// files and the state directory. The verdict has a config exactly when it has no problems.
+// files and the state directory. A missing quorum provider is a problem here too. The verdict has a
+// config exactly when it has no problems.
 [[nodiscard]] config::Verdict examine_on_host(const config::Candidate& file,
                                               const config::ResolveOptions& options,
                                               const ConfigPaths& paths);

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "tests/totem/config/support.h"
+#include "totem/config/misplaced.h"
 
 namespace totem::config {
 namespace {
@@ -173,17 +174,24 @@ TEST(SavedFiles, AnEmptyOneIsCalledEmpty) {
     }
 }
 
-TEST(MisplacedOptions, QuorumIsNeverDropped) {
+// The line that missing_provider() names, or 0.
+std::uint32_t asks_for_quorum_at(const std::string& rest) {
+    const auto config = parse(with_totem(kExplicit, rest), "f").config;
+    return missing_provider(config.value_or(ClusterConfig{})).value_or(Warning{}).line;
+}
+
+TEST(MisplacedOptions, AFileWithoutAProviderRunsAndIsReported) {
     for (const std::string rest :
-         {"Quorum {\n provider: corosync_votequorum\n}\n", "provider: corosync_votequorum\n",
+         {"Quorum {\n provider: corosync_votequorum\n}\n", "\nprovider: corosync_votequorum\n",
           "quorum {\n provder: corosync_votequorum\n}\n", "quorum {\n two_node: 1\n}\n",
-          "quorum {\n provider:\n}\n",
+          "quorum {\n expected_votes: 2\n}\n", "quorum {\n provider:\n}\n",
           "logging {\n quorum {\n  provider: corosync_votequorum\n }\n}\n"}) {
-        EXPECT_NE(reading(with_totem(kExplicit, rest)).find("does not switch quorum on"),
-                  std::string::npos)
-            << rest;
+        EXPECT_EQ(reading(with_totem(kExplicit, rest)), "udpu off 3000") << rest;
+        EXPECT_EQ(asks_for_quorum_at(rest), rest.starts_with("logging") ? 19U : 18U) << rest;
     }
-    EXPECT_EQ(reading(with_totem(kExplicit, "quorum {\n two_node: 0\n}\n")), "udpu off 3000");
+    EXPECT_EQ(asks_for_quorum_at("quorum {\n two_node: 0\n}\n"), 0U);
+    EXPECT_EQ(asks_for_quorum_at("quorum {\n provider: corosync_votequorum\n two_node: 1\n}\n"),
+              0U);
 }
 
 TEST(MisplacedOptions, SealingIsNeverDropped) {
@@ -194,7 +202,9 @@ TEST(MisplacedOptions, SealingIsNeverDropped) {
                   std::string::npos)
             << line;
     }
-    EXPECT_EQ(reading(with_totem(open + " secuath: off\n")), "udpu off 3000");
+    for (const std::string line : {" secuath: off\n", " secuath: off # later\n", " secuath:\n"}) {
+        EXPECT_EQ(reading(with_totem(open + line)), "udpu off 3000") << line;
+    }
     EXPECT_EQ(reading(with_totem(open + " secauth: on\n secuath: on\n")), "udpu on 3000");
 }
 
