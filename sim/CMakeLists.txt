@@ -1,5 +1,5 @@
-# The simulated world. Cores only, and the seal, which needs libsodium but no socket; toml++ (headers)
-# for scenario files.
+# The simulator, in the four layers of README.md. It links only cores and the seal, which needs libsodium but no
+# socket, and reads scenario files with toml++.
 
 # A violation names its property in the words of docs/internals/properties.md: the first three columns, without markup.
 set(properties_page ../docs/internals/properties.md)
@@ -14,32 +14,61 @@ configure_file(checkers/property_rows.cc.in property_rows.cc @ONLY)
 set(property_rows_source ${CMAKE_CURRENT_BINARY_DIR}/property_rows.cc)
 set_source_files_properties(${property_rows_source} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
-quorate_shell(quorate_sim
-    world/administrator.cc world/arbiter.cc world/network_state.cc world/options.cc world/packet_network.cc
-    world/quorum_device.cc world/quorum_rules.cc world/record_traps.cc world/schedule.cc world/wire.cc
-    world/world.cc world/world_files.cc world/world_phases.cc
-    node/cfs_program.cc node/client_process.cc node/node_networks.cc node/ring_machine.cc node/sealed_port.cc
-    node/sim_node.cc node/sim_node_clients.cc node/sim_node_effects.cc node/sim_node_files.cc
-    node/sim_node_frames.cc node/stack_machine.cc node/store_disk.cc
-    workload/file_callers.cc workload/group_program.cc
-    trace/coverage.cc trace/file_ledger.cc trace/ledger.cc trace/recorder.cc trace/recorder_files.cc
-    checkers/checker.cc checkers/configurations.cc checkers/expected_votes.cc checkers/failover.cc
+# sim_hide(TARGET FOLDERS...): in TARGET, including a header of these folders is an error.
+function(sim_hide target)
+    set(hidden ${CMAKE_CURRENT_BINARY_DIR}/hidden_from_${target})
+    file(REMOVE_RECURSE ${hidden})
+    foreach(folder ${ARGN})
+        file(GLOB headers RELATIVE ${CMAKE_SOURCE_DIR} ${folder}/*.h)
+        foreach(header ${headers})
+            file(WRITE ${hidden}/${header} "#error ${target} may not include ${header}: see sim/README.md\n")
+        endforeach()
+    endforeach()
+    target_include_directories(${target} BEFORE PRIVATE ${hidden})
+endfunction()
+set(machine_folders network workload node cluster)
+set(runner_folders world scenario experiment report ask)
+
+quorate_shell(sim_model
+    model/draw_schedule.cc model/file_faults.cc model/graph.cc model/network_faults.cc model/network_state.cc
+    model/options.cc model/override_faults.cc model/partitions.cc model/quorum_faults.cc model/quorum_rules.cc
+    model/schedule.cc
+    trace/checker.cc trace/coverage.cc trace/file_ledger.cc trace/frame_rules.cc trace/ledger.cc trace/recorder.cc
+    trace/recorder_files.cc trace/trace_line.cc
+    DEPENDS cfs_core cfs_status totem_core totem_link totem_group totem_client votequorum_core)
+sim_hide(sim_model ${machine_folders} checkers ${runner_folders})
+
+quorate_shell(sim_machines
+    network/link_model.cc network/packet_network.cc network/wire.cc
+    workload/file_callers.cc workload/group_program.cc workload/status_program.cc workload/steady_writer.cc
+    node/cfs_program.cc node/client_process.cc node/frame_trace.cc node/node_networks.cc node/ring_id_file.cc
+    node/ring_machine.cc node/sealed_port.cc node/service_trace.cc node/sim_node.cc node/sim_node_clients.cc
+    node/sim_node_effects.cc node/sim_node_files.cc node/sim_node_frames.cc node/stack_machine.cc node/store_disk.cc
+    cluster/administrator.cc cluster/arbiter.cc cluster/fault_injector.cc cluster/quorum_device.cc
+    cluster/record_traps.cc
+    DEPENDS sim_model totem_config totem_doors votequorum_doors totem_seal)
+sim_hide(sim_machines checkers ${runner_folders})
+
+quorate_shell(sim_checkers
+    checkers/components.cc checkers/configurations.cc checkers/expected_votes.cc checkers/failover.cc
     checkers/file_authority.cc checkers/file_content.cc checkers/file_history.cc checkers/file_liveness.cc
-    checkers/file_model.cc checkers/file_sides.cc checkers/frame_rules.cc checkers/groups.cc
-    checkers/message_order.cc checkers/path_health.cc checkers/quorum.cc checkers/quorum_coverage.cc
-    checkers/rotation.cc checkers/safe_delivery.cc checkers/two_sides.cc checkers/virtual_synchrony.cc
-    scenario/campaign.cc scenario/draw_schedule.cc scenario/file_faults.cc scenario/network_faults.cc
-    scenario/override_faults.cc scenario/quorum_faults.cc scenario/scenario.cc scenario/shrink.cc
-    world/fault_injector.cc node/frame_trace.cc node/ring_id_file.cc node/service_trace.cc
-    trace/trace_line.cc checkers/property_names.cc ${property_rows_source} scenario/toml_table.cc
-    world/link_model.cc workload/steady_load.cc workload/steady_writer.cc
-    experiment/run.cc experiment/setup.cc experiment/state_log.cc experiment/timeline.cc
-    experiment/cluster.cc experiment/descriptions.cc experiment/expectations.cc experiment/limits.cc experiment/narration.cc
-    scenario/cluster_tables.cc scenario/experiment_file.cc scenario/timeline_tables.cc scenario/units.cc
+    checkers/file_model.cc checkers/file_sides.cc checkers/groups.cc checkers/message_order.cc
+    checkers/path_health.cc checkers/property_names.cc checkers/quorum.cc checkers/quorum_coverage.cc
+    checkers/rotation.cc checkers/safe_delivery.cc checkers/status_values.cc checkers/two_sides.cc
+    checkers/virtual_synchrony.cc
+    ${property_rows_source}
+    DEPENDS sim_model)
+sim_hide(sim_checkers ${machine_folders} ${runner_folders})
+
+# The runners, with report/ and ask/.
+quorate_shell(quorate_sim
+    world/world.cc world/world_files.cc world/world_phases.cc
+    scenario/campaign.cc scenario/scenario.cc scenario/shrink.cc scenario/toml_table.cc scenario/units.cc
     scenario/workers.cc
-    workload/status_program.cc checkers/status_values.cc
-    world/graph.cc scenario/partitions.cc checkers/components.cc
-    DEPENDS Threads::Threads cfs_core cfs_status totem_config totem_core totem_link totem_group totem_doors totem_client votequorum_core votequorum_doors totem_seal)
+    experiment/cluster.cc experiment/cluster_tables.cc experiment/descriptions.cc experiment/expectations.cc
+    experiment/experiment_file.cc experiment/limits.cc experiment/narration.cc experiment/run.cc experiment/setup.cc
+    experiment/state_log.cc experiment/steady_load.cc experiment/timeline.cc experiment/timeline_tables.cc
+    DEPENDS sim_machines sim_checkers Threads::Threads)
 target_compile_definitions(quorate_sim PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 
 add_subdirectory(report)

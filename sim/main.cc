@@ -14,8 +14,8 @@
 #include <CLI/CLI.hpp>
 
 #include "sim/ask/commands.h"
+#include "sim/experiment/experiment_file.h"
 #include "sim/scenario/campaign.h"
-#include "sim/scenario/experiment_file.h"
 #include "sim/scenario/shrink.h"
 #include "sim/scenario/units.h"
 #include "sim/scenario/workers.h"

@@ -7,7 +7,7 @@
 #include "sim/ask/picture.h"
 #include "sim/ask/reply.h"
 #include "sim/ask/words.h"
-#include "sim/scenario/experiment_file.h"
+#include "sim/experiment/experiment_file.h"
 #include "sim/scenario/units.h"
 
 namespace sim::ask {

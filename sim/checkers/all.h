@@ -36,9 +36,9 @@
 #include "sim/checkers/token_order.h"
 #include "sim/checkers/two_sides.h"
 #include "sim/checkers/virtual_synchrony.h"
-#include "sim/scenario/profile.h"
+#include "sim/model/options.h"
+#include "sim/model/profile.h"
 #include "sim/trace/recorder.h"
-#include "sim/world/options.h"
 
 namespace sim {
 

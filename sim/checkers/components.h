@@ -5,9 +5,9 @@
 #include <optional>
 #include <vector>
 
-#include "sim/checkers/checker.h"
-#include "sim/world/graph.h"
-#include "sim/world/options.h"
+#include "sim/model/graph.h"
+#include "sim/model/options.h"
+#include "sim/trace/checker.h"
 
 namespace sim {
 

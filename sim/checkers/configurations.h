@@ -5,7 +5,7 @@
 #include <map>
 #include <vector>
 
-#include "sim/checkers/checker.h"
+#include "sim/trace/checker.h"
 
 namespace sim {
 

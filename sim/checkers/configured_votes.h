@@ -7,8 +7,8 @@
 #include <algorithm>
 #include <vector>
 
+#include "sim/model/quorum_rules.h"
 #include "sim/trace/quorum_record.h"
-#include "sim/world/quorum_rules.h"
 
 namespace sim {
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "sim/checkers/checker.h"
+#include "sim/trace/checker.h"
 #include "totem/core/codec.h"
 
 namespace sim {

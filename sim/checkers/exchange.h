@@ -6,7 +6,7 @@
 #include <tuple>
 #include <vector>
 
-#include "sim/checkers/checker.h"
+#include "sim/trace/checker.h"
 #include "sim/trace/ledger.h"
 
 namespace sim {

@@ -3,7 +3,7 @@
 // quorum is that of the lowered votes.
 #pragma once
 
-#include "sim/checkers/checker.h"
+#include "sim/trace/checker.h"
 #include "sim/trace/file_ledger.h"
 
 namespace sim {

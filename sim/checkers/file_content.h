@@ -13,8 +13,8 @@
 #include <optional>
 #include <string>
 
-#include "sim/checkers/checker.h"
 #include "sim/checkers/file_model.h"
+#include "sim/trace/checker.h"
 #include "sim/trace/file_ledger.h"
 
 namespace sim {

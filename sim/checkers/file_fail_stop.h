@@ -7,7 +7,7 @@
 #include <optional>
 #include <vector>
 
-#include "sim/checkers/checker.h"
+#include "sim/trace/checker.h"
 #include "sim/trace/file_ledger.h"
 
 namespace sim {

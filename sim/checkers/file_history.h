@@ -3,7 +3,7 @@
 // twice (properties.md section 7).
 #pragma once
 
-#include "sim/checkers/checker.h"
+#include "sim/trace/checker.h"
 #include "sim/trace/file_ledger.h"
 
 namespace sim {

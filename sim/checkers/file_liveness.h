@@ -8,7 +8,7 @@
 #include <map>
 #include <vector>
 
-#include "sim/checkers/checker.h"
+#include "sim/trace/checker.h"
 #include "sim/trace/file_ledger.h"
 
 namespace sim {

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "sim/checkers/checker.h"
+#include "sim/trace/checker.h"
 #include "sim/trace/file_ledger.h"
 
 namespace sim {

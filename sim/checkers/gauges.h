@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "sim/checkers/checker.h"
+#include "sim/trace/checker.h"
 
 namespace sim {
 

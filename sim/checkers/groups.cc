@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "sim/world/random.h"
+#include "sim/model/random.h"
 
 namespace sim {
 

@@ -4,7 +4,7 @@
 
 #include <vector>
 
-#include "sim/checkers/checker.h"
+#include "sim/trace/checker.h"
 #include "sim/trace/ledger.h"
 
 namespace sim {

@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "sim/checkers/checker.h"
-#include "sim/world/options.h"
+#include "sim/model/options.h"
+#include "sim/trace/checker.h"
 
 namespace sim {
 

@@ -11,8 +11,8 @@
 #include <set>
 #include <vector>
 
-#include "sim/checkers/checker.h"
 #include "sim/checkers/configured_votes.h"
+#include "sim/trace/checker.h"
 
 namespace sim {
 

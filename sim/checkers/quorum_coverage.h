@@ -4,8 +4,8 @@
 
 #include <vector>
 
-#include "sim/checkers/checker.h"
 #include "sim/checkers/configured_votes.h"
+#include "sim/trace/checker.h"
 #include "sim/trace/recorder.h"
 
 namespace sim {

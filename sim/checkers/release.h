@@ -2,8 +2,8 @@
 // back (properties.md section 3; ground truth).
 #pragma once
 
-#include "sim/checkers/checker.h"
 #include "sim/checkers/held_by_all.h"
+#include "sim/trace/checker.h"
 
 namespace sim {
 

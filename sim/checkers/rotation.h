@@ -10,9 +10,9 @@
 #include <map>
 #include <vector>
 
-#include "sim/checkers/checker.h"
+#include "sim/model/options.h"
+#include "sim/trace/checker.h"
 #include "sim/trace/ledger.h"
-#include "sim/world/options.h"
 
 namespace sim {
 

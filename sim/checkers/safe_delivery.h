@@ -6,7 +6,7 @@
 #include <map>
 #include <vector>
 
-#include "sim/checkers/checker.h"
+#include "sim/trace/checker.h"
 #include "sim/trace/ledger.h"
 
 namespace sim {

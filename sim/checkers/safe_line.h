@@ -4,8 +4,8 @@
 
 #include <vector>
 
-#include "sim/checkers/checker.h"
 #include "sim/checkers/held_by_all.h"
+#include "sim/trace/checker.h"
 
 namespace sim {
 

@@ -1,5 +1,5 @@
 // R1, M5, M6, M9, M9b and M15: frames that must not matter change nothing
-// (sim/checkers/frame_rules.h judges which, and the node itself when it refuses one), and a node
+// (sim/trace/frame_rules.h judges which, and the node itself when it refuses one), and a node
 // that has gone on to another ring never speaks for an earlier one again (properties.md
 // sections 1.1, 3 and 4).
 #pragma once
@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "sim/checkers/checker.h"
+#include "sim/trace/checker.h"
 #include "totem/core/codec.h"
 
 namespace sim {

@@ -13,8 +13,8 @@
 #include <string>
 #include <vector>
 
-#include "sim/checkers/checker.h"
 #include "sim/checkers/configured_votes.h"
+#include "sim/trace/checker.h"
 
 namespace sim {
 

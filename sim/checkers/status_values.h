@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "sim/checkers/checker.h"
+#include "sim/trace/checker.h"
 #include "sim/trace/status_record.h"
 
 namespace sim {

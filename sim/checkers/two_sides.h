@@ -9,8 +9,8 @@
 #include <set>
 #include <vector>
 
-#include "sim/checkers/checker.h"
 #include "sim/checkers/configured_votes.h"
+#include "sim/trace/checker.h"
 
 namespace sim {
 

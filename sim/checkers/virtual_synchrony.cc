@@ -1,6 +1,6 @@
 #include "sim/checkers/virtual_synchrony.h"
 
-#include "sim/world/random.h"
+#include "sim/model/random.h"
 
 namespace sim {
 

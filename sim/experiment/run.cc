@@ -11,10 +11,10 @@
 #include "sim/experiment/sample_log.h"
 #include "sim/experiment/setup.h"
 #include "sim/experiment/state_log.h"
+#include "sim/experiment/steady_load.h"
 #include "sim/experiment/timeline.h"
+#include "sim/model/random.h"
 #include "sim/scenario/units.h"
-#include "sim/workload/steady_load.h"
-#include "sim/world/random.h"
 
 namespace sim {
 

@@ -7,8 +7,8 @@
 #include <map>
 #include <vector>
 
-#include "sim/checkers/checker.h"
 #include "sim/experiment/observation.h"
+#include "sim/trace/checker.h"
 
 namespace sim {
 

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <chrono>
 
+#include "sim/model/random.h"
+#include "sim/network/packet_network.h"
 #include "sim/trace/file_record.h"
-#include "sim/world/packet_network.h"
-#include "sim/world/random.h"
 #include "totem/client/group_client.h"
 #include "totem/config/quorum_check.h"
 #include "totem/core/codec.h"

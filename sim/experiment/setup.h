@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "sim/experiment/experiment.h"
-#include "sim/world/link_model.h"
-#include "sim/world/options.h"
-#include "sim/world/schedule.h"
+#include "sim/model/options.h"
+#include "sim/model/schedule.h"
+#include "sim/network/link_model.h"
 
 namespace sim {
 

@@ -6,9 +6,9 @@
 #include <optional>
 #include <vector>
 
-#include "sim/checkers/checker.h"
 #include "sim/experiment/observation.h"
 #include "sim/node/sim_node.h"
+#include "sim/trace/checker.h"
 
 namespace sim {
 

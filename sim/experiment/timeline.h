@@ -6,9 +6,9 @@
 #include <optional>
 #include <vector>
 
+#include "sim/cluster/fault_injector.h"
 #include "sim/experiment/experiment.h"
-#include "sim/world/fault_injector.h"
-#include "sim/world/link_model.h"
+#include "sim/network/link_model.h"
 
 namespace sim {
 

@@ -8,7 +8,7 @@
 #include <variant>
 
 #include "cfs/core/replica/replica_changes.h"
-#include "sim/world/random.h"
+#include "sim/model/random.h"
 #include "totem/client/cluster_watch.h"
 #include "totem/core/check.h"
 

@@ -13,15 +13,15 @@
 #include <utility>
 
 #include "cfs/core/replica/member.h"
+#include "sim/model/options.h"
 #include "sim/node/node_clock.h"
-#include "sim/node/program.h"
 #include "sim/node/store_disk.h"
 #include "sim/trace/file_record.h"
 #include "sim/trace/recorder.h"
 #include "sim/workload/file_callers.h"
+#include "sim/workload/program.h"
 #include "sim/workload/side_chooser.h"
 #include "sim/workload/steady_writer.h"
-#include "sim/world/options.h"
 
 namespace sim {
 

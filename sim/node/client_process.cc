@@ -5,7 +5,7 @@
 #include <utility>
 #include <variant>
 
-#include "sim/world/random.h"
+#include "sim/model/random.h"
 
 namespace sim {
 

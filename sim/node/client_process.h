@@ -13,9 +13,9 @@
 #include <optional>
 #include <vector>
 
-#include "sim/node/program.h"
-#include "sim/world/event_queue.h"
-#include "sim/world/options.h"
+#include "sim/model/options.h"
+#include "sim/network/event_queue.h"
+#include "sim/workload/program.h"
 #include "totem/group/service.h"
 
 namespace sim {

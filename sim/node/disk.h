@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "sim/world/schedule.h"
+#include "sim/model/schedule.h"
 
 namespace sim {
 

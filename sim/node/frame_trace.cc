@@ -1,6 +1,6 @@
 #include "sim/node/frame_trace.h"
 
-#include "sim/world/wire.h"
+#include "sim/network/wire.h"
 
 namespace sim {
 

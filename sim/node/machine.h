@@ -6,7 +6,7 @@
 #include <memory>
 #include <span>
 
-#include "sim/world/options.h"
+#include "sim/model/options.h"
 #include "totem/core/node.h"
 #include "totem/group/stack.h"
 

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
+#include "sim/model/random.h"
 #include "sim/node/sealed_port.h"
 #include "sim/trace/record.h"
-#include "sim/world/random.h"
 
 namespace sim {
 

@@ -4,8 +4,8 @@
 #include <cstdint>
 #include <optional>
 
-#include "sim/world/options.h"
-#include "sim/world/packet_network.h"
+#include "sim/model/options.h"
+#include "sim/network/packet_network.h"
 #include "totem/group/stack.h"
 #include "totem/link/fragments.h"
 

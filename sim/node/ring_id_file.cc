@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "sim/world/random.h"
+#include "sim/model/random.h"
 
 namespace sim {
 

@@ -5,8 +5,8 @@
 #include <utility>
 #include <vector>
 
+#include "sim/model/random.h"
 #include "sim/trace/record.h"
-#include "sim/world/random.h"
 #include "totem/net/packet_seal.h"
 
 namespace sim {

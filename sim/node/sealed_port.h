@@ -9,7 +9,7 @@
 #include <memory>
 #include <vector>
 
-#include "sim/world/options.h"
+#include "sim/model/options.h"
 #include "totem/core/effects.h"
 #include "totem/core/frame.h"
 #include "totem/core/types.h"

@@ -9,7 +9,9 @@
 #include <optional>
 #include <vector>
 
-#include "sim/checkers/frame_rules.h"
+#include "sim/model/options.h"
+#include "sim/network/event_queue.h"
+#include "sim/network/wire.h"
 #include "sim/node/cfs_program.h"
 #include "sim/node/client_process.h"
 #include "sim/node/frame_trace.h"
@@ -22,10 +24,8 @@
 #include "sim/node/socket_buffer.h"
 #include "sim/node/stack_machine.h"
 #include "sim/node/surroundings.h"
+#include "sim/trace/frame_rules.h"
 #include "sim/trace/recorder.h"
-#include "sim/world/event_queue.h"
-#include "sim/world/options.h"
-#include "sim/world/wire.h"
 #include "totem/core/effects.h"
 #include "totem/core/ring_numbers.h"
 

@@ -2,8 +2,8 @@
 // clients.
 #include <algorithm>
 
+#include "sim/model/quorum_rules.h"
 #include "sim/node/sim_node.h"
-#include "sim/world/quorum_rules.h"
 #include "totem/client/cluster_watch.h"
 
 namespace sim {

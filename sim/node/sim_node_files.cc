@@ -2,8 +2,8 @@
 #include <string>
 #include <utility>
 
+#include "sim/model/profile.h"
 #include "sim/node/sim_node.h"
-#include "sim/scenario/profile.h"
 #include "sim/workload/group_program.h"
 #include "sim/workload/status_program.h"
 

@@ -1,9 +1,9 @@
 // Frames in and out of a simulated node, and what of them the checkers hear.
 #include <utility>
 
-#include "sim/checkers/frame_rules.h"
+#include "sim/model/random.h"
 #include "sim/node/sim_node.h"
-#include "sim/world/random.h"
+#include "sim/trace/frame_rules.h"
 #include "totem/core/codec.h"
 #include "totem/core/receive_window.h"
 #include "totem/core/stats.h"

@@ -6,7 +6,7 @@
 #include <deque>
 #include <utility>
 
-#include "sim/world/wire.h"
+#include "sim/network/wire.h"
 
 namespace sim {
 

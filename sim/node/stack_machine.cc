@@ -2,8 +2,8 @@
 
 #include <string>
 
+#include "sim/model/quorum_rules.h"
 #include "sim/trace/record.h"
-#include "sim/world/quorum_rules.h"
 #include "totem/core/check.h"
 
 namespace sim {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
-#include "sim/world/random.h"
+#include "sim/model/random.h"
 #include "totem/core/check.h"
 
 namespace sim {

@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "cfs/core/replica/replica.h"
+#include "sim/model/schedule.h"
 #include "sim/node/store_log.h"
-#include "sim/world/schedule.h"
 
 namespace sim {
 

@@ -1,10 +1,10 @@
 // Surroundings: the parts of the simulated world that all nodes share.
 #pragma once
 
+#include "sim/model/options.h"
+#include "sim/network/event_queue.h"
+#include "sim/network/wire.h"
 #include "sim/trace/recorder.h"
-#include "sim/world/event_queue.h"
-#include "sim/world/options.h"
-#include "sim/world/wire.h"
 
 namespace sim {
 

@@ -9,9 +9,9 @@
 #include <utility>
 
 #include "sim/checkers/property_names.h"
-#include "sim/scenario/network_faults.h"
-#include "sim/scenario/partitions.h"
-#include "sim/scenario/profile.h"
+#include "sim/model/network_faults.h"
+#include "sim/model/partitions.h"
+#include "sim/model/profile.h"
 #include "sim/scenario/workers.h"
 #include "totem/core/check.h"
 

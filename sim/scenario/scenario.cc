@@ -9,11 +9,11 @@
 #include <utility>
 #include <vector>
 
-#include "sim/scenario/network_faults.h"
+#include "sim/model/network_faults.h"
+#include "sim/model/quorum_rules.h"
 #include "sim/scenario/toml_table.h"
 #include "sim/trace/record.h"
 #include "sim/workload/payload.h"
-#include "sim/world/quorum_rules.h"
 #include "totem/client/messages.h"
 
 namespace sim {

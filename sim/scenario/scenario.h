@@ -6,8 +6,8 @@
 #include <optional>
 #include <string>
 
-#include "sim/world/options.h"
-#include "sim/world/schedule.h"
+#include "sim/model/options.h"
+#include "sim/model/schedule.h"
 #include "totem/core/result.h"
 
 namespace sim {

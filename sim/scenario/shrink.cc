@@ -9,8 +9,8 @@
 #include <unistd.h>
 #include <utility>
 
+#include "sim/model/quorum_rules.h"
 #include "sim/scenario/campaign.h"
-#include "sim/world/quorum_rules.h"
 
 namespace sim {
 

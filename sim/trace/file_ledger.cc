@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "sim/checkers/checker.h"
+#include "sim/trace/checker.h"
 
 namespace sim {
 

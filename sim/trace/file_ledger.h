@@ -12,9 +12,9 @@
 #include <optional>
 #include <vector>
 
+#include "sim/model/votes.h"
 #include "sim/trace/file_quorum.h"
 #include "sim/trace/file_record.h"
-#include "sim/world/votes.h"
 
 namespace sim {
 

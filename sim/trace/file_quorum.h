@@ -5,8 +5,8 @@
 
 #include <cstdint>
 
-#include "sim/world/schedule.h"
-#include "sim/world/votes.h"
+#include "sim/model/schedule.h"
+#include "sim/model/votes.h"
 
 namespace sim {
 

@@ -11,13 +11,10 @@
 #include <vector>
 
 #include "cfs/core/replica/replica.h"
+#include "sim/model/cluster_config.h"
 #include "sim/trace/record.h"
-#include "sim/world/cluster_config.h"
 
 namespace sim {
-
-// Which of a node's clients its cfsd is.
-inline constexpr std::uint32_t kCfsd = 2;
 
 // Tickets begin above every time that a replica's own operations carry.
 inline constexpr std::uint64_t kTickets = std::uint64_t{1} << 32U;

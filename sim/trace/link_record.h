@@ -4,9 +4,9 @@
 #include <cstdint>
 #include <optional>
 
+#include "sim/model/graph.h"
+#include "sim/model/network_state.h"
 #include "sim/trace/record.h"
-#include "sim/world/graph.h"
-#include "sim/world/network_state.h"
 #include "totem/link/path.h"
 
 namespace sim {

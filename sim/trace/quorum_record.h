@@ -4,8 +4,8 @@
 
 #include <cstdint>
 
+#include "sim/model/cluster_config.h"
 #include "sim/trace/record.h"
-#include "sim/world/cluster_config.h"
 
 namespace sim {
 

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "sim/world/schedule.h"
+#include "sim/model/schedule.h"
 #include "totem/core/codec.h"
 #include "totem/core/trace.h"
 #include "totem/core/types.h"
@@ -27,22 +27,6 @@ struct Where {
     std::uint32_t node = 0;  // index; the node's id is index + 1
     std::uint32_t life = 0;
 };
-
-[[nodiscard]] constexpr NodeId id_of(std::uint32_t node) noexcept { return NodeId{node + 1}; }
-// False for an id that is no node of the world.
-[[nodiscard]] constexpr bool index_of(NodeId id, std::uint32_t nodes, std::uint32_t& out) noexcept {
-    out = totem::raw(id) - 1;
-    return totem::raw(id) >= 1 && totem::raw(id) <= nodes;
-}
-// Of those that are nodes of the world.
-[[nodiscard]] constexpr NodeMask mask_of_ids(std::span<const NodeId> ids) noexcept {
-    NodeMask mask = 0;
-    for (const NodeId id : ids) {
-        std::uint32_t node = 0;
-        mask |= index_of(id, kNodesMax, node) ? mask_of(node) : 0;
-    }
-    return mask;
-}
 
 struct Started {
     Where where;

@@ -10,13 +10,13 @@
 #include <type_traits>
 #include <vector>
 
-#include "sim/checkers/checker.h"
+#include "sim/model/random.h"
+#include "sim/trace/checker.h"
 #include "sim/trace/coverage.h"
 #include "sim/trace/file_ledger.h"
 #include "sim/trace/ledger.h"
 #include "sim/trace/record.h"
 #include "sim/trace/trace_line.h"
-#include "sim/world/random.h"
 #include "totem/core/codec.h"
 
 namespace sim {

@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "cfs/core/replica/replica.h"
-#include "sim/checkers/checker.h"
+#include "sim/trace/checker.h"
 #include "totem/link/path.h"
 
 namespace sim {

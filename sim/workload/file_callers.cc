@@ -8,7 +8,7 @@
 #include <string_view>
 #include <utility>
 
-#include "sim/world/random.h"
+#include "sim/model/random.h"
 
 namespace sim {
 

@@ -14,8 +14,8 @@
 #include <string_view>
 #include <vector>
 
+#include "sim/model/options.h"
 #include "sim/trace/file_record.h"
-#include "sim/world/options.h"
 
 namespace sim {
 

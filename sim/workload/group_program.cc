@@ -5,9 +5,9 @@
 #include <utility>
 #include <variant>
 
+#include "sim/model/random.h"
+#include "sim/network/wire.h"
 #include "sim/workload/payload.h"
-#include "sim/world/random.h"
-#include "sim/world/wire.h"
 
 namespace sim {
 

@@ -7,9 +7,9 @@
 #include <optional>
 #include <string>
 
-#include "sim/node/program.h"
+#include "sim/model/options.h"
 #include "sim/trace/recorder.h"
-#include "sim/world/options.h"
+#include "sim/workload/program.h"
 
 namespace sim {
 

@@ -8,8 +8,8 @@
 #include <optional>
 
 #include "cfs/core/replica/replica.h"
-#include "sim/world/options.h"
-#include "sim/world/random.h"
+#include "sim/model/options.h"
+#include "sim/model/random.h"
 
 namespace sim {
 

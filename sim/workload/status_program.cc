@@ -5,7 +5,7 @@
 #include <string>
 #include <variant>
 
-#include "sim/world/random.h"
+#include "sim/model/random.h"
 #include "totem/core/check.h"
 
 namespace sim {

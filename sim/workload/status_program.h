@@ -7,10 +7,10 @@
 #include <string_view>
 
 #include "cfs/core/status/status_member.h"
-#include "sim/node/program.h"
+#include "sim/model/options.h"
 #include "sim/trace/recorder.h"
 #include "sim/trace/status_record.h"
-#include "sim/world/options.h"
+#include "sim/workload/program.h"
 
 namespace sim {
 

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "sim/checkers/all.h"
-#include "sim/world/random.h"
+#include "sim/model/random.h"
 
 namespace sim {
 

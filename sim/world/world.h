@@ -14,14 +14,14 @@
 #include <utility>
 #include <vector>
 
+#include "sim/cluster/fault_injector.h"
+#include "sim/cluster/record_traps.h"
+#include "sim/model/options.h"
+#include "sim/model/schedule.h"
+#include "sim/network/event_queue.h"
+#include "sim/network/wire.h"
 #include "sim/node/sim_node.h"
 #include "sim/trace/recorder.h"
-#include "sim/world/event_queue.h"
-#include "sim/world/fault_injector.h"
-#include "sim/world/options.h"
-#include "sim/world/record_traps.h"
-#include "sim/world/schedule.h"
-#include "sim/world/wire.h"
 
 namespace sim {
 

@@ -1,7 +1,7 @@
 // Worlds with files: the power cut of all nodes, probes, and what must hold after each heal.
 #include <chrono>
 
-#include "sim/world/random.h"
+#include "sim/model/random.h"
 #include "sim/world/world.h"
 
 namespace sim {

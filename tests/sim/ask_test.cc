@@ -11,9 +11,9 @@
 #include "sim/ask/setup.h"
 #include "sim/ask/timeouts.h"
 #include "sim/ask/words.h"
+#include "sim/network/neighbours.h"
 #include "sim/report/answer.h"
 #include "sim/scenario/workers.h"
-#include "sim/world/neighbours.h"
 
 namespace sim::ask {
 namespace {

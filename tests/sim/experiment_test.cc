@@ -10,8 +10,8 @@
 
 #include <gtest/gtest.h>
 
+#include "sim/experiment/experiment_file.h"
 #include "sim/experiment/observation.h"
-#include "sim/scenario/experiment_file.h"
 #include "sim/scenario/units.h"
 
 namespace experiment_test {

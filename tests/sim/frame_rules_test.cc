@@ -1,5 +1,5 @@
 // What a frame may do, judged from outside.
-#include "sim/checkers/frame_rules.h"
+#include "sim/trace/frame_rules.h"
 
 #include <gtest/gtest.h>
 

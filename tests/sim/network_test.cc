@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "sim/world/packet_network.h"
+#include "sim/network/packet_network.h"
 
 namespace {
 

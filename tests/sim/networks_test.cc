@@ -6,8 +6,8 @@
 
 #include <gtest/gtest.h>
 
+#include "sim/network/packet_network.h"
 #include "sim/scenario/campaign.h"
-#include "sim/world/packet_network.h"
 
 namespace networks_test {
 

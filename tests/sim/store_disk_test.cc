@@ -6,7 +6,7 @@
 
 #include <gtest/gtest.h>
 
-#include "sim/world/random.h"
+#include "sim/model/random.h"
 #include "tests/cfs/store/store_contract.h"
 
 namespace sim {

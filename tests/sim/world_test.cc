@@ -10,8 +10,8 @@
 
 #include <gtest/gtest.h>
 
+#include "sim/model/random.h"
 #include "sim/scenario/campaign.h"
-#include "sim/world/random.h"
 
 namespace {
 

@@ -270,6 +270,32 @@ TEST(Tidy, ArrowsGoWhereTheyMay) {
     }
 }
 
+// The order of sim/README.md, which leaves no room for a cycle.
+TEST(Tidy, SimulatorFoldersIncludeOnlyEarlierOnes) {
+    static const std::regex kFolder(R"(^(#include \")?sim/(\w+)/)");
+    const std::vector<std::string> order{"model",    "trace",      "network",  "workload",
+                                         "node",     "cluster",    "checkers", "world",
+                                         "scenario", "experiment", "report",   "ask"};
+    const auto place = [&order](const std::string& folder) {
+        const auto found = std::ranges::find(order, folder);
+        EXPECT_NE(found, order.end()) << "sim/" << folder << " belongs to no layer";
+        return found;
+    };
+    for (const Source& source : sources()) {
+        std::smatch from;
+        if (!std::regex_search(source.path, from, kFolder)) {
+            continue;
+        }
+        const auto last = place(from[2] == "checkers" ? "trace" : from.str(2));
+        for (const std::string& line : source.lines) {
+            std::smatch to;
+            if (std::regex_search(line, to, kFolder) && to[2] != from[2]) {
+                EXPECT_TRUE(place(to[2]) <= last) << source.path << ": " << line;
+            }
+        }
+    }
+}
+
 TEST(Tidy, CoresArePure) {
     static const std::regex kBanned(
         R"(\b(system_clock|steady_clock|high_resolution_clock|random_device|rand\(|unordered_\w+)"

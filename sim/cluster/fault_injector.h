@@ -1,0 +1,63 @@
+// FaultInjector: switches faults on and off in the networks, the nodes and the quorum device.
+//
+// It owns the administrator and the device, which act over time, and tells the checkers when the
+// networks can no longer carry a stable ring.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+
+#include "sim/cluster/administrator.h"
+#include "sim/cluster/quorum_device.h"
+#include "sim/model/schedule.h"
+#include "sim/node/sim_node.h"
+
+namespace sim {
+
+class FaultInjector {
+  public:
+    // Gives a node of another cluster. Only a crash with DiskFate::kStranger asks for it.
+    using Stranger = std::function<const SimNode*()>;
+
+    // `nodes` must outlive it.
+    FaultInjector(const Surroundings& world, const SimNodes& nodes, Stranger stranger = {});
+
+    void begin(Instant now, const Fault& fault);
+    void end(Instant now, const Fault& fault);
+    // Ends all faults but those of nodes, which SimNode::heal() ends. Only `core` is connected
+    // then.
+    void heal(Instant now, NodeMask core);
+    // kAdministrator or kDevice.
+    void on_tick(const Event& event);
+
+    // The nodes of the latest corosync.conf.
+    [[nodiscard]] NodeMask listed() const noexcept { return administrator_.listed(); }
+    // How long the cluster was partially partitioned, and the rings that nodes installed then.
+    [[nodiscard]] Duration torn_time() const noexcept { return torn_time_; }
+    [[nodiscard]] std::uint64_t torn_rings() const noexcept { return torn_rings_; }
+
+  private:
+    void begin_node_fault(const Fault& fault, std::uint32_t index);
+    void begin_file_fault(const Fault& fault, SimNode& node);
+    void end_node_fault(const Fault& fault, std::uint32_t index);
+    // The node whose disks a crash of node `index` may copy.
+    [[nodiscard]] const SimNode& disk_source(const Fault& fault, std::uint32_t index) const;
+    void tell_reach();
+    void watch_graph();
+    void follow_networks();
+
+    Surroundings world_;
+    const SimNodes* nodes_;
+    Stranger stranger_;
+    Administrator administrator_;
+    QuorumDevice device_;
+    Instant now_{};
+    bool torn_ = false;   // the graph is not transitive
+    bool stable_ = true;  // as GraphChanged has it
+    Instant torn_since_{};
+    std::uint64_t torn_from_rings_ = 0;
+    Duration torn_time_{};
+    std::uint64_t torn_rings_ = 0;
+};
+
+}  // namespace sim

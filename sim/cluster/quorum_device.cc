@@ -1,0 +1,139 @@
+#include "sim/cluster/quorum_device.h"
+
+#include <algorithm>
+#include <chrono>
+#include <string_view>
+
+#include "totem/client/fields.h"
+
+namespace sim {
+
+namespace {
+
+constexpr std::chrono::milliseconds kDeviceTick{40};
+
+// A request of libvotequorum that names the device (docs/internals/ipc.md).
+totem::client::Bytes device_request(std::uint32_t id, std::uint32_t size) {
+    constexpr std::string_view kDeviceName = "Qdevice";
+    totem::client::Bytes bytes(size);
+    totem::client::set_field(bytes, 0, id);
+    totem::client::set_field(bytes, 8, size);
+    totem::client::set_bytes(bytes, 16, std::as_bytes(std::span(kDeviceName)));
+    return bytes;
+}
+
+totem::client::Bytes register_request() { return device_request(5, 272); }
+
+totem::client::Bytes poll_request(const RingId& ring, bool votes) {
+    totem::client::Bytes bytes = device_request(8, 296);
+    totem::client::set_field(bytes, 272, votes ? 1U : 0U);
+    totem::client::set_field(bytes, 280, totem::raw(ring.representative));
+    totem::client::set_field(bytes, 288, ring.seq);
+    return bytes;
+}
+
+}  // namespace
+
+QuorumDevice::QuorumDevice(const Surroundings& world, const SimNodes& nodes)
+    : world_(world),
+      nodes_(&nodes),
+      arbiter_(world.options.nodes, world.options.quorum.arbiter_timeout()),
+      clients_(world.options.nodes) {
+    if (world.options.quorum.device_votes != 0) {
+        world.queue.push({.at = Instant{kDeviceTick}, .kind = EventKind::kDevice});
+    }
+}
+
+void QuorumDevice::end(const Fault& fault) {
+    if (const auto found = std::ranges::find(faults_, fault); found != faults_.end()) {
+        faults_.erase(found);
+    }
+}
+
+const Fault* QuorumDevice::find(FaultKind kind, std::uint32_t node) const {
+    const auto found = std::ranges::find_if(faults_, [kind, node](const Fault& fault) {
+        return fault.kind == kind &&
+               (kind == FaultKind::kArbiterCrash || (fault.from & mask_of(node)) != 0);
+    });
+    return found == faults_.end() ? nullptr : &*found;
+}
+
+void QuorumDevice::on_tick(Instant now) {
+    for (std::uint32_t index = 0; index < clients_.size(); ++index) {
+        if ((*nodes_)[index]->alive()) {
+            run_client(now, index);
+        }
+    }
+    world_.queue.push({.at = now + kDeviceTick, .kind = EventKind::kDevice});
+}
+
+void QuorumDevice::run_client(Instant now, std::uint32_t index) {
+    SimNode& node = *(*nodes_)[index];
+    Client& client = clients_[index];
+    if (client.life != node.life()) {
+        client = {};
+        client.life = node.life();
+    }
+    if (node.paused() && client.votes && !client.expired &&
+        now - client.contact > world_.options.quorum.device_timeout) {
+        client.expired = true;
+        world_.recorder.publish(
+            QuorumInput{{now, index, node.life()}, QuorumInput::Kind::kVoteExpired});
+    }
+    const StackMachine& daemon = *node.stack();
+    if (node.paused() || find(FaultKind::kDeviceCrash, index) != nullptr ||
+        !daemon.stack().ready()) {
+        return;
+    }
+    if (!daemon.votes().device().registered()) {
+        node.ask_votequorum(now, register_request());
+        return;
+    }
+    ask_arbiter(now, index);
+    if (now - client.contact > world_.options.quorum.arbiter_timeout() / 2) {
+        world_.recorder.cover(Feature::kArbiterUnreachable);
+        poll(now, index, false);
+    } else if (client.judged == daemon.votes().ring() &&
+               client.verdict != Arbiter::Verdict::kWait) {
+        poll(now, index, client.verdict == Arbiter::Verdict::kYes);
+    }
+}
+
+void QuorumDevice::ask_arbiter(Instant now, std::uint32_t index) {
+    Client& client = clients_[index];
+    if (find(FaultKind::kDeviceCut, index) != nullptr ||
+        find(FaultKind::kArbiterCrash, index) != nullptr) {
+        return;
+    }
+    const Fault* const slow = find(FaultKind::kDeviceSlow, index);
+    if (slow != nullptr && now - client.contact < std::chrono::milliseconds{slow->value}) {
+        world_.recorder.cover(Feature::kArbiterSlow);
+        return;
+    }
+    const StackMachine& daemon = *(*nodes_)[index]->stack();
+    client.contact = now;
+    client.judged = daemon.votes().ring();
+    client.verdict = arbiter_.ask(
+        now, index, {client.judged, mask_of_ids(daemon.votes().members()), client.votes},
+        daemon.config());
+}
+
+void QuorumDevice::poll(Instant now, std::uint32_t index, bool votes) {
+    SimNode& node = *(*nodes_)[index];
+    Client& client = clients_[index];
+    const RingId ring = node.stack()->votes().ring();
+    if (votes != client.votes || client.expired) {
+        world_.recorder.publish(QuorumInput{
+            {now, index, node.life()}, QuorumInput::Kind::kDeviceVote, votes ? 1U : 0U});
+    } else if (ring == client.polled &&
+               now - client.polled_at < world_.options.quorum.device_timeout / 4) {
+        return;
+    }
+    client.votes = votes;
+    client.expired = false;
+    client.polled = ring;
+    client.polled_at = now;
+    node.ask_votequorum(now, poll_request(ring, votes));
+}
+
+}  // namespace sim

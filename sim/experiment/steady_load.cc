@@ -1,0 +1,82 @@
+#include "sim/experiment/steady_load.h"
+
+#include <chrono>
+
+#include "sim/model/latency.h"
+#include "sim/model/random.h"
+
+namespace sim {
+
+SteadyLoad::SteadyLoad(const Surroundings& world, const SimNodes& nodes,
+                       const Experiment& experiment)
+    : world_(world), nodes_(&nodes), workload_(experiment.workload) {
+    if (workload_.senders.empty()) {
+        workload_.senders = experiment.cluster.everybody();
+    }
+}
+
+void SteadyLoad::start(Instant now) {
+    for (const std::uint32_t index : workload_.senders) {
+        SimNode& node = *(*nodes_)[index];
+        flooding_ |= workload_.messages_in_flight != 0 ? mask_of(index) : 0;
+        refill(now, index);
+        if (node.files() != nullptr) {
+            node.files()->writer().set_bytes(workload_.write_bytes);
+            node.files()->writer().keep_in_flight(workload_.writes_in_flight);
+            node.client(kCfsd).poke(now);
+        }
+    }
+    if (workload_.messages_in_flight == 0) {
+        plan_next(now, kMessage);
+    }
+    if (workload_.files && workload_.writes_in_flight == 0) {
+        plan_next(now, kWrite);
+    }
+}
+
+void SteadyLoad::plan_next(Instant now, Kind kind) {
+    const double rate =
+        kind == kMessage ? workload_.messages_per_second : workload_.writes_per_second;
+    // Slower than this, nothing would be sent in the longest run.
+    constexpr double kRateLeast = 1e-6;
+    if (rate < kRateLeast) {
+        return;
+    }
+    const std::uint64_t number = planned_.at(kind)++;
+    const Latency gap{{},
+                      std::chrono::duration_cast<Duration>(std::chrono::duration<double>(1 / rate)),
+                      Tail::kExponential};
+    world_.queue.push(
+        {.at = now + sample(gap, draw(world_.options.seed, Purpose::kLoad, kind, number)),
+         .kind = EventKind::kSubmit,
+         .node = static_cast<std::uint8_t>(workload_.senders[number % workload_.senders.size()]),
+         .a = kind});
+}
+
+// A node that is off or stands still misses its turn.
+void SteadyLoad::on_event(const Event& event) {
+    SimNode& node = *(*nodes_)[event.node];
+    if (event.a == kMessage) {
+        node.submit_large(event.at, workload_.message_bytes);
+    } else if (node.client(kCfsd).alive() && !node.paused()) {
+        node.files()->writer().submit();
+        node.client(kCfsd).poke(event.at);
+    }
+    plan_next(event.at, static_cast<Kind>(event.a));
+}
+
+void SteadyLoad::refill(Instant now, std::uint32_t index) {
+    if ((flooding_ & mask_of(index)) == 0) {
+        return;
+    }
+    SimNode& node = *(*nodes_)[index];
+    for (std::uint64_t open = node.client(0).open_sends(); open < workload_.messages_in_flight;
+         ++open) {
+        node.submit_large(now, workload_.message_bytes);
+        if (node.client(0).open_sends() <= open) {
+            return;  // it cannot send now
+        }
+    }
+}
+
+}  // namespace sim

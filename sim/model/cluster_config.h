@@ -1,0 +1,47 @@
+// What corosync.conf says about votes: the part that a reload changes, and the options that are
+// fixed for a run.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+
+#include "sim/model/votes.h"
+#include "votequorum/core/tie_breaker.h"
+
+namespace sim {
+
+// One version of the file.
+struct ClusterConfig {
+    std::uint32_t version = 1;
+    NodeMask listed = 0;
+    Votes votes;
+    std::uint32_t device_votes = 0;
+
+    [[nodiscard]] std::uint32_t votes_of(NodeMask nodes) const {
+        return votes.of_all(nodes & listed);
+    }
+    [[nodiscard]] std::uint32_t node_votes() const { return votes_of(listed); }
+    [[nodiscard]] std::uint32_t total() const { return node_votes() + device_votes; }
+};
+
+// Besides Options::votes, two_node and wait_for_all.
+struct QuorumOptions {
+    NodeMask unlisted = 0;    // not in the first node list, and off until they are added
+    bool never_wait = false;  // "wait_for_all: 0", where another option would turn it on
+    std::chrono::milliseconds last_man_standing{};  // the window; 0: off
+    votequorum::TieBreaker tie_breaker;
+    std::uint32_t downscale_to = 0;  // allow_downscale with these expected_votes; 0: off
+    bool tracks_votes = false;       // expected_votes_tracking
+    std::uint32_t device_votes = 0;  // 0: no device; 1: ffsplit; more: lms
+    // Seeds leave these as they are.
+    std::uint32_t expected_votes = 0;  // 0: those of the node list and the device
+    std::chrono::milliseconds device_timeout{1000};
+    std::chrono::milliseconds device_sync_timeout{0};  // 0: what the ring and the arbiter need
+
+    // The arbiter waits longer for a silent client than votequorum does.
+    [[nodiscard]] std::chrono::milliseconds arbiter_timeout() const {
+        return device_timeout * 3 / 2;
+    }
+};
+
+}  // namespace sim

@@ -1,0 +1,221 @@
+#include "sim/model/network_faults.h"
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+
+#include "sim/model/draw_group.h"
+#include "sim/model/network_state.h"
+#include "sim/model/profile.h"
+#include "sim/model/random.h"
+
+namespace sim {
+
+namespace {
+
+using std::chrono::microseconds;
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+// Each add_ function breaks things from `at` for `lasts`.
+class NetworkFaults {
+  public:
+    NetworkFaults(const Options& options, Schedule& schedule)
+        : options_(&options),
+          schedule_(&schedule),
+          draws_(options.seed, Purpose::kNetworks, 1),
+          everybody_(all_nodes(options.nodes)) {}
+
+    // One episode after the other, each of which leaves every pair a working path.
+    void draw_survivable() {
+        draw_background();
+        // The ring has formed by then.
+        Duration at = seconds{3} + microseconds{draws_.below(1'000'000)};
+        while (at < options_->heal_at) {
+            const Duration lasts = draw_length();
+            const std::size_t first = schedule_->size();
+            add_episode(at, lasts);
+            // Frames that were delayed are still on their way, and hold up those behind them.
+            const bool delays = std::any_of(
+                schedule_->begin() + static_cast<std::ptrdiff_t>(first), schedule_->end(),
+                [](const Fault& fault) { return fault.kind == FaultKind::kLatency; });
+            if (draws_.chance(500)) {
+                add({FaultKind::kBurst, at, {}, draw_nodes(), 0, 20});
+            }
+            at += lasts + (delays ? kSlowBy : milliseconds{0});
+            at += milliseconds{draws_.pick(std::array{1, 50, 500, 3000, 8000})};
+        }
+    }
+
+    // Episodes at any time, also on top of each other, and now and then all networks dead.
+    void draw_any() {
+        for (Fault& fault : *schedule_) {
+            const bool confined = is_link_fault(fault.kind) && draws_.chance(250);
+            fault.network = confined ? std::optional(draw_network()) : std::nullopt;
+        }
+        const auto chaos_us = static_cast<std::uint64_t>(options_->heal_at / microseconds{1});
+        for (std::uint32_t left = draws_.between(1, 8); left > 0; --left) {
+            const Duration at = microseconds{draws_.chance(50) ? 0 : draws_.next() % chaos_us};
+            const Duration lasts = draw_length();
+            if (draws_.chance(150)) {
+                const auto kind = draws_.chance(500) ? FaultKind::kCut : FaultKind::kInterfaceDown;
+                add({kind, at, lasts, draw_nodes(), everybody_, 1});
+            } else {
+                add_episode(at, lasts);
+            }
+        }
+    }
+
+  private:
+    static constexpr milliseconds kSlowBy{200};
+
+    void add(const Fault& fault) { schedule_->push_back(fault); }
+    std::uint32_t draw_network() { return draws_.below(options_->networks.count); }
+    NodeMask draw_nodes() {
+        return draws_.chance(400) ? everybody_ : draw_group(draws_, options_->nodes);
+    }
+    // A short burst, or up to several token timeouts.
+    Duration draw_length() {
+        const Duration token = options_->ring.token;
+        const Duration most = draws_.pick(
+            std::array<Duration, 5>{milliseconds{50}, token, 2 * token, seconds{3}, seconds{6}});
+        return microseconds{most / microseconds{1} * draws_.between(500, 1000) / 1000};
+    }
+
+    // What no node may take for a fault: light loss everywhere, or one network a little slower.
+    void draw_background() {
+        Fault fault{FaultKind::kLoss, {}, options_->heal_at, everybody_, everybody_};
+        if (draws_.chance(200)) {
+            fault.value = kLightLossPerMille;
+            add(fault);
+        }
+        if (draws_.chance(400)) {
+            fault.kind = FaultKind::kLatency;
+            fault.value = draws_.between(100, kSkewMax / microseconds{1});
+            fault.network = draw_network();
+            add(fault);
+        }
+    }
+
+    void add_episode(Duration at, Duration lasts) {
+        const std::uint32_t count = options_->networks.count;
+        const std::uint32_t spared = draw_network();
+        if (options_->nodes > 2 && draws_.chance(150)) {
+            add_split(at, lasts, spared);
+            return;
+        }
+        for (std::uint32_t next = 1; next < count; ++next) {
+            if (next == 1 || draws_.chance(700)) {
+                add_fault({.at = at, .lasts = lasts, .network = (spared + next) % count});
+            }
+        }
+    }
+
+    // No network works for all pairs: two nodes reach each other on `spared` alone, and one of them
+    // reaches a third on all but that.
+    void add_split(Duration at, Duration lasts, std::uint32_t spared) {
+        const std::uint32_t nodes = options_->nodes;
+        const std::uint32_t one = draws_.below(nodes);
+        const NodeMask other = mask_of((one + 1 + draws_.below(nodes - 1)) % nodes);
+        const NodeMask rest = everybody_ & ~mask_of(one) & ~other;
+        for (std::uint32_t network = 0; network < options_->networks.count; ++network) {
+            const NodeMask cut_off = network == spared ? rest : other;
+            add({FaultKind::kCut, at, lasts, mask_of(one), cut_off, 1, 0, network});
+        }
+    }
+
+    void add_fault(Fault fault) {
+        constexpr std::array kKinds = {
+            FaultKind::kCut,           FaultKind::kCut,          FaultKind::kCut,
+            FaultKind::kLoss,          FaultKind::kLatency,      FaultKind::kMtu,
+            FaultKind::kCorrupt,       FaultKind::kNoMulticast,  FaultKind::kFlap,
+            FaultKind::kInterfaceDown, FaultKind::kRemoveNetwork};
+        fault.kind = draws_.pick(kKinds);
+        fault.from = draw_nodes();
+        fault.to = draw_nodes();
+        fault.value = draw_value(fault.kind);
+        if (fault.kind == FaultKind::kRemoveNetwork && fault.from != everybody_) {
+            // Nodes do not reload at the same moment.
+            Fault later = fault;
+            later.from = everybody_ & ~fault.from;
+            later.lasts = microseconds{fault.lasts / microseconds{2}};
+            later.at += microseconds{fault.lasts / microseconds{4}};
+            add(later);
+        }
+        add(fault);
+    }
+
+    std::uint32_t draw_value(FaultKind kind) {
+        switch (kind) {
+            case FaultKind::kCut:
+                return draws_.chance(600) ? 1 : 0;
+            case FaultKind::kLoss:
+            case FaultKind::kCorrupt:
+                return 300;
+            case FaultKind::kLatency:
+                return kSlowBy / microseconds{1};
+            case FaultKind::kMtu:
+                return draws_.pick(std::array<std::uint32_t, 3>{576, 1000, 1400});
+            case FaultKind::kFlap:
+                return draws_.pick(std::array<std::uint32_t, 3>{30, 200, 1000});
+            default:
+                return 0;
+        }
+    }
+
+    const Options* options_;
+    Schedule* schedule_;
+    Draws draws_;
+    NodeMask everybody_;
+};
+
+}  // namespace
+
+std::uint32_t default_networks(std::string_view profile) {
+    return only_network_faults(profile) ? 2 : 1;
+}
+
+std::optional<std::string> networks_error(const Options& options, std::uint32_t count) {
+    if (count < 1 || count > kNetworksMax) {
+        return "networks must be 1 to " + std::to_string(kNetworksMax);
+    }
+    if (count == 1 && only_network_faults(options.profile)) {
+        return "the profile " + options.profile + " needs 2 or more networks";
+    }
+    if (count > 1 && options.layer == Layer::kRing) {
+        return "the layer \"ring\" has no link layer; use the layer \"stack\" for several networks";
+    }
+    if (only_partitions(options.profile) && options.layer == Layer::kRing) {
+        return "the profile " + options.profile + " needs the link layer; use the layer \"stack\"";
+    }
+    return std::nullopt;
+}
+
+void draw_networks(Options& options, std::uint32_t count) {
+    Draws draws(options.seed, Purpose::kNetworks);
+    Networks& networks = options.networks;
+    networks.count = count;
+    networks.multicast = draws.chance(500);
+    networks.link_layer = options.layer == Layer::kStack ? all_nodes(options.nodes) : 0;
+    // On one network, some nodes may be a corosync or an older totemd.
+    if (count == 1 && draws.chance(400) && !only_partitions(options.profile)) {
+        networks.link_layer &= ~draw_group(draws, options.nodes);
+    }
+}
+
+void draw_network_faults(const Options& options, Schedule& schedule) {
+    if (options.networks.count == 1 || options.profile == "calm" ||
+        only_partitions(options.profile)) {
+        return;
+    }
+    NetworkFaults faults(options, schedule);
+    if (only_network_faults(options.profile)) {
+        faults.draw_survivable();
+    } else {
+        faults.draw_any();
+    }
+    std::erase_if(schedule, [&](const Fault& fault) { return fault.at >= options.heal_at; });
+    std::ranges::stable_sort(schedule, {}, &Fault::at);
+}
+
+}  // namespace sim

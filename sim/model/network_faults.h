@@ -1,0 +1,23 @@
+// Draws the networks of a run, and the faults that name one of them.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "sim/model/options.h"
+#include "sim/model/schedule.h"
+
+namespace sim {
+
+// How many networks a profile has unless the user says.
+[[nodiscard]] std::uint32_t default_networks(std::string_view profile);
+// Why a run with these options cannot have `count` networks; nothing if it can.
+[[nodiscard]] std::optional<std::string> networks_error(const Options& options,
+                                                        std::uint32_t count);
+// Gives the run `count` networks, a transport, and the nodes that run the link layer.
+void draw_networks(Options& options, std::uint32_t count);
+// Adds to the schedule of a run with several networks.
+void draw_network_faults(const Options& options, Schedule& schedule);
+
+}  // namespace sim

@@ -1,0 +1,163 @@
+#include "sim/model/override_faults.h"
+
+#include <chrono>
+
+#include "sim/model/draw_group.h"
+#include "sim/model/random.h"
+
+namespace sim {
+
+namespace {
+
+using std::chrono::milliseconds;
+
+// Each function that adds an episode returns the time at which that ends.
+class Episodes {
+  public:
+    Episodes(const Options& options, Schedule& schedule)
+        : options_(&options),
+          schedule_(&schedule),
+          draws_(options.seed, Purpose::kFiles, 3),
+          everybody_(all_nodes(options.nodes)),
+          forming_(options.ring.token + options.ring.consensus + milliseconds{500}) {}
+
+    void draw() {
+        // Some clusters are parted before they have been founded.
+        Duration at = draws_.chance(50) ? Duration{} : between(1500, 5000);
+        while (at + forming_ < options_->heal_at) {
+            const std::uint32_t which = draws_.below(100);
+            if (which < 50) {
+                at = add_split(at);
+            } else {
+                at = which < 80 ? add_outage(at) : add_emptied_disk(at);
+            }
+            at += draws_.chance(300) ? between(0, 500) : between(2000, 5000);
+        }
+    }
+
+  private:
+    struct Span {
+        Duration from{};
+        Duration until{};
+    };
+
+    // Two or three sides run at the same time.
+    Duration add_split(Duration at) {
+        const Span apart{at, at + forming_ + between(1000, 4000)};
+        const NodeMask first = draw_group(draws_, options_->nodes);
+        const NodeMask second = draws_.chance(300) ? one_of(everybody_ & ~first) : 0;
+        for (const NodeMask side : {first, second, everybody_ & ~first & ~second}) {
+            if (side == 0) {
+                continue;
+            }
+            // A third side may stay away while the other two meet.
+            const Duration longer = side == second ? between(0, 2500) : Duration{};
+            if (side == first || side == second) {
+                add({.kind = FaultKind::kCut, .from = side, .to = everybody_ & ~side, .value = 1},
+                    {apart.from, apart.until + longer});
+            }
+            run_alone(side, apart, apart.until + longer);
+        }
+        return apart.until;
+    }
+
+    // The sides run one after the other, and then together.
+    Duration add_outage(Duration at) {
+        const NodeMask first = draw_group(draws_, options_->nodes);
+        const Duration change = at + forming_ + between(1000, 3000);
+        const Duration end = change + between(500, 4000);
+        add_power_cut(everybody_ & ~first, {at, change});
+        add_power_cut(first, {change, end});
+        run_alone(first, {at, change}, end);
+        run_alone(everybody_ & ~first, {change, end}, end);
+        return end;
+    }
+
+    // Some nodes miss writes; then they start with a node that had these and has lost its disk.
+    Duration add_emptied_disk(Duration at) {
+        const NodeMask stale = draw_group(draws_, options_->nodes);
+        const NodeMask emptied = one_of(everybody_ & ~stale);
+        const Duration change = at + forming_ + between(500, 2000);
+        const Span emptying{change, change + between(1, 500)};
+        const Duration end = emptying.until + between(500, 4000);
+        add_power_cut(stale, {at, emptying.until});
+        add_restart(emptied, DiskFate::kLost, emptying);
+        add_power_cut(everybody_ & ~stale & ~emptied, {change, end});
+        if (draws_.chance(150)) {
+            run_alone(stale | emptied, {emptying.until, end}, end);
+        }
+        return end;
+    }
+
+    // What happens on one side while it is alone; the sides meet again at `meeting`.
+    void run_alone(NodeMask side, Span alone, Duration meeting) {
+        if (draws_.chance(400)) {
+            add({.kind = FaultKind::kIdle, .from = side},
+                {std::max(Duration{}, alone.from - milliseconds{300}), meeting + 2 * forming_});
+        }
+        const std::uint32_t votes = options_->votes.of_all(side & ~options_->quorum.unlisted);
+        if (!draws_.chance(2 * votes > options_->votes_of_all() ? 100 : 800)) {
+            return;
+        }
+        const Duration at = alone.from + forming_ + between(0, 500);
+        const std::uint32_t expected = draws_.chance(500) ? 1 : std::max(votes, 1U);
+        add({.kind = FaultKind::kExpect, .from = one_of(side), .value = expected}, {at, at});
+        // Each restart of a cfsd opens a further epoch; that of a node ends its override.
+        for (Duration next = at + between(200, 1000); next < alone.until && draws_.chance(400);
+             next += between(400, 1000)) {
+            const Span down{next, next + between(1, 200)};
+            if (draws_.chance(750)) {
+                add_restart(one_of(side), DiskFate::kKept, down);
+            } else {
+                add_power_cut(one_of(side), down);
+            }
+        }
+    }
+
+    void add_restart(NodeMask nodes, DiskFate fate, Span down) {
+        add({.kind = FaultKind::kClientCrash,
+             .from = nodes,
+             .value = static_cast<std::uint32_t>(fate),
+             .extra = kCfsd},
+            down);
+    }
+    void add_power_cut(NodeMask nodes, Span down) {
+        add({.kind = FaultKind::kCrash,
+             .from = nodes,
+             .value = static_cast<std::uint32_t>(DiskFate::kPowerCut)},
+            down);
+    }
+    void add(Fault fault, Span span) {
+        fault.at = span.from;
+        fault.lasts = span.until - span.from;
+        if (fault.from != 0 && fault.at < options_->heal_at) {
+            schedule_->push_back(fault);
+        }
+    }
+
+    [[nodiscard]] Duration between(std::uint32_t least_ms, std::uint32_t most_ms) {
+        return milliseconds{draws_.between(least_ms, most_ms)};
+    }
+    [[nodiscard]] NodeMask one_of(NodeMask nodes) {
+        for (auto skip = draws_.below(count_of(nodes)); skip > 0; --skip) {
+            nodes &= nodes - 1;
+        }
+        return nodes & ~(nodes - 1);
+    }
+
+    const Options* options_;
+    Schedule* schedule_;
+    Draws draws_;
+    NodeMask everybody_;
+    Duration forming_;  // how long the nodes that are left take to form their ring
+};
+
+}  // namespace
+
+void draw_override_faults(const Options& options, Schedule& schedule) {
+    if (options.nodes > 1) {
+        Episodes(options, schedule).draw();
+    }
+}
+
+}  // namespace sim

@@ -1,0 +1,179 @@
+#include "sim/model/partitions.h"
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <utility>
+#include <vector>
+
+#include "sim/model/draw_group.h"
+#include "sim/model/graph.h"
+#include "sim/model/profile.h"
+#include "sim/model/random.h"
+
+namespace sim {
+
+namespace {
+
+using std::chrono::microseconds;
+using std::chrono::milliseconds;
+
+enum class Shape : std::uint8_t { kOnePair, kStar, kChain, kSparse, kDense };
+
+// Routes have at most 7 hops. Further nodes hang on the last two of a chain.
+constexpr std::size_t kChainNodesMax = 7;
+
+std::vector<std::uint32_t> shuffled(Draws& draws, NodeMask among) {
+    std::vector<std::uint32_t> nodes;
+    for (std::uint32_t node = 0; node < kNodesMax; ++node) {
+        if ((among & mask_of(node)) != 0) {
+            nodes.push_back(node);
+            std::swap(nodes.back(), nodes[draws.below(static_cast<std::uint32_t>(nodes.size()))]);
+        }
+    }
+    return nodes;
+}
+
+// Whether the nodes at two places of a random order, `first` < `second`, lack a two-way link.
+bool apart(Draws& draws, Shape shape, std::size_t first, std::size_t second) {
+    switch (shape) {
+        case Shape::kOnePair:
+            return second == 1;
+        case Shape::kStar:
+            return first != 0;
+        case Shape::kChain:
+            return std::min(second, kChainNodesMax - 1) > first + 1;
+        default:
+            return draws.chance(shape == Shape::kSparse ? 650 : 300);
+    }
+}
+
+// One-way cuts, at most one for each sender.
+Schedule draw_cuts(Draws& draws, NodeMask among) {
+    const std::vector<std::uint32_t> order = shuffled(draws, among);
+    const auto shape = static_cast<Shape>(draws.below(5));
+    const std::uint32_t one_way = draws.pick(std::array<std::uint32_t, 3>{0, 500, 1000});
+    Schedule cuts;
+    for (const std::uint32_t node : order) {
+        cuts.push_back({.kind = FaultKind::kCut, .from = mask_of(node)});
+    }
+    for (std::size_t pair = 0; pair < order.size() * order.size(); ++pair) {
+        const std::size_t first = pair / order.size();
+        const std::size_t second = pair % order.size();
+        if (first < second && apart(draws, shape, first, second)) {
+            const bool both = !draws.chance(one_way);
+            const bool forth = draws.chance(500);
+            cuts[first].to |= both || forth ? cuts[second].from : 0;
+            cuts[second].to |= both || !forth ? cuts[first].from : 0;
+        }
+    }
+    std::erase_if(cuts, [](const Fault& cut) { return cut.to == 0; });
+    return cuts;
+}
+
+// The ring has settled, and has been seen to stay, after so long.
+Duration draw_long(Draws& draws, const Options& options) {
+    const Duration least = formation_bound(options) * 5 / 4;
+    return microseconds{least / microseconds{1} * draws.between(1000, 1500) / 1000};
+}
+
+// One graph after the other. A few last too briefly for a ring to settle.
+void draw_graphs(Draws& draws, const Options& options, Schedule& schedule) {
+    Duration at = draws.chance(200) ? Duration{} : draw_long(draws, options) + milliseconds{500};
+    while (at < options.heal_at) {
+        const Duration lasts = draws.chance(150)
+                                   ? microseconds{options.ring.token} * draws.between(1, 20) / 10
+                                   : draw_long(draws, options);
+        const Schedule cuts = draw_cuts(draws, all_nodes(options.nodes));
+        // A node that has never had contact with a peer takes it for a corosync, and heeds it.
+        const bool meet = connects(graph_with(options.nodes, cuts), all_nodes(options.nodes));
+        at = at == Duration{} && !meet ? options.ring.token + milliseconds{500} : at;
+        for (Fault cut : cuts) {
+            cut.at = at;
+            cut.lasts = lasts;
+            schedule.push_back(cut);
+        }
+        at += lasts;
+        at += draws.chance(400) ? draw_long(draws, options) : Duration{};
+    }
+}
+
+// A crash, a pause or a cut, of one node, of several or of the whole network.
+Fault draw_silence(Draws& draws, const Options& options, bool stall) {
+    const NodeMask everybody = all_nodes(options.nodes);
+    Fault fault{.kind = draws.pick(std::array{FaultKind::kCut, FaultKind::kCut,
+                                              FaultKind::kHostPause, FaultKind::kCrash})};
+    fault.kind = stall && fault.kind == FaultKind::kCrash ? FaultKind::kHostPause : fault.kind;
+    fault.from = draw_group(draws, options.nodes);
+    if (fault.kind == FaultKind::kCut) {
+        fault.to = everybody & ~fault.from;
+        fault.value = draws.below(2);
+        if (draws.chance(stall ? 500 : 100)) {
+            fault.from = fault.to = everybody;
+        }
+    }
+    return fault;
+}
+
+// One node is cut off again and again, so that it withdraws. Returns when it must be back.
+Duration add_flapping(Draws& draws, const Options& options, Duration at, Schedule& schedule) {
+    const NodeMask node = mask_of(draws.below(options.nodes));
+    const Duration away = options.networks.detection * 3 / 2;
+    for (std::uint32_t left = draws.between(3, 6); left > 0; --left) {
+        schedule.push_back({FaultKind::kCut, at, away, node, all_nodes(options.nodes) & ~node, 1});
+        at += away + microseconds{options.networks.detection} * draws.between(5, 30) / 10;
+    }
+    return at + readmission_bound(options);
+}
+
+// Each one hits a settled ring of all nodes.
+void draw_silences(Draws& draws, const Options& options, Schedule& schedule) {
+    Duration at = draw_long(draws, options) + milliseconds{500};
+    while (at < options.heal_at) {
+        if (draws.chance(50)) {
+            at = add_flapping(draws, options, at, schedule);
+            at += draw_long(draws, options);
+        }
+        const bool stall = draws.chance(500);
+        Fault fault = draw_silence(draws, options, stall);
+        const std::uint32_t per_mille = draws.chance(500) ? 799 : draws.between(1, 799);
+        fault.at = at;
+        fault.lasts = stall ? microseconds{options.networks.detection} * per_mille / 1000
+                            : draw_long(draws, options);
+        schedule.push_back(fault);
+        at += fault.lasts + draw_long(draws, options);
+    }
+}
+
+}  // namespace
+
+void draw_contact_options(Options& options) {
+    constexpr milliseconds kDetectionLeast{300};
+    if (options.networks.link_layer != all_nodes(options.nodes)) {
+        return;
+    }
+    Draws draws(options.seed, Purpose::kContacts);
+    const milliseconds detection = options.ring.token * draws.pick(std::array{6, 6, 4, 2}) / 6;
+    if (draws.chance(800) || options.profile == "exclusion") {
+        options.networks.detection = std::max(detection, kDetectionLeast);
+    }
+    const bool undisturbed = options.profile == "calm" || only_network_faults(options.profile);
+    if (undisturbed || !(draws.chance(500) || only_partitions(options.profile))) {
+        return;
+    }
+    do {
+        options.lasting_cuts = draw_cuts(draws, options.core);
+    } while (!connects(graph_with(options.nodes, options.lasting_cuts), options.core));
+}
+
+void draw_partitions(const Options& options, Schedule& schedule) {
+    Draws draws(options.seed, Purpose::kContacts, 1);
+    if (options.profile == "exclusion") {
+        draw_silences(draws, options, schedule);
+    } else if (only_partitions(options.profile)) {
+        draw_graphs(draws, options, schedule);
+    }
+    std::ranges::stable_sort(schedule, {}, &Fault::at);
+}
+
+}  // namespace sim
