@@ -30,7 +30,7 @@ set(machine_folders network workload node cluster)
 set(runner_folders world scenario experiment report ask)
 
 quorate_shell(sim_model
-    model/draw_schedule.cc model/file_faults.cc model/graph.cc model/network_faults.cc model/network_state.cc
+    model/draw_schedule.cc model/fault_fields.cc model/file_faults.cc model/graph.cc model/network_faults.cc model/network_state.cc
     model/options.cc model/override_faults.cc model/partitions.cc model/quorum_faults.cc model/quorum_rules.cc
     model/schedule.cc
     trace/checker.cc trace/coverage.cc trace/file_ledger.cc trace/frame_rules.cc trace/ledger.cc trace/recorder.cc
@@ -63,7 +63,7 @@ sim_hide(sim_checkers ${machine_folders} ${runner_folders})
 # The runners, with report/ and ask/.
 quorate_shell(quorate_sim
     world/world.cc world/world_files.cc world/world_phases.cc
-    scenario/campaign.cc scenario/scenario.cc scenario/shrink.cc scenario/toml_table.cc scenario/units.cc
+    scenario/campaign.cc scenario/fault_table.cc scenario/scenario.cc scenario/shrink.cc scenario/toml_table.cc scenario/units.cc
     scenario/workers.cc
     experiment/cluster.cc experiment/cluster_tables.cc experiment/descriptions.cc experiment/expectations.cc
     experiment/experiment_file.cc experiment/limits.cc experiment/narration.cc experiment/run.cc experiment/setup.cc

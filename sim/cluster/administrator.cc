@@ -35,24 +35,15 @@ void Administrator::plan_tick(Instant now) {
 }
 
 void Administrator::begin(Instant now, const Fault& fault, std::uint32_t node_index) {
-    switch (fault.kind) {
-        case FaultKind::kLeave:
-            begin_stop(now, node_index);
-            return;
-        case FaultKind::kReload:
-            node(node_index).command(now, HostCommand::kReload);
-            return;
-        case FaultKind::kCancelWait:
-            node(node_index).command(now, HostCommand::kCancelWait);
-            return;
-        case FaultKind::kAddNode:
-        case FaultKind::kRemoveNode:
-        case FaultKind::kSetVotes:
-            edits_.push_back({fault.kind, node_index, fault.value, now + fault.lasts});
-            plan_tick(now);
-            return;
-        default:
-            return;
+    if (fault.is<fault::Leave>()) {
+        begin_stop(now, node_index);
+    } else if (fault.is<fault::Reload>()) {
+        node(node_index).command(now, HostCommand::kReload);
+    } else if (fault.is<fault::CancelWait>()) {
+        node(node_index).command(now, HostCommand::kCancelWait);
+    } else if (fault.is<fault::AddNode, fault::RemoveNode, fault::SetVotes>()) {
+        edits_.push_back({fault, node_index, now + fault.lasts});
+        plan_tick(now);
     }
 }
 
@@ -97,7 +88,7 @@ void Administrator::on_tick(Instant now) {
     }
     // An added node starts once the others have reloaded.
     if (std::ranges::none_of(hosts_, [](const Host& host) { return host.reload_at.has_value(); })) {
-        const bool removing = !edits_.empty() && edits_.front().kind == FaultKind::kRemoveNode;
+        const bool removing = !edits_.empty() && edits_.front().fault.is<fault::RemoveNode>();
         switch_on(now, *nodes_, config_.listed & ~(removing ? mask_of(edits_.front().node) : 0));
     }
     const bool busy = outdated() != 0 || std::ranges::any_of(hosts_, [](const Host& host) {
@@ -187,17 +178,17 @@ bool Administrator::try_edit(Instant now, const Edit& edit) {
     const NodeMask target = mask_of(edit.node);
     ClusterConfig next = config_;
     ++next.version;
-    if (edit.kind == FaultKind::kSetVotes) {
-        next.votes.give(edit.node, edit.votes);
+    if (const auto* const set = edit.fault.as<fault::SetVotes>()) {
+        next.votes.give(edit.node, set->votes);
     } else {
         next.listed =
-            edit.kind == FaultKind::kAddNode ? next.listed | target : next.listed & ~target;
+            edit.fault.is<fault::AddNode>() ? next.listed | target : next.listed & ~target;
     }
     if (next.node_votes() == 0 ||
-        (edit.kind != FaultKind::kSetVotes && next.listed == config_.listed)) {
+        (!edit.fault.is<fault::SetVotes>() && next.listed == config_.listed)) {
         return true;
     }
-    if (edit.kind == FaultKind::kRemoveNode) {
+    if (edit.fault.is<fault::RemoveNode>()) {
         node(edit.node).switch_off(now);
     }
     const NodeMask editors = ring_that_can_edit();
@@ -206,14 +197,14 @@ bool Administrator::try_edit(Instant now, const Edit& edit) {
     }
     config_ = next;
     send_file(now, editors);
-    if (edit.kind == FaultKind::kAddNode) {
+    if (edit.fault.is<fault::AddNode>()) {
         node(edit.node).config_file() = config_;
     }
     return true;
 }
 
 void Administrator::give_up(Instant now, const Edit& edit) {
-    if (edit.kind == FaultKind::kRemoveNode && (config_.listed & mask_of(edit.node)) != 0) {
+    if (edit.fault.is<fault::RemoveNode>() && (config_.listed & mask_of(edit.node)) != 0) {
         node(edit.node).switch_on(now);
     }
 }

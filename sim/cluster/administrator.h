@@ -12,6 +12,7 @@
 #include <optional>
 #include <vector>
 
+#include "sim/model/schedule.h"
 #include "sim/node/sim_node.h"
 
 namespace sim {
@@ -33,9 +34,8 @@ class Administrator {
 
   private:
     struct Edit {
-        FaultKind kind{};
+        Fault fault;
         std::uint32_t node = 0;
-        std::uint32_t votes = 0;
         Instant give_up_at{};
     };
     struct Host {

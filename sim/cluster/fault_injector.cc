@@ -7,18 +7,125 @@
 
 namespace sim {
 
-namespace {
+struct FaultInjector::NodeEffects {
+    FaultInjector& injector;
+    const Fault& whole;
+    std::uint32_t index;
+    SimNode& node = *(*injector.nodes_)[index];
+    Instant now = injector.now_;
 
-using std::chrono::microseconds;
-using std::chrono::milliseconds;
+    // The node whose disks a crash may copy.
+    [[nodiscard]] const SimNode& disk_source(DiskFate fate) const {
+        return fate == DiskFate::kStranger
+                   ? *injector.stranger_()
+                   : *(*injector.nodes_)[(index + 1) % injector.nodes_->size()];
+    }
+    [[nodiscard]] std::uint32_t client(std::uint32_t number) const {
+        const auto clients = static_cast<std::uint32_t>(node.clients());
+        return clients == 0 ? 0 : number % clients;
+    }
+    void restart() const {
+        node.cancel_crash();
+        node.boot(now);
+    }
 
-// Which of the node's clients a fault is about.
-std::uint32_t client_of(const Fault& fault, const SimNode& node) {
-    const auto clients = static_cast<std::uint32_t>(node.clients());
-    return clients == 0 ? 0 : fault.extra % clients;
-}
+    // Kinds that act elsewhere, or that need no end.
+    template <typename Kind>
+    void begin(const Kind& /*kind*/) const {}
+    template <typename Kind>
+    void end(const Kind& /*kind*/) const {}
 
-}  // namespace
+    void begin(const fault::Crash& crash) const {
+        if (crash.after_effects == 0) {
+            node.crash(now, crash.disk, disk_source(crash.disk));
+        } else {
+            node.crash_during(crash.after_effects, crash.disk, disk_source(crash.disk));
+        }
+    }
+    void end(const fault::Crash& /*crash*/) const { restart(); }
+
+    void begin(const fault::Ambush& ambush) const { node.lie_in_wait({ambush.state, ambush.step}); }
+    void end(const fault::Ambush& /*ambush*/) const { restart(); }
+
+    void end(const fault::Leave& /*leave*/) const {
+        injector.administrator_.finish_stop(now, index);
+        node.boot(now);
+    }
+
+    void begin(const fault::Pause& /*pause*/) const { node.pause(now); }
+    void end(const fault::Pause& /*pause*/) const { node.resume(now); }
+
+    void begin(const fault::HostPause& /*pause*/) const { node.pause_host(now); }
+    void end(const fault::HostPause& /*pause*/) const { node.resume_host(now); }
+
+    void begin(const fault::Slow& slow) const { node.set_service(slow.step); }
+    void end(const fault::Slow& /*slow*/) const {
+        node.set_service(injector.world_.options.service);
+    }
+
+    void begin(const fault::SlowDisk& slow) const { node.set_disk_latency(slow.sync); }
+    void end(const fault::SlowDisk& /*slow*/) const {
+        node.set_disk_latency(std::chrono::milliseconds{1});
+    }
+
+    void begin(const fault::ClockJump& jump) const { node.jump_clock(now, jump.by); }
+    void begin(const fault::ClockBack& back) const {
+        node.set_clock_back(static_cast<std::uint32_t>(back.by / std::chrono::milliseconds{1}));
+    }
+    void begin(const fault::ForceGather& /*command*/) const { node.force_gather(now); }
+    void begin(const fault::Expect& expect) const { node.expect_votes(now, expect.votes); }
+    void begin(const fault::Burst& burst) const { node.submit(now, burst.messages); }
+    void begin(const fault::LargeMessage& large) const { node.submit_large(now, large.bytes); }
+
+    void begin(const fault::ClientCrash& crash) const {
+        node.crash_client(now, client(crash.client), crash.disk, disk_source(crash.disk));
+    }
+    void end(const fault::ClientCrash& crash) const {
+        if (node.starts_itself(client(crash.client))) {
+            node.start_client(now, client(crash.client));
+        }
+    }
+
+    void begin(const fault::ClientPause& pause) const {
+        node.set_client_paused(now, client(pause.client), true);
+    }
+    void end(const fault::ClientPause& pause) const {
+        node.set_client_paused(now, client(pause.client), false);
+    }
+
+    void begin(const fault::DiskFull& /*full*/) const {
+        if (node.files() != nullptr) {
+            node.files()->disk().set_full(true);
+        }
+    }
+    void end(const fault::DiskFull& /*full*/) const {
+        if (node.files() != nullptr) {
+            node.files()->disk().set_full(false);
+        }
+    }
+
+    void begin(const fault::DiskFails& /*failure*/) const {
+        if (node.files() != nullptr) {
+            node.files()->fail_disk();
+        }
+    }
+    void begin(const fault::Idle& /*idle*/) const {
+        if (node.files() != nullptr) {
+            node.files()->callers().idle_until(now + whole.lasts);
+        }
+    }
+
+    void begin(const fault::Foreign& /*foreign*/) const {
+        if (node.files() != nullptr) {
+            node.start_client(now, kForeigner);
+        }
+    }
+    void end(const fault::Foreign& /*foreign*/) const {
+        if (node.files() != nullptr) {
+            node.crash_client(now, kForeigner, DiskFate::kKept, node);
+        }
+    }
+};
 
 FaultInjector::FaultInjector(const Surroundings& world, const SimNodes& nodes, Stranger stranger)
     : world_(world),
@@ -34,10 +141,15 @@ void FaultInjector::begin(Instant now, const Fault& fault) {
     device_.begin(fault);
     watch_graph();
     follow_networks();
+    const NodeMask nodes = fault.nodes();
     for (std::uint32_t node = 0; node < world_.options.nodes; ++node) {
-        if ((fault.from & mask_of(node)) != 0) {
+        if ((nodes & mask_of(node)) != 0) {
             administrator_.begin(now, fault, node);
-            begin_node_fault(fault, node);
+            std::visit(
+                [&](const auto& kind) {
+                    NodeEffects{*this, fault, node}.begin(kind);
+                },
+                fault.kind);
         }
     }
     tell_reach();
@@ -52,9 +164,14 @@ void FaultInjector::end(Instant now, const Fault& fault) {
     device_.end(fault);
     watch_graph();
     follow_networks();
+    const NodeMask nodes = fault.nodes();
     for (std::uint32_t node = 0; node < world_.options.nodes; ++node) {
-        if ((fault.from & mask_of(node)) != 0) {
-            end_node_fault(fault, node);
+        if ((nodes & mask_of(node)) != 0) {
+            std::visit(
+                [&](const auto& kind) {
+                    NodeEffects{*this, fault, node}.end(kind);
+                },
+                fault.kind);
         }
     }
     tell_reach();
@@ -74,133 +191,6 @@ void FaultInjector::on_tick(const Event& event) {
         device_.on_tick(event.at);
     } else {
         administrator_.on_tick(event.at);
-    }
-}
-
-const SimNode& FaultInjector::disk_source(const Fault& fault, std::uint32_t index) const {
-    const bool crash = fault.kind == FaultKind::kCrash || fault.kind == FaultKind::kClientCrash;
-    if (crash && static_cast<DiskFate>(fault.value % kDiskFates) == DiskFate::kStranger) {
-        return *stranger_();
-    }
-    return *(*nodes_)[(index + 1) % world_.options.nodes];
-}
-
-void FaultInjector::begin_node_fault(const Fault& fault, std::uint32_t index) {
-    SimNode& node = *(*nodes_)[index];
-    const auto fate = static_cast<DiskFate>(fault.value % kDiskFates);
-    const SimNode& other = disk_source(fault, index);
-    switch (fault.kind) {
-        case FaultKind::kCrash:
-            if (fault.extra == 0) {
-                node.crash(now_, fate, other);
-            } else {
-                node.crash_during(fault.extra, fate, other);
-            }
-            return;
-        case FaultKind::kAmbush:
-            node.lie_in_wait({static_cast<totem::State>(fault.value % 4), fault.extra});
-            return;
-        case FaultKind::kLargeMessage:
-            node.submit_large(now_, fault.value);
-            return;
-        case FaultKind::kPause:
-            node.pause(now_);
-            return;
-        case FaultKind::kHostPause:
-            node.pause_host(now_);
-            return;
-        case FaultKind::kSlow:
-            node.set_service(microseconds{fault.value});
-            return;
-        case FaultKind::kClockJump:
-            node.jump_clock(now_, milliseconds{fault.value});
-            return;
-        case FaultKind::kClockBack:
-            node.set_clock_back(fault.value);
-            return;
-        case FaultKind::kSlowDisk:
-            node.set_disk_latency(milliseconds{fault.value});
-            return;
-        case FaultKind::kForceGather:
-            node.force_gather(now_);
-            return;
-        case FaultKind::kBurst:
-            node.submit(now_, fault.value);
-            return;
-        case FaultKind::kClientCrash:
-            node.crash_client(now_, client_of(fault, node), fate, other);
-            return;
-        case FaultKind::kClientPause:
-            node.set_client_paused(now_, client_of(fault, node), true);
-            return;
-        case FaultKind::kExpect:
-            node.expect_votes(now_, fault.value);
-            return;
-        default:
-            begin_file_fault(fault, node);
-            return;
-    }
-}
-
-void FaultInjector::begin_file_fault(const Fault& fault, SimNode& node) {
-    if (node.files() == nullptr) {
-        return;
-    }
-    if (fault.kind == FaultKind::kDiskFull) {
-        node.files()->disk().set_full(true);
-    } else if (fault.kind == FaultKind::kDiskFails) {
-        node.files()->fail_disk();
-    } else if (fault.kind == FaultKind::kIdle) {
-        node.files()->callers().idle_until(now_ + fault.lasts);
-    } else if (fault.kind == FaultKind::kForeign) {
-        node.start_client(now_, kForeigner);
-    }
-}
-
-void FaultInjector::end_node_fault(const Fault& fault, std::uint32_t index) {
-    SimNode& node = *(*nodes_)[index];
-    switch (fault.kind) {
-        case FaultKind::kCrash:
-        case FaultKind::kAmbush:
-            node.cancel_crash();
-            node.boot(now_);
-            return;
-        case FaultKind::kLeave:
-            administrator_.finish_stop(now_, index);
-            node.boot(now_);
-            return;
-        case FaultKind::kPause:
-            node.resume(now_);
-            return;
-        case FaultKind::kHostPause:
-            node.resume_host(now_);
-            return;
-        case FaultKind::kSlow:
-            node.set_service(world_.options.service);
-            return;
-        case FaultKind::kSlowDisk:
-            node.set_disk_latency(milliseconds{1});
-            return;
-        case FaultKind::kClientCrash:
-            if (node.starts_itself(client_of(fault, node))) {
-                node.start_client(now_, client_of(fault, node));
-            }
-            return;
-        case FaultKind::kClientPause:
-            node.set_client_paused(now_, client_of(fault, node), false);
-            return;
-        case FaultKind::kForeign:
-            if (node.files() != nullptr) {
-                node.crash_client(now_, kForeigner, DiskFate::kKept, node);
-            }
-            return;
-        case FaultKind::kDiskFull:
-            if (node.files() != nullptr) {
-                node.files()->disk().set_full(false);
-            }
-            return;
-        default:
-            return;
     }
 }
 

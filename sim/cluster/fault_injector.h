@@ -37,11 +37,9 @@ class FaultInjector {
     [[nodiscard]] std::uint64_t torn_rings() const noexcept { return torn_rings_; }
 
   private:
-    void begin_node_fault(const Fault& fault, std::uint32_t index);
-    void begin_file_fault(const Fault& fault, SimNode& node);
-    void end_node_fault(const Fault& fault, std::uint32_t index);
-    // The node whose disks a crash of node `index` may copy.
-    [[nodiscard]] const SimNode& disk_source(const Fault& fault, std::uint32_t index) const;
+    // What each kind of fault does to one of its nodes.
+    struct NodeEffects;
+
     void tell_reach();
     void watch_graph();
     void follow_networks();

@@ -50,12 +50,13 @@ void QuorumDevice::end(const Fault& fault) {
     }
 }
 
-const Fault* QuorumDevice::find(FaultKind kind, std::uint32_t node) const {
-    const auto found = std::ranges::find_if(faults_, [kind, node](const Fault& fault) {
-        return fault.kind == kind &&
-               (kind == FaultKind::kArbiterCrash || (fault.from & mask_of(node)) != 0);
+template <typename Kind>
+const Kind* QuorumDevice::find(std::uint32_t node) const {
+    const auto found = std::ranges::find_if(faults_, [node](const Fault& fault) {
+        return fault.is<Kind>() &&
+               (fault.is<fault::ArbiterCrash>() || (fault.nodes() & mask_of(node)) != 0);
     });
-    return found == faults_.end() ? nullptr : &*found;
+    return found == faults_.end() ? nullptr : std::get_if<Kind>(&found->kind);
 }
 
 void QuorumDevice::on_tick(Instant now) {
@@ -81,8 +82,7 @@ void QuorumDevice::run_client(Instant now, std::uint32_t index) {
             QuorumInput{{now, index, node.life()}, QuorumInput::Kind::kVoteExpired});
     }
     const StackMachine& daemon = *node.stack();
-    if (node.paused() || find(FaultKind::kDeviceCrash, index) != nullptr ||
-        !daemon.stack().ready()) {
+    if (node.paused() || find<fault::DeviceCrash>(index) != nullptr || !daemon.stack().ready()) {
         return;
     }
     if (!daemon.votes().device().registered()) {
@@ -101,12 +101,11 @@ void QuorumDevice::run_client(Instant now, std::uint32_t index) {
 
 void QuorumDevice::ask_arbiter(Instant now, std::uint32_t index) {
     Client& client = clients_[index];
-    if (find(FaultKind::kDeviceCut, index) != nullptr ||
-        find(FaultKind::kArbiterCrash, index) != nullptr) {
+    if (find<fault::DeviceCut>(index) != nullptr || find<fault::ArbiterCrash>(index) != nullptr) {
         return;
     }
-    const Fault* const slow = find(FaultKind::kDeviceSlow, index);
-    if (slow != nullptr && now - client.contact < std::chrono::milliseconds{slow->value}) {
+    const auto* const slow = find<fault::DeviceSlow>(index);
+    if (slow != nullptr && now - client.contact < slow->period) {
         world_.recorder.cover(Feature::kArbiterSlow);
         return;
     }

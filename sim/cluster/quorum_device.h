@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "sim/cluster/arbiter.h"
+#include "sim/model/schedule.h"
 #include "sim/node/sim_node.h"
 
 namespace sim {
@@ -38,7 +39,8 @@ class QuorumDevice {
     };
 
     // The fault of this kind that the node suffers now, or null.
-    [[nodiscard]] const Fault* find(FaultKind kind, std::uint32_t node) const;
+    template <typename Kind>
+    [[nodiscard]] const Kind* find(std::uint32_t node) const;
     void run_client(Instant now, std::uint32_t index);
     void ask_arbiter(Instant now, std::uint32_t index);
     void poll(Instant now, std::uint32_t index, bool votes);

@@ -17,7 +17,7 @@ std::uint64_t RecordTraps::records_queued(std::uint32_t node) const {
 }
 
 void RecordTraps::begin(const Fault& fault) {
-    if (fault.kind != FaultKind::kCutAtRecord) {
+    if (!fault.is<fault::CutAtRecord>()) {
         return;
     }
     armed_.push_back(fault);
@@ -36,21 +36,23 @@ Schedule RecordTraps::after_event(Instant now, std::uint32_t node) {
         return {};
     }
     const bool synchronising = (*nodes_)[node]->stack()->stack().synchronising();
-    const auto sprung = std::ranges::find_if(armed_, [&](const Fault& trap) {
-        return (trap.from & mask_of(node)) != 0 && (trap.extra != 0) == synchronising;
+    const auto sprung = std::ranges::find_if(armed_, [&](const Fault& each) {
+        const auto& trap = std::get<fault::CutAtRecord>(each.kind);
+        return (trap.from & mask_of(node)) != 0 && trap.in_sync == synchronising;
     });
     if (sprung == armed_.end()) {
         return {};
     }
-    const Fault trap = *sprung;
+    const auto trap = std::get<fault::CutAtRecord>(sprung->kind);
+    const Duration end = sprung->at + sprung->lasts;
     armed_.erase(sprung);
-    const Duration at = now.time_since_epoch() + std::chrono::microseconds{trap.value};
-    if (at >= trap.at + trap.lasts) {
+    const Duration at = now.time_since_epoch() + trap.delay;
+    if (at >= end) {
         return {};
     }
     const NodeMask others = all_nodes(static_cast<std::uint32_t>(nodes_->size())) & ~trap.to;
-    return {{FaultKind::kCut, at, trap.at + trap.lasts - at, others, trap.to, 1},
-            {FaultKind::kCrash, at, std::chrono::milliseconds{100}, others & ~trap.from}};
+    return {{at, end - at, fault::Cut{{others, trap.to}, true}},
+            {at, std::chrono::milliseconds{100}, fault::Crash{others & ~trap.from}}};
 }
 
 }  // namespace sim

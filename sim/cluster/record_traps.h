@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "sim/model/schedule.h"
 #include "sim/node/sim_node.h"
 
 namespace sim {

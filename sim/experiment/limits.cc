@@ -4,9 +4,9 @@
 
 #include "sim/experiment/experiment.h"
 #include "sim/experiment/setup.h"
+#include "sim/model/payload.h"
 #include "sim/model/quorum_rules.h"
 #include "sim/scenario/units.h"
-#include "sim/workload/payload.h"
 #include "totem/client/messages.h"
 #include "totem/config/quorum_check.h"
 

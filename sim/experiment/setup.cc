@@ -17,8 +17,8 @@ namespace {
 // totemd asks for 8 MiB, and Linux doubles that.
 constexpr std::size_t kTotemdSocketBytes = std::size_t{16} << 20U;
 
-std::uint32_t whole_milliseconds(Duration duration) {
-    return static_cast<std::uint32_t>(duration / std::chrono::milliseconds{1});
+Duration whole_milliseconds(Duration duration) {
+    return std::chrono::floor<std::chrono::milliseconds>(duration);
 }
 
 votequorum::TieBreaker tie_breaker_of(const Cluster& cluster) {
@@ -96,33 +96,31 @@ void apply_rule(const Cluster& cluster, const LinkRule& rule, std::uint64_t name
     }
 }
 
-Schedule link_faults(const Incident& incident, Fault fault) {
+std::vector<FaultKind> link_faults(const Incident& incident, const fault::Paths& paths) {
     using Kind = Incident::Kind;
     if (incident.kind == Kind::kFlap) {
-        fault.kind = FaultKind::kFlap;
-        fault.value = whole_milliseconds(incident.period);
-        return expand_flaps({fault});
+        return {fault::Flap{paths, whole_milliseconds(incident.period)}};
     }
-    if (incident.kind == Kind::kMtu || incident.kind == Kind::kNoMulticast) {
-        fault.kind = incident.kind == Kind::kMtu ? FaultKind::kMtu : FaultKind::kNoMulticast;
-        fault.value = incident.number;
-    }
-    Schedule faults{fault};
+    const auto on = [&incident](const fault::Paths& way) -> FaultKind {
+        if (incident.kind == Kind::kMtu) {
+            return fault::Mtu{way, incident.number};
+        }
+        return incident.kind == Kind::kNoMulticast ? FaultKind{fault::NoMulticast{way}}
+                                                   : fault::Cut{way};
+    };
+    std::vector faults{on(paths)};
     if (incident.both_ways) {
-        std::swap(fault.from, fault.to);
-        faults.push_back(fault);
+        faults.push_back(on({paths.to, paths.from, paths.network}));
     }
     return faults;
 }
 
 // Each side and the rest, as cuts from it to all others.
-Schedule partition_faults(const Incident& incident, Fault fault, NodeMask everybody) {
-    Schedule faults;
+std::vector<FaultKind> partition_faults(const Incident& incident, NodeMask everybody) {
+    std::vector<FaultKind> faults;
     NodeMask rest = everybody;
     const auto cut_off = [&](NodeMask side) {
-        fault.from = side;
-        fault.to = everybody & ~side;
-        faults.push_back(fault);
+        faults.emplace_back(fault::Cut{{side, everybody & ~side, incident.network}});
     };
     for (const NodeList& side : incident.sides) {
         cut_off(mask_of_nodes(side));
@@ -132,42 +130,36 @@ Schedule partition_faults(const Incident& incident, Fault fault, NodeMask everyb
     return faults;
 }
 
-Fault node_fault(const Incident& incident, Fault fault) {
+FaultKind node_fault(const Incident& incident, NodeMask nodes) {
     using Kind = Incident::Kind;
-    const auto as = [&fault](FaultKind kind, std::uint32_t value = 0, std::uint32_t extra = 0) {
-        fault.kind = kind;
-        fault.value = value;
-        fault.extra = extra;
-        return fault;
-    };
     switch (incident.kind) {
         case Kind::kInterfaceDown:
-            return as(FaultKind::kInterfaceDown);
+            return fault::InterfaceDown{nodes, incident.network};
         case Kind::kPowerOff:
-            return as(FaultKind::kCrash, static_cast<std::uint32_t>(DiskFate::kPowerCut));
+            return fault::Crash{nodes, DiskFate::kPowerCut};
         case Kind::kKill:
-            return as(FaultKind::kCrash);
+            return fault::Crash{nodes};
         case Kind::kStop:
-            return as(FaultKind::kLeave);
+            return fault::Leave{nodes};
         case Kind::kKillCfsd:
-            return as(FaultKind::kClientCrash, 0, kCfsd);
+            return fault::ClientCrash{nodes, kCfsd};
         case Kind::kFreeze:
-            return as(FaultKind::kHostPause);
+            return fault::HostPause{nodes};
         case Kind::kSlowDisk:
-            return as(FaultKind::kSlowDisk, whole_milliseconds(incident.period));
+            return fault::SlowDisk{nodes, whole_milliseconds(incident.period)};
         case Kind::kDiskFull:
-            return as(FaultKind::kDiskFull);
+            return fault::DiskFull{nodes};
         case Kind::kDeviceDown:
-            return as(FaultKind::kArbiterCrash);
+            return fault::ArbiterCrash{};
         case Kind::kDeviceCut:
-            return as(FaultKind::kDeviceCut);
+            return fault::DeviceCut{nodes};
         case Kind::kExpectedVotes:
-            return as(FaultKind::kExpect, incident.number);
+            return fault::Expect{nodes, incident.number};
         case Kind::kAddNode:
-            return as(FaultKind::kAddNode);
+            return fault::AddNode{nodes};
         default:
             TOTEM_CHECK(incident.kind == Kind::kRemoveNode);
-            return as(FaultKind::kRemoveNode);
+            return fault::RemoveNode{nodes};
     }
 }
 
@@ -244,19 +236,22 @@ Schedule faults_of(const Incident& incident, const Experiment& experiment) {
     using Kind = Incident::Kind;
     const std::size_t nodes = experiment.cluster.nodes.size();
     const Duration beyond = experiment.length - incident.at + std::chrono::milliseconds{1};
-    const Fault cut{.kind = FaultKind::kCut,
-                    .at = incident.at,
-                    .lasts = is_command(incident.kind)
-                                 ? beyond
-                                 : std::min(incident.lasts.value_or(beyond), beyond),
-                    .from = mask_or_all(incident.nodes, nodes),
-                    .to = mask_or_all(incident.to, nodes),
-                    .network = incident.network};
+    const Duration lasts =
+        is_command(incident.kind) ? beyond : std::min(incident.lasts.value_or(beyond), beyond);
+    const NodeMask from = mask_or_all(incident.nodes, nodes);
+    std::vector<FaultKind> kinds;
     if (incident.kind == Kind::kPartition) {
-        return partition_faults(incident, cut, mask_or_all({}, nodes));
+        kinds = partition_faults(incident, mask_or_all({}, nodes));
+    } else if (incident.kind <= Kind::kNetworkDown) {
+        kinds = link_faults(incident, {from, mask_or_all(incident.to, nodes), incident.network});
+    } else {
+        kinds = {node_fault(incident, from)};
     }
-    return incident.kind <= Kind::kNetworkDown ? link_faults(incident, cut)
-                                               : Schedule{node_fault(incident, cut)};
+    Schedule faults;
+    for (const FaultKind& kind : kinds) {
+        faults.push_back({incident.at, lasts, kind});
+    }
+    return expand_flaps(faults);
 }
 
 }  // namespace sim

@@ -8,7 +8,7 @@ namespace sim {
 
 namespace {
 
-bool stops_totemd(FaultKind kind) { return kind == FaultKind::kCrash || kind == FaultKind::kLeave; }
+bool stops_totemd(const Fault& fault) { return fault.is<fault::Crash, fault::Leave>(); }
 
 }  // namespace
 
@@ -72,10 +72,10 @@ void Timeline::switch_step(Instant now, Step& step, bool active) {
         return;
     }
     Fault fault = step.fault;
-    fault.from &= ~still_held(fault);
+    fault.set_nodes(fault.nodes() & ~still_held(fault));
     injector_.end(now, fault);
-    if (fault.kind == FaultKind::kSlowDisk) {
-        for (const std::uint32_t node : nodes_of_mask(fault.from)) {
+    if (fault.is<fault::SlowDisk>()) {
+        for (const std::uint32_t node : nodes_of_mask(fault.nodes())) {
             (*nodes_)[node]->set_disk_latency(experiment_->hardware.disk);
         }
     }
@@ -83,16 +83,15 @@ void Timeline::switch_step(Instant now, Step& step, bool active) {
 
 // Faults of other kinds are counted where they act.
 NodeMask Timeline::still_held(const Fault& fault) const {
-    const bool switched = fault.kind == FaultKind::kClientCrash ||
-                          fault.kind == FaultKind::kSlowDisk || fault.kind == FaultKind::kDiskFull;
-    if (!switched && !stops_totemd(fault.kind)) {
+    const bool switched = fault.is<fault::ClientCrash, fault::SlowDisk, fault::DiskFull>();
+    if (!switched && !stops_totemd(fault)) {
         return 0;
     }
     NodeMask held = 0;
     for (const Step& other : steps_) {
         const bool alike =
-            switched ? other.fault.kind == fault.kind : stops_totemd(other.fault.kind);
-        held |= other.active && alike ? other.fault.from : 0;
+            switched ? other.fault.name() == fault.name() : stops_totemd(other.fault);
+        held |= other.active && alike ? other.fault.nodes() : 0;
     }
     return held;
 }

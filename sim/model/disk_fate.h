@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string_view>
 
 namespace sim {
 
@@ -17,7 +18,8 @@ enum class DiskFate : std::uint8_t {
     kFlipped,     // the machine was off, and a bit of the number is another one
     kStranger,    // that of a machine which was a cluster of its own
 };
-inline constexpr std::uint32_t kDiskFates = 8;
+inline constexpr std::string_view kDiskFateNames =
+    "kept, power-cut, lost, restored, rolled-back, cloned, flipped, stranger";
 // Those that a crash draws; the others are drawn apart from them.
 inline constexpr std::uint32_t kDrawnDiskFates = 6;
 // Neither the file nor the memory tells any more which ring numbers were used.

@@ -1,8 +1,8 @@
 // A set of nodes, neither empty nor everybody when there are two or more.
 #pragma once
 
+#include "sim/model/nodes.h"
 #include "sim/model/random.h"
-#include "sim/model/schedule.h"
 
 namespace sim {
 

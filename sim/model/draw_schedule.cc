@@ -33,92 +33,57 @@ Duration draw_while(Draws& draws, const Span& span) {
     return milliseconds{ms} + microseconds{draws.below(1000)};
 }
 
-void draw_link_fault(Draws& draws, std::uint32_t nodes, Fault& fault) {
-    const bool everywhere = draws.chance(400);
-    fault.from = everywhere ? all_nodes(nodes) : draw_group(draws, nodes);
-    fault.to = everywhere ? all_nodes(nodes) : draw_group(draws, nodes);
-    switch (fault.kind) {
-        case FaultKind::kLoss:
-            fault.value = draws.pick(std::array<std::uint32_t, 4>{20, 100, 300, 700});
-            return;
-        case FaultKind::kDuplicate:
-        case FaultKind::kReorder:
-            fault.value = draws.pick(std::array<std::uint32_t, 3>{20, 100, 200});
-            fault.extra = draws.pick(std::array<std::uint32_t, 4>{1, 5, 30, 500});
-            return;
-        case FaultKind::kLatency:
-            fault.value = draws.pick(std::array<std::uint32_t, 3>{1000, 10000, 100000});
-            return;
-        case FaultKind::kBandwidth:
-            fault.value = draws.pick(std::array<std::uint32_t, 3>{50, 500, 5000});
-            fault.extra = draws.pick(std::array<std::uint32_t, 3>{3000, 30000, 200000});
-            return;
-        case FaultKind::kCorrupt:
-        case FaultKind::kReplay:
-            fault.value = draws.pick(std::array<std::uint32_t, 3>{10, 50, 200});
-            fault.extra = draws.pick(std::array<std::uint32_t, 3>{1, 4, 15});
-            return;
-        case FaultKind::kDropKind:
-            fault.value = draws.below(6);
-            // A few of them, or all: a node that hears everything but messages must go (R12).
-            fault.extra = draws.chance(150) ? 1'000'000 : draws.between(1, 4);
-            return;
-        default:
-            break;
-    }
-    if (fault.kind == FaultKind::kCut) {
-        fault.from = draw_group(draws, nodes);
-        fault.to = draws.chance(700) ? all_nodes(nodes) & ~fault.from : draw_group(draws, nodes);
-        fault.value = draws.chance(600) ? 1 : 0;
+// A fault of the same kind as `like`, which must have a draw().
+FaultKind draw_like(const FaultKind& like, Draws& draws, const Options& options) {
+    fault::FaultDraws with{draws, options, find_profile(options.profile)->disk_fates};
+    return std::visit(
+        [&with]<typename Kind>(const Kind& same) -> FaultKind {
+            if constexpr (requires { Kind::draw(with); }) {
+                return Kind::draw(with);
+            } else {
+                static_assert(kPlace<Kind> >= kDrawnKinds && !requires { &Kind::drawn_in; });
+                return same;
+            }
+        },
+        like);
+}
+
+Fault draw_times(Draws& draws, const Span& span) {
+    // One draw per statement: the order of operands is the compiler's choice.
+    Duration at = milliseconds{draws.below(span.chaos_ms)};
+    at += microseconds{draws.below(1000)};
+    return {at, draw_while(draws, span), {}};
+}
+
+// Each kind with a drawn_in() has its own draws, so that a new one leaves all other faults alone.
+void draw_unnamed_kinds(const Options& options, const Span& span, Schedule& schedule) {
+    const auto is_drawn = [&options]<typename Kind>(const Kind& /*kind*/) {
+        if constexpr (requires { &Kind::drawn_in; }) {
+            return Kind::drawn_in(options);
+        }
+        return false;
+    };
+    for (const FaultKind& kind : fault_kinds()) {
+        Draws draws(options.seed, Purpose::kSchedule, kind.index());
+        for (auto left = std::visit(is_drawn, kind) ? draws.below(3) : 0; left > 0; --left) {
+            schedule.push_back(draw_times(draws, span));
+            schedule.back().kind = draw_like(kind, draws, options);
+        }
     }
 }
 
-void draw_node_fault(Draws& draws, const Options& options, std::uint32_t disk_fates, Fault& fault) {
-    fault.from = mask_of(draws.below(options.nodes));
-    switch (fault.kind) {
-        case FaultKind::kCrash:
-            fault.from = draws.chance(150) ? draw_group(draws, options.nodes) : fault.from;
-            fault.value = draws.chance(600) ? 0 : draws.below(disk_fates);
-            fault.extra = draws.chance(500) ? 0 : draws.between(1, 6);
-            return;
-        case FaultKind::kAmbush:
-            fault.value = static_cast<std::uint32_t>(draws.pick(
-                std::array<totem::State, 4>{totem::State::kRecovery, totem::State::kRecovery,
-                                            totem::State::kCommit, totem::State::kGather}));
-            fault.extra = draws.between(1, 24);
-            return;
-        case FaultKind::kPause:
-            fault.from = draws.chance(150) ? draw_group(draws, options.nodes) : fault.from;
-            return;
-        case FaultKind::kSlow:
-            fault.value = draws.pick(std::array<std::uint32_t, 4>{100, 500, 2000, 10000});
-            return;
-        case FaultKind::kClockJump:
-            fault.value = draws.pick(std::array<std::uint32_t, 4>{5, 100, 1000, 10000});
-            return;
-        case FaultKind::kSlowDisk:
-            fault.value = draws.pick(std::array<std::uint32_t, 4>{5, 100, 1000, 10000});
-            return;
-        case FaultKind::kBurst:
-            fault.value = draws.pick(std::array<std::uint32_t, 3>{20, 100, 400});
-            return;
-        case FaultKind::kClientCrash:
-        case FaultKind::kClientPause:
-            fault.extra = draws.below(options.clients);
-            return;
-        default:
-            return;
-    }
+// No message from `from` reaches `to`.
+fault::DropKind no_messages(NodeMask from, NodeMask to) {
+    return {{from, to}, totem::FrameType::kData, fault::DropKind::kAll};
 }
 
 // Some of the crashes that lose the ring id file damage it instead.
 void draw_flips(const Options& options, Schedule& schedule) {
     Draws draws(options.seed, Purpose::kFlip);
     for (Fault& fault : schedule) {
-        const bool lost = fault.kind == FaultKind::kCrash &&
-                          fault.value == static_cast<std::uint32_t>(DiskFate::kLost);
-        if (draws.chance(500) && lost) {
-            fault.value = static_cast<std::uint32_t>(DiskFate::kFlipped);
+        auto* const crash = fault.as<fault::Crash>();
+        if (draws.chance(500) && crash != nullptr && crash->disk == DiskFate::kLost) {
+            crash->disk = DiskFate::kFlipped;
         }
     }
 }
@@ -127,8 +92,8 @@ void draw_flips(const Options& options, Schedule& schedule) {
 void draw_host_pauses(const Options& options, Schedule& schedule) {
     Draws draws(options.seed, Purpose::kHostPause);
     for (Fault& fault : schedule) {
-        if (fault.kind == FaultKind::kPause && draws.chance(500)) {
-            fault.kind = FaultKind::kHostPause;
+        if (fault.is<fault::Pause>() && draws.chance(500)) {
+            fault.kind = fault::HostPause{fault.nodes()};
         }
     }
 }
@@ -145,18 +110,17 @@ void draw_clocks(const Options& options, Schedule& schedule) {
     }
     const NodeMask wrong = draw_group(draws, options.nodes);
     for (Fault& fault : schedule) {
-        const bool forgets =
-            fault.kind == FaultKind::kCrash && forgets_numbers(static_cast<DiskFate>(fault.value));
-        if (forgets && (fault.from & wrong) != 0 && !hostile) {
-            fault.value = static_cast<std::uint32_t>(DiskFate::kPowerCut);
+        auto* const crash = fault.as<fault::Crash>();
+        if (crash != nullptr && forgets_numbers(crash->disk) && (crash->nodes & wrong) != 0 &&
+            !hostile) {
+            crash->disk = DiskFate::kPowerCut;
         }
     }
     const auto chaos_ms = static_cast<std::uint32_t>(options.heal_at / milliseconds{1});
     schedule.push_back(
-        {.kind = FaultKind::kClockBack,
-         .at = milliseconds{draws.below(chaos_ms)},
-         .from = wrong,
-         .value = draws.pick(std::array<std::uint32_t, 3>{10, 3000, 2'000'000'000})});
+        {milliseconds{draws.below(chaos_ms)},
+         {},
+         fault::ClockBack{wrong, milliseconds{draws.pick(std::array{10, 3000, 2'000'000'000})}}});
 }
 
 // A node hears tokens and no messages for so long that the ring has to go on without it (R12). That
@@ -169,13 +133,9 @@ void draw_deafness(const Options& options, Schedule& schedule) {
     }
     const NodeMask deaf = mask_of(draws.below(options.nodes));
     const auto chaos_ms = static_cast<std::uint32_t>(options.heal_at / milliseconds{1});
-    schedule.push_back({.kind = FaultKind::kDropKind,
-                        .at = milliseconds{draws.below(chaos_ms / 2)},
-                        .lasts = 4 * Duration{options.ring.token} + seconds{4},
-                        .from = all_nodes(options.nodes) & ~deaf,
-                        .to = deaf,
-                        .value = static_cast<std::uint32_t>(totem::FrameType::kData),
-                        .extra = 1'000'000});
+    schedule.push_back({milliseconds{draws.below(chaos_ms / 2)},
+                        4 * Duration{options.ring.token} + seconds{4},
+                        no_messages(all_nodes(options.nodes) & ~deaf, deaf)});
 }
 
 // The last words of a node are lost to all others, who speak behind the gap; then it dies, and
@@ -186,26 +146,12 @@ void add_last_words(Draws& draws, const Options& options, Duration at, Schedule&
     const NodeMask others = all_nodes(options.nodes) & ~one;
     const NodeMask next = mask_of(draws.below(options.nodes));
     const Duration away = 4 * Duration{options.ring.token};
-    schedule.push_back({.kind = FaultKind::kDropKind,
-                        .at = at,
-                        .lasts = milliseconds{200},
-                        .from = one,
-                        .to = others,
-                        .value = static_cast<std::uint32_t>(totem::FrameType::kData),
-                        .extra = 1'000'000});
-    schedule.push_back({.kind = FaultKind::kBurst, .at = at, .from = one, .value = 2});
-    schedule.push_back(
-        {.kind = FaultKind::kBurst, .at = at + milliseconds{20}, .from = others, .value = 1});
-    schedule.push_back({.kind = FaultKind::kCrash,
-                        .at = at + milliseconds{60 + draws.below(60)},
-                        .lasts = away,
-                        .from = one});
-    schedule.push_back({.kind = FaultKind::kAmbush,
-                        .at = at + milliseconds{50},
-                        .lasts = away,
-                        .from = next,
-                        .value = static_cast<std::uint32_t>(totem::State::kRecovery),
-                        .extra = draws.between(4, 40)});
+    schedule.push_back({at, milliseconds{200}, no_messages(one, others)});
+    schedule.push_back({at, {}, fault::Burst{one, 2}});
+    schedule.push_back({at + milliseconds{20}, {}, fault::Burst{others, 1}});
+    schedule.push_back({at + milliseconds{60 + draws.below(60)}, away, fault::Crash{one}});
+    schedule.push_back({at + milliseconds{50}, away,
+                        fault::Ambush{next, totem::State::kRecovery, draws.between(4, 40)}});
 }
 
 void draw_last_words(const Options& options, Schedule& schedule) {
@@ -224,10 +170,8 @@ void draw_absences(const Options& options, Schedule& schedule) {
     const auto quarter_ms = static_cast<std::uint32_t>(options.heal_at / milliseconds{4});
     for (const std::uint32_t quarter : {1U, 2U}) {
         const Duration at = milliseconds{quarter * quarter_ms + draws.below(quarter_ms)};
-        schedule.push_back({.kind = FaultKind::kCrash,
-                            .at = at,
-                            .lasts = 4 * Duration{options.ring.token},
-                            .from = mask_of(draws.below(options.nodes))});
+        schedule.push_back({at, 4 * Duration{options.ring.token},
+                            fault::Crash{mask_of(draws.below(options.nodes))}});
     }
 }
 
@@ -243,19 +187,10 @@ void draw_flood(const Options& options, Schedule& schedule) {
     const auto eighth_ms = static_cast<std::uint32_t>(options.heal_at / milliseconds{8});
     const Duration at = milliseconds{eighth_ms + draws.below(eighth_ms)};
     const Duration missed = milliseconds{draws.between(400, 800)};
-    schedule.push_back(
-        {.kind = FaultKind::kBurst, .at = at, .from = everybody, .value = kMessages});
-    schedule.push_back({.kind = FaultKind::kDropKind,
-                        .at = at,
-                        .lasts = missed,
-                        .from = everybody & ~mask_of(deaf),
-                        .to = mask_of(deaf),
-                        .value = static_cast<std::uint32_t>(totem::FrameType::kData),
-                        .extra = 1'000'000});
-    schedule.push_back({.kind = FaultKind::kCrash,
-                        .at = at + missed,
-                        .lasts = 4 * Duration{options.ring.token},
-                        .from = mask_of((deaf + 1) % options.nodes)});
+    schedule.push_back({at, {}, fault::Burst{everybody, kMessages}});
+    schedule.push_back({at, missed, no_messages(everybody & ~mask_of(deaf), mask_of(deaf))});
+    schedule.push_back({at + missed, 4 * Duration{options.ring.token},
+                        fault::Crash{mask_of((deaf + 1) % options.nodes)}});
 }
 
 // Swarm: each kind is in with three chances of five; none left means all.
@@ -268,7 +203,7 @@ std::vector<FaultKind> draw_kinds(Draws& draws, KindMask possible) {
     std::vector<FaultKind> kinds;
     for (std::uint32_t kind = 0; kind < kDrawnKinds; ++kind) {
         if ((enabled >> kind & 1U) != 0) {
-            kinds.push_back(static_cast<FaultKind>(kind));
+            kinds.push_back(fault_kinds().at(kind));
         }
     }
     return kinds;
@@ -288,12 +223,8 @@ Schedule draw_schedule(const Options& options) {
                     static_cast<std::uint32_t>(options.heal_at / milliseconds{1})};
     const std::uint32_t count = draws.between(profile.faults_least, profile.faults_most);
     for (std::uint32_t i = 0; i < count; ++i) {
-        Fault fault;
-        fault.kind = kinds.at(draws.below(static_cast<std::uint32_t>(kinds.size())));
-        // One draw per statement: the order of operands is the compiler's choice.
-        fault.at = milliseconds{draws.below(span.chaos_ms)};
-        fault.at += microseconds{draws.below(1000)};
-        fault.lasts = draw_while(draws, span);
+        const FaultKind& kind = kinds.at(draws.below(static_cast<std::uint32_t>(kinds.size())));
+        Fault fault = draw_times(draws, span);
         // A failure during the recovery from a failure: soon after the last one began, or ended.
         if (!schedule.empty() && draws.chance(300)) {
             const Fault& last = schedule.back();
@@ -303,17 +234,13 @@ Schedule draw_schedule(const Options& options) {
             fault.at = std::chrono::duration_cast<microseconds>(
                 std::min<Duration>(from + soon, options.heal_at - milliseconds{1}));
         }
-        if (is_link_fault(fault.kind)) {
-            draw_link_fault(draws, options.nodes, fault);
-        } else {
-            draw_node_fault(draws, options, profile.disk_fates, fault);
-        }
+        fault.kind = draw_like(kind, draws, options);
         schedule.push_back(fault);
     }
     if (options.files.on) {
         draw_file_faults(options, schedule);
     }
-    if ((profile.kinds & bit(FaultKind::kCorrupt)) != 0) {
+    if ((profile.kinds & kBits<fault::Corrupt>) != 0) {
         draw_deafness(options, schedule);
     }
     if (options.flood) {
@@ -330,6 +257,7 @@ Schedule draw_schedule(const Options& options) {
     draw_flips(options, schedule);
     draw_host_pauses(options, schedule);
     draw_clocks(options, schedule);
+    draw_unnamed_kinds(options, span, schedule);
     std::ranges::stable_sort(schedule, {}, &Fault::at);
     return schedule;
 }

@@ -23,42 +23,48 @@ Duration some_while(Draws& draws) {
 }
 
 Fault power_cut_of_all(Draws& draws, const Options& options) {
-    Fault fault{.kind = FaultKind::kCrash, .from = all_nodes(options.nodes)};
-    fault.value = static_cast<std::uint32_t>(DiskFate::kPowerCut);
-    fault.lasts = milliseconds{1 + draws.below(3000)};
-    return fault;
+    return {{},
+            milliseconds{1 + draws.below(3000)},
+            fault::Crash{all_nodes(options.nodes), DiskFate::kPowerCut}};
+}
+
+// Of the first `fates` of DiskFate.
+DiskFate some_fate(Draws& draws, std::uint32_t fates) {
+    return static_cast<DiskFate>(draws.below(fates));
 }
 
 Fault crash_of_a_cfsd(Draws& draws, const Options& options) {
-    Fault fault{.kind = FaultKind::kClientCrash, .from = mask_of(draws.below(options.nodes))};
-    fault.lasts = some_while(draws);
-    fault.value = draws.below(2);
-    fault.extra = kCfsd;
-    return fault;
+    const NodeMask node = mask_of(draws.below(options.nodes));
+    return {{}, some_while(draws), fault::ClientCrash{node, kCfsd, some_fate(draws, 2)}};
+}
+
+fault::Cut cut_off(NodeMask side, const Options& options) {
+    return {{side, all_nodes(options.nodes) & ~side}, true};
 }
 
 Fault one_fault(Draws& draws, const Options& options) {
-    constexpr std::array<FaultKind, 10> kKinds = {FaultKind::kClientCrash, FaultKind::kClientCrash,
-                                                  FaultKind::kClientCrash, FaultKind::kClientPause,
-                                                  FaultKind::kClientPause, FaultKind::kCrash,
-                                                  FaultKind::kCut,         FaultKind::kSlowDisk,
-                                                  FaultKind::kDiskFull,    FaultKind::kDiskFails};
-    Fault fault{.kind = draws.pick(kKinds), .from = mask_of(draws.below(options.nodes))};
+    const fault::ClientCrash dies{.client = kCfsd};
+    const fault::ClientPause stalls{.client = kCfsd};
+    Fault fault{.kind = draws.pick(std::array<FaultKind, 10>{
+                    dies, dies, dies, stalls, stalls, fault::Crash{}, fault::Cut{},
+                    fault::SlowDisk{}, fault::DiskFull{}, fault::DiskFails{}})};
+    NodeMask nodes = mask_of(draws.below(options.nodes));
     fault.lasts = some_while(draws);
-    fault.extra = fault.kind == FaultKind::kCrash ? draws.below(5) : kCfsd;
+    const std::uint32_t effects = fault.is<fault::Crash>() ? draws.below(5) : 0;
     if (draws.chance(150)) {
-        fault.from |= draw_any_nodes(draws, options.nodes);
+        nodes |= draw_any_nodes(draws, options.nodes);
     }
-    if (fault.kind == FaultKind::kSlowDisk) {
-        fault.value = draws.pick(std::array<std::uint32_t, 4>{20, 200, 2000, 10000});
-    } else if (fault.kind == FaultKind::kCut) {
-        fault.to = all_nodes(options.nodes) & ~fault.from;
-        fault.value = 1;
-    } else if (fault.kind == FaultKind::kClientCrash) {
-        fault.value =
-            draws.chance(500) ? 0 : draws.below(options.files.stores_forget ? kDrawnDiskFates : 2);
-    } else if (fault.kind == FaultKind::kCrash) {
-        fault.value = draws.below(2);
+    fault.set_nodes(nodes);
+    if (auto* const slow = fault.as<fault::SlowDisk>()) {
+        slow->sync = milliseconds{draws.pick(std::array{20, 200, 2000, 10000})};
+    } else if (fault.is<fault::Cut>()) {
+        fault.kind = cut_off(nodes, options);
+    } else if (auto* const crash = fault.as<fault::ClientCrash>()) {
+        crash->disk = draws.chance(500)
+                          ? DiskFate::kKept
+                          : some_fate(draws, options.files.stores_forget ? kDrawnDiskFates : 2);
+    } else if (fault.is<fault::Crash>()) {
+        fault.kind = fault::Crash{nodes, some_fate(draws, 2), effects};
     }
     return fault;
 }
@@ -70,19 +76,10 @@ void add_tail(Draws& draws, const Options& options, Duration at, Schedule& sched
     const NodeMask others = all_nodes(options.nodes) & ~one;
     const Duration slow = milliseconds{50 + draws.below(2000)};
     const Duration away = milliseconds{500 + draws.below(4000)};
+    schedule.push_back({at, slow, fault::SlowDisk{others, milliseconds{5000}}});
+    schedule.push_back({at + slow, away, cut_off(one, options)});
     schedule.push_back(
-        {.kind = FaultKind::kSlowDisk, .at = at, .lasts = slow, .from = others, .value = 5000});
-    schedule.push_back({.kind = FaultKind::kCut,
-                        .at = at + slow,
-                        .lasts = away,
-                        .from = one,
-                        .to = others,
-                        .value = 1});
-    schedule.push_back({.kind = FaultKind::kCrash,
-                        .at = at + slow,
-                        .lasts = milliseconds{1 + draws.below(50)},
-                        .from = others,
-                        .value = static_cast<std::uint32_t>(DiskFate::kPowerCut)});
+        {at + slow, milliseconds{1 + draws.below(50)}, fault::Crash{others, DiskFate::kPowerCut}});
 }
 
 // What one node says is lost while its tokens arrive; then it is cut off. It has delivered its own
@@ -92,35 +89,20 @@ void add_gap(Draws& draws, const Options& options, Duration at, Schedule& schedu
     const NodeMask others = all_nodes(options.nodes) & ~one;
     const Duration lost = milliseconds{20 + draws.below(150)};
     const Duration away = milliseconds{500 + draws.below(3000)};
-    schedule.push_back({.kind = FaultKind::kDropKind,
-                        .at = at,
-                        .lasts = lost,
-                        .from = one,
-                        .to = others,
-                        .value = static_cast<std::uint32_t>(totem::FrameType::kData),
-                        .extra = 1'000'000});
-    schedule.push_back({.kind = FaultKind::kCut,
-                        .at = at + lost,
-                        .lasts = away,
-                        .from = one,
-                        .to = others,
-                        .value = 1});
+    schedule.push_back(
+        {at, lost, fault::DropKind{{one, others}, totem::FrameType::kData, fault::DropKind::kAll}});
+    schedule.push_back({at + lost, away, cut_off(one, options)});
 }
 
 // A node is alone for longer than a caller waits for what it has sent.
 Fault long_cut(Draws& draws, const Options& options) {
     const NodeMask one = mask_of(draws.below(options.nodes));
-    return {.kind = FaultKind::kCut,
-            .lasts = milliseconds{13'000 + draws.below(4000)},
-            .from = one,
-            .to = all_nodes(options.nodes) & ~one,
-            .value = 1};
+    return {{}, milliseconds{13'000 + draws.below(4000)}, cut_off(one, options)};
 }
 
 Fault override_of(Draws& draws, const Options& options) {
-    Fault fault{.kind = FaultKind::kExpect, .from = mask_of(draws.below(options.nodes))};
-    fault.value = 1 + draws.below(options.votes_of_all() / 2 + 1);
-    return fault;
+    return {.kind = fault::Expect{mask_of(draws.below(options.nodes)),
+                                  1 + draws.below(options.votes_of_all() / 2 + 1)}};
 }
 
 // A machine is replaced by one that was a cluster of its own.
@@ -128,7 +110,7 @@ void add_stranger(const Options& options, Schedule& schedule) {
     Draws draws(options.seed, Purpose::kFiles, 2);
     if (draws.chance(300)) {
         Fault fault = crash_of_a_cfsd(draws, options);
-        fault.value = static_cast<std::uint32_t>(DiskFate::kStranger);
+        std::get<fault::ClientCrash>(fault.kind).disk = DiskFate::kStranger;
         fault.at = milliseconds{
             draws.below(static_cast<std::uint32_t>(options.heal_at / milliseconds{1}))};
         schedule.push_back(fault);
@@ -186,9 +168,9 @@ void draw_file_faults(const Options& options, Schedule& schedule) {
         add_gap(draws, options, milliseconds{draws.below(chaos_ms)}, schedule);
     }
     if (draws.chance(80)) {
-        add({.kind = FaultKind::kForeign,
-             .lasts = milliseconds{500 + draws.below(4000)},
-             .from = mask_of(draws.below(options.nodes))});
+        add({{},
+             milliseconds{500 + draws.below(4000)},
+             fault::Foreign{mask_of(draws.below(options.nodes))}});
     }
     if (options.files.stores_forget && draws.chance(500)) {
         add(override_of(draws, options));

@@ -27,9 +27,9 @@ NodeMask component_of(const Graph& graph, std::uint32_t start, NodeMask among) {
 
 }  // namespace
 
-Graph graph_with(std::uint32_t nodes, const Schedule& cuts) {
+Graph graph_with(std::uint32_t nodes, const OneWayCuts& cuts) {
     Graph graph(nodes, all_nodes(nodes));
-    for (const Fault& cut : cuts) {
+    for (const OneWayCut& cut : cuts) {
         for (std::uint32_t node = 0; node < nodes; ++node) {
             graph[node] &= (cut.from & mask_of(node)) != 0 ? ~cut.to : graph[node];
         }

@@ -3,15 +3,22 @@
 
 #include <vector>
 
-#include "sim/model/schedule.h"
+#include "sim/model/nodes.h"
 
 namespace sim {
 
 // For each node, the nodes that its frames reach directly.
 using Graph = std::vector<NodeMask>;
 
+// No frame passes from a node of `from` to one of `to`.
+struct OneWayCut {
+    NodeMask from = 0;
+    NodeMask to = 0;
+};
+using OneWayCuts = std::vector<OneWayCut>;
+
 // All nodes reach each other, except through these cuts.
-[[nodiscard]] Graph graph_with(std::uint32_t nodes, const Schedule& cuts);
+[[nodiscard]] Graph graph_with(std::uint32_t nodes, const OneWayCuts& cuts);
 // For each node of `among`, those of `among` that a chain of two-way links connects it with, itself
 // included. 0 for the other nodes.
 [[nodiscard]] std::vector<NodeMask> components_of(const Graph& graph, NodeMask among);

@@ -38,9 +38,9 @@ class NetworkFaults {
             // Frames that were delayed are still on their way, and hold up those behind them.
             const bool delays = std::any_of(
                 schedule_->begin() + static_cast<std::ptrdiff_t>(first), schedule_->end(),
-                [](const Fault& fault) { return fault.kind == FaultKind::kLatency; });
+                [](const Fault& fault) { return fault.is<fault::Latency>(); });
             if (draws_.chance(500)) {
-                add({FaultKind::kBurst, at, {}, draw_nodes(), 0, 20});
+                add({at, {}, fault::Burst{draw_nodes(), 20}});
             }
             at += lasts + (delays ? kSlowBy : milliseconds{0});
             at += milliseconds{draws_.pick(std::array{1, 50, 500, 3000, 8000})};
@@ -50,18 +50,22 @@ class NetworkFaults {
     // Episodes at any time, also on top of each other, and now and then all networks dead.
     void draw_any() {
         for (Fault& fault : *schedule_) {
-            const bool confined = is_link_fault(fault.kind) && draws_.chance(250);
-            fault.network = confined ? std::optional(draw_network()) : std::nullopt;
+            for (const fault::Field& field : fault.fields()) {
+                if (field.type == fault::Field::Type::kNetwork && draws_.chance(250)) {
+                    field.set(draw_network() + 1);
+                }
+            }
         }
         const auto chaos_us = static_cast<std::uint64_t>(options_->heal_at / microseconds{1});
         for (std::uint32_t left = draws_.between(1, 8); left > 0; --left) {
             const Duration at = microseconds{draws_.chance(50) ? 0 : draws_.next() % chaos_us};
             const Duration lasts = draw_length();
-            if (draws_.chance(150)) {
-                const auto kind = draws_.chance(500) ? FaultKind::kCut : FaultKind::kInterfaceDown;
-                add({kind, at, lasts, draw_nodes(), everybody_, 1});
-            } else {
+            if (!draws_.chance(150)) {
                 add_episode(at, lasts);
+            } else if (draws_.chance(500)) {
+                add({at, lasts, fault::Cut{{draw_nodes(), everybody_}, true}});
+            } else {
+                add({at, lasts, fault::InterfaceDown{draw_nodes()}});
             }
         }
     }
@@ -84,16 +88,14 @@ class NetworkFaults {
 
     // What no node may take for a fault: light loss everywhere, or one network a little slower.
     void draw_background() {
-        Fault fault{FaultKind::kLoss, {}, options_->heal_at, everybody_, everybody_};
         if (draws_.chance(200)) {
-            fault.value = kLightLossPerMille;
-            add(fault);
+            add({{}, options_->heal_at, fault::Loss{{everybody_, everybody_}, kLightLossPerMille}});
         }
         if (draws_.chance(400)) {
-            fault.kind = FaultKind::kLatency;
-            fault.value = draws_.between(100, kSkewMax / microseconds{1});
-            fault.network = draw_network();
-            add(fault);
+            const microseconds skew{draws_.between(100, kSkewMax / microseconds{1})};
+            add({{},
+                 options_->heal_at,
+                 fault::Latency{{everybody_, everybody_, draw_network()}, skew}});
         }
     }
 
@@ -106,7 +108,7 @@ class NetworkFaults {
         }
         for (std::uint32_t next = 1; next < count; ++next) {
             if (next == 1 || draws_.chance(700)) {
-                add_fault({.at = at, .lasts = lasts, .network = (spared + next) % count});
+                add_fault(at, lasts, (spared + next) % count);
             }
         }
     }
@@ -120,46 +122,43 @@ class NetworkFaults {
         const NodeMask rest = everybody_ & ~mask_of(one) & ~other;
         for (std::uint32_t network = 0; network < options_->networks.count; ++network) {
             const NodeMask cut_off = network == spared ? rest : other;
-            add({FaultKind::kCut, at, lasts, mask_of(one), cut_off, 1, 0, network});
+            add({at, lasts, fault::Cut{{mask_of(one), cut_off, network}, true}});
         }
     }
 
-    void add_fault(Fault fault) {
-        constexpr std::array kKinds = {
-            FaultKind::kCut,           FaultKind::kCut,          FaultKind::kCut,
-            FaultKind::kLoss,          FaultKind::kLatency,      FaultKind::kMtu,
-            FaultKind::kCorrupt,       FaultKind::kNoMulticast,  FaultKind::kFlap,
-            FaultKind::kInterfaceDown, FaultKind::kRemoveNetwork};
-        fault.kind = draws_.pick(kKinds);
-        fault.from = draw_nodes();
-        fault.to = draw_nodes();
-        fault.value = draw_value(fault.kind);
-        if (fault.kind == FaultKind::kRemoveNetwork && fault.from != everybody_) {
+    void add_fault(Duration at, Duration lasts, std::uint32_t network) {
+        const std::uint32_t which = draws_.below(11);
+        const Fault fault{at, lasts, draw_kind(which, {draw_nodes(), draw_nodes(), network})};
+        if (fault.is<fault::RemoveNetwork>() && fault.nodes() != everybody_) {
             // Nodes do not reload at the same moment.
-            Fault later = fault;
-            later.from = everybody_ & ~fault.from;
-            later.lasts = microseconds{fault.lasts / microseconds{2}};
-            later.at += microseconds{fault.lasts / microseconds{4}};
-            add(later);
+            add({at + microseconds{lasts / microseconds{4}}, microseconds{lasts / microseconds{2}},
+                 fault::RemoveNetwork{everybody_ & ~fault.nodes(), network}});
         }
         add(fault);
     }
 
-    std::uint32_t draw_value(FaultKind kind) {
-        switch (kind) {
-            case FaultKind::kCut:
-                return draws_.chance(600) ? 1 : 0;
-            case FaultKind::kLoss:
-            case FaultKind::kCorrupt:
-                return 300;
-            case FaultKind::kLatency:
-                return kSlowBy / microseconds{1};
-            case FaultKind::kMtu:
-                return draws_.pick(std::array<std::uint32_t, 3>{576, 1000, 1400});
-            case FaultKind::kFlap:
-                return draws_.pick(std::array<std::uint32_t, 3>{30, 200, 1000});
+    FaultKind draw_kind(std::uint32_t which, const fault::Paths& paths) {
+        switch (which) {
+            case 0:
+            case 1:
+            case 2:
+                return fault::Cut{paths, draws_.chance(600)};
+            case 3:
+                return fault::Loss{paths, 300};
+            case 4:
+                return fault::Latency{paths, kSlowBy};
+            case 5:
+                return fault::Mtu{paths, draws_.pick(std::array{576U, 1000U, 1400U})};
+            case 6:
+                return fault::Corrupt{paths, 300};
+            case 7:
+                return fault::NoMulticast{paths};
+            case 8:
+                return fault::Flap{paths, milliseconds{draws_.pick(std::array{30, 200, 1000})}};
+            case 9:
+                return fault::InterfaceDown{paths.from, paths.network};
             default:
-                return 0;
+                return fault::RemoveNetwork{paths.from, paths.network};
         }
     }
 

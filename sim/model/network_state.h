@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "sim/model/schedule.h"
+#include "sim/model/nodes.h"
 
 namespace sim {
 

@@ -14,8 +14,8 @@
 #include <string_view>
 
 #include "sim/model/cluster_config.h"
+#include "sim/model/graph.h"
 #include "sim/model/latency.h"
-#include "sim/model/schedule.h"
 #include "sim/model/votes.h"
 #include "totem/core/config.h"
 
@@ -99,7 +99,7 @@ struct Options {
     Duration heal_at{};
     Duration whole_at{};
     // One-way cuts from `heal_at` until `whole_at`, which relaying has to bridge.
-    Schedule lasting_cuts;
+    OneWayCuts lasting_cuts;
 
     [[nodiscard]] std::uint32_t votes_of_all() const { return votes.of_all(all_nodes(nodes)); }
 };
@@ -122,6 +122,5 @@ struct Options {
 // `profile` must exist.
 [[nodiscard]] Options draw_options(std::uint64_t seed, std::uint32_t nodes, Duration duration,
                                    std::string_view profile, Layer layer);
-[[nodiscard]] Schedule draw_schedule(const Options& options);
 
 }  // namespace sim

@@ -53,7 +53,7 @@ class Episodes {
             // A third side may stay away while the other two meet.
             const Duration longer = side == second ? between(0, 2500) : Duration{};
             if (side == first || side == second) {
-                add({.kind = FaultKind::kCut, .from = side, .to = everybody_ & ~side, .value = 1},
+                add(fault::Cut{{side, everybody_ & ~side}, true},
                     {apart.from, apart.until + longer});
             }
             run_alone(side, apart, apart.until + longer);
@@ -92,7 +92,7 @@ class Episodes {
     // What happens on one side while it is alone; the sides meet again at `meeting`.
     void run_alone(NodeMask side, Span alone, Duration meeting) {
         if (draws_.chance(400)) {
-            add({.kind = FaultKind::kIdle, .from = side},
+            add(fault::Idle{side},
                 {std::max(Duration{}, alone.from - milliseconds{300}), meeting + 2 * forming_});
         }
         const std::uint32_t votes = options_->votes.of_all(side & ~options_->quorum.unlisted);
@@ -101,7 +101,7 @@ class Episodes {
         }
         const Duration at = alone.from + forming_ + between(0, 500);
         const std::uint32_t expected = draws_.chance(500) ? 1 : std::max(votes, 1U);
-        add({.kind = FaultKind::kExpect, .from = one_of(side), .value = expected}, {at, at});
+        add(fault::Expect{one_of(side), expected}, {at, at});
         // Each restart of a cfsd opens a further epoch; that of a node ends its override.
         for (Duration next = at + between(200, 1000); next < alone.until && draws_.chance(400);
              next += between(400, 1000)) {
@@ -115,22 +115,14 @@ class Episodes {
     }
 
     void add_restart(NodeMask nodes, DiskFate fate, Span down) {
-        add({.kind = FaultKind::kClientCrash,
-             .from = nodes,
-             .value = static_cast<std::uint32_t>(fate),
-             .extra = kCfsd},
-            down);
+        add(fault::ClientCrash{nodes, kCfsd, fate}, down);
     }
     void add_power_cut(NodeMask nodes, Span down) {
-        add({.kind = FaultKind::kCrash,
-             .from = nodes,
-             .value = static_cast<std::uint32_t>(DiskFate::kPowerCut)},
-            down);
+        add(fault::Crash{nodes, DiskFate::kPowerCut}, down);
     }
-    void add(Fault fault, Span span) {
-        fault.at = span.from;
-        fault.lasts = span.until - span.from;
-        if (fault.from != 0 && fault.at < options_->heal_at) {
+    void add(const FaultKind& kind, Span span) {
+        const Fault fault{span.from, span.until - span.from, kind};
+        if (fault.nodes() != 0 && fault.at < options_->heal_at) {
             schedule_->push_back(fault);
         }
     }

@@ -49,13 +49,13 @@ bool apart(Draws& draws, Shape shape, std::size_t first, std::size_t second) {
 }
 
 // One-way cuts, at most one for each sender.
-Schedule draw_cuts(Draws& draws, NodeMask among) {
+OneWayCuts draw_cuts(Draws& draws, NodeMask among) {
     const std::vector<std::uint32_t> order = shuffled(draws, among);
     const auto shape = static_cast<Shape>(draws.below(5));
     const std::uint32_t one_way = draws.pick(std::array<std::uint32_t, 3>{0, 500, 1000});
-    Schedule cuts;
+    OneWayCuts cuts;
     for (const std::uint32_t node : order) {
-        cuts.push_back({.kind = FaultKind::kCut, .from = mask_of(node)});
+        cuts.push_back({.from = mask_of(node)});
     }
     for (std::size_t pair = 0; pair < order.size() * order.size(); ++pair) {
         const std::size_t first = pair / order.size();
@@ -67,7 +67,7 @@ Schedule draw_cuts(Draws& draws, NodeMask among) {
             cuts[second].to |= both || !forth ? cuts[first].from : 0;
         }
     }
-    std::erase_if(cuts, [](const Fault& cut) { return cut.to == 0; });
+    std::erase_if(cuts, [](const OneWayCut& cut) { return cut.to == 0; });
     return cuts;
 }
 
@@ -84,14 +84,12 @@ void draw_graphs(Draws& draws, const Options& options, Schedule& schedule) {
         const Duration lasts = draws.chance(150)
                                    ? microseconds{options.ring.token} * draws.between(1, 20) / 10
                                    : draw_long(draws, options);
-        const Schedule cuts = draw_cuts(draws, all_nodes(options.nodes));
+        const OneWayCuts cuts = draw_cuts(draws, all_nodes(options.nodes));
         // A node that has never had contact with a peer takes it for a corosync, and heeds it.
         const bool meet = connects(graph_with(options.nodes, cuts), all_nodes(options.nodes));
         at = at == Duration{} && !meet ? options.ring.token + milliseconds{500} : at;
-        for (Fault cut : cuts) {
-            cut.at = at;
-            cut.lasts = lasts;
-            schedule.push_back(cut);
+        for (const OneWayCut& cut : cuts) {
+            schedule.push_back({at, lasts, fault::Cut{{cut.from, cut.to}}});
         }
         at += lasts;
         at += draws.chance(400) ? draw_long(draws, options) : Duration{};
@@ -99,20 +97,18 @@ void draw_graphs(Draws& draws, const Options& options, Schedule& schedule) {
 }
 
 // A crash, a pause or a cut, of one node, of several or of the whole network.
-Fault draw_silence(Draws& draws, const Options& options, bool stall) {
+FaultKind draw_silence(Draws& draws, const Options& options, bool stall) {
     const NodeMask everybody = all_nodes(options.nodes);
-    Fault fault{.kind = draws.pick(std::array{FaultKind::kCut, FaultKind::kCut,
-                                              FaultKind::kHostPause, FaultKind::kCrash})};
-    fault.kind = stall && fault.kind == FaultKind::kCrash ? FaultKind::kHostPause : fault.kind;
-    fault.from = draw_group(draws, options.nodes);
-    if (fault.kind == FaultKind::kCut) {
-        fault.to = everybody & ~fault.from;
-        fault.value = draws.below(2);
-        if (draws.chance(stall ? 500 : 100)) {
-            fault.from = fault.to = everybody;
-        }
+    const std::uint32_t which = draws.below(4);
+    const NodeMask nodes = draw_group(draws, options.nodes);
+    if (which >= 2) {
+        return which == 2 || stall ? FaultKind{fault::HostPause{nodes}} : fault::Crash{nodes};
     }
-    return fault;
+    fault::Cut cut{{nodes, everybody & ~nodes}, draws.below(2) == 1};
+    if (draws.chance(stall ? 500 : 100)) {
+        cut.paths = {everybody, everybody};
+    }
+    return cut;
 }
 
 // One node is cut off again and again, so that it withdraws. Returns when it must be back.
@@ -120,7 +116,7 @@ Duration add_flapping(Draws& draws, const Options& options, Duration at, Schedul
     const NodeMask node = mask_of(draws.below(options.nodes));
     const Duration away = options.networks.detection * 3 / 2;
     for (std::uint32_t left = draws.between(3, 6); left > 0; --left) {
-        schedule.push_back({FaultKind::kCut, at, away, node, all_nodes(options.nodes) & ~node, 1});
+        schedule.push_back({at, away, fault::Cut{{node, all_nodes(options.nodes) & ~node}, true}});
         at += away + microseconds{options.networks.detection} * draws.between(5, 30) / 10;
     }
     return at + readmission_bound(options);
@@ -135,7 +131,7 @@ void draw_silences(Draws& draws, const Options& options, Schedule& schedule) {
             at += draw_long(draws, options);
         }
         const bool stall = draws.chance(500);
-        Fault fault = draw_silence(draws, options, stall);
+        Fault fault{.kind = draw_silence(draws, options, stall)};
         const std::uint32_t per_mille = draws.chance(500) ? 799 : draws.between(1, 799);
         fault.at = at;
         fault.lasts = stall ? microseconds{options.networks.detection} * per_mille / 1000

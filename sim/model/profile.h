@@ -10,22 +10,30 @@
 
 namespace sim {
 
-// One bit per FaultKind: what a profile may use.
+// One bit for each of the first kinds of FaultKind: what a profile may use.
 using KindMask = std::uint32_t;
 
-constexpr KindMask bit(FaultKind kind) { return KindMask{1} << static_cast<unsigned>(kind); }
+template <typename Kind, typename... All>
+constexpr std::size_t place_among(const std::variant<All...>* /*list*/) {
+    constexpr std::array kSame{std::is_same_v<Kind, All>...};
+    return static_cast<std::size_t>(std::ranges::find(kSame, true) - kSame.begin());
+}
+template <typename Kind>
+inline constexpr std::size_t kPlace = place_among<Kind>(static_cast<const FaultKind*>(nullptr));
+template <typename... Kinds>
+inline constexpr KindMask kBits = ((KindMask{1} << kPlace<Kinds>) | ...);
 
-inline constexpr KindMask kLossy = bit(FaultKind::kLoss) | bit(FaultKind::kDropKind) |
-                                   bit(FaultKind::kBandwidth) | bit(FaultKind::kBurst);
-inline constexpr KindMask kDisorder = bit(FaultKind::kDuplicate) | bit(FaultKind::kReorder) |
-                                      bit(FaultKind::kLatency) | bit(FaultKind::kReplay);
-inline constexpr KindMask kSplits = bit(FaultKind::kCut) | bit(FaultKind::kForceGather);
-inline constexpr KindMask kDeaths = bit(FaultKind::kCrash) | bit(FaultKind::kLeave) |
-                                    bit(FaultKind::kClientCrash) | bit(FaultKind::kSlowDisk);
-inline constexpr KindMask kAmbushes = bit(FaultKind::kAmbush) | bit(FaultKind::kCrash) |
-                                      bit(FaultKind::kLoss) | bit(FaultKind::kDropKind);
-inline constexpr KindMask kStalls = bit(FaultKind::kPause) | bit(FaultKind::kSlow) |
-                                    bit(FaultKind::kClockJump) | bit(FaultKind::kClientPause);
+inline constexpr KindMask kLossy =
+    kBits<fault::Loss, fault::DropKind, fault::Bandwidth, fault::Burst>;
+inline constexpr KindMask kDisorder =
+    kBits<fault::Duplicate, fault::Reorder, fault::Latency, fault::Replay>;
+inline constexpr KindMask kSplits = kBits<fault::Cut, fault::ForceGather>;
+inline constexpr KindMask kDeaths =
+    kBits<fault::Crash, fault::Leave, fault::ClientCrash, fault::SlowDisk>;
+inline constexpr KindMask kAmbushes =
+    kBits<fault::Ambush, fault::Crash, fault::Loss, fault::DropKind>;
+inline constexpr KindMask kStalls =
+    kBits<fault::Pause, fault::Slow, fault::ClockJump, fault::ClientPause>;
 
 struct Profile {
     std::string_view name;
@@ -40,14 +48,14 @@ struct Profile {
 inline constexpr std::uint32_t kDrawnKinds = 20;
 
 inline constexpr KindMask kEverything =
-    kLossy | kDisorder | kSplits | kDeaths | kAmbushes | kStalls | bit(FaultKind::kCorrupt);
+    kLossy | kDisorder | kSplits | kDeaths | kAmbushes | kStalls | kBits<fault::Corrupt>;
 
 inline constexpr std::array<Profile, 24> kProfiles = {{
     {"calm", 0, 0, 0, 1},
     {"loss", kLossy, 2, 12, 1},
     {"disorder", kDisorder | kLossy, 2, 14, 1},
-    {"partition", kSplits | bit(FaultKind::kLoss), 2, 12, 1},
-    {"crash", kDeaths | bit(FaultKind::kLoss), 2, 12, kDrawnDiskFates},
+    {"partition", kSplits | kBits<fault::Loss>, 2, 12, 1},
+    {"crash", kDeaths | kBits<fault::Loss>, 2, 12, kDrawnDiskFates},
     {"pause", kStalls, 2, 12, 1},
     {"ambush", kAmbushes, 6, 24, 1},
     {"full", kEverything, 3, 24, kDrawnDiskFates},
@@ -62,8 +70,8 @@ inline constexpr std::array<Profile, 24> kProfiles = {{
     {"quorum", kEverything, 0, 8, kDrawnDiskFates},
     {"quorum-files", kEverything, 0, 8, kDrawnDiskFates},
     {"tools-files", kLossy | kSplits | kDeaths | kStalls, 0, 6, 2},
-    {"status", kEverything & ~bit(FaultKind::kCorrupt), 3, 24, kDrawnDiskFates},
-    {"status-files", kEverything & ~bit(FaultKind::kCorrupt), 3, 24, kDrawnDiskFates},
+    {"status", kEverything & ~kBits<fault::Corrupt>, 3, 24, kDrawnDiskFates},
+    {"status-files", kEverything & ~kBits<fault::Corrupt>, 3, 24, kDrawnDiskFates},
     {"partial", 0, 0, 0, 1},
     {"partial-files", 0, 0, 0, 1},
     {"exclusion", 0, 0, 0, 1},

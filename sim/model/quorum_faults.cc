@@ -124,7 +124,7 @@ class QuorumFaults {
   private:
     void add(const Fault& fault) { schedule_->push_back(fault); }
     void add_cut(Duration at, Duration lasts, NodeMask side) {
-        add({FaultKind::kCut, at, lasts, side, all_nodes(options_->nodes) & ~side, 1});
+        add({at, lasts, fault::Cut{{side, all_nodes(options_->nodes) & ~side}, true}});
     }
     // A multiple of eight microseconds, so that its parts are whole ones, as in a scenario file.
     Duration some_time() {
@@ -147,8 +147,9 @@ class QuorumFaults {
         const Latency& hop = options_->latency;
         const auto rotation =
             static_cast<std::uint32_t>((hop.least + hop.scale) * size_ / microseconds{1});
-        add({FaultKind::kCutAtRecord, at, 2 * pace_, side, all_nodes(options_->nodes) & ~side,
-             draws_.below(rotation + 1), 1});
+        add({at, 2 * pace_,
+             fault::CutAtRecord{side, all_nodes(options_->nodes) & ~side,
+                                microseconds{draws_.below(rotation + 1)}, true}});
         return at + 2 * pace_;
     }
 
@@ -176,9 +177,9 @@ class QuorumFaults {
             const NodeMask node = from_the_top ? highest_of(left) : draw_one(draws_, left);
             left &= ~node;
             if (draws_.chance(options_->quorum.downscale_to != 0 ? 850 : 200)) {
-                add({FaultKind::kLeave, at, end - at, node});
+                add({at, end - at, fault::Leave{node}});
             } else if (draws_.chance(600)) {
-                add({FaultKind::kCrash, at, end - at, node});
+                add({at, end - at, fault::Crash{node}});
             } else {
                 add_cut(at, end - at, node);
             }
@@ -194,7 +195,7 @@ class QuorumFaults {
             return at + 2 * pace_;
         }
         const NodeMask decider = mask_of(tie_break_node(*options_, config_));
-        add({FaultKind::kCrash, at, pace_, draws_.chance(600) ? decider : one_listed()});
+        add({at, pace_, fault::Crash{draws_.chance(600) ? decider : one_listed()}});
         return add_split_in_sync(at + pace_, half);
     }
 
@@ -203,9 +204,11 @@ class QuorumFaults {
     Duration add_loss_of_new_quorum(Duration at) {
         const NodeMask node = one_listed();
         const NodeMask others = config_.listed & ~node;
-        add({FaultKind::kCrash, at, pace_, others});
-        add({FaultKind::kCutAtRecord, at + pace_, 2 * pace_, node,
-             draw_some(draws_, others, draws_.between(1, std::max(1U, (size_ - 1) / 2)))});
+        add({at, pace_, fault::Crash{others}});
+        add({at + pace_, 2 * pace_,
+             fault::CutAtRecord{
+                 node,
+                 draw_some(draws_, others, draws_.between(1, std::max(1U, (size_ - 1) / 2)))}});
         return at + 3 * pace_;
     }
 
@@ -214,21 +217,16 @@ class QuorumFaults {
         const NodeMask side = draw_some(draws_, config_.listed, draws_.between(1, size_ / 2));
         const NodeMask node = draw_one(draws_, side);
         const Duration asked = at + pace_;
-        add({FaultKind::kExpect,
-             asked,
+        add({asked,
              {},
-             node,
-             0,
-             std::max(1U, config_.votes_of(side)) + config_.device_votes});
+             fault::Expect{node, std::max(1U, config_.votes_of(side)) + config_.device_votes}});
         if (side != node && draws_.chance(500)) {
-            add({FaultKind::kCrash, asked - milliseconds{20}, pace_,
-                 draw_one(draws_, side & ~node)});
+            add({asked - milliseconds{20}, pace_, fault::Crash{draw_one(draws_, side & ~node)}});
             add_cut(at, pace_ + milliseconds{1}, side);
             return asked + pace_;
         }
         const Duration lasts = milliseconds{draws_.between(1, 2000)};
-        add({FaultKind::kCrash, asked + pace_ / 2, lasts,
-             draws_.chance(600) ? node : one_listed()});
+        add({asked + pace_ / 2, lasts, fault::Crash{draws_.chance(600) ? node : one_listed()}});
         add_cut(at, 3 * pace_, side);
         return at + 3 * pace_;
     }
@@ -245,8 +243,7 @@ class QuorumFaults {
         if (!last_man && draws_.chance(250)) {
             const NodeMask node = one_listed();
             const std::uint32_t votes = config_.votes_of(node);
-            add({FaultKind::kSetVotes, some_time(), 4 * pace_, node, 0,
-                 votes < 2 ? votes + 1 : votes - 1});
+            add({some_time(), 4 * pace_, fault::SetVotes{node, votes < 2 ? votes + 1 : votes - 1}});
             return;
         }
         NodeMask listed = config_.listed;
@@ -256,7 +253,8 @@ class QuorumFaults {
             const bool removes = (listed & node) != 0;
             at += some_time() / 4;
             if (config_.votes.of_all(node) <= 1 && (!removes || count_of(listed) > 2)) {
-                add({removes ? FaultKind::kRemoveNode : FaultKind::kAddNode, at, 4 * pace_, node});
+                add({at, 4 * pace_,
+                     removes ? FaultKind{fault::RemoveNode{node}} : fault::AddNode{node}});
                 listed ^= node;
             }
         }
@@ -264,27 +262,27 @@ class QuorumFaults {
 
     void add_commands() {
         for (std::uint32_t left = draws_.below(4); left > 0; --left) {
-            add({FaultKind::kReload,
-                 some_moment(),
+            add({some_moment(),
                  {},
-                 draws_.chance(700) ? all_nodes(options_->nodes) : one_listed()});
+                 fault::Reload{draws_.chance(700) ? all_nodes(options_->nodes) : one_listed()}});
         }
         if (waits_for_all(*options_) && draws_.chance(200)) {
-            add({FaultKind::kCancelWait, some_time(), {}, one_listed()});
+            add({some_time(), {}, fault::CancelWait{one_listed()}});
         }
     }
 
     void add_device_faults() {
-        constexpr std::array kKinds = {FaultKind::kDeviceSlow, FaultKind::kDeviceCut,
-                                       FaultKind::kDeviceCrash, FaultKind::kArbiterCrash,
-                                       FaultKind::kHostPause};
+        const std::array<FaultKind, 5> kinds = {fault::DeviceSlow{}, fault::DeviceCut{},
+                                                fault::DeviceCrash{}, fault::ArbiterCrash{},
+                                                fault::HostPause{}};
         for (std::uint32_t left = config_.device_votes != 0 ? draws_.below(6) : 0; left > 0;
              --left) {
-            Fault fault{draws_.pick(kKinds), some_moment()};
+            Fault fault{.kind = draws_.pick(kinds)};
+            fault.at = some_moment();
             fault.lasts = milliseconds{draws_.pick(std::array{300, 1200, 3000, 8000})};
-            fault.from = draws_.chance(300) ? config_.listed : one_listed();
-            if (fault.kind == FaultKind::kDeviceSlow) {
-                fault.value = draws_.pick(std::array{200U, 600U, 1200U, 2000U});
+            fault.set_nodes(draws_.chance(300) ? config_.listed : one_listed());
+            if (auto* const slow = fault.as<fault::DeviceSlow>()) {
+                slow->period = milliseconds{draws_.pick(std::array{200, 600, 1200, 2000})};
             }
             add(fault);
         }
@@ -297,7 +295,7 @@ class QuorumFaults {
         for (std::uint32_t left = draws_.chance(400) ? draws_.between(1, 2) : 0; left > 0; --left) {
             const Duration at = std::max<Duration>(some_moment() - milliseconds{100}, {});
             if (at < options_->heal_at * 3 / 4) {
-                add({FaultKind::kLargeMessage, at, {}, one_listed(), 0, draws_.pick(kSizes)});
+                add({at, {}, fault::LargeMessage{one_listed(), draws_.pick(kSizes)}});
             }
         }
     }
@@ -310,12 +308,12 @@ class QuorumFaults {
         }
         const NodeMask slow = one_listed();
         Duration at = some_time();
-        add({FaultKind::kSlowDisk, at, std::chrono::seconds{2}, slow, 0,
-             draws_.pick(std::array{1000U, 4000U})});
+        add({at, std::chrono::seconds{2},
+             fault::SlowDisk{slow, milliseconds{draws_.pick(std::array{1000, 4000})}}});
         for (std::uint32_t left = draws_.between(2, 3); left > 0; --left) {
             at += milliseconds{draws_.between(50, 400)};
-            add({FaultKind::kCrash, at, milliseconds{10}, draw_one(draws_, config_.listed & ~slow),
-                 0, static_cast<std::uint32_t>(DiskFate::kPowerCut)});
+            add({at, milliseconds{10},
+                 fault::Crash{draw_one(draws_, config_.listed & ~slow), DiskFate::kPowerCut}});
         }
     }
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "sim/model/options.h"
+#include "sim/model/schedule.h"
 
 namespace sim {
 

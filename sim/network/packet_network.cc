@@ -4,15 +4,13 @@
 #include <chrono>
 
 #include "sim/model/random.h"
+#include "sim/model/schedule.h"
 
 namespace sim {
 
 namespace {
 
-using std::chrono::microseconds;
-using std::chrono::milliseconds;
 using std::chrono::nanoseconds;
-using std::chrono::seconds;
 
 std::uint32_t per_mille(std::int32_t sum) {
     return static_cast<std::uint32_t>(std::clamp(sum, 0, 1000));
@@ -203,62 +201,122 @@ PacketNetwork::Fate PacketNetwork::send(Instant now, Direction path, const Frame
     return fate;
 }
 
-void PacketNetwork::change_pair(const Fault& fault, std::int32_t sign, Pair& link) const {
-    const auto value = static_cast<std::int32_t>(fault.value) * sign;
-    switch (fault.kind) {
-        case FaultKind::kLoss:
-            link.loss_per_mille += value;
-            break;
-        case FaultKind::kDuplicate:
-            link.duplicate_per_mille += value;
-            link.duplicate_delay =
-                std::max<Duration>(link.duplicate_delay, milliseconds{fault.extra});
-            break;
-        case FaultKind::kReorder:
-            link.reorder_per_mille += value;
-            link.reorder_delay = std::max<Duration>(link.reorder_delay, milliseconds{fault.extra});
-            break;
-        case FaultKind::kLatency:
-            link.added += microseconds{value};
-            break;
-        case FaultKind::kCut:
-            link.cuts += sign;
-            break;
-        case FaultKind::kDropKind:
-            link.drop_next.at(fault.value % kRingFrameKinds) = sign > 0 ? fault.extra : 0;
-            break;
-        case FaultKind::kReplay:
-            link.replay_per_mille += value;
-            link.replay_delay = std::max<Duration>(link.replay_delay, seconds{fault.extra});
-            break;
-        case FaultKind::kCorrupt:
-            link.corrupt_per_mille += value;
-            break;
-        case FaultKind::kNoMulticast:
-            link.multicast_cuts += sign;
-            break;
-        case FaultKind::kMtu:
-            if (sign > 0) {
-                link.mtus.push_back(fault.value);
-            } else {
-                link.mtus.erase(std::ranges::find(link.mtus, fault.value));
-            }
-            break;
-        default:
-            break;
-    }
-}
+struct PacketNetwork::Change {
+    PacketNetwork& net;
+    std::int32_t sign;  // 1 when the fault begins, -1 when it ends
 
-void PacketNetwork::change(const Fault& fault, std::int32_t sign) {
-    for (std::uint32_t from = 0; from < nodes_; ++from) {
-        for (std::uint32_t network = 0; network < networks_; ++network) {
-            if (fault.network.value_or(network) == network) {
-                change_from(fault, sign, network, from);
+    void apply(const Fault& fault) const {
+        std::visit(*this, fault.kind);
+        for (std::uint32_t node = 0; node < net.nodes_; ++node) {
+            net.reload(node);
+        }
+    }
+
+    [[nodiscard]] std::vector<Pair*> pairs(const fault::Paths& paths,
+                                           bool both_ways = false) const {
+        const auto hits = [&paths](Direction path) {
+            return (paths.from & mask_of(path.from)) != 0 && (paths.to & mask_of(path.to)) != 0 &&
+                   paths.network.value_or(path.network) == path.network;
+        };
+        std::vector<Pair*> found;
+        for (const Direction path : all_directions(net.networks_, net.nodes_)) {
+            if (hits(path) || (both_ways && hits(path.reversed()))) {
+                found.push_back(&net.pairs_[path]);
             }
         }
-        reload(from);
+        return found;
     }
-}
+    [[nodiscard]] std::vector<Interface*> interfaces(NodeMask nodes, fault::Network only) const {
+        std::vector<Interface*> found;
+        for (std::uint32_t place = 0; place < net.interfaces_.size(); ++place) {
+            const std::uint32_t network = place / net.nodes_;
+            if ((nodes & mask_of(place % net.nodes_)) != 0 && only.value_or(network) == network) {
+                found.push_back(&net.interfaces_[place]);
+            }
+        }
+        return found;
+    }
+    [[nodiscard]] std::int32_t share(std::uint32_t amount) const {
+        return static_cast<std::int32_t>(amount) * sign;
+    }
+
+    template <typename Kind>
+    void operator()(const Kind& /*of no network*/) const {}
+    void operator()(const fault::Loss& loss) const {
+        for (Pair* link : pairs(loss.paths)) {
+            link->loss_per_mille += share(loss.per_mille);
+        }
+    }
+    void operator()(const fault::Duplicate& copies) const {
+        for (Pair* link : pairs(copies.paths)) {
+            link->duplicate_per_mille += share(copies.per_mille);
+            link->duplicate_delay = std::max(link->duplicate_delay, copies.delay);
+        }
+    }
+    void operator()(const fault::Reorder& late) const {
+        for (Pair* link : pairs(late.paths)) {
+            link->reorder_per_mille += share(late.per_mille);
+            link->reorder_delay = std::max(link->reorder_delay, late.delay);
+        }
+    }
+    void operator()(const fault::Latency& slow) const {
+        for (Pair* link : pairs(slow.paths)) {
+            link->added += slow.delay * sign;
+        }
+    }
+    void operator()(const fault::Cut& cut) const {
+        for (Pair* link : pairs(cut.paths, cut.both_ways)) {
+            link->cuts += sign;
+        }
+    }
+    void operator()(const fault::DropKind& drop) const {
+        for (Pair* link : pairs(drop.paths)) {
+            link->drop_next.at(static_cast<std::size_t>(drop.frame)) = sign > 0 ? drop.count : 0;
+        }
+    }
+    void operator()(const fault::Replay& replay) const {
+        for (Pair* link : pairs(replay.paths)) {
+            link->replay_per_mille += share(replay.per_mille);
+            link->replay_delay = std::max(link->replay_delay, replay.delay);
+        }
+    }
+    void operator()(const fault::Corrupt& damage) const {
+        for (Pair* link : pairs(damage.paths)) {
+            link->corrupt_per_mille += share(damage.per_mille);
+        }
+    }
+    void operator()(const fault::NoMulticast& filter) const {
+        for (Pair* link : pairs(filter.paths)) {
+            link->multicast_cuts += sign;
+        }
+    }
+    void operator()(const fault::Mtu& mtu) const {
+        for (Pair* link : pairs(mtu.paths)) {
+            if (sign > 0) {
+                link->mtus.push_back(mtu.bytes);
+            } else {
+                link->mtus.erase(std::ranges::find(link->mtus, mtu.bytes));
+            }
+        }
+    }
+    void operator()(const fault::Bandwidth& limit) const {
+        for (Interface* interface : interfaces(limit.nodes, limit.network)) {
+            interface->bytes_per_ms = sign > 0 ? limit.bytes_per_ms : 0;
+            interface->queue_bytes = limit.queue_bytes;
+            interface->free_at = {};
+        }
+    }
+    void operator()(const fault::InterfaceDown& down) const {
+        for (Interface* interface : interfaces(down.nodes, down.network)) {
+            interface->downs += sign;
+        }
+    }
+    void operator()(const fault::RemoveNetwork& removal) const {
+        for (Interface* interface : interfaces(removal.nodes, removal.network)) {
+            interface->removals += sign;
+        }
+    }
+};
 
 void PacketNetwork::reload(std::uint32_t node) {
     NetworkMask wanted = 0;
@@ -268,31 +326,9 @@ void PacketNetwork::reload(std::uint32_t node) {
     configured_[node] = wanted != 0 ? wanted : configured_[node];
 }
 
-void PacketNetwork::change_from(const Fault& fault, std::int32_t sign, std::uint32_t network,
-                                std::uint32_t from) {
-    if ((fault.from & mask_of(from)) != 0) {
-        Interface& interface = interfaces_[network * nodes_ + from];
-        interface.downs += fault.kind == FaultKind::kInterfaceDown ? sign : 0;
-        interface.removals += fault.kind == FaultKind::kRemoveNetwork ? sign : 0;
-        if (fault.kind == FaultKind::kBandwidth) {
-            interface.bytes_per_ms = sign > 0 ? fault.value : 0;
-            interface.queue_bytes = fault.extra;
-            interface.free_at = {};
-        }
-    }
-    for (std::uint32_t to = 0; to < nodes_; ++to) {
-        const bool forth = (fault.from & mask_of(from)) != 0 && (fault.to & mask_of(to)) != 0;
-        const bool back = fault.kind == FaultKind::kCut && fault.value == 1 &&
-                          (fault.from & mask_of(to)) != 0 && (fault.to & mask_of(from)) != 0;
-        if (from != to && (forth || back)) {
-            change_pair(fault, sign, pairs_[{network, from, to}]);
-        }
-    }
-}
+void PacketNetwork::begin(const Fault& fault) { Change{*this, 1}.apply(fault); }
 
-void PacketNetwork::begin(const Fault& fault) { change(fault, 1); }
-
-void PacketNetwork::end(const Fault& fault) { change(fault, -1); }
+void PacketNetwork::end(const Fault& fault) { Change{*this, -1}.apply(fault); }
 
 void PacketNetwork::heal(NodeMask core) {
     core_ = core;

@@ -15,7 +15,6 @@
 #include "sim/model/latency.h"
 #include "sim/model/network_state.h"
 #include "sim/model/options.h"
-#include "sim/model/schedule.h"
 #include "sim/network/link_model.h"
 #include "sim/network/neighbours.h"
 #include "totem/core/codec.h"
@@ -24,6 +23,8 @@
 namespace sim {
 
 using totem::Instant;
+
+struct Fault;
 
 // IPv4 and UDP.
 inline constexpr std::size_t kPacketHeaderBytes = 28;
@@ -125,11 +126,9 @@ class PacketNetwork {
         }
         return true;
     }
-    void change(const Fault& fault, std::int32_t sign);
-    void change_from(const Fault& fault, std::int32_t sign, std::uint32_t network,
-                     std::uint32_t from);
+    // Adds a fault to the paths and interfaces that it hits, or takes it away.
+    struct Change;
     void reload(std::uint32_t node);
-    void change_pair(const Fault& fault, std::int32_t sign, Pair& link) const;
     // False: the interface's queue is full and the frame is gone.
     bool queue(Instant now, Direction path, std::size_t bytes, Duration& delay);
     bool pass_model(Instant now, Direction path, const LinkModel::Frame& frame, Duration& delay);

@@ -4,7 +4,8 @@
 #include <cstdint>
 #include <vector>
 
-#include "sim/model/schedule.h"
+#include "sim/model/disk_fate.h"
+#include "sim/model/nodes.h"
 
 namespace sim {
 

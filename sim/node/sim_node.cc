@@ -6,9 +6,9 @@
 #include <utility>
 #include <variant>
 
+#include "sim/model/payload.h"
 #include "sim/model/quorum_rules.h"
 #include "sim/model/random.h"
-#include "sim/workload/payload.h"
 #include "totem/core/codec.h"
 
 namespace sim {

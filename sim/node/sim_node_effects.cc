@@ -3,8 +3,8 @@
 #include <utility>
 #include <variant>
 
+#include "sim/model/payload.h"
 #include "sim/node/sim_node.h"
-#include "sim/workload/payload.h"
 #include "totem/group/perform.h"
 
 namespace sim {

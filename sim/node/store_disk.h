@@ -12,7 +12,8 @@
 #include <vector>
 
 #include "cfs/core/replica/replica.h"
-#include "sim/model/schedule.h"
+#include "sim/model/disk_fate.h"
+#include "sim/model/nodes.h"
 #include "sim/node/store_log.h"
 
 namespace sim {

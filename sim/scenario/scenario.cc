@@ -11,105 +11,21 @@
 
 #include "sim/model/network_faults.h"
 #include "sim/model/quorum_rules.h"
+#include "sim/scenario/fault_table.h"
 #include "sim/scenario/toml_table.h"
 #include "sim/trace/record.h"
-#include "sim/workload/payload.h"
-#include "totem/client/messages.h"
 
 namespace sim {
 
 namespace {
 
-using std::chrono::microseconds;
+using fault::nodes_array;
 using std::chrono::seconds;
 using totem::Result;
 using totem::Unexpected;
 
 // So that no sum of votes wraps.
 constexpr std::uint32_t kQuorumValueMax = 1'000'000;
-
-std::string nodes_array(NodeMask mask) {
-    std::string out;
-    for (std::uint32_t node = 0; node < kNodesMax; ++node) {
-        if ((mask & mask_of(node)) != 0) {
-            out += (out.empty() ? "" : ", ") + std::to_string(node + 1);
-        }
-    }
-    return "[" + out + "]";
-}
-
-NodeMask read_nodes(const TomlTable& table, std::string_view key, std::uint32_t nodes) {
-    const TomlValue* const list = table.find(key);
-    if (list == nullptr) {
-        return 0;
-    }
-    NodeMask mask = 0;
-    bool ids = list->type == TomlValue::Type::kArray;
-    for (const TomlValue& id : list->items) {
-        ids = ids && id.type == TomlValue::Type::kInteger && id.integer >= 1 && id.integer <= nodes;
-        mask |= ids ? mask_of(static_cast<std::uint32_t>(id.integer - 1)) : 0;
-    }
-    if (!ids) {
-        table.fail(*list, "must be a list of node ids, 1 to " + std::to_string(nodes));
-    }
-    return mask;
-}
-
-std::uint32_t read_fault_value(const TomlTable& table, FaultKind kind) {
-    constexpr std::uint32_t kAny = std::numeric_limits<std::uint32_t>::max();
-    switch (kind) {
-        case FaultKind::kFlap:
-            table.require("value", "200, the milliseconds between two changes");
-            return table.count("value", 1, kAny).value_or(1);
-        case FaultKind::kLargeMessage:
-            table.require("value", "70000, its bytes");
-            return table.count("value", kPayloadMin, totem::client::kMessageMax).value_or(0);
-        case FaultKind::kSetVotes:
-            return table.count("value", 0, kQuorumValueMax).value_or(0);
-        case FaultKind::kLoss:
-        case FaultKind::kDuplicate:
-        case FaultKind::kReorder:
-        case FaultKind::kReplay:
-        case FaultKind::kCorrupt:
-            if (table.has("value") && table.find("value")->type != TomlValue::Type::kInteger) {
-                table.fail("value", "must be a whole number per mille: 5 is 0.5 %");
-            }
-            return table.count("value", 0, 1000).value_or(0);
-        default:
-            return table.count("value", 0, kAny).value_or(0);
-    }
-}
-
-std::string fault_kind_names() {
-    std::string names;
-    for (std::uint32_t kind = 0; kind < kFaultKinds; ++kind) {
-        names.append(kind == 0 ? "" : ", ").append(to_string(static_cast<FaultKind>(kind)));
-    }
-    return names;
-}
-
-// `nodes` is the file's number, of which the quorum profiles may use fewer.
-Fault read_fault(const TomlTable& table, const Options& options, std::uint32_t nodes) {
-    constexpr std::int64_t kTimeMax = std::chrono::hours{24 * 365} / microseconds{1};
-    table.allow("kind, at_us, lasts_us, from, to, value, extra, network");
-    table.require("kind", "\"cut\"");
-    Fault fault;
-    if (!parse(table.choice("kind", fault_kind_names()).value_or(""), fault.kind)) {
-        return fault;
-    }
-    fault.at = microseconds{table.integer("at_us", 0, kTimeMax).value_or(0)};
-    fault.lasts = microseconds{table.integer("lasts_us", 0, kTimeMax).value_or(0)};
-    fault.value = read_fault_value(table, fault.kind);
-    fault.extra = table.count("extra", 0, std::numeric_limits<std::uint32_t>::max()).value_or(0);
-    fault.from = read_nodes(table, "from", nodes);
-    fault.to = read_nodes(table, "to", nodes);
-    fault.network = table.count("network", 0, options.networks.count - 1);
-    if (fault.kind == FaultKind::kRemoveNetwork &&
-        (!fault.network || options.networks.count == 1)) {
-        table.fail("remove-network must name one of several networks");
-    }
-    return fault;
-}
 
 // ---- the table [quorum] -------------------------------------------------------------------------
 
@@ -295,15 +211,14 @@ Networks read_networks(const TomlTable& table, const Options& options) {
             std::chrono::milliseconds{detection}};
 }
 
-Schedule read_lasting_cuts(const TomlTable& file, const Options& options) {
-    Schedule cuts;
+OneWayCuts read_lasting_cuts(const TomlTable& file, const Options& options) {
+    OneWayCuts cuts;
     for (const TomlTable& table : file.tables("lasting_cut")) {
         table.allow("from, to");
         if (options.networks.link_layer != all_nodes(options.nodes)) {
             table.fail("a lasting cut needs all nodes in link_layer");
         }
-        cuts.push_back({.kind = FaultKind::kCut,
-                        .from = read_nodes(table, "from", options.nodes),
+        cuts.push_back({.from = read_nodes(table, "from", options.nodes),
                         .to = read_nodes(table, "to", options.nodes)});
     }
     return cuts;
@@ -341,7 +256,8 @@ Result<Scenario, std::string> load_scenario(const std::string& path,
         read_quorum(*quorum, scenario.options);
     }
     for (const TomlTable& fault : table.tables("fault")) {
-        scenario.schedule.push_back(read_fault(fault, scenario.options, nodes));
+        // The quorum profiles may use fewer nodes than the file's number.
+        scenario.schedule.push_back(read_fault(fault, nodes, scenario.options.networks.count));
     }
     if (file.error()) {
         return Unexpected{*file.error()};
@@ -365,21 +281,12 @@ std::string format_scenario(const Scenario& scenario) {
     if (options.layer == Layer::kStack) {
         out += format_quorum(options);
     }
-    for (const Fault& cut : options.lasting_cuts) {
+    for (const OneWayCut& cut : options.lasting_cuts) {
         out += "\n[[lasting_cut]]\nfrom = " + nodes_array(cut.from) +
                "\nto = " + nodes_array(cut.to) + "\n";
     }
     for (const Fault& fault : scenario.schedule) {
-        out += "\n[[fault]]  # " + explain(fault) + "\nkind = \"" +
-               std::string(to_string(fault.kind)) +
-               "\"\nat_us = " + std::to_string(fault.at / microseconds{1}) +
-               "\nlasts_us = " + std::to_string(fault.lasts / microseconds{1}) +
-               "\nfrom = " + nodes_array(fault.from) + "\nto = " + nodes_array(fault.to) +
-               "\nvalue = " + std::to_string(fault.value) +
-               "\nextra = " + std::to_string(fault.extra) + "\n";
-        if (fault.network) {
-            out += "network = " + std::to_string(*fault.network) + "\n";
-        }
+        out += "\n[[fault]]  # " + explain(fault) + "\n" + describe(fault);
     }
     return out;
 }

@@ -69,15 +69,15 @@ class Shrinker {
         }
     }
 
-    // Rounder times, shorter faults, fewer nodes, smaller values.
+    // Shorter faults, fewer nodes, smaller values.
     void simplify_faults() {
         for (std::size_t i = 0; i < best_.schedule.size(); ++i) {
-            change(i, [](Fault& f) { f.extra = 0; });
-            change(i, [](Fault& f) { f.lasts /= 2; });
-            if (best_.schedule[i].kind == FaultKind::kLargeMessage) {
-                change(i, [](Fault& f) { f.value = std::min(f.value, 70'000U); });
-            }
-            spare_nodes(i);
+            const Fault simple = simplified(best_.schedule[i], [this, i](const Fault& fault) {
+                Scenario next = best_;
+                next.schedule[i] = fault;
+                return accept(std::move(next));
+            });
+            best_.schedule[i] = simple;
         }
     }
 
@@ -99,27 +99,12 @@ class Shrinker {
     [[nodiscard]] const Scenario& best() const { return best_; }
 
   private:
-    void change(std::size_t at, const std::function<void(Fault&)>& edit) {
-        Scenario next = best_;
-        edit(next.schedule[at]);
-        if (next.schedule[at] != best_.schedule[at]) {
-            accept(std::move(next));
-        }
-    }
-
     void change_options(const std::function<void(Options&)>& edit) {
         Scenario next = best_;
         edit(next.options);
         if (format_scenario(next) != format_scenario(best_) &&
             !quorum_options_error(next.options)) {
             accept(std::move(next));
-        }
-    }
-
-    void spare_nodes(std::size_t at) {
-        for (std::uint32_t node = 0; node < best_.options.nodes; ++node) {
-            change(at, [node](Fault& f) { f.from &= ~mask_of(node); });
-            change(at, [node](Fault& f) { f.to &= ~mask_of(node); });
         }
     }
 

@@ -5,7 +5,7 @@
 
 #include <cstdint>
 
-#include "sim/model/schedule.h"
+#include "sim/model/nodes.h"
 #include "sim/model/votes.h"
 
 namespace sim {

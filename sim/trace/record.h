@@ -9,7 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "sim/model/schedule.h"
+#include "sim/model/disk_fate.h"
+#include "sim/model/nodes.h"
 #include "totem/core/codec.h"
 #include "totem/core/trace.h"
 #include "totem/core/types.h"

@@ -5,9 +5,9 @@
 #include <utility>
 #include <variant>
 
+#include "sim/model/payload.h"
 #include "sim/model/random.h"
 #include "sim/network/wire.h"
-#include "sim/workload/payload.h"
 
 namespace sim {
 

@@ -55,8 +55,8 @@ Instant World::readmitted() {
 // A node that an administrator has removed may have been the only bridge.
 void World::begin_lasting_cuts() {
     if (connects(graph_with(options_.nodes, options_.lasting_cuts), core_)) {
-        for (const Fault& cut : options_.lasting_cuts) {
-            faults_.begin(now_, cut);
+        for (const OneWayCut& cut : options_.lasting_cuts) {
+            faults_.begin(now_, {.kind = fault::Cut{{cut.from, cut.to}}});
         }
     }
 }

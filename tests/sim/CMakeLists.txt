@@ -1,6 +1,7 @@
 # Targets of this room.
 quorate_test(sim_parts_test
     coverage_test.cc event_queue_test.cc frame_rules_test.cc network_test.cc networks_test.cc node_clock_test.cc scenario_test.cc
+    fault_kinds_test.cc
     DEPENDS quorate_sim)
 quorate_test(sim_store_disk_test
     store_disk_test.cc ../cfs/store/store_contract.cc

@@ -43,11 +43,7 @@ class TwoNodesWithADevice : public ::testing::TestWithParam<std::uint32_t> {
         return options;
     }
     static Fault power_cut(std::uint32_t node, Duration from, Duration until) {
-        return {.kind = FaultKind::kCrash,
-                .at = from,
-                .lasts = until - from,
-                .from = mask_of(node),
-                .value = static_cast<std::uint32_t>(DiskFate::kPowerCut)};
+        return {from, until - from, fault::Crash{mask_of(node), DiskFate::kPowerCut}};
     }
 };
 

@@ -40,19 +40,33 @@ rc::Gen<sim::Duration> span(int most_ms) {
                         [](int ms) { return sim::Duration{milliseconds{ms}}; });
 }
 
-// `value`: per mille of a loss; whether a cut goes both ways; always 0 (disk kept) for a crash.
-rc::Gen<Fault> fault_of(FaultKind kind, std::uint32_t value_end) {
-    return rc::gen::build<Fault>(
-        rc::gen::set(&Fault::kind, rc::gen::just(kind)), rc::gen::set(&Fault::at, span(kChaosMs)),
-        rc::gen::set(&Fault::lasts, span(3000)), rc::gen::set(&Fault::from, some_nodes()),
-        rc::gen::set(&Fault::to, some_nodes()),
-        rc::gen::set(&Fault::value, rc::gen::inRange<std::uint32_t>(0, value_end)));
+// `kind` makes the fault from two sets of nodes and a number below `number_end`.
+rc::Gen<Fault> fault_of(FaultKind (*kind)(NodeMask, NodeMask, std::uint32_t),
+                        std::uint32_t number_end) {
+    return rc::gen::apply(
+        [](sim::Duration at, sim::Duration lasts, const FaultKind& what) {
+            return Fault{at, lasts, what};
+        },
+        span(kChaosMs), span(3000),
+        rc::gen::apply(kind, some_nodes(), some_nodes(),
+                       rc::gen::inRange<std::uint32_t>(0, number_end)));
+}
+
+FaultKind cut(NodeMask from, NodeMask to, std::uint32_t both_ways) {
+    return sim::fault::Cut{{from, to}, both_ways == 1};
+}
+FaultKind loss(NodeMask from, NodeMask to, std::uint32_t per_mille) {
+    return sim::fault::Loss{{from, to}, per_mille};
+}
+template <typename Kind>
+FaultKind on_nodes(NodeMask nodes, NodeMask /*to*/, std::uint32_t /*number*/) {
+    return Kind{nodes};
 }
 
 rc::Gen<sim::Schedule> schedules() {
     return rc::gen::container<sim::Schedule>(
-        rc::gen::oneOf(fault_of(FaultKind::kCut, 2), fault_of(FaultKind::kCrash, 1),
-                       fault_of(FaultKind::kPause, 1), fault_of(FaultKind::kLoss, 700)));
+        rc::gen::oneOf(fault_of(cut, 2), fault_of(on_nodes<sim::fault::Crash>, 1),
+                       fault_of(on_nodes<sim::fault::Pause>, 1), fault_of(loss, 700)));
 }
 
 // A small calm world of this seed, short enough for hundreds of runs.
@@ -110,7 +124,7 @@ TEST(FaultSchedules, ShrinkToWhatMatters) {
     ASSERT_GE(smallest.size(), 1U);
     EXPECT_LE(smallest.size(), 2U);
     for (const Fault& fault : smallest) {
-        EXPECT_EQ(fault.kind, FaultKind::kCrash);
+        EXPECT_EQ(fault.name(), "crash");
     }
 }
 

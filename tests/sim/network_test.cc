@@ -2,13 +2,14 @@
 
 #include <gtest/gtest.h>
 
+#include "sim/model/schedule.h"
 #include "sim/network/packet_network.h"
 
 namespace {
 
 using namespace std::chrono_literals;
+namespace fault = sim::fault;
 using sim::Fault;
-using sim::FaultKind;
 using sim::Instant;
 using sim::PacketNetwork;
 using totem::FrameType;
@@ -41,21 +42,21 @@ TEST(PacketNetwork, WithoutFaultsEverythingArrivesOnceAndInOrder) {
 
 TEST(PacketNetwork, ACutIsOneWayUnlessItSaysBoth) {
     PacketNetwork network(three_nodes());
-    Fault cut{FaultKind::kCut, 0s, 1s, 0b001, 0b010, 0, 0};
+    Fault cut{0s, 1s, fault::Cut{{0b001, 0b010}}};
     network.begin(cut);
     EXPECT_EQ(arrivals(network, 0, 1, 10), 0U);
     EXPECT_EQ(arrivals(network, 1, 0, 10), 10U);
     EXPECT_EQ(arrivals(network, 0, 2, 10), 10U);
     network.end(cut);
     EXPECT_EQ(arrivals(network, 0, 1, 10), 10U);
-    cut.value = 1;
+    cut.as<fault::Cut>()->both_ways = true;
     network.begin(cut);
     EXPECT_EQ(arrivals(network, 1, 0, 10), 0U);
 }
 
 TEST(PacketNetwork, LosesAboutAsMuchAsItShould) {
     PacketNetwork network(three_nodes());
-    network.begin({FaultKind::kLoss, 0s, 1s, 0b111, 0b111, 300, 0});
+    network.begin({0s, 1s, fault::Loss{{0b111, 0b111}, 300}});
     const std::uint32_t came = arrivals(network, 0, 1, 10000);
     EXPECT_GT(came, 6700U);
     EXPECT_LT(came, 7300U);
@@ -63,14 +64,14 @@ TEST(PacketNetwork, LosesAboutAsMuchAsItShould) {
 
 TEST(PacketNetwork, DropsTheNamedFrames) {
     PacketNetwork network(three_nodes());
-    network.begin({FaultKind::kDropKind, 0s, 1s, 0b001, 0b010, 1, 2});
+    network.begin({0s, 1s, fault::DropKind{{0b001, 0b010}, FrameType::kData, 2}});
     EXPECT_EQ(network.send(Instant{}, {0, 0, 1}, {FrameType::kOrfToken, 70}).count, 1U);
     EXPECT_EQ(arrivals(network, 0, 1, 10), 8U);
 }
 
 TEST(PacketNetwork, ASlowInterfaceQueuesThenDrops) {
     PacketNetwork network(three_nodes());
-    network.begin({FaultKind::kBandwidth, 0s, 1s, 0b001, 0, 100, 500});
+    network.begin({0s, 1s, fault::Bandwidth{0b001, 100, 500}});
     const auto first = network.send(Instant{}, {0, 0, 1}, {FrameType::kData, 100});
     EXPECT_GE(first.copies[0].delay, 1ms);
     EXPECT_LT(arrivals(network, 0, 1, 100), 10U);
@@ -80,10 +81,10 @@ TEST(PacketNetwork, ASlowInterfaceQueuesThenDrops) {
 TEST(PacketNetwork, OneFaultLessLeavesOtherDecisionsAsTheyWere) {
     PacketNetwork with(three_nodes());
     PacketNetwork without(three_nodes());
-    const Fault loss{FaultKind::kLoss, 0s, 1s, 0b001, 0b010, 300, 0};
+    const Fault loss{0s, 1s, fault::Loss{{0b001, 0b010}, 300}};
     with.begin(loss);
     without.begin(loss);
-    with.begin({FaultKind::kDuplicate, 0s, 1s, 0b001, 0b100, 500, 5});
+    with.begin({0s, 1s, fault::Duplicate{{0b001, 0b100}, 500, 5ms}});
     for (int i = 0; i < 500; ++i) {
         ASSERT_GE(with.send(Instant{}, {0, 0, 2}, {FrameType::kData, 100}).count, 1U);
         const auto a = with.send(Instant{}, {0, 0, 1}, {FrameType::kData, 100});
@@ -95,7 +96,7 @@ TEST(PacketNetwork, OneFaultLessLeavesOtherDecisionsAsTheyWere) {
 
 TEST(PacketNetwork, HealingConnectsOnlyTheCore) {
     PacketNetwork network(three_nodes());
-    network.begin({FaultKind::kCut, 0s, 1s, 0b111, 0b111, 0, 0});
+    network.begin({0s, 1s, fault::Cut{{0b111, 0b111}}});
     network.heal(0b011);
     EXPECT_EQ(arrivals(network, 0, 1, 10), 10U);
     EXPECT_EQ(arrivals(network, 0, 2, 10), 0U);

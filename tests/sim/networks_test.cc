@@ -12,8 +12,8 @@
 namespace networks_test {
 
 using namespace std::chrono_literals;
+namespace fault = sim::fault;
 using sim::Fault;
-using sim::FaultKind;
 using sim::PacketNetwork;
 using sim::PathCondition;
 
@@ -46,12 +46,12 @@ sim::Request request_for(const std::string& profile, std::uint32_t networks) {
 
 TEST(Networks, AFaultHitsTheNetworkItNamesOrElseAll) {
     PacketNetwork network = two_networks();
-    network.begin({FaultKind::kCut, 0s, 1s, 0b001, 0b010, 0, 0, 1});
+    network.begin({0s, 1s, fault::Cut{{0b001, 0b010, 1}}});
     EXPECT_TRUE(arrives(network, {0, 0, 1}));
     EXPECT_FALSE(arrives(network, {1, 0, 1}));
     EXPECT_TRUE(arrives(network, {1, 1, 0}));
     EXPECT_TRUE(network.carries_rings());
-    network.begin({FaultKind::kCut, 0s, 1s, 0b001, 0b010});
+    network.begin({0s, 1s, fault::Cut{{0b001, 0b010}}});
     EXPECT_FALSE(arrives(network, {0, 0, 1}));
     EXPECT_TRUE(network.carries_rings());  // through the third node
     EXPECT_FALSE(network.state().every_pair_works());
@@ -59,17 +59,17 @@ TEST(Networks, AFaultHitsTheNetworkItNamesOrElseAll) {
 
 TEST(Networks, OnlyTwoWayLinksConnectAComponent) {
     PacketNetwork network = two_networks();
-    network.begin({FaultKind::kCut, 0s, 1s, 0b001, 0b010});
+    network.begin({0s, 1s, fault::Cut{{0b001, 0b010}}});
     EXPECT_TRUE(sim::connects(network.graph(), kAll));
     EXPECT_FALSE(sim::connects(network.graph(), 0b011));
-    network.begin({FaultKind::kCut, 0s, 1s, 0b100, 0b001});
+    network.begin({0s, 1s, fault::Cut{{0b100, 0b001}}});
     EXPECT_TRUE((sim::components_of(network.graph(), kAll) ==
                  std::vector<sim::NodeMask>{0b001, 0b110, 0b110}));
 }
 
 TEST(Networks, TheMtuCountsPacketHeaders) {
     PacketNetwork network = two_networks();
-    const Fault small{FaultKind::kMtu, 0s, 1s, kAll, kAll, 1000, 0, 0};
+    const Fault small{0s, 1s, fault::Mtu{{kAll, kAll, 0}, 1000}};
     network.begin(small);
     EXPECT_TRUE(arrives(network, {0, 0, 1}, 972));
     EXPECT_FALSE(arrives(network, {0, 0, 1}, 973));
@@ -80,7 +80,7 @@ TEST(Networks, TheMtuCountsPacketHeaders) {
 TEST(Networks, LosingMulticastHurtsUdpOnly) {
     for (const bool multicast : {false, true}) {
         PacketNetwork network = two_networks(multicast);
-        network.begin({FaultKind::kNoMulticast, 0s, 1s, kAll, kAll, 0, 0, 0});
+        network.begin({0s, 1s, fault::NoMulticast{{kAll, kAll, 0}}});
         EXPECT_TRUE(arrives(network, {0, 0, 1}));
         EXPECT_EQ(arrives(network, {0, 0, 1}, 100, true), !multicast);
     }
@@ -88,7 +88,7 @@ TEST(Networks, LosingMulticastHurtsUdpOnly) {
 
 TEST(Networks, AnInterfaceThatIsDownNeitherSendsNorReceives) {
     PacketNetwork network = two_networks();
-    network.begin({FaultKind::kInterfaceDown, 0s, 1s, 0b001, 0, 0, 0, 1});
+    network.begin({0s, 1s, fault::InterfaceDown{0b001, 1}});
     EXPECT_FALSE(arrives(network, {1, 0, 1}));
     EXPECT_FALSE(arrives(network, {1, 1, 0}));
     EXPECT_TRUE(arrives(network, {1, 1, 2}));
@@ -99,16 +99,16 @@ TEST(Networks, AnInterfaceThatIsDownNeitherSendsNorReceives) {
 
 TEST(Networks, TheLastNetworkCannotBeRemoved) {
     PacketNetwork network = two_networks();
-    network.begin({FaultKind::kRemoveNetwork, 0s, 1s, 0b001, 0, 0, 0, 0});
-    network.begin({FaultKind::kRemoveNetwork, 0s, 1s, 0b001, 0, 0, 0, 1});
+    network.begin({0s, 1s, fault::RemoveNetwork{0b001, 0}});
+    network.begin({0s, 1s, fault::RemoveNetwork{0b001, 1}});
     EXPECT_EQ(network.configured(0), 0b10U);
     EXPECT_EQ(network.configured(1), 0b11U);
 }
 
 TEST(Networks, FlappingIsASeriesOfCuts) {
-    const sim::Schedule cuts{{FaultKind::kCut, 1s, 1s, kAll, kAll, 1, 0, 1},
-                             {FaultKind::kCut, 3s, 500ms, kAll, kAll, 1, 0, 1}};
-    EXPECT_EQ(sim::expand_flaps({{FaultKind::kFlap, 1s, 2500ms, kAll, kAll, 1000, 0, 1}}), cuts);
+    const sim::Schedule cuts{{1s, 1s, fault::Cut{{kAll, kAll, 1}, true}},
+                             {3s, 500ms, fault::Cut{{kAll, kAll, 1}, true}}};
+    EXPECT_EQ(sim::expand_flaps({{1s, 2500ms, fault::Flap{{kAll, kAll, 1}, 1s}}}), cuts);
 }
 
 void begin_those_active_with(const Fault& latest, const sim::Schedule& faults,
@@ -123,7 +123,7 @@ void begin_those_active_with(const Fault& latest, const sim::Schedule& faults,
 // The failover checker asserts nothing while a pair has no working path, so the profile must not
 // draw such a time.
 TEST(NetworkProfile, LeavesEachPairAWorkingPathAndDrawsEveryFault) {
-    std::set<FaultKind> kinds;
+    std::set<std::string_view> kinds;
     bool split = false;
     for (std::uint64_t seed = 1; seed <= 200; ++seed) {
         const auto count = static_cast<std::uint32_t>(2 + seed % 3);
@@ -136,14 +136,13 @@ TEST(NetworkProfile, LeavesEachPairAWorkingPathAndDrawsEveryFault) {
             split = split || !network.state().some_network_works();
         }
         for (const Fault& fault : scenario.schedule) {
-            kinds.insert(fault.kind);
+            kinds.insert(fault.name());
         }
     }
     EXPECT_TRUE(split);
-    EXPECT_EQ(kinds,
-              (std::set{FaultKind::kLoss, FaultKind::kLatency, FaultKind::kCut, FaultKind::kCorrupt,
-                        FaultKind::kBurst, FaultKind::kMtu, FaultKind::kNoMulticast,
-                        FaultKind::kFlap, FaultKind::kInterfaceDown, FaultKind::kRemoveNetwork}));
+    EXPECT_EQ(kinds, (std::set<std::string_view>{"loss", "latency", "cut", "corrupt", "burst",
+                                                 "mtu", "no-multicast", "flap", "interface-down",
+                                                 "remove-network"}));
 }
 
 TEST(NetworkScenario, RunsAgainFromItsFile) {

@@ -101,7 +101,7 @@ TEST(Scenario, NamesAnyOf128Nodes) {
     const auto read = sim::load_scenario(
         write_file("nodes = 128\n[[fault]]\nkind = 'crash'\nfrom = [33, 65, 128]"));
     ASSERT_TRUE(read) << read.error();
-    EXPECT_EQ(sim::members_text(read->schedule.at(0).from), "(33,65,128)");
+    EXPECT_EQ(sim::members_text(read->schedule.at(0).nodes()), "(33,65,128)");
     EXPECT_EQ(sim::Votes().of_all(sim::all_nodes(128)), 128U);
     sim::Request request;
     request.nodes = 128;
@@ -160,19 +160,10 @@ TEST(Schedule, DependsOnTheSeedAloneAndStaysInTheChaos) {
         faults += one.schedule.size();
         for (const sim::Fault& fault : one.schedule) {
             EXPECT_LT(fault.at, one.options.heal_at);
-            EXPECT_NE(fault.from, 0U) << sim::describe(fault);
+            EXPECT_NE(fault.nodes(), 0U) << sim::describe(fault);
         }
     }
     EXPECT_GT(faults, 1000U);
-}
-
-TEST(Schedule, EveryKindHasItsName) {
-    for (std::uint32_t i = 0; i < sim::kFaultKinds; ++i) {
-        const auto kind = static_cast<sim::FaultKind>(i);
-        sim::FaultKind read{};
-        ASSERT_TRUE(sim::parse(sim::to_string(kind), read));
-        EXPECT_EQ(read, kind);
-    }
 }
 
 }  // namespace

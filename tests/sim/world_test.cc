@@ -159,11 +159,8 @@ class SecondLife : public sim::Checker {
 };
 
 std::uint64_t second_life(sim::DiskFate fate) {
-    const sim::Fault crash{.kind = sim::FaultKind::kCrash,
-                           .at = std::chrono::seconds{4},
-                           .lasts = std::chrono::seconds{1},
-                           .from = sim::mask_of(1),
-                           .value = static_cast<std::uint32_t>(fate)};
+    const sim::Fault crash{std::chrono::seconds{4}, std::chrono::seconds{1},
+                           sim::fault::Crash{sim::mask_of(1), fate}};
     sim::World world(sim::draw_options(5, 3, std::chrono::seconds{24}, "calm", sim::Layer::kStack),
                      {crash});
     std::uint64_t stored = 0;
@@ -215,16 +212,10 @@ class LastState : public sim::Checker {
 };
 
 TEST(World, AnAmbushStrikesInItsState) {
-    const sim::Fault ambush{.kind = sim::FaultKind::kAmbush,
-                            .at = std::chrono::seconds{3},
-                            .lasts = std::chrono::seconds{8},
-                            .from = sim::mask_of(1),
-                            .value = static_cast<std::uint32_t>(totem::State::kRecovery),
-                            .extra = 4};
-    const sim::Fault crash{.kind = sim::FaultKind::kCrash,
-                           .at = std::chrono::seconds{4},
-                           .lasts = std::chrono::seconds{6},
-                           .from = sim::mask_of(0)};
+    const sim::Fault ambush{std::chrono::seconds{3}, std::chrono::seconds{8},
+                            sim::fault::Ambush{sim::mask_of(1), totem::State::kRecovery, 4}};
+    const sim::Fault crash{std::chrono::seconds{4}, std::chrono::seconds{6},
+                           sim::fault::Crash{sim::mask_of(0)}};
     sim::World world(sim::draw_options(5, 4, std::chrono::seconds{24}, "calm", sim::Layer::kStack),
                      {ambush, crash});
     std::optional<totem::State> died_in;

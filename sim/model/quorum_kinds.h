@@ -1,0 +1,110 @@
+// The kinds of fault that an administrator or a quorum device causes. See schedule.h.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <string_view>
+
+#include "sim/model/fault_fields.h"
+
+namespace sim::fault {
+
+struct ForceGather {
+    static constexpr std::string_view kName = "force-gather";
+    static constexpr std::string_view kSentence = "the administrator forces a new ring on {nodes}";
+    NodeMask nodes = 0;
+
+    Fields fields() { return {{"nodes", nodes}}; }
+    static ForceGather draw(FaultDraws& with) { return {with.one_node()}; }
+};
+
+struct Expect {
+    static constexpr std::string_view kName = "expect";
+    static constexpr std::string_view kSentence =
+        "the administrator sets the expected votes to {votes} on {nodes}";
+    NodeMask nodes = 0;
+    std::uint32_t votes = 0;
+
+    Fields fields() { return {{"nodes", nodes}, {"votes", votes}}; }
+};
+
+struct CancelWait {
+    static constexpr std::string_view kName = "cancel-wait";
+    static constexpr std::string_view kSentence =
+        "the administrator cancels wait_for_all on {nodes}";
+    NodeMask nodes = 0;
+
+    Fields fields() { return {{"nodes", nodes}}; }
+};
+
+struct Reload {
+    static constexpr std::string_view kName = "reload";
+    static constexpr std::string_view kSentence = "corosync.conf is reloaded on {nodes}";
+    NodeMask nodes = 0;
+
+    Fields fields() { return {{"nodes", nodes}}; }
+};
+
+// ---- edits of corosync.conf, which are given up if they still wait when the fault ends
+
+struct AddNode {
+    static constexpr std::string_view kName = "add-node";
+    static constexpr std::string_view kSentence = "the administrator adds {nodes}";
+    NodeMask nodes = 0;
+
+    Fields fields() { return {{"nodes", nodes}}; }
+};
+
+struct RemoveNode {
+    static constexpr std::string_view kName = "remove-node";
+    static constexpr std::string_view kSentence = "the administrator removes {nodes}";
+    NodeMask nodes = 0;
+
+    Fields fields() { return {{"nodes", nodes}}; }
+};
+
+struct SetVotes {
+    static constexpr std::string_view kName = "set-votes";
+    static constexpr std::string_view kSentence =
+        "the administrator gives {votes} votes to {nodes}";
+    NodeMask nodes = 0;
+    std::uint32_t votes = 0;
+
+    Fields fields() { return {{"nodes", nodes}, {"votes", votes, 0, 1'000'000}}; }
+};
+
+// ---- of a quorum device
+
+struct DeviceSlow {
+    static constexpr std::string_view kName = "device-slow";
+    static constexpr std::string_view kSentence = "the arbiter answers {nodes} every {period}";
+    NodeMask nodes = 0;
+    Duration period{};
+
+    Fields fields() { return {{"nodes", nodes}, {"period", period}}; }
+};
+
+struct DeviceCut {
+    static constexpr std::string_view kName = "device-cut";
+    static constexpr std::string_view kSentence = "{nodes} cannot reach the arbiter";
+    NodeMask nodes = 0;
+
+    Fields fields() { return {{"nodes", nodes}}; }
+};
+
+struct DeviceCrash {
+    static constexpr std::string_view kName = "device-crash";
+    static constexpr std::string_view kSentence = "the quorum device's client is down on {nodes}";
+    NodeMask nodes = 0;
+
+    Fields fields() { return {{"nodes", nodes}}; }
+};
+
+struct ArbiterCrash {
+    static constexpr std::string_view kName = "arbiter-crash";
+    static constexpr std::string_view kSentence = "the arbiter is down";
+
+    static Fields fields() { return {}; }
+};
+
+}  // namespace sim::fault
