@@ -118,7 +118,14 @@ Result<Configuration, ConfigurationErrors> load_configuration(const Configuratio
         return Unexpected{
             ConfigurationErrors{{cannot_read(source.path, text.error())}, {}, kExitConfiguration}};
     }
-    return load_configuration(source, *text);
+    if (!source.unstored || source.unstored->on_disk != *text) {
+        return load_configuration(source, *text);
+    }
+    auto loaded = load_configuration(source, source.unstored->text);
+    if (loaded) {
+        loaded->unstored = source.unstored;
+    }
+    return loaded;
 }
 
 Result<Configuration, ConfigurationErrors> load_configuration(const ConfigurationSource& source,

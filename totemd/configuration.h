@@ -6,6 +6,7 @@
 // Source: config.md 1, 8, 10, 15.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
@@ -19,6 +20,13 @@
 
 namespace totem::daemon {
 
+// A fetched file that could not be stored. It stands in for the host's file until that changes.
+struct UnstoredFile {
+    std::string text;
+    std::string on_disk;
+    std::uint64_t version_on_disk = 0;
+};
+
 struct Configuration {
     config::ClusterConfig cluster;
     config::ResolvedConfig resolved;
@@ -26,7 +34,8 @@ struct Configuration {
     config::HostFacts facts;
     config::ResolveOptions options;
     std::vector<std::string> warnings;
-    std::string text;  // of the file
+    std::string text;                        // of the file
+    std::optional<UnstoredFile> unstored{};  // set if the text is that one
 
     [[nodiscard]] bool knet() const { return resolved.transport == config::Transport::kKnet; }
     // Frames are sealed by totemd itself.
@@ -47,6 +56,7 @@ struct ConfigurationSource {
     std::string key_path;  // of the key, when the configuration names none
     std::string root;      // the paths that the configuration names lie below it
     NodeId local_node = kNoNode;
+    std::optional<UnstoredFile> unstored{};
 };
 
 [[nodiscard]] Result<Configuration, ConfigurationErrors> load_configuration(

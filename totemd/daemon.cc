@@ -14,6 +14,7 @@
 #include "totem/core/stats.h"
 #include "totem/process/last_words.h"
 #include "totem/process/read_file.h"
+#include "totem/rejoin/ring_state.h"
 #include "totemd/exit_codes.h"
 #include "totemd/ipc_services.h"
 #include "totemd/link_config.h"
@@ -233,7 +234,9 @@ void Daemon::on_notice(const group::Notice& notice) {
             group::ConnectionId{static_cast<std::uint32_t>(notice.a)});
     }
     diagnosis_.on_notice(notice);
-    rejoin_.note_members();
+    if (rejoin::changes_ring_state(notice)) {
+        rejoin_.follow_ring();
+    }
     if (notice.kind == group::Notice::Kind::kConfigVersionTooOld) {
         restart_ = !stopping_ && rejoin_.restart_helps(restarted_);
     }
@@ -356,6 +359,7 @@ void Daemon::watch_counters() {
         }
         services_.counters_changed();
         knet_.follow_fast_exclusion(stack_);
+        rejoin_.follow_ring();
         resources_.look(std::chrono::system_clock::now());
         if (services_.owes_step()) {
             reply(0, 0);

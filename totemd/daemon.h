@@ -69,6 +69,8 @@ class Daemon final : private DriverListener {
     // Joins the ring and runs until told to stop. `restarted`: this process has run one before.
     // Returns the exit status, or nothing if a new Daemon is to start from the file.
     [[nodiscard]] std::optional<int> run(bool restarted);
+    // Where that new Daemon's configuration comes from.
+    [[nodiscard]] const ConfigurationSource& source() const noexcept { return reloader_.source(); }
 
   private:
     // DriverListener
@@ -86,7 +88,7 @@ class Daemon final : private DriverListener {
     }
     void before_effects() override;
     [[nodiscard]] bool withholds(const Datagram& datagram) override {
-        return rejoin_.muted() || id_watch_.withholds(datagram);
+        return rejoin_.withholds(datagram.to) || id_watch_.withholds(datagram);
     }
     void on_ready() override;
 
@@ -106,7 +108,7 @@ class Daemon final : private DriverListener {
     void on_persisted(std::uint64_t seq, const std::string& problem);
     void give_up_id(const std::string& why);
     void stop(int exit_status);
-    void on_installed(bool needs_restart);
+    void on_installed(const Installed& installed);
     void leave();
     void run_until(std::chrono::milliseconds limit, const std::function<bool()>& done);
     void reopen_logs(std::optional<std::uint32_t> token);
@@ -176,7 +178,7 @@ class Daemon final : private DriverListener {
     Reloader reloader_;
     RejoinAgent rejoin_{
         {io_, transport_, services_, configuration_, command_line_, log_, diagnosis_},
-        [this](bool needs_restart) { on_installed(needs_restart); }};
+        [this](const Installed& installed) { on_installed(installed); }};
     bool restarted_ = false;
     bool restart_ = false;  // once it has stopped
     bool stopping_ = false;

@@ -232,8 +232,12 @@ void Daemon::start_reload(std::uint32_t token) {
     reloader_.start(token);
 }
 
-void Daemon::on_installed(bool needs_restart) {
-    if (!needs_restart) {
+void Daemon::on_installed(const Installed& installed) {
+    reloader_.set_unstored(installed.unstored);
+    if (installed.ends_override) {
+        services_.give_up_override();
+    }
+    if (!installed.needs_restart) {
         start_reload(0);
     } else if (!stopping_) {
         restart_ = true;
@@ -268,6 +272,7 @@ void Daemon::finish_reload(std::uint32_t token, Reloader::Outcome& outcome) {
             say(Severity::kError, "CFG", "Unable to reload config file: " + problem);
         }
         services_.reload(nullptr, kInvalid);
+        rejoin_.on_reload_failed();
     }
     reply(token, outcome ? kDone : kInvalid);
 }

@@ -196,8 +196,26 @@ void DiagnosisAgent::on_claim(NodeId node, const std::string& source) {
     }
 }
 
-void DiagnosisAgent::on_rejoin(const rejoin::Setup& setup, const rejoin::Endpoint& from,
+void DiagnosisAgent::on_config_problem(const rejoin::Notice& problem, const rejoin::Setup& setup) {
+    if (problem.kind != rejoin::Notice::Kind::kRival) {
+        return;
+    }
+    const NodeVersion own{setup.self, setup.version};
+    const NodeVersion other{problem.node, problem.version};
+    const bool keeps_own = problem.remedy.from == own.node;
+    diagnosis::Event event = stale_config(keeps_own ? other : own, keeps_own ? own : other, false);
+    event.what = "rival";
+    using Action = rejoin::Remedy::Action;
+    const Action action = problem.remedy.action;
+    event.text = action == Action::kApply ? "apply" : action == Action::kCopy ? "copy" : "leave";
+    recorder().on_condition(std::move(event));
+}
+
+// Members compare their files during every change, and an unconfirmed edit outdates no file.
+void DiagnosisAgent::on_rejoin(const rejoin::Reconciler& reconciler, const rejoin::Endpoint& from,
                                const rejoin::Message& message) {
+    const rejoin::Setup& setup = reconciler.setup();
+    const bool member = reconciler.standing().has_member(message.sender);
     const NodeVersion own{setup.self, setup.version};
     const NodeId listed = setup.node_at(from);
     const auto* query = std::get_if<rejoin::Query>(&message.body);
@@ -207,7 +225,7 @@ void DiagnosisAgent::on_rejoin(const rejoin::Setup& setup, const rejoin::Endpoin
         const bool elsewhere =
             entry != nullptr && listed != message.sender &&
             std::ranges::count(entry->endpoints, from.link, &rejoin::Endpoint::link) != 0;
-        if (query->version < own.version) {
+        if (query->version < own.version && !member && !reconciler.standing().is_edited()) {
             recorder().on_condition(
                 stale_config({message.sender, query->version}, own, entry == nullptr));
         } else if (elsewhere && query->version == own.version) {
@@ -218,7 +236,8 @@ void DiagnosisAgent::on_rejoin(const rejoin::Setup& setup, const rejoin::Endpoin
     if (status == nullptr || listed == kNoNode) {
         return;
     }
-    if (status->version > own.version) {
+    const bool edited = status->standing && status->standing->is_edited();
+    if (status->version > own.version && !member && !edited) {
         recorder().on_condition(stale_config(own, {listed, status->version},
                                              status->listing == rejoin::Listing::kAbsent));
     } else if (status->version == own.version &&

@@ -14,7 +14,7 @@
 #include "totem/diagnosis/recorder.h"
 #include "totem/net/packet_seal.h"
 #include "totem/process/log.h"
-#include "totem/rejoin/setup.h"
+#include "totem/rejoin/reconciler.h"
 #include "totemd/services.h"
 #include "totemd/state/records_store.h"
 
@@ -48,9 +48,11 @@ class DiagnosisAgent {
     void on_seal_event(const net::SealEvent& event);
     // A frame from `source` names `node`, which has another address.
     void on_claim(NodeId node, const std::string& source);
-    // A message with which nodes outside the ring compare their configurations.
-    void on_rejoin(const rejoin::Setup& setup, const rejoin::Endpoint& from,
+    // A message with which nodes compare their configurations.
+    void on_rejoin(const rejoin::Reconciler& reconciler, const rejoin::Endpoint& from,
                    const rejoin::Message& message);
+    // For as long as it lasts.
+    void on_config_problem(const rejoin::Notice& problem, const rejoin::Setup& setup);
     void on_ring_id_write(bool under_way);
 
     // For the log: an exclusion on another member's word becomes kSilent if this node agrees.

@@ -29,39 +29,56 @@ std::string objection(const CommandLine& line, const Configuration& running,
     return problems.empty() ? std::string() : problems.front().text;
 }
 
-bool has_version(const std::string& text, std::uint64_t version) {
+std::uint64_t version_in(const std::string& text) {
     const config::LoadResult loaded = config::parse(text, "corosync.conf");
-    return loaded.draft && loaded.draft->totem.config_version >= version;
+    return loaded.draft ? loaded.draft->totem.config_version : 0;
+}
+
+// A rival gets a name that the next change does not reuse.
+void store(const std::string& path, const std::string& present, const rejoin::Fetched& file,
+           Installed& installed) {
+    const std::uint64_t version = version_in(present);
+    installed.backup = host::backup_path(path, "totemd");
+    if (file.replaces_rival || version >= file.version) {
+        installed.backup = path + ".rival-" + std::to_string(version);
+        installed.store_error = host::save_config_copy(path, installed.backup, present);
+    }
+    if (installed.store_error.empty()) {
+        installed.store_error = host::replace_config_file(path, file.text, "totemd");
+    }
+    if (!installed.store_error.empty()) {
+        installed.backup.clear();
+        installed.unstored = {file.text, present, version};
+    }
 }
 
 }  // namespace
 
 Result<Installed, std::string> install_fetched(const CommandLine& line,
                                                const Configuration& running,
-                                               const std::string& text, std::uint64_t version) {
+                                               const rejoin::Fetched& file) {
     const ConfigurationSource source = source_of(line);
+    const auto read = process::read_file(source.path);
+    const std::string present = read ? *read : std::string();
     // The administrator or cfsd may have replaced the file since it was read.
-    const auto present = process::read_file(source.path);
-    const bool keep = present && has_version(*present, version);
+    const bool replaced = present != (running.unstored ? running.unstored->on_disk : running.text);
+    const bool keep = replaced && version_in(present) >= file.version;
     const std::string subject = keep ? "the local file is as new, but " : "";
-    const auto wanted = load_configuration(source, keep ? *present : text);
+    const auto wanted = load_configuration(source, keep ? present : file.text);
     if (!wanted) {
         return Unexpected{subject + wanted.error().lines.front()};
     }
-    if (const std::string why = objection(line, running, *wanted, version); !why.empty()) {
+    if (const std::string why = objection(line, running, *wanted, file.version); !why.empty()) {
         return Unexpected{subject + why};
     }
-    Installed installed;
+    Installed installed{.backup = {}, .ends_override = file.ends_override};
     if (!keep) {
-        std::string problem = host::replace_config_file(source.path, text, "totemd");
-        if (!problem.empty()) {
-            return Unexpected{std::move(problem)};
-        }
-        installed.backup = host::backup_path(source.path, "totemd");
+        store(source.path, present, file, installed);
     }
+    // A member of a quorate ring reloads, as the other members did.
     const config::ReloadPlan plan = config::plan_reload(
         {running.cluster, running.resolved}, wanted->cluster, wanted->facts, wanted->options);
-    installed.needs_restart = !plan.errors.empty() || !plan.notices.empty();
+    installed.needs_restart = file.may_restart && (!plan.errors.empty() || !plan.notices.empty());
     return installed;
 }
 

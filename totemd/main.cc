@@ -83,9 +83,10 @@ int refuse(Log& log, const ConfigurationErrors& errors) {
     return say_goodbye(log, errors.exit_code, __LINE__);
 }
 
-// The exit status, or nothing if the daemon wants to be restarted.
+// The exit status, or nothing if the daemon wants to be restarted: from `restart`, which is set
+// then.
 std::optional<int> run_daemon(const CommandLine& line, Configuration configuration, Log& log,
-                              Background& background, bool restarted) {
+                              Background& background, std::optional<ConfigurationSource>& restart) {
     // Before the ring id file of corosync is replaced. Daemon::open() reports a bad directory.
     if (const auto directory = state_directory(line, configuration);
         state_directory_problem(directory).empty()) {
@@ -102,7 +103,8 @@ std::optional<int> run_daemon(const CommandLine& line, Configuration configurati
         log.detach_stderr();
         background.tell(0);
     }
-    const std::optional<int> status = daemon.run(restarted);
+    const std::optional<int> status = daemon.run(restart.has_value());
+    restart = daemon.source();
     return status ? std::optional(say_goodbye(log, *status, __LINE__)) : std::nullopt;
 }
 
@@ -112,17 +114,18 @@ int run(const CommandLine& line, Configuration configuration, Log& log, Backgrou
     if (!pid_file) {
         return fail(log, failure_of(pid_file.error(), line.pid_path()), __LINE__);
     }
-    auto status = run_daemon(line, std::move(configuration), log, background, false);
+    std::optional<ConfigurationSource> restart;
+    auto status = run_daemon(line, std::move(configuration), log, background, restart);
     while (!status) {
         ::alarm(0);  // set by process::end_within()
         log.write(Severity::kNotice, "MAIN", "Restarting for the newer corosync.conf");
-        auto fresh = load_configuration(source_of(line));
+        auto fresh = load_configuration(*restart);
         if (!fresh) {
             return refuse(log, fresh.error());
         }
         // start_problems() has found that the log files can be opened.
         log.configure(fresh->cluster.logging, [](const std::string&) {});
-        status = run_daemon(line, std::move(*fresh), log, background, true);
+        status = run_daemon(line, std::move(*fresh), log, background, restart);
     }
     return *status;
 }

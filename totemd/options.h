@@ -31,6 +31,7 @@ struct CommandLine {
         return root + "/run/totemd.ringid_" + std::to_string(raw(self));
     }
     [[nodiscard]] std::string key_path() const { return root + "/etc/corosync/authkey"; }
+    [[nodiscard]] std::string cfsd_database() const { return root + "/var/lib/pve-cluster/cfs.db"; }
     // Behind the names of the doors: several daemons share the abstract socket names of a host.
     [[nodiscard]] std::string door_suffix() const { return ipc::door_suffix(root); }
 };

@@ -1,20 +1,28 @@
 #include "totemd/rejoin_agent.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <chrono>
+#include <unistd.h>
 #include <utility>
 
 #include <boost/asio/post.hpp>
 #include <fmt/format.h>
 
 #include "totem/process/process.h"
+#include "totem/process/read_file.h"
+#include "totem/rejoin/confirmation.h"
+#include "totem/rejoin/ring_state.h"
 #include "totemd/driver.h"
 #include "totemd/link_config.h"
+#include "totemd/preflight.h"
 #include "totemd/report/rejoin_text.h"
 
 namespace totem::daemon {
 
 namespace {
+
+constexpr std::chrono::seconds kStoreAgain{2};
 
 std::uint64_t random_seed() {
     std::uint64_t seed = 0;
@@ -24,7 +32,7 @@ std::uint64_t random_seed() {
 
 rejoin::ListedNode listed_node(const config::ResolvedConfig& resolved,
                                const config::ResolvedNode& node) {
-    rejoin::ListedNode listed{node.id, node.name.substr(0, rejoin::kNameMax), {}};
+    rejoin::ListedNode listed{node.id, node.name.substr(0, rejoin::kNameMax), {}, node.votes};
     for (std::size_t i = 0; i < resolved.links.size(); ++i) {
         if (const config::IpAddress& address = node.addresses.at(i); !address.is_unspecified()) {
             listed.endpoints.push_back({resolved.links[i].number, address.without_scope()});
@@ -33,7 +41,8 @@ rejoin::ListedNode listed_node(const config::ResolvedConfig& resolved,
     return listed;
 }
 
-rejoin::Setup setup_of(const Configuration& configuration) {
+rejoin::Setup setup_of(const Configuration& configuration, const CommandLine& line) {
+    const auto device = vote_options(configuration).device;
     const config::ResolvedConfig& resolved = configuration.resolved;
     rejoin::Setup setup{
         .self = resolved.self,
@@ -41,27 +50,16 @@ rejoin::Setup setup_of(const Configuration& configuration) {
         .version = configuration.cluster.totem.config_version,
         .sealed = configuration.sealed() || configuration.cluster.totem.knet.encrypts(),
         .text = configuration.text,
-        .nodes = {}};
+        .nodes = {},
+        .device_votes = device ? device->votes : 0,
+        .managed = ::access(line.cfsd_database().c_str(), F_OK) == 0};
+    if (configuration.unstored) {
+        setup.version_on_disk = configuration.unstored->version_on_disk;
+    }
     for (const config::ResolvedNode& node : resolved.nodes) {
         setup.nodes.push_back(listed_node(resolved, node));
     }
     return setup;
-}
-
-rejoin::Votes votes_of(const votequorum::Ballot& ballot, const Configuration& configuration) {
-    const votequorum::Tally tally = ballot.tally();
-    const auto has_more = [&ballot](const config::ResolvedNode& node) {
-        const auto voter = ballot.voters().find(node.id);
-        return voter != ballot.voters().end() &&
-               voter->second.state == votequorum::VoterState::kMember &&
-               voter->second.votes > node.votes;
-    };
-    return {.quorate = ballot.quorate(),
-            .raised = !configuration.cluster.nodes_are_members &&
-                      std::ranges::any_of(configuration.resolved.nodes, has_more),
-            .present = tally.total,
-            .expected = tally.highest_expected,
-            .configured = ballot.options().expected_votes};
 }
 
 }  // namespace
@@ -69,8 +67,25 @@ rejoin::Votes votes_of(const votequorum::Ballot& ballot, const Configuration& co
 RejoinAgent::RejoinAgent(const Parts& parts, OnInstalled on_installed)
     : parts_(parts),
       on_installed_(std::move(on_installed)),
-      check_(setup_, random_seed()),
-      timer_(parts.io) {}
+      record_path_(state_directory(parts.command_line, parts.configuration) + "/totemd_confirmed"),
+      core_(setup_of(parts.configuration, parts.command_line), read_record(), random_seed()),
+      timer_(parts.io) {
+    if (const auto& unstored = parts.configuration.unstored) {
+        unstored_ = {{}, core_.setup().version, unstored->text};
+    }
+}
+
+std::optional<rejoin::Confirmed> RejoinAgent::read_record() const {
+    const auto text = process::read_file(record_path_);
+    auto record = text ? rejoin::decode_confirmed(*text) : std::nullopt;
+    if (!record && (text || (text.error() != ENOENT && text.error() != ENOTDIR))) {
+        parts_.log.write(process::Severity::kWarning, "CFG",
+                         record_path_ +
+                             " cannot be read. It is written again once the ring has "
+                             "confirmed corosync.conf");
+    }
+    return record;
+}
 
 RejoinAgent::~RejoinAgent() {
     if (installer_.joinable()) {
@@ -94,17 +109,16 @@ std::vector<net::LinkConfig> RejoinAgent::links(const config::ResolvedConfig& re
 }
 
 void RejoinAgent::configure() {
-    setup_ = setup_of(parts_.configuration);
-    responder_.reconfigure();
-    step();
-}
-
-void RejoinAgent::note_members() {
-    met_others_ = met_others_ || parts_.services.members().size() > 1;
+    running_ = true;
+    core_.reconfigure(setup_of(parts_.configuration, parts_.command_line));
+    if (!parts_.configuration.unstored) {
+        unstored_.reset();
+    }
+    step({});
 }
 
 bool RejoinAgent::restart_helps(bool restarted_before) {
-    if (check_.answered() && !restarted_before) {
+    if (core_.answered() && !restarted_before) {
         return true;
     }
     parts_.log.write(process::Severity::kError, "CFG",
@@ -114,21 +128,9 @@ bool RejoinAgent::restart_helps(bool restarted_before) {
     return false;
 }
 
-// The members of this node's ring must get its leave message.
 void RejoinAgent::stop() {
-    stopped_ = true;
-    muted_ = muted_ && parts_.services.members().size() <= 1;
+    running_ = false;
     timer_.cancel();
-}
-
-rejoin::RingState RejoinAgent::ring_state() const {
-    const votequorum::Ballot* ballot = parts_.services.ballot();
-    const auto members = parts_.services.members();
-    // Without a quorum provider every ring is quorate.
-    return {.donor = ballot == nullptr ||
-                     rejoin::quorate_without_override(votes_of(*ballot, parts_.configuration)),
-            .met_others = met_others_,
-            .members = {members.begin(), members.end()}};
 }
 
 bool RejoinAgent::intercept(LinkId link, const net::IpAddress& source,
@@ -140,58 +142,95 @@ bool RejoinAgent::intercept(LinkId link, const net::IpAddress& source,
     } else if (!seal_) {
         bytes = rejoin::unwrap_plain(datagram);
     }
-    if (bytes.empty()) {
-        if (!stopped_ && check_.starting()) {
-            check_.on_ring_frame(now());
-            step();
-        }
-        return muted_;
+    if (bytes.empty() && !core_.filters()) {
+        return false;
     }
-    if (auto message = rejoin::decode(bytes); message && !stopped_) {
-        const rejoin::Responder::Request request{
-            now(), {link, to_config(source)}, std::move(*message)};
-        parts_.diagnosis.on_rejoin(setup_, request.from, request.message);
+    const rejoin::Endpoint from{link, to_config(source)};
+    if (bytes.empty()) {
+        const auto verdict = core_.on_frame(now(), core_.setup().node_at(from));
+        if (verdict.step) {
+            step({});
+        }
+        return !verdict.passes;
+    }
+    if (const auto message = rejoin::decode(bytes); message && running_) {
+        parts_.diagnosis.on_rejoin(core_, from, *message);
         rejoin::Effects effects;
-        responder_.answer(request, ring_state(), effects);
-        check_.on_message(request.now, request.from, request.message);
+        core_.on_message(now(), from, *message, effects);
         step(std::move(effects));
     }
     return true;
 }
 
 void RejoinAgent::step(rejoin::Effects effects) {
-    if (stopped_) {
+    if (!running_) {
         return;
     }
-    const Instant next = check_.step(now(), ring_state(), effects);
-    muted_ = check_.muted();
+    Services& services = parts_.services;
+    const rejoin::RingState ring = rejoin::ring_state_of(
+        core_.setup(), {services.members(), services.map(), services.ballot()});
+    const Instant next = core_.step(now(), ring, effects);
     for (const rejoin::Outgoing& outgoing : effects.send) {
         send(outgoing);
     }
     for (const rejoin::Notice& notice : effects.notices) {
         report(notice);
     }
-    if (effects.fetched && !installer_.joinable()) {
-        install(std::move(*effects.fetched));
+    if (const auto problem = core_.problem()) {
+        parts_.diagnosis.on_config_problem(*problem, core_.setup());
+    }
+    show_stored_versions();
+    if (effects.confirmed) {
+        if (!record_) {
+            record_.emplace(record_path_, false);
+        }
+        record_->write(rejoin::encode(*effects.confirmed));
+    }
+    if (effects.fetched) {
+        waiting_ = std::move(effects.fetched);
+    } else if (!waiting_ && unstored_ && now() >= store_again_at_ && !installer_.joinable()) {
+        waiting_ = unstored_;
+    }
+    if (waiting_ && !installer_.joinable()) {
+        install(*std::exchange(waiting_, std::nullopt));
     }
     timer_.expires_at(std::chrono::steady_clock::time_point(next.time_since_epoch()));
     timer_.async_wait([this](const boost::system::error_code& error) {
         if (!error) {
-            step();
+            step({});
         }
     });
+}
+
+// Absent for corosync and release 94bb336, which run only what they have stored.
+void RejoinAgent::show_stored_versions() {
+    group::CmapStore& map = parts_.services.map();
+    const auto show = [&map](NodeId node, const rejoin::Standing* standing) {
+        const std::string key = fmt::format("runtime.members.{}.config_stored_version", raw(node));
+        if (standing == nullptr || standing->votes_digest == 0 || standing->file.version == 0) {
+            map.erase_internal(key);
+        } else if (map.find_u64(key) != standing->stored_version) {
+            map.set_internal(key, group::CmapValue::u64(standing->stored_version));
+        }
+    };
+    show(core_.setup().self, &core_.standing());
+    for (const auto& [node, peer] : core_.peers()) {
+        if (peer.membership) {
+            show(node, peer.standing ? &*peer.standing : nullptr);
+        }
+    }
 }
 
 void RejoinAgent::send(const rejoin::Outgoing& outgoing) {
     const std::vector<std::byte> message = rejoin::encode(outgoing.message);
     parts_.networks.send_to(
         outgoing.to.link, to_net(outgoing.to.address),
-        seal_ ? seal_->seal(message) : rejoin::wrap_plain(setup_.self, message));
+        seal_ ? seal_->seal(message) : rejoin::wrap_plain(core_.setup().self, message));
 }
 
 // Other hosts can provoke these lines.
 void RejoinAgent::report(const rejoin::Notice& notice) {
-    const LogLine line = rejoin_line(notice, setup_, parts_.command_line.config_path());
+    const LogLine line = rejoin_line(notice, core_.setup(), parts_.command_line.config_path());
     const std::string text =
         line_limit_.line(std::chrono::steady_clock::now(), rejoin::digest_of(line.text), line.text);
     if (!text.empty()) {
@@ -202,7 +241,7 @@ void RejoinAgent::report(const rejoin::Notice& notice) {
 void RejoinAgent::install(rejoin::Fetched file) {
     installer_ = std::thread([this, running = parts_.configuration, file = std::move(file)] {
         process::become_helper("totemd-install");
-        const auto outcome = install_fetched(parts_.command_line, running, file.text, file.version);
+        const auto outcome = install_fetched(parts_.command_line, running, file);
         boost::asio::post(parts_.io, [this, file, outcome] { finish(file, outcome); });
     });
 }
@@ -211,23 +250,39 @@ void RejoinAgent::finish(const rejoin::Fetched& file,
                          const Result<Installed, std::string>& outcome) {
     installer_.join();
     const std::string path = parts_.command_line.config_path();
-    const std::string what = fmt::format("corosync.conf version {} from {}", file.version,
-                                         file.from.address.to_string());
-    if (!outcome) {
-        parts_.log.write(
-            process::Severity::kError, "CFG",
-            fmt::format("Cannot use {}: {}. {} is unchanged, and this node stays out of the ring. "
-                        "It tries again every {} s",
-                        what, outcome.error(), path,
-                        rejoin::VersionCheck::kFetchAgain / std::chrono::seconds(1)));
+    const std::string what = fmt::format("corosync.conf version {}", file.version);
+    const std::string from = what + " from " + file.from.address.to_string();
+    const bool again = unstored_ && unstored_->text == file.text;
+    store_again_at_ = now() + kStoreAgain;
+    if (again && (!outcome || outcome->unstored)) {
         return;
     }
-    parts_.log.write(process::Severity::kNotice, "CFG",
-                     outcome->backup.empty()
-                         ? fmt::format("{} is as new as {}, and is used", path, what)
-                         : fmt::format("Installed {}. The old file is {}", what, outcome->backup));
-    if (!stopped_) {
-        on_installed_(outcome->needs_restart);
+    if (!outcome) {
+        core_.on_refused();
+        parts_.log.write(
+            process::Severity::kError, "CFG",
+            fmt::format("Cannot use {}: {}. {} is unchanged. This node tries again every {} s",
+                        from, outcome.error(), path,
+                        rejoin::Fetcher::kFetchAgain / std::chrono::seconds(1)));
+        return;
+    }
+    unstored_.reset();
+    if (outcome->unstored) {
+        unstored_ = {file.from, file.version, file.text, file.replaces_rival};
+        parts_.log.write(process::Severity::kError, "CFG",
+                         fmt::format("Cannot store {}: {}. This node runs it from memory, and "
+                                     "stores it as soon as it can",
+                                     from, outcome->store_error));
+    } else if (outcome->backup.empty()) {
+        parts_.log.write(process::Severity::kNotice, "CFG",
+                         fmt::format("{} is as new as {}, and is used", path, what));
+    } else {
+        parts_.log.write(
+            process::Severity::kNotice, "CFG",
+            fmt::format("Installed {}. The old file is {}", again ? what : from, outcome->backup));
+    }
+    if (running_) {
+        on_installed_(*outcome);
     }
 }
 

@@ -1,5 +1,5 @@
-// RejoinAgent: runs the cores of totem/rejoin in the daemon. It takes their datagrams off the
-// ring's sockets, and has a fetched corosync.conf installed by a thread of its own.
+// RejoinAgent: runs the Reconciler of totem/rejoin in the daemon. It takes its datagrams off the
+// ring's sockets, keeps its record, and has a fetched corosync.conf installed by a thread.
 #pragma once
 
 #include <cstddef>
@@ -17,11 +17,11 @@
 #include "totem/net/datagram_seal.h"
 #include "totem/net/frame_transport.h"
 #include "totem/process/log.h"
-#include "totem/rejoin/responder.h"
-#include "totem/rejoin/version_check.h"
+#include "totem/rejoin/reconciler.h"
 #include "totemd/diagnosis_agent.h"
 #include "totemd/fetched_config.h"
 #include "totemd/services.h"
+#include "totemd/state/records_store.h"
 
 namespace totem::daemon {
 
@@ -31,15 +31,16 @@ class RejoinAgent {
     struct Parts {
         boost::asio::io_context& io;
         net::FrameTransport& networks;
-        const Services& services;
+        Services& services;
         const Configuration& configuration;  // the running one
         const CommandLine& command_line;
         process::Log& log;
         DiagnosisAgent& diagnosis;
     };
-    // Called from the loop when a newer file is in place and is to be used.
-    using OnInstalled = std::function<void(bool needs_restart)>;
+    // Called from the loop when a fetched file is to be used.
+    using OnInstalled = std::function<void(const Installed& installed)>;
 
+    // Reads the record of the last confirmed file.
     RejoinAgent(const Parts& parts, OnInstalled on_installed);
     ~RejoinAgent();  // waits for an installation that is under way
     RejoinAgent(const RejoinAgent&) = delete;
@@ -53,40 +54,44 @@ class RejoinAgent {
     [[nodiscard]] std::vector<net::LinkConfig> links(const config::ResolvedConfig& resolved);
     // Once the links are open, and after each reload.
     void configure();
-    // Whenever the membership may have changed.
-    void note_members();
-    // The ring's own comparison of versions is stopping the daemon, so the agent has missed a newer
-    // file. Returns whether a restart can still fetch it; if not, logs how to copy it.
+    void on_reload_failed() { core_.on_refused(); }
+    // Whenever members or quorum may have changed.
+    void follow_ring() { step({}); }
+    // The ring's own comparison of versions is stopping the daemon, because a member that runs
+    // corosync or release 94bb336 has a newer file. Returns whether a restart can still fetch it;
+    // if not, logs how to copy it.
     [[nodiscard]] bool restart_helps(bool restarted_before);
     // The daemon is leaving.
     void stop();
 
-    // Whether frames of the ring must not be sent.
-    [[nodiscard]] bool muted() const noexcept { return muted_; }
+    // Whether a frame of the ring to that node must not be sent.
+    [[nodiscard]] bool withholds(NodeId to) const { return core_.withholds(to); }
     // Sees every datagram of another node first. True: the transport drops it.
     [[nodiscard]] bool intercept(LinkId link, const net::IpAddress& source,
                                  std::span<const std::byte> datagram);
 
   private:
-    [[nodiscard]] rejoin::RingState ring_state() const;
-    void step(rejoin::Effects effects = {});
+    [[nodiscard]] std::optional<rejoin::Confirmed> read_record() const;
+    void step(rejoin::Effects effects);
     void send(const rejoin::Outgoing& outgoing);
     void report(const rejoin::Notice& notice);
+    void show_stored_versions();
     void install(rejoin::Fetched file);
     void finish(const rejoin::Fetched& file, const Result<Installed, std::string>& outcome);
 
     Parts parts_;
     const OnInstalled on_installed_;
-    rejoin::Setup setup_;
-    rejoin::Responder responder_{setup_};
-    rejoin::VersionCheck check_;
+    const std::string record_path_;
+    rejoin::Reconciler core_;
+    std::optional<RecordsStore> record_;  // from the first record on
     std::optional<net::DatagramSeal> seal_;
     boost::asio::steady_timer timer_;
     ipc::LineLimit line_limit_;
-    std::thread installer_;  // joinable until its result has been handled
-    bool met_others_ = false;
-    bool muted_ = false;
-    bool stopped_ = false;
+    std::thread installer_;                    // joinable until its result has been handled
+    std::optional<rejoin::Fetched> waiting_;   // for the installer
+    std::optional<rejoin::Fetched> unstored_;  // to be stored when the disk has room
+    Instant store_again_at_{};
+    bool running_ = false;  // from configure() to stop()
 };
 
 }  // namespace totem::daemon

@@ -11,7 +11,9 @@ namespace totem::daemon {
 
 Reloader::Reloader(boost::asio::io_context& io, const Configuration& running,
                    ConfigurationSource source, Done done)
-    : io_(io), running_(running), source_(std::move(source)), done_(std::move(done)) {}
+    : io_(io), running_(running), source_(std::move(source)), done_(std::move(done)) {
+    source_.unstored = running.unstored;
+}
 
 Reloader::~Reloader() {
     if (thread_.joinable()) {
@@ -28,9 +30,9 @@ void Reloader::start(std::uint32_t token) {
     if (thread_.joinable()) {
         thread_.join();  // it has posted its result and is all but over
     }
-    thread_ = std::thread([this, token, running = running_] {
+    thread_ = std::thread([this, token, running = running_, source = source_] {
         process::become_helper("totemd-reload");
-        auto outcome = std::make_shared<Outcome>(reload_configuration(running, source_));
+        auto outcome = std::make_shared<Outcome>(reload_configuration(running, source));
         boost::asio::post(io_, [this, token, outcome] { finish(token, *outcome); });
     });
 }

@@ -7,7 +7,9 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <optional>
 #include <thread>
+#include <utility>
 
 #include <boost/asio/io_context.hpp>
 
@@ -33,13 +35,16 @@ class Reloader {
 
     // `token` comes back with the outcome.
     void start(std::uint32_t token);
+    // For all later reloads.
+    void set_unstored(std::optional<UnstoredFile> file) { source_.unstored = std::move(file); }
+    [[nodiscard]] const ConfigurationSource& source() const noexcept { return source_; }
 
   private:
     void finish(std::uint32_t token, Outcome& outcome);
 
     boost::asio::io_context& io_;
     const Configuration& running_;
-    const ConfigurationSource source_;
+    ConfigurationSource source_;
     const Done done_;
     std::thread thread_;
     bool busy_ = false;

@@ -199,6 +199,9 @@ class Services::HostDoor final : public group::Door {
         if (s.voting_ && s.new_options_) {
             s.voting_->service.reconfigure(*s.new_options_, out);
             s.new_options_.reset();
+            if (std::exchange(s.override_ends_, false)) {
+                s.voting_->service.give_up_override(out);
+            }
         }
         if (s.voting_ && s.watcher_->cancel_wait_for_all) {
             s.watcher_->cancel_wait_for_all =
@@ -236,6 +239,7 @@ Services::Services(const Configuration& configuration)
       cpg_door_(cpg_),
       quorum_door_(quorum_),
       host_door_(std::make_unique<HostDoor>(*this)) {
+    cmap_.set_reconciles();
     fill_map(configuration);
     watcher_ = std::make_unique<KeyWatcher>(map_);
 }

@@ -81,6 +81,8 @@ class Services {
     }
     // With expected_votes_tracking: what kKeepVotes asked to keep, in an earlier life.
     void start_with_votes(std::uint32_t most) { voting_->service.track(most); }
+    // Takes a HostReply step, after the reload that it belongs to.
+    void give_up_override() { override_ends_ = votes(); }
     void change_key(group::KeyName key) { new_key_ = key; }
     [[nodiscard]] group::KeyRotation::Keys keys() const { return cfg_.keys(); }
 
@@ -123,6 +125,7 @@ class Services {
     std::optional<votequorum::Options> new_options_;  // for the next HostReply step
     std::optional<group::KeyName> new_key_;           // likewise
     bool counters_due_ = false;                       // likewise
+    bool override_ends_ = false;                      // likewise
     bool leave_due_ = false;                          // likewise
 };
 

@@ -26,3 +26,5 @@ quorate_core(cfs_status
     status/cluster_log.cc status/metric_table.cc status/rrd_layout.cc status/status_member.cc status/status_message.cc
     status/status_values.cc
     DEPENDS totem_client totem_core)
+# When the tree's corosync.conf is copied to the host.
+quorate_core(cfs_config config/config_file.cc config/install_timer.cc DEPENDS cfs_core totem_config)

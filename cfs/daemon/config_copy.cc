@@ -1,10 +1,7 @@
 #include "cfs/daemon/config_copy.h"
 
-#include <algorithm>
 #include <cerrno>
-#include <charconv>
 #include <filesystem>
-#include <span>
 #include <system_error>
 #include <vector>
 
@@ -27,14 +24,6 @@ std::string problem(const std::string& what, const std::string& path) {
 }
 
 // ---- what the text says -------------------------------------------------------------------------
-
-std::optional<std::uint64_t> version_in(const config::LoadResult& loaded) {
-    const config::Key* key = loaded.draft ? loaded.draft->find("totem.config_version") : nullptr;
-    if (key == nullptr) {
-        return std::nullopt;
-    }
-    return loaded.draft->totem.config_version;
-}
 
 std::vector<config::Problem> problems_in(const config::LoadResult& loaded, const CopyTarget& to) {
     const config::Candidate file{
@@ -63,46 +52,7 @@ std::string worse(const config::LoadResult& wanted, const config::LoadResult& pr
     return text;
 }
 
-// A database outlives the cluster that it was made in, and nobody renames a running one.
-std::string strange_cluster(const config::LoadResult& tree, const config::LoadResult& host) {
-    const std::string theirs = tree.draft ? tree.draft->totem.cluster_name : std::string();
-    const std::string ours = host.draft ? host.draft->totem.cluster_name : std::string();
-    return theirs.empty() || ours.empty() || theirs == ours
-               ? std::string()
-               : "of cluster '" + theirs + "', and this node is in '" + ours + "'";
-}
-
-// Why `wanted` is no successor of `present`, from which it differs; empty: it is one.
-std::string out_of_line(const config::LoadResult& wanted, const config::LoadResult& present,
-                        bool same_version_counts) {
-    const std::uint64_t version = version_in(present).value_or(0);
-    const std::uint64_t fresh = version_in(wanted).value_or(0);
-    if (const std::string other = strange_cluster(wanted, present); !other.empty()) {
-        return "it is " + other;
-    }
-    if (wanted.draft && (fresh < version || (fresh == version && !same_version_counts))) {
-        return "its totem.config_version must be above " + std::to_string(version) +
-               ". pvecm config apply FILE raises it";
-    }
-    return {};
-}
-
 }  // namespace
-
-std::string text_of(const Entry& file) {
-    std::string text(file.content.size(), '\0');
-    file.content.read(0, std::as_writable_bytes(std::span(text)));
-    return text;
-}
-
-std::optional<std::uint64_t> config_version_of(std::string_view text) {
-    return version_in(config::parse(text, "corosync.conf"));
-}
-
-std::string strange_cluster(std::string_view tree, std::string_view host) {
-    return strange_cluster(config::parse(tree, "corosync.conf"),
-                           config::parse(host, "corosync.conf"));
-}
 
 ConfigCopied copy_config(const CopyTarget& to, std::string_view text) {
     const std::string& path = to.path;
@@ -114,8 +64,11 @@ ConfigCopied copy_config(const CopyTarget& to, std::string_view text) {
     const auto wanted = totem::host::parse_on_host(text, "corosync.conf", to.root);
     const auto present =
         there ? totem::host::parse_on_host(*there, path, to.root) : config::LoadResult{};
-    const std::uint64_t version = version_in(present).value_or(0);
-    const std::uint64_t fresh = version_in(wanted).value_or(0);
+    const std::uint64_t version = config_version_of(present).value_or(0);
+    const std::uint64_t fresh = config_version_of(wanted).value_or(0);
+    if (to.repair_only && present.config) {
+        return {version, false, {}};
+    }
     if (wanted.draft && fresh == 0) {
         return {
             version, false,
@@ -128,17 +81,21 @@ ConfigCopied copy_config(const CopyTarget& to, std::string_view text) {
     const bool is_copy = there && (*there == to.last_copy || text.starts_with(*there));
     const std::string unused =
         "corosync.conf in the tree is not used, " + path + " stays as it is: ";
-    if (const auto why = there ? out_of_line(wanted, present, is_copy) : ""; !why.empty()) {
+    if (const auto why = there ? out_of_line({wanted, present, is_copy}) : ""; !why.empty()) {
         return {version, false, unused + why};
     }
-    if (const auto why = there || !wanted.draft ? worse(wanted, present, to) : ""; !why.empty()) {
+    std::string why = splits_cluster({wanted, present}, to.members);
+    if (why.empty() && (there || !wanted.draft)) {
+        why = worse(wanted, present, to);
+    }
+    if (!why.empty()) {
         return {.version = version,
                 .problem = unused + why + ". To go back: pvecm config apply " + path,
                 .retry = wanted.config.has_value()};
     }
     std::string wrong = totem::host::replace_config_file(path, text, "cfsd");
     const bool replaced = wrong.empty();
-    return {replaced ? fresh : version, replaced, std::move(wrong)};
+    return {replaced ? fresh : version, replaced, std::move(wrong), !replaced};
 }
 
 }  // namespace cfs

@@ -8,23 +8,13 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
-#include "cfs/core/tree/entry.h"
+#include "cfs/core/config/config_file.h"
 
 namespace cfs {
-
-// What is in a file of the tree.
-[[nodiscard]] std::string text_of(const Entry& file);
-
-// totem.config_version; absent: there is none.
-[[nodiscard]] std::optional<std::uint64_t> config_version_of(std::string_view text);
-
-// "of cluster 'a', and this node is in 'b'", by the texts of corosync.conf in the tree and on the
-// host; empty: they are of one, or do not say.
-[[nodiscard]] std::string strange_cluster(std::string_view tree, std::string_view host);
 
 struct ConfigCopied {
     std::uint64_t version = 0;  // that the host's file has now
@@ -39,6 +29,10 @@ struct CopyTarget {
     NodeId self = totem::kNoNode;
     // The tree's text that the host took last. A text of the same version may replace it.
     std::string last_copy = {};
+    std::vector<NodeId> members = {};  // of the group
+    // The text is not known to be the cluster's: it replaces only a file that is missing or
+    // invalid.
+    bool repair_only = false;
 };
 
 // Replaces the host's file if `text` is newer. Any other text that differs from it is a problem.

@@ -1,8 +1,7 @@
 // Writes the cluster's corosync.conf again, with a version above that of a discarded edit.
 //
-// A side that edited corosync.conf and then lost a conflict has installed that edit on its hosts.
-// They take the winner's file only if its config_version is higher. The rule looks only at the tree
-// and the saved changes, so it survives a restart, and it stops once the version is higher.
+// The rule (raise_above) looks only at the tree and the saved changes, so it survives a restart,
+// and it stops once the version is higher.
 #pragma once
 
 #include <cstdint>

@@ -108,7 +108,7 @@ void GroupThread::run() {
     if (options_.local) {
         become_member(began_, NodeId{1});
     } else {
-        // Not later: a ring daemon without its file cannot start and say who we are.
+        host_config_.repair(loaded_->state.snapshot());
         host_config_.look(began_, loaded_->state.snapshot(), totem::kNoNode);
         watch(began_, client::Open{});
     }
@@ -252,6 +252,10 @@ void GroupThread::step(Instant now, ReplicaInput input) {
 // What readers see comes before the answers that it explains; nothing here steps again.
 void GroupThread::perform(Instant now) {
     ReplicaEffects& effects = effects_.replica;
+    const Status& status = member_->replica().status();
+    if (effects.status_changed && !status.in_sync) {
+        host_config_.on_status(now, false, status.members);  // before a tree that does not count
+    }
     if (effects.published) {
         show_tree(now);
     }
@@ -315,6 +319,7 @@ void GroupThread::show_status(Instant now) {
     show_cluster();
     around_.mount.status_changed();
     tell_of_status(now);
+    host_config_.on_status(now, status.in_sync, status.members);
     import_host_config();
 }
 

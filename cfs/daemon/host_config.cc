@@ -10,9 +10,6 @@ using client::Door;
 
 namespace {
 
-constexpr std::chrono::seconds kOthersWrite{1};    // before the node that made the change asks
-constexpr std::chrono::seconds kStillOldAfter{6};  // then a node whose ring daemon was missed asks
-constexpr std::chrono::seconds kUnchangedFor{1};
 constexpr std::chrono::seconds kRetryAfter{10};
 
 }  // namespace
@@ -21,6 +18,8 @@ constexpr std::chrono::seconds kRetryAfter{10};
 struct HostConfig::Shared {
     CopyTarget target;  // only for the thread
     NodeId self = totem::kNoNode;
+    std::vector<NodeId> members;
+    bool repair_only = false;
     std::function<void(Written)> done;  // by mutex; empty once the owner is gone
     std::mutex mutex;
     std::condition_variable changed;
@@ -46,9 +45,13 @@ void HostConfig::Shared::run() {
         }
         wanted = std::exchange(text, std::nullopt).value_or(wanted);
         target.self = self;
+        target.members = members;
+        target.repair_only = repair_only;
         lock.unlock();
         const Written written = copy_config(target, wanted);
-        target.last_copy = written.problem.empty() ? wanted : target.last_copy;
+        if (written.replaced || (written.problem.empty() && !target.repair_only)) {
+            target.last_copy = wanted;
+        }
         lock.lock();
         if (done && (news || written.problem != last.problem)) {
             done(written);
@@ -74,65 +77,63 @@ HostConfig::~HostConfig() {
     shared_->changed.notify_all();
 }
 
-void HostConfig::look(Instant now, const TreeView& tree, NodeId self, bool renamed) {
-    const bool first = !std::exchange(looked_, true);
-    EntryRef entry = tree.child(kRootInode, "corosync.conf");
-    entry = entry && entry->is_directory() ? nullptr : entry;
-    if ((entry ? entry->version : 0) == seen_version_) {
-        return;
-    }
-    mine_ = entry && !first && entry->writer == self;
-    seen_version_ = entry ? entry->version : 0;
-    self_ = self;
-    waiting_ = entry && entry->content.size() != 0 ? entry : nullptr;
-    copy_at_ = waiting_ ? std::optional{now + kUnchangedFor} : std::nullopt;
-    if (waiting_ && (first || renamed)) {
-        start_copy();
-    } else {
+void HostConfig::repair(const TreeView& tree) {
+    const EntryRef file = tree.child(kRootInode, "corosync.conf");
+    if (file && !file->is_directory() && file->content.size() != 0) {
         const std::lock_guard lock(shared_->mutex);
-        shared_->changing = true;
+        shared_->text = text_of(*file);
+        shared_->repair_only = true;
+        shared_->changed.notify_all();
     }
 }
 
-void HostConfig::start_copy() {
-    std::string text = text_of(*std::exchange(waiting_, nullptr));
-    copy_at_.reset();
+void HostConfig::on_status(Instant now, bool in_sync, const std::vector<NodeId>& members) {
+    timer_.set_in_sync(in_sync);
+    {
+        const std::lock_guard lock(shared_->mutex);
+        shared_->members = members;
+    }
+    follow_timer(now);
+}
+
+void HostConfig::look(Instant now, const TreeView& tree, NodeId self, bool renamed) {
+    self_ = self;
+    timer_.look(now, tree, self, renamed);
+    follow_timer(now);
+}
+
+void HostConfig::follow_timer(Instant now) {
+    auto text = timer_.take_copy(now);
     const std::lock_guard lock(shared_->mutex);
-    shared_->text = std::move(text);
-    shared_->self = self_;
-    shared_->changing = false;
-    shared_->changed.notify_all();
+    shared_->changing = !timer_.copy_is_current();
+    if (text) {
+        shared_->text = std::move(text);
+        shared_->self = self_;
+        shared_->repair_only = false;
+        shared_->changed.notify_all();
+    }
 }
 
 void HostConfig::on_written(Instant now, const Written& written) {
     if (written.replaced) {
-        same_version_ = written.version == running_version_;
-        host_version_ = written.version;
-        plan(now + (mine_ ? kOthersWrite : kStillOldAfter));
+        timer_.on_replaced(now, written.version);
     }
 }
 
-void HostConfig::on_running(Instant /*now*/, std::uint64_t version) {
-    running_version_ = version;
-    if (running_version_ >= host_version_ && !same_version_) {
-        ask_at_.reset();
-    }
-}
+void HostConfig::on_running(Instant /*now*/, std::uint64_t version) { timer_.on_running(version); }
 
 // ---- the reload ---------------------------------------------------------------------------------
 
-void HostConfig::plan(Instant at) { ask_at_ = at; }
-
 std::optional<Instant> HostConfig::wake_at() const {
-    return totem::earlier(copy_at_, asking_ == Asking::kNo ? ask_at_ : std::nullopt);
+    return totem::earlier(timer_.copy_at(),
+                          asking_ == Asking::kNo ? timer_.reload_at() : std::nullopt);
 }
 
 void HostConfig::wake(Instant now, std::vector<client::Action>& actions) {
-    if (copy_at_ && now >= *copy_at_) {
-        start_copy();
+    if (timer_.copy_at()) {
+        follow_timer(now);
     }
-    if (asking_ == Asking::kNo && ask_at_ && now >= *ask_at_) {
-        ask_at_.reset();
+    if (asking_ == Asking::kNo && timer_.take_reload(now)) {
         asking_ = Asking::kConnecting;
         actions.emplace_back(client::Connect{Door::kCfg});
     }
@@ -140,7 +141,6 @@ void HostConfig::wake(Instant now, std::vector<client::Action>& actions) {
 
 std::string HostConfig::on_door(Instant now, const client::Input& input,
                                 std::vector<client::Action>& actions) {
-    constexpr std::chrono::milliseconds kAgain{100};
     if (std::holds_alternative<client::Connected>(input)) {
         asking_ = Asking::kAsked;
         request_ = client::cfg_reload();
@@ -148,13 +148,13 @@ std::string HostConfig::on_door(Instant now, const client::Input& input,
     } else if (std::holds_alternative<client::NotTaken>(input)) {
         asking_ = Asking::kNo;
         actions.emplace_back(client::Disconnect{Door::kCfg});
-        plan(now + kAgain);
+        timer_.reload_again(now);
     } else if (const auto* reply = std::get_if<client::Reply>(&input)) {
         asking_ = Asking::kNo;
         actions.emplace_back(client::Disconnect{Door::kCfg});
         const auto header = client::decode_header(reply->bytes);
         if (header && header->error == client::Error::kTryAgain) {
-            plan(now + kAgain);
+            timer_.reload_again(now);
             return {};
         }
         return header && header->error == client::Error::kOk

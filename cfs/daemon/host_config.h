@@ -2,10 +2,7 @@
 // reads.
 //
 // A copy in the tree with a higher config_version replaces the host's (config_copy.h), in a thread
-// of its own: at once if it arrived by a rename, otherwise after a second without change, since it
-// may be half-written. Then the ring daemons are asked to read their files again, by the node that
-// made the change, once the others have had a second to write theirs; and by any other node that
-// finds its ring daemon still on an old version some seconds later.
+// of its own. Then the ring daemons are asked to read their files again. InstallTimer says when.
 //
 // Source: cfs.md 4.3.
 #pragma once
@@ -21,13 +18,12 @@
 #include <thread>
 #include <vector>
 
+#include "cfs/core/config/install_timer.h"
 #include "cfs/core/tree/tree_view.h"
 #include "cfs/daemon/config_copy.h"
 #include "totem/client/group_client.h"
 
 namespace cfs {
-
-using totem::Instant;
 
 class HostConfig {
   public:
@@ -41,6 +37,10 @@ class HostConfig {
     HostConfig(HostConfig&&) = delete;
     HostConfig& operator=(HostConfig&&) = delete;
 
+    // At the start: a ring daemon without a valid file cannot run, and no epoch would ever open.
+    void repair(const TreeView& tree);
+    // Status::in_sync and Status::members, whenever they may have changed.
+    void on_status(Instant now, bool in_sync, const std::vector<NodeId>& members);
     // Whenever something was published. Cheap when the file is as before.
     // `renamed`: the last change to the file was a rename.
     void look(Instant now, const TreeView& tree, NodeId self, bool renamed = false);
@@ -60,20 +60,11 @@ class HostConfig {
     enum class Asking : std::uint8_t { kNo, kConnecting, kAsked };
     struct Shared;
 
-    void plan(Instant at);
-    void start_copy();
+    void follow_timer(Instant now);
 
     std::shared_ptr<Shared> shared_;
-    std::uint64_t seen_version_ = 0;  // of the tree's entry
-    bool mine_ = false;               // this node made the change
-    std::uint64_t host_version_ = 0;  // config_version of the host's file, once it was replaced
-    std::uint64_t running_version_ = 0;
-    bool same_version_ = false;  // the ring daemon's version cannot tell whether it has reloaded
-    bool looked_ = false;
+    InstallTimer timer_;
     NodeId self_ = totem::kNoNode;
-    EntryRef waiting_;  // the tree's file, to be copied at `copy_at_`
-    std::optional<Instant> copy_at_;
-    std::optional<Instant> ask_at_;
     Asking asking_ = Asking::kNo;
     totem::client::Bytes request_;
 };

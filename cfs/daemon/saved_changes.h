@@ -8,15 +8,10 @@
 #include <vector>
 
 #include "cfs/control/protocol.h"
+#include "cfs/core/config/config_file.h"
 #include "cfs/core/tree/store.h"
 
 namespace cfs {
-
-// A corosync.conf among the saved files.
-struct SavedConfig {
-    std::uint64_t version = 0;  // its config_version; 0: there is none
-    Digest content;
-};
 
 class SavedChanges {
   public:

@@ -194,6 +194,19 @@ std::string device_reason(const View& view) {
     return " The quorum device gives this node no vote: look at 'corosync-qdevice-tool -s'.";
 }
 
+std::string rival_remedy(std::string_view action, const std::string& keeper,
+                         const std::string& other) {
+    const std::string path = "/etc/corosync/corosync.conf";
+    std::string command = "on " + other + ": pvecm leave";
+    if (action == "apply") {
+        command = "on " + keeper + ": pvecm config apply " + path;
+    } else if (action == "copy") {
+        command = "on " + other + ": scp root@" + keeper + ':' + path + ' ' + path +
+                  " && systemctl restart corosync";
+    }
+    return " The files have other nodes or votes. To keep that of " + keeper + ", run " + command;
+}
+
 }  // namespace
 
 std::string moment_text(diagnosis::Millis time) {
@@ -339,7 +352,8 @@ std::string Sentences::misconfiguration(const Event& event) const {
     const std::string when = "At " + clock_text(event.time) + ' ';
     if (event.kind == Kind::kStaleConfig) {
         return when + peer + " ran corosync.conf version " + number_text(event.version) + ", and " +
-               name(event.via) + " version " + number_text(event.newer) + '.';
+               name(event.via) + " version " + number_text(event.newer) + '.' +
+               (event.what == "rival" ? rival_remedy(event.text, name(event.via), peer) : "");
     }
     if (event.kind == Kind::kKey) {
         return when + node + " dropped frames from " + peer +

@@ -20,6 +20,10 @@ std::string conf_text(int version, const std::string& totem = "cluster_name: lab
            "\n}\n}\n";
 }
 
+rejoin::Fetched fetched(const std::string& text) {
+    return {.from = {}, .version = 2, .text = text, .may_restart = true};
+}
+
 class FetchedConfig : public ::testing::Test {
   public:
     void SetUp() override {
@@ -36,7 +40,7 @@ class FetchedConfig : public ::testing::Test {
         return process::read_file(line.config_path() + suffix).value();
     }
     [[nodiscard]] std::string refusal(const std::string& text) const {
-        const auto outcome = install_fetched(line, running, text, 2);
+        const auto outcome = install_fetched(line, running, fetched(text));
         EXPECT_EQ(file(), conf_text(1));
         return outcome ? "installed" : outcome.error();
     }
@@ -46,7 +50,7 @@ class FetchedConfig : public ::testing::Test {
 };
 
 TEST_F(FetchedConfig, IsInstalledWithABackup) {
-    const auto outcome = install_fetched(line, running, conf_text(2), 2);
+    const auto outcome = install_fetched(line, running, fetched(conf_text(2)));
     ASSERT_TRUE(outcome) << outcome.error();
     EXPECT_FALSE(outcome->needs_restart);
     EXPECT_EQ(file(), conf_text(2));
@@ -55,7 +59,8 @@ TEST_F(FetchedConfig, IsInstalledWithABackup) {
 
 TEST_F(FetchedConfig, NeedsARestartForWhatAReloadIgnores) {
     const auto text = conf_text(2, "cluster_name: lab\nnetmtu: 1400");
-    EXPECT_TRUE(install_fetched(line, running, text, 2)->needs_restart);
+    EXPECT_TRUE(install_fetched(line, running, fetched(text))->needs_restart);
+    EXPECT_FALSE(install_fetched(line, running, {{}, 2, text})->needs_restart) << "a member";
 }
 
 TEST_F(FetchedConfig, IsRefusedUnlessThisNodeCanStartWithIt) {
@@ -68,9 +73,36 @@ TEST_F(FetchedConfig, IsRefusedUnlessThisNodeCanStartWithIt) {
               std::string::npos);
 }
 
-TEST_F(FetchedConfig, NeverReplacesAFileThatIsAsNew) {
+TEST_F(FetchedConfig, SavesTheRivalThatTheNodeRuns) {
     std::ofstream(line.config_path()) << conf_text(5);
-    const auto outcome = install_fetched(line, running, conf_text(2), 2);
+    running = load_configuration(source_of(line)).value();
+    const auto outcome = install_fetched(line, running, fetched(conf_text(2)));
+    ASSERT_TRUE(outcome) << outcome.error();
+    EXPECT_EQ(outcome->backup, line.config_path() + ".rival-5");
+    EXPECT_EQ(file(), conf_text(2));
+    EXPECT_EQ(file(".rival-5"), conf_text(5));
+}
+
+TEST_F(FetchedConfig, RunsFromMemoryUntilTheFileOnDiskChanges) {
+    std::filesystem::create_directory(line.config_path() + ".totemd-new");
+    const auto outcome = install_fetched(line, running, fetched(conf_text(2)));
+    ASSERT_TRUE(outcome) << outcome.error();
+    EXPECT_EQ(file(), conf_text(1));
+    ConfigurationSource source = source_of(line);
+    source.unstored = outcome->unstored;
+    running = load_configuration(source).value();
+    EXPECT_EQ(running.text, conf_text(2));
+    EXPECT_EQ(running.unstored.value_or(UnstoredFile{}).version_on_disk, 1U);
+
+    std::filesystem::remove(line.config_path() + ".totemd-new");
+    EXPECT_FALSE(install_fetched(line, running, fetched(conf_text(2)))->unstored);
+    EXPECT_EQ(file(), conf_text(2));
+    EXPECT_FALSE(load_configuration(source)->unstored);
+}
+
+TEST_F(FetchedConfig, KeepsAFileAsNewThatWasPutThereMeanwhile) {
+    std::ofstream(line.config_path()) << conf_text(5);
+    const auto outcome = install_fetched(line, running, fetched(conf_text(2)));
     ASSERT_TRUE(outcome) << outcome.error();
     EXPECT_EQ(outcome->backup, "");
     EXPECT_EQ(file(), conf_text(5));

@@ -54,7 +54,8 @@ enum class Kind : std::uint8_t {
     // Two machines use the id peer. text = the address of one, if known; what = listed_elsewhere if
     // `node` learnt that the others have another address for its id
     kDuplicateId,
-    // peer runs corosync.conf `version`, and via has `newer`. what = removed if that lacks peer
+    // peer runs corosync.conf `version`, and via has `newer`. what = removed if that lacks peer;
+    // rival if via's file is to be kept whatever its version, by text = apply, copy or leave
     kStaleConfig,
     // Present state only, never stored. peer; heard, network, echoed, fresh, via; what as in
     // kWithdrawn

@@ -19,6 +19,7 @@ constexpr std::size_t kHeadBytes = 48;
 constexpr std::size_t kItemHeadBytes = 280;
 constexpr std::size_t kItemsMax = 32;
 constexpr std::size_t kKeyMax = 255;
+constexpr std::size_t kReconcilesAt = 32;  // reserved and ignored in corosync
 constexpr std::uint8_t kReasonSync = 0;
 constexpr std::uint8_t kReasonVersionChanged = 1;
 
@@ -122,6 +123,7 @@ bool CmapService::send_version(std::uint8_t reason, Outbox& out) {
     StructWriter writer(bytes);
     writer.u8(16, reason);
     writer.u8(24, 1);
+    writer.u8(kReconcilesAt, reconciles_ && version ? 1 : 0);
     writer.u16(kItem, static_cast<std::uint16_t>(kVersionKey.size()));
     writer.bytes(kItem + 8, as_byte_span(kVersionKey));
     if (version) {
@@ -157,24 +159,28 @@ void CmapService::on_message(NodeId sender, std::uint16_t function, const FrameR
             name > kKeyMax) {
             return out.notice(std::move(malformed));
         }
-        on_item(sender, as_text(reader.bytes(at + 8, name)),
-                CmapValue::from(reader.u8(at + 264), reader.bytes(at + kItemHeadBytes, size)));
+        const std::uint64_t version =
+            on_item(sender, as_text(reader.bytes(at + 8, name)),
+                    CmapValue::from(reader.u8(at + 264), reader.bytes(at + kItemHeadBytes, size)));
+        if (!reconciles_ || reader.u8(kReconcilesAt) != 1) {
+            highest_version_ = std::max(highest_version_, version);
+        }
         at += padded(kItemHeadBytes + size);
     }
     store_.flush(out);
 }
 
-void CmapService::on_item(NodeId sender, std::string_view key,
-                          const std::optional<CmapValue>& value) {
+std::uint64_t CmapService::on_item(NodeId sender, std::string_view key,
+                                   const std::optional<CmapValue>& value) {
     if (key != kVersionKey) {
-        return;
+        return 0;
     }
     std::uint64_t version = 0;
     if (value && value->type == CmapType::kUint64) {
         version = StructReader(as_byte_span(value->bytes)).u64(0);
     }
-    highest_version_ = std::max(highest_version_, version);
     store_.set_internal(member_key(sender, "config_version"), CmapValue::u64(version));
+    return version;
 }
 
 void CmapService::sync_activate(Outbox& out) {

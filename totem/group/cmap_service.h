@@ -3,7 +3,7 @@
 // Every node tells its totem.config_version at each synchronisation and when it changes; it is
 // kept, with address, status and number of joins, as runtime.members.N.*. A node that meets others
 // for the first time in its life and learns that its configuration is older than theirs stops
-// itself.
+// itself, unless both run totem/rejoin, which settles the difference.
 //
 // Source: wire.md 6.4, ipc.md 12, config.md 14. One difference: "first meeting" is the first
 // synchronisation with another member; a peer lets the first one pass when the node was never
@@ -29,6 +29,9 @@ class CmapService final : public Service, private CmapTracker {
     void set_facts(ClusterFacts facts);
     [[nodiscard]] const ClusterFacts& facts() const noexcept { return facts_; }
 
+    // The host runs totem/rejoin. Before the first ring.
+    void set_reconciles() noexcept { reconciles_ = true; }
+
     [[nodiscard]] ServiceId id() const override { return ServiceId::kCmap; }
     void on_configuration(const Configuration& change, Outbox& out) override;
     void sync_begin(const RingId& ring, std::span<const NodeId> transitional,
@@ -48,7 +51,9 @@ class CmapService final : public Service, private CmapTracker {
     void flush(Outbox& out) override;
 
     [[nodiscard]] bool send_version(std::uint8_t reason, Outbox& out);
-    void on_item(NodeId sender, std::string_view key, const std::optional<CmapValue>& value);
+    // Returns the version that the item tells, or 0.
+    std::uint64_t on_item(NodeId sender, std::string_view key,
+                          const std::optional<CmapValue>& value);
     void member_joined(NodeId node);
     void member_left(NodeId node);
     [[nodiscard]] std::string address_text(NodeId node) const;
@@ -56,6 +61,7 @@ class CmapService final : public Service, private CmapTracker {
     CmapStore& store_;
     ClusterFacts facts_;
     std::vector<NodeId> members_;
+    bool reconciles_ = false;
     bool met_others_ = false;
     std::uint64_t highest_version_ = 0;  // received in the synchronisation that runs
     bool version_to_send_ = false;

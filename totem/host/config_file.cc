@@ -117,4 +117,9 @@ std::string replace_config_file(const std::string& path, std::string_view text,
     return replace_file(error ? path : real, text, program);
 }
 
+std::string save_config_copy(const std::string& path, const std::string& copy,
+                             std::string_view text) {
+    return write_file(copy, text, access_of(path));
+}
+
 }  // namespace totem::host

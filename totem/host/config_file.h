@@ -14,4 +14,8 @@ namespace totem::host {
 [[nodiscard]] std::string replace_config_file(const std::string& path, std::string_view text,
                                               std::string_view program);
 
+// Stores `text` as `copy`, with the owner and mode of `path`. Returns the same.
+[[nodiscard]] std::string save_config_copy(const std::string& path, const std::string& copy,
+                                           std::string_view text);
+
 }  // namespace totem::host

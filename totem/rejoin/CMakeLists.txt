@@ -1,4 +1,5 @@
-# How a node that missed a change of corosync.conf finds out, and gets the newer file.
+# How nodes compare their corosync.conf, and how one that missed a change gets the newer file.
 quorate_core(totem_rejoin
-    download.cc messages.cc responder.cc setup.cc version_check.cc
-    DEPENDS totem_config totem_core)
+    confirmation.cc download.cc fetcher.cc messages.cc peers.cc reconciler.cc responder.cc
+    ring_state.cc rules.cc setup.cc
+    DEPENDS totem_config totem_core totem_group votequorum_core)

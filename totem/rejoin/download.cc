@@ -2,10 +2,10 @@
 
 namespace totem::rejoin {
 
-Download::Download(Instant now, const Endpoint& donor, const Status& offer)
-    : file_{donor, offer.version, {}},
-      size_(offer.size),
-      digest_(offer.digest),
+Download::Download(Instant now, const Endpoint& donor, const FileId& file, std::uint32_t size)
+    : file_{donor, file.version, {}},
+      size_(size),
+      digest_(file.digest),
       request_at_(now),
       progress_at_(now) {}
 

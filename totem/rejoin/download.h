@@ -15,11 +15,10 @@ class Download {
     static constexpr Duration kResend = std::chrono::milliseconds(100);
     static constexpr Duration kTimeout = std::chrono::seconds(2);  // without a new piece
 
-    // `offer.size` is at most kTextMax.
-    Download(Instant now, const Endpoint& donor, const Status& offer);
+    // `size` is at most kTextMax.
+    Download(Instant now, const Endpoint& donor, const FileId& file, std::uint32_t size);
 
     [[nodiscard]] const Endpoint& donor() const noexcept { return file_.from; }
-    [[nodiscard]] std::uint64_t version() const noexcept { return file_.version; }
     [[nodiscard]] std::uint64_t digest() const noexcept { return digest_; }
     [[nodiscard]] Instant deadline() const noexcept { return request_at_; }
 

@@ -12,7 +12,14 @@ namespace {
 constexpr std::uint8_t kFormat = 1;
 constexpr std::size_t kHeadBytes = 14;
 constexpr std::size_t kStatusBytes = 24;
-constexpr std::size_t kMessageMax = kHeadBytes + kStatusBytes + 4 * kProcessorsMax;
+constexpr std::size_t kStandingBytes = 52;
+constexpr std::size_t kListedBytes = 5;
+constexpr std::size_t kMessageMax =
+    kHeadBytes + kStatusBytes + kStandingBytes + (4 + kListedBytes) * kProcessorsMax;
+
+constexpr std::uint8_t kFlagManaged = 1;
+constexpr std::uint8_t kFlagStored = 2;
+constexpr std::uint8_t kFlagRefuses = 4;
 
 // The ring's magic, version 3, type hold cancel.
 constexpr std::array<std::byte, 4> kPlainStart{std::byte{0x70}, std::byte{0xC0}, std::byte{3},
@@ -39,10 +46,66 @@ bool read_text(ByteReader& in, std::size_t most, std::string& text) {
     return true;
 }
 
+void write(ByteWriter& out, const std::optional<Standing>& standing) {
+    if (!standing) {
+        return;
+    }
+    for (const FileId& file : {standing->file, standing->confirmed}) {
+        out.u64(file.version);
+        out.u64(file.digest);
+    }
+    out.u64(standing->votes_digest);
+    out.u64(standing->stored_version);
+    out.u8(static_cast<std::uint8_t>(standing->quorum));
+    out.u8(static_cast<std::uint8_t>((standing->managed ? kFlagManaged : 0) |
+                                     (standing->stored ? kFlagStored : 0) |
+                                     (standing->refuses ? kFlagRefuses : 0)));
+    out.u16(static_cast<std::uint16_t>(standing->listed.size()));
+    for (const NodeId node : standing->listed) {
+        out.node(node);
+        out.u8(standing->has_member(node) ? 1 : 0);
+    }
+}
+
+// A message of release 94bb336 ends before the standing.
+bool read(ByteReader& in, std::optional<Standing>& found) {
+    if (in.left() == 0) {
+        return true;
+    }
+    if (in.left() < kStandingBytes) {
+        return false;
+    }
+    Standing& standing = found.emplace();
+    for (FileId* file : {&standing.file, &standing.confirmed}) {
+        file->version = in.u64();
+        file->digest = in.u64();
+    }
+    standing.votes_digest = in.u64();
+    standing.stored_version = in.u64();
+    standing.quorum = static_cast<Quorum>(in.u8());
+    const std::uint8_t flags = in.u8();
+    standing.managed = (flags & kFlagManaged) != 0;
+    standing.stored = (flags & kFlagStored) != 0;
+    standing.refuses = (flags & kFlagRefuses) != 0;
+    const std::size_t count = in.u16();
+    if (standing.quorum > Quorum::kMajority || count > kProcessorsMax ||
+        kListedBytes * count > in.left()) {
+        return false;
+    }
+    while (standing.listed.size() < count) {
+        standing.listed.push_back(in.node());
+        if (in.u8() != 0) {
+            standing.members.push_back(standing.listed.back());
+        }
+    }
+    return std::ranges::is_sorted(standing.listed);
+}
+
 void write(ByteWriter& out, const Query& query) {
     out.u64(query.cluster);
     out.u64(query.version);
     write_text(out, query.name);
+    write(out, query.standing);
 }
 
 void write(ByteWriter& out, const Status& status) {
@@ -55,6 +118,7 @@ void write(ByteWriter& out, const Status& status) {
     for (const NodeId member : status.members) {
         out.node(member);
     }
+    write(out, status.standing);
 }
 
 void write(ByteWriter& out, const PieceRequest& request) {
@@ -75,7 +139,7 @@ bool read(ByteReader& in, Query& query) {
     }
     query.cluster = in.u64();
     query.version = in.u64();
-    return read_text(in, kNameMax, query.name);
+    return read_text(in, kNameMax, query.name) && read(in, query.standing);
 }
 
 bool read(ByteReader& in, Status& status) {
@@ -94,7 +158,7 @@ bool read(ByteReader& in, Status& status) {
     while (status.members.size() < count) {
         status.members.push_back(in.node());
     }
-    return true;
+    return read(in, status.standing);
 }
 
 bool read(ByteReader& in, PieceRequest& request) {

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "totem/core/types.h"
+#include "totem/rejoin/standing.h"
 
 namespace totem::rejoin {
 
@@ -33,6 +34,7 @@ struct Query {
     std::uint64_t cluster = 0;  // digest of the cluster name
     std::uint64_t version = 0;
     std::string name;
+    std::optional<Standing> standing{};  // absent from release 94bb336
 
     friend bool operator==(const Query&, const Query&) = default;
 };
@@ -41,10 +43,11 @@ struct Status {
     std::uint64_t version = 0;
     bool donor = false;  // quorate without an override
     Listing listing = Listing::kListed;
-    // The rest is set only by a donor with a newer version, for a listed node.
-    std::uint32_t size = 0;
+    std::uint32_t size = 0;  // of the file
+    // These two are for a node that sent no standing. A donor with a newer version sets them.
     std::uint64_t digest = 0;
     std::vector<NodeId> members;
+    std::optional<Standing> standing{};  // absent from release 94bb336, and for it
 
     friend bool operator==(const Status&, const Status&) = default;
 };

@@ -4,12 +4,12 @@
 
 namespace totem::rejoin {
 
-void Responder::answer(const Request& request, const RingState& ring, Effects& out) {
+void Responder::answer(const Request& request, const Standing& own, Effects& out) {
     if (const auto* query = std::get_if<Query>(&request.message.body)) {
-        on_query(request, *query, ring, out);
+        on_query(request, *query, own, out);
     }
     const auto* wanted = std::get_if<PieceRequest>(&request.message.body);
-    if (wanted != nullptr && ring.donor && setup_.sealed) {
+    if (wanted != nullptr && wanted->digest == own.file.digest && setup_->sealed) {
         on_piece_request(request, *wanted, out);
     }
 }
@@ -19,7 +19,7 @@ bool Responder::within_rate(const Request& request) {
         period_began_ = request.now;
         answered_.clear();
     }
-    const NodeId node = setup_.node_at(request.from);
+    const NodeId node = setup_->node_at(request.from);
     unsigned& count = answered_[node];
     if (count == (node == kNoNode ? kAnswersToOthers : kAnswersToListed)) {
         return false;
@@ -30,49 +30,52 @@ bool Responder::within_rate(const Request& request) {
 
 // A node is its id, its address and its name together: an id can be given again.
 Listing Responder::listing_of(const Request& request, const std::string& name) const {
-    const ListedNode* listed = setup_.find(request.message.sender);
+    const ListedNode* listed = setup_->find(request.message.sender);
     if (listed == nullptr) {
         return Listing::kAbsent;
     }
-    if (setup_.node_at(request.from) != listed->id) {
+    if (setup_->node_at(request.from) != listed->id) {
         return Listing::kOtherAddress;
     }
     const bool same = name.empty() || listed->name.empty() || name == listed->name;
     return same ? Listing::kListed : Listing::kOtherName;
 }
 
-void Responder::on_query(const Request& request, const Query& query, const RingState& ring,
+void Responder::on_query(const Request& request, const Query& query, const Standing& own,
                          Effects& out) {
-    if (query.cluster != digest_of(setup_.cluster_name) || !within_rate(request)) {
+    if (query.cluster != digest_of(setup_->cluster_name) || !within_rate(request)) {
         return;
     }
     Status status;
-    status.version = setup_.version;
-    status.donor = ring.donor;
+    status.version = own.file.version;
+    status.donor = own.quorum == Quorum::kMajority;
     status.listing = listing_of(request, query.name);
-    const bool older = query.version < setup_.version;
+    status.size = static_cast<std::uint32_t>(setup_->text.size());
+    const bool older = query.version < own.file.version;
     if (older && status.listing != Listing::kListed) {
         out.notices.push_back({Notice::Kind::kRefused, request.message.sender, request.from,
                                query.version, status.listing});
-    } else if (older && ring.donor) {
-        status.size = static_cast<std::uint32_t>(setup_.text.size());
-        status.digest = digest_;
-        status.members = ring.members;
     }
-    out.send.push_back({request.from, {setup_.self, request.message.nonce, std::move(status)}});
+    if (query.standing) {
+        status.standing = own;
+    } else if (older && status.donor && status.listing == Listing::kListed) {
+        status.digest = own.file.digest;
+        status.members = own.members;
+    }
+    out.send.push_back({request.from, {setup_->self, request.message.nonce, std::move(status)}});
 }
 
 void Responder::on_piece_request(const Request& request, const PieceRequest& wanted, Effects& out) {
-    const std::string& text = setup_.text;
-    if (wanted.digest != digest_ || wanted.offset >= text.size() ||
-        listing_of(request, wanted.name) != Listing::kListed || !within_rate(request)) {
+    const std::string& text = setup_->text;
+    if (wanted.offset >= text.size() || listing_of(request, wanted.name) != Listing::kListed ||
+        !within_rate(request)) {
         return;
     }
-    Piece piece{digest_, wanted.offset, text.substr(wanted.offset, kPieceMax)};
+    Piece piece{wanted.digest, wanted.offset, text.substr(wanted.offset, kPieceMax)};
     if (wanted.offset + piece.text.size() == text.size()) {
         out.notices.push_back({Notice::Kind::kSent, request.message.sender, request.from});
     }
-    out.send.push_back({request.from, {setup_.self, request.message.nonce, std::move(piece)}});
+    out.send.push_back({request.from, {setup_->self, request.message.nonce, std::move(piece)}});
 }
 
 }  // namespace totem::rejoin

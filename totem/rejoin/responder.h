@@ -1,5 +1,5 @@
-// Responder: tells any node of the cluster which version this node runs with, and gives the file
-// to a listed node while this node is quorate without an override.
+// Responder: tells any node of the cluster this node's standing. On a sealed ring it gives the file
+// to a listed node, which decides by itself whether to take it.
 //
 // It keeps nothing about a request, so a replayed one costs one answer that nobody waits for.
 #pragma once
@@ -25,21 +25,19 @@ class Responder {
         Message message;
     };
 
-    // `setup` must outlive the responder; call reconfigure() after it has changed.
-    explicit Responder(const Setup& setup) : setup_(setup), digest_(digest_of(setup.text)) {}
-    void reconfigure() { digest_ = digest_of(setup_.text); }
+    // `setup` must outlive the responder.
+    explicit Responder(const Setup& setup) : setup_(&setup) {}
 
-    // Ignores messages that are no requests.
-    void answer(const Request& request, const RingState& ring, Effects& out);
+    // Ignores messages that are no requests. `own` is this node's standing towards the sender.
+    void answer(const Request& request, const Standing& own, Effects& out);
 
   private:
     [[nodiscard]] bool within_rate(const Request& request);
     [[nodiscard]] Listing listing_of(const Request& request, const std::string& name) const;
-    void on_query(const Request& request, const Query& query, const RingState& ring, Effects& out);
+    void on_query(const Request& request, const Query& query, const Standing& own, Effects& out);
     void on_piece_request(const Request& request, const PieceRequest& wanted, Effects& out);
 
-    const Setup& setup_;
-    std::uint64_t digest_;
+    const Setup* setup_;
     Instant period_began_{};
     std::map<NodeId, unsigned> answered_;  // in this period; kNoNode counts unlisted addresses
 };

@@ -31,10 +31,19 @@ std::uint64_t digest_of(std::string_view text) {
     return hasher.value();
 }
 
-// With the configured votes in force, quorum may also come from two_node or a tie-breaker.
-bool quorate_without_override(const Votes& votes) {
-    return votes.quorate && !votes.raised &&
-           (votes.expected >= votes.configured || 2 * votes.present > votes.configured);
+// With the configured votes in force, quorum may also come from a tie-breaker.
+Quorum quorum_of(const Votes& votes) {
+    if (!votes.quorate) {
+        return Quorum::kNone;
+    }
+    const bool by_file = 2 * votes.present > votes.configured ||
+                         (votes.expected >= votes.configured && !votes.two_node);
+    return by_file && !votes.raised ? Quorum::kMajority : Quorum::kOverride;
+}
+
+const RingMember* RingState::find(NodeId id) const {
+    const auto found = std::ranges::lower_bound(members, id, {}, &RingMember::id);
+    return found == members.end() || found->id != id ? nullptr : &*found;
 }
 
 }  // namespace totem::rejoin

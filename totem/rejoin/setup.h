@@ -3,6 +3,7 @@
 
 #include <compare>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -26,6 +27,7 @@ struct ListedNode {
     NodeId id = kNoNode;
     std::string name;  // at most kNameMax bytes; may be empty
     std::vector<Endpoint> endpoints;
+    std::uint32_t votes = 1;
 };
 
 // The configuration that this node runs with.
@@ -36,6 +38,10 @@ struct Setup {
     bool sealed = false;
     std::string text;
     std::vector<ListedNode> nodes;  // including this one
+    std::uint32_t device_votes = 0;
+    bool managed = false;  // cfsd installs the file on this host
+    // Set while `text` could not be stored: the version of the file on the disk.
+    std::optional<std::uint64_t> version_on_disk{};
 
     [[nodiscard]] const ListedNode* find(NodeId id) const;
     // kNoNode if the nodelist does not have that address.
@@ -48,28 +54,57 @@ struct Setup {
 
 struct Votes {
     bool quorate = false;
-    bool raised = false;  // a member has more votes than the file gives it
+    bool raised = false;    // a member has more votes than the file gives it
+    bool two_node = false;  // in force
     std::uint64_t present = 0;
     std::uint64_t expected = 0;    // in force
     std::uint64_t configured = 0;  // expected by the file
 };
-// Whether the ring would also be quorate with the votes of the file.
-[[nodiscard]] bool quorate_without_override(const Votes& votes);
+[[nodiscard]] Quorum quorum_of(const Votes& votes);
+
+struct RingMember {
+    NodeId id = kNoNode;
+    std::uint64_t version = 0;  // of its file, as the ring's synchronisation told it
+
+    friend bool operator==(const RingMember&, const RingMember&) = default;
+};
 
 struct RingState {
-    bool donor = false;       // quorate_without_override()
-    bool met_others = false;  // has been in a ring with another node since it started
-    std::vector<NodeId> members;
+    Quorum quorum = Quorum::kNone;
+    bool device_votes = false;        // the quorum device votes for this ring
+    std::vector<RingMember> members;  // ascending
+
+    [[nodiscard]] const RingMember* find(NodeId id) const;
+
+    friend bool operator==(const RingState&, const RingState&) = default;
+};
+
+// The one command that ends a difference which the nodes must not settle by themselves.
+struct Remedy {
+    enum class Action : std::uint8_t {
+        kNone,
+        kCopy,   // copy the file of `from`, and restart totemd
+        kApply,  // pvecm config apply, with the host's own file
+        kLeave,  // pvecm leave
+    };
+    Action action = Action::kNone;
+    NodeId on = kNoNode;
+    NodeId from = kNoNode;  // the node whose file is kept
+
+    friend bool operator==(const Remedy&, const Remedy&) = default;
 };
 
 struct Notice {
     enum class Kind : std::uint8_t {
         // On the node with the older file; `node` has the newer one.
         kFetching,
-        kNoDonor,
         kNotSealed,
         kTooLarge,
+        kUnusable,  // this host has refused the fetched file
         kRemoved,
+        // On both nodes.
+        kRival,    // `node` is outside the ring, and neither file can replace the other
+        kDiffers,  // the same with a member
         // On the node with the newer file; `node` has the older one.
         kSent,
         kRefused,
@@ -79,6 +114,7 @@ struct Notice {
     Endpoint endpoint;
     std::uint64_t version = 0;  // of `node`; unused with kSent
     Listing listing = Listing::kListed;
+    Remedy remedy{};
 
     friend bool operator==(const Notice&, const Notice&) = default;
 };
@@ -92,12 +128,26 @@ struct Fetched {
     Endpoint from;
     std::uint64_t version = 0;
     std::string text;
+    bool replaces_rival = false;  // the running file has an edit that the cluster never had
+    bool ends_override = false;   // it comes from a ring with a majority
+    bool may_restart = false;     // no quorum that is to last depends on this node
+};
+
+// The last confirmed file, as the host keeps it across restarts.
+struct Confirmed {
+    std::uint64_t cluster = 0;  // digest of the cluster name
+    FileId file;
+    std::map<NodeId, std::uint32_t> votes{};
+    std::uint32_t device_votes = 0;
+
+    friend bool operator==(const Confirmed&, const Confirmed&) = default;
 };
 
 struct Effects {
     std::vector<Outgoing> send;
     std::vector<Notice> notices;
-    std::optional<Fetched> fetched;  // to be checked and installed
+    std::optional<Fetched> fetched;      // to be checked and installed
+    std::optional<Confirmed> confirmed;  // to be stored; nothing waits for that
 };
 
 }  // namespace totem::rejoin

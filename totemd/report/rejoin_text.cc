@@ -38,31 +38,61 @@ std::string copy_command(const std::string& host, const std::string& path) {
                        ipv6 ? '[' + host + ']' : host, path, path);
 }
 
+namespace {
+
+std::string remedy_text(const rejoin::Notice& notice, const rejoin::Setup& setup,
+                        const std::string& path) {
+    const rejoin::Remedy& remedy = notice.remedy;
+    std::string command = "pvecm leave";
+    if (remedy.action == rejoin::Remedy::Action::kApply) {
+        command = "pvecm config apply " + path;
+    } else if (remedy.action == rejoin::Remedy::Action::kCopy) {
+        const auto& own = setup.find(setup.self)->endpoints;
+        const bool from_here = remedy.from == setup.self && !own.empty();
+        command =
+            copy_command((from_here ? own.front() : notice.endpoint).address.to_string(), path);
+    }
+    return fmt::format("To keep the file of node {}, run on node {}: {}", raw(remedy.from),
+                       raw(remedy.on), command);
+}
+
+}  // namespace
+
 LogLine rejoin_line(const rejoin::Notice& notice, const rejoin::Setup& setup,
                     const std::string& path) {
     using Kind = rejoin::Notice::Kind;
     using process::Severity;
     const std::string address = notice.endpoint.address.to_string();
-    const std::string outdated = fmt::format(
-        "corosync.conf is out of date: this node has version {}, node {} ({}) has version {}",
-        setup.version, raw(notice.node), address, notice.version);
+    const std::string versions =
+        fmt::format("this node has version {}, node {} ({}) has version {}", setup.version,
+                    raw(notice.node), address, notice.version);
+    const std::string outdated = "corosync.conf is out of date: " + versions;
     const auto by_hand = [&](std::string_view why) {
-        return LogLine{Severity::kError, "CFG",
-                       fmt::format("{}. This node stays out of the ring. {}, run: {}", outdated,
-                                   why, copy_command(address, path))};
+        return LogLine{
+            Severity::kError, "CFG",
+            fmt::format("{}. {}. To copy it, run: {}", outdated, why, copy_command(address, path))};
+    };
+    const auto differs = [&](Severity severity, std::string_view effect) {
+        return LogLine{severity, "CFG",
+                       fmt::format("corosync.conf differs: {}. {}. {}", versions, effect,
+                                   remedy_text(notice, setup, path))};
     };
     switch (notice.kind) {
         case Kind::kFetching:
             return {Severity::kNotice, "CFG", outdated + ". Fetching it"};
-        case Kind::kNoDonor:
-            return by_hand(
-                "It fetches the file as soon as a node that has it is quorate without an override. "
-                "If that needs this node's vote");
         case Kind::kNotSealed:
-            return by_hand("Without secauth the file is not sent. To copy it");
+            return by_hand("Without secauth the file is not sent");
         case Kind::kTooLarge:
-            return by_hand(fmt::format("A file of more than {} KiB is not sent. To copy it",
-                                       rejoin::kTextMax / 1024));
+            return by_hand(
+                fmt::format("A file of more than {} KiB is not sent", rejoin::kTextMax / 1024));
+        case Kind::kUnusable:
+            return {Severity::kError, "CFG",
+                    outdated + ". This host cannot use that file; an earlier line says why"};
+        case Kind::kRival:
+            return differs(Severity::kError,
+                           "The files have other nodes or votes, so the two rings stay apart");
+        case Kind::kDiffers:
+            return differs(Severity::kWarning, "Both stay in the ring");
         case Kind::kRemoved:
             return {Severity::kError, "CFG", removed_text(notice, setup.self, path)};
         case Kind::kSent:

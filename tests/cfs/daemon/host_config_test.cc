@@ -47,6 +47,7 @@ class HostConfigTest : public ::testing::Test {
         path_ = directory_ + "/corosync.conf";
         host_ = std::make_unique<HostConfig>(
             path_, [this](HostConfig::Written written) { written_.set_value(std::move(written)); });
+        host_->on_status(now, true, {NodeId{1}});
     }
     ~HostConfigTest() override {
         host_.reset();
@@ -230,6 +231,42 @@ TEST_F(HostConfigTest, AHostFileThatNothingCanReadIsReplaced) {
 }
 
 // ---- the file -----------------------------------------------------------------------------------
+
+TEST_F(HostConfigTest, OnlyTheTreeOfAnOpenEpochIsInstalled) {
+    on_host(conf(1));
+    in_tree(conf(2), 1);
+    on_host(conf(1));
+    host_ = std::make_unique<HostConfig>(
+        path_, [this](HostConfig::Written written) { written_.set_value(std::move(written)); });
+    written_ = {};
+    host_->repair(state_.tree());
+    EXPECT_FALSE(written_.get_future().get().replaced);
+    host_->look(now, state_.tree(), NodeId{1});
+    EXPECT_EQ(host_->wake_at(), std::nullopt);
+    written_ = {};
+    host_->on_status(now, true, {NodeId{1}});
+    EXPECT_TRUE(written_.get_future().get().replaced);
+
+    std::filesystem::remove(path_);
+    written_ = {};
+    host_->repair(state_.tree());
+    EXPECT_TRUE(written_.get_future().get().replaced);
+}
+
+TEST_F(HostConfigTest, OneThatRemovesARunningMajorityWaitsUntilThatIsOff) {
+    std::string three = conf(1);
+    for (const char* id : {"2", "3"}) {
+        three.insert(three.find("  node {"), std::string("  node {\n    nodeid: ") + id +
+                                                 "\n    ring0_addr: 10.81.0.1" + id + "\n  }\n");
+    }
+    on_host(three);
+    host_->on_status(now, true, {NodeId{1}, NodeId{2}, NodeId{3}});
+    const auto written = in_tree(conf(2), 1);
+    EXPECT_NE(written.problem.find("have quorum by themselves: 3, 2"), std::string::npos);
+    EXPECT_TRUE(written.retry);
+    host_->on_status(now, true, {NodeId{1}, NodeId{2}});
+    EXPECT_TRUE(in_tree(conf(3), 1).replaced);
+}
 
 TEST_F(HostConfigTest, TheFormerOneIsKept) {
     EXPECT_TRUE(in_tree(conf(1), 2).replaced);

@@ -1,1 +1,1 @@
-quorate_test(totem_rejoin_test messages_test.cc version_check_test.cc DEPENDS totem_rejoin)
+quorate_test(totem_rejoin_test confirmation_test.cc messages_test.cc reconciler_test.cc DEPENDS totem_rejoin)

@@ -16,8 +16,33 @@ std::vector<Message> samples() {
             {NodeId{1}, 80, Piece{4, 384, std::string(kPieceMax, '\xff')}}};
 }
 
+std::vector<Message> with_standings() {
+    Standing standing{{5, 6}, {4, 3}, 7, 4, Quorum::kOverride, true, false, true};
+    for (std::uint32_t id = 1; id <= kProcessorsMax; ++id) {
+        standing.listed.push_back(NodeId{id});
+    }
+    standing.members = {NodeId{2}, NodeId{9}};
+    std::vector<Message> messages = samples();
+    std::get<Query>(messages[0].body).standing = standing;
+    std::get<Status>(messages[1].body).standing = standing;
+    return messages;
+}
+
+// Release 94bb336 sends no standing, and takes one for trailing bytes.
+TEST(RejoinMessages, EndBeforeOrAfterAWholeStanding) {
+    for (const std::size_t index : {0U, 1U}) {
+        const auto plain = encode(samples().at(index));
+        const auto bytes = encode(with_standings().at(index));
+        EXPECT_TRUE(std::ranges::equal(std::span(bytes).first(plain.size()), plain));
+        EXPECT_EQ(decode(plain), samples().at(index));
+        for (std::size_t size = plain.size() + 1; size < bytes.size(); ++size) {
+            EXPECT_FALSE(decode(std::span(bytes).first(size))) << size;
+        }
+    }
+}
+
 TEST(RejoinMessages, SurviveEncodingAndTrailingBytes) {
-    for (const Message& message : samples()) {
+    for (const Message& message : with_standings()) {
         auto bytes = encode(message);
         EXPECT_EQ(decode(bytes), message);
         bytes.push_back(std::byte{1});

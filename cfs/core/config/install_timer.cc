@@ -1,0 +1,69 @@
+#include "cfs/core/config/install_timer.h"
+
+#include <chrono>
+#include <utility>
+
+#include "cfs/core/config/config_file.h"
+
+namespace cfs {
+
+namespace {
+
+constexpr std::chrono::seconds kOthersWrite{1};    // before the node that made the change asks
+constexpr std::chrono::seconds kStillOldAfter{6};  // then a node whose ring daemon was missed asks
+constexpr std::chrono::seconds kUnchangedFor{1};
+constexpr std::chrono::milliseconds kAskAgain{100};
+
+}  // namespace
+
+void InstallTimer::look(Instant now, const TreeView& tree, NodeId self, bool renamed) {
+    const bool first = !std::exchange(looked_, true);
+    EntryRef entry = tree.child(kRootInode, "corosync.conf");
+    entry = entry && entry->is_directory() ? nullptr : entry;
+    const std::uint64_t version = entry ? entry->version : 0;
+    const Digest content = entry ? entry->content.digest() : Digest{};
+    if (version == seen_version_ && content == seen_content_) {
+        return;
+    }
+    seen_version_ = version;
+    seen_content_ = content;
+    mine_ = entry && !first && entry->writer == self;
+    taken_ = false;
+    waiting_ = entry && entry->content.size() != 0 ? entry : nullptr;
+    copy_at_ =
+        waiting_ ? std::optional(first || renamed ? now : now + kUnchangedFor) : std::nullopt;
+}
+
+std::optional<std::string> InstallTimer::take_copy(Instant now) {
+    if (const auto due = copy_at(); !due || now < *due) {
+        return std::nullopt;
+    }
+    copy_at_.reset();
+    taken_ = true;
+    return text_of(*std::exchange(waiting_, nullptr));
+}
+
+void InstallTimer::on_replaced(Instant now, std::uint64_t version) {
+    same_version_ = version == running_version_;
+    host_version_ = version;
+    reload_at_ = now + (mine_ ? kOthersWrite : kStillOldAfter);
+}
+
+void InstallTimer::on_running(std::uint64_t version) {
+    running_version_ = version;
+    if (running_version_ >= host_version_ && !same_version_) {
+        reload_at_.reset();
+    }
+}
+
+void InstallTimer::reload_again(Instant now) { reload_at_ = now + kAskAgain; }
+
+bool InstallTimer::take_reload(Instant now) {
+    const bool due = reload_at_ && now >= *reload_at_;
+    if (due) {
+        reload_at_.reset();
+    }
+    return due;
+}
+
+}  // namespace cfs

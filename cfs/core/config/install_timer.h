@@ -1,0 +1,62 @@
+// InstallTimer: when cfsd copies the tree's corosync.conf to its host, and when it asks the ring
+// daemons to reload.
+//
+// Only the tree of an open epoch counts, since any other may still be replaced. A file that arrived
+// by a rename is copied at once; any other after a second without change, since it may be
+// half-written. The node that made the change asks for the reload once the others have had a second
+// to write theirs. Any other node asks if its ring daemon still runs an old version some seconds
+// later.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "cfs/core/tree/tree_view.h"
+#include "totem/core/types.h"
+
+namespace cfs {
+
+using totem::Instant;
+
+class InstallTimer {
+  public:
+    // Whenever a tree was published. Cheap when the file is as before.
+    // `renamed`: the last change to the file was a rename.
+    void look(Instant now, const TreeView& tree, NodeId self, bool renamed);
+    // Status::in_sync of the replica.
+    void set_in_sync(bool in_sync) noexcept { in_sync_ = in_sync; }
+    // The host's file was replaced by one with this version.
+    void on_replaced(Instant now, std::uint64_t version);
+    // The version that the ring daemon runs with.
+    void on_running(std::uint64_t version);
+    // The ring daemon did not take the request.
+    void reload_again(Instant now);
+
+    // The text to copy, if that is due.
+    [[nodiscard]] std::optional<std::string> take_copy(Instant now);
+    [[nodiscard]] bool take_reload(Instant now);
+    [[nodiscard]] std::optional<Instant> copy_at() const {
+        return in_sync_ ? copy_at_ : std::nullopt;
+    }
+    [[nodiscard]] std::optional<Instant> reload_at() const noexcept { return reload_at_; }
+    // Whether the text that was taken last is still the cluster's, so that a copy may be repeated.
+    [[nodiscard]] bool copy_is_current() const noexcept { return in_sync_ && taken_; }
+
+  private:
+    bool in_sync_ = false;
+    bool looked_ = false;
+    std::uint64_t seen_version_ = 0;  // of the tree's entry
+    Digest seen_content_;             // two histories may give the entry the same version
+    bool mine_ = false;               // this node made the change
+    EntryRef waiting_;                // the tree's file; set exactly when `copy_at_` is
+    std::optional<Instant> copy_at_;
+    bool taken_ = false;
+
+    std::uint64_t host_version_ = 0;  // config_version of the host's file, once it was replaced
+    std::uint64_t running_version_ = 0;
+    bool same_version_ = false;  // the ring daemon's version cannot tell whether it has reloaded
+    std::optional<Instant> reload_at_;
+};
+
+}  // namespace cfs

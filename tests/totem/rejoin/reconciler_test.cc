@@ -1,0 +1,487 @@
+// Reconcilers of several nodes on a clock of the test. The test says which rings there are.
+#include "totem/rejoin/reconciler.h"
+
+#include <deque>
+#include <functional>
+#include <iterator>
+#include <memory>
+
+#include <gtest/gtest.h>
+
+namespace totem::rejoin {
+namespace {
+
+using namespace std::chrono_literals;
+using Kind = Notice::Kind;
+using Action = Remedy::Action;
+using Ids = std::vector<std::uint32_t>;
+
+Endpoint at(std::uint32_t host, std::uint8_t link = 0) {
+    return {LinkId{link}, config::IpAddress::v4(0x0A000000U + link * 256U + host)};
+}
+
+Setup file(std::uint64_t version, const Ids& ids = {1, 2, 3}, const std::string& edit = "") {
+    Setup setup{kNoNode, "lab", version, true, std::string(1000, 'x') + edit, {}, 0, true};
+    setup.text += std::to_string(version);
+    for (const std::uint32_t id : ids) {
+        setup.nodes.push_back({NodeId{id}, "node" + std::to_string(id), {at(id)}});
+        setup.text += std::to_string(id);
+    }
+    return setup;
+}
+
+struct Host {
+    std::unique_ptr<Reconciler> core;  // null: off
+    std::optional<Confirmed> record;
+    Ids ring;
+    Quorum quorum = Quorum::kNone;
+    bool installs = true;
+    std::vector<Kind> notices;
+    std::vector<Fetched> fetched;
+};
+
+class Rejoin : public ::testing::Test {
+  public:
+    // Nodes 1 to 3 have confirmed version 1.
+    Rejoin() {
+        for (const std::uint32_t id : {1U, 2U, 3U}) {
+            start(id, file(1));
+        }
+        ring({1, 2, 3}, Quorum::kMajority);
+        run(1s);
+    }
+
+    void start(std::uint32_t id, rejoin::Setup setup) {
+        Host& host = hosts[id];
+        setup.self = NodeId{id};
+        files[setup.text] = setup;
+        host.core = std::make_unique<Reconciler>(setup, host.record, ++seeds << 40U);
+        host.ring = {id};
+        host.quorum = Quorum::kNone;
+    }
+    void load(const Ids& ids, rejoin::Setup setup) {
+        files[setup.text] = setup;
+        for (const std::uint32_t id : ids) {
+            setup.self = NodeId{id};
+            core(id).reconfigure(setup);
+        }
+    }
+    void ring(const Ids& ids, Quorum quorum) {
+        for (const std::uint32_t id : ids) {
+            hosts[id].ring = ids;
+            hosts[id].quorum = quorum;
+        }
+    }
+    // Nodes 1 and 2 go on, and nothing reaches node 3.
+    void cut_3(Quorum quorum = Quorum::kNone) {
+        cut = 3;
+        ring({1, 2}, Quorum::kMajority);
+        ring({3}, quorum);
+        run(5s);
+    }
+    void change_without_3(const rejoin::Setup& setup) {
+        cut_3();
+        load({1, 2}, setup);
+        run(1s);
+        cut = 0;
+    }
+
+    void run(Duration time) {
+        for (const Instant end = now + time; now < end; now += 10ms) {
+            for (auto& [id, host] : hosts) {
+                step(id, {});
+            }
+            for (; !wire.empty(); wire.pop_front()) {
+                const auto [from, outgoing] = wire.front();
+                const std::uint32_t to = outgoing.to.address.bytes[3];
+                auto message = decode(encode(outgoing.message)).value();
+                if (hosts.contains(to) && hosts[to].core && from != cut && to != cut &&
+                    !lose(from, message)) {
+                    Effects out;
+                    core(to).on_message(now, at(from, static_cast<std::uint8_t>(outgoing.to.link)),
+                                        message, out);
+                    step(to, out);
+                }
+            }
+        }
+    }
+    void step(std::uint32_t id, Effects out) {
+        Host& host = hosts[id];
+        if (!host.core) {
+            return;
+        }
+        RingState state{host.quorum, false, {}};
+        for (const std::uint32_t member : host.ring) {
+            state.members.push_back({NodeId{member}, version(member)});
+        }
+        EXPECT_GT(host.core->step(now, state, out), now);
+        sent += out.send.size();
+        for (const Outgoing& outgoing : out.send) {
+            wire.emplace_back(id, outgoing);
+        }
+        std::ranges::transform(out.notices, std::back_inserter(host.notices), &Notice::kind);
+        host.record = out.confirmed ? out.confirmed : host.record;
+        if (out.fetched) {
+            host.fetched.push_back(*out.fetched);
+            host.installs ? load({id}, files.at(out.fetched->text)) : host.core->on_refused();
+        }
+    }
+
+    Reconciler& core(std::uint32_t id) { return *hosts.at(id).core; }
+    std::uint64_t version(std::uint32_t id) { return core(id).setup().version; }
+    bool admits(std::uint32_t id, std::uint32_t other) {
+        return core(id).on_frame(now, NodeId{other}).passes && !core(id).withholds(NodeId{other});
+    }
+    // Both nodes must agree.
+    bool merge(std::uint32_t one, std::uint32_t other) {
+        EXPECT_EQ(admits(one, other), admits(other, one));
+        return admits(one, other);
+    }
+    Notice problem(std::uint32_t id) { return core(id).problem().value_or(Notice{}); }
+
+    Instant now{1h};
+    std::map<std::uint32_t, Host> hosts;
+    std::map<std::string, rejoin::Setup> files;
+    std::deque<std::pair<std::uint32_t, Outgoing>> wire;
+    std::function<bool(std::uint32_t, Message&)> lose = [](auto, auto&) { return false; };
+    std::uint32_t cut = 0;
+    std::uint64_t seeds = 0;
+    std::size_t sent = 0;
+};
+
+TEST_F(Rejoin, AHealthyRingConfirmsItsFileAndThenSendsNothing) {
+    EXPECT_TRUE(core(3).standing().is_confirmed());
+    EXPECT_EQ(hosts[3].record.value_or(Confirmed{}).file.version, 1U);
+    sent = 0;
+    run(60s);
+    EXPECT_EQ(sent, 0U);
+}
+
+TEST_F(Rejoin, AMemberThatMissedAChangeFetchesIt) {
+    load({1, 2}, file(2, {1, 2, 3, 4}));
+    run(500ms);
+    EXPECT_EQ(version(3), 2U);
+    EXPECT_FALSE(hosts[3].fetched.at(0).may_restart);
+    EXPECT_FALSE(hosts[3].fetched.at(0).replaces_rival);
+}
+
+TEST_F(Rejoin, ANewNodeWaitsUntilEveryMemberListsIt) {
+    hosts[3].installs = false;
+    load({1, 2}, file(2, {1, 2, 3, 4}));
+    start(4, file(2, {1, 2, 3, 4}));
+    run(20s);
+    EXPECT_FALSE(merge(1, 4));
+    EXPECT_EQ(problem(3).kind, Kind::kUnusable);
+    load({3}, file(2, {1, 2, 3, 4}));
+    run(200ms);
+    EXPECT_TRUE(merge(1, 4));
+    EXPECT_TRUE(merge(3, 4));
+}
+
+TEST_F(Rejoin, AnOutdatedNodeFetchesBeforeItJoinsRunningOrStarting) {
+    for (const std::uint64_t next : {2U, 3U}) {
+        change_without_3(file(next));
+        if (next == 3) {
+            start(3, file(2));
+        }
+        lose = [](auto, Message& message) { return std::holds_alternative<Piece>(message.body); };
+        run(1s);
+        EXPECT_FALSE(merge(1, 3));
+        lose = [count = 0](auto, auto&) mutable { return ++count % 3 == 0; };
+        run(3s);
+        EXPECT_EQ(version(3), next);
+        EXPECT_TRUE(merge(1, 3));
+    }
+}
+
+TEST_F(Rejoin, AConfirmedFileIsGivenWithoutQuorumAndAfterARestart) {
+    change_without_3(file(2, {1, 2, 3, 4}));
+    hosts[2].core.reset();
+    start(1, file(2, {1, 2, 3, 4}));
+    run(1s);
+    EXPECT_EQ(version(3), 2U);
+}
+
+TEST_F(Rejoin, AnEditUnderAnOverrideGivesWayToTheMajoritysAndIsSaved) {
+    cut_3(Quorum::kOverride);
+    load({3}, file(7, {2, 3}));
+    load({1, 2}, file(2, {1, 2, 3, 4}));
+    run(5s);
+    EXPECT_FALSE(core(3).standing().is_confirmed());
+    cut = 0;
+    run(1s);
+    EXPECT_EQ(version(3), 2U);
+    EXPECT_TRUE(hosts[3].fetched.at(0).replaces_rival);
+    EXPECT_TRUE(hosts[3].fetched.at(0).ends_override);
+    EXPECT_TRUE(hosts[1].fetched.empty());
+}
+
+TEST_F(Rejoin, WithoutCfsdAHigherFileStaysAndIsReported) {
+    cut_3();
+    rejoin::Setup own = file(7);
+    own.managed = false;
+    load({3}, own);
+    load({1, 2}, file(2));
+    cut = 0;
+    run(1s);
+    ASSERT_TRUE(merge(1, 3));
+    ring({1, 2, 3}, Quorum::kMajority);
+    run(20s);
+    EXPECT_EQ(version(3), 7U);
+    EXPECT_EQ(version(1), 2U);
+    EXPECT_EQ(problem(3).kind, Kind::kDiffers);
+}
+
+TEST_F(Rejoin, OtherVotesUnderAnOverrideStayOutUntilTheNamedCommand) {
+    cut_3(Quorum::kOverride);
+    load({3}, file(2, {2, 3}));
+    cut = 0;
+    run(5s);
+    EXPECT_FALSE(merge(2, 3));
+    EXPECT_EQ(problem(1).remedy, (Remedy{Action::kApply, NodeId{1}, NodeId{1}}));
+    EXPECT_EQ(problem(3).remedy, (Remedy{Action::kApply, NodeId{2}, NodeId{2}}));
+
+    // A reboot in the majority does not hand the cluster to the override.
+    start(2, file(1));
+    ring({1}, Quorum::kNone);
+    run(1s);
+    EXPECT_TRUE(merge(1, 2));
+    ring({1, 2}, Quorum::kMajority);
+    load({1, 2}, file(2));
+    run(2s);
+    EXPECT_EQ(core(3).setup().text, file(2).text);
+}
+
+TEST_F(Rejoin, AnEditOfOptionsReachesNodesWithoutAMajorityOnly) {
+    cut_3(Quorum::kOverride);
+    load({3}, file(2));
+    cut = 0;
+    run(2s);
+    EXPECT_TRUE(merge(1, 3));
+    EXPECT_EQ(version(1), 1U);
+    start(1, file(1));
+    start(2, file(1));
+    run(1s);
+    EXPECT_EQ(version(1), 2U);
+    EXPECT_EQ(version(2), 2U);
+}
+
+TEST_F(Rejoin, TwoEditsWithoutAMajorityDoNotReplaceEachOther) {
+    hosts[1].core.reset();
+    start(2, file(2, {1, 2, 3}, "two"));
+    start(3, file(3, {1, 2, 3}, "three"));
+    run(5s);
+    EXPECT_EQ(version(2), 2U);
+    EXPECT_TRUE(merge(2, 3));
+}
+
+TEST_F(Rejoin, ARingWithAMajorityTakesNothingFromOutside) {
+    cut_3(Quorum::kOverride);
+    load({3}, file(2, {3}));
+    ring({3}, Quorum::kMajority);
+    cut = 0;
+    run(5s);
+    EXPECT_TRUE(core(3).standing().is_confirmed());
+    EXPECT_FALSE(admits(1, 3));
+    EXPECT_TRUE(admits(1, 2));
+    EXPECT_EQ(problem(1).kind, Kind::kRival);
+    EXPECT_EQ(version(1), 1U);
+}
+
+TEST_F(Rejoin, AFileInMemoryDoesNotCountForConfirmation) {
+    rejoin::Setup unstored = file(2);
+    unstored.version_on_disk = 1;
+    load({1}, file(2));
+    load({2}, unstored);
+    run(1s);
+    EXPECT_FALSE(core(1).standing().is_confirmed());
+    EXPECT_EQ(core(1).peers().at(NodeId{2}).standing.value_or(Standing{}).stored_version, 1U);
+    load({2}, file(2));
+    run(1s);
+    EXPECT_TRUE(core(1).standing().is_confirmed());
+}
+
+TEST_F(Rejoin, WithoutSecauthOnlyANodeThatListsAllMembersJoins) {
+    const auto unsealed = [](rejoin::Setup setup) {
+        setup.sealed = false;
+        return setup;
+    };
+    load({3}, unsealed(file(1)));
+    change_without_3(unsealed(file(2, {1, 2, 3, 4})));
+    run(5s);
+    EXPECT_EQ(problem(3).kind, Kind::kNotSealed);
+    EXPECT_TRUE(merge(1, 3));
+    start(4, unsealed(file(2, {1, 2, 3, 4})));
+    ring({1, 2, 4}, Quorum::kMajority);
+    run(1s);
+    EXPECT_FALSE(merge(1, 3));
+
+    Effects out;
+    const PieceRequest request{core(1).standing().file.digest, 0, "node3"};
+    core(1).on_message(now, at(3), {NodeId{3}, 0, request}, out);
+    EXPECT_TRUE(out.send.empty());
+}
+
+TEST_F(Rejoin, TheLargestFileIsFetchedAndALargerOneIsNot) {
+    rejoin::Setup large = file(2);
+    large.text.resize(kTextMax + 1);
+    change_without_3(large);
+    run(5s);
+    EXPECT_EQ(problem(3).kind, Kind::kTooLarge);
+    large.version = 3;
+    large.text.resize(kTextMax);
+    load({1, 2}, large);
+    run(5s);
+    EXPECT_EQ(version(3), 3U);
+}
+
+TEST_F(Rejoin, ADonorWhosePiecesAreDamagedIsReplaced) {
+    lose = [](std::uint32_t from, Message& message) {
+        if (auto* piece = std::get_if<Piece>(&message.body); piece != nullptr && from == 1) {
+            piece->text.front() = '!';
+        }
+        return false;
+    };
+    change_without_3(file(2));
+    run(4s);
+    EXPECT_EQ(hosts[3].fetched.at(0).from, at(2));
+}
+
+TEST_F(Rejoin, AFileThatTheHostRefusedIsFetchedRarelyAndANewOneAtOnce) {
+    hosts[3].installs = false;
+    change_without_3(file(2));
+    run(Fetcher::kFetchAgain + 2s);
+    EXPECT_EQ(hosts[3].fetched.size(), 2U);
+    load({1, 2}, file(3));
+    run(1s);
+    EXPECT_EQ(hosts[3].fetched.back().version, 3U);
+}
+
+TEST_F(Rejoin, ARemovedNodeGetsNothingAndStaysOutWhileTheMembersAreAway) {
+    std::vector<rejoin::Setup> successors{file(2, {1, 2}), file(3), file(4)};
+    successors[1].nodes.back().endpoints = {at(9)};
+    successors[2].nodes.back().name = "successor";
+    std::uint8_t listing = 0;
+    for (const rejoin::Setup& setup : successors) {
+        change_without_3(setup);
+        run(1s);
+        EXPECT_EQ(problem(3).kind, Kind::kRemoved);
+        EXPECT_EQ(problem(3).listing, Listing{++listing});
+        EXPECT_EQ(hosts[1].notices.back(), Kind::kRefused);
+        Effects out;
+        const PieceRequest request{core(1).standing().file.digest, 0, "node3"};
+        core(1).on_message(now, at(3), {NodeId{3}, 0, request}, out);
+        EXPECT_TRUE(out.send.empty());
+    }
+    cut = 3;
+    run(60s);
+    EXPECT_TRUE(core(3).withholds(kNoNode));
+    change_without_3(file(5));
+    run(1s);
+    EXPECT_EQ(version(3), 5U);
+}
+
+TEST_F(Rejoin, OneUnchangedAddressIsEnough) {
+    rejoin::Setup two_links = file(2);
+    for (ListedNode& node : two_links.nodes) {
+        node.endpoints.push_back(at(raw(node.id), 1));
+    }
+    load({1, 2, 3}, two_links);
+    rejoin::Setup moved = two_links;
+    moved.version = 3;
+    moved.text += "moved";
+    moved.nodes.back().endpoints.front() = at(9);
+    hosts[3].installs = false;
+    change_without_3(moved);
+    run(1s);
+    EXPECT_EQ(hosts[3].fetched.size(), 1U);
+    EXPECT_EQ(std::ranges::count(hosts[3].notices, Kind::kRemoved), 0);
+}
+
+TEST_F(Rejoin, NodesThatNeverAnswerAreJoinedAfterTheGrace) {
+    cut = 3;
+    start(3, file(1));
+    run(60s);
+    EXPECT_FALSE(admits(3, 1));
+    run(Reconciler::kGrace - 10ms);
+    EXPECT_FALSE(admits(3, 1));
+    run(20ms);
+    EXPECT_TRUE(admits(3, 1));
+}
+
+TEST_F(Rejoin, AFileWithoutAVersionAsksNobodyAndIsNeverReplaced) {
+    hosts[1].core.reset();
+    hosts[2].core.reset();
+    start(3, file(0));
+    sent = 0;
+    run(5s);
+    EXPECT_EQ(sent, 0U);
+    EXPECT_TRUE(admits(3, 1));
+    start(1, file(1));
+    start(2, file(1));
+    ring({1, 2, 3}, Quorum::kMajority);
+    run(20s);
+    EXPECT_EQ(version(3), 0U);
+    EXPECT_EQ(problem(3).kind, Kind::kDiffers);
+}
+
+// Release 94bb336 sends no standing.
+TEST_F(Rejoin, TheFileOfAnOlderReleaseIsTakenFromAMajority) {
+    change_without_3(file(2));
+    lose = [](auto, Message& message) {
+        if (auto* query = std::get_if<Query>(&message.body)) {
+            query->standing.reset();
+        }
+        return false;
+    };
+    run(1s);
+    EXPECT_EQ(version(3), 2U);
+    EXPECT_TRUE(merge(1, 3));
+}
+
+TEST_F(Rejoin, OldAnswersAndThoseOfUnlistedHostsAreIgnored) {
+    std::optional<Message> answer;
+    lose = [&answer](std::uint32_t from, Message& message) {
+        answer = from == 1 && std::holds_alternative<Status>(message.body) ? message : answer;
+        return from != 3;
+    };
+    hosts[2].core.reset();
+    ring({1}, Quorum::kNone);
+    start(3, file(1));
+    run(10ms);
+    Effects out;
+    core(3).on_message(now, at(9), answer.value(), out);
+    core(3).on_message(now + kAnswerLife, at(1), answer.value(), out);
+    EXPECT_FALSE(core(3).answered());
+    core(3).on_message(now, at(1), answer.value(), out);
+    EXPECT_TRUE(core(3).answered());
+    start(3, file(1));
+    core(3).on_message(now, at(1), answer.value(), out);
+    EXPECT_FALSE(core(3).answered());
+}
+
+TEST_F(Rejoin, AFloodFromOtherAddressesIsLimitedAndStarvesNoListedNode) {
+    const Message query{NodeId{3}, 0, Query{digest_of("lab"), 2, "node3"}};
+    Effects out;
+    for (std::uint32_t host = 10; host < 1000; ++host) {
+        core(1).on_message(now, at(host), query, out);
+    }
+    EXPECT_EQ(out.send.size(), Responder::kAnswersToOthers);
+    for (int i = 0; i < 1000; ++i) {
+        core(1).on_message(now, at(3), query, out);
+    }
+    EXPECT_EQ(out.send.size(), Responder::kAnswersToOthers + Responder::kAnswersToListed);
+}
+
+TEST_F(Rejoin, AnotherClusterDoesNotAnswerAndHasNoUseForTheRecord) {
+    ring({1, 2}, Quorum::kMajority);
+    rejoin::Setup other = file(1);
+    other.cluster_name = "other";
+    start(3, other);
+    run(1s);
+    EXPECT_FALSE(core(3).answered());
+    EXPECT_EQ(core(3).standing().confirmed, FileId{});
+}
+
+}  // namespace
+}  // namespace totem::rejoin

@@ -1,0 +1,39 @@
+// When a corosync.conf counts as confirmed, and the record of the last one that did.
+//
+// Confirmed versions order the files of a cluster. An edit under an override is not confirmed, so
+// no node with a majority takes it.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "totem/rejoin/peers.h"
+#include "totem/rejoin/setup.h"
+
+namespace totem::rejoin {
+
+struct Candidate {
+    const Setup& setup;
+    const Standing& own;
+    const std::optional<Confirmed>& previous;
+    // The ring had a majority when this node loaded the file, and has had one since.
+    bool loaded_in_majority = false;
+};
+
+// Whether the running file is confirmed now. It is if another node has confirmed it, or if the ring
+// members that have stored it
+//  - have a majority of the previous confirmed file's votes, so that no rival can have one; or
+//  - have half of them in a ring that has kept its majority, as with a tie-breaker; or
+//  - are all the nodes that it lists, as after dead nodes were removed under an override.
+// If none of these members has a previous file, the running one takes its place.
+[[nodiscard]] bool is_confirmed(const Candidate& file, const RingState& ring, const Peers& peers);
+
+[[nodiscard]] Confirmed record_of(const Setup& setup, const FileId& file);
+
+// The text of the file totemd_confirmed.
+[[nodiscard]] std::string encode(const Confirmed& record);
+// Absent if it is damaged, or of a later format.
+[[nodiscard]] std::optional<Confirmed> decode_confirmed(std::string_view text);
+
+}  // namespace totem::rejoin

@@ -1,0 +1,315 @@
+#include "totem/rejoin/reconciler.h"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "totem/core/hash.h"
+#include "totem/rejoin/confirmation.h"
+#include "totem/rejoin/rules.h"
+
+namespace totem::rejoin {
+
+namespace {
+
+std::uint64_t votes_digest(const Confirmed& file) {
+    Hasher hasher;
+    for (const auto& [node, votes] : file.votes) {
+        hasher.add(node);
+        hasher.add(std::uint64_t{votes});
+    }
+    hasher.add(std::uint64_t{file.device_votes});
+    return hasher.value() | 1U;
+}
+
+// What a member needs to know of another.
+auto file_part(const Standing& standing) {
+    return std::tie(standing.file, standing.confirmed, standing.stored, standing.stored_version,
+                    standing.managed);
+}
+
+}  // namespace
+
+Reconciler::Reconciler(Setup setup, std::optional<Confirmed> record, std::uint64_t seed)
+    : seed_(seed), record_(std::move(record)) {
+    reconfigure(std::move(setup));
+}
+
+void Reconciler::reconfigure(Setup setup) {
+    setup_ = std::move(setup);
+    const FileId file{setup_.version, digest_of(setup_.text)};
+    const Confirmed described = record_of(setup_, file);
+    // An administrator has put an older file here, or the node is in another cluster now.
+    if (record_ &&
+        (record_->cluster != described.cluster || record_->file.version > file.version)) {
+        record_.reset();
+    }
+    if (file != own_.file) {
+        loaded_in_majority_ = own_.quorum == Quorum::kMajority;
+        fetcher_ = {};
+    }
+    own_.file = file;
+    own_.confirmed = record_ ? record_->file : FileId{};
+    own_.votes_digest = votes_digest(described);
+    own_.stored = !setup_.version_on_disk;
+    own_.stored_version = setup_.version_on_disk.value_or(setup_.version);
+    own_.managed = setup_.managed;
+    own_.listed.clear();
+    for (const auto& [node, votes] : described.votes) {
+        own_.listed.push_back(node);
+        if (node != setup_.self) {
+            peers_.try_emplace(node);
+        }
+    }
+    std::erase_if(peers_, [this](const auto& entry) { return !own_.lists(entry.first); });
+}
+
+// The time is part of the nonce, so an answer shows its own age and no question is stored.
+std::uint64_t Reconciler::nonce(Instant now) const {
+    return seed_ + static_cast<std::uint64_t>(now.time_since_epoch().count());
+}
+
+std::optional<Instant> Reconciler::asked_at(Instant now, std::uint64_t echo) const {
+    const std::uint64_t age = nonce(now) - echo;
+    if (age >= static_cast<std::uint64_t>(kAnswerLife.count())) {
+        return std::nullopt;
+    }
+    return now - Duration(static_cast<Duration::rep>(age));
+}
+
+Standing Reconciler::standing_for(NodeId node) const {
+    Standing standing = own_;
+    standing.refuses = std::ranges::binary_search(refused_, node);
+    return standing;
+}
+
+void Reconciler::on_message(Instant now, const Endpoint& from, const Message& message,
+                            Effects& out) {
+    const NodeId node = setup_.node_at(from);
+    responder_.answer({now, from, message}, standing_for(node), out);
+    const auto peer = peers_.find(node);
+    if (peer == peers_.end()) {
+        return;
+    }
+    if (const auto* query = std::get_if<Query>(&message.body)) {
+        if (message.sender == node && query->cluster == digest_of(setup_.cluster_name)) {
+            peer->second.on_query(now, *query);
+        }
+        return;
+    }
+    const auto asked = asked_at(now, message.nonce);
+    if (!asked) {
+        return;
+    }
+    if (const auto* piece = std::get_if<Piece>(&message.body)) {
+        fetcher_.on_piece(now, from, *piece);
+    } else if (const auto* status = std::get_if<Status>(&message.body)) {
+        peer->second.on_status(now, *asked, from, *status);
+        answered_ = true;
+        start_at_ = earlier(start_at_, now + kSettle);
+    }
+}
+
+Reconciler::Verdict Reconciler::on_frame(Instant now, NodeId node) {
+    const auto found = peers_.find(node);
+    if (!filters() || (found != peers_.end() && found->second.membership)) {
+        return {};
+    }
+    Verdict verdict{.passes = started_ && !closed_, .step = !started_ && !start_at_};
+    if (!started_) {
+        start_at_ = earlier(start_at_, now + kGrace);
+    }
+    if (found == peers_.end()) {
+        verdict.passes = verdict.passes || own_.members.size() > 1;
+        return verdict;
+    }
+    Peer& peer = found->second;
+    if (!peer.last_frame || now - *peer.last_frame >= kAnswerLife) {
+        peer.frames_since = now;
+    }
+    peer.last_frame = now;
+    if (peer.heard && now - *peer.heard < kAnswerLife) {
+        verdict.passes = verdict.passes && !withholds(node);
+        return verdict;
+    }
+    // Its file may have changed while it was away. If it never answers, it is a corosync now.
+    if (now - peer.frames_since.value_or(now) < (peer.standing ? kAnswerLife : kGrace)) {
+        peer.want_answer(std::min(now, peer.wanted_since.value_or(now)));
+        return {.passes = false, .step = verdict.step || peer.next_question() <= now};
+    }
+    if (peer.standing) {
+        peer.standing.reset();
+        peer.answered.reset();
+        verdict.step = true;
+    }
+    return verdict;
+}
+
+bool Reconciler::withholds(NodeId to) const {
+    if (!filters()) {
+        return false;
+    }
+    const auto found = peers_.find(to);
+    if (found == peers_.end()) {
+        return (!started_ || closed_) && own_.members.size() <= 1;
+    }
+    const Peer& peer = found->second;
+    return !peer.membership && (!started_ || std::ranges::binary_search(refused_, to) ||
+                                (peer.standing && peer.standing->refuses));
+}
+
+Instant Reconciler::step(Instant now, const RingState& ring, Effects& out) {
+    follow_ring(now, ring);
+    confirm(ring, out);
+    finish_start(now);
+    const Rules rules(now, setup_, own_, peers_);
+    const std::optional<Notice> newer = fetch(now, rules, out);
+    decide_admission(rules, newer);
+    report(now, newer ? newer : rules.difference(), out);
+    Instant next = ask(now, out);
+    next = std::min(next, report_at_.value_or(next));
+    next = std::min(next, started_ ? next : start_at_.value_or(next));
+    return fetcher_.download() ? std::min(next, fetcher_.download()->deadline()) : next;
+}
+
+void Reconciler::follow_ring(Instant now, const RingState& ring) {
+    own_.quorum = ring.quorum;
+    loaded_in_majority_ = loaded_in_majority_ && ring.quorum == Quorum::kMajority;
+    met_others_ = met_others_ || ring.members.size() > 1;
+    own_.members.clear();
+    for (const NodeId node : own_.listed) {
+        if (node == setup_.self || ring.find(node) != nullptr) {
+            own_.members.push_back(node);
+        }
+    }
+    for (auto& [node, peer] : peers_) {
+        const RingMember* member = ring.find(node);
+        const auto membership = member != nullptr ? std::optional(*member) : std::nullopt;
+        if (membership == peer.membership) {
+            continue;
+        }
+        // A node that has just left was heard until now, and its file is the one that we know.
+        if (!membership && peer.standing) {
+            peer.heard = now;
+        }
+        peer.membership = membership;
+        peer.frames_since = peer.last_frame = std::nullopt;
+        peer.want_answer(now);
+    }
+}
+
+// The record is stored only beside its file: after a restart an older file would void it.
+void Reconciler::confirm(const RingState& ring, Effects& out) {
+    if (own_.file.version != 0 && !own_.is_confirmed() &&
+        is_confirmed({setup_, own_, record_, loaded_in_majority_}, ring, peers_)) {
+        record_ = record_of(setup_, own_.file);
+        own_.confirmed = own_.file;
+        record_stored_ = false;
+    }
+    if (!record_stored_ && own_.stored) {
+        record_stored_ = true;
+        out.confirmed = record_;
+    }
+}
+
+void Reconciler::finish_start(Instant now) {
+    const auto has_answered = [](const auto& entry) { return entry.second.answered.has_value(); };
+    started_ = started_ || setup_.version == 0 || (start_at_ && now >= *start_at_) ||
+               std::ranges::all_of(peers_, has_answered);
+}
+
+std::optional<Notice> Reconciler::fetch(Instant now, const Rules& rules, Effects& out) {
+    std::optional<Notice> newer = rules.newer_file(fetcher_.failed_donor());
+    const Peer* donor =
+        newer && newer->kind == Notice::Kind::kFetching ? &peers_.at(newer->node) : nullptr;
+    if (donor != nullptr && (!setup_.sealed || donor->size > kTextMax)) {
+        newer->kind = setup_.sealed ? Notice::Kind::kTooLarge : Notice::Kind::kNotSealed;
+        donor = nullptr;
+    }
+    Fetcher::Progress progress = fetcher_.step(now, donor);
+    if (donor == nullptr || !donor->standing) {
+        return newer;
+    }
+    if (fetcher_.was_refused(donor->standing->file)) {
+        newer->kind = Notice::Kind::kUnusable;
+    } else if (progress.started) {
+        out.notices.push_back(*newer);
+    }
+    if (progress.request && fetcher_.download()) {
+        progress.request->name = setup_.own_name();
+        out.send.push_back({fetcher_.download()->donor(),
+                            {setup_.self, nonce(now), std::move(*progress.request)}});
+    }
+    if (progress.fetched) {
+        progress.fetched->replaces_rival = own_.is_edited();
+        progress.fetched->ends_override =
+            own_.quorum == Quorum::kOverride && donor->standing->quorum == Quorum::kMajority;
+        progress.fetched->may_restart =
+            own_.quorum == Quorum::kNone || progress.fetched->ends_override;
+        out.fetched = std::move(progress.fetched);
+    }
+    return newer;
+}
+
+// A node with an outdated file admits nobody, so that such nodes form no ring of their own. If it
+// cannot fetch the file, it may still join where cfsd will install it, or where it has been before.
+void Reconciler::decide_admission(const Rules& rules, const std::optional<Notice>& newer) {
+    const bool final =
+        newer && (newer->kind == Notice::Kind::kFetching || newer->kind == Notice::Kind::kRemoved);
+    closed_ = final || (newer && !met_others_ && !setup_.managed);
+    refused_.clear();
+    for (const auto& [node, peer] : peers_) {
+        if (setup_.version != 0 && !peer.membership && (closed_ || !rules.may_merge(node, peer))) {
+            refused_.push_back(node);
+        }
+    }
+}
+
+// Waits for the other answers first, which may change the finding.
+void Reconciler::report(Instant now, const std::optional<Notice>& finding, Effects& out) {
+    using Kind = Notice::Kind;
+    const bool same = finding && finding_ && finding->kind == finding_->kind &&
+                      finding->version == finding_->version;
+    finding_ = finding;
+    reported_ = reported_ && same;
+    if (!finding || finding->kind == Kind::kFetching) {
+        report_at_.reset();
+    } else if (!same) {
+        const bool with_member = own_.has_member(finding->node);
+        const bool may_pass = finding->kind == Kind::kRival || (setup_.managed && !closed_);
+        report_at_ = now + (with_member ? kDiffersAfter : may_pass ? kRivalAfter : kSettle);
+    } else if (report_at_ && now >= *report_at_) {
+        report_at_ = now + kRemindEvery;
+        reported_ = true;
+        out.notices.push_back(*finding);
+    }
+}
+
+// A file without a version takes no part, until it meets one that has a version.
+Instant Reconciler::ask(Instant now, Effects& out) {
+    Instant next = now + kRemindEvery;
+    for (auto& [node, peer] : peers_) {
+        if (setup_.version == 0 && (!peer.membership || peer.membership->version == 0)) {
+            continue;
+        }
+        const Standing standing = standing_for(node);
+        if (!peer.told || (peer.membership ? file_part(standing) != file_part(*peer.told)
+                                           : standing != peer.told)) {
+            peer.told = standing;
+            peer.want_answer(now);
+        }
+        if (const auto due = peer.next_question(); due && *due <= now) {
+            peer.on_asked(now);
+            const Query query{digest_of(setup_.cluster_name), setup_.version, setup_.own_name(),
+                              standing};
+            for (const Endpoint& endpoint : setup_.find(node)->endpoints) {
+                out.send.push_back({endpoint, {setup_.self, nonce(now), query}});
+            }
+        }
+        next = std::min(next, peer.next_question().value_or(next));
+    }
+    // A fetch that is to be repeated, or an answer that expires.
+    return finding_ ? std::min(next, now + kAskEvery) : next;
+}
+
+}  // namespace totem::rejoin

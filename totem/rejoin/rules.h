@@ -1,0 +1,42 @@
+// The rules by which a node compares its corosync.conf with the others': whose file it takes, whose
+// ring it may merge with, and which differences need an administrator.
+//
+// They depend only on the standings, so both nodes of a pair come to the same result.
+#pragma once
+
+#include <optional>
+
+#include "totem/rejoin/peers.h"
+#include "totem/rejoin/setup.h"
+
+namespace totem::rejoin {
+
+class Rules {
+  public:
+    // All must outlive this.
+    Rules(Instant now, const Setup& setup, const Standing& own, const Peers& peers);
+
+    // Whether the rings of this node and of `node` may merge. Each must list the other's members,
+    // or they would never agree on a membership. Other nodes or votes must not come in by an
+    // unconfirmed edit, which cfsd would then spread, nor from a second ring with a majority.
+    [[nodiscard]] bool may_merge(NodeId node, const Peer& peer) const;
+
+    // The file that this node is to take (kFetching), or word that it was removed (kRemoved).
+    // `avoid` is a donor that has failed.
+    [[nodiscard]] std::optional<Notice> newer_file(const std::optional<Endpoint>& avoid) const;
+    // A difference that neither node can settle: kRival or kDiffers.
+    [[nodiscard]] std::optional<Notice> difference() const;
+
+  private:
+    [[nodiscard]] bool removes_us(const Peer& peer) const;
+    [[nodiscard]] bool offers_file(const Peer& peer) const;
+    [[nodiscard]] Remedy remedy(NodeId node, const Standing& theirs, bool member) const;
+
+    Instant now_;
+    const Setup* setup_;
+    const Standing* own_;
+    const Peers* peers_;
+    bool in_use_;  // a ring with a majority runs this node's file
+};
+
+}  // namespace totem::rejoin
