@@ -28,7 +28,7 @@ target_precompile_headers(cfs_test_cluster REUSE_FROM quorate_test_pch)
 quorate_test(cfs_replica_test
     replica_test.cc replica_catch_up_test.cc replica_disk_test.cc replica_refusal_test.cc
     replica_votes_test.cc other_cluster_test.cc earlier_votes_test.cc messages_test.cc replica_gathering_test.cc
-    diverged_test.cc
+    diverged_test.cc lost_changes_test.cc
     imported_test.cc
     DEPENDS cfs_test_cluster)
 quorate_test(cfs_replica_random_test
@@ -45,7 +45,7 @@ target_compile_options(cfs_replica_with_mutants PRIVATE $<$<CXX_COMPILER_ID:GNU>
 set_target_properties(cfs_replica_with_mutants PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 quorate_test(cfs_replica_mutants_test
     replica_mutants_test.cc other_cluster_test.cc replica_schedule.cc cluster.cc cluster_checks.cc
-    diverged_test.cc
+    diverged_test.cc lost_changes_test.cc
     DEPENDS cfs_replica_with_mutants cfs_core)
 target_compile_definitions(cfs_replica_mutants_test PRIVATE QUORATE_MUTANTS)
 quorate_test(cfs_replica_fuzz_test

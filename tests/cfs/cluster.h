@@ -57,7 +57,7 @@ class Cluster {
         std::size_t delivered = 0;  // of ring->log
         std::deque<Event> inbox;    // delivered by the ring, not read yet
         std::deque<std::vector<std::byte>> outbox;
-        std::unique_ptr<MemoryDisk> disk;
+        std::unique_ptr<Disk> disk;
         std::unique_ptr<Store> store;
         std::optional<Batch> commit;
         Instant commit_at;
@@ -69,6 +69,7 @@ class Cluster {
         std::optional<Instant> wake_at;
         std::uint64_t checked = 0;  // index up to which the history was looked at
         Voting voting;
+        bool two_node = false;
         std::vector<Notice> notices;
         std::vector<Changed> changed;
     };

@@ -3,25 +3,12 @@
 #include <algorithm>
 #include <utility>
 
-#include "cfs/core/replica/resolution.h"
+#include "cfs/core/replica/lost_changes.h"
 #include "cfs/core/replica/wire_fields.h"
 
 namespace cfs::replication {
 
 namespace {
-
-// The index of the last operation that both histories still have; 0: none.
-std::uint64_t last_common(const History& mine, const History& other) {
-    const auto& records = mine.records();
-    const auto found = std::find_if(records.rbegin(), records.rend(), [&](const Record& record) {
-        return other.place(record.position, record.state) == History::Place::kHere;
-    });
-    return found == records.rend() ? 0 : found->position.index;
-}
-
-bool remembers(const History& history, std::uint64_t index) {
-    return history.records().empty() || history.records().front().position.index <= index;
-}
 
 bool has_cluster_writes(const Lineage& lineage) { return lineage.last_write().position.epoch != 0; }
 
@@ -153,31 +140,18 @@ std::optional<Aside> CatchUp::changes_to_save(const Adoption& next, const Epoch&
     }
     const HistoryReport theirs{
         {next.state.position(), {}}, {}, epoch.origin(), false, next.lineage};
-    const History& history = storage_->state().history();
-    const bool loses_writes = !covers(theirs, own);
-    std::uint64_t common = last_common(history, next.state.history());
-    if (common == own.last.position.index) {
-        return std::nullopt;
-    }
-    if (common == 0 && loses_writes && related(own, theirs)) {
-        common = fork_of(own.lineage, theirs.lineage).index;
-    }
-    // After a long absence, an unacknowledged tail cannot be told from a part of the history.
-    const bool long_absence =
-        common == 0 && !loses_writes && !remembers(next.state.history(), own.last.position.index);
-    Aside aside = long_absence
-                      ? Aside{}
-                      : make_aside(storage_->state().tree(), history, next.batch.changes, common);
-    const bool forgotten_writes = loses_writes && !remembers(history, common + 1);
-    if (!long_absence && !forgotten_writes && std::ranges::none_of(aside.tail, is_write)) {
+    const State& state = storage_->state();
+    auto aside = lost_changes({&state, own}, {&next.state, theirs}, next.batch.changes);
+    if (!aside) {
         return std::nullopt;
     }
     // An adopted history without operations has no time.
     const auto& adopted = next.state.history().records();
-    aside.time = (adopted.empty() ? history.records() : adopted).back().time;
-    aside.reason =
-        "adopted the state of node " + std::to_string(raw(receiver_->donor())) +
-        (long_absence ? " after a long absence: the old database is in the backup directory" : "");
+    aside->time = (adopted.empty() ? state.history().records() : adopted).back().time;
+    aside->reason = "adopted the state of node " + std::to_string(raw(receiver_->donor()));
+    if (aside->tail.empty() && aside->entries.empty()) {
+        aside->reason += " after a long absence: the old database is in the backup directory";
+    }
     return aside;
 }
 

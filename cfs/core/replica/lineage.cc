@@ -17,11 +17,6 @@ bool has_kind(const Record& record) {
     return ((record.kind == Change{Kinds{}}.index() + 1) || ...);
 }
 
-bool names_a_lock(std::string_view path) {
-    constexpr std::string_view kLocks = "/priv/lock";
-    return path == kLocks || (path.starts_with(kLocks) && path.rfind('/') == kLocks.size());
-}
-
 template <typename Item>
 void append_bounded(std::vector<Item>& items, Item item, std::size_t most) {
     if (items.size() >= most) {
@@ -31,6 +26,11 @@ void append_bounded(std::vector<Item>& items, Item item, std::size_t most) {
 }
 
 }  // namespace
+
+bool names_a_lock(std::string_view path) {
+    constexpr std::string_view kLocks = "/priv/lock";
+    return path == kLocks || (path.starts_with(kLocks) && path.rfind('/') == kLocks.size());
+}
 
 bool is_write(const Record& record) {
     if (record.outcome.error != Errno::kOk ||

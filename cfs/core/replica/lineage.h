@@ -13,6 +13,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -28,6 +29,8 @@ inline constexpr SuccessionName kFirstSuccession{1};
 inline constexpr std::size_t kSuccessionsMax = 8;
 inline constexpr std::size_t kOverridesMax = 64;
 
+// Whether the path is that of a lock, or of the locks' directory.
+[[nodiscard]] bool names_a_lock(std::string_view path);
 // Whether the operation changed files. Refusals, locks and cfsd's bookkeeping do not.
 [[nodiscard]] bool is_write(const Record& record);
 

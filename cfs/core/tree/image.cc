@@ -63,10 +63,10 @@ void save_carried(const TreeView& old, const AdoptedEntries& adopted, Inode inod
 }  // namespace
 
 Aside make_aside(const TreeView& old, const History& history,
-                 const std::vector<TreeChange>& changes, std::uint64_t common) {
+                 const std::vector<TreeChange>& changes, std::uint64_t common,
+                 std::uint64_t version) {
     Aside aside;
-    std::uint64_t version = 0;  // of the tree after the last common operation
-    std::set<Inode> known;      // the files that this history has worked on
+    std::set<Inode> known;  // the files that this history has worked on
     for (const Record& record : history.records()) {
         known.insert(record.outcome.inode);
         if (record.position.index > common) {

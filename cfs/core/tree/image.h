@@ -39,9 +39,10 @@ struct Aside {
 };
 
 // What `changes`, which turn `old` into the adopted state, would lose of what was done after index
-// `common`, the last operation that both histories have. 0: nothing is known to be common, and
-// everything that changes is kept. Time and reason are the caller's.
+// `common`, the last operation that both histories have. If `history` has no such record, every
+// change after the tree's `version` is kept. Time and reason are the caller's.
 [[nodiscard]] Aside make_aside(const TreeView& old, const History& history,
-                               const std::vector<TreeChange>& changes, std::uint64_t common);
+                               const std::vector<TreeChange>& changes, std::uint64_t common,
+                               std::uint64_t version = 0);
 
 }  // namespace cfs

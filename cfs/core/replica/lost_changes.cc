@@ -1,0 +1,139 @@
+#include "cfs/core/replica/lost_changes.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+
+#include "cfs/core/replica/resolution.h"
+#include "totem/core/mutant.h"
+
+namespace cfs::replication {
+
+namespace {
+
+// The index of the last operation that both histories still have; 0: none.
+std::uint64_t last_common(const History& own, const History& kept) {
+    const auto& records = own.records();
+    const auto found = std::find_if(records.rbegin(), records.rend(), [&](const Record& record) {
+        return kept.place(record.position, record.state) == History::Place::kHere;
+    });
+    return found == records.rend() ? 0 : found->position.index;
+}
+
+// The tree's version after the last change that the kept state shows too: it has the same entry,
+// or remembers the write that made it.
+std::uint64_t last_common_version(const TreeView& own, const History& kept,
+                                  const std::vector<TreeChange>& changes) {
+    std::set<Inode> changed;
+    for (const TreeChange& change : changes) {
+        changed.insert(change.inode);
+    }
+    std::map<std::uint64_t, const Record*> made_by;
+    for (const Record& record : kept.records()) {
+        made_by.emplace(record.outcome.version, &record);
+    }
+    std::uint64_t version = 0;
+    own.visit_entries(kRootInode, [&](const EntryRef& entry) {
+        const auto made = made_by.find(entry->version);
+        if (!changed.contains(entry->inode) ||
+            (made != made_by.end() && made->second->id.node == entry->writer &&
+             made->second->time == entry->mtime)) {
+            version = std::max(version, entry->version);
+        }
+        return true;
+    });
+    return version;
+}
+
+// What the kept history says of an operation that it may have forgotten.
+enum class Trace : std::uint8_t {
+    kPresent,  // the run of cfsd that sent it got at least that far in the kept history
+    kAbsent,
+    kUnknown,  // the kept history remembers only later runs of that node
+};
+
+Trace trace_of(const OperationId& id, std::uint64_t index, const History& kept,
+               const std::vector<Floor>& kept_floors) {
+    if (kept.known(id) != History::Known::kNew) {
+        return Trace::kPresent;
+    }
+    const auto later_runs = std::ranges::count_if(kept_floors, [&](const Floor& floor) {
+        return floor.node == id.node && floor.life != id.life && floor.index > index;
+    });
+    return static_cast<std::size_t>(later_runs) >= kLivesPerNode ? Trace::kUnknown : Trace::kAbsent;
+}
+
+// The index of the last operation that the kept history has, by the operations' ids or by
+// `common_version`, and before the first one that it lacks. A cfsd applies its write before it
+// acknowledges it. If it went on in the kept history, it either found the write there or saved it.
+std::uint64_t last_traced(const History& own, const History& kept, std::uint64_t common_version) {
+    const std::vector<Floor> kept_floors = kept.floors();
+    std::uint64_t last = 0;
+    for (const Floor& floor : own.floors()) {
+        const Trace trace =
+            trace_of({floor.node, floor.life, floor.number}, floor.index, kept, kept_floors);
+        if (trace == Trace::kAbsent) {
+            return 0;
+        }
+        last = trace == Trace::kPresent ? std::max(last, floor.index) : last;
+    }
+    for (const Record& record : own.records()) {
+        const Trace trace = trace_of(record.id, record.position.index, kept, kept_floors);
+        if (trace == Trace::kAbsent ||
+            kept.place(record.position, record.state) == History::Place::kOther) {
+            break;
+        }
+        if (trace == Trace::kPresent || record.outcome.version <= common_version) {
+            last = record.position.index;
+        }
+    }
+    return last;
+}
+
+bool has_files(const Aside& aside) {
+    return std::ranges::any_of(aside.entries,
+                               [](const AsideEntry& each) { return !names_a_lock(each.path); });
+}
+
+// For histories without a common operation. The lineages can show that a write is lost, but not
+// that it is kept.
+Aside lost_without_overlap(const ReportedState& own, const ReportedState& kept,
+                           const std::vector<TreeChange>& changes) {
+    const TreeView& tree = own.state->tree();
+    const History& history = own.state->history();
+    const bool loses_writes = !covers(kept.report, own.report);
+    // Imports of one pmxcfs cluster have equal entries without a common history.
+    const bool comparable =
+        related(own.report, kept.report) && !(own.report.branch && own.report.branch->index == 0);
+    const std::uint64_t version =
+        comparable ? last_common_version(tree, kept.state->history(), changes) : 0;
+    std::uint64_t common = comparable ? last_traced(history, kept.state->history(), version) : 0;
+    if (loses_writes) {
+        common = std::min(common, fork_of(own.report.lineage, kept.report.lineage).index);
+    } else if (common >= own.report.lineage.last_write().position.index ||
+               TOTEM_MUTANT(positions_trusted)) {
+        return {};
+    }
+    Aside aside = make_aside(tree, history, changes, common, version);
+    const bool lost = loses_writes || has_files(aside) || std::ranges::any_of(aside.tail, is_write);
+    return lost ? aside : Aside{};
+}
+
+}  // namespace
+
+std::optional<Aside> lost_changes(const ReportedState& own, const ReportedState& kept,
+                                  const std::vector<TreeChange>& changes) {
+    const History& history = own.state->history();
+    const std::uint64_t common = last_common(history, kept.state->history());
+    if (common != 0) {
+        Aside aside = make_aside(own.state->tree(), history, changes, common);
+        return std::ranges::any_of(aside.tail, is_write) ? std::optional(std::move(aside))
+                                                         : std::nullopt;
+    }
+    if (!own.report.lineage.last_write().exists()) {
+        return std::nullopt;
+    }
+    return lost_without_overlap(own, kept, changes);
+}
+
+}  // namespace cfs::replication

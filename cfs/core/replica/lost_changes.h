@@ -1,0 +1,28 @@
+// What a replica must save when it gives up its state for another one.
+//
+// Equal positions do not prove equal histories, since a disk may have been emptied or rolled back.
+// So a write is given up unsaved only on evidence from the kept state itself.
+//
+// Source: docs/internals/replication.md, "What is saved".
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "cfs/core/replica/lineage.h"
+#include "cfs/core/tree/state.h"
+
+namespace cfs::replication {
+
+struct ReportedState {
+    const State* state;
+    HistoryReport report;
+};
+
+// `changes` turn the tree of `own` into that of `kept`. Absent: `kept` has every write of `own`.
+// Empty: no write seems lost, but the histories no longer overlap, so the store makes a backup.
+// Time and reason are left to the caller.
+[[nodiscard]] std::optional<Aside> lost_changes(const ReportedState& own, const ReportedState& kept,
+                                                const std::vector<TreeChange>& changes);
+
+}  // namespace cfs::replication
