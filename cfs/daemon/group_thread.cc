@@ -386,7 +386,7 @@ void GroupThread::on_cluster(Instant now, const client::Cluster& cluster) {
                                         raw(cluster.self)));
         return;
     }
-    step(now, VotingIs{voting_of(cluster)});
+    step(now, VotingIs{voting_of(cluster), cluster.two_node});
     host_config_.on_running(now, cluster.config_version);
     show_cluster();
     around_.mount.status_changed();

@@ -16,6 +16,7 @@ constexpr std::uint64_t kValueBytesMax = 512;
 constexpr const char* kToken = "runtime.config.totem.token";
 constexpr const char* kConsensus = "runtime.config.totem.consensus";
 constexpr std::uint8_t kStringType = 11;
+constexpr std::uint32_t kFlagTwoNode = 1;  // of VoteInfo
 
 std::string node_key(std::uint32_t position, std::string_view field) {
     return "nodelist.node." + std::to_string(position) + "." + std::string(field);
@@ -371,6 +372,7 @@ void ClusterWatch::tell(Instant now, ClusterEffects& out) {
     const bool follow = votes_follow_until_ && now < *votes_follow_until_;
     cluster.self = votes_info_->node;
     cluster.device = votes_info_->device_votes != 0;
+    cluster.two_node = (votes_info_->flags & kFlagTwoNode) != 0;
     cluster.expected_votes =
         follow ? total
                : node_votes_in_force(

@@ -36,6 +36,7 @@ struct Cluster {
     NodeId tie_break = kNoNode;         // auto_tie_breaker's node, else the lowest
     std::uint32_t expected_votes = 0;   // in force: as configured, or what an administrator set
     bool device = false;                // a quorum device with votes is configured
+    bool two_node = false;              // the option is in force
     friend bool operator==(const Cluster&, const Cluster&) = default;
 };
 

@@ -13,12 +13,21 @@ HistoryReport parent_of(const Epoch& epoch) {
 }
 
 // Whether the history of an open epoch wins against `own`, which its proposer did not consider.
-bool wins_against(const Epoch& epoch, NodeId self, const HistoryReport& own) {
+bool wins_against(const Epoch& epoch, NodeId self, const HistoryReport& own, bool two_node) {
     HistoryReport theirs = parent_of(epoch);
     theirs.last.position = {epoch.number(), theirs.last.position.index + 1};
     theirs.lineage.add(epoch.terms(), theirs.last.position, false);
-    const ResolutionRules rules{epoch.proposal().voting, epoch.proposal().choice};
+    const ResolutionRules rules{.voting = epoch.proposal().voting,
+                                .earlier_choice = epoch.proposal().choice,
+                                .two_node = two_node};
     return resolve({{self, own}, {epoch.proposer(), theirs}}, rules).winner == epoch.proposer();
+}
+
+const char* kind_of(const Propose& proposal) {
+    if (proposal.device_half) {
+        return proposal.voting.has_device() ? "with the quorum device" : "alone, with two_node";
+    }
+    return proposal.voting.lowered() ? "override" : "";
 }
 
 }  // namespace
@@ -44,7 +53,8 @@ void Acceptor::step(Epoch& epoch) {
 bool Acceptor::may_join(Epoch& epoch) {
     const Propose& proposal = epoch.proposal();
     const NodeId self = context_->self();
-    const bool half_allowed = group_->is_device_half() && exchange_->may_use_device();
+    const bool half_allowed =
+        group_->may_act_as_half() && (!proposal.voting.has_device() || exchange_->may_use_device());
     const bool agrees =
         proposal.voting == group_->voting() && (!proposal.device_half || half_allowed);
     const bool learns = epoch.is_open() && !TOTEM_MUTANT(no_catch_up_with_other_votes);
@@ -82,7 +92,8 @@ void Acceptor::join_with_other_state(Epoch& epoch) {
     if (epoch.yields() && !epoch.is_open()) {
         epoch.want_promise();
     } else if (epoch.yields() || (!contradicted && behind) ||
-               (!contradicted && epoch.is_open() && wins_against(epoch, context_->self(), own))) {
+               (!contradicted && epoch.is_open() &&
+                wins_against(epoch, context_->self(), own, group_->two_node()))) {
         catch_up_->step(epoch);
     } else if (!epoch.is_learner() && (contradicted || epoch.is_open())) {
         exchange_->want_next_round();
@@ -118,10 +129,8 @@ bool Acceptor::on(NodeId sender, const Promised& promised, Epoch& epoch) {
     if (!epoch.count_promise(sender, promised.newcomer, context_->now())) {
         return false;
     }
-    const char* const kind = epoch.proposal().device_half        ? "with the quorum device"
-                             : epoch.proposal().voting.lowered() ? "override"
-                                                                 : "";
-    context_->notify(Notice::Kind::kEpochOpened, epoch.proposer(), epoch.number(), kind);
+    context_->notify(Notice::Kind::kEpochOpened, epoch.proposer(), epoch.number(),
+                     kind_of(epoch.proposal()));
     return true;
 }
 

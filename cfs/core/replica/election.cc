@@ -59,10 +59,10 @@ bool opens(const Propose& proposal, const std::vector<NodeId>& nodes,
     return satisfies_earlier_votes(proposal, proven) && (earlier_known || suffice(proven));
 }
 
-Election::Election(const RoundFacts& facts, Voting voting, bool device_half) : facts_(&facts) {
-    rules_ = {voting, {}, facts.kept, !facts.contradicting.empty()};
+Election::Election(const RoundFacts& facts, Voting voting, Halves halves) : facts_(&facts) {
+    rules_ = {voting, {}, facts.kept, !facts.contradicting.empty(), halves.two_node};
     terms_.voting = std::move(voting);
-    terms_.device_half = device_half;
+    terms_.device_half = halves.allowed;
     const VotingName votes = name_of(terms_.voting);
     std::vector<NodeId> nodes;
     for (const auto& [node, said] : facts.heard) {
@@ -72,6 +72,9 @@ Election::Election(const RoundFacts& facts, Voting voting, bool device_half) : f
             const bool later = said.choice.epoch > rules_.earlier_choice.epoch;
             rules_.earlier_choice = later ? said.choice : rules_.earlier_choice;
         }
+    }
+    if (halves.two_node && rules_.kept == totem::kNoNode && !rules_.contradiction) {
+        rules_.kept = only_unbroken_member();
     }
     resolution_ = resolve(reports_, rules_);
     terms_.origin = find_origin();
@@ -89,6 +92,18 @@ Election::Election(const RoundFacts& facts, Voting voting, bool device_half) : f
     if (left_out != 0) {
         resolution_ = resolve(reports_, rules_);
     }
+}
+
+// With two_node, the node that was restarted is the one that was fenced. So a conflict ends as if
+// an administrator had chosen the only node that has kept quorum since the two shared an epoch.
+NodeId Election::only_unbroken_member() const {
+    std::vector<NodeId> nodes;
+    for (const auto& [node, report] : reports_) {
+        if (hello(node).may_use_device) {
+            nodes.push_back(node);
+        }
+    }
+    return nodes.size() == 1 ? nodes.front() : totem::kNoNode;
 }
 
 // Of the winner's files. If no member has any, an absent node may have some of the last epoch.
@@ -173,7 +188,7 @@ bool Election::may_open(const std::vector<NodeId>& nodes) const {
 std::vector<NodeId> Election::barred_from_half() const {
     std::vector<NodeId> nodes;
     std::ranges::copy_if(voters_, std::back_inserter(nodes), [&](NodeId node) {
-        return terms_.device_half && !hello(node).may_use_device;
+        return terms_.device_half && terms_.voting.has_device() && !hello(node).may_use_device;
     });
     return nodes;
 }
@@ -207,7 +222,8 @@ Resolution Election::resolution_without(const std::vector<NodeId>& silent) const
 // A succession goes on if the epoch's quorum meets those of its earlier epochs: by the same votes,
 // or through a quorum of both.
 SuccessionName Election::succession_after(const HistoryReport& parent) const {
-    if (terms_.voting.lowered() || terms_.device_half) {
+    const bool alone = rules_.two_node && terms_.voting.is_half(voters_);
+    if (terms_.voting.lowered() || terms_.device_half || alone) {
         return {};
     }
     if (parent.lineage.successions.empty()) {

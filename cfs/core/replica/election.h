@@ -24,7 +24,7 @@ struct RoundFacts {
     NodeId kept = totem::kNoNode;    // an administrator has chosen this member's side
 };
 
-// The votes that count in the epoch. In a device half the proposer breaks the tie.
+// The votes that count in the epoch. In a half the proposer breaks the tie.
 [[nodiscard]] Voting quorum_of(const Propose& proposal, NodeId proposer);
 // Whether promises of `nodes` open the epoch. `newcomers` may have lost what they once stored.
 [[nodiscard]] bool opens(const Propose& proposal, const std::vector<NodeId>& nodes,
@@ -32,10 +32,15 @@ struct RoundFacts {
 // Whether an epoch by these votes needs no quorum by earlier ones.
 [[nodiscard]] bool waives_earlier_votes(const Voting& voting);
 
+struct Halves {
+    bool allowed = false;  // half of the votes may open this round's epoch
+    bool two_node = false;
+};
+
 class Election {
   public:
     // `facts` must outlive it, and not change.
-    Election(const RoundFacts& facts, Voting voting, bool device_half);
+    Election(const RoundFacts& facts, Voting voting, Halves halves);
 
     // The members that can promise an epoch by this replica's votes.
     [[nodiscard]] const std::vector<NodeId>& voters() const noexcept { return voters_; }
@@ -58,6 +63,7 @@ class Election {
 
   private:
     [[nodiscard]] const Hello& hello(NodeId node) const { return facts_->heard.at(node); }
+    [[nodiscard]] NodeId only_unbroken_member() const;
     [[nodiscard]] EpochName find_origin() const;
     [[nodiscard]] bool of_other_cluster(NodeId node) const;
     [[nodiscard]] std::vector<NodeId> without_overtaken(const std::vector<NodeId>& nodes) const;

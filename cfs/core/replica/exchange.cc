@@ -22,7 +22,8 @@ void Exchange::begin_round(std::uint32_t number) {
 
 const Election& Exchange::election() const {
     if (!election_) {
-        election_.emplace(round_.facts, group_->voting(), group_->is_device_half());
+        election_.emplace(round_.facts, group_->voting(),
+                          Halves{group_->may_act_as_half(), group_->two_node()});
     }
     return *election_;
 }

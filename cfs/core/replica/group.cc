@@ -61,14 +61,20 @@ void Group::on(ForeignAre& input) {
 }
 
 void Group::shares_epoch(const Voting& votes, const std::vector<NodeId>& synced) {
-    kept_quorum_ = kept_quorum_ || (quorum_.quorate && !votes.lowered());
+    const bool alone = two_node_ && votes.is_half(synced);
+    kept_quorum_ = kept_quorum_ || (quorum_.quorate && !votes.lowered() && !alone);
     for (const NodeId node : synced) {
         unmet_.erase(node);
     }
 }
 
-bool Group::is_device_half() const { return voting_.has_device() && voting_.is_half(ring_nodes_); }
+bool Group::may_act_as_half() const {
+    if (voting_.has_device()) {
+        return voting_.is_half(ring_nodes_);
+    }
+    return two_node_ && voting_.is_half(std::vector(nodes_.begin(), nodes_.end()));
+}
 
-bool Group::is_cut_off() const { return !voting_.sufficient(ring_nodes_) && !is_device_half(); }
+bool Group::is_cut_off() const { return !voting_.sufficient(ring_nodes_) && !may_act_as_half(); }
 
 }  // namespace cfs::replication

@@ -21,7 +21,10 @@ class Group {
     void leave();
     void on(const QuorumIs& input);
     void on(ForeignAre& input);
-    void set_voting(Voting voting) { voting_ = std::move(voting); }
+    void set_voting(VotingIs input) {
+        voting_ = std::move(input.voting);
+        two_node_ = input.two_node;
+    }
     // The member has sent a message in this replica's format.
     void understood(NodeId node) { understood_.insert(node); }
     // A member uses a later format, so the order of this view is not known here.
@@ -35,6 +38,7 @@ class Group {
     // The members that take part: those with exactly one process in the group.
     [[nodiscard]] const std::set<NodeId>& nodes() const noexcept { return nodes_; }
     [[nodiscard]] const Voting& voting() const noexcept { return voting_; }
+    [[nodiscard]] bool two_node() const noexcept { return two_node_; }
     [[nodiscard]] bool listed(NodeId node) const { return voting_.listed(node); }
     [[nodiscard]] const QuorumIs& quorum() const noexcept { return quorum_; }
     [[nodiscard]] const std::vector<NodeId>& foreign() const noexcept { return foreign_; }
@@ -45,11 +49,13 @@ class Group {
         return quorum_.quorate && foreign_.empty() && !newer_format_ && joined();
     }
 
-    // Whether a quorum device is configured and the ring has exactly half of the votes.
-    [[nodiscard]] bool is_device_half() const;
+    // Whether half of the votes may be a replica quorum: the ring has exactly half and a quorum
+    // device is configured, or the group has and two_node is in force.
+    [[nodiscard]] bool may_act_as_half() const;
     // Whether the ring is too small for a replica quorum, whichever cfsd runs on it.
     [[nodiscard]] bool is_cut_off() const;
     // Whether quorum has lasted since this replica was in an open epoch without an override.
+    // With two_node, that epoch must have had both nodes.
     [[nodiscard]] bool kept_quorum() const noexcept { return kept_quorum_; }
     // The nodes that have not shared an epoch with this one since they joined the ring, and when
     // they joined it.
@@ -68,6 +74,7 @@ class Group {
     QuorumIs quorum_;
     bool kept_quorum_ = false;
     Voting voting_;
+    bool two_node_ = false;
     std::vector<NodeId> foreign_;
 };
 

@@ -41,7 +41,7 @@ struct Hello {
     EarlierVotes earlier{};      // as known here
     HistoryReport history{};
     HistoryChoice choice{};       // the latest that it has stored
-    bool may_use_device = false;  // it may be part of a device half
+    bool may_use_device = false;  // it may be in a device half; with two_node: it has kept quorum
     friend bool operator==(const Hello&, const Hello&) = default;
 };
 
@@ -54,7 +54,7 @@ struct Propose {
     EpochName origin{};           // of the parent; 0: this epoch is one
     Lineage lineage{};            // of the parent
     SuccessionName succession{};  // that the epoch belongs to; 0: it is not regular
-    bool device_half = false;     // half of the votes suffice, with a quorum device
+    bool device_half = false;     // half of the votes suffice: a quorum device, or two_node
     // The states that lose against the parent. A member with one of them promises first, and
     // adopts the parent once the epoch is open.
     std::vector<Digest> yielding{};

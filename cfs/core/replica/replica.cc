@@ -226,8 +226,8 @@ void Replica::Machine::on(const View& input) {
 }
 
 void Replica::Machine::on(VotingIs& input) {
-    if (group_.voting() != input.voting) {
-        group_.set_voting(std::move(input.voting));
+    if (group_.voting() != input.voting || group_.two_node() != input.two_node) {
+        group_.set_voting(std::move(input));
         exchange_.votes_changed();
     }
 }

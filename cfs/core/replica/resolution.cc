@@ -160,7 +160,7 @@ class Comparison {
 
     // Whether `node` had a majority by the votes at its fork from `other`, and later than `other`.
     [[nodiscard]] bool had_majority(NodeId node, NodeId other) const {
-        if (!related(of(node), of(other))) {
+        if (rules_->two_node || !related(of(node), of(other))) {
             return false;
         }
         const auto [own, theirs] = shared_succession(of(node).lineage, of(other).lineage);

@@ -22,6 +22,7 @@ struct ResolutionRules {
     HistoryChoice earlier_choice{};  // the latest that a member has stored
     NodeId kept = totem::kNoNode;    // an administrator has chosen this member's side
     bool contradiction = false;      // two members have different states at one regular position
+    bool two_node = false;           // either node may write alone, so neither is a majority
 };
 
 struct Resolution {

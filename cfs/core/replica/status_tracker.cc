@@ -92,7 +92,7 @@ Obstacle StatusTracker::group_obstacle() const {
 Obstacle StatusTracker::exchange_obstacle() const {
     const Group& group = *from_.group;
     const std::vector<NodeId> nodes(group.nodes().begin(), group.nodes().end());
-    const bool half = group.is_device_half() && group.voting().is_half(nodes);
+    const bool half = group.may_act_as_half() && group.voting().is_half(nodes);
     if (!half && !group.voting().sufficient(nodes)) {
         return Obstacle::kInsufficient;
     }
@@ -116,7 +116,7 @@ Obstacle StatusTracker::election_obstacle() const {
         return founded ? Obstacle::kEmptyReplica : Obstacle::kFounding;
     }
     const bool enough = voting.sufficient(election.voters()) ||
-                        (from_.group->is_device_half() && voting.is_half(election.voters()));
+                        (from_.group->may_act_as_half() && voting.is_half(election.voters()));
     return once_votes_have_spread(enough ? Obstacle::kEarlierVotes : Obstacle::kVoting);
 }
 

@@ -95,8 +95,9 @@ void Storage::record_promise(Epoch& epoch) {
     record_.epoch = epoch.name();
     record_.terms = epoch.terms();
     record_.override_epoch = proposal.succession == SuccessionName{};
-    record_.device_half = (proposal.device_half && !epoch.is_learner()) ||
-                          (record_.device_half && record_.override_epoch);
+    const bool with_device =
+        proposal.device_half && proposal.voting.has_device() && !epoch.is_learner();
+    record_.device_half = with_device || (record_.device_half && record_.override_epoch);
     record_.earlier.merge(votes_after(proposal));
     if (proposal.choice.epoch > record_.choice.epoch) {
         record_.choice = proposal.choice;
