@@ -41,6 +41,10 @@ rejoin::ListedNode listed_node(const config::ResolvedConfig& resolved,
     return listed;
 }
 
+bool uses_cfsd(const CommandLine& line) {
+    return ::access(line.cfsd_database().c_str(), F_OK) == 0;
+}
+
 rejoin::Setup setup_of(const Configuration& configuration, const CommandLine& line) {
     const auto device = vote_options(configuration).device;
     const config::ResolvedConfig& resolved = configuration.resolved;
@@ -52,7 +56,7 @@ rejoin::Setup setup_of(const Configuration& configuration, const CommandLine& li
         .text = configuration.text,
         .nodes = {},
         .device_votes = device ? device->votes : 0,
-        .managed = ::access(line.cfsd_database().c_str(), F_OK) == 0};
+        .managed = uses_cfsd(line)};
     if (configuration.unstored) {
         setup.version_on_disk = configuration.unstored->version_on_disk;
     }
@@ -165,6 +169,12 @@ bool RejoinAgent::intercept(LinkId link, const net::IpAddress& source,
 void RejoinAgent::step(rejoin::Effects effects) {
     if (!running_) {
         return;
+    }
+    // cfsd may start for the first time after totemd.
+    if (!core_.setup().managed && uses_cfsd(parts_.command_line)) {
+        rejoin::Setup setup = core_.setup();
+        setup.managed = true;
+        core_.reconfigure(std::move(setup));
     }
     Services& services = parts_.services;
     const rejoin::RingState ring = rejoin::ring_state_of(
