@@ -9,6 +9,7 @@ import harness
 from harness import OURS, PEERS, wait_for
 
 CONF = "/etc/corosync/corosync.conf"
+CONFIRMED = "/var/lib/corosync/totemd_confirmed"
 
 
 class Rejoin(harness.LabTest):
@@ -121,17 +122,52 @@ class Rejoin(harness.LabTest):
         self.stays_out("gives node 3 another address")
 
     @harness.long_only
-    def test_no_file_under_an_override(self):
+    def test_a_confirmed_file_comes_from_a_restarted_node_without_quorum(self):
         self.begin()
-        self.change(self.conf(2))
+        text = self.add_node_4(2)
+        wait_for("the confirmation", lambda: "file 2 " in self.lab.run(1, "cat", CONFIRMED), 10)
+        for node in (4, 2, 1):
+            self.lab.stop(node)
+        self.lab.start(1)
+        self.lab.wait_members([1], 15, quorate=False)
+        self.lab.start(3)
+        self.lab.wait_members([1, 3], 15, quorate=False)
+        self.assertEqual(self.file(3), text)
+
+    def edit_under_an_override(self, listed):
+        """Nodes 1 and 2 have confirmed version 1. Then node 1 is alone, and loads version 2."""
+        self.begin()
+        for node in (1, 2):
+            wait_for("the confirmation", lambda n=node: "file 1 " in self.lab.run(n, "cat", CONFIRMED, check=False), 10)
         self.lab.stop(2)
         self.lab.wait_members([1], 15, quorate=False)
         self.lab.tool(1, "corosync-quorumtool", "-e", "1")
         self.lab.wait_members([1], 15)
-        self.stays_out("as soon as a node that has it is quorate without an override")
+        self.change(self.conf(2, listed), (1,))
+
+    @harness.long_only
+    def test_an_edit_under_an_override_is_fetched(self):
+        self.edit_under_an_override((1, 2, 3))
+        self.joins(self.conf(2), [1, 3])
+
+    @harness.long_only
+    def test_an_edit_of_the_nodes_under_an_override_is_copied_by_hand(self):
+        self.edit_under_an_override((1, 2, 3, 4))
         self.lab.start(2)
-        self.lab.wait_members([1, 2, 3], 15)
-        self.assertEqual(self.file(3), self.conf(2))
+        for node in (1, 2):
+            self.lab.wait_log(node, "run on node 2: scp root@10.99.0.1:%s %s && systemctl restart" % (CONF, CONF), 30)
+        self.assertEqual(self.file(2), self.conf(1))
+
+    @harness.long_only
+    def test_a_member_whose_file_was_not_replaced(self):
+        self.begin(start=(1, 2, 3))
+        before = self.lab.rings_formed(1)
+        self.change(self.conf(2))
+        self.lab.wait_log(3, "Installed corosync.conf version 2")
+        wait_for("the reload of node 3", lambda: "= 2" in self.lab.tool(
+            1, "corosync-cmapctl", "-g", "runtime.members.3.config_version"), 10)
+        self.assertEqual([self.file(3), self.file(3, ".totemd-old")], [self.conf(2), self.conf(1)])
+        self.assertEqual(self.lab.rings_formed(1), before)
 
     @harness.long_only
     def test_a_change_that_needs_a_restart(self):
@@ -169,11 +205,15 @@ class Rejoin(harness.LabTest):
 
     @harness.long_only
     def test_a_local_file_with_a_higher_version_stays(self):
+        """Without cfsd it is reported, and even a newly confirmed file does not replace it."""
         self.begin()
+        self.change(self.conf(2))
         self.lab.write(3, CONF, self.conf(5))
         self.lab.start(3)
         self.lab.wait_members([1, 2, 3], 15)
-        self.assertEqual([self.file(1), self.file(3)], [self.conf(1), self.conf(5)])
+        for node in (1, 3):
+            self.lab.wait_log(node, re.compile("corosync.conf differs: .* Both stay in the ring"), 30)
+        self.assertEqual([self.file(1), self.file(3)], [self.conf(2), self.conf(5)])
 
     @harness.long_only
     def test_peers_that_do_not_know_the_frames(self):

@@ -1,0 +1,394 @@
+#!/usr/bin/env python3
+"""All nodes end with one corosync.conf, after one of them missed a change or made its own."""
+
+import contextlib
+import re
+import unittest
+
+import harness
+import machines
+from harness import wait_for
+from machines import CONF, KEY, SHARED_CONF
+
+FILE = """totem {
+  version: 2
+  cluster_name: lab
+  config_version: 1
+  transport: %s
+  secauth: %s
+  token: 1000
+}
+quorum {
+  provider: corosync_votequorum
+}
+system {
+  sched_rr: no
+}
+nodelist {
+%s}
+"""
+NODE = "  node {\n    name: node#\n    nodeid: #\n    quorum_votes: 1\n    ring0_addr: 10.99.0.#\n  }\n"
+
+APPLY = "run on node ([12]): (pvecm config apply %s)" % CONF
+
+# Edits, as scripts for sed.
+OTHER_TOKEN = "s/token: 1000/token: 1500/"
+TWO_VOTES = "/nodeid: %d$/,/}/s/quorum_votes: 1/quorum_votes: 2/"
+
+
+def version_of(text):
+    return int(re.search(r"config_version: (\d+)", text).group(1))
+
+
+def with_version(text, version):
+    return re.sub(r"config_version: \d+", "config_version: %d" % version, text)
+
+
+def above(rival, text):
+    """cfsd writes the cluster's file again if a discarded edit has the same or a higher version."""
+    return with_version(text, max(version_of(text), version_of(rival) + 1))
+
+
+class Convergence(machines.MachinesTest):
+    transport = "udpu"
+
+    def start(self, count, spare=0, secauth="on"):
+        """A cluster of `count` nodes, and `spare` further machines."""
+        self.lab = lab = self.machines(count + spare)
+        nodes = range(1, count + 1)
+        text = FILE % (self.transport, secauth, "".join(NODE.replace("#", str(n)) for n in nodes))
+        for node in nodes:
+            lab.write(node, CONF, text)
+            lab.write(node, KEY, "quorate test key " * 16, "400")
+            lab.start_daemons(node, ["totemd"])
+        lab.wait_members(nodes, 30)
+        for node in nodes:  # as on a new cluster, totemd has started before cfsd had a database
+            lab.start_daemons(node, ["cfsd"])
+        self.converge(nodes, text)
+        return lab
+
+    def file(self, node, path=CONF):
+        return self.lab.run(node, "cat", path, check=False)
+
+    def wait_value(self, node, key, value):
+        wait_for("%s = %s on node%d" % (key, value, node), lambda: self.lab.attempt(
+            node, "totemctl", "cmap", "-g", key)[1].endswith("= %s\n" % value), 30)
+
+    def wait_file(self, node, text, path=CONF):
+        try:
+            wait_for("%s on node%d" % (path, node), lambda: self.file(node, path) == text, 30)
+        except AssertionError:
+            self.assertEqual(self.file(node, path), text, "%s on node%d" % (path, node))
+
+    def converge(self, nodes, text, unstored=()):
+        """`nodes` form one ring, run with `text`, and each can write."""
+        self.lab.wait_members(nodes, 30)
+        self.lab.wait_writable(nodes)
+        for node in nodes:
+            self.wait_file(node, text, SHARED_CONF)
+            if node not in unstored:
+                self.wait_file(node, text)
+            self.wait_value(node, "totem.config_version", version_of(text))
+        self.lab.wait_writable(nodes)
+        for node in nodes:
+            self.lab.shell(node, "echo %d >/etc/pve/mark" % node)
+
+    def edit(self, node, script, version=2):
+        """The manual's way: a copy, an edit with a higher version, a rename. Returns the new text."""
+        self.lab.shell(node, "cd /etc/pve; cp corosync.conf corosync.conf.new;"
+                       "sed -i '%s; s/config_version:.*/config_version: %d/' corosync.conf.new;"
+                       "mv corosync.conf.new corosync.conf" % (script, version))
+        self.wait_value(node, "totem.config_version", version)
+        return self.file(node)
+
+    def cut_node_3(self, majority):
+        self.lab.lab("partition", ",".join(str(n) for n in self.lab.nodes() if n != 3), "3")
+        self.lab.wait_members(majority, 20)
+        self.lab.wait_members([3], 20, quorate=False)
+        self.lab.wait_writable(majority)
+
+    def override(self, node):
+        self.lab.pvecm(node, "expected", "1", "-yes")
+        self.lab.wait_writable([node])
+
+    def reboot(self, node):
+        self.lab.stop_daemons(node)
+        self.lab.start_daemons(node)
+
+    @contextlib.contextmanager
+    def undisturbed(self, new_rings):
+        """Meanwhile no write of node 1 fails, and it forms at most `new_rings` rings."""
+        lab = self.lab
+        before = lab.rings_formed(1)
+        writer = lab.background(1, "sh", "-ec", "until test -e /run/stop; do date >/etc/pve/load; sleep 0.1; done;"
+                                "rm /run/stop")
+        yield
+        lab.run(1, "touch", "/run/stop")
+        self.assertEqual(writer.wait(30), 0, writer.stdout.read())
+        self.assertLessEqual(lab.rings_formed(1), before + new_rings)
+
+
+class MissedChange(Convergence):
+    """Of five nodes, node 5 is off, and node 3 misses a change of the nodes or votes."""
+
+    def start_four(self):
+        lab = self.start(5)
+        lab.stop_daemons(5)
+        lab.wait_members([1, 2, 3, 4], 20)
+        lab.wait_writable([1, 2, 3, 4])
+        return lab
+
+    def remove_node_5(self):
+        self.lab.pvecm(1, "delnode", "node5")
+        self.assertNotIn("node5", self.file(1, SHARED_CONF))
+
+    def change_votes(self):
+        self.edit(1, TWO_VOTES % 1)
+
+    def cut(self):
+        self.cut_node_3([1, 2, 4])
+        return lambda: self.lab.lab("heal")
+
+    def stop_cfsd(self):
+        self.lab.stop_daemons(3, ["cfsd"])
+        self.lab.wait_writable([1, 2, 4])
+        return lambda: self.lab.start_daemons(3, ["cfsd"])
+
+    def miss(self, fault, change):
+        """Returns the file that node 3 has missed."""
+        mend = fault()
+        change()
+        self.lab.wait_writable([1])
+        self.lab.shell(1, "echo missed >/etc/pve/missed")
+        text = self.file(1, SHARED_CONF)
+        mend()
+        return text
+
+    def catches_up(self, fault, change):
+        lab = self.start_four()
+        totemd = lab.pid(3)
+        self.converge([1, 2, 3, 4], self.miss(fault, change))
+        self.assertEqual(self.file(3, "/etc/pve/missed"), "missed\n")
+        self.assertEqual(lab.pid(3), totemd)
+
+    def catches_up_with_a_full_disk(self, fault, change):
+        lab = self.start_four()
+        old = self.file(3)
+        lab.shell(3, "cp -a /etc/corosync /run/kept; mount -t tmpfs -o size=64k tmpfs /etc/corosync;"
+                  "cp -a /run/kept/. /etc/corosync; ! cat /dev/zero >/etc/corosync/filler")
+        text = self.miss(fault, change)
+        self.converge([1, 2, 3, 4], text, unstored=[3])
+        self.assertEqual(self.file(3), old)
+        self.wait_value(1, "runtime.members.3.config_version", version_of(text))
+        self.wait_value(1, "runtime.members.3.config_stored_version", 1)
+
+        lab.run(3, "rm", "/etc/corosync/filler")
+        self.wait_file(3, text)
+        self.wait_value(1, "runtime.members.3.config_stored_version", version_of(text))
+
+    def test_cut_during_delnode(self):
+        self.catches_up(self.cut, self.remove_node_5)
+
+    @harness.long_only
+    def test_cut_during_a_change_of_votes(self):
+        self.catches_up(self.cut, self.change_votes)
+
+    @harness.long_only
+    def test_cfsd_stopped_during_delnode(self):
+        self.catches_up(self.stop_cfsd, self.remove_node_5)
+
+    @harness.long_only
+    def test_cfsd_stopped_during_a_change_of_votes(self):
+        self.catches_up(self.stop_cfsd, self.change_votes)
+
+    @harness.long_only
+    def test_full_and_cut_during_delnode(self):
+        self.catches_up_with_a_full_disk(self.cut, self.remove_node_5)
+
+    @harness.long_only
+    def test_full_and_cfsd_stopped_during_a_change_of_votes(self):
+        self.catches_up_with_a_full_disk(self.stop_cfsd, self.change_votes)
+
+
+class RivalEdit(Convergence):
+    """Node 3 of three is cut off, and its file is edited under an override."""
+
+    def split(self, **options):
+        lab = self.start(3, **options)
+        self.cut_node_3([1, 2])
+        self.override(3)
+        return lab
+
+    def remove_node_1(self):
+        self.lab.pvecm(3, "delnode", "node1", "-yes")
+        wait_for("the file without node1", lambda: "node1" not in self.file(3), 15)
+        return self.file(3)
+
+    def add_node_4(self):
+        self.lab.pvecm(4, "add", "10.99.0.1", "-link0", "10.99.0.4")
+        text = self.file(1, SHARED_CONF)
+        self.converge([1, 2, 4], text)
+        return text
+
+    def assert_saved(self, rival):
+        self.assertEqual(self.file(3, "%s.rival-%d" % (CONF, version_of(rival))), rival)
+
+    def yields_to_a_new_node(self, rival):
+        text = self.add_node_4()
+        with self.undisturbed(new_rings=1):
+            self.lab.lab("heal")
+            self.converge([1, 2, 3, 4], above(rival, text))
+        self.assert_saved(rival)
+
+    def stays_out(self, rival, command):
+        """Heals the cut. Returns the match of `command`, which both sides log."""
+        lab = self.lab
+        with self.undisturbed(new_rings=0):
+            lab.lab("heal")
+            # libknet passes nothing between two nodes unless each lists the other.
+            unheard = self.transport == "knet" and "node1" not in rival
+            for node in (2, 3) if unheard else (1, 2, 3):
+                lab.wait_log(node, re.compile(command), 30)
+        self.assertEqual(lab.members(3)[2], (3,))
+        self.assertEqual([version_of(self.file(1)), self.file(3)], [1, rival])
+        return re.search(command, lab.log(3))
+
+    def apply_chooses_the_majority(self, rival, named):
+        kept = self.file(1)
+        with self.undisturbed(new_rings=1):
+            self.lab.shell(int(named.group(1)), named.group(2))
+            self.converge([1, 2, 3], above(rival, kept))
+        self.assert_saved(rival)
+
+    def test_the_majority_adds_a_node(self):
+        self.split(spare=1)
+        self.yields_to_a_new_node(self.edit(3, OTHER_TOKEN))
+        self.cut_node_3([1, 2, 4])  # it has no quorum alone: the override has ended
+
+    @harness.long_only
+    def test_the_rival_has_a_higher_version(self):
+        self.split(spare=1)
+        self.yields_to_a_new_node(self.edit(3, OTHER_TOKEN, version=10))
+
+    @harness.long_only
+    def test_the_rival_has_other_votes(self):
+        self.split(spare=1)
+        self.yields_to_a_new_node(self.edit(3, TWO_VOTES % 3))
+
+    @harness.long_only
+    def test_the_rival_has_rebooted(self):
+        lab = self.split(spare=1)
+        rival = self.edit(3, OTHER_TOKEN, version=10)
+        self.reboot(3)
+        lab.wait_members([3], 20, quorate=False)
+        self.yields_to_a_new_node(rival)
+
+    @harness.long_only
+    def test_the_rival_lacks_a_node(self):
+        self.split(spare=1)
+        self.yields_to_a_new_node(self.remove_node_1())
+
+    @harness.long_only
+    def test_the_rival_lacks_a_node_and_another_reboots(self):
+        lab = self.split(spare=1)
+        rival = self.remove_node_1()
+        text = self.add_node_4()
+        lab.stop_daemons(2)
+        lab.lab("heal")
+        lab.start_daemons(2)
+        self.converge([1, 2, 3, 4], above(rival, text))
+        self.assert_saved(rival)
+
+    @harness.long_only
+    def test_only_the_rival_removes_a_node(self):
+        lab = self.split()
+        rival, text = self.remove_node_1(), self.file(1)
+        named = self.stays_out(rival, APPLY)
+        self.reboot(2)
+        self.converge([1, 2], text)
+        self.apply_chooses_the_majority(rival, named)
+        self.assertIn("node1", lab.pvecm(3, "nodes"))
+
+    @harness.long_only
+    def test_only_the_rival_changes_votes(self):
+        self.split()
+        rival = self.edit(3, TWO_VOTES % 3, version=10)
+        named = self.stays_out(rival, APPLY)
+        self.apply_chooses_the_majority(rival, named)
+
+    @harness.long_only
+    def test_without_secauth_the_file_is_copied_by_hand(self):
+        lab = self.split(secauth="off")
+        rival, text = self.edit(3, TWO_VOTES % 3), self.file(1)
+        named = self.stays_out(rival, r"run on node 3: (scp root@\S+ \S+) && systemctl restart \w+")
+        with self.undisturbed(new_rings=1):
+            lab.shell(3, named.group(1))
+            lab.stop_daemons(3, ["totemd"])
+            lab.start_daemons(3, ["totemd"])
+            self.converge([1, 2, 3], above(rival, text))
+
+    @harness.long_only
+    def test_the_majority_only_writes_files(self):
+        """Its history is kept, and with it its corosync.conf."""
+        lab = self.split()
+        text = above(self.edit(3, OTHER_TOKEN), self.file(1))
+        lab.shell(1, "echo kept >/etc/pve/kept")
+        with self.undisturbed(new_rings=1):
+            lab.lab("heal")
+            self.converge([1, 2, 3], text)
+        self.assertEqual(self.file(3, "/etc/pve/kept"), "kept\n")
+        self.assertIn("corosync.conf", lab.attempt(3, "pvecm", "conflict", "show")[1])
+
+
+@harness.long_only
+class MissedChangeOnKnet(MissedChange):
+    transport = "knet"
+
+
+@harness.long_only
+class RivalEditOnKnet(RivalEdit):
+    transport = "knet"
+
+
+class EditWithoutQuorum(Convergence):
+    """Nodes 2 and 3 are off, and the file is edited on node 1 under an override."""
+
+    def edit_alone(self):
+        lab = self.start(3)
+        for node in (2, 3):
+            lab.stop_daemons(node)
+        lab.wait_members([1], 20, quorate=False)
+        self.override(1)
+        text = self.edit(1, OTHER_TOKEN)
+        self.converge([1], text)  # the override outlives the reload
+        return text
+
+    def test_the_others_boot_together(self):
+        text = self.edit_alone()
+        for node in (2, 3):
+            self.lab.start_daemons(node)
+        self.converge([1, 2, 3], text)
+
+    @harness.long_only
+    def test_the_others_boot_in_turn_after_a_reboot(self):
+        text = self.edit_alone()
+        self.reboot(1)
+        self.lab.wait_members([1], 20, quorate=False)
+        self.lab.start_daemons(3)
+        self.converge([1, 3], text)
+        self.lab.start_daemons(2)
+        self.converge([1, 2, 3], text)
+
+    @harness.long_only
+    def test_the_others_boot_first(self):
+        text = self.edit_alone()
+        self.lab.stop_daemons(1)
+        for node in (2, 3):
+            self.lab.start_daemons(node)
+        self.lab.wait_writable([2, 3])
+        self.lab.start_daemons(1)
+        self.converge([1, 2, 3], text)
+
+
+if __name__ == "__main__":
+    unittest.main()
