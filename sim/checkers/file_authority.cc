@@ -52,7 +52,8 @@ void FileAuthority::on(const FileStatus& event) {
     if (status.obstacle != cfs::Obstacle::kNone || status.local) {
         return;
     }
-    if (status.override_epoch && !ledger_->overrides(event.where.node)) {
+    const bool two_node = ledger_->replica(event.where.node).promised_by.two_node;
+    if (status.override_epoch && !two_node && !ledger_->overrides(event.where.node)) {
         violate(event.where, "Q9", "an override that no administrator or quorum device allowed");
     }
     const NodeMask synced = mask_of_ids(status.synced);

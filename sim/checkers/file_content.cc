@@ -14,7 +14,7 @@ std::string text(const cfs::Outcome& outcome) {
 }
 
 // More than a run of a minute has. What begins further back in a longer one is not judged.
-constexpr std::size_t kStatesMax = 8192;
+constexpr std::size_t kModelsMax = 8192;
 
 // Which promise a wrong answer breaks first.
 const char* property_of(const cfs::Record& record, cfs::Errno right) {
@@ -71,7 +71,7 @@ FileModel::Meant FileContent::meant_by(const cfs::Record& record) {
     for (const OpenFile& opened : wish->what->opened) {
         const State* const then = state_at(opened.place);
         if (const auto file =
-                then != nullptr ? then->files.identity_at(opened.path) : std::nullopt) {
+                then != nullptr ? then->files->identity_at(opened.path) : std::nullopt) {
             meant.emplace_back(opened.inode, *file);
         }
     }
@@ -85,20 +85,26 @@ void FileContent::on(const FileApplied& event) {
     if (before == nullptr || !change) {
         return;
     }
-    State next{before->files, {}, {}};
-    next.outcome =
-        next.files.apply({record.id, record.time, *change}, meant_by(record), record.outcome.inode);
+    State next{std::make_shared<FileModel>(*before->files), {}, {}};
+    next.outcome = next.files->apply({record.id, record.time, *change}, meant_by(record),
+                                     record.outcome.inode);
     if (!(next.outcome == record.outcome)) {
         violate(event.where, property_of(record, next.outcome.error),
                 "operation " + std::to_string(record.kind) + " on " + record.subject + " at " +
                     text(record.position) + " came to " + text(record.outcome) + ", not " +
                     text(next.outcome));
     }
-    if (next.files.identity_at(record.subject) == record.time) {
+    if (next.files->identity_at(record.subject) == record.time) {
         check_new_inode(event);
     }
+    if (next.outcome.error == cfs::Errno::kOk) {
+        ++models_;
+    } else {
+        next.files = before->files;
+    }
     states_.emplace(ledger_->replica(event.where.node).applied, std::move(next));
-    if (states_.size() > kStatesMax) {
+    while (models_ > kModelsMax) {
+        models_ -= states_.begin()->second.files.use_count() == 1 ? 1 : 0;
         states_.erase(states_.begin());
     }
 }
@@ -134,7 +140,16 @@ void FileContent::on(const FileAdopted& event) {
         records.empty() ? FilePlace{} : FilePlace{records.back().position, records.back().state};
     const auto before = ledger_->find(event.before);
     const auto after = ledger_->find(place);
-    if (!before || !after || ledger_->follows(*after, *before)) {
+    if (!before || !after) {
+        return;
+    }
+    const cfs::Aside saved = event.batch->aside.value_or(cfs::Aside{});
+    if (ledger_->follows(*after, *before)) {
+        if (!saved.entries.empty()) {
+            violate(event.where, "S21",
+                    saved.entries.front().path + " is saved, although " + text(place) +
+                        " follows " + text(event.before));
+        }
         return;
     }
     const State* const own = state_at(event.before);
@@ -143,8 +158,7 @@ void FileContent::on(const FileAdopted& event) {
     if (own == nullptr || fork == nullptr || adopted == nullptr) {
         return;
     }
-    const cfs::Aside saved = event.batch->aside.value_or(cfs::Aside{});
-    const std::string missing = own->files.unsaved({fork->files, adopted->files}, saved.entries);
+    const std::string missing = own->files->unsaved({*fork->files, *adopted->files}, saved.entries);
     if (!missing.empty()) {
         violate(
             event.where, "S21",
@@ -158,7 +172,7 @@ void FileContent::on(const FileRead& event) {
     if (state == nullptr || state->compared == event.tree->summary().digest) {
         return;
     }
-    const std::string difference = state->files.difference(*event.tree);
+    const std::string difference = state->files->difference(*event.tree);
     if (!difference.empty()) {
         violate(event.where, "S4",
                 "caller " + std::to_string(event.caller) + " sees at " + text(event.place) + ": " +
@@ -170,7 +184,7 @@ void FileContent::on(const FileRead& event) {
 void FileContent::on(const FilesSettled& event) {
     State* const state = event.tree == nullptr ? nullptr : state_at(event.place);
     const std::string difference =
-        state == nullptr ? std::string() : state->files.whole_difference(*event.tree);
+        state == nullptr ? std::string() : state->files->whole_difference(*event.tree);
     if (!difference.empty()) {
         violate(event.where, "S3",
                 "long after the heal, at " + text(event.place) + ": " + difference);

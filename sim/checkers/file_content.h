@@ -6,10 +6,11 @@
 // all of them do wrong alike is seen here only.
 //
 // S21: a replica that takes another history saves, in the same commit, each file as its own history
-// had changed it.
+// had changed it. A replica that is only behind saves no file.
 #pragma once
 
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -35,7 +36,8 @@ class FileContent : public Checker {
 
   private:
     struct State {
-        FileModel files;
+        // A refused operation leaves the files as they were, and shares them.
+        std::shared_ptr<FileModel> files = std::make_shared<FileModel>();
         cfs::Outcome outcome;                 // of the operation that led to it
         std::optional<cfs::Digest> compared;  // of a tree that was found to be the same
     };
@@ -47,6 +49,7 @@ class FileContent : public Checker {
 
     const FileLedger* ledger_;
     std::map<FileLedger::Ref, State> states_;
+    std::size_t models_ = 1;                              // different ones in states_
     std::map<cfs::Inode, FileModel::Identity> creators_;  // in all histories
 };
 

@@ -44,17 +44,19 @@ void FileSides::on(const FileAdopted& event) {
         return;
     }
     const Side winner = side(*after, *before);
+    const bool two_node = ledger_->replica(event.where.node).quorum.two_node;
     const Ref fork = ledger_->fork(*before, *after);
     for (const Ref ref : ledger_->side(*before, *after)) {
         const FileLedger::Step& lost = ledger_->step(ref);
         const bool later = event.after.position.epoch > lost.place.position.epoch;
-        const bool beaten =
-            winner.wrote && winner.majority && (!ledger_->committed(ref, fork) || later);
+        const bool outranked = two_node ? nodes_[event.where.node].interrupted : winner.majority;
+        const bool beaten = winner.wrote && outranked && (!ledger_->committed(ref, fork) || later);
         if (!lost.write || !lost.acknowledged || beaten || ledger_->rejected(ref)) {
             continue;
         }
-        const char* const why =
-            winner.majority ? "whose majority is of an earlier epoch" : "which had no majority";
+        const char* const why = two_node          ? "although this node ran on"
+                                : winner.majority ? "whose majority is of an earlier epoch"
+                                                  : "which had no majority";
         violate(event.where, "S22",
                 "the acknowledged write at " + text(lost.place) + " is dropped for " +
                     text(event.after) + ", " + (winner.wrote ? why : "which wrote nothing"));
@@ -95,6 +97,9 @@ void FileSides::on(const FileStatus& event) {
     Node& node = nodes_[event.where.node];
     if (std::exchange(node.writable, event.status->obstacle == cfs::Obstacle::kNone)) {
         node.read_only_since = event.where.at;
+    }
+    if (event.status->members.empty() || (node.writable && event.status->synced.size() > 1)) {
+        node.interrupted = event.status->members.empty();
     }
     const bool conflict = event.status->obstacle == cfs::Obstacle::kConflict;
     if (std::exchange(node.conflict, conflict) || !conflict || !ledger_->trusted()) {

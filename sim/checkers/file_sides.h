@@ -2,6 +2,8 @@
 // the tree only for a side that wrote and had a majority, or by an administrator's choice; and the
 // replicas ask for a choice only when two sides wrote and neither had a majority.
 //
+// With two_node neither node is a majority, and a node that was interrupted loses instead.
+//
 // What a side did is read from the ledger: who acknowledged what, under which votes. A replica
 // cannot tell which of its stored writes were acknowledged, so any stored write may justify what it
 // does, while only an acknowledged one binds it.
@@ -24,6 +26,10 @@ class FileSides : public Checker {
     using Checker::on;
     void on(const FileAdopted& event) override;
     void on(const FileStatus& event) override;
+    void on(const FilesStarted& event) override { nodes_[event.where.node].interrupted = true; }
+    void on(const QuorumView& event) override {
+        nodes_[event.where.node].interrupted |= !event.quorate;
+    }
 
   private:
     using Ref = FileLedger::Ref;
@@ -42,6 +48,8 @@ class FileSides : public Checker {
         std::vector<Left> left;
         bool writable = false;
         bool conflict = false;
+        // It was restarted, left the group or lost quorum since it last wrote with another node.
+        bool interrupted = true;
         Instant read_only_since{};
     };
 

@@ -114,6 +114,12 @@ struct FaultInjector::NodeEffects {
             node.files()->callers().idle_until(now + whole.lasts);
         }
     }
+    void begin(const fault::Churn& /*churn*/) const {
+        if (node.files() != nullptr) {
+            node.files()->churner().begin();
+            node.client(kCfsd).poke(now);
+        }
+    }
 
     void begin(const fault::Foreign& /*foreign*/) const {
         if (node.files() != nullptr) {

@@ -210,4 +210,13 @@ struct Idle {
     Fields fields() { return {{"nodes", nodes}}; }
 };
 
+struct Churn {
+    static constexpr std::string_view kName = "churn";
+    static constexpr std::string_view kSentence =
+        "a program on {nodes} makes more operations than the history keeps, and no write";
+    NodeMask nodes = 0;
+
+    Fields fields() { return {{"nodes", nodes}}; }
+};
+
 }  // namespace sim::fault

@@ -24,6 +24,9 @@ class Episodes {
     void draw() {
         // Some clusters are parted before they have been founded.
         Duration at = draws_.chance(50) ? Duration{} : between(1500, 5000);
+        if (options_->nodes >= 3 && Draws(options_->seed, Purpose::kFiles, 4).chance(100)) {
+            at = add_long_absence(std::min<Duration>(at, milliseconds{2000})) + between(2000, 5000);
+        }
         while (at + forming_ < options_->heal_at) {
             const std::uint32_t which = draws_.below(100);
             if (which < 50) {
@@ -89,6 +92,33 @@ class Episodes {
         return end;
     }
 
+    // A minority misses writes, and then more operations than the history keeps. Mostly some of
+    // the others then lose their disks, and form a majority with it until the rest returns.
+    Duration add_long_absence(Duration at) {
+        const NodeMask stale = some_of(everybody_, (options_->nodes - 1) / 2);
+        const NodeMask present = everybody_ & ~stale;
+        const Duration quiet = at + forming_ + between(500, 1500);
+        const Duration back = quiet + between(2000, 3000);
+        add_power_cut(stale, {at, back});
+        add(fault::Idle{present}, {quiet - milliseconds{300}, back});
+        add(fault::Churn{one_of(present)}, {quiet, quiet});
+        if (draws_.chance(250)) {
+            return back;
+        }
+        const NodeMask lost = some_of(present, 2 - options_->nodes % 2);
+        const NodeMask side = stale | lost;
+        add_restart(lost, draws_.chance(600) ? DiskFate::kLost : DiskFate::kRestored,
+                    {back - milliseconds{100}, back});
+        const Duration overridden = back + forming_;
+        add(fault::Expect{one_of(side), options_->votes.of_all(side)}, {overridden, overridden});
+        // A restart of the nodes ends the override, and their further epochs are regular.
+        const Duration restart = overridden + between(500, 1000);
+        add_power_cut(side, {restart, restart + between(1, 200)});
+        const Duration end = restart + forming_ + between(500, 2000);
+        add_power_cut(everybody_ & ~side, {back - milliseconds{200}, end});
+        return end;
+    }
+
     // What happens on one side while it is alone; the sides meet again at `meeting`.
     void run_alone(NodeMask side, Span alone, Duration meeting) {
         if (draws_.chance(400)) {
@@ -135,6 +165,13 @@ class Episodes {
             nodes &= nodes - 1;
         }
         return nodes & ~(nodes - 1);
+    }
+    [[nodiscard]] NodeMask some_of(NodeMask nodes, std::uint32_t count) {
+        NodeMask some = 0;
+        while (count_of(some) < count) {
+            some |= one_of(nodes & ~some);
+        }
+        return some;
     }
 
     const Options* options_;

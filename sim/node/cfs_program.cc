@@ -56,6 +56,7 @@ CfsProgram::CfsProgram(const Options& options, Recorder& recorder, std::uint32_t
       disk_latency_(options.files.disk_latency),
       callers_(options, node),
       writer_(node),
+      churner_(node),
       chooser_(options, node) {}
 
 std::uint64_t CfsProgram::next_draw() {
@@ -79,6 +80,7 @@ void CfsProgram::start(const GroupWhere& at) {
     chooser_.see(at.where.at, {});
     callers_.start(at.where.at);
     writer_.start();
+    churner_.stop();
     readers_tree_ = member_->replica().shared_snapshot();
     load(at);
     shown_ = seen_;
@@ -135,7 +137,7 @@ void CfsProgram::look(const DaemonState& daemon) {
         return;
     }
     const ClusterConfig& config = *daemon.config;
-    const std::pair read{config.version, daemon.expected};
+    const std::tuple read{config.version, daemon.expected, daemon.two_node};
     if (std::exchange(votes_read_, read) == read) {
         return;
     }
@@ -150,10 +152,10 @@ void CfsProgram::look(const DaemonState& daemon) {
     cluster.tie_break = id_of(daemon.tie_break);
     cluster.device = config.device_votes != 0;
     cluster.expected_votes = daemon.expected;
-    inputs_.emplace_back(cfs::VotingIs{cfs::voting_of(cluster)});
+    inputs_.emplace_back(cfs::VotingIs{cfs::voting_of(cluster), daemon.two_node});
     ++vote_changes_;
-    recorder_->publish(
-        FileVotes{where_, daemon.expected, config.node_votes(), false, &config, daemon.tie_break});
+    recorder_->publish(FileVotes{where_, daemon.expected, config.node_votes(), false, &config,
+                                 daemon.tie_break, daemon.two_node});
 }
 
 void CfsProgram::step(const GroupWhere& at, const client::Input& input, Doors& doors) {
@@ -197,6 +199,9 @@ void CfsProgram::perform(const GroupWhere& at, Doors& doors) {
         watch_adoption(at.where, *effects.commit);
     }
     members_ = mask_of_ids(member_->replica().status().members);
+    if (const auto broken = member_->replica().broken_invariant()) {
+        recorder_->report({"invariants", "S24", std::string(*broken), at.where});
+    }
     watch_state(at.where);
     for (const cfs::Notice& notice : effects.notices) {
         recorder_->publish(FileNotice{at.where, notice.kind, notice.node, notice.number});
@@ -322,6 +327,10 @@ void CfsProgram::let_callers_act(const Where& where) {
         recorder_->publish(FileAsked{where, write->ticket, write->wish});
         inputs_.emplace_back(cfs::Submit{write->ticket, write->ticket, write->wish->change});
     }
+    while (const auto act = churner_.act()) {
+        recorder_->publish(FileAsked{where, act->ticket, act->wish});
+        inputs_.emplace_back(cfs::Submit{act->ticket, act->ticket, act->wish->change});
+    }
     while (const auto act = callers_.act(where.at, *readers_tree_, shown_)) {
         look_around(where, act->caller);
         if (act->wish) {
@@ -339,6 +348,7 @@ void CfsProgram::answer(const Where& where, const cfs::Answer& answer) {
     recorder_->publish(
         FileAnswered{where, answer.ticket, answer.refusal, answer.outcome, answer.epoch});
     writer_.answered(where.at, answer);
+    churner_.answered(answer);
     // The first that a caller does is to look for what it was told.
     if (const auto caller = callers_.answered(where.at, answer)) {
         look_around(where, *caller);
@@ -370,7 +380,7 @@ std::optional<Instant> CfsProgram::deadline() const {
     }
     std::optional<Instant> due = callers_.due();
     const auto wake = wake_at_ ? std::optional(clock_.world(*wake_at_)) : std::nullopt;
-    for (const auto& other : {wake, chooser_.due(), writer_.due()}) {
+    for (const auto& other : {wake, chooser_.due(), writer_.due(), churner_.due()}) {
         due = other && (!due || *other < *due) ? other : due;
     }
     if (!inputs_.empty()) {

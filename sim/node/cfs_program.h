@@ -10,6 +10,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <tuple>
 #include <utility>
 
 #include "cfs/core/replica/member.h"
@@ -18,6 +19,7 @@
 #include "sim/node/store_disk.h"
 #include "sim/trace/file_record.h"
 #include "sim/trace/recorder.h"
+#include "sim/workload/churner.h"
 #include "sim/workload/file_callers.h"
 #include "sim/workload/program.h"
 #include "sim/workload/side_chooser.h"
@@ -56,6 +58,7 @@ class CfsProgram final : public Program {
     void fail_disk() { disk_.fail_once(next_draw()); }
     [[nodiscard]] FileCallers& callers() noexcept { return callers_; }
     [[nodiscard]] SteadyWriter& writer() noexcept { return writer_; }
+    [[nodiscard]] Churner& churner() noexcept { return churner_; }
 
     // Null while it does not run.
     [[nodiscard]] const cfs::Replica* replica() const {
@@ -85,6 +88,7 @@ class CfsProgram final : public Program {
     Duration disk_latency_;
     FileCallers callers_;
     SteadyWriter writer_;
+    Churner churner_;
     SideChooser chooser_;
     std::unique_ptr<cfs::Member> member_;
     cfs::MemberEffects effects_;
@@ -95,8 +99,8 @@ class CfsProgram final : public Program {
     FilePlace shown_;       // the last one at which the state had that tree
     NodeMask members_ = 0;  // of the group, as the last step left them
     Where where_;           // of the present life
-    // The configuration version and the votes in force that the replica was given last.
-    std::pair<std::uint32_t, std::uint32_t> votes_read_;
+    // The configuration version, the votes in force and two_node, as the replica was given last.
+    std::tuple<std::uint32_t, std::uint32_t, bool> votes_read_;
     std::size_t vote_changes_ = 0;  // since the last commit began
     // What the first `batches` of the disk's log amount to.
     struct {

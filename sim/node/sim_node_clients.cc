@@ -49,6 +49,7 @@ DaemonState SimNode::daemon_state() const {
                                                      expected_by_file(world_.options, config));
         state.config = &config;
         state.tie_break = stack_machine_->tie_break();
+        state.two_node = ballot.options().two_node && ballot.two_node();
     }
     return state;
 }

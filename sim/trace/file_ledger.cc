@@ -160,7 +160,10 @@ void FileLedger::on(const FileAnswered& event) {
     }
     Step& done = steps_[static_cast<std::size_t>(*ref)];
     done.acknowledged = true;
-    if (done.overridden || overrides(event.where.node)) {
+    // With two_node, the node that lacks it may go on alone.
+    const FileQuorum& quorum = replicas_.at(event.where.node).quorum;
+    const bool on_one_of_two = quorum.two_node && quorum.half(holders(*ref));
+    if (done.overridden || overrides(event.where.node) || on_one_of_two) {
         overridden_writes_ += done.write ? 1 : 0;
     } else {
         done.committed = event.where.at;
@@ -303,6 +306,7 @@ void FileLedger::on(const FileVotes& event) {
     replicas_.at(event.where.node).earlier_quorums.push_back(quorum);
     quorum.expected = event.expected;
     quorum.tie_break = event.tie_break;
+    quorum.two_node = event.two_node;
     if (event.config == nullptr) {
         return;
     }

@@ -123,7 +123,7 @@ class FileLedger {
     [[nodiscard]] NodeMask former_holders(Ref ref) const;
 
     // ---- votes ---------------------------------------------------------------------------------
-    // The node acts under lowered votes, or as a half with a quorum device.
+    // The node acts under lowered votes, or as a half with a quorum device or two_node.
     [[nodiscard]] bool overrides(std::uint32_t node) const;
     // Whether `nodes` may be a replica quorum for this node.
     [[nodiscard]] bool may_suffice(std::uint32_t node, NodeMask nodes) const;

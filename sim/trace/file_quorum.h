@@ -15,18 +15,20 @@ struct FileQuorum {
     NodeMask listed = 0;         // the node list
     std::uint32_t expected = 0;  // the nodes' votes in force
     std::uint32_t tie_break = 0;
-    bool device = false;  // a quorum device replaces the tie-break node
-    NodeMask group = 0;   // the members of the cfsd's group
+    bool device = false;    // a quorum device replaces the tie-break node
+    NodeMask group = 0;     // the members of the cfsd's group
+    bool two_node = false;  // either node may write alone
 
     [[nodiscard]] std::uint32_t of(NodeMask nodes) const { return votes.of_all(nodes & listed); }
     [[nodiscard]] bool lowered() const { return expected < of(listed); }
     [[nodiscard]] bool same_votes(const FileQuorum& other) const {
         return listed == other.listed && of(listed) == other.of(listed);
     }
-    // The group is a half that only the quorum device can make a quorum.
-    [[nodiscard]] bool device_half() const { return device && 2 * of(group) == of(listed); }
+    [[nodiscard]] bool half(NodeMask nodes) const { return 2 * of(nodes) == of(listed); }
     // Another side may be writing at the same time.
-    [[nodiscard]] bool overrides() const { return lowered() || device_half(); }
+    [[nodiscard]] bool overrides() const {
+        return lowered() || ((device || two_node) && half(group));
+    }
 
     // By the node list's votes. Any two such sets share a node.
     [[nodiscard]] bool majority(NodeMask nodes) const {
@@ -35,7 +37,7 @@ struct FileQuorum {
     }
     // These replicas must be able to write, if their ring is quorate.
     [[nodiscard]] bool must_suffice(NodeMask nodes) const {
-        return majority(nodes) || 2 * of(nodes) > expected;
+        return majority(nodes) || 2 * of(nodes) > expected || (two_node && half(nodes));
     }
     // These replicas may write.
     [[nodiscard]] bool may_suffice(NodeMask nodes) const {

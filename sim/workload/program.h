@@ -22,6 +22,7 @@ struct DaemonState {
     std::uint32_t expected = 0;             // votes of nodes in force, without a device's
     const ClusterConfig* config = nullptr;  // valid until the daemon's next step
     std::uint32_t tie_break = 0;            // a node's index
+    bool two_node = false;
 };
 
 // The way to the daemon. Answers to an action are handed in after the step that asked.

@@ -240,18 +240,18 @@ TEST(Experiment, SaysWhyAnExpectationIsNotMet) {
         load("nodes = 2\nlength = '20s'\nquorum.two_node = true\n"
              "fault = {kind = 'partition', at = '1s', for = '15s', sides = [1, 2]}\n"
              "expect = [{that = 'writable', nodes = 1, within = '1s'},\n"
-             "{that = 'writable', nodes = 2, within = '9s'}, {that = 'no-split-brain'},\n"
+             "{that = 'read-only', nodes = 2, within = '1s'}, {that = 'no-split-brain'},\n"
              "{that = 'no-membership-change'}, {that = 'write-p99', at_most = '1h'},\n"
              "{that = 'delivery-p99', at_most = '10ms'}, {that = 'not-quorate', within = '9s'},\n"
              "{that = 'writable'}, {that = 'one-ring', within = '9s'}]"));
     const std::vector<std::string> details = {"only after 3.",
-                                              "node2 was read-only (",
+                                              "node2 took writes at 16 s",
                                               "both had quorum",
                                               "left its ring at 3.",
                                               "writes failed",
                                               " samples",
                                               "node1 had quorum at 16 s",
-                                              "only after 16",
+                                              "node1 was read-only (",
                                               "node1 was in a ring of node1 at 16 s"};
     ASSERT_EQ(seen.expectations.size(), details.size());
     for (std::size_t index = 0; index < details.size(); ++index) {
