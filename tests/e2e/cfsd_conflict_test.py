@@ -36,8 +36,8 @@ class AdminTest(files.FilesTest):
     def files_status(self, node):
         return json.loads(self.attempt(node, "status", "--json")[1])["files"]
 
-    def override(self, nodes, quorate=False):
-        self.lab.wait_members(nodes, 20, quorate=quorate)
+    def override(self, nodes):
+        self.lab.wait_members(nodes, 20, quorate=False)
         self.pvecm(nodes[0], "expected", str(len(nodes)), "-yes")
         self.wait_writable(nodes)
 
@@ -60,6 +60,13 @@ class AdminTest(files.FilesTest):
     def heal(self):
         self.lab.lab("heal")
         self.lab.wait_members(self.lab.nodes(), 20)
+
+    def saved_files(self, node):
+        """The contents of the files that pvecm can restore, by their path."""
+        wait_for("saved changes", lambda: self.files_status(node)["saved"], 10)
+        self.pvecm(node, "conflict", "restore", "-to", "/run/saved")
+        paths = self.lab.run(node, "find", "/run/saved", "-type", "f", "-printf", "%P\\n").split()
+        return {path: self.lab.run(node, "cat", "/run/saved/" + path) for path in paths}
 
     def assert_nothing_lost(self, **contents):
         """All nodes write, have these files, and report no trouble."""
@@ -111,7 +118,7 @@ class OneSideWrote(AdminTest):
     def test_the_tie_break_node_returns_first(self):
         self.ring([OURS] * 2, token=500, quorum="two_node: 1")
         self.power_off(1)
-        self.override([2], quorate=True)
+        self.wait_status([2], writable=True, synced=[2])
         self.write(2, "a", "of the survivor")
         self.shut_down(2)
         self.boot(1)
@@ -123,6 +130,18 @@ class OneSideWrote(AdminTest):
         self.cannot_write(1)
         self.start(2)
         self.assert_nothing_lost(a="of the survivor")
+
+    def test_an_override_ends_beside_a_majority(self):
+        """Node 1 stays off, so the votes present never reach the configured ones."""
+        self.ring([OURS] * 5, token=500)
+        self.power_off(1)
+        self.lab.lab("partition", "2", "1,3,4,5")
+        self.override([2])
+        self.write(3, "a", "of the majority")
+        self.lab.lab("heal")
+        self.wait_status([2, 3, 4, 5], 25, writable=True, synced=[2, 3, 4, 5], override=False)
+        self.assertEqual(self.read(2, "a"), "of the majority")
+        self.assertRegex(self.pvecm(2, "status"), r"Expected votes: +5\n")
 
     def test_an_emptied_node_makes_no_majority(self):
         self.ring([OURS] * 3, token=500)
@@ -136,6 +155,84 @@ class OneSideWrote(AdminTest):
         self.assertRegex(self.pvecm(3, "status"), r"is read-only\n(.*\n)+Waiting for: +node1\nWhat to do: .*\n$")
         self.boot(1)
         self.assert_nothing_lost(a="acknowledged")
+
+
+class LostDisk(AdminTest):
+    """Only node 1 still has an acknowledged file, and its history has forgotten the write."""
+
+    LOCKER = "import os, sys\nfor _ in range(2500):\n    os.mkdir(sys.argv[1])\n    os.rmdir(sys.argv[1])"
+
+    def lose(self, damage):
+        self.ring([OURS] * 3, token=500)
+        self.lab.run(1, "mkdir", "-p", MOUNT + "/priv/lock")
+        self.write(1, "shared", "before")
+        self.spread(1, 2, 3)
+        self.shut_down(3)
+        self.stop(2)
+        self.lab.run(2, "cp", "-a", STATE, "/run/image")
+        self.start(2)
+        self.wait_writable([1, 2])
+        self.write(1, "a", "acknowledged")
+        self.lab.lab("run", "1", "python3", "-c", self.LOCKER, MOUNT + "/priv/lock/busy", timeout=300)
+        self.power_off(1, 2)
+        self.lab.run(2, "sh", "-c", damage)
+        self.boot(2, 3)
+        self.lab.wait_members([2, 3], 15)
+        self.pvecm(2, "expected", "2", "-yes")
+        for _ in range(2):
+            self.wait_status([2, 3], writable=True, synced=[2, 3])
+            self.power_off(2, 3)
+            self.boot(2, 3)
+        self.wait_status([2, 3], writable=True, override=False)
+        self.write(2, "shared", "after")
+        self.boot(1)
+        self.wait_status([1, 2, 3], 25, writable=True, synced=[1, 2, 3])
+        self.assertEqual(self.read(1, "shared"), "after")
+        self.assertEqual(self.saved_files(1), {"a": "acknowledged"})
+
+    @harness.long_only
+    def test_an_emptied_disk(self):
+        self.lose("rm -r " + STATE)
+
+    @harness.long_only
+    def test_an_old_disk_image(self):
+        self.lose("rm -r %s && cp -a /run/image %s" % (STATE, STATE))
+
+
+class TwoNode(AdminTest):
+    def both_write(self):
+        self.ring([OURS] * 2, token=500, quorum="two_node: 1")
+        self.lab.lab("partition", "1", "2")
+        for node in 1, 2:
+            self.wait_status([node], writable=True, synced=[node], override=True)
+            self.write(node, "a", "of node %d" % node)
+
+    def test_either_node_writes_alone(self):
+        self.ring([OURS] * 2, token=500, quorum="two_node: 1")
+        for dead, survivor in (1, 2), (2, 1):
+            self.power_off(dead)
+            self.wait_status([survivor], writable=True, synced=[survivor], override=True)
+            self.write(survivor, "a", "of node %d" % survivor)
+            self.boot(dead)
+            self.assert_nothing_lost(a="of node %d" % survivor)
+
+    def test_the_fenced_node_loses(self):
+        self.both_write()
+        self.power_off(1)
+        self.lab.lab("heal")
+        self.boot(1)
+        self.wait_status([1, 2], 25, writable=True, synced=[1, 2])
+        self.assertEqual(self.read(1, "a"), "of node 2")
+        self.assertEqual(self.saved_files(1), {"a": "of node 1"})
+
+    @harness.long_only
+    def test_without_fencing_the_administrator_chooses(self):
+        self.both_write()
+        self.heal()
+        self.wait_status([1, 2], obstacle="conflict")
+        self.pvecm(1, "conflict", "keep", "node2")
+        self.assertEqual(self.read(1, "a"), "of node 2")
+        self.assertEqual(self.saved_files(1), {"a": "of node 1"})
 
 
 class BothSidesWrote(AdminTest):

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """cfsd where half of the votes is all there is: two nodes, one tie-break node, an administrator's word.
 
-votequorum calls both halves of a two_node cluster quorate. The files must never be written in both.
+Without two_node, which cfsd_conflict_test.py covers, the files must never be written in both halves.
 """
 
 import os
@@ -17,9 +17,9 @@ ROUNDS = 10 if harness.FULL else 2
 
 class TwoNodes(chaos.ChaosTest):
     def pair(self):
-        """With wait_for_all, as two_node brings it: a tie-break node that returns alone would write
+        """With wait_for_all: a tie-break node that returns alone would write
         before it has heard of what the other one was told to do, and both would be named."""
-        self.storm(2, quorum="two_node: 1")
+        self.storm(2, quorum="auto_tie_breaker: 1\nwait_for_all: 1")
 
     def expected_1(self, node):
         said = self.lab.run(node, PVECM, "expected", "1", "-yes")
@@ -45,7 +45,7 @@ class TwoNodes(chaos.ChaosTest):
             self.heal()
             self.wait_writable([1, 2])
             self.goes_on_writing(2)
-        self.judge("two_node, %d cuts" % ROUNDS)
+        self.judge("tie-break, %d cuts" % ROUNDS)
 
     def test_deaths(self):
         """The tie-break node is enough; the other one is not, says so, and can be told to be."""
@@ -65,8 +65,8 @@ class TwoNodes(chaos.ChaosTest):
             self.kill_at_once([(1, "cfsd")])
         self.wait_status([2], writable=False, obstacle="insufficient")
         self.kill_at_once([(1, "totemd")])
-        self.lab.wait_members([2], 15)
-        self.wait_status([2], writable=False, obstacle="insufficient")
+        self.lab.wait_members([2], 15, quorate=False)
+        self.wait_status([2], writable=False, obstacle="no-quorum")
         self.wait_log(2, "too few members take part")
         self.assertIn("Permission denied", self.cannot_write(2))
         self.expected_1(2)
@@ -81,7 +81,7 @@ class TwoNodes(chaos.ChaosTest):
         self.revive([(1, "cfsd")])
         self.wait_writable([1, 2])
         self.goes_on_writing(1)
-        self.judge("two_node, deaths")
+        self.judge("tie-break, deaths")
 
 
 class OtherFilesystem(chaos.ChaosTest):

@@ -94,10 +94,10 @@ def unpack_peer():
     subprocess.run([os.path.join(SOURCE, "packaging", "unpack-peer"), PEER], check=True)
 
 
-def released():
-    """The directory with totemd and cfsd of the last release, which are built at the first call."""
-    directory = os.path.join(BUILD, "released")
-    subprocess.run([os.path.join(SOURCE, "tests", "support", "build-released"), directory], check=True)
+def released(commit="0641bc7"):
+    """The directory with totemd and cfsd of a release, which are built at the first call."""
+    directory = os.path.join(BUILD, "released" if commit == "0641bc7" else "released-" + commit)
+    subprocess.run([os.path.join(SOURCE, "tests", "support", "build-released"), directory, commit], check=True)
     return os.path.join(directory, "build", "bin")
 
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A cluster of the last release is upgraded one node at a time, and keeps its quorum and its files."""
+"""A cluster of a release is upgraded one node at a time, and keeps its quorum and its files."""
 
 import json
 import os
@@ -12,11 +12,29 @@ import harness
 NODES = (1, 2, 3)
 
 
-@harness.long_only  # it builds the release first
-class RollingUpgrade(files.FilesTest):
-    def replace(self, node, programs):
-        """Restarts totemd of `node` from `programs`, while the others write and watch their quorum."""
-        others = [other for other in NODES if other != node]
+class UpgradeTest(files.FilesTest):
+    def old_cluster(self, released, nodes=NODES, **options):
+        self.lab = self.cluster([harness.OURS] * len(nodes), secauth=True, **options)
+        self.addCleanup(self.show_cfsd_logs, self.lab)
+        self.lab.programs = dict.fromkeys(nodes, released)
+        self.lab.start()
+        self.lab.wait_members(nodes, 15)
+        for node in nodes:
+            self.start(node)
+        self.wait_writable(nodes)
+        self.kept = {}
+        self.keep(1)
+
+    def keep(self, node):
+        name = "file%d" % len(self.kept)
+        text = (name + " of node %d\n" % node) * 200
+        self.lab.run(node, "sh", "-c", 'printf %s "$2" | dd of="$1" conv=fsync', "sh", files.MOUNT + "/" + name, text)
+        self.kept[name] = text
+
+    def replace(self, node, programs, cfsd):
+        """Restarts totemd of `node` from `programs` and cfsd from `cfsd`, while the others write and watch their quorum."""
+        nodes = self.lab.nodes()
+        others = [other for other in nodes if other != node]
         seen = {other: len(self.lab.log(other)) for other in others}
         self.stop(node)
         self.lab.stop(node)
@@ -25,12 +43,12 @@ class RollingUpgrade(files.FilesTest):
         self.keep(others[0])
         self.lab.programs[node] = programs
         self.lab.start(node)
-        self.lab.wait_members(NODES, 15)
-        self.start_cfsd(node, harness.released())
-        self.wait_writable(NODES)
-        for writer in NODES:
+        self.lab.wait_members(nodes, 15)
+        self.start_cfsd(node, cfsd)
+        self.wait_writable(nodes)
+        for writer in nodes:
             self.keep(writer)
-        for reader in NODES:
+        for reader in nodes:
             self.assertEqual({name: self.read(reader, name) for name in self.kept}, self.kept)
         for other in others:
             self.assertNotIn("non-primary component", self.lab.log(other)[seen[other]:])
@@ -39,6 +57,16 @@ class RollingUpgrade(files.FilesTest):
         ring_programs, self.lab.programs[node] = self.lab.programs[node], programs
         self.start(node)
         self.lab.programs[node] = ring_programs
+
+    def assert_nothing_saved(self):
+        for node in self.lab.nodes():
+            status = self.lab.run(node, os.path.join(harness.BIN, "pvecm"), "status", "--json")
+            self.assertEqual(json.loads(status)["files"]["saved"], [])
+
+
+@harness.long_only  # it builds the release first
+class RollingUpgrade(UpgradeTest):
+    """From release 0641bc7."""
 
     def replace_cfsd(self, node):
         """Old and new replicas may be read-only together. No node loses or invents a file."""
@@ -58,36 +86,20 @@ class RollingUpgrade(files.FilesTest):
         self.keep(1)
         for reader in NODES:
             self.assertEqual({name: self.read(reader, name) for name in self.kept}, self.kept)
-            status = self.lab.run(reader, os.path.join(harness.BIN, "pvecm"), "status", "--json")
-            self.assertEqual(json.loads(status)["files"]["saved"], [])
+        self.assert_nothing_saved()
         self.stop(2)
         self.assertIn("made by a later version", self.lab.run(
             2, os.path.join(harness.released(), "cfsd"), "-f", check=False))
 
-    def keep(self, node):
-        name = "file%d" % len(self.kept)
-        text = (name + " of node %d\n" % node) * 200
-        self.lab.run(node, "sh", "-c", 'printf %s "$2" | dd of="$1" conv=fsync', "sh", files.MOUNT + "/" + name, text)
-        self.kept[name] = text
-
     def upgrade(self, transport):
         released = harness.released()
-        self.lab = self.cluster([harness.OURS] * len(NODES), transport=transport, secauth=True)
-        self.addCleanup(self.show_cfsd_logs, self.lab)
-        self.lab.programs = dict.fromkeys(NODES, released)
-        self.lab.start()
-        self.lab.wait_members(NODES, 15)
+        self.old_cluster(released, transport=transport)
         for node in NODES:
-            self.start(node)
-        self.wait_writable(NODES)
-        self.kept = {}
-        self.keep(1)
-        for node in NODES:
-            self.replace(node, harness.BIN)
+            self.replace(node, harness.BIN, released)
         for node in NODES:
             self.lab.wait_log(node, re.compile(r"Path to node \d on network 0 is up"))
         # The way back. Closing the cluster fails the test if any node has logged a malformed frame.
-        self.replace(2, released)
+        self.replace(2, released, released)
         self.upgrade_cfsd()
 
     def test_over_udpu(self):
@@ -95,6 +107,32 @@ class RollingUpgrade(files.FilesTest):
 
     def test_over_udp(self):
         self.upgrade("udp")
+
+
+@harness.long_only  # it builds the release first
+class RollingUpgradeOfBothDaemons(UpgradeTest):
+    """From release 94bb336, whose replicas write together with the current ones."""
+
+    def upgrade(self, order, **options):
+        released = harness.released("94bb336")
+        self.old_cluster(released, sorted(order), **options)
+        for node in order:
+            self.replace(node, harness.BIN, harness.BIN)
+        self.assert_nothing_saved()
+        self.replace(order[0], released, released)  # the way back
+
+    def test_from_the_first_node_over_udpu(self):
+        self.upgrade((1, 2, 3), transport="udpu")
+
+    def test_from_the_last_node_over_udp(self):
+        self.upgrade((3, 2, 1), transport="udp")
+
+    def test_over_knet(self):
+        self.upgrade((2, 1, 3), transport="knet")
+
+    def test_with_two_node(self):
+        """Node 2 comes first: of the old replicas, only the tie-break node writes alone."""
+        self.upgrade((2, 1), quorum="two_node: 1")
 
 
 if __name__ == "__main__":

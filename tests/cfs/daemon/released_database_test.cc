@@ -1,4 +1,4 @@
-// A database of the released cfsd opens whole. tests/data/released/README.md says what it holds.
+// The databases of the released cfsd open whole. Each fixture's README.md says what it holds.
 #include <filesystem>
 #include <fstream>
 #include <map>
@@ -6,9 +6,12 @@
 
 #include <gtest/gtest.h>
 
+#include "cfs/control/history.h"
+#include "cfs/core/replica/promise_record.h"
 #include "cfs/daemon/config_copy.h"
 #include "cfs/daemon/config_reissue.h"
 #include "cfs/daemon/file_pages.h"
+#include "cfs/daemon/history_thread.h"
 #include "cfs/daemon/saved_changes.h"
 #include "cfs/daemon/store_thread.h"
 #include "cfs/store/sqlite_store.h"
@@ -37,6 +40,10 @@ class ReleasedDatabase : public ::testing::Test {
     [[nodiscard]] Store& store() { return *store_; }
     [[nodiscard]] Loaded loaded() { return load_whole(*store_).value(); }
 
+    // The fixtures of both releases were made by nearly the same steps.
+    void expect_files_and_history(std::uint64_t inodes);
+    void expect_saved_changes();
+
     // The last byte of user_version, in the header where a released cfsd reads it.
     static int format_of(const std::string& file) {
         return std::ifstream(file, std::ios::binary).seekg(63).get();
@@ -47,7 +54,7 @@ class ReleasedDatabase : public ::testing::Test {
     std::unique_ptr<SqliteStore> store_;
 };
 
-TEST_F(ReleasedDatabase, HasAllItsFilesAndItsHistory) {
+void ReleasedDatabase::expect_files_and_history(std::uint64_t inodes) {
     const Loaded whole = loaded();
     const TreeView& tree = whole.state.tree();
     std::string large;
@@ -64,12 +71,16 @@ TEST_F(ReleasedDatabase, HasAllItsFilesAndItsHistory) {
         ASSERT_TRUE(tree.resolve(name)) << name;
         EXPECT_TRUE(text_of(*tree.resolve(name)) == text) << name;
     }
-    EXPECT_EQ(tree.summary().inodes, 15U);
+    EXPECT_EQ(tree.summary().inodes, inodes);
     ASSERT_TRUE(tree.resolve("priv/lock/held"));
     EXPECT_EQ(tree.resolve("priv/lock/held")->writer, NodeId{3});
     EXPECT_EQ(whole.state.history().records().front().position.index, 1U);
     EXPECT_EQ(whole.state.history().records().back().subject, "/override");
-    EXPECT_EQ(whole.promise.epoch, 6U);
+}
+
+TEST_F(ReleasedDatabase, HasAllItsFilesAndItsHistory) {
+    expect_files_and_history(15);
+    EXPECT_EQ(loaded().promise.epoch, 6U);
 }
 
 TEST_F(ReleasedDatabase, AReplicaStartsFromIt) {
@@ -92,7 +103,7 @@ TEST_F(ReleasedDatabase, TheFirstCommitUpgradesItAfterABackup) {
     EXPECT_EQ(loaded().state.digest(), before.state.digest());
 }
 
-TEST_F(ReleasedDatabase, ItsSavedChangesAreListedReadAndDismissed) {
+void ReleasedDatabase::expect_saved_changes() {
     SavedChanges saved(store());
     EXPECT_TRUE(saved.refresh().empty());
     ASSERT_EQ(saved.sets().size(), 1U);
@@ -110,6 +121,8 @@ TEST_F(ReleasedDatabase, ItsSavedChangesAreListedReadAndDismissed) {
     EXPECT_TRUE(store().asides()->empty());
 }
 
+TEST_F(ReleasedDatabase, ItsSavedChangesAreListedReadAndDismissed) { expect_saved_changes(); }
+
 TEST_F(ReleasedDatabase, ItsConfigurationIsReissuedOnce) {
     State state = loaded().state;
     const SavedConfig discarded{7, {}};
@@ -119,6 +132,45 @@ TEST_F(ReleasedDatabase, ItsConfigurationIsReissuedOnce) {
     ASSERT_EQ(state.apply(7, write).outcome.error, Errno::kOk);
     EXPECT_EQ(config_version_of(text_of(*state.tree().resolve("corosync.conf"))), 8U);
     EXPECT_FALSE(reissue_config(state.tree(), discarded));
+}
+
+class SecondRelease : public ReleasedDatabase {
+    [[nodiscard]] std::string fixture() const override { return "release_94bb336/cfs.db"; }
+};
+
+TEST_F(SecondRelease, HasAllItsFilesAndItsSavedChanges) {
+    expect_files_and_history(16);
+    EXPECT_TRUE(loaded().state.tree().resolve("private")->owner_only);
+    expect_saved_changes();
+}
+
+TEST_F(SecondRelease, AReplicaKnowsOfTheWriteUnderAnOverride) {
+    const Loaded whole = loaded();
+    auto record = decode_promise_record(whole.promise.record);
+    ASSERT_TRUE(record);
+    record->complete(whole.promise.epoch, whole.state.history());
+    EXPECT_EQ(record->lineage.last_write().position, whole.state.position());
+    EXPECT_FALSE(record->lineage.last_write().regular());
+}
+
+TEST_F(SecondRelease, TheHistoryOfFilesOpens) {
+    const std::string history = std::filesystem::path(path()).replace_filename("history.db");
+    for (const std::string suffix : {"", "-wal"}) {
+        std::filesystem::copy_file(
+            QUORATE_SOURCE_DIR "/tests/data/release_94bb336/history.db" + suffix, history + suffix);
+    }
+    const auto warn = [](const std::string& text) { ADD_FAILURE() << text; };
+    constexpr std::uint32_t kForEver = 0x7fffffff;  // s
+    HistoryThread thread({history, {kForEver, 1U << 24U}, warn, 0},
+                         std::make_shared<const TreeView>(loaded().state.snapshot()));
+    const control::Reply list =
+        thread.answer({.command = std::string(control::kHistoryList), .path = "/alone"});
+    const auto versions = control::decode_history_page(list.data).value().versions;
+    ASSERT_EQ(versions.size(), 2U) << list.error;  // removed when the other side won, and created
+    const control::Reply read = thread.answer({.command = std::string(control::kHistoryRead),
+                                               .path = "/alone",
+                                               .version = versions.back().number});
+    EXPECT_EQ(read.data, "alone\n") << read.error;
 }
 
 class Format2Database : public ReleasedDatabase {
