@@ -67,11 +67,10 @@ void Components::on(const ContactChanged& event) {
 void Components::on(const StateChanged& event) {
     advance(event.where.at);
     nodes_[event.where.node].operational = event.to == totem::State::kOperational;
-    // While the token still passes a one-way cut, Totem's own rule (R12) can come first.
-    if (since_ == Since::kSplit && event.to == totem::State::kGather &&
-        event.reason == totem::GatherReason::kFailedToReceive) {
-        since_ = Since::kAnything;
-    }
+    // While the token still passes a one-way cut, Totem's own rule (R12) can come first. That lifts
+    // the bound of L10, and nothing else.
+    deaf_ = deaf_ || (event.to == totem::State::kGather &&
+                      event.reason == totem::GatherReason::kFailedToReceive);
     if (since_ == Since::kNothing && !changed_at_) {
         violate(event.where, "L7",
                 "left its ring, although two-way links still connect exactly " +
@@ -149,6 +148,7 @@ void Components::follow_change(Instant at) {
     }
     disturbed_at_ = at;
     backs_off_ = withdrawn_ != 0;
+    deaf_ = false;
 }
 
 void Components::advance(Instant now) {
@@ -160,7 +160,7 @@ void Components::advance(Instant now) {
         follow_change(*std::exchange(changed_at_, std::nullopt));
     }
     const Duration bound =
-        since_ == Since::kSplit
+        since_ == Since::kSplit && !deaf_
             ? exclusion_bound(options_)
             : formation_bound(options_) + (backs_off_ ? readmission_bound(options_) : Duration{});
     if (since_ != Since::kNothing && !changed_at_ && now > disturbed_at_ + bound) {
@@ -178,7 +178,7 @@ void Components::check_settled(Instant now) {
         const std::uint32_t lowest = count_of(~component & (component - 1));
         if (!node.operational || node.members != component || !(node.ring == nodes_[lowest].ring)) {
             const char* const slow = (withdrawn_ & component) != 0 ? "L12" : "L7";
-            violate(Where{now, index, 0}, since_ == Since::kSplit ? "L10" : slow,
+            violate(Where{now, index, 0}, since_ == Since::kSplit && !deaf_ ? "L10" : slow,
                     "not in one operational ring of " + members_text(component) + ", " +
                         text(now - disturbed_at_) + " after these were left connected");
         }

@@ -62,6 +62,7 @@ class Components : public Checker {
     Since since_ = Since::kAnything;
     Instant disturbed_at_{};
     bool backs_off_ = false;  // a node has been withdrawn since then
+    bool deaf_ = false;       // a node has failed to receive since then
 };
 
 }  // namespace sim

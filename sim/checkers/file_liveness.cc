@@ -30,7 +30,41 @@ void FileLiveness::on(const FileStatus& event) {
     if (replica.epoch != event.status->epoch) {
         replica.epoch = event.status->epoch;
         replica.waits_from = event.where.at;
+        replica.commits = 0;
     }
+}
+
+void FileLiveness::on(const FilesFailed& event) {
+    replicas_[event.where.node] = {};
+    if (event.fate != DiskFate::kKept && event.fate != DiskFate::kPowerCut) {
+        promises_[event.where.node].opened = 0;
+    }
+}
+
+// The first commit that ends on a writable node may have begun before its epoch opened.
+void FileLiveness::on(const FileStored& event) {
+    const FileLedger::Replica& stored = ledger_->replica(event.where.node);
+    Promises& promises = promises_[event.where.node];
+    promises.votes.try_emplace(event.promise, stored.promised_by);
+    if (stored.writable && ++replicas_[event.where.node].commits > 1) {
+        promises.opened = replicas_[event.where.node].epoch;
+    }
+}
+
+bool FileLiveness::lack_earlier_votes(NodeMask members, const FileQuorum& now) const {
+    std::uint64_t opened = 1;
+    std::multimap<std::uint64_t, FileQuorum> promised;
+    for (std::uint32_t node = 0; node < nodes_; ++node) {
+        if ((members & mask_of(node)) != 0) {
+            opened = std::max(opened, promises_[node].opened);
+            promised.insert(promises_[node].votes.begin(), promises_[node].votes.end());
+        }
+    }
+    return !now.lowered() &&
+           std::any_of(promised.lower_bound(opened), promised.end(), [&](const auto& each) {
+               const FileQuorum& then = each.second;
+               return !then.same_votes(now) && !then.lowered() && !then.majority(members);
+           });
 }
 
 void FileLiveness::on(const FilesDue& event) {
@@ -46,6 +80,10 @@ void FileLiveness::check_writable(const FilesDue& event) {
     const cfs::Status& status = *event.status;
     if (status.obstacle == cfs::Obstacle::kFounding && event.members != all_nodes(nodes_)) {
         return;  // rightly, as its promise is on its disk for good
+    }
+    if (status.obstacle == cfs::Obstacle::kEarlierVotes &&
+        lack_earlier_votes(event.members, ledger_->replica(event.where.node).quorum)) {
+        return;
     }
     if (status.obstacle != cfs::Obstacle::kNone) {
         std::string waited;

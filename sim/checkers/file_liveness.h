@@ -16,7 +16,11 @@ namespace sim {
 class FileLiveness : public Checker {
   public:
     FileLiveness(Findings& findings, const FileLedger& ledger, std::uint32_t nodes)
-        : Checker("file-liveness", findings), ledger_(&ledger), replicas_(nodes), nodes_(nodes) {}
+        : Checker("file-liveness", findings),
+          ledger_(&ledger),
+          replicas_(nodes),
+          promises_(nodes),
+          nodes_(nodes) {}
 
     using Checker::on;
     void on(const FileAsked& event) override {
@@ -27,7 +31,8 @@ class FileLiveness : public Checker {
         replicas_[event.where.node].asked.erase(event.ticket);
     }
     void on(const FileRead& event) override { check_waits(event.where); }
-    void on(const FilesFailed& event) override { replicas_[event.where.node] = {}; }
+    void on(const FilesFailed& event) override;
+    void on(const FileStored& event) override;
     void on(const FilesWoke& event) override {
         replicas_[event.where.node].waits_from = event.where.at;
     }
@@ -39,12 +44,21 @@ class FileLiveness : public Checker {
         std::map<std::uint64_t, Instant> asked;  // wishes without an answer
         Instant waits_from{};                    // nobody has waited in vain for longer
         std::uint64_t epoch = 0;                 // the open one
+        std::uint32_t commits = 0;               // while it was writable in that epoch
     };
+    struct Promises {
+        std::map<std::uint64_t, FileQuorum> votes;  // by epoch
+        std::uint64_t opened = 0;  // the last epoch that its disk must know to have opened
+    };
+    // They are no majority by the votes of the last epoch that they know to have opened, or of a
+    // later one that they promised (internals/replication.md, "Changing votes").
+    [[nodiscard]] bool lack_earlier_votes(NodeMask members, const FileQuorum& now) const;
     void check_waits(const Where& where);
     void check_writable(const FilesDue& event);
 
     const FileLedger* ledger_;
     std::vector<Replica> replicas_;
+    std::vector<Promises> promises_;
     std::uint32_t nodes_;
 };
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <utility>
 
 namespace sim {
 
@@ -12,6 +13,8 @@ constexpr std::chrono::milliseconds kBurstMax{50};
 constexpr std::chrono::seconds kHoldDownLeast{2};
 constexpr std::uint32_t kHoldDownDoublings = 3;
 constexpr int kHeartbeatsRemembered = 64;
+constexpr std::chrono::milliseconds kRoundWaitLeast{5};
+constexpr std::uint32_t kMissesForRelapse = 3;
 // Telling a burst from a dead path takes time that does not shrink with the token timeout.
 constexpr std::chrono::milliseconds kDetectionLeast{200};
 
@@ -24,6 +27,7 @@ bool is_out(PathCondition condition) { return condition >= PathCondition::kDead;
 PathHealth::PathHealth(Findings& findings, const Options& options)
     : Checker("path-health", findings),
       token_(options.ring.token),
+      latency_(options.latency.least),
       detection_(std::max<Duration>(token_ / 2, kDetectionLeast)),
       memory_(token_ / 10 * kHeartbeatsRemembered),
       directions_(all_directions(options.networks.count, options.nodes)),
@@ -85,6 +89,21 @@ void PathHealth::on(const NetworksChanged& event) {
     state_ = next;
     pairs_work_since_ =
         state_.every_pair_works() ? std::optional(pairs_work_since_.value_or(now)) : std::nullopt;
+}
+
+// Jitter alone can make a clean path miss rounds.
+void PathHealth::on(const LinkFrameArrived& event) {
+    History& history = history_[event.path];
+    if (std::exchange(history.round, event.sent_at) != event.sent_at &&
+        !std::exchange(history.round_late, false)) {
+        history.late_rounds = 0;
+    }
+    const bool late = event.where.at - event.sent_at >= latency_ + kRoundWaitLeast;
+    if (late && !std::exchange(history.round_late, true) &&
+        ++history.late_rounds >= kMissesForRelapse &&
+        history.by_receiver.fault != totem::link::Fault::kNone) {
+        history.relapsed_at = event.where.at;
+    }
 }
 
 // ---- what nodes say -----------------------------------------------------------------------------
@@ -192,8 +211,8 @@ std::optional<Instant> PathHealth::recovered_by(Direction path) const {
     // A lossy path may fail several times within one outage, and its losses must first age out.
     const std::uint32_t repeats = std::max(history.outages, 1U) - 1 + (history.lossy ? 1 : 0);
     const Duration hold_down = kHoldDownLeast * (1U << std::min(repeats, kHoldDownDoublings));
-    return std::max(history.since, *pairs_work_since_) + (repeats > 0 ? memory_ : Duration{}) +
-           hold_down + token_;
+    return std::max({history.since, history.relapsed_at, *pairs_work_since_}) +
+           (repeats > 0 ? memory_ : Duration{}) + hold_down + token_;
 }
 
 void PathHealth::check_recovered(Instant now, Direction path) {

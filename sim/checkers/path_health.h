@@ -21,6 +21,7 @@ class PathHealth : public Checker {
     void on(const PathReported& event) override;
     void on(const TokenSent& event) override;
     void on(const DatagramSent& event) override;
+    void on(const LinkFrameArrived& event) override;
 
   private:
     // What one end says about one direction.
@@ -41,6 +42,10 @@ class PathHealth : public Checker {
         Report by_receiver;
         Instant used_at{};
         std::uint32_t tokens_elsewhere = 0;  // since used_at
+        Instant round{};                     // when the last round that arrived was sent
+        bool round_late = false;
+        std::uint32_t late_rounds = 0;  // in a row
+        Instant relapsed_at{};  // so many were late that the hold-down time may have begun again
     };
 
     void change(Instant now, Direction path, PathCondition next);
@@ -56,6 +61,7 @@ class PathHealth : public Checker {
     [[nodiscard]] static std::string name_of(Direction path);
 
     Duration token_;
+    Duration latency_;  // the least
     Duration detection_;
     Duration memory_;  // how long a node's loss statistics reach back
     std::vector<Direction> directions_;

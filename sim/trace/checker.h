@@ -78,6 +78,7 @@ class Checker {
     virtual void on(const ContactChanged& /*event*/) {}
     virtual void on(const PathReported& /*event*/) {}
     virtual void on(const DatagramSent& /*event*/) {}
+    virtual void on(const LinkFrameArrived& /*event*/) {}
     virtual void on(const TokenArrived& /*event*/) {}
     virtual void on(const TokenHandled& /*event*/) {}
     virtual void on(const Woke& /*event*/) {}

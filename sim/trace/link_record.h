@@ -51,6 +51,12 @@ struct DatagramSent {
     NodeId to = totem::kNoNode;  // kNoNode: all nodes
     totem::FrameType kind{};
 };
+// A frame of the link layer reached a node that has several networks.
+struct LinkFrameArrived {
+    Where where;
+    Direction path;
+    Instant sent_at{};  // the same for all frames of one round of heartbeats
+};
 // A regular or commit token reached a node that has several networks. TokenHandled follows.
 struct TokenArrived {
     Where where;

@@ -136,6 +136,12 @@ void World::arrive(std::uint32_t node, Packet packet) {
     if (packet.sent_at < healed_at_ && !packet.sealed_only && !packet.ignorable) {
         stragglers_.push_back({now_, node, nodes_[node]->life()});
     }
+    if (packet.link_frame && options_.networks.count > 1) {
+        recorder_.tell_checkers(
+            LinkFrameArrived{{now_, node, nodes_[node]->life()},
+                             {static_cast<std::uint32_t>(packet.link), packet.from, node},
+                             packet.sent_at});
+    }
     if (!packet.sealed_only || options_.sealed) {
         nodes_[node]->arrive(now_, std::move(packet));
     }

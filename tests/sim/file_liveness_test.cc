@@ -63,6 +63,37 @@ TEST(FileLiveness, AClusterIsFoundedByAllOrNotAtAll) {
     EXPECT_EQ(verdict(one_away), "");
 }
 
+// Node 1 gets three votes of five, and is alone later.
+TEST(FileLiveness, NewVotesAloneSufficeOnceAnEpochHasOpenedByThem) {
+    const auto alone = [](bool opened, cfs::Obstacle obstacle) {
+        FileTale h;
+        h.form_files();
+        ClusterConfig config{.version = 2, .listed = 0b111, .votes = {}};
+        config.votes.give(0, 3);
+        cfs::Status status;
+        for (std::uint32_t node = 0; node < 3; ++node) {
+            h.publish(FileVotes{FileTale::at(node), 5, 5, false, &config});
+        }
+        h.open(2);
+        if (opened) {
+            status.obstacle = cfs::Obstacle::kNone;
+            status.epoch = 2;
+            status.members = status.synced = {id_of(0), id_of(1), id_of(2)};
+            h.publish(FileStatus{FileTale::at(0), &status});
+            h.store(0);
+            h.store(0);
+        }
+        status.obstacle = obstacle;
+        status.waiting_for = {id_of(1)};
+        h.publish(FilesDue{
+            .where = FileTale::at(0), .members = 0b001, .enough = true, .status = &status});
+        return h.property();
+    };
+    EXPECT_EQ(alone(false, cfs::Obstacle::kEarlierVotes), "");
+    EXPECT_EQ(alone(false, cfs::Obstacle::kInsufficient), "L9");
+    EXPECT_EQ(alone(true, cfs::Obstacle::kEarlierVotes), "L9");
+}
+
 TEST(FileLiveness, EveryWishIsAnsweredInTime) {
     const auto answered = [](std::chrono::seconds after, auto meanwhile) {
         FileTale h;

@@ -1,0 +1,96 @@
+// The exceptions of the checkers of paths and of fast exclusion are no wider than documented.
+#include <chrono>
+#include <string>
+
+#include <gtest/gtest.h>
+
+#include "sim/checkers/components.h"
+#include "sim/checkers/path_health.h"
+
+namespace sim::link_checkers_test {
+
+using namespace std::chrono_literals;
+
+Where at(Duration time, std::uint32_t node) { return {Instant{time}, node, 1}; }
+
+std::string property(const Findings& findings) {
+    return findings.first().value_or(Violation{}).property;
+}
+
+// Network 0 is dead from 10 s to 12 s. Node 2 still calls it faulty at `checked`.
+std::string still_faulty(Duration checked, std::initializer_list<Duration> delays) {
+    Options options;
+    options.nodes = 2;
+    options.networks.count = 2;
+    options.ring.token = 300ms;
+    Findings findings;
+    PathHealth checker(findings, options);
+    const Direction path{0, 0, 1};
+    NetworkState state(2, 2);
+    state.paths[path] = PathCondition::kDead;
+    checker.on(NetworksChanged{at(10s, 0), &state});
+    PathReported sender{at(10100ms, 0), {}, {}};
+    sender.status.peer = id_of(1);
+    sender.status.state = totem::link::PathState::kDown;
+    PathReported receiver{at(10100ms, 1), {}, sender.status};
+    receiver.status.peer = id_of(0);
+    sender.status.out.fault = receiver.status.in.fault = totem::link::Fault::kDead;
+    checker.on(sender);
+    checker.on(receiver);
+    const NetworkState clean(2, 2);
+    checker.on(NetworksChanged{at(12s, 0), &clean});
+    Duration sent = 13s;
+    for (const Duration delay : delays) {
+        sent += 30ms;
+        checker.on(LinkFrameArrived{at(sent + delay, 1), path, Instant{sent}});
+    }
+    checker.on(DatagramSent{at(checked, 0)});
+    return property(findings);
+}
+
+TEST(PathHealth, OnlyThreeLateRoundsInARowProlongTheHoldDown) {
+    EXPECT_EQ(still_faulty(14200ms, {}), "");
+    EXPECT_EQ(still_faulty(14500ms, {}), "N6");
+    EXPECT_EQ(still_faulty(14500ms, {6ms, 6ms, 6ms}), "");
+    EXPECT_EQ(still_faulty(15500ms, {6ms, 6ms, 6ms}), "N6");
+    EXPECT_EQ(still_faulty(14500ms, {6ms, 6ms, 1ms, 6ms}), "N6");
+    EXPECT_EQ(still_faulty(14500ms, {4ms, 4ms, 4ms}), "N6");
+}
+
+// Node 3 is cut off at 20 s, and node 1 fails to receive. The others install their ring `after`
+// that.
+std::string excluded(Duration after, bool loser_knows) {
+    Options options;
+    options.nodes = 3;
+    options.heal_at = 60s;
+    options.networks.detection = 1s;
+    Findings findings;
+    Components checker(findings, options);
+    const auto install = [&](Duration time, std::uint32_t node, NodeMask members) {
+        checker.on(StateChanged{.where = at(time, node), .to = totem::State::kOperational});
+        checker.on(Configured{at(time, node), true, {id_of(0), 4}, members, 0, 0, true});
+    };
+    for (std::uint32_t node = 0; node < 3; ++node) {
+        checker.on(Started{at(0s, node)});
+        install(0s, node, 0b111);
+        checker.on(QuorumView{at(0s, node), true, false, {}, {}});
+    }
+    checker.on(Woke{at(19s, 0)});
+    checker.on(ReachChanged{at(20s, 0), graph_with(3, {{0b100, 0b011}})});
+    checker.on(StateChanged{.where = at(20750ms, 0),
+                            .to = totem::State::kGather,
+                            .reason = totem::GatherReason::kFailedToReceive});
+    if (loser_knows) {
+        checker.on(QuorumView{at(20s + after, 2), false, false, {}, {}});
+    }
+    install(20s + after, 0, 0b011);
+    return property(findings);
+}
+
+TEST(Components, FailingToReceiveLiftsOnlyTheDeadline) {
+    EXPECT_EQ(excluded(1500ms, true), "");
+    EXPECT_EQ(excluded(760ms, false), "L11");
+    EXPECT_EQ(excluded(900ms, false), "Q17");
+}
+
+}  // namespace sim::link_checkers_test
