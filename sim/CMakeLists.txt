@@ -66,7 +66,7 @@ quorate_shell(quorate_sim
     scenario/campaign.cc scenario/fault_table.cc scenario/scenario.cc scenario/shrink.cc scenario/toml_table.cc scenario/units.cc
     scenario/workers.cc
     experiment/cluster.cc experiment/cluster_tables.cc experiment/descriptions.cc experiment/expectations.cc
-    experiment/experiment_file.cc experiment/limits.cc experiment/narration.cc experiment/run.cc experiment/setup.cc
+    experiment/experiment_file.cc experiment/limits.cc experiment/narration.cc experiment/omissions.cc experiment/run.cc experiment/setup.cc
     experiment/state_log.cc experiment/steady_load.cc experiment/timeline.cc experiment/timeline_tables.cc
     DEPENDS sim_machines sim_checkers Threads::Threads)
 target_compile_definitions(quorate_sim PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")

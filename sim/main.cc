@@ -434,6 +434,9 @@ int execute(const CLI::App& command, Arguments& arguments, const std::string& li
     if (name == "plan") {
         return answer([&] { return ask_plan(setup, arguments.plan, request.jobs); });
     }
+    if (const auto error = sim::empty_file_error(request.scenario)) {
+        return refuse(*error);
+    }
     request.seed_given = command.count("--seed") > 0;
     if (name == "run" && sim::is_experiment_file(request.scenario)) {
         return answer([&] { return run_written_scenario(command, request); });
@@ -477,6 +480,11 @@ int main(int argc, char** argv) {
     try {
         app.parse(argc, argv);
     } catch (const CLI::ParseError& error) {
+        if (error.get_exit_code() != 0 && app.get_subcommands().empty()) {
+            const std::string word = argc > 1 ? argv[1] : "";
+            return refuse((word.empty() ? "a command is missing" : "unknown command " + word) +
+                          "; the commands are partition, latency, plan, run and shrink");
+        }
         const int status = app.exit(error);  // run and shrink have CLI11's own statuses
         const bool asked = std::ranges::any_of(questions, &CLI::App::parsed);
         return status != 0 && asked ? kBadInput : status;

@@ -18,7 +18,8 @@ bool breaks_ties(const Cluster& cluster, std::uint32_t node) {
     if (!cluster.quorum.auto_tie_breaker && cluster.quorum.device.model.empty()) {
         return false;
     }
-    std::istringstream ids(cluster.quorum.auto_tie_breaker_node);
+    std::istringstream ids(cluster.quorum.auto_tie_breaker ? cluster.quorum.auto_tie_breaker_node
+                                                           : cluster.device.tie_breaker);
     for (std::uint32_t id = 0; ids >> id;) {
         if (id == cluster.nodes[node].id) {
             return true;
@@ -112,6 +113,26 @@ std::vector<Incident> single_failures(const Cluster& cluster) {
         failures.push_back({.kind = Kind::kDeviceDown, .name = "the quorum device fails"});
     }
     return failures;
+}
+
+std::vector<std::vector<Incident>> isolations(const Cluster& cluster) {
+    if (cluster.quorum.device.model.empty()) {
+        return {};
+    }
+    std::vector<NodeList> sides = sites_of(cluster);
+    std::erase_if(sides, [](const NodeList& site) { return site.size() == 1; });
+    for (const NodeList& kind : interchangeable(cluster)) {
+        sides.push_back({kind.front()});
+    }
+    std::vector<std::vector<Incident>> all;
+    for (const NodeList& side : sides) {
+        if (side.size() < cluster.nodes.size()) {
+            const std::string name = cluster.describe(side) + " loses the others and the device";
+            all.push_back({{.kind = Incident::Kind::kPartition, .name = name, .sides = {side}},
+                           {.kind = Incident::Kind::kDeviceCut, .nodes = side}});
+        }
+    }
+    return all;
 }
 
 }  // namespace sim::ask

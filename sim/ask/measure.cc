@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <iterator>
 #include <memory>
+#include <set>
 #include <utility>
 
 #include "sim/ask/setup.h"
 #include "sim/ask/timeouts.h"
 #include "sim/ask/words.h"
+#include "sim/experiment/setup.h"
 #include "sim/scenario/workers.h"
 
 namespace sim::ask {
@@ -100,6 +102,31 @@ Duration time_without(const Observation& seen, const NodeList& nodes, Interval w
     return total;
 }
 
+Duration time_with_two_quorums(const Observation& seen) {
+    std::set<Duration> changes{seen.length};
+    for (const States& states : seen.nodes) {
+        for (const NodeState& state : states) {
+            changes.insert(state.at);
+        }
+    }
+    Duration total{};
+    for (auto at = changes.begin(); std::next(at) != changes.end(); ++at) {
+        NodeMask writing = 0;
+        std::vector<NodeMask> quorate;
+        for (const States& states : seen.nodes) {
+            const NodeState& state = *current_state(states, *at);
+            writing |= state.writable ? mask_of_nodes(state.members) : 0;
+            if (state.up && state.quorate && state.operational && !state.frozen) {
+                quorate.push_back(mask_of_nodes(state.members));
+            }
+        }
+        const auto apart = [writing](NodeMask ring) { return (ring & writing) == 0; };
+        total +=
+            writing != 0 && std::ranges::any_of(quorate, apart) ? *std::next(at) - *at : Duration{};
+    }
+    return total;
+}
+
 Service service_during(const Observation& seen, Interval within) {
     Service service{latencies_within(seen.messages, within), latencies_within(seen.writes, within),
                     latencies_within(seen.failed_writes, within).count};
@@ -124,8 +151,13 @@ Duration settling_time(const Experiment& experiment) {
     constexpr int kRotations = 100;
     const Cluster& cluster = experiment.cluster;
     const auto timers = cluster.timers();
-    const std::int64_t device =
-        cluster.quorum.device.model.empty() ? 0 : cluster.quorum.device.timeout;
+    const std::int64_t device = cluster.quorum.device.model.empty()
+                                    ? 0
+                                    : std::int64_t{cluster.quorum.device.timeout} * 12 / 10;
+    Duration knet{};
+    for (const KnetPings& pings : knet_pings(cluster)) {
+        knet = std::max(knet, pings.interval * (pings.pong_count + 1));
+    }
     const Rotation rotation = rotation_of(experiment);
     // A lost commit token is left to Totem's own timers, even with fast exclusion.
     const bool fast = timers.detection != 0 && std::ranges::max(rotation.losses) == 0;
@@ -134,7 +166,8 @@ Duration settling_time(const Experiment& experiment) {
     const std::chrono::milliseconds sum{waits + device};
     const Duration each = mean_rotation(timers, rotation);
     const Duration rotations = std::min<Duration>(each, std::chrono::seconds{3}) * kRotations;
-    return std::chrono::ceil<std::chrono::seconds>(sum + rotations) + std::chrono::seconds{2};
+    return std::chrono::ceil<std::chrono::seconds>(sum + knet + rotations) +
+           std::chrono::seconds{2};
 }
 
 Experiment with_failover(Experiment experiment, Duration steady) {

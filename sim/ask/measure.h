@@ -32,6 +32,9 @@ using StateTest = std::function<bool(const NodeState&)>;
 [[nodiscard]] Duration time_without(const Observation& seen, const NodeList& nodes, Interval within,
                                     const StateTest& test);
 
+// For how long one ring could write while a running node reported quorum in another.
+[[nodiscard]] Duration time_with_two_quorums(const Observation& seen);
+
 struct Latencies {
     std::size_t count = 0;
     std::optional<Duration> p50{};

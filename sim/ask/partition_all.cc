@@ -7,6 +7,7 @@
 #include "sim/ask/picture.h"
 #include "sim/ask/reply.h"
 #include "sim/ask/words.h"
+#include "sim/scenario/units.h"
 
 namespace sim::ask {
 
@@ -22,6 +23,7 @@ struct Case {
     std::vector<NodeList> quorate{};     // the rings with quorum at the end
     std::optional<Duration> writable{};  // until the one such ring could write
     Ending ending = Ending::kNoQuorum;
+    Duration overlap{};  // before that, two sides had quorum for so long
 };
 
 Case case_of(const Incident& incident, const Observation& seen) {
@@ -37,6 +39,7 @@ Case case_of(const Incident& incident, const Observation& seen) {
     } else if (found.quorate.size() == 1) {
         found.writable = time_until_writable(seen, found.quorate[0], {incident.at, seen.length});
         found.ending = found.writable ? Ending::kWritable : Ending::kReadOnly;
+        found.overlap = time_with_two_quorums(seen);
     }
     return found;
 }
@@ -76,6 +79,16 @@ std::vector<report::Section> case_sections(const Cluster& cluster, const std::ve
             sections.push_back(std::move(section));
         }
     }
+    report::Section overlaps{.heading = "Two sides have quorum for a while",
+                             .table = {{"case", "for"}, {}, 1}};
+    for (const Case& each : cases) {
+        if (each.overlap > Duration{}) {
+            overlaps.table.rows.push_back({each.name, duration_text(each.overlap)});
+        }
+    }
+    if (!overlaps.table.rows.empty()) {
+        sections.insert(sections.begin(), std::move(overlaps));
+    }
     return sections;
 }
 
@@ -106,10 +119,18 @@ void judge_cases(const std::vector<Case>& cases, report::Answer& answer) {
                                  "exactly one side keeps quorum. It can write again " +
                                  "after at most " + time_or(longest_pause(cases)) + '.');
     }
-    if (two == 0) {
+    const auto overlaps = static_cast<std::size_t>(
+        std::ranges::count_if(cases, [](const Case& each) { return each.overlap > Duration{}; }));
+    if (overlaps > 0) {
+        answer.verdict.push_back(
+            in_cases(overlaps) + "the side that loses still reports quorum for up to " +
+            duration_text(std::ranges::max(cases, {}, &Case::overlap).overlap) +
+            " after the other can write. Only fencing keeps it from acting on that.");
+    } else if (two == 0) {
         answer.verdict.emplace_back("Two sides never have quorum at once.");
     }
-    const auto mild = fine == cases.size() ? report::Grade::kGood : report::Grade::kWarning;
+    const auto mild =
+        fine == cases.size() && overlaps == 0 ? report::Grade::kGood : report::Grade::kWarning;
     answer.grade = two > 0 ? report::Grade::kBad : mild;
     answer.figures = {{std::to_string(cases.size()), "cases"},
                       {std::to_string(none), "leave no side with quorum"},
@@ -126,7 +147,8 @@ Json cases_json(const Experiment& experiment, const std::vector<Case>& cases) {
         }
         json["cases"].push_back({{"name", each.name},
                                  {"quorate", std::move(quorate)},
-                                 {"writable_s", seconds_json(each.writable)}});
+                                 {"writable_s", seconds_json(each.writable)},
+                                 {"overlap_s", seconds_json(each.overlap)}});
     }
     return json;
 }
@@ -138,15 +160,18 @@ std::string tried_sentence(const Cluster& cluster, std::size_t splits, std::size
                 : ".");
 }
 
-std::vector<Experiment> one_run_each(Experiment base, const std::vector<Incident>& incidents) {
+std::vector<Experiment> one_run_each(Experiment base,
+                                     const std::vector<std::vector<Incident>>& timelines) {
     base.workload.messages_per_second = 0;
     base.workload.writes_per_second = 0;
     base.length = kFailureAt + settling_time(base);
     std::vector<Experiment> experiments;
-    experiments.reserve(incidents.size());
-    for (const Incident& incident : incidents) {
-        base.timeline = {incident};
-        base.timeline.front().at = kFailureAt;
+    experiments.reserve(timelines.size());
+    for (const std::vector<Incident>& timeline : timelines) {
+        base.timeline = timeline;
+        for (Incident& incident : base.timeline) {
+            incident.at = kFailureAt;
+        }
         experiments.push_back(base);
     }
     return experiments;
@@ -166,13 +191,16 @@ ReplyOrError ask_all_failures(const Setup& setup, unsigned jobs) {
             "these nodes differ so much in sites and votes that --all needs over " +
             std::to_string(kRunsMax) + " runs; ask with --split"};
     }
-    std::vector<Incident> incidents = single_failures(cluster);
+    std::vector<std::vector<Incident>> timelines;
+    const auto alone = [](const Incident& incident) { return std::vector{incident}; };
+    std::ranges::transform(single_failures(cluster), std::back_inserter(timelines), alone);
+    std::ranges::move(isolations(cluster), std::back_inserter(timelines));
     report::Answer answer;
     answer.title = "Every split and every single failure";
     answer.setup = setup_sentences(*base);
-    answer.setup.push_back(tried_sentence(cluster, splits->size(), incidents.size()));
-    incidents.insert(incidents.end(), splits->begin(), splits->end());
-    const std::vector<Experiment> experiments = one_run_each(*base, incidents);
+    answer.setup.push_back(tried_sentence(cluster, splits->size(), timelines.size()));
+    std::ranges::transform(*splits, std::back_inserter(timelines), alone);
+    const std::vector<Experiment> experiments = one_run_each(*base, timelines);
     std::vector<Case> cases;
     std::optional<std::string> trouble;
     Ending worst = Ending::kWritable;

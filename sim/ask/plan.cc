@@ -26,6 +26,17 @@ struct Candidate {
     double false_failures = 0;      // a year
     Failover one{};                 // a node loses power
     std::optional<Failover> two{};  // and another, just before the new ring would form
+
+    // The new ring had formed, and waited for the quorum device.
+    [[nodiscard]] bool waits_for_device() const {
+        return !experiment.cluster.quorum.device.model.empty() && one.writable && one.new_ring &&
+               *one.writable - *one.new_ring > std::chrono::seconds{1};
+    }
+    // How much longer the real device can take than the simulated one, which takes its mean time.
+    [[nodiscard]] Duration spread() const {
+        return waits_for_device() ? milliseconds{experiment.cluster.quorum.device.timeout} * 4 / 10
+                                  : Duration{};
+    }
 };
 
 struct Plan {
@@ -37,7 +48,7 @@ struct Plan {
     // The watchdog was last fed some time before the failure, and is fed again some time after.
     [[nodiscard]] Duration budget() const { return question.watchdog * 3 / 4; }
     [[nodiscard]] bool fits(const Candidate& candidate) const {
-        return candidate.one.writable && *candidate.one.writable <= budget();
+        return candidate.one.writable && *candidate.one.writable + candidate.spread() <= budget();
     }
     [[nodiscard]] bool stable(const Candidate& candidate) const {
         return candidate.false_failures < 1 && candidate.one.before.ring_changes == 0;
@@ -177,14 +188,15 @@ report::Section recommendation_section(const Plan& plan) {
 std::string watchdog_sentence(const Plan& plan, const Candidate& candidate) {
     const Duration takes = candidate.one.writable.value_or(Duration{});
     const std::string watchdog = "a watchdog of " + duration_text(plan.question.watchdog);
-    const std::string text = "failover takes " + duration_text(takes);
+    const Duration most = takes + candidate.spread();
+    const std::string text = "failover takes " + duration_text(takes) +
+                             (most > takes ? " (at worst " + duration_text(most) + ')' : "");
     if (plan.fits(candidate)) {
         return text + ", which fits " + watchdog + '.';
     }
-    return takes > plan.question.watchdog
-               ? text + ", so " + watchdog + " would reset healthy nodes."
-               : text + ", too close to " + watchdog + "; stay below " +
-                     duration_text(plan.budget()) + '.';
+    return most > plan.question.watchdog ? text + ", so " + watchdog + " would reset healthy nodes."
+                                         : text + ", too close to " + watchdog + "; stay below " +
+                                               duration_text(plan.budget()) + '.';
 }
 
 std::vector<std::string> weaknesses(const Plan& plan) {
@@ -202,6 +214,16 @@ std::vector<std::string> weaknesses(const Plan& plan) {
         found.emplace_back("If a second node fails during a failover, the watchdog would expire.");
     }
     return found;
+}
+
+std::string remedy(const Plan& plan) {
+    const Candidate& better = plan.recommended;
+    if (!plan.stable(better) || !better.waits_for_device()) {
+        return "Improve the links, or allow a shorter --pause or a longer --watchdog.";
+    }
+    return "The new ring forms after " + time_or(better.one.new_ring) +
+           ", and then waits for the quorum device to give up the dead node. Lower "
+           "quorum.device.timeout, or allow a longer --watchdog.";
 }
 
 void judge_plan(const Plan& plan, report::Answer& answer) {
@@ -232,9 +254,8 @@ void judge_plan(const Plan& plan, report::Answer& answer) {
         answer.verdict.push_back("Use the recommended timeouts: " +
                                  watchdog_sentence(plan, better));
     } else {
-        answer.verdict.emplace_back(
-            "The recommended timeouts are not enough either. Improve the links, or allow a shorter "
-            "--pause or a longer --watchdog.");
+        answer.grade = report::Grade::kBad;
+        answer.verdict.push_back("The recommended timeouts are not enough either. " + remedy(plan));
     }
 }
 

@@ -18,28 +18,51 @@ constexpr std::size_t kEventsShown = 30;
 
 using Events = std::multimap<Duration, std::string>;
 
-// A ring is listed once, as its first member has it. Quorum is decided a moment after the ring has
-// formed; a change after that moment is an event of its own.
-void add_rings_led_by(std::uint32_t node, Events& events, const Cluster& cluster,
-                      const std::vector<NodeState>& states) {
-    constexpr std::chrono::milliseconds kMoment{500};
-    auto formed = events.end();
+// Quorum is decided a moment after a ring has formed, and its members learn of it within one.
+constexpr std::chrono::milliseconds kMoment{500};
+
+struct QuorumChange {
+    Duration at{};
+    bool gained = false;
+    std::uint64_t ring = 0;
+    NodeList nodes{};
+};
+
+void add_change(std::uint32_t node, const NodeState& state, std::vector<QuorumChange>& changes) {
+    const auto same = std::ranges::find_if(changes, [&](const QuorumChange& each) {
+        return each.gained == state.quorate && each.ring == state.ring &&
+               std::chrono::abs(each.at - state.at) <= kMoment && each.nodes.back() != node;
+    });
+    if (same == changes.end()) {
+        changes.push_back({state.at, state.quorate, state.ring, {node}});
+    } else {
+        same->at = std::min(same->at, state.at);
+        same->nodes.push_back(node);
+    }
+}
+
+// A ring is listed once, as its first member has it. A later change of quorum is each node's own.
+void add_events_of(std::uint32_t node, const Cluster& cluster, const std::vector<NodeState>& states,
+                   Events& events, std::vector<QuorumChange>& changes) {
+    std::optional<Duration> formed;
+    auto line = events.end();
     for (std::size_t i = 1; i < states.size(); ++i) {
         const NodeState& before = states[i - 1];
         const NodeState& state = states[i];
-        if (!state.operational || state.members.empty() || state.members.front() != node) {
+        if (!state.operational || state.members.empty()) {
             continue;
         }
-        const std::string members = cluster.describe(state.members);
         if (state.ring != before.ring || !before.operational) {
-            formed = events.emplace(state.at, "");
+            formed = state.at;
+            line = state.members.front() == node ? events.emplace(state.at, "") : events.end();
         }
-        if (formed != events.end() && state.at <= formed->first + kMoment) {
-            formed->second = "new ring: " + members;
-            formed->second += state.quorate ? ", with quorum" : ", without quorum";
-        } else if (state.quorate != before.quorate) {
-            events.emplace(state.at,
-                           (state.quorate ? "quorum gained: " : "quorum lost: ") + members);
+        if (!formed || state.at > *formed + kMoment) {
+            if (state.quorate != before.quorate) {
+                add_change(node, state, changes);
+            }
+        } else if (line != events.end()) {
+            line->second = "new ring: " + cluster.describe(state.members);
+            line->second += state.quorate ? ", with quorum" : ", without quorum";
         }
     }
 }
@@ -54,8 +77,13 @@ report::Section events_section(const Cluster& cluster, const Observation& seen) 
             events.emplace(span.until, "end of: " + span.label);
         }
     }
+    std::vector<QuorumChange> changes;
     for (const std::uint32_t node : cluster.everybody()) {
-        add_rings_led_by(node, events, cluster, seen.nodes[node]);
+        add_events_of(node, cluster, seen.nodes[node], events, changes);
+    }
+    for (const QuorumChange& change : changes) {
+        events.emplace(change.at, (change.gained ? "quorum gained: " : "quorum lost: ") +
+                                      cluster.describe(change.nodes));
     }
     report::Section section{.heading = "What happened", .table = {{"at", "event"}, {}, 2}};
     for (const auto& [at, text] : events) {

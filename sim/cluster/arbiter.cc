@@ -5,6 +5,21 @@
 
 namespace sim {
 
+namespace {
+
+NodeMask preferred_node(const votequorum::TieBreaker& tie_breaker, NodeMask listed) {
+    using Kind = votequorum::TieBreaker::Kind;
+    if (tie_breaker.kind == Kind::kList) {
+        return mask_of_ids(tie_breaker.list);
+    }
+    while (tie_breaker.kind == Kind::kHighest && count_of(listed) > 1) {
+        listed &= listed - 1;
+    }
+    return listed & ~(listed - 1);
+}
+
+}  // namespace
+
 Arbiter::Verdict Arbiter::ask(Instant now, std::uint32_t node, const Report& report,
                               const ClusterConfig& config) {
     clients_[node] = Client{report, now};
@@ -43,18 +58,25 @@ bool Arbiter::reports_agree() const {
     return true;
 }
 
-// The ring with the most votes; of equals the one that holds the vote, then the one with the lowest
-// node. With one vote (ffsplit) it must have at least half of the nodes' votes.
+// The ring with the most votes. Of equals the one with more connected clients, then the one that
+// holds the vote, then the tie breaker's. With ffsplit it must have half of the nodes' votes.
 RingId Arbiter::choose(const ClusterConfig& config) const {
+    const bool needs_half = options_.needs_half.value_or(config.device_votes == 1);
+    const NodeMask preferred = preferred_node(options_.tie_breaker, config.listed);
     RingId best;
-    std::tuple<std::uint32_t, bool> best_rank{0, false};
+    std::tuple<std::uint32_t, std::ptrdiff_t, bool, bool> best_rank{};
     for (const std::optional<Client>& client : clients_) {
         if (!client) {
             continue;
         }
-        const std::uint32_t votes = config.votes_of(client->report.members);
-        const std::tuple rank{votes, client->report.holds_vote};
-        if (rank > best_rank && (config.device_votes > 1 || 2 * votes >= config.node_votes())) {
+        const Report& report = client->report;
+        const std::uint32_t votes = config.votes_of(report.members);
+        const auto connected = std::ranges::count_if(clients_, [&report](const auto& other) {
+            return other && other->report.ring == report.ring;
+        });
+        const std::tuple rank{votes, connected, options_.keeps_active && report.holds_vote,
+                              (report.members & preferred) != 0};
+        if (rank > best_rank && (!needs_half || 2 * votes >= config.node_votes())) {
             best = client->report.ring;
             best_rank = rank;
         }

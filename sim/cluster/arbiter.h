@@ -22,7 +22,8 @@ class Arbiter {
         bool holds_vote = false;  // the client's last poll said yes
     };
 
-    Arbiter(std::uint32_t nodes, Duration timeout) : timeout_(timeout), clients_(nodes) {}
+    Arbiter(std::uint32_t nodes, const QuorumOptions& quorum)
+        : options_(quorum.arbiter), timeout_(quorum.arbiter_timeout()), clients_(nodes) {}
 
     // `config` is the asking node's.
     [[nodiscard]] Verdict ask(Instant now, std::uint32_t node, const Report& report,
@@ -37,6 +38,7 @@ class Arbiter {
     [[nodiscard]] bool reports_agree() const;
     [[nodiscard]] RingId choose(const ClusterConfig& config) const;
 
+    ArbiterOptions options_;
     Duration timeout_;
     std::vector<std::optional<Client>> clients_;  // absent: not connected
     RingId chosen_;

@@ -37,7 +37,7 @@ totem::client::Bytes poll_request(const RingId& ring, bool votes) {
 QuorumDevice::QuorumDevice(const Surroundings& world, const SimNodes& nodes)
     : world_(world),
       nodes_(&nodes),
-      arbiter_(world.options.nodes, world.options.quorum.arbiter_timeout()),
+      arbiter_(world.options.nodes, world.options.quorum),
       clients_(world.options.nodes) {
     if (world.options.quorum.device_votes != 0) {
         world.queue.push({.at = Instant{kDeviceTick}, .kind = EventKind::kDevice});
@@ -90,7 +90,7 @@ void QuorumDevice::run_client(Instant now, std::uint32_t index) {
         return;
     }
     ask_arbiter(now, index);
-    if (now - client.contact > world_.options.quorum.arbiter_timeout() / 2) {
+    if (now - client.contact > world_.options.quorum.client_timeout()) {
         world_.recorder.cover(Feature::kArbiterUnreachable);
         poll(now, index, false);
     } else if (client.judged == daemon.votes().ring() &&

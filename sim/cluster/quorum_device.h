@@ -1,8 +1,8 @@
 // QuorumDevice: a client like corosync-qdevice on each node, and the way to their arbiter.
 //
 // A client registers with its daemon through votequorum's IPC, reports each ring to the arbiter and
-// passes the verdict on in polls. When it has not reached the arbiter for half of the arbiter's
-// timeout, it withdraws its vote.
+// passes the verdict on in polls. When it has not reached the arbiter for
+// QuorumOptions::client_timeout(), it withdraws its vote.
 #pragma once
 
 #include <cstdint>

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "sim/experiment/experiment.h"
+#include "sim/experiment/omissions.h"
 #include "sim/scenario/toml_table.h"
 #include "totem/config/address.h"
 #include "totem/config/load.h"
@@ -54,21 +55,24 @@ void add_nodes(const config::ClusterConfig& file, Cluster& cluster) {
     std::ranges::stable_sort(cluster.nodes, {}, &ClusterNode::id);
 }
 
-void adapt_to_simulator(const config::ClusterConfig& file, Cluster& cluster) {
-    if (file.totem.transport != config::Transport::kUdp &&
-        file.totem.transport != config::Transport::kUdpu) {
-        cluster.totem.netmtu = std::min(file.totem.netmtu, config::TotemConfig{}.netmtu);
-        cluster.notes.emplace_back(
-            "knet is simulated as udpu. Ring and quorum are the same, but the switch between links "
-            "is totemd's own, not knet's.");
+// The error is for a value with which corosync-qdevice would not start.
+std::optional<std::string> read_device_net(const config::ClusterConfig& file, DeviceNet& device) {
+    if (const config::Key* const key = file.find("quorum.device.net.algorithm")) {
+        device.ffsplit = key->text == "ffsplit";
     }
-    if (file.quorum.provider.empty()) {
-        cluster.notes.emplace_back("The file names no quorum provider; votequorum is simulated.");
+    if (const config::Key* const key =
+            file.find("quorum.device.net.keep_active_partition_tie_breaker")) {
+        device.keeps_active =
+            !device.ffsplit || (key->text != "off" && key->text != "no" && key->text != "0");
     }
-    if (!file.quorum.device.model.empty()) {
-        cluster.notes.emplace_back(
-            "The quorum device is a model of corosync-qnetd that answers at once.");
+    if (const config::Key* const key = file.find("quorum.device.net.tie_breaker")) {
+        if (key->text != "lowest" && key->text != "highest" && !whole_number(key->text)) {
+            return file.file + ":" + std::to_string(key->line) +
+                   ": tie_breaker must be lowest, highest or a node id";
+        }
+        device.tie_breaker = key->text;
     }
+    return std::nullopt;
 }
 
 template <typename Matches>
@@ -197,7 +201,13 @@ totem::Result<Cluster, std::string> load_cluster(const std::string& path) {
     cluster.networks = file.networks.empty() ? cluster.networks : file.networks;
     cluster.totem.key.clear();
     add_nodes(file, cluster);
-    adapt_to_simulator(file, cluster);
+    if (file.totem.transport == config::Transport::kKnet) {
+        cluster.totem.netmtu = std::min(file.totem.netmtu, config::TotemConfig{}.netmtu);
+    }
+    if (auto error = read_device_net(file, cluster.device)) {
+        return totem::Unexpected{std::move(*error)};
+    }
+    std::ranges::copy(omissions(loaded), std::back_inserter(cluster.notes));
     const auto twice = std::ranges::adjacent_find(cluster.nodes, {}, &ClusterNode::id);
     if (twice != cluster.nodes.end()) {
         return totem::Unexpected{path + ": two nodes have the id " + std::to_string(twice->id)};

@@ -21,6 +21,13 @@ struct ClusterNode {
     std::string site{};  // empty: none
 };
 
+// quorum.device.net, which only corosync-qdevice reads.
+struct DeviceNet {
+    bool ffsplit = true;                 // or else lms
+    std::string tie_breaker = "lowest";  // or "highest", or a node id
+    bool keeps_active = true;
+};
+
 struct Cluster {
     std::vector<ClusterNode> nodes{};  // by ascending id
     // The link numbers of corosync.conf, ascending. Elsewhere a network is a position in this list.
@@ -28,6 +35,7 @@ struct Cluster {
     // As the file gives them: a timer of 0 is derived, see timers().
     totem::config::TotemConfig totem{};
     totem::config::QuorumConfig quorum{};
+    DeviceNet device{};
     bool old_member_list =
         false;  // the file has no nodelist, so token does not grow with the nodes
     // Sentences for the user: where the simulation differs from what the file asks for.

@@ -168,10 +168,12 @@ void read_tie_break_nodes(const TomlTable& table, const TomlValue& value, Cluste
     }
 }
 
-void read_device(const TomlTable& table, totem::config::QuorumDevice& device) {
+void read_device(const TomlTable& table, Cluster& cluster) {
+    totem::config::QuorumDevice& device = cluster.quorum.device;
     if (const auto algorithm = table.choice("device", "ffsplit, lms, none")) {
         device.model = *algorithm == "none" ? "" : "net";
         device.votes = *algorithm == "ffsplit" ? std::optional(1U) : std::nullopt;
+        cluster.device.ffsplit = *algorithm == "ffsplit";
     }
     device.timeout = read_milliseconds(table, "device_timeout", 200).value_or(device.timeout);
     device.sync_timeout =
@@ -205,7 +207,7 @@ void read_quorum_options(const TomlTable& table, Cluster& cluster) {
         read_tie_break_nodes(table, *nodes, cluster);
     }
     quorum.allow_downscale = table.boolean("allow_downscale").value_or(quorum.allow_downscale);
-    read_device(table, quorum.device);
+    read_device(table, cluster);
     totem::config::Report report("");
     totem::config::check_quorum(cluster.as_config(), true, report);
     refuse_like_totemd(table, report);

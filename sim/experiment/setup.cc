@@ -7,6 +7,7 @@
 #include "sim/network/packet_network.h"
 #include "sim/trace/file_record.h"
 #include "totem/client/group_client.h"
+#include "totem/config/knet.h"
 #include "totem/config/quorum_check.h"
 #include "totem/core/codec.h"
 
@@ -31,6 +32,22 @@ votequorum::TieBreaker tie_breaker_of(const Cluster& cluster) {
             id_of(static_cast<std::uint32_t>(found - cluster.nodes.begin())));
     }
     return tie_breaker;
+}
+
+ArbiterOptions arbiter_of(const Cluster& cluster) {
+    using Kind = votequorum::TieBreaker::Kind;
+    const DeviceNet& given = cluster.device;
+    ArbiterOptions arbiter{
+        .needs_half = given.ffsplit, .keeps_active = given.keeps_active, .real_times = true};
+    if (given.tie_breaker != "lowest") {
+        arbiter.tie_breaker.kind = given.tie_breaker == "highest" ? Kind::kHighest : Kind::kList;
+    }
+    for (const std::uint32_t node : cluster.everybody()) {
+        if (std::to_string(cluster.nodes[node].id) == given.tie_breaker) {
+            arbiter.tie_breaker.list = {id_of(node)};
+        }
+    }
+    return arbiter;
 }
 
 void set_quorum(const Experiment& experiment, Options& options) {
@@ -59,6 +76,7 @@ void set_quorum(const Experiment& experiment, Options& options) {
         quorum.device_votes = totem::config::effective_device_votes(cluster.as_config());
         quorum.device_timeout = milliseconds{given.device.timeout};
         quorum.device_sync_timeout = milliseconds{given.device.sync_timeout};
+        quorum.arbiter = arbiter_of(cluster);
     }
 }
 
@@ -213,6 +231,23 @@ Options world_options(const Experiment& experiment) {
                     .chooses_sides = false};
     set_quorum(experiment, options);
     return options;
+}
+
+std::vector<KnetPings> knet_pings(const Cluster& cluster) {
+    using std::chrono::milliseconds;
+    // libknet looks at its links only so often.
+    constexpr milliseconds kTick{200};
+    std::vector<KnetPings> pings;
+    for (const std::uint8_t link : cluster.networks) {
+        if (cluster.totem.transport == totem::config::Transport::kKnet) {
+            const auto given = totem::config::fast_knet_link(cluster.as_config(), link);
+            pings.push_back(
+                {(milliseconds{std::max(given.ping_interval, 1U)} + kTick - milliseconds{1}) /
+                     kTick * kTick,
+                 milliseconds{given.ping_timeout}, given.pong_count});
+        }
+    }
+    return pings;
 }
 
 PerDirection<LinkModel::Path> paths_of(const Cluster& cluster, const std::vector<LinkRule>& rules) {

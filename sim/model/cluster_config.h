@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 
 #include "sim/model/votes.h"
 #include "votequorum/core/tie_breaker.h"
@@ -24,6 +25,16 @@ struct ClusterConfig {
     [[nodiscard]] std::uint32_t total() const { return node_votes() + device_votes; }
 };
 
+// How the arbiter of a quorum device decides between equal rings, and how long both ends wait.
+struct ArbiterOptions {
+    std::optional<bool> needs_half{};  // ffsplit; absent: if the device has one vote
+    bool keeps_active = true;          // it prefers the ring that holds its vote
+    votequorum::TieBreaker tie_breaker{votequorum::TieBreaker::Kind::kLowest};
+    // The mean times of corosync-qnetd and corosync-qdevice, with which two rings can hold the vote
+    // at once. Otherwise a client gives it up long before the arbiter gives it to another ring.
+    bool real_times = false;
+};
+
 // Besides Options::votes, two_node and wait_for_all.
 struct QuorumOptions {
     NodeMask unlisted = 0;    // not in the first node list, and off until they are added
@@ -38,9 +49,16 @@ struct QuorumOptions {
     std::chrono::milliseconds device_timeout{1000};
     std::chrono::milliseconds device_sync_timeout{0};  // 0: what the ring and the arbiter need
 
-    // The arbiter waits longer for a silent client than votequorum does.
+    ArbiterOptions arbiter;
+
+    // For a silent client. corosync-qnetd waits 1.5 heartbeats of 0.8 timeouts from the last one,
+    // which is half a heartbeat old on average.
     [[nodiscard]] std::chrono::milliseconds arbiter_timeout() const {
-        return device_timeout * 3 / 2;
+        return arbiter.real_times ? device_timeout * 8 / 10 : device_timeout * 3 / 2;
+    }
+    // For a silent arbiter. corosync-qdevice waits two heartbeats from the last one.
+    [[nodiscard]] std::chrono::milliseconds client_timeout() const {
+        return arbiter.real_times ? device_timeout * 12 / 10 : arbiter_timeout() / 2;
     }
 };
 

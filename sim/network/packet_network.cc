@@ -166,7 +166,10 @@ PacketNetwork::Fate PacketNetwork::send(Instant now, Direction path, const Frame
     const bool filtered = multicast_ && frame.for_all && link.multicast_cuts > 0;
     // A one-way cut is taken for a firewall, which lets ARP pass.
     const auto answers = [&] { return passes(path) || passes(path.reversed()); };
-    if (neighbours_ && !(multicast_ && frame.for_all) && !neighbours_->knows(now, path, answers)) {
+    const bool known =
+        !neighbours_ || (multicast_ && frame.for_all) || neighbours_->knows(now, path, answers);
+    const auto pongs = [&] { return known && passes(path) && passes(path.reversed()); };
+    if ((knet_ && !knet_->up(now, path, pongs)) || !known) {
         return fate;
     }
     if (!queue(now, path, frame.bytes, delay) || !passes(path) || too_large || filtered) {

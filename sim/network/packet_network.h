@@ -15,6 +15,7 @@
 #include "sim/model/latency.h"
 #include "sim/model/network_state.h"
 #include "sim/model/options.h"
+#include "sim/network/knet_links.h"
 #include "sim/network/link_model.h"
 #include "sim/network/neighbours.h"
 #include "totem/core/codec.h"
@@ -59,6 +60,8 @@ class PacketNetwork {
         model_ = &model;
         neighbours_.emplace(seed_, networks_, nodes_);
     }
+
+    void set_knet(std::vector<KnetPings> pings) { knet_.emplace(seed_, std::move(pings), nodes_); }
 
     void begin(const Fault& fault);
     void end(const Fault& fault);
@@ -145,6 +148,7 @@ class PacketNetwork {
     NodeMask core_;
     LinkModel* model_ = nullptr;
     std::optional<Neighbours> neighbours_;
+    std::optional<KnetLinks> knet_;
     PerDirection<Pair> pairs_;
     std::vector<Interface> interfaces_;  // by network, then by node
     std::vector<NetworkMask> configured_;

@@ -265,6 +265,16 @@ Result<Scenario, std::string> load_scenario(const std::string& path,
     return scenario;
 }
 
+std::optional<std::string> empty_file_error(const std::string& path) {
+    TomlFile file(path);
+    if (file.error() || !file.root().entries().empty()) {
+        return std::nullopt;
+    }
+    return path +
+           ": the file describes no run; a scenario begins with lines like nodes = 3 and length = "
+           "\"60s\" (man totem-sim)";
+}
+
 std::string format_scenario(const Scenario& scenario) {
     const Options& options = scenario.options;
     std::string out = "seed = " + std::to_string(static_cast<std::int64_t>(options.seed)) +

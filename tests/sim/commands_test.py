@@ -38,6 +38,11 @@ def conf(names, totem="", quorum=""):
             (nodes, quorum, totem))
 
 
+def with_device(net="", device=""):
+    return conf(["a", "b"], totem="transport: udpu", quorum="device {\nmodel: net\nvotes: 1\n%s\n"
+                "net {\nhost: 10.0.0.9\n%s\n}\n}" % (device, net))
+
+
 def preflight(names, round_trip=0.2, loss=0.0):
     paths = [{"from": one, "to": other, "address": "10.0.0.%d" % number, "port": 5405, "loss_percent": loss,
               "round_trip_ms": round_trip, "mtu": 1500, "multicast_loss_percent": 0.0}
@@ -140,6 +145,51 @@ class Partition(SimulatorTest):
                          r"(?s)Two sides have quorum at once:.*split 1/2 +1 and 2.*needs fencing")
 
 
+class Files(SimulatorTest):
+    """What a corosync.conf asks for is simulated, or named as left out."""
+    SPLIT = "partition --config corosync.conf --split 1 --after 1s --seeds 1"
+
+    def test_the_tie_breaker_of_the_device_decides(self):
+        for net, winner in (("", 1), ("tie_breaker: highest", 2), ("algorithm: lms\ntie_breaker: 2", 2)):
+            self.write("corosync.conf", with_device(net))
+            sides = self.json(self.SPLIT + " --for 6s")["sides"]
+            self.assertEqual([side["nodes"] for side in sides if side["keeps_quorum"]], [[winner]], net)
+        self.write("corosync.conf", with_device("tie_breaker: last"))
+        self.refused(self.SPLIT, "tie_breaker must be lowest, highest or a node id")
+
+    def test_what_is_left_out_is_named(self):
+        text = with_device("algorithm: 2nodelms", "master_wins: 1\nheuristics {\nmode: on\nexec_ping: /bin/true\n}")
+        self.write("corosync.conf", text.replace("version: 2", "version: 2\ntokn: 10000"))
+        notes = " ".join(self.json(self.SPLIT + " --for 1s")["notes"])
+        for words in ("unknown option 'totem.tokn' has no effect", "2nodelms is simulated as lms",
+                      "quorum.device.heuristics.mode", "quorum.device.master_wins"):
+            self.assertIn(words, notes)
+        self.write("corosync.conf", conf(["a", "b"], totem="transport: udpu"))
+        self.assertNotIn("Ignored", self.text(self.SPLIT + " --for 1s"))
+
+    def test_a_node_that_loses_its_peer_and_the_device_keeps_quorum_for_a_while(self):
+        self.write("corosync.conf", with_device())
+        answer = self.json("partition --config corosync.conf --all")
+        overlaps = {case["name"]: case["overlap_s"] for case in answer["cases"] if case["overlap_s"]}
+        self.assertEqual(set(overlaps), {name + " loses the others and the device" for name in "ab"})
+        self.assertAlmostEqual(max(overlaps.values()), 4, delta=0.5)
+        self.assertEqual(answer["grade"], "warning")
+        self.assertNotIn("never", " ".join(answer["verdict"]))
+
+    def test_a_plan_names_the_device_when_that_is_too_slow(self):
+        self.write("corosync.conf", with_device())
+        self.assertAlmostEqual(self.json("plan --config corosync.conf")["present"]["failover_s"], 8, delta=0.5)
+        verdict = self.json("plan --config corosync.conf --watchdog 15s", 1)["verdict"][-1]
+        self.assertIn("Lower quorum.device.timeout", verdict)
+        self.assertNotIn("links", verdict)
+
+    def test_knet_heals_after_three_answered_pings(self):
+        for totem, least, most in (("transport: udpu", 0, 1.3), ("", 1.5, 3.6)):
+            self.write("corosync.conf", conf(["a", "b", "c"], totem=totem))
+            heal = self.json(self.SPLIT + " --for 8s")["heal"]["writable_s"]
+            self.assertTrue(least <= heal <= most, (totem, heal))
+
+
 class Latency(SimulatorTest):
     def test_slower_links_cost_speed_but_no_stability(self):
         answer = self.json("latency --nodes 3 --round-trip 20ms --loss 0% --for 10s")
@@ -177,6 +227,11 @@ class Plan(SimulatorTest):
         again = self.json("plan --config corosync.conf --preflight links.json")
         self.assertEqual((again["grade"], again["present"]), ("good", answer["recommended"]))
 
+    def test_a_recommendation_that_is_not_enough_fails(self):
+        answer = self.json("plan --nodes 3 --latency 2ms --pause 10s --watchdog 10s", 1)
+        self.assertTrue(answer["present"]["fits_watchdog"])
+        self.assertIn("not enough", answer["verdict"][-1])
+
     def test_two_nodes_have_no_failover(self):
         self.assertIn("read-only (no quorum)", self.text("plan --nodes 2 --latency 2ms", 1))
         # The second node could be spared, but not the first.
@@ -203,6 +258,11 @@ class Output(SimulatorTest):
         self.assertEqual([(run["seed"], run["passed"]) for run in runs], [(5, False), (6, False), (7, False)])
         self.refused("run soon.toml --nodes 7", "describes its own run")
         self.refused("shrink soon.toml", "this is a written scenario")
+
+    def test_only_who_loses_quorum_is_listed(self):
+        for sides, loser in (("[[1], [2, 3]]", "node1"), ("[[1, 2], [3]]", "node3")):
+            self.write("cut.toml", 'nodes = 3\nlength = "6s"\n[[fault]]\nkind = "partition"\nat = "1s"\nsides = ' + sides)
+            self.assertEqual(re.findall("quorum lost: (.*)", self.text("run cut.toml")), [loser])
 
     def test_quorum_is_listed_when_it_comes(self):
         self.write("expected.toml", SCENARIO % "10s" + '[[fault]]\nkind = "expected-votes"\nnodes = [3]\nvotes = 1\n'
@@ -237,7 +297,12 @@ class Output(SimulatorTest):
     def test_bad_input(self):
         self.write("corosync.conf", conf(["a", "b", "c"]))
         self.write("broken.toml", "length = ")
+        self.write("empty.toml", "# nothing\n")
         for command, error in (
+                ("run empty.toml", "empty.toml: the file describes no run"),
+                ("run --scenario empty.toml", "empty.toml: the file describes no run"),
+                ("partiton --nodes 3", "unknown command partiton; the commands are partition"),
+                ("", "a command is missing"),
                 ("run broken.toml", "broken.toml:1"),
                 ("run missing.toml", "missing.toml"),
                 ("partition --split 1", "--config /etc/corosync/corosync.conf or --nodes"),

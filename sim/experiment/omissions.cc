@@ -1,0 +1,105 @@
+#include "sim/experiment/omissions.h"
+
+#include <algorithm>
+#include <string_view>
+
+#include "sim/scenario/units.h"
+#include "totem/config/quorum_check.h"
+
+namespace sim {
+
+namespace {
+
+namespace config = totem::config;
+
+// Options of totem and quorum, by the last part of their names. Any other is named as ignored.
+constexpr std::string_view kSimulated =
+    " transport secauth netmtu rrp_mode token token_coefficient fast_exclusion token_retransmit "
+    "hold"
+    " token_retransmits_before_loss_const join send_join consensus merge fail_recv_const"
+    " seqno_unchanged_const window_size max_messages miss_count_const knet_ping_interval"
+    " knet_ping_timeout knet_pong_count provider expected_votes votes two_node wait_for_all"
+    " last_man_standing last_man_standing_window auto_tie_breaker auto_tie_breaker_node"
+    " allow_downscale expected_votes_tracking model timeout sync_timeout algorithm tie_breaker"
+    " keep_active_partition_tie_breaker ";
+// Names, addresses, keys and logging, on which no answer depends.
+constexpr std::string_view kImmaterial =
+    " version cluster_name cluster_uuid config_version crypto_cipher crypto_hash crypto_model "
+    "keyfile"
+    " key ip_version nodeid clear_node_high_bit token_warning block_unlisted_ips linknumber"
+    " ringnumber bindnetaddr mcastaddr broadcast mcastport ttl memberaddr host port tls"
+    " force_ip_version ";
+
+bool is_left_out(const config::Key& key, const config::ClusterConfig& file) {
+    const std::string& name = key.name;
+    if (name.starts_with("quorum.device.heuristics.")) {
+        return file.find("quorum.device.heuristics.mode") == nullptr ||
+               file.find("quorum.device.heuristics.mode")->text != "off";
+    }
+    if (name == "totem.link_mode") {
+        return file.networks.size() > 1;
+    }
+    const std::string word = name.substr(name.rfind('.') + 1).insert(0, 1, ' ') + ' ';
+    return (name.starts_with("totem.") || name.starts_with("quorum.")) &&
+           kSimulated.find(word) == std::string_view::npos &&
+           kImmaterial.find(word) == std::string_view::npos;
+}
+
+void add_device_notes(const config::ClusterConfig& file, std::vector<std::string>& notes) {
+    const config::Key* const algorithm = file.find("quorum.device.net.algorithm");
+    if (algorithm == nullptr || algorithm->text == "ffsplit") {
+        return;
+    }
+    if (algorithm->text != "lms") {
+        notes.push_back("The device's algorithm " + algorithm->text + " is simulated as lms.");
+    }
+    if (config::effective_wait_for_all(file.quorum)) {
+        notes.emplace_back(
+            "With lms and wait_for_all, a quorate node keeps the device's vote when it loses the "
+            "device. That is not simulated.");
+    }
+}
+
+}  // namespace
+
+std::vector<std::string> omissions(const config::LoadResult& loaded) {
+    const config::ClusterConfig& file = loaded.config.value();  // NOLINT(*-optional-access)
+    std::vector<std::string> notes;
+    std::vector<std::uint32_t> told;
+    for (const config::Warning& warning : loaded.warnings) {
+        if (warning.text.find("no effect") != std::string::npos) {
+            notes.push_back("Line " + std::to_string(warning.line) + ": " + warning.text + '.');
+            told.push_back(warning.line);
+        }
+    }
+    if (file.totem.transport == config::Transport::kKnet) {
+        notes.emplace_back(
+            file.networks.size() > 1
+                ? "knet is simulated as udpu with libknet's pings. The switch between links is "
+                  "totemd's own, which is faster than knet's."
+                : "knet is simulated as udpu with libknet's pings.");
+    }
+    if (file.quorum.provider.empty()) {
+        notes.emplace_back("The file names no quorum provider; votequorum is simulated.");
+    }
+    if (!file.quorum.device.model.empty()) {
+        const std::chrono::milliseconds timeout{file.quorum.device.timeout};
+        notes.push_back(
+            "The quorum device is a model of corosync-qnetd that answers at once. It waits " +
+            duration_text(timeout * 8 / 10) + " for a silent node; the real one waits up to " +
+            duration_text(timeout * 4 / 10) + " more or less.");
+        add_device_notes(file, notes);
+    }
+    std::string ignored;
+    for (const config::Key& key : file.keys) {
+        if (key.line != 0 && std::ranges::count(told, key.line) == 0 && is_left_out(key, file)) {
+            ignored.append(ignored.empty() ? "" : ", ").append(key.name);
+        }
+    }
+    if (!ignored.empty()) {
+        notes.push_back("Ignored by the simulator: " + ignored + '.');
+    }
+    return notes;
+}
+
+}  // namespace sim

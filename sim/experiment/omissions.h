@@ -1,0 +1,14 @@
+// What the simulator leaves out of a corosync.conf, in sentences for the user.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "totem/config/load.h"
+
+namespace sim {
+
+// `loaded` must have a config.
+[[nodiscard]] std::vector<std::string> omissions(const totem::config::LoadResult& loaded);
+
+}  // namespace sim
