@@ -6,7 +6,7 @@ quorate_shell(pvecm_commands
     config_text.cc host_config.cc key_file.cc local_lock.cc lowered_votes.cc network_options.cc new_cluster.cc
     new_file.cc parameters.cc program.cc usage.cc
     cfsd.cc
-    commands/remote.cc remote/channel.cc remote/message.cc remote/remote_host.cc remote/requests.cc system/child_process.cc
+    commands/remote.cc remote/channel.cc remote/message.cc remote/remote_host.cc system/child_process.cc
     cluster_lock.cc config_change.cc
     commands/conflict.cc conflict/comparison.cc conflict/files_report.cc conflict/restore.cc
     commands/preflight.cc preflight/agent.cc preflight/networks.cc preflight/prober.cc preflight/session.cc preflight/verdict.cc
@@ -14,12 +14,13 @@ quorate_shell(pvecm_commands
     membership/join.cc membership/join_checks.cc membership/local_state.cc membership/node_directory.cc
     membership/node_entry.cc membership/node_list.cc membership/sponsor.cc membership/udp_probe.cc
     commands/apiver.cc commands/complete.cc commands/mtunnel.cc commands/wait_quorum.cc
+    change/observe.cc change/obstacle_text.cc change/staged_change.cc
     change/links.cc change/report.cc change/review.cc commands/config.cc commands/link.cc
     change/node_sessions.cc change/qdevice_tools.cc commands/qdevice.cc commands/rotate_key.cc
     backup/restore_plan.cc commands/backup.cc
     commands/history.cc history/file_history.cc history/undo.cc
     commands/explain.cc diagnosis/explanation.cc diagnosis/metrics.cc diagnosis/sentences.cc diagnosis/snapshot.cc diagnosis/watch.cc
-    DEPENDS cfs_backup cfs_control totem_config totem_core totem_diagnosis totem_host totem_net totem_process totem_seal totemctl_engine)
+    DEPENDS cfs_backup cfs_control totem_change totem_config totem_core totem_diagnosis totem_host totem_net totem_process totem_seal totemctl_engine)
 # It waits for ssh and the cluster, not for the processor, and compiles in half the time so.
 target_compile_options(pvecm_commands PRIVATE -Og)
 find_package(nlohmann_json REQUIRED)

@@ -19,6 +19,11 @@ int make_directory(const std::string& path) { return ::mkdir(path.c_str(), 0700)
 
 // 0, or the errno. The marker comes first, so that no kill leaves a lock without one.
 int try_lock(const std::string& directory, const std::string& marker) {
+    // A lock that this node has left behind. cfsd refuses if another node has taken it since.
+    const bool abandoned = ::access(marker.c_str(), F_OK) == 0;
+    if (abandoned) {
+        ::rmdir(directory.c_str());
+    }
     if (::access(directory.c_str(), F_OK) == 0) {
         return EEXIST;
     }
@@ -27,10 +32,17 @@ int try_lock(const std::string& directory, const std::string& marker) {
         return errno;
     }
     const int error = make_directory(directory);
-    if (error == EEXIST) {
+    // The request of a killed pvecm may have been carried out only now.
+    if (error == EEXIST && !abandoned) {
         ::unlink(marker.c_str());
     }
     return error;
+}
+
+// By the mode, since access(2) lets root write anywhere.
+bool read_only(const std::string& directory) {
+    struct stat status {};
+    return ::stat(directory.c_str(), &status) == 0 && (status.st_mode & S_IWUSR) == 0;
 }
 
 std::string reason(int error) {
@@ -52,16 +64,15 @@ totem::Result<ClusterLock, std::string> ClusterLock::take(const Place& place,
     }
     const std::string directory = place.mount + "/priv/lock/" + place.name;
     const std::string marker = place.local_path + ".held";
-    if (::access(marker.c_str(), F_OK) == 0) {
-        ::rmdir(directory.c_str());  // cfsd refuses if another node has taken the lock since
-    }
     int error = make_directory(place.mount + "/priv");
     error = error == 0 || error == EEXIST ? make_directory(place.mount + "/priv/lock") : error;
     const auto deadline = Clock::now() + timeout;
     auto next_request = Clock::now() + std::chrono::seconds{1};
     for (error = error == 0 ? EEXIST : error; error == EEXIST;) {
         error = try_lock(directory, marker);
-        if (error != EEXIST || Clock::now() >= deadline) {
+        // Another node's change may bring the quorum back. One that this node has abandoned cannot.
+        const bool abandoned = ::access(marker.c_str(), F_OK) == 0;
+        if (error != EEXIST || Clock::now() >= deadline || (abandoned && read_only(directory))) {
             break;
         }
         if (Clock::now() >= next_request) {
@@ -72,13 +83,23 @@ totem::Result<ClusterLock, std::string> ClusterLock::take(const Place& place,
         }
         std::this_thread::sleep_for(std::chrono::milliseconds{50});
     }
-    if (error == EEXIST && ::access(place.mount.c_str(), W_OK) != 0) {
-        error = errno;
+    if (error == EEXIST && read_only(directory)) {
+        error = EACCES;
     }
     if (error != 0) {
         return totem::Unexpected{"error with cfs lock '" + place.name + "': " + reason(error)};
     }
     return ClusterLock{std::move(*local), directory, marker};
+}
+
+void ClusterLock::free_abandoned(const Place& place) {
+    const std::string marker = place.local_path + ".held";
+    if (::access(marker.c_str(), F_OK) != 0) {
+        return;
+    }
+    if (auto local = LocalLock::take(place.local_path, std::chrono::milliseconds{0})) {
+        ClusterLock{std::move(*local), place.mount + "/priv/lock/" + place.name, marker}.release();
+    }
 }
 
 ClusterLock::ClusterLock(ClusterLock&& other) noexcept

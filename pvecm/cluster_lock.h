@@ -26,6 +26,9 @@ class ClusterLock {
         const Place& place, std::ostream& progress,
         std::chrono::milliseconds timeout = LocalLock::kPatience);
 
+    // Frees the lock if a pvecm of this node has left it behind.
+    static void free_abandoned(const Place& place);
+
     ClusterLock(ClusterLock&& other) noexcept;
     ClusterLock& operator=(ClusterLock&&) = delete;
     ClusterLock(const ClusterLock&) = delete;

@@ -95,21 +95,25 @@ Result<std::string, std::string> read_text(const std::string& path) {
     return std::move(*text);
 }
 
-ConfigChange::ConfigChange(Context& context, ClusterLock lock)
-    : context_(&context), lock_(std::move(lock)) {}
+std::optional<std::string> check_mounted(const Context& context) {
+    const std::string mount = config_lock(context).mount;
+    std::error_code ignored;
+    if (std::filesystem::exists(context.shared_config_path, ignored) ||
+        std::filesystem::exists(mount + "/.members", ignored)) {
+        return std::nullopt;
+    }
+    return "pve cluster filesystem not online: " + mount +
+           " is not mounted. Is cfsd running? systemctl status cfsd";
+}
+
+ClusterLock::Place config_lock(const Context& context) {
+    return {std::filesystem::path{context.shared_config_path}.parent_path(), "file-corosync_conf",
+            context.lock_path + ".config"};
+}
 
 Result<ConfigChange, std::string> ConfigChange::open(Context& context) {
-    const std::string mount = std::filesystem::path{context.shared_config_path}.parent_path();
-    std::error_code ignored;
-    if (!std::filesystem::exists(context.shared_config_path, ignored) &&
-        !std::filesystem::exists(mount + "/.members", ignored)) {
-        return Unexpected{"pve cluster filesystem not online: " + mount +
-                          " is not mounted. Is cfsd running? systemctl status cfsd"};
-    }
-    auto lock = ClusterLock::take({mount, "file-corosync_conf", context.lock_path + ".config"},
-                                  context.err);
-    if (!lock) {
-        return Unexpected{lock.error()};
+    if (auto error = check_mounted(context)) {
+        return Unexpected{std::move(*error)};
     }
     auto shared = text_or_nothing(context.shared_config_path);
     auto host = text_or_nothing(context.config.path());
@@ -120,7 +124,7 @@ Result<ConfigChange, std::string> ConfigChange::open(Context& context) {
         return Unexpected{"Error: Corosync config '" + context.shared_config_path +
                           "' does not exist - is this node part of a cluster?"};
     }
-    ConfigChange change{context, std::move(*lock)};
+    ConfigChange change{context};
     change.shared_text_ = std::move(*shared);
     change.host_text_ = std::move(*host);
     return change;
@@ -196,19 +200,16 @@ Result<WrittenConfig, std::string> ConfigChange::commit(std::uint64_t above) {
         return written;
     }
     const std::string& path = context_->shared_config_path;
-    if (!lock_.renew()) {
-        return Unexpected<std::string>{
-            "error with cfs lock 'file-corosync_conf': the lock or the quorum was lost - aborting "
-            "command"};
+    const auto lock = ClusterLock::take(config_lock(*context_), context_->err);
+    if (!lock) {
+        return Unexpected{lock.error()};
     }
-    // An edit by hand takes no lock.
     if (const auto now = text_or_nothing(path); !now || *now != shared_text_) {
         return Unexpected{now ? path + " was changed meanwhile: repeat the command" : now.error()};
     }
     if (std::string wrong = replace_by_rename(path, written->text); !wrong.empty()) {
         return Unexpected{std::move(wrong)};
     }
-    lock_.release();
     context_->host.log("corosync.conf version " + std::to_string(written->version) +
                        " written by " + context_->host.operator_name());
     return written;

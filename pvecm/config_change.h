@@ -1,15 +1,12 @@
-// The one way in which pvecm changes /etc/pve/corosync.conf: under the cluster's lock, checked,
-// with a higher version, and by a rename. cfsd then copies the file to the hosts and reloads.
-//
-//     auto change = ConfigChange::begin(context);
-//     if (!change) { return fail(context, change.error()); }
-//     change->editor().remove_node(change->config().nodes[2].pos);
-//     const auto written = change->commit();
+// One new version of /etc/pve/corosync.conf: checked, with a higher config_version, and written by
+// a rename under the file's lock. cfsd then copies it to the hosts and reloads. Commands edit a
+// ConfigChange, and leave the writing to StagedChange (change/staged_change.h).
 //
 // Errors are texts for stderr, without the last line end. After an error the file is unchanged.
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "pvecm/cluster_lock.h"
@@ -33,6 +30,11 @@ namespace pvecm {
 // A file's content, or "cannot read 'PATH' - REASON".
 [[nodiscard]] totem::Result<std::string, std::string> read_text(const std::string& path);
 
+// An error unless the cluster's files are mounted.
+[[nodiscard]] std::optional<std::string> check_mounted(const Context& context);
+// The lock that Proxmox VE takes for corosync.conf too.
+[[nodiscard]] ClusterLock::Place config_lock(const Context& context);
+
 struct WrittenConfig {
     std::string text;
     std::uint64_t version = 0;
@@ -40,9 +42,8 @@ struct WrittenConfig {
 
 class ConfigChange {
   public:
-    // Takes the lock and reads the cluster's file, to edit it. Refuses a file that this node has
-    // rejected, since the change would be built on it. It does not use Context::lock_path itself,
-    // so the caller may hold that lock.
+    // Reads the cluster's file, to edit it. Refuses a file that this node has rejected, since the
+    // change would be built on it.
     [[nodiscard]] static totem::Result<ConfigChange, std::string> begin(Context& context);
     // The same, to replace the cluster's file with `text`, whatever state it is in.
     [[nodiscard]] static totem::Result<ConfigChange, std::string> replace(
@@ -52,15 +53,18 @@ class ConfigChange {
     [[nodiscard]] const std::string& text() const { return text_; }
     [[nodiscard]] const totem::config::ClusterConfig& config() const { return config_; }
     [[nodiscard]] totem::config::ConfigEditor& editor() { return editor_; }
+    [[nodiscard]] const std::string& file_name() const { return file_name_; }
+    // The cluster's file as it was read; empty if there was none.
+    [[nodiscard]] const std::string& shared_text() const { return shared_text_; }
 
     // What commit() would write, checked: its version is above the cluster's, this host's and
     // `above`, and nodes can start with it.
     [[nodiscard]] totem::Result<WrittenConfig, std::string> preview(std::uint64_t above = 0) const;
-    // Writes that and releases the lock.
+    // Writes that, unless the cluster's file has changed since it was read.
     [[nodiscard]] totem::Result<WrittenConfig, std::string> commit(std::uint64_t above = 0);
 
   private:
-    ConfigChange(Context& context, ClusterLock lock);
+    explicit ConfigChange(Context& context) : context_(&context) {}
     [[nodiscard]] static totem::Result<ConfigChange, std::string> open(Context& context);
     // Empty, or why `text` cannot be edited.
     [[nodiscard]] std::string start_from(const std::string& text, const std::string& file_name);
@@ -68,10 +72,8 @@ class ConfigChange {
     [[nodiscard]] std::string objections(const std::string& text) const;
 
     Context* context_;
-    ClusterLock lock_;
-    std::string
-        shared_text_;        // of the cluster's file when the lock was taken; empty if it had none
-    std::string host_text_;  // of this host's file, likewise
+    std::string shared_text_;
+    std::string host_text_;  // this host's file, read at the same time
     std::string file_name_;
     std::string text_;
     totem::config::ClusterConfig config_;

@@ -52,6 +52,13 @@ std::optional<std::string> useless(const View& view, std::uint32_t votes) {
                (device ? ", the quorum device's among them" : "") + ": expect " +
                std::to_string(sums.total) + " or more";
     }
+    // The votes of a device stay expected while it does not vote.
+    const auto self = std::ranges::find(view.members, view.self, &Member::id);
+    if (self != view.members.end() && (sums.flags & totemctl::kDeviceCastsVote) == 0 &&
+        self->device_votes != 0 && sums.total <= self->device_votes) {
+        return "the quorum device does not vote, and no number gives quorum without it. Repair it, "
+               "or run: pvecm qdevice remove";
+    }
     // Who has quorum may not raise them so far that it is lost, of two nodes neither.
     const bool either = (sums.flags & totemctl::kTwoNode) != 0 && !view.quorate;
     const std::uint32_t needed = either ? 1 : votes / 2 + 1;

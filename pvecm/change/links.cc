@@ -1,9 +1,10 @@
 #include "pvecm/change/links.h"
 
 #include <algorithm>
+#include <array>
 #include <ostream>
 
-#include "pvecm/system/wait_until.h"
+#include "pvecm/change/observe.h"
 #include "totem/config/local_node.h"
 #include "totem/config/networks.h"
 
@@ -11,6 +12,7 @@ namespace pvecm {
 
 namespace config = totem::config;
 using config::ConfigEditor;
+using totem::change::Stage;
 
 namespace {
 
@@ -28,38 +30,86 @@ void allow_family(ConfigEditor& editor, config::IpVersion version, const std::st
     }
 }
 
-// By default, libknet's pings bring a link up within the token timeout.
-std::chrono::seconds time_to_connect(const config::ClusterConfig& cluster) {
-    const bool knet = cluster.totem.transport == config::Transport::kKnet;
-    return std::chrono::seconds{8 + (knet ? config::effective_timers(cluster).token / 1000 : 0)};
+std::string link_subject(Links::Verb verb, std::uint8_t link) {
+    constexpr std::array kVerbs{"link add ", "link remove ", "link move "};
+    return kVerbs.at(static_cast<std::size_t>(verb)) + std::to_string(link);
+}
+
+std::string spare_port(const config::ClusterConfig& cluster, std::uint8_t link) {
+    const auto* section = find_interface(cluster, link);
+    return std::to_string((section != nullptr ? section->mcastport.value_or(5405) : 5405) + 2);
+}
+
+// What a reload from one text to the other would do.
+ConfigReview review_step(Context& context, const std::string& before, const std::string& after) {
+    const auto old =
+        examine_for_cluster(candidate_of(context, before, "corosync.conf"), resolve_options());
+    const auto next = candidate_of(context, after, "corosync.conf");
+    ConfigReview review;
+    if (old.config && next.loaded.config) {
+        review.compared = true;
+        review.comparison = compare_configs({*old.config, *old.resolved}, *next.loaded.config,
+                                            next.facts, resolve_options(), {});
+    }
+    return review;
 }
 
 }  // namespace
 
-Links::Error Links::load(std::uint8_t link, bool must_exist) {
-    const auto change = ConfigChange::begin(context_);
-    const auto view = context_.cluster.look();
-    if (!change || !view) {
-        return change ? view.error().text : change.error();
+Links::Links(Context& context, Verb verb, std::uint8_t link, bool force)
+    : context_(context),
+      verb_(verb),
+      link_(link),
+      spare_(static_cast<std::uint8_t>(totem::change::spare_link(totem::LinkId{link}))),
+      interrupted_(StagedChange::was_interrupted(context, link_subject(verb, link))),
+      change_(context, link_subject(verb, link)),
+      options_{.request = {.force = force}} {}
+
+Links::Error Links::run(const std::vector<std::string>& assignments) {
+    if (Error error = load()) {
+        return error;
     }
-    first_text_ = text_ = change->text();
-    config_ = change->config();
-    nodes_ = nodes_of(context_, text_);
+    Error error = verb_ == Verb::kAdd      ? plan_add(assignments)
+                  : verb_ == Verb::kRemove ? plan_remove()
+                                           : plan_move(assignments);
+    error = error ? error : change_.plan(*draft_, options_);
+    error = error ? error : check_steps_are_live();
+    error = error ? error : change_.run();
+    if (!error) {
+        change_.finish();
+    }
+    return error;
+}
+
+Links::Error Links::load() {
+    auto draft = ConfigChange::begin(context_);
+    const auto view = context_.cluster.look();
+    if (!draft || !view) {
+        return draft ? view.error().text : draft.error();
+    }
+    draft_.emplace(std::move(*draft));
+    config_ = draft_->config();
+    nodes_ = nodes_of(context_, draft_->text());
     const auto self = std::ranges::find(nodes_, view->self, &config::ResolvedNode::id);
     if (self == nodes_.end() || config_.nodes_are_members) {
         return "pvecm link needs a nodelist that totemd accepts: pvecm config check " +
                context_.shared_config_path;
     }
     own_position_ = self->pos;
-    if (must_exist != (std::ranges::count(config_.networks, link) != 0)) {
-        return "link " + std::to_string(link) +
-               (must_exist ? " does not exist. totemctl cfg -s lists the links"
-                           : " exists already. pvecm link move changes its addresses");
+    const bool exists = std::ranges::count(config_.networks, link_) != 0;
+    options_.request.written =
+        interrupted_ && verb_ != Verb::kMove && exists == (verb_ == Verb::kAdd);
+    if (!options_.request.written && exists == (verb_ == Verb::kAdd)) {
+        return "link " + std::to_string(link_) +
+               (exists ? " exists already. pvecm link move changes its addresses"
+                       : " does not exist. totemctl cfg -s lists the links");
     }
+    options_.stages[Stage::kOrigin] = draft_->text();
+    // An id that is derived from an address would change with it.
     for (const config::ResolvedNode& node : nodes_) {
-        if (must_exist && !force_ && !is_member(*view, node.id)) {
-            return "node " + label_of(node) +
-                   " is offline and might not find the cluster again. Start it, or give -force";
+        if (config_.nodes[node.pos].nodeid == 0) {
+            draft_->editor().set("nodelist.node." + std::to_string(node.pos) + ".nodeid",
+                                 std::to_string(raw(node.id)));
         }
     }
     return std::nullopt;
@@ -90,216 +140,172 @@ Links::Error Links::assign(const std::vector<std::string>& words, Addresses& add
         }
     }
     const auto own = config::IpAddress::parse(addresses[own_position_]);
-    if (own && !force_ && !is_local_address(context_.host.facts_for(config_), *own)) {
+    if (own && !options_.request.force &&
+        !is_local_address(context_.host.facts_for(config_), *own)) {
         return "cannot use IP '" + addresses[own_position_] + "': configure it on this node first";
     }
     return std::nullopt;
 }
 
-std::string Links::unreached(const std::vector<std::uint8_t>& links) {
-    const auto view = context_.cluster.look();
-    const bool knet = config_.totem.transport == config::Transport::kKnet;
-    const std::string prefix = knet ? "stats.knet." : "stats.path.";
-    const auto paths = context_.cluster.keys(prefix);
-    if (!view || !paths) {
-        return "any node (totemd does not answer)";
-    }
-    for (const config::ResolvedNode& node : nodes_) {
-        const auto works = [&](std::uint8_t link) {
-            const auto found =
-                paths->find(prefix + "node" + std::to_string(raw(node.id)) + ".link" +
-                            std::to_string(link) + (knet ? ".connected" : ".state"));
-            return found != paths->end() &&
-                   (found->second == "up" || found->second == "degraded" || found->second == "1");
-        };
-        if (node.id != view->self && is_member(*view, node.id) &&
-            std::ranges::none_of(links, works)) {
-            return label_of(node);
-        }
-    }
-    return {};
-}
-
-Links::Error Links::can_spare(std::uint8_t link) {
-    std::vector<std::uint8_t> others = config_.networks;
-    std::erase(others, link);
-    const std::string node = force_ ? "" : unreached(others);
-    return node.empty() ? Error{}
-                        : "no other link reaches " + node +
-                              " now; totemctl cfg -s shows the paths. Repair one, or give -force";
-}
-
-Links::Error Links::step(const Edit& edit) {
-    auto change = ConfigChange::begin(context_);
-    if (!change || change->text() != text_) {
-        return change ? "the configuration was changed meanwhile: repeat the command"
-                      : change.error();
-    }
-    // An id that is derived from an address would change with it.
-    for (const config::ResolvedNode& node : nodes_) {
-        if (config_.nodes[node.pos].nodeid == 0) {
-            change->editor().set("nodelist.node." + std::to_string(node.pos) + ".nodeid",
-                                 std::to_string(raw(node.id)));
-        }
-    }
-    edit(change->editor());
-    const auto planned = change->preview();
-    if (!planned) {
-        return planned.error();
-    }
-    if (const auto review = review_config(context_, planned->text, "corosync.conf");
-        review.needs_restart()) {
-        return report_text({review}, false) +
-               "This needs a restart: edit the file and use pvecm config apply";
-    }
-    const auto written = change->commit();
-    if (!written) {
-        return written.error();
-    }
-    text_ = written->text;
-    report_.version = written->version;
-    report_.nodes = uptake_of(context_, *written);
-    if (!all_members_applied(report_.nodes)) {
-        return report_text(report_, false) + "Not every node has applied the change";
-    }
-    return std::nullopt;
-}
-
-Links::Error Links::try_addresses(std::uint8_t link, const Addresses& addresses, const Edit& more) {
-    const std::string before = text_;
-    const auto edit = [&](ConfigEditor& editor) {
-        for (const auto& [position, address] : addresses) {
-            editor.set(ring_key(position, link), address);
-            allow_family(editor, config_.totem.ip_version, address);
-        }
-        // The editor would follow the file's spelling, but knet ignores ringnumber.
-        if (config_.find("totem.interface.ringnumber") != nullptr &&
-            !editor.has_section(interface_path(link))) {
-            const config::Item number{.name = "linknumber", .value = std::to_string(link)};
-            editor.add_section("totem", {.name = "interface", .section = true, .items = {number}});
-        }
-        const std::string bind = interface_path(link) + ".bindnetaddr";
-        if (editor.find(bind) != nullptr) {
-            editor.set(bind, addresses.at(own_position_));
-        }
-        if (const auto* mode = editor.find("totem.rrp_mode");
-            mode != nullptr && *mode != "passive") {
-            editor.set("totem.rrp_mode", "passive");
-        }
-        more(editor);
-    };
-    Error error = step(edit);
-    if (!error && !force_ &&
-        !wait_until([&] { return unreached({link}).empty(); }, time_to_connect(config_))) {
-        error =
-            "the new addresses do not reach " + unreached({link}) + ". Check them and the firewall";
-    }
-    if (!error || text_ == before) {
-        return error;
-    }
-    const Error stuck = step([&](ConfigEditor& editor) { editor = ConfigEditor{before}; });
-    return *error + (stuck ? "\nUndoing the change failed: " + *stuck : "\nThe change was undone.");
-}
-
-Links::Error Links::drop(std::uint8_t link) {
-    return step([&](ConfigEditor& editor) {
-        for (const config::NodeConfig& node : config_.nodes) {
-            editor.remove_key(ring_key(node.pos, link));
-        }
-        editor.remove_section(interface_path(link));
-    });
-}
-
-Links::Error Links::add(std::uint8_t link, const std::vector<std::string>& assignments) {
+Links::Addresses Links::addresses_on(std::uint8_t link) const {
     Addresses addresses;
-    Error error = load(link, false);
-    error = error ? error : assign(assignments, addresses);
-    return error ? error : try_addresses(link, addresses, [&](ConfigEditor& editor) {
-        // Tools that read such a file expect a section for every network.
-        if (std::ranges::any_of(config_.totem.interfaces,
-                                [](const auto& one) { return !one.bindnetaddr.empty(); })) {
-            editor.set(interface_path(link) + ".bindnetaddr", addresses.at(own_position_));
-        }
-    });
-}
-
-Links::Error Links::remove(std::uint8_t link) {
-    Error error = load(link, true);
-    if (!error && config_.networks.size() == 1) {
-        return "link " + std::to_string(link) +
-               " is the only one. pvecm link move changes its addresses";
-    }
-    error = error ? error : can_spare(link);
-    return error ? error : drop(link);
-}
-
-Links::Error Links::move(std::uint8_t link, const std::vector<std::string>& assignments) {
-    if (Error error = load(link, true)) {
-        return error;
-    }
-    Addresses addresses;
-    Addresses temporary;  // those of the last link, which an interrupted move may have left
     for (const config::NodeConfig& node : config_.nodes) {
         if (const auto* address = find_address(node, link)) {
             addresses[node.pos] = address->text;
         }
-        if (const auto* address = find_address(node, config::kLinkMax)) {
-            temporary[node.pos] = address->text;
-        }
     }
+    return addresses;
+}
+
+Links::Error Links::plan_add(const std::vector<std::string>& assignments) {
+    Addresses addresses;
     if (Error error = assign(assignments, addresses)) {
         return error;
     }
-    const auto& networks = config_.networks;
-    const bool interrupted =
-        link != config::kLinkMax && networks.size() == 2 && temporary == addresses;
-    if (networks.size() == 1 || interrupted) {
-        return move_only_link(link, addresses);
+    options_.request.tested_link = totem::LinkId{link_};
+    ConfigEditor& editor = draft_->editor();
+    if (options_.request.written) {
+        if (addresses != addresses_on(link_)) {
+            return "link " + std::to_string(link_) +
+                   " exists already. pvecm link move changes its addresses";
+        }
+        ConfigEditor origin = editor;
+        drop_link(origin, link_);
+        return set_stage(Stage::kOrigin, origin);
     }
-    const Error error = can_spare(link);
-    return error ? error : try_addresses(link, addresses, [](ConfigEditor&) {});
+    set_addresses(editor, link_, addresses);
+    // Tools that read such a file expect a section for every network.
+    if (std::ranges::any_of(config_.totem.interfaces,
+                            [](const auto& one) { return !one.bindnetaddr.empty(); })) {
+        editor.set(interface_path(link_) + ".bindnetaddr", addresses.at(own_position_));
+    }
+    return std::nullopt;
 }
 
-// A reload must leave one network unchanged. So a temporary one, with the new addresses and another
-// port, carries the ring while the addresses of `link` change.
-Links::Error Links::move_only_link(std::uint8_t link, const Addresses& addresses) {
-    const std::uint8_t temporary = link == config::kLinkMax ? 0 : config::kLinkMax;
-    const auto* given = find_interface(config_, link);
-    const config::InterfaceConfig section = given != nullptr ? *given : config::InterfaceConfig{};
-    const std::string port = std::to_string(section.mcastport.value_or(5405) + 2);
-    context_.err << "Adding the temporary link " << int{temporary} << " on port " << port << '\n';
-    Error error = try_addresses(temporary, addresses, [&](ConfigEditor& editor) {
-        editor.set(interface_path(temporary) + ".mcastport", port);
-        if (section.ttl) {
-            editor.set(interface_path(temporary) + ".ttl", std::to_string(*section.ttl));
-        }
-    });
-    if (error) {
+Links::Error Links::plan_remove() {
+    if (!options_.request.written && config_.networks.size() == 1) {
+        return "link " + std::to_string(link_) +
+               " is the only one. pvecm link move changes its addresses";
+    }
+    drop_link(draft_->editor(), link_);
+    return std::nullopt;
+}
+
+// A reload must leave one network unchanged. So if there is only one, a spare link with the new
+// addresses and another port carries the ring while the addresses of `link_` change.
+Links::Error Links::plan_move(const std::vector<std::string>& assignments) {
+    Addresses addresses = addresses_on(link_);
+    if (Error error = assign(assignments, addresses)) {
         return error;
     }
-    context_.err << "Moving link " << int{link} << '\n';
-    error = try_addresses(link, addresses, [](ConfigEditor&) {});
-    context_.err << "Removing the temporary link\n";
-    const Error left = drop(temporary);
-    return error ? error : left;
+    options_.request.tested_link = totem::LinkId{link_};
+    const bool moved = addresses == addresses_on(link_);
+    const bool has_spare = config_.networks.size() == 2 && addresses == addresses_on(spare_);
+    options_.request.written = interrupted_ && moved && !has_spare;
+    ConfigEditor& editor = draft_->editor();
+    if (has_spare) {
+        drop_link(editor, spare_);
+    }
+    const ConfigEditor origin = editor;
+    set_addresses(editor, link_, addresses);
+    if (config_.networks.size() != 1 && !has_spare) {
+        return std::nullopt;
+    }
+    options_.before_write = [this](Stage stage) { announce(stage); };
+    Error error = set_stage(Stage::kSpareAdded, with_spare_link(origin, addresses));
+    error = error ? error : set_stage(Stage::kMoved, with_spare_link(editor, addresses));
+    return error || !has_spare || moved ? error : set_stage(Stage::kOrigin, origin);
+}
+
+Links::Error Links::check_steps_are_live() {
+    const auto target = draft_->preview();
+    if (!target) {
+        return target.error();
+    }
+    options_.stages[Stage::kTarget] = target->text;
+    const std::string* before = &draft_->text();
+    for (const totem::change::Write& step : change_.steps()) {
+        const std::string& after = options_.stages.at(step.stage);
+        if (const auto review = review_step(context_, *before, after); review.needs_restart()) {
+            return report_text({review}, false) +
+                   "This needs a restart: edit the file and use pvecm config apply";
+        }
+        before = &after;
+    }
+    return std::nullopt;
+}
+
+void Links::set_addresses(Editor& editor, std::uint8_t link, const Addresses& addresses) const {
+    for (const auto& [position, address] : addresses) {
+        editor.set(ring_key(position, link), address);
+        allow_family(editor, config_.totem.ip_version, address);
+    }
+    // The editor would follow the file's spelling, but knet ignores ringnumber.
+    if (config_.find("totem.interface.ringnumber") != nullptr &&
+        !editor.has_section(interface_path(link))) {
+        const config::Item number{.name = "linknumber", .value = std::to_string(link)};
+        editor.add_section("totem", {.name = "interface", .section = true, .items = {number}});
+    }
+    const std::string bind = interface_path(link) + ".bindnetaddr";
+    if (editor.find(bind) != nullptr) {
+        editor.set(bind, addresses.at(own_position_));
+    }
+    if (const auto* mode = editor.find("totem.rrp_mode"); mode != nullptr && *mode != "passive") {
+        editor.set("totem.rrp_mode", "passive");
+    }
+}
+
+void Links::drop_link(Editor& editor, std::uint8_t link) const {
+    for (const config::NodeConfig& node : config_.nodes) {
+        editor.remove_key(ring_key(node.pos, link));
+    }
+    editor.remove_section(interface_path(link));
+}
+
+Links::Editor Links::with_spare_link(Editor editor, const Addresses& addresses) const {
+    set_addresses(editor, spare_, addresses);
+    editor.set(interface_path(spare_) + ".mcastport", spare_port(config_, link_));
+    if (const auto* section = find_interface(config_, link_); section != nullptr && section->ttl) {
+        editor.set(interface_path(spare_) + ".ttl", std::to_string(*section->ttl));
+    }
+    return editor;
+}
+
+// The origin is set only when an interrupted run has left it behind.
+Links::Error Links::set_stage(Stage stage, const Editor& editor) {
+    const auto text = editor.text();
+    if (!text) {
+        return text.error();
+    }
+    options_.stages[stage] = *text;
+    if (stage == Stage::kOrigin) {
+        options_.request.origin = layout_of(context_, *text);
+    }
+    return std::nullopt;
+}
+
+void Links::announce(Stage stage) const {
+    if (stage == Stage::kSpareAdded) {
+        context_.err << "Using the temporary link " << int{spare_} << " on port "
+                     << spare_port(config_, link_) << '\n';
+    } else if (stage == Stage::kMoved) {
+        context_.err << "Moving link " << int{link_} << '\n';
+    } else {
+        context_.err << "Removing the temporary link\n";
+    }
 }
 
 ConfigReport Links::report() {
-    const auto before = candidate_of(context_, first_text_, "corosync.conf");
-    const auto after = candidate_of(context_, text_, "corosync.conf");
-    const auto old = examine_for_cluster(before, resolve_options());
-    if (old.config && after.loaded.config) {
-        report_.review.compared = true;
-        report_.review.comparison.differences =
-            compare_configs({*old.config, *old.resolved}, *after.loaded.config, after.facts,
-                            resolve_options(), {})
-                .differences;
-    }
+    const WrittenConfig last =
+        change_.written().value_or(WrittenConfig{draft_->text(), config_.totem.config_version});
+    ConfigReport report{review_step(context_, draft_->text(), last.text), last.version,
+                        uptake_of(context_, last)};
     // Every step was live, also where a single reload could not have made the whole change.
-    for (auto& difference : report_.review.comparison.differences) {
+    report.review.comparison.refusals.clear();
+    for (auto& difference : report.review.comparison.differences) {
         difference.effect = config::Difference::Effect::kLive;
     }
-    return report_;
+    return report;
 }
 
 }  // namespace pvecm

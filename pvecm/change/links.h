@@ -1,58 +1,63 @@
 // Links: adds, removes and renumbers the networks of a running cluster.
 //
-// Each step writes one version of corosync.conf and waits until the members have applied it. New
-// addresses that do not work are taken back. Errors are texts for stderr.
+// It makes the text of each stage; StagedChange writes them. Errors are texts for stderr.
 #pragma once
 
-#include <functional>
 #include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "pvecm/change/report.h"
+#include "pvecm/change/staged_change.h"
 
 namespace pvecm {
 
 class Links {
   public:
     using Error = std::optional<std::string>;
+    enum class Verb : std::uint8_t { kAdd, kRemove, kMove };
 
     // `force` skips the checks that all nodes are online and that the networks work.
-    Links(Context& context, bool force) : context_(context), force_(force) {}
+    Links(Context& context, Verb verb, std::uint8_t link, bool force);
 
     // `assignments` are words of the form NODE=ADDRESS.
-    [[nodiscard]] Error add(std::uint8_t link, const std::vector<std::string>& assignments);
-    [[nodiscard]] Error remove(std::uint8_t link);
-    [[nodiscard]] Error move(std::uint8_t link, const std::vector<std::string>& assignments);
+    [[nodiscard]] Error run(const std::vector<std::string>& assignments);
 
     // From the file before the first step to the file after the last.
     [[nodiscard]] ConfigReport report();
 
   private:
     using Addresses = std::map<std::uint32_t, std::string>;  // by position in the nodelist
-    using Edit = std::function<void(totem::config::ConfigEditor&)>;
+    using Editor = totem::config::ConfigEditor;
 
-    [[nodiscard]] Error load(std::uint8_t link, bool must_exist);
+    [[nodiscard]] Error load();
     [[nodiscard]] Error assign(const std::vector<std::string>& words, Addresses& addresses);
-    [[nodiscard]] Error can_spare(std::uint8_t link);
-    // The first member that no network of `links` reaches from here; empty if there is none.
-    [[nodiscard]] std::string unreached(const std::vector<std::uint8_t>& links);
-    [[nodiscard]] Error step(const Edit& edit);
-    // A step that sets the addresses of `link`, and is undone if they do not work.
-    [[nodiscard]] Error try_addresses(std::uint8_t link, const Addresses& addresses,
-                                      const Edit& more);
-    [[nodiscard]] Error drop(std::uint8_t link);
-    [[nodiscard]] Error move_only_link(std::uint8_t link, const Addresses& addresses);
+    [[nodiscard]] Addresses addresses_on(std::uint8_t link) const;
+
+    // Each edits the draft into the target, and fills in `options_`.
+    [[nodiscard]] Error plan_add(const std::vector<std::string>& assignments);
+    [[nodiscard]] Error plan_remove();
+    [[nodiscard]] Error plan_move(const std::vector<std::string>& assignments);
+    [[nodiscard]] Error check_steps_are_live();
+
+    void set_addresses(Editor& editor, std::uint8_t link, const Addresses& addresses) const;
+    void drop_link(Editor& editor, std::uint8_t link) const;
+    [[nodiscard]] Editor with_spare_link(Editor editor, const Addresses& addresses) const;
+    [[nodiscard]] Error set_stage(totem::change::Stage stage, const Editor& editor);
+    void announce(totem::change::Stage stage) const;
 
     Context& context_;
-    bool force_;
-    std::string first_text_;
-    std::string text_;  // of the cluster's file; `config_` and `nodes_` are its values
-    totem::config::ClusterConfig config_;
+    Verb verb_;
+    std::uint8_t link_;
+    std::uint8_t spare_;
+    bool interrupted_;
+    StagedChange change_;
+    StagedChange::Options options_;
+    std::optional<ConfigChange> draft_;
+    totem::config::ClusterConfig config_;  // of the cluster's file, as `nodes_` are
     std::vector<totem::config::ResolvedNode> nodes_;
     std::uint32_t own_position_ = 0;
-    ConfigReport report_;
 };
 
 }  // namespace pvecm

@@ -70,14 +70,12 @@ Result<ClusterNodes, std::string> ClusterNodes::read(Context& context) {
     std::stable_partition(cluster.nodes.begin(), cluster.nodes.end(),
                           [&](const auto& node) { return node.id == view->self; });
     for (const config::ResolvedNode& node : cluster.nodes) {
-        cluster.offline = is_member(*view, node.id) ? cluster.offline : label_of(node);
+        if (!is_member(*view, node.id)) {
+            cluster.offline.push_back(node.id);
+        }
     }
+    std::ranges::sort(cluster.offline);
     return cluster;
-}
-
-std::string ClusterNodes::offline_error() const {
-    return offline.empty() ? offline
-                           : "All nodes must be online! Node " + offline + " is offline, aborting.";
 }
 
 Result<NodeSessions, std::string> NodeSessions::open(Context& context, const ClusterNodes& cluster,

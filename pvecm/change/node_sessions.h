@@ -7,6 +7,7 @@
 
 #include "pvecm/command.h"
 #include "pvecm/remote/remote_host.h"
+#include "totem/change/layout.h"
 
 namespace pvecm {
 
@@ -14,11 +15,9 @@ namespace pvecm {
 struct ClusterNodes {
     totem::config::ClusterConfig config;
     std::vector<totem::config::ResolvedNode> nodes;  // this one first
-    std::string offline;                             // the name of one such node, if any
+    totem::change::Nodes offline;
 
     [[nodiscard]] static totem::Result<ClusterNodes, std::string> read(Context& context);
-    // The error for a command that needs all nodes; empty if they are online.
-    [[nodiscard]] std::string offline_error() const;
 };
 
 // This node's corosync.conf.

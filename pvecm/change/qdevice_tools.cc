@@ -85,7 +85,7 @@ Reply device_state() {
     if (!run_to_end({kDeviceTool, "-h"}, std::chrono::seconds{10})) {
         return Unexpected<std::string>{"install the package corosync-qdevice there"};
     }
-    return ::access(kDeviceStore, F_OK) == 0 ? Message{{"store", "1"}} : Message{};
+    return has_device_store() ? Message{{"store", "1"}} : Message{};
 }
 
 Reply remove_device(Daemons& daemons) {
@@ -111,6 +111,8 @@ totem::Result<std::string, std::string> qnetd_sign(const std::string& host,
                                                    const std::string& request) {
     return run_on_arbiter(host, kSignScript, cluster_name + '\n' + request);
 }
+
+bool has_device_store() { return ::access(kDeviceStore, F_OK) == 0; }
 
 Reply answer_qdevice_step(Context& context, const Message& request, Channel& /*caller*/) {
     const std::string step = request.text("step");

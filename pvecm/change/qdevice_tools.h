@@ -15,4 +15,7 @@ namespace pvecm {
                                                                  const std::string& cluster_name,
                                                                  const std::string& request);
 
+// Whether this node has the certificates of a quorum device.
+[[nodiscard]] bool has_device_store();
+
 }  // namespace pvecm

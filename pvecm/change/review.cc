@@ -5,7 +5,6 @@
 #include <iterator>
 
 #include "pvecm/remote/message.h"
-#include "pvecm/system/wait_until.h"
 #include "totem/host/config_file.h"
 
 namespace pvecm {
@@ -30,16 +29,6 @@ std::uint64_t map_number(Context& context, const std::string& key) {
     return keys && keys->contains(key) ? parse_decimal(keys->at(key)).value_or(0) : 0;
 }
 
-// After a refused reload, the ring daemon still runs with the file that cfsd has replaced.
-std::string running_text(Context& context, const std::string& installed) {
-    const std::uint64_t running = map_number(context, "totem.config_version");
-    const std::string former =
-        text_or_empty(totem::host::backup_path(context.config.path(), "cfsd"));
-    return running != 0 && running != version_of(installed) && running == version_of(former)
-               ? former
-               : installed;
-}
-
 bool unchanged_for(const std::string& path, std::chrono::seconds time) {
     std::error_code error;
     const auto written = std::filesystem::last_write_time(path, error);
@@ -51,6 +40,21 @@ bool unchanged_for(const std::string& path, std::chrono::seconds time) {
 bool ConfigReview::needs_restart() const {
     return std::ranges::count(comparison.differences, config::Difference::Effect::kRestart,
                               &config::Difference::effect) != 0;
+}
+
+// After a refused reload, the ring daemon still runs with the file that cfsd has replaced. On a
+// full disk it runs the cluster's file from memory.
+std::string running_text(Context& context) {
+    const std::string path = context.config.path();
+    const std::uint64_t running = map_number(context, "totem.config_version");
+    for (const std::string& candidate :
+         {path, totem::host::backup_path(path, "cfsd"), context.shared_config_path}) {
+        if (std::string text = text_or_empty(candidate);
+            running != 0 && running == version_of(text)) {
+            return text;
+        }
+    }
+    return text_or_empty(path);
 }
 
 ConfigReview review_config(Context& context, const std::string& text,
@@ -66,8 +70,7 @@ ConfigReview review_config(Context& context, const std::string& text,
     }
     ConfigReview review{verdict.problems, verdict.warnings, false, {}};
     const config::Verdict running = examine_for_cluster(
-        candidate_of(context, running_text(context, installed), context.config.path()),
-        resolve_options());
+        candidate_of(context, running_text(context), context.config.path()), resolve_options());
     if (!review.problems.empty() || !verdict.config || !running.config) {
         return review;
     }
@@ -95,30 +98,18 @@ bool is_member(const View& view, totem::NodeId node) {
     return std::ranges::find(view.members, node, &Member::id) != view.members.end();
 }
 
-std::vector<NodeUptake> uptake_of(Context& context, const WrittenConfig& written, bool wait) {
-    // Longer than cfsd takes to repeat a reload that a node has missed.
-    constexpr std::chrono::seconds kTimeout{15};
-    const auto nodes = nodes_of(context, written.text);
+std::vector<NodeUptake> uptake_of(Context& context, const WrittenConfig& written) {
+    const auto view = context.cluster.look();
     std::vector<NodeUptake> found;
-    const auto uptake = [&](const config::ResolvedNode& node, bool member) {
-        NodeUptake one{label_of(node), raw(node.id)};
-        if (member) {
+    for (const config::ResolvedNode& node : nodes_of(context, written.text)) {
+        NodeUptake& one = found.emplace_back(NodeUptake{label_of(node), raw(node.id)});
+        if (view && is_member(*view, node.id)) {
             one.version = map_number(
                 context, "runtime.members." + std::to_string(one.id) + ".config_version");
             one.state = one.version >= written.version ? NodeUptake::State::kApplied
                                                        : NodeUptake::State::kNotApplied;
         }
-        return one;
-    };
-    const auto settled = [&] {
-        const auto view = context.cluster.look();
-        found.clear();
-        for (const config::ResolvedNode& node : nodes) {
-            found.push_back(uptake(node, view && is_member(*view, node.id)));
-        }
-        return all_members_applied(found);
-    };
-    static_cast<void>(wait_until(settled, wait ? kTimeout : std::chrono::seconds{0}));
+    }
     return found;
 }
 

@@ -20,6 +20,9 @@ struct ConfigReview {
     [[nodiscard]] bool needs_restart() const;
 };
 
+// The file that this node runs with.
+[[nodiscard]] std::string running_text(Context& context);
+
 // Compares `text` with the file that this node runs with.
 [[nodiscard]] ConfigReview review_config(Context& context, const std::string& text,
                                          const std::string& file_name);
@@ -32,9 +35,8 @@ struct NodeUptake {
     std::uint64_t version = 0;  // that it runs with; 0 if it is offline
 };
 
-// The nodes of `written`. With `wait`, it first gives every member time to reload.
-[[nodiscard]] std::vector<NodeUptake> uptake_of(Context& context, const WrittenConfig& written,
-                                                bool wait = true);
+// The nodes of `written`, and what they run now.
+[[nodiscard]] std::vector<NodeUptake> uptake_of(Context& context, const WrittenConfig& written);
 [[nodiscard]] bool all_members_applied(const std::vector<NodeUptake>& nodes);
 
 // The nodes of a file, with their ids and addresses; none if this node cannot resolve it.

@@ -4,10 +4,10 @@
 #include <ostream>
 #include <system_error>
 
+#include "pvecm/change/staged_change.h"
 #include "pvecm/commands/all.h"
 #include "pvecm/membership/node_entry.h"
 #include "pvecm/membership/node_list.h"
-#include "pvecm/system/wait_until.h"
 
 namespace pvecm {
 
@@ -47,30 +47,6 @@ Error confirm_is_off(Context& context, const Values& values, const std::string& 
            " is off or separated, remove it with: pvecm delnode " + name + " -yes";
 }
 
-Error wait_for_rest(Context& context, std::uint32_t removed) {
-    std::optional<View> view;
-    bool reloaded = false;
-    const auto settled = [&] {
-        auto now = context.cluster.look();
-        view = now ? std::optional{std::move(*now)} : std::nullopt;
-        if (!view || is_member(*view, removed)) {
-            return false;
-        }
-        // The votes of a node that was still a member at the reload stay expected until the next.
-        if (!reloaded && view->sums.highest_expected > view->configured_votes) {
-            reloaded = !context.cluster.reload();
-        }
-        return view->sums.highest_expected == view->configured_votes;
-    };
-    static_cast<void>(wait_until(settled, std::chrono::seconds{15}));
-    // After an override, the reload brings back the votes of the nodes that are still missing.
-    if (view && !view->quorate) {
-        context.err << "the node is removed, but the cluster has no quorum: see pvecm status\n";
-        return std::nullopt;
-    }
-    return wait_writable(context);
-}
-
 Error delete_node(Context& context, const Values& values) {
     const auto view = view_of_cluster(context);
     const auto file = view ? read_shared_config(context) : totem::Unexpected{view.error()};
@@ -86,6 +62,7 @@ Error delete_node(Context& context, const Values& values) {
     }
     // What a node that left, or an interrupted run, may have left behind.
     const bool remains = has_directory(context, name) ||
+                         StagedChange::was_interrupted(context, removal_subject(given)) ||
                          std::ranges::count(view->listed, name, &ListedNode::name) != 0;
     if (node == nullptr && !remains) {
         return "Node/IP: " + given + " is not a known host of the cluster.";
@@ -95,14 +72,14 @@ Error delete_node(Context& context, const Values& values) {
         return error;
     }
     const bool purge = wants_directory_removed(context, values, name);
-    if (Error error = remove_node(context, {name, is_off, purge})) {
+    if (Error error = remove_node(context, {name, is_off, purge, given})) {
         return error;
     }
     if (!file->config.quorum.device.model.empty()) {
-        context.err << "the quorum device was set up for the old node list: remove it, and set it "
-                       "up again if the number of nodes is even\n";
+        context.err << "the quorum device was set up for the old node list: run pvecm qdevice "
+                       "remove, and set it up again if the number of nodes is even\n";
     }
-    return wait_for_rest(context, id);
+    return std::nullopt;
 }
 
 int run_delnode(Context& context, const Values& values) {

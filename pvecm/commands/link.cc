@@ -8,31 +8,15 @@ namespace pvecm {
 
 namespace {
 
-std::uint8_t link_number(const Values& values) {
-    return static_cast<std::uint8_t>(values.number("link"));
-}
-
-int finish_link(Context& context, const Values& values, Links& links, const Links::Error& error) {
-    if (error) {
+template <Links::Verb verb>
+int run_link(Context& context, const Values& values) {
+    Links links{context, verb, static_cast<std::uint8_t>(values.number("link")),
+                values.flag("force")};
+    if (const Links::Error error = links.run(values.rest())) {
         return refuse_change(context, *error);
     }
     context.out << report_text(links.report(), values.flag("json"));
     return kDone;
-}
-
-int run_link_add(Context& context, const Values& values) {
-    Links links{context, values.flag("force")};
-    return finish_link(context, values, links, links.add(link_number(values), values.rest()));
-}
-
-int run_link_remove(Context& context, const Values& values) {
-    Links links{context, values.flag("force")};
-    return finish_link(context, values, links, links.remove(link_number(values)));
-}
-
-int run_link_move(Context& context, const Values& values) {
-    Links links{context, values.flag("force")};
-    return finish_link(context, values, links, links.move(link_number(values), values.rest()));
 }
 
 Parameters link_parameters(bool addresses) {
@@ -53,17 +37,17 @@ Parameters link_parameters(bool addresses) {
 
 Command link_add_command() {
     return {"link add", "Add a network to the running cluster.", link_parameters(true),
-            run_link_add};
+            run_link<Links::Verb::kAdd>};
 }
 
 Command link_remove_command() {
     return {"link remove", "Remove one of several networks.", link_parameters(false),
-            run_link_remove};
+            run_link<Links::Verb::kRemove>};
 }
 
 Command link_move_command() {
     return {"link move", "Change addresses on a network, without a restart.", link_parameters(true),
-            run_link_move};
+            run_link<Links::Verb::kMove>};
 }
 
 }  // namespace pvecm

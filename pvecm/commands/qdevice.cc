@@ -1,21 +1,21 @@
 // `pvecm qdevice setup ADDRESS` and `pvecm qdevice remove`: a quorum device with TLS, made of
 // corosync-qdevice on every node and corosync-qnetd on another machine.
 #include <algorithm>
-#include <functional>
 #include <ostream>
 
 #include "pvecm/change/node_sessions.h"
+#include "pvecm/change/observe.h"
 #include "pvecm/change/qdevice_tools.h"
 #include "pvecm/change/report.h"
+#include "pvecm/change/staged_change.h"
 #include "pvecm/commands/all.h"
+#include "pvecm/membership/local_state.h"
 #include "pvecm/system/wait_until.h"
 #include "totem/config/quorum_check.h"
 
 namespace pvecm {
 
 namespace {
-
-using DeviceEdit = std::function<void(ConfigChange&)>;
 
 void inform(Context& context, const std::string& text) {
     context.out << "\nINFO: " << text << '\n' << std::flush;
@@ -26,23 +26,6 @@ std::string on_all_nodes(NodeSessions& sessions, const std::string& step,
                          const std::string& data = {}) {
     const auto replies = sessions.call_all("qdevice", {{"step", step}, {"data", data}});
     return replies ? std::string{} : replies.error();
-}
-
-// With `write` false, it only checks the result.
-std::string edit_quorum(Context& context, const DeviceEdit& edit, bool write) {
-    auto change = ConfigChange::begin(context);
-    if (!change) {
-        return change.error();
-    }
-    edit(*change);
-    const auto written = write ? change->commit() : change->preview();
-    if (!written || !write) {
-        return written ? std::string{} : written.error();
-    }
-    const ConfigReport report{{}, written->version, uptake_of(context, *written)};
-    return all_members_applied(report.nodes)
-               ? std::string{}
-               : report_text(report, false) + "Not every node has applied the change";
 }
 
 // An explicit expected_votes includes the device's votes.
@@ -136,9 +119,6 @@ std::string start_devices(Context& context, NodeSessions& sessions) {
 
 std::string why_no_device(const ClusterNodes& cluster, bool force) {
     const std::string& name = cluster.config.totem.cluster_name;
-    if (!cluster.offline.empty()) {
-        return cluster.offline_error();
-    }
     if (!force && !cluster.config.quorum.device.model.empty()) {
         return "QDevice already configured!";
     }
@@ -150,17 +130,10 @@ std::string why_no_device(const ClusterNodes& cluster, bool force) {
                  : "a certificate needs a totem.cluster_name of letters, digits and hyphens";
 }
 
-std::string set_up_device(Context& context, const Values& values) {
-    const std::string& host = values.text("address");
-    const DeviceEdit edit = [&](ConfigChange& change) { add_device(change, host); };
-    const auto cluster = ClusterNodes::read(context);
-    std::string error = cluster ? why_no_device(*cluster, values.flag("force")) : cluster.error();
-    error = error.empty() ? edit_quorum(context, edit, false) : error;
-    if (!error.empty()) {
-        return error;
-    }
+std::string install_device(Context& context, const Values& values, const ClusterNodes& cluster,
+                           StagedChange& change, bool replace) {
     const std::string* network = values.find("network");
-    auto sessions = NodeSessions::open(context, *cluster, network != nullptr ? *network : "");
+    auto sessions = NodeSessions::open(context, cluster, network != nullptr ? *network : "");
     if (!sessions) {
         return sessions.error();
     }
@@ -168,33 +141,154 @@ std::string set_up_device(Context& context, const Values& values) {
     if (!states) {
         return states.error();
     }
-    if (!values.flag("force") &&
+    if (!replace &&
         std::ranges::any_of(*states, [](const Message& one) { return one.has("store"); })) {
         return "QDevice certificate store already initialised, set force to delete!";
     }
-    error = make_certificates(context, *sessions, host, cluster->config.totem.cluster_name);
+    std::string error = change.begin().value_or("");
+    if (error.empty()) {
+        error = make_certificates(context, *sessions, values.text("address"),
+                                  cluster.config.totem.cluster_name);
+    }
     if (error.empty()) {
         inform(context, "add QDevice to cluster configuration");
-        error = edit_quorum(context, edit, true);
+        error = change.run().value_or("");
     }
     return error.empty() ? start_devices(context, *sessions) : error;
 }
 
-// The configuration changes last, so that an interrupted run can be repeated.
-std::string take_down_device(Context& context) {
-    const DeviceEdit edit = [](ConfigChange& change) { replace_device_votes(change, 0); };
+std::string set_up_device(Context& context, const Values& values) {
+    const std::string subject = "qdevice setup " + values.text("address");
+    const bool replace = values.flag("force") || StagedChange::was_interrupted(context, subject);
+    StagedChange change{context, subject};
     const auto cluster = ClusterNodes::read(context);
-    if (!cluster || cluster->config.quorum.device.model.empty()) {
-        return cluster ? "No QDevice configured!" : cluster.error();
+    auto draft = cluster ? ConfigChange::begin(context) : totem::Unexpected{cluster.error()};
+    if (!draft) {
+        return draft.error();
     }
-    std::string error = cluster->offline_error();
-    error = error.empty() ? edit_quorum(context, edit, false) : error;
+    std::string error = why_no_device(*cluster, replace);
+    if (error.empty()) {
+        add_device(*draft, values.text("address"));
+        error = change.plan(*draft, {.request = {.concerns_all = true}}).value_or("");
+    }
+    error = error.empty() ? install_device(context, values, *cluster, change, replace) : error;
+    if (error.empty()) {
+        change.finish();
+    }
+    return error;
+}
+
+// If the nodes online have no quorum without the device, the administrator must declare the others
+// to be off.
+std::string confirm_others_are_off(Context& context, const Values& values,
+                                   const std::string& offline) {
+    if (values.flag("yes") ||
+        membership::user_agrees(context, "Without the QDevice, the cluster has no quorum without " +
+                                             offline +
+                                             ". If a node is only cut off, both sides may act "
+                                             "independently.\nIs it off, or separated?")) {
+        return {};
+    }
+    return "without the QDevice, the cluster would have no quorum. If " + offline +
+           " is off or separated, run: pvecm qdevice remove -yes";
+}
+
+// No override outweighs a device that does not vote. So a node that is alone first removes the
+// device from its own file.
+std::string drop_device_locally(Context& context, const ConfigChange& draft) {
+    const auto file = draft.preview();
+    if (!file) {
+        return file.error();
+    }
+    const unsigned mode = draft.config().totem.key.empty() ? 0644 : 0600;
+    if (const auto error = membership::overwrite_file(context.config.path(), mode, file->text)) {
+        return *error;
+    }
+    const auto error = context.cluster.reload();
+    return error ? error->text : std::string{};
+}
+
+// The daemons vote until no node counts on them. Only then are they stopped.
+std::string unlist_device(Context& context, const Values& values, const std::string& offline,
+                          ConfigChange& draft, StagedChange& change) {
+    StagedChange::Options options{
+        .request = {.written = draft.config().quorum.device.model.empty()}};
+    replace_device_votes(draft, 0);
+    const auto target = draft.preview();
+    const auto seen = target ? observe(context, draft.config()) : totem::Unexpected{target.error()};
+    if (!seen) {
+        return seen.error();
+    }
+    const auto layout = layout_of(context, target->text);
+    std::string error;
+    // Until the reload, an interrupted run's quorum is still the device's.
+    const bool lowered =
+        options.request.written && seen->quorate && seen->lowered_to != 0 &&
+        not_running({seen->self}, draft.config().totem.config_version, *seen).empty();
+    if (!offline.empty() && !has_quorum(layout, *seen) && !lowered) {
+        error = confirm_others_are_off(context, values, offline);
+        options.request.off = totem::change::without(layout.ids(), seen->online(layout.ids()));
+    }
+    if (error.empty() && !options.request.written && !seen->quorate && !seen->device_voting &&
+        seen->members.size() == 1) {
+        error = drop_device_locally(context, draft);
+    }
+    if (!options.request.written) {
+        options.base = running_text(context);
+    }
+    error = error.empty() ? change.plan(draft, std::move(options)).value_or("") : error;
+    return error.empty() ? change.run().value_or("") : error;
+}
+
+// Takes the offline nodes out of `cluster`, and returns their names.
+std::string leave_out_offline(ClusterNodes& cluster) {
+    NodeNames names;
+    for (const auto& node : cluster.nodes) {
+        names[node.id] = label_of(node);
+    }
+    std::erase_if(cluster.nodes, [&](const auto& node) {
+        return std::ranges::count(cluster.offline, node.id) != 0;
+    });
+    return names_text(cluster.offline, names);
+}
+
+std::string take_down_device(Context& context, const Values& values) {
+    const bool interrupted = StagedChange::was_interrupted(context, "qdevice remove");
+    StagedChange change{context, "qdevice remove"};
+    auto cluster = ClusterNodes::read(context);
+    // Not begin(): after drop_device_locally(), the cluster's file is older than this node's.
+    const auto shared = read_text(context.shared_config_path);
+    if (!cluster || !shared) {
+        return cluster ? check_mounted(context).value_or(shared.error()) : cluster.error();
+    }
+    auto draft = ConfigChange::replace(context, *shared, context.shared_config_path);
+    if (!draft) {
+        return draft.error();
+    }
+    if (draft->config().quorum.device.model.empty() && !interrupted && !has_device_store()) {
+        return "No QDevice configured!";
+    }
+    const std::string offline = leave_out_offline(*cluster);
+    auto sessions = NodeSessions::open(context, *cluster);
+    if (!sessions) {
+        return sessions.error();
+    }
+    std::string error = unlist_device(context, values, offline, *draft, change);
+    // This node comes last, since its certificates show that the command has not finished.
+    auto& hosts = sessions->hosts();
+    for (auto node = hosts.rbegin(); error.empty() && node != hosts.rend(); ++node) {
+        const Reply done = node->call("qdevice", {{"step", "remove"}});
+        error = done ? error : done.error() + "\nRepeat the command to finish it";
+    }
     if (!error.empty()) {
         return error;
     }
-    auto sessions = NodeSessions::open(context, *cluster);
-    error = sessions ? on_all_nodes(*sessions, "remove") : sessions.error();
-    return error.empty() ? edit_quorum(context, edit, true) : error;
+    change.finish();
+    if (!offline.empty()) {
+        context.err << offline << " still has the QDevice's daemon and certificates. When it is "
+                    << "back, run there: pvecm qdevice remove\n";
+    }
+    return {};
 }
 
 int run_qdevice_setup(Context& context, const Values& values) {
@@ -203,8 +297,8 @@ int run_qdevice_setup(Context& context, const Values& values) {
     return error.empty() ? kDone : refuse_change(context, error);
 }
 
-int run_qdevice_remove(Context& context, const Values& /*values*/) {
-    const std::string error = take_down_device(context);
+int run_qdevice_remove(Context& context, const Values& values) {
+    const std::string error = take_down_device(context, values);
     context.out << (error.empty() ? "Removed Qdevice.\n" : "");
     return error.empty() ? kDone : refuse_change(context, error);
 }
@@ -223,7 +317,11 @@ Command qdevice_setup_command() {
 }
 
 Command qdevice_remove_command() {
-    return {"qdevice remove", "Remove the quorum device.", {}, run_qdevice_remove};
+    return {
+        "qdevice remove",
+        "Remove the quorum device.",
+        {.options = {{"yes", Format::kFlag, "Ask nothing. The nodes that are missing are off."}}},
+        run_qdevice_remove};
 }
 
 }  // namespace pvecm

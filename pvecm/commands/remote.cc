@@ -1,15 +1,67 @@
 // `pvecm remote`: the far end of a RemoteHost. ssh runs it; administrators do not.
 #include <csignal>
 #include <fcntl.h>
+#include <map>
 #include <ostream>
+#include <string>
 #include <unistd.h>
 
+#include "pvecm/change/node_sessions.h"
 #include "pvecm/commands/all.h"
-#include "pvecm/remote/requests.h"
+#include "pvecm/membership/sponsor.h"
+#include "pvecm/preflight/agent.h"
 
 namespace pvecm {
 
 namespace {
+
+// The result is the reply; an error becomes the caller's error. The field names "request" and
+// "error" are reserved. A handler that keeps state, such as a socket, can exchange further messages
+// through `caller` before it returns. What it prints appears on the caller's stderr.
+using RequestHandler = Reply (*)(Context& context, const Message& request, Channel& caller);
+
+Reply answer_host_name(Context& context, const Message& /*request*/, Channel& /*caller*/) {
+    return Message{{"name", context.host.host_name()}};
+}
+
+Reply dispatch_request(Context& context, const Message& request, Channel& caller) {
+    static const std::map<std::string, RequestHandler> handlers{
+        {"cluster-info", membership::answer_cluster_info},
+        {"join", membership::answer_join},
+        {"withdraw", membership::answer_withdraw},
+        {"host-name", answer_host_name},
+        {"preflight-interfaces", preflight::answer_interfaces},
+        {"preflight-probe", preflight::answer_probe},
+        {"key", answer_key_step},
+        {"node-identity", answer_node_identity},
+        {"qdevice", answer_qdevice_step},
+    };
+    const auto found = handlers.find(request.text("request"));
+    if (found == handlers.end()) {
+        return totem::Unexpected{"its pvecm does not know the request '" + request.text("request") +
+                                 "'. Install the same release on both machines"};
+    }
+    return found->second(context, request, caller);
+}
+
+// Greets the caller, then answers its requests until it closes the channel. Returns the exit
+// status.
+int serve_requests(Context& context, Channel& caller) {
+    constexpr std::chrono::hours kIdleTimeout{1};
+    for (Message next; !caller.send(next);) {
+        const auto request = caller.receive(kIdleTimeout);
+        if (caller.ended()) {
+            return kDone;
+        }
+        if (!request) {
+            context.err << request.error() << '\n';
+            break;
+        }
+        const Reply reply = dispatch_request(context, *request, caller);
+        next = reply ? *reply : Message{{"error", reply.error()}};
+    }
+    return kFailed;
+}
 
 int run_remote(Context& context, const Values& /*values*/) {
     using totem::net::FileDescriptor;

@@ -3,21 +3,17 @@
 // Every node stores the key as KEYFILE.next, then installs it, and then the ring daemons change
 // over. KEYFILE.next stays until they have. A node whose two files are equal therefore shows an
 // interrupted change, which the next run finishes with the same key.
-#include <cerrno>
-#include <cstdio>
-#include <fcntl.h>
-#include <filesystem>
 #include <ostream>
-#include <system_error>
-#include <unistd.h>
+#include <sys/stat.h>
 
 #include "pvecm/change/node_sessions.h"
 #include "pvecm/change/report.h"
+#include "pvecm/change/staged_change.h"
 #include "pvecm/commands/all.h"
+#include "pvecm/membership/local_state.h"
 #include "pvecm/new_file.h"
 #include "pvecm/system/wait_until.h"
 #include "totem/config/knet.h"
-#include "totem/net/file_descriptor.h"
 #include "totem/net/seal_key.h"
 
 namespace pvecm {
@@ -58,65 +54,55 @@ Reply key_state(Context& context, const totem::config::ClusterConfig& config) {
     return installed && next && *installed == *next ? Message{{"unfinished", *next}} : Message{};
 }
 
-// Atomic and durable.
-Reply put_key(const std::string& path, const std::string& key) {
+using Error = StagedChange::Error;
+
+Reply reply_with(const Error& error) { return error ? Reply{Unexpected{*error}} : Message{}; }
+
+// It leaves a second copy, so that installing the key is a rename, which a full disk allows.
+Error store_key(const std::string& path, const std::string& key) {
     if (key.size() < totem::net::kKeyFileBytesMin || key.size() > totem::net::kKeyFileBytesMax) {
-        return Unexpected<std::string>{"the new key must have 128 to 4096 bytes"};
+        return "the new key must have 128 to 4096 bytes";
     }
-    const std::string temporary = path + ".pvecm-new";
-    remove_file(temporary);
-    if (auto error = create_file(temporary, S_IRUSR, std::as_bytes(std::span{key}))) {
-        return Unexpected{std::move(*error)};
-    }
-    const totem::net::FileDescriptor directory(::open(
-        std::filesystem::absolute(path).parent_path().c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-    if (std::rename(temporary.c_str(), path.c_str()) != 0 || ::fsync(directory.get()) != 0) {
-        return Unexpected{"cannot replace '" + path + "' - " +
-                          std::generic_category().message(errno)};
-    }
-    return Message{};
+    const Error error = membership::overwrite_file(path + ".next", S_IRUSR, key);
+    return error ? error : membership::overwrite_file(path + ".pvecm-new", S_IRUSR, key);
 }
 
-// Empty, or the error.
-std::string spread_key(Context& context, NodeSessions& sessions, const std::string& key) {
+Error key_step(NodeSessions& sessions, const std::string& step, const std::string& key = {}) {
+    const auto done = sessions.call_all("key", {{"step", step}, {"key", key}});
+    return done ? Error{} : done.error();
+}
+
+// Each step begins when every node has finished the one before.
+Error spread_key(Context& context, NodeSessions& sessions, const std::string& key, bool resumed) {
+    context.out << "Sending the new key to all nodes\n" << std::flush;
+    Error error = key_step(sessions, "store", key);
+    if (error && !resumed) {
+        static_cast<void>(key_step(sessions, "clean"));  // a key that is left does no harm
+        return *error + "\nThe key was not changed. Repeat the command when that node can store it";
+    }
     const std::vector<std::pair<std::string, std::string>> steps{
-        {"store", "Sending the new key to all nodes"},
-        {"install", "Installing it"},
-        {"reload", "Changing over"},
-        {"wait", ""},
-        {"clean", ""}};
+        {"install", "Installing it\n"}, {"reload", "Changing over\n"}, {"wait", ""}, {"clean", ""}};
     for (const auto& [step, line] : steps) {
-        context.out << line << (line.empty() ? "" : "\n") << std::flush;
-        const auto done =
-            sessions.call_all("key", {{"step", step}, {"key", step == "store" ? key : ""}});
-        if (!done) {
-            return done.error() + "\nRun pvecm rotate-key again to finish the change";
+        if (!error) {
+            context.out << line << std::flush;
+            error = key_step(sessions, step);
         }
     }
-    return {};
+    return error ? *error + "\nRun pvecm rotate-key again to finish the change" : error;
+}
+
+// The file stays as it is, but the key concerns every node as a step does.
+Error check_all_nodes_ready(Context& context, StagedChange& change) {
+    auto draft = ConfigChange::begin(context);
+    if (!draft) {
+        return draft.error();
+    }
+    return change.plan(*draft, {.request = {.concerns_all = true}});
 }
 
 // The lock keeps other changes out, and nodes from joining with the old key.
-std::string spread_new_key(Context& context, NodeSessions& sessions) {
-    const auto lock = ConfigChange::begin(context);
-    const auto cluster = ClusterNodes::read(context);
-    if (!lock || !cluster) {
-        return lock ? cluster.error() : lock.error();
-    }
-    if (!cluster->offline.empty()) {
-        return cluster->offline_error();
-    }
-    if (lock->config().nodes.size() != sessions.hosts().size()) {
-        return "the node list was changed meanwhile: repeat the command";
-    }
-    std::string key(256, '\0');
-    if (!context.host.draw_random(std::as_writable_bytes(std::span{key}))) {
-        return "cannot get random bytes from the kernel";
-    }
-    return spread_key(context, sessions, key);
-}
-
-std::string rotate_key(Context& context) {
+Error rotate_key(Context& context) {
+    StagedChange change{context, "rotate-key"};
     const auto cluster = ClusterNodes::read(context);
     if (!cluster) {
         return cluster.error();
@@ -129,31 +115,35 @@ std::string rotate_key(Context& context) {
         return "the key is totem.key in corosync.conf. Change it there, with pvecm config apply";
     }
     // A node that restarted during an interrupted change stays out of the ring until that ends.
-    if (!cluster->offline.empty() && !read_text(key_file_of(context, cluster->config) + ".next")) {
-        return cluster->offline_error();
+    Error refusal = check_all_nodes_ready(context, change);
+    if (refusal && !read_text(key_file_of(context, cluster->config) + ".next")) {
+        return refusal;
     }
     auto sessions = NodeSessions::open(context, *cluster);
-    if (!sessions) {
-        return sessions.error();
-    }
-    const auto states = sessions->call_all("key", {{"step", "state"}});
+    const auto states =
+        sessions ? sessions->call_all("key", {{"step", "state"}}) : Unexpected{sessions.error()};
     if (!states) {
         return states.error();
     }
     for (const Message& state : *states) {
         if (state.has("unfinished")) {
             context.out << "Finishing an interrupted change of the key\n";
-            // Frees the lock that a killed run has left on this node; it fails without quorum.
-            static_cast<void>(ConfigChange::begin(context));
-            return spread_key(context, *sessions, state.text("unfinished"));
+            return spread_key(context, *sessions, state.text("unfinished"), true);
         }
     }
-    return spread_new_key(context, *sessions);
+    if (refusal) {
+        return refusal;
+    }
+    std::string key(256, '\0');
+    if (!context.host.draw_random(std::as_writable_bytes(std::span{key}))) {
+        return "cannot get random bytes from the kernel";
+    }
+    return spread_key(context, *sessions, key, false);
 }
 
 int run_rotate_key(Context& context, const Values& /*values*/) {
-    if (const std::string error = rotate_key(context); !error.empty()) {
-        return refuse_change(context, error);
+    if (const Error error = rotate_key(context)) {
+        return refuse_change(context, *error);
     }
     context.host.log("cluster key changed by " + context.host.operator_name());
     context.out << "All nodes use the new key and reject the old one.\n";
@@ -176,11 +166,10 @@ Reply answer_key_step(Context& context, const Message& request, Channel& /*calle
         return key_state(context, *config);
     }
     if (step == "store") {
-        return put_key(file + ".next", request.text("key"));
+        return reply_with(store_key(file, request.text("key")));
     }
     if (step == "install") {
-        const auto key = read_text(file + ".next");
-        return key ? put_key(file, *key) : Unexpected{key.error()};
+        return reply_with(membership::rename_durably(file + ".pvecm-new", file));
     }
     if (step == "reload") {
         const auto error = done() ? std::nullopt : context.cluster.reload();
@@ -195,6 +184,7 @@ Reply answer_key_step(Context& context, const Message& request, Channel& /*calle
     if (step != "clean") {
         return Unexpected{"unknown step '" + step + '\''};
     }
+    remove_file(file + ".pvecm-new");
     remove_file(file + ".next");
     return Message{};
 }

@@ -6,7 +6,7 @@
 #include <unistd.h>
 #include <utility>
 
-#include "pvecm/commands/look.h"
+#include "pvecm/membership/node_list.h"
 #include "totem/config/load.h"
 #include "totem/config/misplaced.h"
 #include "totem/diagnosis/problems.h"
@@ -164,9 +164,12 @@ Snapshot SnapshotSource::take() {
     return snapshot;
 }
 
-// look() has the words for it.
 bool require_cluster(Context& context) {
-    return context.config.exists() || look(context).view.has_value();
+    if (context.config.exists()) {
+        return true;
+    }
+    context.err << membership::not_in_cluster_text(context) << '\n';
+    return false;
 }
 
 }  // namespace pvecm

@@ -33,12 +33,6 @@ Error sync_path(const fs::path& path) {
     return path_error("sync", path, {synced ? 0 : errno, std::generic_category()});
 }
 
-Error rename_durably(const fs::path& from, const fs::path& to) {
-    std::error_code error;
-    fs::rename(from, to, error);
-    return error ? path_error("rename", from, error) : sync_path(to.parent_path());
-}
-
 Error remove_durably(const fs::path& path) {
     std::error_code error;
     return fs::remove(path, error) ? sync_path(path.parent_path())
@@ -183,6 +177,12 @@ Error with_files_mounted(Context& context, const std::function<void()>& read) {
     }
     read();
     return context.daemons.stop(Daemon::kLocalFiles);
+}
+
+Error rename_durably(const fs::path& from, const fs::path& to) {
+    std::error_code error;
+    fs::rename(from, to, error);
+    return error ? path_error("rename", from, error) : sync_path(to.parent_path());
 }
 
 Error overwrite_file(const std::string& path, unsigned mode, const std::string& text) {

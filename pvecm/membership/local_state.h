@@ -58,4 +58,8 @@ class LocalState {
 // Atomic and durable. Makes missing directories.
 [[nodiscard]] Error overwrite_file(const std::string& path, unsigned mode, const std::string& text);
 
+// Renames, and syncs the directory.
+[[nodiscard]] Error rename_durably(const std::filesystem::path& from,
+                                   const std::filesystem::path& to);
+
 }  // namespace pvecm::membership

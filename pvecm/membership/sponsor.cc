@@ -6,7 +6,7 @@
 #include <ostream>
 #include <utility>
 
-#include "pvecm/config_change.h"
+#include "pvecm/change/staged_change.h"
 #include "pvecm/membership/node_list.h"
 #include "pvecm/membership/udp_probe.h"
 #include "pvecm/system/wait_until.h"
@@ -52,10 +52,10 @@ class Admission {
     // What to do about a node that is listed with the same values.
     enum class IfListed : std::uint8_t { kRefuse, kAccept, kAcceptIfOffline, kResume };
 
-    Admission(Context& context, NewNode node) : context_(context), node_(std::move(node)) {}
+    Admission(Context& context, NewNode node)
+        : context_(context), node_(std::move(node)), change_(context, "add " + node_.name) {}
 
     [[nodiscard]] Reply prepare(IfListed if_listed) {
-        auto lock = lock_node_list(context_);
         const auto view = view_of_cluster(context_);
         const auto file = view ? read_shared_config(context_) : Unexpected{view.error()};
         const auto placement =
@@ -66,17 +66,15 @@ class Admission {
         }
         placement_ = *placement;
         text_ = file->text;
+        Error error = placement_.listed ? std::nullopt : plan();
         // A listed node changes nothing, and the cluster may need its vote.
-        const bool needs_lock = !placement_.listed || (if_listed != IfListed::kResume &&
-                                                       !only_missing_node(*view, placement_.id));
-        if (lock) {
-            lock_.emplace(std::move(*lock));
-        } else if (needs_lock) {
-            return Unexpected{lock.error()};
+        if (placement_.listed && if_listed != IfListed::kResume &&
+            !only_missing_node(*view, placement_.id)) {
+            error = change_.lock_error();
         }
-        const Error error = !placement_.listed                        ? edit()
-                            : if_listed == IfListed::kAcceptIfOffline ? check_offline()
-                                                                      : std::nullopt;
+        if (!error && placement_.listed && if_listed == IfListed::kAcceptIfOffline) {
+            error = check_offline();
+        }
         if (error) {
             return Unexpected{*error};
         }
@@ -107,48 +105,45 @@ class Admission {
         if (!key) {
             return Unexpected{key.error()};
         }
-        if (change_) {
-            const auto written = change_->commit();
-            change_.reset();
-            if (!written) {
-                return Unexpected{written.error()};
-            }
-            text_ = written->text;
-            context_.host.log("adding node " + node_.name + " to cluster");
-        }
-        if (const Error error = wait_for_reload(context_)) {
+        if (const Error error = placement_.listed ? wait_until_listed() : change_.run()) {
             return Unexpected{*error};
+        }
+        if (change_.written()) {
+            text_ = change_.written()->text;
+            context_.host.log("adding node " + node_.name + " to cluster");
         }
         return Message{{"config", text_}, {"key", *key}};
     }
 
     [[nodiscard]] bool listed() const { return placement_.listed; }
 
-    // An interrupted join cannot release the lock if the cluster lost quorum by it.
-    void clear_stale_lock() {
-        if (!lock_) {
-            static_cast<void>(lock_node_list(context_, std::chrono::seconds{0}));
-        }
-    }
+    void finish() { change_.finish(); }
 
   private:
-    Error edit() {
-        if (Error error = wait_for_reload(context_)) {
-            return error;
+    Error plan() {
+        auto draft = ConfigChange::begin(context_);
+        if (!draft || draft->text() != text_) {
+            return draft ? "corosync.conf was changed meanwhile: repeat the command"
+                         : draft.error();
         }
-        auto change = ConfigChange::begin(context_);
-        if (!change || change->text() != text_) {
-            return change ? "corosync.conf was changed meanwhile: repeat the command"
-                          : change.error();
-        }
-        add_entry(change->editor(), change->config(), node_, placement_.id);
-        const auto preview = change->preview();
+        add_entry(draft->editor(), draft->config(), node_, placement_.id);
+        const auto preview = draft->preview();
         if (!preview) {
             return preview.error();
         }
         text_ = preview->text;
-        change_.emplace(std::move(*change));
-        return std::nullopt;
+        return change_.plan(*draft, {.request = {.joining = totem::NodeId{placement_.id}}});
+    }
+
+    // After an interrupted join, the members may not run the file that lists the node yet.
+    Error wait_until_listed() {
+        auto draft = ConfigChange::begin(context_);
+        if (!draft) {
+            return draft.error();
+        }
+        const Error error = change_.plan(
+            *draft, {.request = {.written = true, .joining = totem::NodeId{placement_.id}}});
+        return error ? error : change_.run();
     }
 
     // A node that has just been switched off is a member until the token times out.
@@ -167,8 +162,7 @@ class Admission {
     NewNode node_;
     Placement placement_;
     std::string text_;
-    std::optional<ClusterLock> lock_;
-    std::optional<ConfigChange> change_;
+    StagedChange change_;
 };
 
 }  // namespace
@@ -248,7 +242,7 @@ Reply answer_join(Context& context, const Message& request, Channel& caller) {
         } else if (name == "commit") {
             reply = admission.commit();
         } else if (name == "done") {
-            admission.clear_stale_lock();
+            admission.finish();
             return Message{};
         } else {
             break;
@@ -284,7 +278,11 @@ Error add_node(Context& context, const NewNode& node, bool force) {
         return error;
     }
     const Reply reply = admission.commit();
-    return reply ? std::nullopt : Error{reply.error()};
+    if (!reply) {
+        return reply.error();
+    }
+    admission.finish();
+    return std::nullopt;
 }
 
 }  // namespace pvecm::membership

@@ -2,17 +2,18 @@
 //
 //   cluster-info   -> config, nodeid, time (ms since 1970), release
 //   join           name, nodeid, votes, ringN, resume, force -> config (as it will be), nodeid,
-//                  listed. Writes nothing, but holds the locks for these steps:
+//                  listed. Writes nothing, but holds the lock for these steps:
 //     probe          token -> silent (the digits of the networks on which nothing arrived)
 //     commit         -> config, key. The node is listed, and the members have reloaded
-//     done           releases the locks, as does the end of the session
+//     done           releases the lock, as does the end of the session
 //   withdraw       name: removes a node whose join failed, and whose daemons are stopped
 #pragma once
 
 #include <string>
 
+#include "pvecm/command.h"
 #include "pvecm/membership/node_entry.h"
-#include "pvecm/remote/requests.h"
+#include "pvecm/remote/remote_host.h"
 #include "totem/config/resolve.h"
 
 namespace pvecm::membership {

@@ -5,7 +5,8 @@
 
 #include <cstdint>
 
-#include "pvecm/remote/requests.h"
+#include "pvecm/command.h"
+#include "pvecm/remote/remote_host.h"
 
 namespace pvecm::preflight {
 

@@ -49,6 +49,7 @@ quorate_lab_test(e2e_takeover ${CMAKE_CURRENT_SOURCE_DIR}/takeover_test.py)
 quorate_lab_test(e2e_pvecm ${CMAKE_CURRENT_SOURCE_DIR}/pvecm_test.py)
 quorate_lab_test(e2e_membership ${CMAKE_CURRENT_SOURCE_DIR}/membership_test.py)
 quorate_lab_test(e2e_change ${CMAKE_CURRENT_SOURCE_DIR}/change_test.py)
+quorate_lab_test(e2e_staged_change ${CMAKE_CURRENT_SOURCE_DIR}/staged_change_test.py)
 quorate_lab_test(e2e_systemd ${CMAKE_CURRENT_SOURCE_DIR}/systemd_test.py)
 quorate_lab_test(e2e_readme ${CMAKE_CURRENT_SOURCE_DIR}/readme_test.py)
 # These measure how long something takes, and must not wait for another test's processes.

@@ -2,41 +2,15 @@
 """Changing a running cluster: its configuration, its networks, its key and its quorum device."""
 
 import json
-import os
-import subprocess
 import unittest
 
+import changes
 import harness
-import machines
 from harness import wait_for
 from machines import CONF, KEY, SHARED_CONF, TOOLS
 
-CERTUTIL = os.path.join(harness.BUILD, "certutil")
 
-
-class Change(machines.MachinesTest):
-    def start(self, count, networks=1, spare=0, token=3000):
-        """A sealed cluster of `count` nodes on network 0, and `spare` further machines."""
-        self.lab = lab = self.machines(count + spare, networks)
-        self.nodes = list(range(1, count + 1))
-        text = "# ours\ntotem {\n  version: 2\n  cluster_name: lab\n  config_version: 1\n  transport: udpu\n"
-        text += "  secauth: on\n  token: %d\n  interface {\n    bindnetaddr: 10.99.0.1\n    ringnumber: 0\n" % token
-        text += "  }\n}\nquorum {\n  provider: corosync_votequorum\n}\nsystem {\n  sched_rr: no\n}\nnodelist {\n"
-        for node in self.nodes:
-            text += "  node {\n    name: node%d\n    nodeid: %d\n    ring0_addr: 10.99.0.%d\n  }\n" % ((node,) * 3)
-        for node in self.nodes:
-            lab.write(node, CONF, text + "}\n")
-            lab.write(node, KEY, "quorate test key " * 16, "400")
-            lab.start_daemons(node)
-        lab.wait_writable(self.nodes)
-        wait_for("the cluster's corosync.conf", lambda: lab.attempt(1, "test", "-e", SHARED_CONF)[0] == 0, 10)
-        return lab
-
-    def refused(self, node, *words):
-        status, out, err = self.lab.attempt(node, "pvecm", *words)
-        self.assertEqual(status, 255, out + err)
-        return out + err
-
+class Change(changes.ChangeTest):
     def wait_value(self, key, value, nodes=None):
         for node in nodes or self.nodes:
             wait_for("%s = %s on node%d" % (key, value, node), lambda: self.lab.attempt(
@@ -68,8 +42,8 @@ class Change(machines.MachinesTest):
         self.assertNotIn("not in use", lab.pvecm(2, "status"))
 
         lab.shell(1, "sed 's/token: 4000/token: 5000\\n  netmtu: 1400/' %s >/run/new" % CONF)
-        changes = json.loads(lab.pvecm(1, "config", "check", "/run/new", "--json"))["changes"]
-        self.assertEqual([(one["subject"], one["effect"]) for one in changes],
+        found = json.loads(lab.pvecm(1, "config", "check", "/run/new", "--json"))["changes"]
+        self.assertEqual([(one["subject"], one["effect"]) for one in found],
                          [("totem.netmtu", "restart"), ("totem.token", "live")])
         lab.shell(1, "sed 's/4000/soon/; s/secauth: on/&\\n  keyfile: \\/none/' %s >/run/bad" % CONF)
         self.assertRegex(self.refused(1, "config", "apply", "/run/bad"), "(?s)soon.*/none.*Nothing was changed")
@@ -175,14 +149,10 @@ class Change(machines.MachinesTest):
     @harness.long_only
     def test_qdevice(self):
         lab = self.start(2, spare=1)
-        subprocess.run([os.path.join(harness.SOURCE, "packaging", "unpack-peer"), CERTUTIL, "certutil"], check=True)
         self.assertIn("No QDevice configured!", self.refused(1, "qdevice", "remove"))
         self.assertIn("Node not in a cluster. Aborting.", self.refused(3, "qdevice", "setup", "10.99.0.3"))
         self.assertIn("install the package corosync-qdevice", self.refused(1, "qdevice", "setup", "10.99.0.3"))
-        for machine in lab.nodes():
-            lab.shell(machine, """for program in %s/usr/*bin/corosync-q[dn]* %s/usr/bin/{certutil,pk12util}; do
-                printf '#!/bin/sh\\nLD_LIBRARY_PATH=%s/libs exec %%s "$@"\\n' $program >%s/${program##*/}
-                chmod +x %s/${program##*/}; done""" % (harness.PEER, CERTUTIL, harness.PEER, TOOLS, TOOLS))
+        changes.install_device_programs(lab)
         lab.shell(3, "mkdir -p /etc/corosync/qnetd /run/corosync-qnetd")
         self.assertIn("corosync-qnetd is not running", self.refused(1, "qdevice", "setup", "10.99.0.3"))
         lab.shell(3, "corosync-qnetd </dev/null >/dev/null 2>&1; until corosync-qnetd-tool -s; do sleep 0.1; done")

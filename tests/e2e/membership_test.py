@@ -7,6 +7,7 @@ import unittest
 
 import harness
 import machines
+from changes import killed_at
 from harness import wait_for
 from machines import CONF, KEY, SHARED_CONF
 
@@ -42,13 +43,6 @@ class Membership(machines.MachinesTest):
         lab.wait_writable([node])
         self.assertTrue(lab.files_status(node)["local"])
         lab.shell(node, "echo alone >/etc/pve/alone; ! ls %s; ! ls %s; ! ls %s" % (CONF, SHARED_CONF, KEY))
-
-    def killed_at(self, lab, node, calls, count, *words):
-        """Runs pvecm until its `count`th system call of a kind. False if it ends before that."""
-        status, out, err = lab.attempt(node, "strace", "-o", "/dev/null", "-e", "trace=" + calls, "-e",
-                                       "inject=%s:signal=KILL:when=%d" % (calls, count), "pvecm", *words)
-        self.assertIn(status, (0, -9, 137), out + err)
-        return status != 0
 
 
 class Life(Membership):
@@ -231,7 +225,7 @@ class Failures(Membership):
         lab.wait_writable([2])
         # Takes minutes. Each step begins by writing a line, and the journal and the files are written too.
         count = 3
-        while self.killed_at(lab, 2, "write", count, "add", "node1"):
+        while killed_at(lab, 2, "write", count, "add", "node1"):
             status, out, err = lab.attempt(2, "pvecm", "add", "node1")
             self.assertTrue(status == 0 or "already in a cluster" in err, "write %d: %s%s" % (count, out, err))
             self.assert_cluster(lab, [1, 2])
@@ -244,7 +238,7 @@ class Failures(Membership):
         lab.form()
         # Before the second lock, the new file, the release of each lock, and within the directory.
         for calls, count in (("mkdir", 6), ("rename", 1), ("rmdir", 1), ("unlinkat", 2), ("unlink", 2)):
-            self.assertTrue(self.killed_at(lab, 1, calls, count, "delnode", "node2", "-purge"), calls)
+            self.assertTrue(killed_at(lab, 1, calls, count, "delnode", "node2", "-purge"), calls)
             lab.pvecm(1, "delnode", "node2", "-purge")
             self.assert_cluster(lab, [1])
             self.assertEqual(lab.shell(1, "ls /etc/pve/nodes; ls /etc/pve/priv/lock"), "node1\n")

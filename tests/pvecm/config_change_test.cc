@@ -47,7 +47,9 @@ struct PvecmConfigChange : testing::Test {
 TEST_F(PvecmConfigChange, WritesUnderTheLockWithAHigherVersion) {
     auto change = ConfigChange::begin(context);
     ASSERT_TRUE(change) << change.error();
-    EXPECT_TRUE(std::filesystem::exists(lock));
+    // Only taking the lock breaks one that this node has left behind.
+    std::filesystem::create_directories(lock);
+    write_file(context.lock_path + ".config.held", "");
     change->editor().set("nodelist.node.1.name", "dos");
     EXPECT_EQ(change->commit()->version, 5U);
     std::string expected = with("due", "dos");

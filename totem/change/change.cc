@@ -154,7 +154,9 @@ std::optional<Action> Change::regain_quorum(const Observation& seen) const {
     if (only_off_nodes_missing(from, seen) && votes_present(from, seen) != 0) {
         return expect_only_members(from, seen);
     }
-    return Refuse{{Obstacle::Kind::kNoQuorum, missing_in(from, seen)}};
+    // With all nodes present, the ring is only between two memberships.
+    const Obstacle obstacle{Obstacle::Kind::kNoQuorum, missing_in(from, seen)};
+    return obstacle.nodes.empty() ? Action{Wait{obstacle}} : Refuse{obstacle};
 }
 
 Check Change::check_result(const Observation& seen) const {
@@ -205,7 +207,7 @@ std::optional<Action> Change::settle(const Observation& seen) {
 
 std::optional<Action> Change::keep_override(const Observation& seen) {
     const Layout& layout = current_.layout;
-    if (request_.written && !seen.quorate && only_off_nodes_missing(layout, seen)) {
+    if (request_.written && only_off_nodes_missing(layout, seen)) {
         excused_ = request_.off;
     }
     if (!excused_ || has_quorum(layout, seen)) {

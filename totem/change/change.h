@@ -25,9 +25,9 @@
 namespace totem::change {
 
 struct Request {
-    Layout from;                // of the cluster's file
+    Layout from = {};           // of the cluster's file
     std::uint64_t version = 0;  // of that file
-    Layout to;
+    Layout to = {};
     // An interrupted run has written `to` already. Only the waiting is left.
     bool written = false;
     // A new node that is about to start. Its vote counts.

@@ -167,6 +167,8 @@ TEST_F(PlannedChange, NewVotesWaitUntilAMajorityHasStoredTheOldOnes) {
 TEST_F(PlannedChange, OnlyTheAdministratorsWordLowersTheVotes) {
     online({1});
     seen.quorate = seen.writable = false;
+    start({.from = layout_of(1), .to = layout_of(2), .joining = NodeId{2}});
+    EXPECT_EQ(run(), Log{"wait"});
     start({.from = layout_of(3), .to = layout_of(2), .off = ids({3})});
     EXPECT_EQ(run(), Log{"refuse"});
     EXPECT_EQ(obstacle, (Obstacle{Kind::kNoQuorum, ids({2, 3})}));

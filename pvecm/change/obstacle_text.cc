@@ -1,0 +1,88 @@
+#include "pvecm/change/obstacle_text.h"
+
+#include "pvecm/cfsd.h"
+#include "pvecm/lowered_votes.h"
+
+namespace pvecm {
+
+namespace {
+
+using totem::change::Obstacle;
+
+std::string share_text(const Obstacle& obstacle) {
+    return "only " + std::to_string(obstacle.votes) + " of " +
+           votes_text(static_cast<std::uint32_t>(obstacle.total));
+}
+
+std::string lost_quorum_text(const Obstacle& obstacle, const std::string& who) {
+    if (obstacle.total == 0) {
+        return "no node would have a vote. Give one a vote in corosync.conf first";
+    }
+    return "the cluster would lose quorum: the nodes online would have " + share_text(obstacle) +
+           (who.empty()
+                ? ". Check quorum.expected_votes"
+                : ". Missing: " + who + ". First start or remove them; pvecm add joins a new node");
+}
+
+}  // namespace
+
+std::string names_text(const totem::change::Nodes& nodes, const NodeNames& names) {
+    std::string text;
+    for (const totem::NodeId node : nodes) {
+        text += text.empty() ? "" : ", ";
+        text += names.contains(node) ? names.at(node) : "node " + std::to_string(raw(node));
+    }
+    return text;
+}
+
+std::string obstacle_text(const Context& context, const Obstacle& obstacle,
+                          const totem::change::Request& request, const NodeNames& names) {
+    using Kind = Obstacle::Kind;
+    const std::string who = names_text(obstacle.nodes, names);
+    switch (obstacle.kind) {
+        case Kind::kNoQuorum:
+            return "cluster not ready - no quorum?\n" +
+                   (who.empty() ? "" : "Missing: " + who + ". ") +
+                   "Repeat the command when the cluster has quorum";
+        case Kind::kReadOnly:
+            return "the files are read-only: " + Cfsd(context).status().reason_text +
+                   ". pvecm status shows what to do";
+        case Kind::kLosesQuorum:
+            return lost_quorum_text(obstacle, who);
+        case Kind::kNeedsDevice:
+            return "there is no quorum without the QDevice, and it does not vote. Repair it" +
+                   (who.empty() ? "" : ", start " + who) + ", or first run: pvecm qdevice remove";
+        case Kind::kRemovesTooMany:
+            return "the remaining nodes online would have " + share_text(obstacle) + ". " +
+                   (who.empty() ? "Remove one node at a time, or first lower its quorum_votes"
+                                : "First start or remove " + who);
+        case Kind::kTooFewReplicas:
+            return "the files would be read-only, because cfsd is not up to date on " + who +
+                   ". Start it there, or free disk space";
+        case Kind::kDisconnects:
+            return "no link would stay unchanged for " + who +
+                   ". pvecm link move changes addresses without a restart";
+        case Kind::kOffline:
+            return request.concerns_all
+                       ? "All nodes must be online! Node " + who + " is offline, aborting."
+                       : "node " + who +
+                             " is offline and might not find the cluster again. Start it, or give "
+                             "-force";
+        case Kind::kCannotFollow:
+            return who + " would not get the new corosync.conf, because cfsd is not up to date " +
+                   "there. Start it there, or free disk space";
+        case Kind::kNotRunning:
+            return who + " does not run the latest corosync.conf; pvecm status there shows why";
+        case Kind::kNotStored:
+            return who + " has not stored the latest corosync.conf, and might not find the " +
+                   "cluster after a restart. Free disk space there";
+        case Kind::kNoOtherLink:
+            return "no other link reaches " + who +
+                   " now; totemctl cfg -s shows the paths. Repair one, or give -force";
+        case Kind::kUnreached:
+            break;
+    }
+    return "the new addresses do not reach " + who + ". Check them and the firewall";
+}
+
+}  // namespace pvecm

@@ -1,0 +1,244 @@
+#include "pvecm/change/staged_change.h"
+
+#include <filesystem>
+#include <fstream>
+#include <thread>
+#include <utility>
+
+#include "pvecm/cfsd.h"
+#include "pvecm/change/observe.h"
+#include "pvecm/change/review.h"
+#include "pvecm/new_file.h"
+#include "totem/config/timers.h"
+
+namespace pvecm {
+
+namespace change = totem::change;
+using change::Obstacle;
+using totem::Unexpected;
+
+namespace {
+
+// Longer than a join takes.
+constexpr std::chrono::seconds kChangeLockTimeout{40};
+
+// The name is the one by which release 94bb336 keeps joins apart.
+ClusterLock::Place change_lock(const Context& context) {
+    return {Cfsd(context).mount(), "nodelist", context.lock_path + ".nodelist"};
+}
+
+std::string subject_path(const Context& context) { return context.lock_path + ".change"; }
+
+}  // namespace
+
+StagedChange::StagedChange(Context& context, std::string subject)
+    : context_(context), subject_(std::move(subject)) {
+    lock_error_ = check_mounted(context);
+    lock_error_ = lock_error_ ? lock_error_ : take_lock();
+}
+
+StagedChange::~StagedChange() {
+    // An interrupted run, or one that cost the quorum, could not release its locks.
+    lock_.reset();
+    ClusterLock::free_abandoned(change_lock(context_));
+    ClusterLock::free_abandoned(config_lock(context_));
+}
+
+bool StagedChange::was_interrupted(const Context& context, const std::string& subject) {
+    const auto text = read_text(subject_path(context));
+    return text && *text == subject;
+}
+
+StagedChange::Error StagedChange::take_lock() {
+    auto lock = ClusterLock::take(change_lock(context_), context_.err, kChangeLockTimeout);
+    if (lock) {
+        lock_.emplace(std::move(*lock));
+        return std::nullopt;
+    }
+    lock_is_taken_ = lock.error().ends_with("timeout");
+    return lock_is_taken_ ? "another node is joining or leaving the cluster, or changing it: "
+                            "repeat the command when it is done"
+                          : lock.error();
+}
+
+StagedChange::Error StagedChange::hold_lock() {
+    if (lock_ && !lock_->renew()) {
+        return "error with cfs lock 'nodelist': the lock or the quorum was lost - aborting command";
+    }
+    if (Error error = lock_ ? std::nullopt : take_lock()) {
+        return error;
+    }
+    const auto text = read_text(context_.shared_config_path);
+    return (text ? *text : "") == shared_text_
+               ? Error{}
+               : "corosync.conf was changed meanwhile: repeat the command";
+}
+
+StagedChange::Error StagedChange::plan(ConfigChange& draft, Options options) {
+    if (lock_is_taken_ && !options.request.written) {
+        return lock_error_;
+    }
+    options_ = std::move(options);
+    file_name_ = draft.file_name();
+    shared_text_ = draft.shared_text();
+    const auto target = draft.preview();
+    if (!target) {
+        return target.error();
+    }
+    // Without the preview's version: each write raises it.
+    options_.stages[change::Stage::kTarget] = draft.editor().text().value();
+    const std::string& base = options_.base ? *options_.base : shared_text_;
+    running_ = candidate_of(context_, base, file_name_)
+                   .loaded.draft.value_or(totem::config::ClusterConfig{});
+    change::Request& request = options_.request;
+    request.from = layout_of(context_, base);
+    request.version = running_.totem.config_version;
+    request.to = layout_of(context_, target->text);
+    // Without a nodelist on both sides, there is nothing to judge by.
+    request.force = request.force || request.from.nodes.empty() || request.to.nodes.empty();
+    for (const std::string* text : {&target->text, &base}) {
+        for (const auto& node : nodes_of(context_, *text)) {
+            names_[node.id] = label_of(node);
+        }
+    }
+    change_.emplace(request);
+    // A resumed change has nothing to refuse: run() waits for it, and undoes it if that is needed.
+    if (request.written || request.origin) {
+        return std::nullopt;
+    }
+    const auto action = await_action();
+    return action ? hold_lock() : action.error();
+}
+
+StagedChange::Error StagedChange::begin() {
+    std::ofstream file(subject_path(context_));
+    file << subject_;
+    file.close();
+    return file ? Error{} : "cannot write '" + subject_path(context_) + '\'';
+}
+
+StagedChange::Error StagedChange::run() {
+    const Error error = run_steps();
+    if (!error || !change_->undo()) {
+        return error && written_
+                   ? *error + "\nThe change is unfinished, at version " +
+                         std::to_string(written_->version) + ". Repeat the command to finish it"
+                   : error;
+    }
+    if (const Error stuck = run_steps()) {
+        return *error + "\nUndoing the change failed: " + *stuck + "\nRepeat the command";
+    }
+    finish();
+    return *error + "\nThe change was undone.";
+}
+
+void StagedChange::finish() {
+    lock_.reset();
+    if (was_interrupted(context_, subject_)) {
+        remove_file(subject_path(context_));
+    }
+}
+
+StagedChange::Error StagedChange::run_steps() {
+    for (;;) {
+        const auto action = await_action();
+        if (!action) {
+            return action.error();
+        }
+        const auto* step = std::get_if<change::Write>(&*action);
+        if (step == nullptr) {
+            return std::nullopt;
+        }
+        if (Error error = write(step->stage)) {
+            return error;
+        }
+    }
+}
+
+totem::Result<change::Action, std::string> StagedChange::await_action() {
+    using Clock = std::chrono::steady_clock;
+    constexpr std::chrono::milliseconds kPause{50};
+    // Each kind has its own timeout, since a node that leaves and returns passes through several.
+    std::map<Obstacle::Kind, Clock::duration> waited;
+    for (;;) {
+        const auto began = Clock::now();
+        const auto seen = observe(context_, running_);
+        if (!seen) {
+            return Unexpected{seen.error()};
+        }
+        change::Action action = change_->next(*seen);
+        Obstacle obstacle{Obstacle::Kind::kNoQuorum};
+        if (const auto* refuse = std::get_if<change::Refuse>(&action)) {
+            return Unexpected{obstacle_text(context_, refuse->why, options_.request, names_)};
+        }
+        if (const auto* wait = std::get_if<change::Wait>(&action)) {
+            obstacle = wait->why;
+        } else if (const auto* expect = std::get_if<change::SetExpected>(&action)) {
+            if (Error error = set_expected(expect->votes, *seen)) {
+                return Unexpected{std::move(*error)};
+            }
+        } else {
+            return action;
+        }
+        if (waited[obstacle.kind] >= timeout_for(obstacle.kind)) {
+            return Unexpected{obstacle_text(context_, obstacle, options_.request, names_)};
+        }
+        std::this_thread::sleep_for(kPause);
+        waited[obstacle.kind] += Clock::now() - began;
+    }
+}
+
+std::chrono::milliseconds StagedChange::timeout_for(Obstacle::Kind kind) const {
+    using Kind = Obstacle::Kind;
+    if (kind == Kind::kNotRunning) {
+        return options_.reload_timeout;
+    }
+    if (kind == Kind::kOffline || kind == Kind::kReadOnly) {
+        return std::chrono::seconds{30};
+    }
+    // By default, libknet's pings bring a link up within the token timeout.
+    const bool knet = running_.totem.transport == totem::config::Transport::kKnet;
+    return std::chrono::seconds{8} +
+           std::chrono::milliseconds{knet ? effective_timers(running_).token : 0};
+}
+
+StagedChange::Error StagedChange::set_expected(std::uint32_t votes,
+                                               const change::Observation& seen) {
+    if (const auto error = context_.cluster.set_expected(votes)) {
+        return error->text;
+    }
+    if (std::exchange(logged_votes_, votes) != votes) {
+        const change::Nodes listed = options_.request.from.ids();
+        context_.host.log(
+            "expected votes set to " + std::to_string(votes) + " by " +
+            context_.host.operator_name() + ", for " + subject_ +
+            "; missing nodes: " + names_text(change::without(listed, seen.online(listed)), names_));
+    }
+    return std::nullopt;
+}
+
+StagedChange::Error StagedChange::write(change::Stage stage) {
+    // Its commit fails if the file changes after this, and hold_lock() if it has changed before.
+    auto file = ConfigChange::replace(context_, options_.stages.at(stage), file_name_);
+    Error error = file ? hold_lock() : file.error();
+    error = error ? error : begin();
+    if (error) {
+        return error;
+    }
+    if (options_.before_write) {
+        options_.before_write(stage);
+    }
+    auto written = file->commit();
+    if (!written) {
+        return written.error();
+    }
+    shared_text_ = written->text;
+    change_->written(written->version);
+    written_ = std::move(*written);
+    if (options_.after_write) {
+        options_.after_write();
+    }
+    return std::nullopt;
+}
+
+}  // namespace pvecm

@@ -1,0 +1,104 @@
+// StagedChange: how every command changes a running cluster. It holds the cluster's change lock,
+// observes the nodes, and does what totem/change/change.h decides.
+//
+//     StagedChange change{context, "delnode pve3"};
+//     auto draft = ConfigChange::begin(context);
+//     draft->editor().remove_node(2);
+//     Error error = change.plan(*draft, {});
+//     error = error ? error : change.run();
+//
+// Errors are texts for stderr, without the last line end.
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "pvecm/change/obstacle_text.h"
+#include "pvecm/cluster_lock.h"
+#include "pvecm/config_change.h"
+#include "totem/change/change.h"
+
+namespace pvecm {
+
+class StagedChange {
+  public:
+    using Error = std::optional<std::string>;
+
+    struct Options {
+        // plan() fills in `from`, `version` and `to`.
+        totem::change::Request request = {};
+        // The file that the nodes run, if that may not be the cluster's file.
+        std::optional<std::string> base = {};
+        // The text of each stage that a change of links can pass.
+        std::map<totem::change::Stage, std::string> stages = {};
+        // Longer than cfsd takes to repeat a reload that a node has missed.
+        std::chrono::seconds reload_timeout{30};
+        // Called when a step is about to be written, and when it has been.
+        std::function<void(totem::change::Stage)> before_write = {};
+        std::function<void()> after_write = {};
+    };
+
+    // Waits for the lock, so read the cluster's file afterwards. `subject` tells this command from
+    // others, such as "link add 1".
+    StagedChange(Context& context, std::string subject);
+    StagedChange(const StagedChange&) = delete;
+    StagedChange& operator=(const StagedChange&) = delete;
+    StagedChange(StagedChange&&) = delete;
+    StagedChange& operator=(StagedChange&&) = delete;
+    ~StagedChange();
+
+    // Whether the last change that this node began since it booted had this subject, and did not
+    // end.
+    [[nodiscard]] static bool was_interrupted(const Context& context, const std::string& subject);
+
+    // Why the constructor got no lock. Without quorum, plan() takes it once it has regained that.
+    [[nodiscard]] const Error& lock_error() const { return lock_error_; }
+
+    // Plans the change to the draft's text, and waits until its first step may begin. It writes no
+    // file, so an error is a refusal.
+    [[nodiscard]] Error plan(ConfigChange& draft, Options options);
+    // Records the subject. A command calls it if it changes something itself before run().
+    [[nodiscard]] Error begin();
+    // Does the steps. After an error the change is undone, or the same command can finish it.
+    [[nodiscard]] Error run();
+    // Releases the lock, and records that nothing is left to do.
+    void finish();
+
+    // The last version that run() has written.
+    [[nodiscard]] const std::optional<WrittenConfig>& written() const { return written_; }
+    // The steps that are still to come.
+    [[nodiscard]] const std::vector<totem::change::Write>& steps() const {
+        return change_->steps();
+    }
+
+  private:
+    [[nodiscard]] Error take_lock();
+    // Takes or renews the lock, and checks that no other change has written the file.
+    [[nodiscard]] Error hold_lock();
+    // Observes and waits until the action is a Write or Done.
+    [[nodiscard]] totem::Result<totem::change::Action, std::string> await_action();
+    [[nodiscard]] std::chrono::milliseconds timeout_for(totem::change::Obstacle::Kind kind) const;
+    [[nodiscard]] Error set_expected(std::uint32_t votes, const totem::change::Observation& seen);
+    [[nodiscard]] Error run_steps();
+    [[nodiscard]] Error write(totem::change::Stage stage);
+
+    Context& context_;
+    std::string subject_;
+    std::optional<ClusterLock> lock_;
+    Error lock_error_;
+    bool lock_is_taken_ = false;  // by another change
+
+    Options options_;
+    std::optional<totem::change::Change> change_;
+    totem::config::ClusterConfig running_;
+    NodeNames names_;
+    std::string file_name_;
+    std::string shared_text_;  // what the cluster's file must hold before the next write
+    std::optional<WrittenConfig> written_;
+    std::uint32_t logged_votes_ = 0;
+};
+
+}  // namespace pvecm

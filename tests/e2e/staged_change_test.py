@@ -1,0 +1,295 @@
+#!/usr/bin/env python3
+"""pvecm's changes while a node is unwell, and when pvecm is killed after each of its steps."""
+
+import subprocess
+import unittest
+
+import changes
+import harness
+from changes import killed_at, version_of
+from harness import wait_for
+from machines import CONF, KEY, SHARED_CONF
+
+# Prints the longest time in ms that one successful write took, retries included.
+WRITER = """longest=0
+    until test -e /run/stop; do
+        began=$(date +%s%3N)
+        until echo $began 2>/dev/null >/etc/pve/load || test -e /run/stop; do sleep 0.05; done
+        took=$(($(date +%s%3N) - began)); longest=$((took > longest ? took : longest)); sleep 0.05
+    done; echo $longest"""
+
+
+def addresses(network, count):
+    return ["node%d=10.99.%d.%d" % (node, network, node) for node in range(1, count + 1)]
+
+
+class Join(changes.ChangeTest):
+    def stop_cfsd(self):
+        self.lab.stop_daemons(3, ["cfsd"])
+
+    def fill_disk(self):
+        changes.fill_disk(self.lab, 3)
+
+        def noticed():
+            self.lab.shell(1, "head -c 100000 /dev/urandom >/etc/pve/large")
+            return self.lab.files_status(3).get("obstacle") == "disk-full"
+        wait_for("the full disk on node3", noticed, 30)
+
+    def join_beside(self, fault, transport):
+        lab = self.start(3, spare=1, transport=transport)
+        fault()
+        writer = lab.background(2, "bash", "-c", WRITER)
+        lab.pvecm(4, "add", "node1")
+        lab.run(2, "touch", "/run/stop")
+        # A ring that node 3 kept from forming would stop writes for most of a minute.
+        self.assertLess(int(writer.communicate(timeout=60)[0]), 20000)
+        lab.wait_members([1, 2, 3, 4], 30)
+        changes.free_disk(lab, 3)
+        if not lab.runs(3, "cfsd"):
+            lab.start_daemons(3, ["cfsd"])
+        self.assert_one_cluster([1, 2, 3, 4])
+
+    def test_beside_a_stopped_cfsd(self):
+        self.join_beside(self.stop_cfsd, "udpu")
+
+    @harness.long_only
+    def test_beside_a_full_disk(self):
+        self.join_beside(self.fill_disk, "udpu")
+
+    @harness.long_only
+    def test_beside_a_stopped_cfsd_on_knet(self):
+        self.join_beside(self.stop_cfsd, "knet")
+
+    @harness.long_only
+    def test_beside_a_full_disk_on_knet(self):
+        self.join_beside(self.fill_disk, "knet")
+
+    @harness.long_only
+    def test_a_member_that_cannot_fetch_the_file_is_named(self):
+        lab = self.start(3, spare=1)
+        lab.shell(1, "sed 's/secauth: on/secauth: off/' %s >/run/new; pvecm config apply /run/new" % CONF)
+        for node in self.nodes:
+            lab.stop_daemons(node, ["totemd"])
+        for node in self.nodes:
+            lab.start_daemons(node, ["totemd"])
+        self.assert_one_cluster(self.nodes)
+        self.stop_cfsd()
+        self.assertIn("node3 would not get the new corosync.conf", self.refused(4, "add", "node1"))
+        self.assertEqual(version_of(lab.run(1, "cat", SHARED_CONF)), 2)
+        self.assertEqual(lab.run(4, "ls", "-A", "/etc/corosync"), "")
+
+
+class Votes(changes.ChangeTest):
+    def test_refusals_and_an_override_that_outlives_a_removal(self):
+        lab = self.start(3, token=1000)
+        for option in ("two_node: 1", "expected_votes: 3"):
+            lab.shell(1, "sed 's/provider: .*/%s/' %s >/run/new" % (option, CONF))
+            self.assertRegex(self.refused(1, "config", "apply", "/run/new", "-force"),
+                             "(?s)provider: corosync_votequorum.*Nothing was changed")
+        lab.stop_daemons(3)
+        lab.wait_members([1, 2], 20)
+        lab.shell(1, r"sed 's/nodeid: 3/&\n    quorum_votes: 2/' %s >/run/new" % CONF)
+        self.assertIn("only 2 of 4 votes. Missing: node3", self.refused(1, "config", "apply", "/run/new"))
+        self.assertIn("Missing: node3", self.refused(1, "delnode", "node2"))
+        self.assertEqual(version_of(lab.run(1, "cat", SHARED_CONF)), 1)
+
+        lab.stop_daemons(2)
+        lab.wait_members([1], 20, quorate=False)
+        lab.pvecm(1, "expected", "1", "-yes")
+        lab.pvecm(1, "delnode", "node3")
+        lab.pvecm(1, "delnode", "node2")
+        self.assert_one_cluster([1])
+
+
+@harness.long_only
+class Move(changes.ChangeTest):
+    MOVE = ["link", "move", "0", *addresses(1, 3)]
+
+    def move_and_cut(self, version, transport="udpu"):
+        """Starts the move, and cuts node 3 off once it has stored `version`."""
+        lab = self.start(3, networks=2, transport=transport)
+        moving = lab.background(1, "pvecm", *self.MOVE)
+        lab.succeed(3, "timeout", "60", "sh", "-c",
+                    "until grep -q 'config_version: %d' %s; do sleep 0.02; done" % (version, CONF))
+        lab.lab("partition", "1,2", "3")
+        return moving
+
+    def assert_moved(self):
+        self.assertNotIn("ring7", self.lab.run(1, "cat", SHARED_CONF))
+        self.lab.lab("network", "0", "blackout")
+        self.assert_one_cluster(self.nodes)
+
+    def short_cut(self, transport):
+        moving = self.move_and_cut(2, transport)
+        with self.assertRaises(subprocess.TimeoutExpired):
+            moving.wait(12)
+        self.lab.lab("heal")
+        said = moving.communicate(timeout=90)[0]
+        self.assertEqual(moving.returncode, 0, said)
+        self.assert_moved()
+
+    def test_it_waits_for_a_node_that_is_cut_off(self):
+        self.short_cut("udpu")
+
+    def test_it_waits_on_knet(self):
+        self.short_cut("knet")
+
+    def long_cut(self, version, outcome):
+        moving = self.move_and_cut(version)
+        self.assertRegex(moving.communicate(timeout=120)[0], "(?s)node3 is offline.*" + outcome)
+        self.assertEqual(moving.returncode, 255)
+        self.lab.lab("heal")
+        self.assert_one_cluster(self.nodes)
+        self.lab.pvecm(2, *self.MOVE)
+        self.assert_moved()
+
+    def test_the_first_step_is_undone_if_the_node_stays_away(self):
+        self.long_cut(2, "was undone")
+
+    def test_it_stops_after_the_second_step_if_the_node_stays_away(self):
+        self.long_cut(3, "Repeat the command")
+
+    def test_a_node_with_a_full_disk_keeps_its_way_back(self):
+        lab = self.start(3, networks=2)
+        changes.fill_disk(lab, 3)
+        self.assertRegex(self.refused(1, *self.MOVE), "(?s)node3.*was undone")
+        lab.stop_daemons(3, signal="KILL")
+        changes.free_disk(lab, 3)
+        lab.start_daemons(3)
+        self.assert_one_cluster(self.nodes)
+
+    def test_the_key_stays_if_a_node_cannot_store_the_new_one(self):
+        lab = self.start(3)
+        changes.fill_disk(lab, 3)
+        self.assertRegex(self.refused(1, "rotate-key"), "(?s)node3.*The key was not changed")
+        for node in self.nodes:
+            self.assertEqual(lab.shell(node, "cat %s*" % KEY), "quorate test key " * 16)
+
+
+@harness.long_only
+class Device(changes.ChangeTest):
+    def start_with_device(self):
+        lab = self.start(2, spare=1)
+        changes.install_device_programs(lab)
+        changes.start_arbiter(lab, 3)
+        lab.pvecm(1, "qdevice", "setup", "10.99.0.3")
+        return lab
+
+    def kill_node_2(self):
+        self.lab.stop_daemons(2, ["corosync-qdevic", "cfsd", "totemd"], "KILL")
+        self.lab.wait_members([1], 60)
+        self.lab.wait_writable([1])
+
+    def assert_no_device(self, nodes):
+        self.assert_one_cluster(nodes)
+        for node in nodes:
+            self.lab.shell(node, "if grep device %s || ls /etc/corosync/qdevice; then exit 1; fi" % CONF)
+            self.assertFalse(self.lab.runs(node, "corosync-qdevic"))
+
+    def test_a_dead_node_and_then_the_device_are_removed(self):
+        lab = self.start_with_device()
+        self.kill_node_2()
+        lab.pvecm(1, "delnode", "node2")
+        lab.pvecm(1, "qdevice", "remove")
+        self.assert_no_device([1])
+
+    def test_a_live_node_and_then_the_device_are_removed(self):
+        lab = self.start_with_device()
+        lab.pvecm(1, "delnode", "node2")
+        lab.pvecm(1, "qdevice", "remove")
+        self.assert_no_device([1])
+
+    def test_the_device_is_removed_while_a_node_is_dead(self):
+        lab = self.start_with_device()
+        self.kill_node_2()
+        self.assertIn("If node2 is off or separated, run: pvecm qdevice remove -yes",
+                      self.refused(1, "qdevice", "remove"))
+        lab.shell(1, "grep -q device %s; echo still >/etc/pve/written" % SHARED_CONF)
+        self.assertTrue(killed_at(lab, 1, "rmdir", 1, "qdevice", "remove", "-yes"))
+        lab.pvecm(1, "qdevice", "remove", "-yes")
+        self.assert_no_device([1])
+        lab.start_daemons(2)
+        self.assert_one_cluster([1, 2])
+        lab.pvecm(2, "qdevice", "remove")
+        self.assert_no_device([1, 2])
+
+    def test_a_single_node_gets_rid_of_a_dead_device(self):
+        lab = self.start_with_device()
+        lab.pvecm(1, "delnode", "node2")
+        lab.stop_daemons(1, ["corosync-qdevic"])
+        lab.wait_members([1], 60, quorate=False)
+        status, _, err = lab.attempt(1, "pvecm", "expected", "1", "-yes")
+        self.assertEqual(status, 1)
+        self.assertIn("pvecm qdevice remove", err)
+        self.assertTrue(killed_at(lab, 1, "rename", 2, "qdevice", "remove"))
+        lab.pvecm(1, "qdevice", "remove")
+        self.assert_no_device([1])
+
+    def test_setup_and_removal_are_killed_after_each_step(self):
+        lab = self.start(2, spare=1)
+        changes.install_device_programs(lab)
+        changes.start_arbiter(lab, 3)
+        # With the certificates made, with the file written, and with the daemons started or stopped.
+        for calls, count in (("rename", 1), ("rmdir", 1), ("rmdir", 2)):
+            for words in (["qdevice", "setup", "10.99.0.3"], ["qdevice", "remove"]):
+                self.assertTrue(killed_at(lab, 1, calls, count, *words))
+                lab.pvecm(1, *words)
+                self.assertRegex(lab.pvecm(2, "status"), "Total votes: +%d" % len(words))
+            self.assert_no_device([1, 2])
+
+
+@harness.long_only
+class Killed(changes.ChangeTest):
+    def finish(self, *words):
+        self.lab.pvecm(1, *words)
+        self.assert_one_cluster(self.nodes)
+        self.assertEqual(self.lab.shell(2, "ls /etc/pve/priv/lock"), "")
+
+    def test_link_move(self):
+        lab = self.start(2, networks=2)
+        # A step ends by releasing the file's lock, and the command by releasing its own.
+        for count in range(1, 5):
+            words = ["link", "move", "0", *addresses(count % 2, 2)]
+            self.assertTrue(killed_at(lab, 1, "rmdir", count, *words))
+            self.finish(*words)
+            text = lab.run(2, "cat", CONF)
+            self.assertEqual((version_of(text), text.count("_addr: 10.99.%d." % (count % 2))), (1 + 3 * count, 2))
+
+    def test_link_add_link_remove_and_config_apply(self):
+        lab = self.start(2, networks=2)
+        for token, (calls, count) in enumerate((("rename", 1), ("rmdir", 1), ("rmdir", 2)), 4000):
+            for words, lines in ((["link", "add", "1", *addresses(1, 2)], 2), (["link", "remove", "1"], 0)):
+                self.assertTrue(killed_at(lab, 1, calls, count, *words))
+                self.finish(*words)
+                self.assertEqual(lab.run(2, "cat", CONF).count("ring1_addr"), lines)
+            lab.shell(1, "sed 's/token: .*/token: %d/' %s >/run/new" % (token, CONF))
+            self.assertTrue(killed_at(lab, 1, calls, count, "config", "apply", "/run/new"))
+            self.finish("config", "apply", "/run/new")
+            self.assertIn("= %d" % token, lab.succeed(2, "totemctl", "cmap", "-g", "totem.token"))
+        self.assertIn("does not exist", self.refused(1, "link", "remove", "1"))
+
+    def test_addresses_that_do_not_work_are_taken_back_by_the_next_run(self):
+        lab = self.start(2, networks=2)
+        for verb, link in (("add", "1"), ("move", "0")):
+            words = ["link", verb, link, "node1=10.99.1.1", "node2=10.99.1.9"]
+            self.assertTrue(killed_at(lab, 1, "rmdir", 1, *words))
+            self.assertRegex(self.refused(1, *words), "(?s)do not reach node2.*was undone")
+            self.assert_one_cluster(self.nodes)
+            self.assertNotIn("10.99.1.", lab.run(2, "cat", CONF))
+
+    def test_rotate_key(self):
+        lab = self.start(2)
+        count = 1
+        keys = {lab.run(1, "sha1sum", KEY)}
+        # Each request to a node is one system call.
+        while killed_at(lab, 1, "sendto", count, "rotate-key"):
+            self.finish("rotate-key")
+            now = {lab.shell(node, "sha1sum %s*" % KEY) for node in self.nodes}
+            self.assertEqual([key.count("\n") for key in now - keys], [1])
+            keys |= now
+            count += 1
+        self.assertGreater(count, 12)
+
+
+if __name__ == "__main__":
+    unittest.main()
