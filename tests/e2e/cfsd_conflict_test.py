@@ -174,16 +174,18 @@ class LostDisk(AdminTest):
         self.wait_writable([1, 2])
         self.write(1, "a", "acknowledged")
         self.lab.lab("run", "1", "python3", "-c", self.LOCKER, MOUNT + "/priv/lock/busy", timeout=300)
+        last_epoch = self.status(1)["epoch"]
         self.power_off(1, 2)
         self.lab.run(2, "sh", "-c", damage)
         self.boot(2, 3)
         self.lab.wait_members([2, 3], 15)
         self.pvecm(2, "expected", "2", "-yes")
-        for _ in range(2):
-            self.wait_status([2, 3], writable=True, synced=[2, 3])
+        self.wait_writable([2, 3])
+        # Restarts end the override, and bring a regular epoch above the one of node 1.
+        while self.status(2)["override"] or self.status(2)["epoch"] <= last_epoch:
             self.power_off(2, 3)
             self.boot(2, 3)
-        self.wait_status([2, 3], writable=True, override=False)
+            self.wait_writable([2, 3])
         self.write(2, "shared", "after")
         self.boot(1)
         self.wait_status([1, 2, 3], 25, writable=True, synced=[1, 2, 3])
