@@ -99,6 +99,31 @@ TEST(FileSides, TwoOverridesThatWroteNeedAChoice) {
     }
 }
 
+TEST(FileSides, WithTwoNodeOnlyARestartedNodeLosesItsWrites) {
+    for (const bool restarted : {true, false}) {
+        PartedCluster h;
+        const ClusterConfig pair{1, 0b011, Votes{}, 0};
+        cfs::Status status;
+        for (const std::uint32_t node : {0U, 1U}) {
+            h.publish(FileVotes{FileTale::at(node), 2, 2, false, &pair, 0, true});
+            status.obstacle = cfs::Obstacle::kNone;
+            status.members = status.synced = {id_of(0), id_of(1)};
+            h.publish(FileStatus{FileTale::at(node), &status});
+            status.obstacle = cfs::Obstacle::kExchange;
+            status.members = {id_of(node)};
+            h.publish(FileStatus{FileTale::at(node), &status});
+            h.open(2 + node, mask_of(node));
+            h.write(node, mask_of(node));
+        }
+        if (restarted) {
+            h.start(1);
+        }
+        ASSERT_EQ(h.property(), "");
+        h.adopt(1, h.place(0), 0b011);
+        EXPECT_EQ(h.property(), restarted ? "" : "S22");
+    }
+}
+
 TEST(FileSides, OneSideThatWroteIsNoConflict) {
     PartedCluster h;
     h.write_alone(2, 2);
