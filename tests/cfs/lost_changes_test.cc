@@ -61,25 +61,29 @@ TEST(LostDisk, AWriteThatTheHistoryHasForgottenIsSaved) {
 }
 
 // The last file that node 3 has seen written changes again, and its writer restarts.
+std::vector<std::string> saved_after_absence(bool forgot_write, std::size_t restarts) {
+    Site site;
+    EXPECT_TRUE(site.writes(1, "a"));
+    site.submit(3, cfs::Unlink{cfs::kRootInode, "missing"});
+    forgot_write ? site.idle_for_long(2) : site.run(300ms);
+    site.kill(3);
+    for (std::size_t i = 0; i < restarts; ++i) {
+        site.touch(1, "a");
+        site.restart(1);
+    }
+    site.idle_for_long(2);
+    site.idle_for_long(2);
+    site.start(3);
+    site.run(3s);
+    EXPECT_TRUE(site.all_have("a"));
+    return site.saved_paths(3);
+}
+
 TEST(LongAbsence, SavesNoFiles) {
     for (const bool forgot_write : {false, true}) {
-        for (const std::size_t restarts : {std::size_t{0}, cfs::kLivesPerNode + 1}) {
-            Site site;
-            ASSERT_TRUE(site.writes(1, "a"));
-            site.submit(3, cfs::Unlink{cfs::kRootInode, "missing"});
-            forgot_write ? site.idle_for_long(2) : site.run(300ms);
-            site.kill(3);
-            for (std::size_t i = 0; i <= restarts; ++i) {
-                site.touch(1, "a");
-                site.restart(1);
-            }
-            site.idle_for_long(2);
-            site.idle_for_long(2);
-            site.start(3);
-            site.run(3s);
-            EXPECT_TRUE(site.all_have("a"));
-            EXPECT_EQ(site.saved_paths(3), std::vector<std::string>{}) << forgot_write << restarts;
-        }
+        EXPECT_EQ(saved_after_absence(forgot_write, 1), std::vector<std::string>{});
+        EXPECT_EQ(saved_after_absence(forgot_write, cfs::kLivesPerNode + 2),
+                  std::vector<std::string>{});
     }
 }
 

@@ -15,7 +15,7 @@
 namespace cfs::replication {
 
 struct ReportedState {
-    const State* state;
+    const State* state = nullptr;
     HistoryReport report;
 };
 
