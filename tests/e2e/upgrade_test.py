@@ -32,7 +32,7 @@ class UpgradeTest(files.FilesTest):
         self.kept[name] = text
 
     def replace(self, node, programs, cfsd):
-        """Restarts totemd of `node` from `programs` and cfsd from `cfsd`, while the others write and watch their quorum."""
+        """Restarts `node` with totemd of `programs` and cfsd of `cfsd`. The others write and watch their quorum."""
         nodes = self.lab.nodes()
         others = [other for other in nodes if other != node]
         seen = {other: len(self.lab.log(other)) for other in others}
