@@ -176,9 +176,7 @@ void RejoinAgent::step(rejoin::Effects effects) {
         setup.managed = true;
         core_.reconfigure(std::move(setup));
     }
-    Services& services = parts_.services;
-    const rejoin::RingState ring = rejoin::ring_state_of(
-        core_.setup(), {services.members(), services.map(), services.ballot()});
+    const auto ring = rejoin::ring_state_of(core_.setup(), parts_.services.ring_services());
     const Instant next = core_.step(now(), ring, effects);
     for (const rejoin::Outgoing& outgoing : effects.send) {
         send(outgoing);

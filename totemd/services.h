@@ -22,6 +22,7 @@
 #include "totem/group/facts.h"
 #include "totem/group/stack.h"
 #include "totem/ipc/access.h"
+#include "totem/rejoin/ring_state.h"
 #include "totemd/configuration.h"
 #include "votequorum/api/quorum_door.h"
 #include "votequorum/api/votequorum_door.h"
@@ -53,6 +54,10 @@ class Services {
     }
     // Of the ring that stands.
     [[nodiscard]] std::span<const NodeId> members() const noexcept { return cpg_.ring_members(); }
+
+    [[nodiscard]] rejoin::RingServices ring_services() const {
+        return {cmap_.members(), map_, ballot()};
+    }
 
     [[nodiscard]] group::CmapStore& map() noexcept { return map_; }
     [[nodiscard]] ipc::CmapDoor& cmap_door() noexcept { return cmap_door_; }

@@ -75,7 +75,7 @@ ConfigCopied copy_config(const CopyTarget& to, std::string_view text) {
             "corosync.conf in the tree has no totem.config_version: " + path + " stays as it is"};
     }
     if (there && *there == text) {
-        return {version, false, {}};
+        return {.version = version, .problem = {}, .found = true};
     }
     // The host may have copied a file that was still being written.
     const bool is_copy = there && (*there == to.last_copy || text.starts_with(*there));

@@ -21,6 +21,7 @@ struct ConfigCopied {
     bool replaced = false;
     std::string problem;  // one line; empty: all is well
     bool retry = false;   // the problem may pass by itself, such as a name that does not resolve
+    bool found = false;   // the host had this very text
 };
 
 struct CopyTarget {

@@ -117,6 +117,8 @@ void HostConfig::follow_timer(Instant now) {
 void HostConfig::on_written(Instant now, const Written& written) {
     if (written.replaced) {
         timer_.on_replaced(now, written.version);
+    } else if (written.found) {
+        timer_.on_found(now, written.version);
     }
 }
 

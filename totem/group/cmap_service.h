@@ -29,6 +29,8 @@ class CmapService final : public Service, private CmapTracker {
     void set_facts(ClusterFacts facts);
     [[nodiscard]] const ClusterFacts& facts() const noexcept { return facts_; }
 
+    // Of the last regular configuration, also before its synchronisation has ended. Ascending.
+    [[nodiscard]] std::span<const NodeId> members() const noexcept { return members_; }
     // The host runs totem/rejoin. Before the first ring.
     void set_reconciles() noexcept { reconciles_ = true; }
 

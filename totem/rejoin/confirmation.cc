@@ -7,8 +7,6 @@
 #include <span>
 #include <vector>
 
-#include "totem/core/mutant.h"
-
 namespace totem::rejoin {
 
 namespace {
@@ -68,13 +66,15 @@ bool take_line(std::string_view& text, std::string_view word, std::span<std::uin
 
 }  // namespace
 
-bool is_confirmed(const Candidate& file, const RingState& ring, const Peers& peers) {
-    const auto vouches = [&file](const Peers::value_type& entry) {
+bool is_vouched_for(const FileId& file, const Peers& peers) {
+    return std::ranges::any_of(peers, [&file](const Peers::value_type& entry) {
         const Peer& peer = entry.second;
-        return peer.answered && peer.standing && peer.standing->confirmed == file.own.file;
-    };
-    if (std::ranges::any_of(peers, vouches) ||
-        (TOTEM_MUTANT(override_confirms_file) && ring.quorum != Quorum::kNone)) {
+        return peer.answered && peer.standing && peer.standing->confirmed == file;
+    });
+}
+
+bool is_confirmed(const Candidate& file, const RingState& ring, const Peers& peers) {
+    if (is_vouched_for(file.own.file, peers)) {
         return true;
     }
     const Holders holders = holders_of(file, ring, peers);

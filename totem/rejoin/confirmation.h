@@ -29,6 +29,9 @@ struct Candidate {
 // If none of these members has a previous file, the running one takes its place.
 [[nodiscard]] bool is_confirmed(const Candidate& file, const RingState& ring, const Peers& peers);
 
+// Whether another node has confirmed the file.
+[[nodiscard]] bool is_vouched_for(const FileId& file, const Peers& peers);
+
 [[nodiscard]] Confirmed record_of(const Setup& setup, const FileId& file);
 
 // The text of the file totemd_confirmed.

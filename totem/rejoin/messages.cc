@@ -19,7 +19,7 @@ constexpr std::size_t kMessageMax =
 
 constexpr std::uint8_t kFlagManaged = 1;
 constexpr std::uint8_t kFlagStored = 2;
-constexpr std::uint8_t kFlagRefuses = 4;
+constexpr unsigned kRefusalShift = 2;  // two bits
 
 // The ring's magic, version 3, type hold cancel.
 constexpr std::array<std::byte, 4> kPlainStart{std::byte{0x70}, std::byte{0xC0}, std::byte{3},
@@ -59,7 +59,7 @@ void write(ByteWriter& out, const std::optional<Standing>& standing) {
     out.u8(static_cast<std::uint8_t>(standing->quorum));
     out.u8(static_cast<std::uint8_t>((standing->managed ? kFlagManaged : 0) |
                                      (standing->stored ? kFlagStored : 0) |
-                                     (standing->refuses ? kFlagRefuses : 0)));
+                                     (static_cast<int>(standing->refusal) << kRefusalShift)));
     out.u16(static_cast<std::uint16_t>(standing->listed.size()));
     for (const NodeId node : standing->listed) {
         out.node(node);
@@ -86,10 +86,10 @@ bool read(ByteReader& in, std::optional<Standing>& found) {
     const std::uint8_t flags = in.u8();
     standing.managed = (flags & kFlagManaged) != 0;
     standing.stored = (flags & kFlagStored) != 0;
-    standing.refuses = (flags & kFlagRefuses) != 0;
+    standing.refusal = static_cast<Refusal>((flags >> kRefusalShift) & 3U);
     const std::size_t count = in.u16();
-    if (standing.quorum > Quorum::kMajority || count > kProcessorsMax ||
-        kListedBytes * count > in.left()) {
+    if (standing.quorum > Quorum::kMajority || standing.refusal > Refusal::kInReturn ||
+        count > kProcessorsMax || kListedBytes * count > in.left()) {
         return false;
     }
     while (standing.listed.size() < count) {

@@ -34,6 +34,8 @@ struct Peer {
     std::optional<Instant> frames_since;   // the first of these without a gap of kAnswerLife
     std::optional<RingMember> membership;  // as of the last step; absent outside the ring
 
+    Refusal refusal = Refusal::kNone;  // ours of it
+
     std::optional<Standing> told;  // our standing in the last query to it
     std::optional<Instant> asked;
     std::optional<Instant> wanted_since;  // an answer to a question from then on is missing

@@ -36,8 +36,12 @@ Reconciler::Reconciler(Setup setup, std::optional<Confirmed> record, std::uint64
 }
 
 void Reconciler::reconfigure(Setup setup) {
+    const FileId file{setup.version, digest_of(setup.text)};
+    if (file != own_.file) {
+        const bool succeeds = own_.is_edited() && own_.file.version < file.version;
+        predecessor_ = succeeds ? std::optional(record_of(setup_, own_.file)) : std::nullopt;
+    }
     setup_ = std::move(setup);
-    const FileId file{setup_.version, digest_of(setup_.text)};
     const Confirmed described = record_of(setup_, file);
     // An administrator has put an older file here, or the node is in another cluster now.
     if (record_ &&
@@ -79,7 +83,9 @@ std::optional<Instant> Reconciler::asked_at(Instant now, std::uint64_t echo) con
 
 Standing Reconciler::standing_for(NodeId node) const {
     Standing standing = own_;
-    standing.refuses = std::ranges::binary_search(refused_, node);
+    if (const auto peer = peers_.find(node); peer != peers_.end()) {
+        standing.refusal = peer->second.refusal;
+    }
     return standing;
 }
 
@@ -154,8 +160,8 @@ bool Reconciler::withholds(NodeId to) const {
         return (!started_ || closed_) && own_.members.size() <= 1;
     }
     const Peer& peer = found->second;
-    return !peer.membership && (!started_ || std::ranges::binary_search(refused_, to) ||
-                                (peer.standing && peer.standing->refuses));
+    return !peer.membership && (!started_ || peer.refusal != Refusal::kNone ||
+                                (peer.standing && peer.standing->refusal != Refusal::kNone));
 }
 
 Instant Reconciler::step(Instant now, const RingState& ring, Effects& out) {
@@ -200,11 +206,18 @@ void Reconciler::follow_ring(Instant now, const RingState& ring) {
 
 // The record is stored only beside its file: after a restart an older file would void it.
 void Reconciler::confirm(const RingState& ring, Effects& out) {
+    const auto keep = [this](const Confirmed& record) {
+        record_ = record;
+        own_.confirmed = record.file;
+        record_stored_ = false;
+        predecessor_.reset();
+    };
+    if (predecessor_ && is_vouched_for(predecessor_->file, peers_)) {
+        keep(*predecessor_);
+    }
     if (own_.file.version != 0 && !own_.is_confirmed() &&
         is_confirmed({setup_, own_, record_, loaded_in_majority_}, ring, peers_)) {
-        record_ = record_of(setup_, own_.file);
-        own_.confirmed = own_.file;
-        record_stored_ = false;
+        keep(record_of(setup_, own_.file));
     }
     if (!record_stored_ && own_.stored) {
         record_stored_ = true;
@@ -257,10 +270,13 @@ void Reconciler::decide_admission(const Rules& rules, const std::optional<Notice
     const bool final =
         newer && (newer->kind == Notice::Kind::kFetching || newer->kind == Notice::Kind::kRemoved);
     closed_ = final || (newer && !met_others_ && !setup_.managed);
-    refused_.clear();
-    for (const auto& [node, peer] : peers_) {
-        if (setup_.version != 0 && !peer.membership && (closed_ || !rules.may_merge(node, peer))) {
-            refused_.push_back(node);
+    for (auto& [node, peer] : peers_) {
+        if (setup_.version == 0 || peer.membership) {
+            peer.refusal = Refusal::kNone;
+        } else if (closed_ || !rules.may_merge(peer)) {
+            peer.refusal = Refusal::kOwn;
+        } else {
+            peer.refusal = rules.is_refused(peer) ? Refusal::kInReturn : Refusal::kNone;
         }
     }
 }

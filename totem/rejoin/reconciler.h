@@ -8,7 +8,6 @@
 #include <chrono>
 #include <cstdint>
 #include <optional>
-#include <vector>
 
 #include "totem/rejoin/fetcher.h"
 #include "totem/rejoin/peers.h"
@@ -87,6 +86,8 @@ class Reconciler {
     Setup setup_;
     const std::uint64_t seed_;
     std::optional<Confirmed> record_;
+    // The file before the running one, if this node has not seen it confirmed. Others may have.
+    std::optional<Confirmed> predecessor_;
     bool record_stored_ = true;  // the host has been given `record_`
     Standing own_;
     Peers peers_;  // all listed nodes but this one
@@ -98,8 +99,7 @@ class Reconciler {
     bool met_others_ = false;
     bool started_ = false;  // until then no frame passes
     std::optional<Instant> start_at_;
-    bool closed_ = false;          // no new member is admitted
-    std::vector<NodeId> refused_;  // ascending
+    bool closed_ = false;  // no new member is admitted
 
     std::optional<Notice> finding_;
     std::optional<Instant> report_at_;

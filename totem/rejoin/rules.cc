@@ -35,12 +35,8 @@ bool takes_confirmed(const Standing& own, const Standing& theirs, bool member) {
     if (!member && !yields) {
         return false;
     }
-    if (own.file.version < theirs.file.version) {
-        return true;
-    }
-    // A member with a higher version may only be ahead; its cfsd settles that.
-    return own.managed && (!member || own.file.version == theirs.file.version) &&
-           !TOTEM_MUTANT(rival_file_kept);
+    return own.file.version < theirs.file.version ||
+           (own.managed && !TOTEM_MUTANT(rival_file_kept));
 }
 
 }  // namespace
@@ -58,24 +54,73 @@ Rules::Rules(Instant now, const Setup& setup, const Standing& own, const Peers& 
                          same_file(*peer.standing, own);
               })) {}
 
-bool Rules::may_merge(NodeId node, const Peer& peer) const {
-    if (!peer.standing || TOTEM_MUTANT(any_ring_admitted)) {
+bool Rules::may_merge(const Peer& peer) const {
+    return std::ranges::all_of(ring_of(peer), [this](const Peer* one) { return fits(*one); }) ||
+           TOTEM_MUTANT(any_ring_admitted);
+}
+
+bool Rules::is_refused(const Peer& peer) const {
+    return std::ranges::any_of(ring_of(peer), [](const Peer* one) {
+        return one->standing && one->standing->refusal == Refusal::kOwn;
+    });
+}
+
+// The other members count only while they say that they are in that ring.
+std::vector<const Peer*> Rules::ring_of(const Peer& peer) const {
+    std::vector<const Peer*> ring{&peer};
+    for (const auto& [node, other] : *peers_) {
+        if (&other != &peer && !other.membership && peer.standing && other.standing &&
+            peer.standing->has_member(node) && other.standing->members == peer.standing->members) {
+            ring.push_back(&other);
+        }
+    }
+    return ring;
+}
+
+bool Rules::fits(const Peer& peer) const {
+    if (!peer.standing) {
         return true;
     }
     const Standing& theirs = *peer.standing;
-    const auto lacks_it = [node](const Peers::value_type& entry) {
+    const auto lacks_one = [&theirs](const Peers::value_type& entry) {
         const Peer& member = entry.second;
-        return member.current() && member.standing && !member.standing->lists(node);
+        return member.current() && member.standing && !lists_members(*member.standing, theirs);
     };
     if (peer.listing != Listing::kListed || !lists_members(theirs, *own_) ||
-        !lists_members(*own_, theirs) || std::ranges::any_of(*peers_, lacks_it)) {
+        !lists_members(*own_, theirs) || std::ranges::any_of(*peers_, lacks_one)) {
         return false;
     }
-    const bool edited =
-        (own_->managed && own_->is_edited()) || (theirs.managed && theirs.is_edited());
-    const bool rivals = own_->quorum == Quorum::kMajority && theirs.quorum == Quorum::kMajority &&
-                        !theirs.has_member(setup_->self);
-    return !other_votes(*own_, theirs) || !(edited || rivals);
+    // A ring in which both kinds of file meet already must answer as one.
+    if (!other_votes(*own_, theirs) || has_member_like(*own_, theirs) ||
+        has_member_like(theirs, *own_) || theirs.has_member(setup_->self)) {
+        return true;
+    }
+    if (own_->quorum == Quorum::kMajority && theirs.quorum == Quorum::kMajority) {
+        return false;
+    }
+    // Without cfsd, a new node list is also rolled out by restarting one node after the other.
+    const auto barred = [](const Standing& side, const Standing& other) {
+        const bool rolling =
+            !side.managed && side.quorum == Quorum::kNone && other.quorum != Quorum::kNone;
+        return side.is_edited() && !rolling;
+    };
+    return !barred(*own_, theirs) && !barred(theirs, *own_);
+}
+
+bool Rules::has_member_like(const Standing& ring, const Standing& other) const {
+    return std::ranges::any_of(ring.members, [&](NodeId member) {
+        const auto found = peers_->find(member);
+        return found != peers_->end() && !other.has_member(member) && found->second.standing &&
+               found->second.standing->votes_digest == other.votes_digest;
+    });
+}
+
+bool Rules::is_mixed(const Standing& ring) const {
+    return std::ranges::any_of(ring.members, [&](NodeId member) {
+        const auto found = peers_->find(member);
+        return found != peers_->end() && found->second.standing &&
+               other_votes(*found->second.standing, ring);
+    });
 }
 
 // This holds while the peer is away, so that removed nodes do not form a ring of their own then.
@@ -92,6 +137,15 @@ bool Rules::offers_file(const Peer& peer) const {
     }
     const Standing& theirs = *peer.standing;
     if (same_file(theirs, *own_) || (peer.membership && TOTEM_MUTANT(members_leave_file_to_cfsd))) {
+        return false;
+    }
+    // A higher version that another member has too is a change under way, and no rival.
+    const auto runs_ours = [this](const Peers::value_type& entry) {
+        const Peer& member = entry.second;
+        return member.current() && member.standing && member.standing->file == own_->file;
+    };
+    if (peer.membership && own_->file.version > theirs.file.version &&
+        std::ranges::any_of(*peers_, runs_ours)) {
         return false;
     }
     // An edit that leaves nodes and votes alone needs no confirmation, unless it has a rival.
@@ -126,11 +180,14 @@ std::optional<Notice> Rules::newer_file(const std::optional<Endpoint>& avoid) co
     return best;
 }
 
-// Between rings the file of a majority is kept, and otherwise the higher version.
+// Between rings the file of a majority is kept. Between members it is the higher version, unless
+// that has other votes than a confirmed file.
 Remedy Rules::remedy(NodeId node, const Standing& theirs, bool member) const {
-    const auto rank = [member](const Standing& side, NodeId id) {
-        const bool majority = !member && side.quorum == Quorum::kMajority;
-        return std::tuple(majority, side.file.version, side.is_confirmed(), side.file.digest, id);
+    const bool votes_differ = other_votes(*own_, theirs);
+    const auto rank = [=](const Standing& side, NodeId id) {
+        const bool first =
+            member ? votes_differ && side.is_confirmed() : side.quorum == Quorum::kMajority;
+        return std::tuple(first, side.file.version, side.is_confirmed(), side.file.digest, id);
     };
     const bool keep_own = rank(*own_, setup_->self) > rank(theirs, node);
     const Standing& kept = keep_own ? *own_ : theirs;
@@ -143,8 +200,11 @@ Remedy Rules::remedy(NodeId node, const Standing& theirs, bool member) const {
     // A copy alone would not last: cfsd would bring the other file back from the tree.
     const bool asks_keepers =
         std::ranges::any_of(kept.members, [&other](NodeId id) { return other.lists(id); });
-    const bool follows = member || (setup_->sealed && other.quorum != Quorum::kMajority &&
-                                    asks_keepers && other.floor() <= kept.file.version);
+    // Members with other votes may be unable to write.
+    const bool follows = member ? !votes_differ
+                                : setup_->sealed && kept.is_confirmed() && asks_keepers &&
+                                      other.quorum != Quorum::kMajority &&
+                                      other.floor() <= kept.file.version;
     if (kept.managed && other.managed && kept.quorum == Quorum::kMajority && follows) {
         return {Remedy::Action::kApply, keeper, keeper};
     }
@@ -160,13 +220,19 @@ std::optional<Notice> Rules::difference() const {
         }
         const Standing& theirs = *peer.standing;
         // The other node reports what it can fetch and does not.
-        if (same_file(theirs, *own_) || takes_confirmed(theirs, *own_, member)) {
+        if (same_file(theirs, *own_) ||
+            (theirs.lists(setup_->self) && theirs.file.version < own_->file.version &&
+             takes_confirmed(theirs, *own_, member))) {
             continue;
         }
-        const bool same_version = theirs.file.version == own_->file.version;
-        // Without cfsd, hosts may have their own variants of one version.
-        if (member ? same_version && !(own_->managed && theirs.managed)
-                   : may_merge(node, peer) && !theirs.refuses) {
+        // Without cfsd, hosts may have their own variants of each version, and confirm none.
+        const bool variant = theirs.file.version == own_->file.version && !own_->managed &&
+                             !other_votes(*own_, theirs) &&
+                             (own_->confirmed.version == 0 || theirs.confirmed.version == 0);
+        // A ring with two kinds of file has to settle that first.
+        const bool apart = (!may_merge(peer) || theirs.refusal != Refusal::kNone) &&
+                           !is_mixed(theirs) && !is_mixed(*own_);
+        if (member ? variant : !apart) {
             continue;
         }
         if (!found || (!member && theirs.quorum == Quorum::kMajority)) {

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <optional>
+#include <vector>
 
 #include "totem/rejoin/peers.h"
 #include "totem/rejoin/setup.h"
@@ -16,10 +17,13 @@ class Rules {
     // All must outlive this.
     Rules(Instant now, const Setup& setup, const Standing& own, const Peers& peers);
 
-    // Whether the rings of this node and of `node` may merge. Each must list the other's members,
+    // Whether the rings of this node and of `peer` may merge. Each must list the other's members,
     // or they would never agree on a membership. Other nodes or votes must not come in by an
     // unconfirmed edit, which cfsd would then spread, nor from a second ring with a majority.
-    [[nodiscard]] bool may_merge(NodeId node, const Peer& peer) const;
+    [[nodiscard]] bool may_merge(const Peer& peer) const;
+    // Whether some member of the peer's ring refuses this node. Then it must refuse all of them: a
+    // ring that only some of its members keep apart from another would never stop gathering.
+    [[nodiscard]] bool is_refused(const Peer& peer) const;
 
     // The file that this node is to take (kFetching), or word that it was removed (kRemoved).
     // `avoid` is a donor that has failed.
@@ -28,6 +32,13 @@ class Rules {
     [[nodiscard]] std::optional<Notice> difference() const;
 
   private:
+    // The peer, and the other members of its ring.
+    [[nodiscard]] std::vector<const Peer*> ring_of(const Peer& peer) const;
+    [[nodiscard]] bool fits(const Peer& peer) const;
+    // Whether a member of `ring` has the nodes and votes of `other`.
+    [[nodiscard]] bool has_member_like(const Standing& ring, const Standing& other) const;
+    // Whether its members have files with different nodes or votes.
+    [[nodiscard]] bool is_mixed(const Standing& ring) const;
     [[nodiscard]] bool removes_us(const Peer& peer) const;
     [[nodiscard]] bool offers_file(const Peer& peer) const;
     [[nodiscard]] Remedy remedy(NodeId node, const Standing& theirs, bool member) const;

@@ -25,17 +25,24 @@ enum class Quorum : std::uint8_t {
     kMajority,  // by the votes of the file, with its quorum device or tie-breaker
 };
 
+// Whether a node drops the ring frames of another, and why.
+enum class Refusal : std::uint8_t {
+    kNone,
+    kOwn,       // by its own rules
+    kInReturn,  // a member of the other's ring refuses it; this is never passed on
+};
+
 struct Standing {
     FileId file;                     // the one that the node runs with
     FileId confirmed;                // its last confirmed file; version 0: none yet
     std::uint64_t votes_digest = 0;  // of the node ids and votes in `file`; 0: unknown
     std::uint64_t stored_version = 0;
     Quorum quorum = Quorum::kNone;
-    bool managed = false;           // cfsd installs the file on this host
-    bool stored = false;            // `file` is on its disk
-    bool refuses = false;           // it drops the ring frames of the node that gets this
-    std::vector<NodeId> listed{};   // ascending; empty: unknown
-    std::vector<NodeId> members{};  // of its ring, as far as they are listed; ascending
+    bool managed = false;              // cfsd installs the file on this host
+    bool stored = false;               // `file` is on its disk
+    Refusal refusal = Refusal::kNone;  // of the node that gets this
+    std::vector<NodeId> listed{};      // ascending; empty: unknown
+    std::vector<NodeId> members{};     // of its ring, as far as they are listed; ascending
 
     [[nodiscard]] bool is_confirmed() const { return file.version != 0 && file == confirmed; }
     // The file has changed since the node last had a confirmed one.

@@ -4,7 +4,6 @@
 
 #include "cfs/core/tree/operation.h"
 #include "totem/config/editor.h"
-#include "totem/core/mutant.h"
 
 namespace cfs {
 
@@ -59,7 +58,7 @@ std::string out_of_line(const Succession& files) {
 }
 
 std::string splits_cluster(const Succession& files, std::span<const NodeId> members) {
-    if (!files.wanted.draft || !files.present.draft || TOTEM_MUTANT(splitting_file_installed)) {
+    if (!files.wanted.draft || !files.present.draft) {
         return {};
     }
     const auto& kept = files.wanted.draft->nodes;

@@ -49,6 +49,14 @@ void InstallTimer::on_replaced(Instant now, std::uint64_t version) {
     reload_at_ = now + (mine_ ? kOthersWrite : kStillOldAfter);
 }
 
+void InstallTimer::on_found(Instant now, std::uint64_t version) {
+    if (version > running_version_ && !reload_at_) {
+        host_version_ = version;
+        same_version_ = false;
+        reload_at_ = now + kStillOldAfter;
+    }
+}
+
 void InstallTimer::on_running(std::uint64_t version) {
     running_version_ = version;
     if (running_version_ >= host_version_ && !same_version_) {

@@ -28,6 +28,9 @@ class InstallTimer {
     void set_in_sync(bool in_sync) noexcept { in_sync_ = in_sync; }
     // The host's file was replaced by one with this version.
     void on_replaced(Instant now, std::uint64_t version);
+    // The host had the tree's file already. The cfsd that put it there may have ended too soon to
+    // ask for the reload.
+    void on_found(Instant now, std::uint64_t version);
     // The version that the ring daemon runs with.
     void on_running(std::uint64_t version);
     // The ring daemon did not take the request.

@@ -365,6 +365,14 @@ TEST_F(HostConfigTest, AnotherNodeAsksOnlyWhenItsDaemonWasMissed) {
     EXPECT_TRUE(wake().empty());
 }
 
+TEST_F(HostConfigTest, AFileThatWasCopiedButNeverLoadedIsLoaded) {
+    on_host(conf(2));
+    host_->on_running(now, 1);
+    EXPECT_FALSE(in_tree(conf(2), 1).replaced);
+    now += seconds(6);
+    EXPECT_EQ(wake().size(), 1U);
+}
+
 TEST_F(HostConfigTest, ADaemonWithoutRoomIsAskedAgain) {
     on_host(conf(1));
     in_tree(conf(2), 1);

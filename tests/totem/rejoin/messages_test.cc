@@ -17,7 +17,7 @@ std::vector<Message> samples() {
 }
 
 std::vector<Message> with_standings() {
-    Standing standing{{5, 6}, {4, 3}, 7, 4, Quorum::kOverride, true, false, true};
+    Standing standing{{5, 6}, {4, 3}, 7, 4, Quorum::kOverride, true, false, Refusal::kInReturn};
     for (std::uint32_t id = 1; id <= kProcessorsMax; ++id) {
         standing.listed.push_back(NodeId{id});
     }
