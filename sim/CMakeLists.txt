@@ -32,7 +32,7 @@ set(runner_folders world scenario experiment report ask)
 quorate_shell(sim_model
     model/draw_schedule.cc model/fault_fields.cc model/file_faults.cc model/graph.cc model/network_faults.cc model/network_state.cc
     model/options.cc model/override_faults.cc model/partitions.cc model/quorum_faults.cc model/quorum_rules.cc
-    model/schedule.cc
+    model/schedule.cc model/config_faults.cc
     trace/checker.cc trace/coverage.cc trace/file_ledger.cc trace/frame_rules.cc trace/ledger.cc trace/recorder.cc
     trace/recorder_files.cc trace/trace_line.cc
     DEPENDS cfs_core cfs_status totem_core totem_link totem_group totem_client votequorum_core)
@@ -45,8 +45,9 @@ quorate_shell(sim_machines
     node/ring_machine.cc node/sealed_port.cc node/service_trace.cc node/sim_node.cc node/sim_node_clients.cc
     node/sim_node_effects.cc node/sim_node_files.cc node/sim_node_frames.cc node/stack_machine.cc node/store_disk.cc
     cluster/administrator.cc cluster/arbiter.cc cluster/fault_injector.cc cluster/quorum_device.cc
-    cluster/record_traps.cc
-    DEPENDS sim_model totem_config totem_doors votequorum_doors totem_seal)
+    cluster/record_traps.cc cluster/config_editor.cc cluster/config_repair.cc
+    node/config_host.cc node/config_text.cc node/tree_config.cc
+    DEPENDS sim_model cfs_config totem_change totem_rejoin totem_config totem_doors votequorum_doors totem_seal)
 sim_hide(sim_machines checkers ${runner_folders})
 
 quorate_shell(sim_checkers
@@ -55,7 +56,7 @@ quorate_shell(sim_checkers
     checkers/file_model.cc checkers/file_sides.cc checkers/groups.cc checkers/message_order.cc
     checkers/path_health.cc checkers/property_names.cc checkers/quorum.cc checkers/quorum_coverage.cc
     checkers/rotation.cc checkers/safe_delivery.cc checkers/status_values.cc checkers/two_sides.cc
-    checkers/virtual_synchrony.cc
+    checkers/virtual_synchrony.cc checkers/config_convergence.cc
     ${property_rows_source}
     DEPENDS sim_model)
 sim_hide(sim_checkers ${machine_folders} ${runner_folders})

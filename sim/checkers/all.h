@@ -3,6 +3,7 @@
 
 #include "sim/checkers/client_quorum.h"
 #include "sim/checkers/components.h"
+#include "sim/checkers/config_convergence.h"
 #include "sim/checkers/configurations.h"
 #include "sim/checkers/durability.h"
 #include "sim/checkers/exchange.h"
@@ -90,6 +91,9 @@ inline void add_all_checkers(Recorder& recorder, const Options& options) {
     recorder.add_checker<Groups>();
     recorder.add_checker<ClientQuorum>(options.nodes);
     recorder.add_checker<Gauges>();
+    if (runs_config(options)) {
+        recorder.add_checker<ConfigConvergence>(options);
+    }
     if (runs_status(options.profile)) {
         recorder.add_checker<StatusValues>(options.nodes);
     }

@@ -93,16 +93,16 @@ struct FaultInjector::NodeEffects {
         node.set_client_paused(now, client(pause.client), false);
     }
 
-    void begin(const fault::DiskFull& /*full*/) const {
+    void set_full(bool full) const {
         if (node.files() != nullptr) {
-            node.files()->disk().set_full(true);
+            node.files()->disk().set_full(full);
+        }
+        if (node.config_host() != nullptr) {
+            node.config_host()->set_full(full);
         }
     }
-    void end(const fault::DiskFull& /*full*/) const {
-        if (node.files() != nullptr) {
-            node.files()->disk().set_full(false);
-        }
-    }
+    void begin(const fault::DiskFull& /*full*/) const { set_full(true); }
+    void end(const fault::DiskFull& /*full*/) const { set_full(false); }
 
     void begin(const fault::DiskFails& /*failure*/) const {
         if (node.files() != nullptr) {
@@ -138,7 +138,18 @@ FaultInjector::FaultInjector(const Surroundings& world, const SimNodes& nodes, S
       nodes_(&nodes),
       stranger_(std::move(stranger)),
       administrator_(world, nodes),
-      device_(world, nodes) {}
+      runs_config_(runs_config(world.options)),
+      editor_(world, nodes),
+      repair_(world, nodes, editor_),
+      device_(world, nodes) {
+    if (runs_config_) {
+        plan_config_tick({});
+    }
+}
+
+void FaultInjector::plan_config_tick(Instant now) {
+    world_.queue.push({.at = now + std::chrono::milliseconds{50}, .kind = EventKind::kEditor});
+}
 
 void FaultInjector::begin(Instant now, const Fault& fault) {
     now_ = now;
@@ -150,7 +161,11 @@ void FaultInjector::begin(Instant now, const Fault& fault) {
     const NodeMask nodes = fault.nodes();
     for (std::uint32_t node = 0; node < world_.options.nodes; ++node) {
         if ((nodes & mask_of(node)) != 0) {
-            administrator_.begin(now, fault, node);
+            if (runs_config_ && !fault.is<fault::Leave, fault::Reload, fault::CancelWait>()) {
+                editor_.begin(now, fault, node);
+            } else {
+                administrator_.begin(now, fault, node);
+            }
             std::visit(
                 [&](const auto& kind) {
                     NodeEffects{*this, fault, node}.begin(kind);
@@ -185,7 +200,11 @@ void FaultInjector::end(Instant now, const Fault& fault) {
 
 void FaultInjector::heal(Instant now, NodeMask core) {
     now_ = now;
-    administrator_.heal(now);
+    if (runs_config_) {
+        repair_.begin(now);
+    } else {
+        administrator_.heal(now);
+    }
     device_.heal();
     world_.wire.network().heal(core);
     watch_graph();
@@ -195,6 +214,10 @@ void FaultInjector::heal(Instant now, NodeMask core) {
 void FaultInjector::on_tick(const Event& event) {
     if (event.kind == EventKind::kDevice) {
         device_.on_tick(event.at);
+    } else if (event.kind == EventKind::kEditor) {
+        editor_.on_tick(event.at);
+        repair_.on_tick(event.at);
+        plan_config_tick(event.at);
     } else {
         administrator_.on_tick(event.at);
     }

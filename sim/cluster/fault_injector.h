@@ -8,6 +8,7 @@
 #include <functional>
 
 #include "sim/cluster/administrator.h"
+#include "sim/cluster/config_repair.h"
 #include "sim/cluster/quorum_device.h"
 #include "sim/model/schedule.h"
 #include "sim/node/sim_node.h"
@@ -27,11 +28,17 @@ class FaultInjector {
     // Ends all faults but those of nodes, which SimNode::heal() ends. Only `core` is connected
     // then.
     void heal(Instant now, NodeMask core);
-    // kAdministrator or kDevice.
+    // kAdministrator, kEditor or kDevice.
     void on_tick(const Event& event);
 
     // The nodes of the latest corosync.conf.
-    [[nodiscard]] NodeMask listed() const noexcept { return administrator_.listed(); }
+    [[nodiscard]] NodeMask listed() const {
+        return runs_config_ ? repair_.listed() : administrator_.listed();
+    }
+    // In the config profiles, after a heal: see ConfigRepair::converged_at(). Otherwise long ago.
+    [[nodiscard]] Instant converged_at(Instant now) const {
+        return runs_config_ ? repair_.converged_at(now) : Instant{};
+    }
     // How long the cluster was partially partitioned, and the rings that nodes installed then.
     [[nodiscard]] Duration torn_time() const noexcept { return torn_time_; }
     [[nodiscard]] std::uint64_t torn_rings() const noexcept { return torn_rings_; }
@@ -40,6 +47,7 @@ class FaultInjector {
     // What each kind of fault does to one of its nodes.
     struct NodeEffects;
 
+    void plan_config_tick(Instant now);
     void tell_reach();
     void watch_graph();
     void follow_networks();
@@ -48,6 +56,9 @@ class FaultInjector {
     const SimNodes* nodes_;
     Stranger stranger_;
     Administrator administrator_;
+    bool runs_config_;  // then these two edit corosync.conf, and not `administrator_`
+    ConfigEditor editor_;
+    ConfigRepair repair_;
     QuorumDevice device_;
     Instant now_{};
     bool torn_ = false;   // the graph is not transitive

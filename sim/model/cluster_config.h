@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "sim/model/random.h"
 #include "sim/model/votes.h"
 #include "votequorum/core/tie_breaker.h"
 
@@ -17,7 +18,23 @@ struct ClusterConfig {
     NodeMask listed = 0;
     Votes votes;
     std::uint32_t device_votes = 0;
+    bool rival = false;  // nodes or votes were changed under an override, here or in a predecessor
 
+    // Differs between files with another version, node list or votes.
+    [[nodiscard]] std::uint64_t identity() const {
+        std::uint64_t hash = version;
+        for (NodeMask rest = listed; rest != 0; rest &= rest - 1) {
+            hash = combine(combine(hash, count_of(~rest & (rest - 1))), votes_of(rest));
+        }
+        return hash;
+    }
+    [[nodiscard]] bool same_votes(const ClusterConfig& other) const {
+        bool same = listed == other.listed;
+        for (NodeMask rest = listed; same && rest != 0; rest &= rest - 1) {
+            same = votes_of(rest) == other.votes_of(rest);
+        }
+        return same;
+    }
     [[nodiscard]] std::uint32_t votes_of(NodeMask nodes) const {
         return votes.of_all(nodes & listed);
     }

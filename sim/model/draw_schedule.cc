@@ -3,6 +3,7 @@
 #include <array>
 #include <chrono>
 
+#include "sim/model/config_faults.h"
 #include "sim/model/draw_group.h"
 #include "sim/model/file_faults.h"
 #include "sim/model/options.h"
@@ -246,7 +247,12 @@ Schedule draw_schedule(const Options& options) {
     if (options.flood) {
         draw_flood(options, schedule);
     }
-    if (draws_quorum(options.profile)) {
+    if (runs_config(options)) {
+        if (Draws(options.seed, Purpose::kConfig, 4).chance(400)) {
+            draw_quorum_faults(options, schedule);
+        }
+        draw_config_faults(options, schedule);
+    } else if (draws_quorum(options.profile)) {
         draw_quorum_faults(options, schedule);
     } else if (profile.kinds == kEverything && !options.files.on) {
         draw_absences(options, schedule);

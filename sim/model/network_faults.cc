@@ -197,7 +197,8 @@ void draw_networks(Options& options, std::uint32_t count) {
     networks.multicast = draws.chance(500);
     networks.link_layer = options.layer == Layer::kStack ? all_nodes(options.nodes) : 0;
     // On one network, some nodes may be a corosync or an older totemd.
-    if (count == 1 && draws.chance(400) && !only_partitions(options.profile)) {
+    if (count == 1 && draws.chance(400) && !only_partitions(options.profile) &&
+        !runs_config(options)) {
         networks.link_layer &= ~draw_group(draws, options.nodes);
     }
 }

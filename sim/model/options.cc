@@ -4,6 +4,7 @@
 #include <chrono>
 #include <span>
 
+#include "sim/model/config_faults.h"
 #include "sim/model/draw_group.h"
 #include "sim/model/file_faults.h"
 #include "sim/model/profile.h"
@@ -97,7 +98,8 @@ void draw_flood(Options& options) {
     Draws draws(options.seed, Purpose::kFlood);
     const bool any_fault = find_profile(options.profile)->kinds == kEverything;
     options.flood = any_fault && options.nodes > 3 && options.nodes <= kSmallClusterMax &&
-                    !options.files.on && !draws_quorum(options.profile) && draws.chance(3);
+                    !options.files.on && !draws_quorum(options.profile) && !runs_config(options) &&
+                    draws.chance(3);
     if (options.flood) {
         options.ring.window_size = 300;
         options.ring.max_messages = 100;
@@ -186,6 +188,10 @@ Duration readmission_bound(const Options& options) {
     return 10 * Duration{detection.count() != 0 ? detection : options.ring.token};
 }
 
+Duration command_interval(const Options& options) {
+    return std::max<Duration>(seconds{12}, 3 * formation_bound(options) + seconds{4});
+}
+
 // Who has something waiting sends a frame in every rotation (R7); the largest message of the load
 // needs twelve, and two more rotations until it is safe.
 Duration sending_bound(const Options& options) {
@@ -231,8 +237,11 @@ Options draw_options(std::uint64_t seed, std::uint32_t nodes, Duration duration,
         options.files.cut_at = options.whole_at + settle;
         draw_files(options);
     }
-    if (draws_quorum(profile) && layer == Layer::kStack) {
+    if ((draws_quorum(profile) && layer == Layer::kStack) || runs_config(options)) {
         draw_quorum_options(options);
+    }
+    if (runs_config(options)) {
+        draw_config_options(options);
     }
     if (options.nodes > kSmallClusterMax) {
         scale_for_large_cluster(options, settle);

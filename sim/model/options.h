@@ -84,7 +84,8 @@ struct Options {
     bool data_before_token = true;  // the host's promise; false: frames in the order of arrival
     bool input_before_wake = true;  // the host's promise; false: an expired deadline comes first
     bool sealed = false;
-    NodeMask core = 0;  // who lives, connected, after the first heal
+    bool sends_config = true;  // in the config profiles: corosync.conf travels as on a sealed ring
+    NodeMask core = 0;         // who lives, connected, after the first heal
     Votes votes;
     bool two_node = false;
     bool wait_for_all = false;
@@ -112,6 +113,9 @@ struct Options {
 [[nodiscard]] Duration exclusion_bound(const Options& options);
 // Longest time for which a node stays withdrawn once its links are clean (L12).
 [[nodiscard]] Duration readmission_bound(const Options& options);
+// How long the administrator of the config profiles waits before each command: longer than a node
+// takes to name one, and long enough to see whether rings stay as they are.
+[[nodiscard]] Duration command_interval(const Options& options);
 // Longest time in which, in a whole ring without faults, a node that has messages waiting brings
 // one of them to everybody.
 [[nodiscard]] Duration sending_bound(const Options& options);

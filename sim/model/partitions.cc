@@ -154,7 +154,8 @@ void draw_contact_options(Options& options) {
         options.networks.detection = std::max(detection, kDetectionLeast);
     }
     const bool undisturbed = options.profile == "calm" || only_network_faults(options.profile);
-    if (undisturbed || !(draws.chance(500) || only_partitions(options.profile))) {
+    if (undisturbed || runs_config(options) ||
+        !(draws.chance(500) || only_partitions(options.profile))) {
         return;
     }
     do {

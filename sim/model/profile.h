@@ -50,7 +50,7 @@ inline constexpr std::uint32_t kDrawnKinds = 20;
 inline constexpr KindMask kEverything =
     kLossy | kDisorder | kSplits | kDeaths | kAmbushes | kStalls | kBits<fault::Corrupt>;
 
-inline constexpr std::array<Profile, 24> kProfiles = {{
+inline constexpr std::array<Profile, 26> kProfiles = {{
     {"calm", 0, 0, 0, 1},
     {"loss", kLossy, 2, 12, 1},
     {"disorder", kDisorder | kLossy, 2, 14, 1},
@@ -75,6 +75,8 @@ inline constexpr std::array<Profile, 24> kProfiles = {{
     {"partial", 0, 0, 0, 1},
     {"partial-files", 0, 0, 0, 1},
     {"exclusion", 0, 0, 0, 1},
+    {"config", kEverything, 0, 6, kDrawnDiskFates},
+    {"config-files", kEverything, 0, 6, kDrawnDiskFates},
 }};
 
 // The first client of each node replicates status values, in place of the usual load.
@@ -83,6 +85,11 @@ inline bool runs_status(std::string_view profile) noexcept { return profile.star
 // Every quorum option is drawn, with the faults of quorum_faults.h.
 inline bool draws_quorum(std::string_view profile) noexcept {
     return profile.starts_with("quorum");
+}
+
+// Each node has its own corosync.conf, which the daemons' cores spread (config_faults.h).
+inline bool runs_config(const Options& options) noexcept {
+    return options.layer == Layer::kStack && options.profile.starts_with("config");
 }
 
 // Nothing but networks fail, and each pair of nodes keeps a working path (network_faults.h).

@@ -73,6 +73,35 @@ struct SetVotes {
     Fields fields() { return {{"nodes", nodes}, {"votes", votes, 0, 1'000'000}}; }
 };
 
+// In the config profiles only, as is the next.
+struct EditOptions {
+    static constexpr std::string_view kName = "edit-options";
+    static constexpr std::string_view kSentence =
+        "the administrator changes an option of corosync.conf, on {nodes} if possible";
+    NodeMask nodes = 0;
+
+    Fields fields() { return {{"nodes", nodes}}; }
+};
+
+// Without pvecm's checks, and only under an override.
+struct EditByHand {
+    static constexpr std::string_view kName = "edit-by-hand";
+    static constexpr std::string_view kSentence =
+        "the administrator edits corosync.conf by hand on {nodes}: {edit} of {of}";
+    enum class Edit : std::uint8_t {
+        kOptions,
+        kVote,     // one more
+        kListing,  // a listed node is removed, and any other added
+    };
+    NodeMask nodes = 0;
+    Edit edit = Edit::kOptions;
+    NodeMask of = 0;
+
+    Fields fields() {
+        return {{"nodes", nodes}, {"edit", edit, "options, vote, listing"}, {"of", of}};
+    }
+};
+
 // ---- of a quorum device
 
 struct DeviceSlow {

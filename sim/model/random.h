@@ -38,6 +38,7 @@ enum class Purpose : std::uint32_t {
     kQuorum,
     kReload,
     kContacts,
+    kConfig,
 };
 
 constexpr std::uint64_t mix(std::uint64_t x) noexcept {

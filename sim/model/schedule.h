@@ -38,7 +38,8 @@ using FaultKind = std::variant<
     fault::HostPause, fault::Mtu, fault::NoMulticast, fault::Flap, fault::InterfaceDown,
     fault::RemoveNetwork, fault::Reload, fault::AddNode, fault::RemoveNode, fault::SetVotes,
     fault::CancelWait, fault::DeviceSlow, fault::DeviceCut, fault::DeviceCrash, fault::ArbiterCrash,
-    fault::CutAtRecord, fault::LargeMessage, fault::Idle, fault::Churn
+    fault::CutAtRecord, fault::LargeMessage, fault::Idle, fault::Churn,
+    fault::EditOptions, fault::EditByHand
     >;
 // clang-format on
 

@@ -27,6 +27,8 @@ enum class EventKind : std::uint8_t {
     kPhase,          // a = phase
     kAdministrator,  // its next look at the hosts
     kDevice,         // the next turn of the quorum device's clients
+    kEditor,         // the same of ConfigEditor and ConfigRepair
+    kConfig,         // node, life; a, b as ConfigHost has them
 };
 
 struct Event {

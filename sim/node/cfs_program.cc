@@ -103,6 +103,9 @@ void CfsProgram::load(const GroupWhere& at) {
 
 void CfsProgram::crash(const GroupWhere& at) {
     member_.reset();
+    if (config_ != nullptr) {
+        config_->reset();
+    }
     effects_.clear();
     inputs_.clear();
     disk_.crash(fate_, clone_of_ != nullptr ? *clone_of_ : disk_, next_draw());
@@ -137,9 +140,14 @@ void CfsProgram::look(const DaemonState& daemon) {
         return;
     }
     const ClusterConfig& config = *daemon.config;
-    const std::tuple read{config.version, daemon.expected, daemon.two_node};
+    // A rival may have the same version.
+    const std::uint64_t file = config_ == nullptr ? config.version : config.identity();
+    const std::tuple read{file, daemon.expected, daemon.two_node};
     if (std::exchange(votes_read_, read) == read) {
         return;
+    }
+    if (config_ != nullptr) {
+        config_->on_running(config.version);
     }
     client::Cluster cluster;
     for (std::uint32_t node = 0; node < options_->nodes; ++node) {
@@ -211,6 +219,9 @@ void CfsProgram::perform(const GroupWhere& at, Doors& doors) {
         chooser_.see(at.where.at, member_->replica().status());
     }
     show(effects);
+    if (config_ != nullptr && (effects.published || effects.status_changed)) {
+        config_->see(at.where.at, *readers_tree_, member_->replica().status());
+    }
     for (const cfs::Answer& each : effects.answers) {
         answer(at.where, each);
     }
@@ -323,6 +334,11 @@ void CfsProgram::let_callers_act(const Where& where) {
         recorder_->publish(FileSideChosen{where, totem::raw(*kept) - 1});
         inputs_.emplace_back(cfs::Keep{SideChooser::kTicket, *kept});
     }
+    if (const auto write =
+            config_ ? config_->act(where.at, *readers_tree_, shown_) : std::nullopt) {
+        recorder_->publish(FileAsked{where, write->ticket, write->wish});
+        inputs_.emplace_back(cfs::Submit{write->ticket, write->ticket, write->wish->change});
+    }
     while (const auto write = writer_.act(where.at, *readers_tree_, shown_)) {
         recorder_->publish(FileAsked{where, write->ticket, write->wish});
         inputs_.emplace_back(cfs::Submit{write->ticket, write->ticket, write->wish->change});
@@ -349,6 +365,9 @@ void CfsProgram::answer(const Where& where, const cfs::Answer& answer) {
         FileAnswered{where, answer.ticket, answer.refusal, answer.outcome, answer.epoch});
     writer_.answered(where.at, answer);
     churner_.answered(answer);
+    if (config_ != nullptr) {
+        config_->answered(where.at, answer);
+    }
     // The first that a caller does is to look for what it was told.
     if (const auto caller = callers_.answered(where.at, answer)) {
         look_around(where, *caller);
@@ -380,7 +399,8 @@ std::optional<Instant> CfsProgram::deadline() const {
     }
     std::optional<Instant> due = callers_.due();
     const auto wake = wake_at_ ? std::optional(clock_.world(*wake_at_)) : std::nullopt;
-    for (const auto& other : {wake, chooser_.due(), writer_.due(), churner_.due()}) {
+    for (const auto& other : {wake, chooser_.due(), writer_.due(), churner_.due(),
+                              config_ ? config_->due() : std::nullopt}) {
         due = other && (!due || *other < *due) ? other : due;
     }
     if (!inputs_.empty()) {

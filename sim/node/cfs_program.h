@@ -17,6 +17,7 @@
 #include "sim/model/options.h"
 #include "sim/node/node_clock.h"
 #include "sim/node/store_disk.h"
+#include "sim/node/tree_config.h"
 #include "sim/trace/file_record.h"
 #include "sim/trace/recorder.h"
 #include "sim/workload/churner.h"
@@ -59,6 +60,11 @@ class CfsProgram final : public Program {
     [[nodiscard]] FileCallers& callers() noexcept { return callers_; }
     [[nodiscard]] SteadyWriter& writer() noexcept { return writer_; }
     [[nodiscard]] Churner& churner() noexcept { return churner_; }
+    // In the config profiles; `host` must outlive it.
+    void keep_config(ConfigHost& host) {
+        config_ = std::make_unique<TreeConfig>(node_, host, disk_);
+    }
+    [[nodiscard]] TreeConfig* config() const noexcept { return config_.get(); }
 
     // Null while it does not run.
     [[nodiscard]] const cfs::Replica* replica() const {
@@ -90,6 +96,7 @@ class CfsProgram final : public Program {
     SteadyWriter writer_;
     Churner churner_;
     SideChooser chooser_;
+    std::unique_ptr<TreeConfig> config_;
     std::unique_ptr<cfs::Member> member_;
     cfs::MemberEffects effects_;
     std::deque<cfs::ReplicaInput> inputs_;  // to be handed in next
@@ -100,7 +107,7 @@ class CfsProgram final : public Program {
     NodeMask members_ = 0;  // of the group, as the last step left them
     Where where_;           // of the present life
     // The configuration version, the votes in force and two_node, as the replica was given last.
-    std::tuple<std::uint32_t, std::uint32_t, bool> votes_read_;
+    std::tuple<std::uint64_t, std::uint32_t, bool> votes_read_;
     std::size_t vote_changes_ = 0;  // since the last commit began
     // What the first `batches` of the disk's log amount to.
     struct {

@@ -1,6 +1,7 @@
 #include "sim/node/node_networks.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "sim/model/random.h"
 #include "sim/node/sealed_port.h"
@@ -40,11 +41,22 @@ std::optional<totem::group::StackInput> NodeNetworks::next_change() {
         }
     }
     const auto id = &totem::link::Network::id;
-    if (std::ranges::equal(wanted, config_.networks, {}, id, id)) {
+    if (!std::exchange(nodes_changed_, false) &&
+        std::ranges::equal(wanted, config_.networks, {}, id, id)) {
         return std::nullopt;
     }
     config_.networks = wanted;
     return totem::group::SetNetworks{config_};
+}
+
+void NodeNetworks::set_nodes(NodeMask listed) {
+    config_.nodes.clear();
+    for (std::uint32_t node = 0; node < kNodesMax; ++node) {
+        if ((listed & mask_of(node)) != 0) {
+            config_.nodes.push_back(id_of(node));
+        }
+    }
+    nodes_changed_ = true;
 }
 
 bool NodeNetworks::has(totem::LinkId link) const {

@@ -20,6 +20,8 @@ class NodeNetworks {
     // The next input that brings the link layer up to date: a reload, or news of an interface.
     // The first is the configuration that it needs before Start.
     [[nodiscard]] std::optional<totem::group::StackInput> next_change();
+    // The node list, from the next change on.
+    void set_nodes(NodeMask listed);
     // The node has a socket on this network.
     [[nodiscard]] bool has(totem::LinkId link) const;
     // The frame that the ring may get from `frame`: itself, the one whose last missing fragment it
@@ -32,6 +34,7 @@ class NodeNetworks {
     std::uint32_t node_;
     std::size_t overhead_;
     totem::link::Config config_;
+    bool nodes_changed_ = false;
     totem::FramePool pool_;  // before what refers to it
     totem::link::Reassembler reassembler_{pool_};
 };

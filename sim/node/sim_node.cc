@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "sim/model/payload.h"
+#include "sim/model/profile.h"
 #include "sim/model/quorum_rules.h"
 #include "sim/model/random.h"
 #include "totem/core/codec.h"
@@ -42,6 +43,9 @@ SimNode::SimNode(const Surroundings& world, std::uint32_t index)
     host_files_.tracked_votes =
         world.options.quorum.downscale_to != 0 ? host_files_.config.total() : 0;
     switched_off_ = (world.options.quorum.unlisted & mask_of(index)) != 0;
+    if (runs_config(world.options)) {
+        config_host_ = std::make_unique<ConfigHost>(world, index, clock_, host_files_);
+    }
     if (world_.options.layer == Layer::kStack) {
         make_clients();
     }
@@ -71,6 +75,9 @@ void SimNode::make_machine() {
     if ((world_.options.networks.link_layer & mask_of(index_)) != 0) {
         networks_ =
             std::make_unique<NodeNetworks>(world_.options, config, life_, world_.wire.network());
+        if (config_host_ != nullptr) {
+            networks_->set_nodes(host_files_.config.listed);
+        }
         effects_.unrouted.emplace();
         machine_->step(clock_.local(now_), *networks_->next_change(), effects_);
     }
@@ -87,6 +94,9 @@ void SimNode::boot(Instant now) {
                                 where()});
     }
     ++life_;
+    if (config_host_ != nullptr) {
+        config_host_->load();
+    }
     make_machine();
     configuration_.reset();
     const std::uint64_t stored = ring_ids_.load(now);
@@ -94,11 +104,17 @@ void SimNode::boot(Instant now) {
     world_.recorder.publish(ConfigLoaded{where(), host_files_.config});
     busy_until_ = now;
     start_clients(now);
+    if (config_host_ != nullptr) {
+        config_host_->start(where(), *stack_machine_);
+    }
     step(now, totem::Input{totem::Start{stored}});
 }
 
 void SimNode::stop(Instant now) {
     now_ = now;
+    if (config_host_ != nullptr) {
+        config_host_->stop();
+    }
     machine_.reset();
     port_.reset();
     networks_.reset();
@@ -209,6 +225,9 @@ void SimNode::heal(Instant now) {
     ring_ids_.heal({now, index_, life_});
     busy_until_ = std::min(busy_until_, now + service_);
     heal_files(now);
+    if (config_host_ != nullptr) {
+        config_host_->set_full(false);
+    }
     for (std::uint32_t index = 0; index < clients_.size(); ++index) {
         if (starts_itself(index)) {
             clients_[index]->start(now);
@@ -288,8 +307,26 @@ void SimNode::on_event(const Event& event) {
             return on_client(event.at, event.a);
         case EventKind::kHangUp:
             return on_hang_up(event.at, event.life, event.a);
+        case EventKind::kConfig:
+            return on_config(event);
         default:
             TOTEM_CHECK(false);
+    }
+}
+
+void SimNode::on_config(Event event) {
+    if (event.life != life_ || !alive()) {
+        return;
+    }
+    if (paused()) {
+        event.at += milliseconds{10};
+        world_.queue.push(event);
+    } else if (const auto due = config_host_->on_event(event)) {
+        if (due == HostCommand::kAskAllToReload && stack_machine_->stack().synchronising()) {
+            config_host_->request(event.at, *due);  // cfsd is told to try again
+        } else {
+            command(event.at, *due);
+        }
     }
 }
 

@@ -14,6 +14,7 @@
 #include "sim/network/wire.h"
 #include "sim/node/cfs_program.h"
 #include "sim/node/client_process.h"
+#include "sim/node/config_host.h"
 #include "sim/node/frame_trace.h"
 #include "sim/node/machine.h"
 #include "sim/node/node_clock.h"
@@ -86,7 +87,7 @@ class SimNode {
 
     // Events of the queue. Those of an earlier life are ignored.
     void arrive(Instant now, Packet packet);
-    // kWake, kRun, kPersisted, kBoot, kClient or kHangUp.
+    // kWake, kRun, kPersisted, kBoot, kClient, kHangUp or kConfig.
     void on_event(const Event& event);
     // The applications send `count` messages.
     void submit(Instant now, std::uint32_t count);
@@ -97,6 +98,8 @@ class SimNode {
     [[nodiscard]] const std::optional<Configured>& configuration() const { return configuration_; }
     // The host's corosync.conf, which the daemon reads at its next start or reload.
     [[nodiscard]] ClusterConfig& config_file() noexcept { return host_files_.config; }
+    // Null outside the config profiles.
+    [[nodiscard]] ConfigHost* config_host() const noexcept { return config_host_.get(); }
     [[nodiscard]] std::uint32_t life() const noexcept { return life_; }
     // Rings that it installed, over all lives.
     [[nodiscard]] std::uint64_t installs() const noexcept { return installs_; }
@@ -152,6 +155,7 @@ class SimNode {
     void on_persisted(Instant now, std::uint32_t life, std::uint64_t ring_seq);
     void on_client(Instant now, std::uint32_t client);
     void on_hang_up(Instant now, std::uint32_t life, std::uint32_t client);
+    void on_config(Event event);
     void run_one(Instant now);
     void schedule_run(Instant at);
     void receive(Instant now, const Packet& packet);
@@ -202,6 +206,7 @@ class SimNode {
     NodeClock clock_;
     RingIdFile ring_ids_;
     HostFiles host_files_;
+    std::unique_ptr<ConfigHost> config_host_;
     bool switched_off_ = false;
     totem::FramePool pool_;  // before everything that refers to its frames
     totem::group::StackEffects effects_;

@@ -197,11 +197,17 @@ void SimNode::notice(const Notice& notice) {
     if (!dying_) {
         services_.on_notice(where(), notice, configuration_ ? configuration_->members : 0);
     }
+    if (!dying_ && config_host_ != nullptr && totem::rejoin::changes_ring_state(notice)) {
+        config_host_->follow_ring(now_);
+    }
 }
 
 void SimNode::request_host(const HostRequest& request) {
     if (!dying_ && request.kind == HostRequest::Kind::kStop) {
         world_.recorder.report({"services", "X3", "a service stopped the node", where()});
+    }
+    if (!dying_ && request.kind == HostRequest::Kind::kReload) {
+        config_host_->request(now_, HostCommand::kReload);
     }
     if (!dying_ && request.kind == HostRequest::Kind::kKeepVotes) {
         host_files_.tracked_votes = request.votes;
@@ -214,14 +220,26 @@ void SimNode::command(Instant now, HostCommand command) {
         return;
     }
     now_ = now;
-    if (command == HostCommand::kReload) {
+    const bool reloads =
+        command == HostCommand::kReload || command == HostCommand::kReloadAndEndOverride;
+    if (reloads && config_host_ != nullptr) {
+        config_host_->load();
+    }
+    if (reloads) {
         world_.recorder.publish(ConfigLoaded{where(), host_files_.config, true});
-    } else {
+        if (config_host_ != nullptr) {
+            config_host_->reconfigure(now);
+        }
+    } else if (command != HostCommand::kAskAllToReload) {
         world_.recorder.publish(QuorumInput{where(), command == HostCommand::kCancelWait
                                                          ? QuorumInput::Kind::kCancelWait
                                                          : QuorumInput::Kind::kLeave});
     }
     step(now, totem::group::HostReply{static_cast<std::uint32_t>(command)});
+    if (reloads && config_host_ != nullptr && networks_ != nullptr) {
+        networks_->set_nodes(host_files_.config.listed);
+        follow_networks(now);
+    }
 }
 
 // A client that connects for one request, and does not read the reply.

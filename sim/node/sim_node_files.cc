@@ -23,6 +23,9 @@ void SimNode::make_clients() {
         if (world_.options.files.on && index == kCfsd) {
             auto files = std::make_unique<CfsProgram>(world_.options, world_.recorder, index_);
             files_ = files.get();
+            if (config_host_ != nullptr) {
+                files->keep_config(*config_host_);
+            }
             program = std::move(files);
         } else if (index == 0 && runs_status(world_.options.profile)) {
             program = std::make_unique<StatusProgram>(world_.options, world_.recorder);

@@ -39,6 +39,8 @@ totem::FrameRef SimNode::open(Instant now, const Packet& packet) {
 void SimNode::put_on_wire(totem::FrameType kind, const totem::Datagram& datagram) {
     if (datagram.to == id_of(index_)) {
         world_.wire.loop_back(now_, index_, datagram);
+    } else if (config_host_ != nullptr && config_host_->withholds(datagram.to)) {
+        return;
     } else if (port_ != nullptr) {
         world_.wire.transmit(now_, index_, kind, port_->seal(datagram));
     } else {
@@ -94,6 +96,9 @@ FrameRule SimNode::rule_now(const Packet& packet, totem::Bytes frame) const {
 void SimNode::receive(Instant now, const Packet& packet) {
     now_ = now;
     if (networks_ != nullptr && packet.from != index_ && !networks_->has(packet.link)) {
+        return;
+    }
+    if (config_host_ != nullptr && packet.from != index_ && config_host_->intercept(now, packet)) {
         return;
     }
     const totem::FrameRef frame = open(now, packet);

@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "sim/model/profile.h"
 #include "sim/model/quorum_rules.h"
 #include "sim/trace/record.h"
 #include "totem/core/check.h"
@@ -72,6 +73,8 @@ StackMachine::StackMachine(const totem::RingConfig& config, const Options& optio
       cpg_door_(cpg_),
       quorum_door_(quorum_),
       votequorum_door_(votes_) {
+    cmap_.set_reconciles();
+    show_version();
     stack_.add(cmap_);
     stack_.add(cfg_);
     stack_.add(cpg_);
@@ -105,15 +108,31 @@ std::uint32_t StackMachine::highest_expected() const {
     return *highest_expected_;
 }
 
+void StackMachine::show_version() {
+    if (runs_config(*options_)) {
+        store_.set_internal("totem.config_version", totem::group::CmapValue::u64(config_.version));
+    }
+}
+
 void StackMachine::run(HostCommand command, totem::group::Outbox& out) {
     const totem::NodeId self = cpg_.self();
     switch (command) {
         case HostCommand::kReload:
+        case HostCommand::kReloadAndEndOverride:
             config_ = files_->config;
             tie_break_ = tie_break_node(*options_, config_);
             cmap_.set_facts(facts_of(self, config_));
             cfg_.set_facts(facts_of(self, config_));
             votes_.reconfigure(vote_options(self, *options_, config_), out);
+            if (command == HostCommand::kReloadAndEndOverride) {
+                votes_.give_up_override(out);
+            }
+            show_version();
+            store_.flush(out);
+            return;
+        case HostCommand::kAskAllToReload:
+            // Without room it is not asked again, and the nodes fetch the file or ask later.
+            static_cast<void>(cfg_.send_reload(0, out));
             return;
         case HostCommand::kCancelWait:
             TOTEM_CHECK(votes_.cancel_wait_for_all(out) == votequorum::Outcome::kSent);

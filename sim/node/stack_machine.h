@@ -13,6 +13,7 @@
 #include "totem/group/cmap_store.h"
 #include "totem/group/cpg_service.h"
 #include "totem/group/stack.h"
+#include "totem/rejoin/ring_state.h"
 #include "votequorum/api/quorum_door.h"
 #include "votequorum/api/votequorum_door.h"
 #include "votequorum/core/quorum_service.h"
@@ -27,7 +28,13 @@ struct HostFiles {
 };
 
 // What totemd's host tells votequorum. It is the token of a HostReply step.
-enum class HostCommand : std::uint8_t { kReload, kCancelWait, kGiveUpVotes };
+enum class HostCommand : std::uint8_t {
+    kReload,
+    kCancelWait,
+    kGiveUpVotes,
+    kReloadAndEndOverride,
+    kAskAllToReload
+};
 
 class StackMachine : public Machine {
   public:
@@ -42,6 +49,9 @@ class StackMachine : public Machine {
 
     [[nodiscard]] const totem::group::Stack& stack() const noexcept { return stack_; }
     [[nodiscard]] const votequorum::VoteQuorum& votes() const noexcept { return votes_; }
+    [[nodiscard]] totem::rejoin::RingServices ring_services() const {
+        return {cmap_.members(), store_, &votes_.ballot()};
+    }
     // As loaded last.
     [[nodiscard]] const ClusterConfig& config() const noexcept { return config_; }
     // Both are asked for after nearly every step, and would take a pass over all nodes.
@@ -75,6 +85,7 @@ class StackMachine : public Machine {
         StackMachine* machine_;
     };
 
+    void show_version();
     void run(HostCommand command, totem::group::Outbox& out);
 
     const Options* options_;

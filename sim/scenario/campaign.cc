@@ -100,7 +100,9 @@ bool counts(const Outcome& outcome, const Request& request) {
     }
     if (!request.profile.ends_with("files")) {
         // The quorum profile has a light load, and some of its clusters have two nodes.
-        return outcome.deliveries >= kDeliveriesLeast / (draws_quorum(request.profile) ? 20 : 1);
+        return outcome.deliveries >=
+               kDeliveriesLeast /
+                   (draws_quorum(request.profile) || request.profile == "config" ? 20 : 1);
     }
     return outcome.files.acknowledged >= kAcknowledgedLeast && outcome.files.crashes > 0 &&
            outcome.files.power_cuts > 0;

@@ -25,6 +25,13 @@ struct QuorumInput {
         kClockJump,    // its timers may expire early
         kDeviceVote,   // value = 1 if its device votes for it from now on
         kVoteExpired,  // it is paused, and the arbiter has stopped waiting for it
+        // In the config profiles; value = the version, unless noted.
+        kConfirmed,
+        kFetched,
+        kRivalEdit,  // written under an override
+        kFaultsEnd,  // on all nodes
+        kRemedy,     // the administrator runs a command here; value = rejoin::Remedy::Action
+        kNoRemedy,   // the nodes have not converged, and none names a command
     };
     Where where;
     Kind kind{};

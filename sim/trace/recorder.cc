@@ -173,12 +173,19 @@ Recorder::Line Recorder::line(const ConfigLoaded& e) {
             e.config.total()};
 }
 Recorder::Line Recorder::line(const QuorumInput& e) {
-    constexpr std::array kInputs = {"is told to expect {a} votes",
-                                    "is told to stop waiting for all nodes",
-                                    "gives up its votes",
-                                    "its clock jumps ahead",
-                                    "{a:loses|gets} the vote of the quorum device",
-                                    "the arbiter stops waiting for it"};
+    constexpr std::array kInputs = {
+        "is told to expect {a} votes",
+        "is told to stop waiting for all nodes",
+        "gives up its votes",
+        "its clock jumps ahead",
+        "{a:loses|gets} the vote of the quorum device",
+        "the arbiter stops waiting for it",
+        "confirms corosync.conf version {a}",
+        "has fetched corosync.conf version {a}",
+        "gets corosync.conf version {a} under an override",
+        "has no more faults, like all others",
+        "gets the command that was named: {a:none|scp and restart|pvecm config apply|pvecm leave}",
+        "has another corosync.conf than others, and no node names a command"};
     return {kInputs.at(static_cast<std::size_t>(e.kind)), e.where, {}, e.value, 0, 0};
 }
 Recorder::Line Recorder::line(const SyncWaits& e) {

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "sim/model/profile.h"
 #include "sim/model/random.h"
 
 namespace sim {
@@ -369,7 +370,8 @@ FileCallers::Request FileCallers::use_lock(std::uint64_t h) {
 // Sometimes so low that writes are refused, never so low that a probe is.
 cfs::Change FileCallers::set_limits(std::uint64_t h) const {
     cfs::Limits limits;
-    if (chance(h, 600)) {
+    // corosync.conf in the tree must stay writable.
+    if (chance(h, 600) && !runs_config(*options_)) {
         limits.file_bytes_max = 500 + below(mix(h + 1), 4000);
         limits.total_bytes_max = 1000 + below(mix(h + 2), 20'000);
         if (!options_->files.tools) {  // their moves make room for ever more directories

@@ -117,6 +117,7 @@ void World::dispatch(const Event& event) {
             }
             return;
         case EventKind::kAdministrator:
+        case EventKind::kEditor:
         case EventKind::kDevice:
             faults_.on_tick(event);
             return;

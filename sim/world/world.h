@@ -79,6 +79,7 @@ class World {
     // When the last of the connected nodes ended its withdrawal, or now if one has not (L12).
     [[nodiscard]] Instant readmitted();
     void begin_lasting_cuts();
+    void note_heal(NodeMask core, Instant at);
     void heal(NodeMask core);
     void next_submit(std::uint32_t node);
     void submit(std::uint32_t node);

@@ -24,7 +24,11 @@ void World::plan_next_phase() {
 }
 
 void World::on_phase() {
-    if (const Instant back = healed_ ? readmitted() : waited_until_; back > waited_until_) {
+    // The time that a heal may take counts from when all nodes have one corosync.conf.
+    if (const Instant agreed = faults_.converged_at(now_); healed_ && agreed > waited_until_) {
+        postponed_ += agreed - waited_until_;
+        note_heal(core_, agreed);
+    } else if (const Instant back = healed_ ? readmitted() : waited_until_; back > waited_until_) {
         postponed_ += back - std::exchange(waited_until_, back);
     } else {
         const Phase phase = phases_.front().second;
@@ -109,17 +113,21 @@ bool World::messages_move() {
     return moves;
 }
 
-void World::heal(NodeMask core) {
-    recorder_.log(now_, "All faults end; connected are " + members_text(core));
-    faults_.heal(now_, core);
+void World::note_heal(NodeMask core, Instant at) {
     dead_ |= all_nodes(options_.nodes) & ~faults_.listed();
     core_ = core & ~dead_;
-    healed_at_ = waited_until_ = now_;
+    healed_at_ = waited_until_ = at;
     stragglers_.clear();
     installs_.clear();
     for (const auto& node : nodes_) {
         installs_.push_back(node->installs());
     }
+}
+
+void World::heal(NodeMask core) {
+    recorder_.log(now_, "All faults end; connected are " + members_text(core));
+    faults_.heal(now_, core);
+    note_heal(core, now_);
     for (std::uint32_t node = 0; node < options_.nodes; ++node) {
         if ((dead_ & mask_of(node)) == 0) {
             nodes_[node]->heal(now_);

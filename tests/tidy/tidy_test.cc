@@ -73,7 +73,8 @@ const std::vector<Room>& rooms() {
         // profile.
         {"sim",
          {"totem/core", "totem/link", "totem/group", "totem/client", "totem/config", "totem/api",
-          "totem/net", "votequorum/core", "votequorum/api", "cfs/core"}},
+          "totem/net", "votequorum/core", "votequorum/api", "cfs/core", "cfs/core/config",
+          "totem/change", "totem/rejoin"}},
     };
     return kRooms;
 }

@@ -1,0 +1,81 @@
+#include "sim/checkers/config_convergence.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+namespace sim {
+
+void ConfigConvergence::on(const Failed& event) {
+    nodes_[event.where.node] = {};
+    on_cause(event.where);
+}
+
+// A node that has withdrawn during the faults comes back after its back-off.
+void ConfigConvergence::on(const ContactChanged& event) {
+    if (const auto withdraws = event.withdraws()) {
+        if (std::exchange(nodes_[event.where.node].withdrawn, *withdraws) && !*withdraws) {
+            on_cause(event.where);
+        }
+    }
+}
+
+void ConfigConvergence::on(const ConfigLoaded& event) {
+    nodes_[event.where.node].version = event.config.version;
+    if (std::exchange(nodes_[event.where.node].listed, event.config.listed) !=
+        event.config.listed) {
+        on_cause(event.where);
+    }
+}
+
+void ConfigConvergence::on_remedy(const QuorumInput& event) {
+    constexpr std::uint32_t kLeave = 3;
+    looks_in_vain_ = 0;
+    const auto unconfirmed = [this](const Node& node) { return node.version > confirmed_; };
+    needs_commands_ = needs_commands_ || std::ranges::any_of(nodes_, unconfirmed);
+    if (!needs_commands_ && event.value != kLeave) {
+        violate(event.where, "K3", "a command is needed although every edit had a majority");
+    }
+    // Among three or more rivals, a node may first be given a file that loses later.
+    if (++commands_ > 2 * nodes_.size()) {
+        violate(event.where, "K1", "the commands that the nodes name do not end the difference");
+    }
+}
+
+void ConfigConvergence::on(const QuorumInput& event) {
+    using Kind = QuorumInput::Kind;
+    if (event.kind == Kind::kFaultsEnd) {
+        healed_ = true;
+        on_cause(event.where);
+    } else if (event.kind == Kind::kRivalEdit) {
+        needs_commands_ = true;
+    } else if (event.kind == Kind::kConfirmed) {
+        confirmed_ = std::max(confirmed_, event.value);
+    } else if (event.kind == Kind::kRemedy) {
+        on_remedy(event);
+    } else if (event.kind == Kind::kNoRemedy && ++looks_in_vain_ > 1) {
+        violate(event.where, "K1", "the nodes have not converged, and none names a command");
+    }
+}
+
+void ConfigConvergence::on(const QuorumView& event) {
+    if (!event.synchronising) {
+        nodes_[event.where.node].quorate = event.quorate;
+    }
+}
+
+void ConfigConvergence::on(const Configured& event) {
+    if (!event.regular) {
+        return;
+    }
+    Node& node = nodes_[event.where.node];
+    const NodeMask before = std::exchange(node.members, event.members);
+    const bool grows = (before & ~event.members) == 0 && before != event.members;
+    if (healed_ && node.quorate && !grows && event.where.at > last_cause_ + bound_) {
+        violate(event.where, "K2",
+                "the quorate ring of " + members_text(before) + " became one of " +
+                    members_text(event.members) + " without a fault");
+    }
+}
+
+}  // namespace sim

@@ -1,0 +1,55 @@
+// K1 to K3: after the last fault the nodes come to one corosync.conf, by themselves or by the
+// commands that they name, and meanwhile no node outside a quorate ring disturbs it.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "sim/model/options.h"
+#include "sim/trace/checker.h"
+
+namespace sim {
+
+class ConfigConvergence : public Checker {
+  public:
+    ConfigConvergence(Findings& findings, const Options& options)
+        : Checker("config", findings),
+          nodes_(options.nodes),
+          bound_(2 * formation_bound(options)),
+          needs_commands_(!options.sends_config) {}
+
+    using Checker::on;
+    void on(const Started& event) override { on_cause(event.where); }
+    void on(const Failed& event) override;
+    void on(const ContactChanged& event) override;
+    void on(const ConfigLoaded& event) override;
+    void on(const QuorumInput& event) override;
+    void on(const QuorumView& event) override;
+    void on(const Configured& event) override;
+
+  private:
+    struct Node {
+        bool quorate = false;
+        NodeMask members = 0;
+        NodeMask listed = 0;
+        std::uint32_t version = 0;
+        bool withdrawn = false;
+    };
+
+    // Something has happened that may change rings for a while.
+    void on_cause(const Where& where) { last_cause_ = where.at; }
+    void on_remedy(const QuorumInput& event);
+
+    std::vector<Node> nodes_;
+    // A node that starts may first try to join two rings that do not fit together.
+    Duration bound_;
+    bool needs_commands_;          // files are not sent, or an edit had no majority
+    std::uint32_t confirmed_ = 0;  // the highest version
+    bool healed_ = false;
+    Instant last_cause_{};
+    std::uint32_t commands_ = 0;
+    std::uint32_t looks_in_vain_ = 0;  // since the last command
+};
+
+}  // namespace sim

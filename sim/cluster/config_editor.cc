@@ -1,0 +1,257 @@
+#include "sim/cluster/config_editor.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+#include "cfs/core/config/config_file.h"
+#include "sim/model/quorum_rules.h"
+#include "sim/model/random.h"
+#include "sim/node/config_text.h"
+
+namespace sim {
+
+namespace {
+
+namespace change = totem::change;
+
+change::Layout layout_of(const Options& options, const ClusterConfig& config) {
+    change::Layout layout{.device_votes = config.device_votes,
+                          .two_node = either_of_two(options, config),
+                          .tie_break = id_of(tie_break_node(options, config))};
+    for (std::uint32_t node = 0; node < options.nodes; ++node) {
+        if ((config.listed & mask_of(node)) != 0) {
+            layout.nodes[id_of(node)] = {config.votes.of(node),
+                                         {{totem::LinkId{0}, std::to_string(node)}}};
+        }
+    }
+    return layout;
+}
+
+}  // namespace
+
+void ConfigEditor::begin(Instant now, const Fault& fault, std::uint32_t index) {
+    if (const auto* edit = fault.as<fault::EditByHand>()) {
+        edit_by_hand(now, *edit, index);
+    } else if (fault.is<fault::AddNode, fault::RemoveNode, fault::SetVotes, fault::EditOptions>()) {
+        edits_.push_back({fault, index, now + fault.lasts});
+    }
+}
+
+void ConfigEditor::give_up() {
+    edits_.clear();
+    run_.reset();
+}
+
+void ConfigEditor::on_tick(Instant now) {
+    if (edits_.empty()) {
+        return;
+    }
+    const Edit& edit = edits_.front();
+    if (run_ && (!node(run_->on).alive() || node(run_->on).life() != run_->life)) {
+        run_.reset();  // the same command runs again, on any node
+    }
+    if (now > edit.give_up_at || (run_ ? proceed(now, edit, *run_) : start(now, edit))) {
+        edits_.pop_front();
+        run_.reset();
+    }
+}
+
+bool ConfigEditor::can_write(std::uint32_t index) const {
+    const SimNode& found = node(index);
+    if (found.stack() == nullptr || found.paused() || found.stack()->stack().synchronising() ||
+        !found.stack()->votes().ballot().quorate()) {
+        return false;
+    }
+    const CfsProgram* const files = found.files();
+    return files == nullptr || (files->replica() != nullptr &&
+                                files->replica()->status().obstacle == cfs::Obstacle::kNone &&
+                                !files->config()->text().empty());
+}
+
+bool ConfigEditor::overridden(std::uint32_t index) const {
+    const auto& setup = node(index).config_host()->core()->setup();
+    return ring_state_of(setup, node(index).stack()->ring_services()).quorum ==
+           totem::rejoin::Quorum::kOverride;
+}
+
+std::string ConfigEditor::shared_text(std::uint32_t index) const {
+    const SimNode& found = node(index);
+    return found.files() != nullptr ? found.files()->config()->text()
+                                    : found.config_host()->core()->setup().text;
+}
+
+change::Observation ConfigEditor::observe(std::uint32_t index) const {
+    const SimNode& found = node(index);
+    const totem::rejoin::Reconciler& core = *found.config_host()->core();
+    const auto ring = ring_state_of(core.setup(), found.stack()->ring_services());
+    const votequorum::Ballot& ballot = found.stack()->votes().ballot();
+    const std::uint32_t expected = found.stack()->highest_expected();
+    change::Observation seen{
+        .self = id_of(index),
+        .quorate = ballot.quorate(),
+        .writable = can_write(index),
+        .sealed = world_.options.sends_config,
+        .device_voting = ring.device_votes,
+        .lowered_to = expected < ballot.options().expected_votes ? expected : 0};
+    const cfs::Replica* replica = found.files() != nullptr ? found.files()->replica() : nullptr;
+    for (const totem::rejoin::RingMember& member : ring.members) {
+        change::Member& entry = seen.members[member.id];
+        entry.running = member.version;
+        entry.links = {totem::LinkId{0}};
+        entry.replica =
+            found.files() == nullptr ||
+            (replica != nullptr && std::ranges::count(replica->status().synced, member.id) != 0);
+        const auto peer = core.peers().find(member.id);
+        if (member.id == seen.self) {
+            entry.stored = core.standing().stored_version;
+        } else if (peer != core.peers().end() && peer->second.standing) {
+            entry.stored = peer->second.standing->stored_version;
+        }
+    }
+    return seen;
+}
+
+void ConfigEditor::write(Instant now, std::uint32_t index, ClusterConfig& config) {
+    SimNode& writer = node(index);
+    const ClusterConfig shared = config_in(shared_text(index), world_.options);
+    const ClusterConfig own = config_in(writer.config_host()->on_disk(), world_.options);
+    config.version = std::max(shared.version, own.version) + 1;
+    if (overridden(index)) {
+        config.rival = config.rival || !config.same_votes(shared);
+        world_.recorder.publish(QuorumInput{
+            {now, index, writer.life()}, QuorumInput::Kind::kRivalEdit, config.version});
+    }
+    const std::string text = config_text(config, ++written_);
+    world_.recorder.log(now, "The administrator writes corosync.conf version " +
+                                 std::to_string(config.version) + " on node " +
+                                 std::to_string(index + 1) + ": nodes " +
+                                 members_text(config.listed));
+    if (writer.files() != nullptr) {
+        writer.files()->config()->write(text);
+        writer.client(kCfsd).poke(now);
+        return;
+    }
+    for (const NodeId member : writer.stack()->ring_services().members) {
+        SimNode& host = node(totem::raw(member) - 1);
+        if (host.alive() && host.configuration() && writer.configuration() &&
+            host.configuration()->ring == writer.configuration()->ring &&
+            host.config_host()->store(text)) {
+            host.config_host()->request(now, HostCommand::kReload);
+        }
+    }
+}
+
+void ConfigEditor::apply_host_file(Instant now, std::uint32_t index) {
+    if (can_write(index)) {
+        ClusterConfig config = config_in(node(index).config_host()->on_disk(), world_.options);
+        write(now, index, config);
+    }
+}
+
+// Without an override it would need the checks of a planned edit.
+void ConfigEditor::edit_by_hand(Instant now, const fault::EditByHand& edit, std::uint32_t index) {
+    if (!can_write(index) || !overridden(index)) {
+        return;
+    }
+    ClusterConfig config = config_in(shared_text(index), world_.options);
+    for (std::uint32_t other = 0; other < world_.options.nodes; ++other) {
+        if ((edit.of & mask_of(other)) == 0) {
+            continue;
+        }
+        if (edit.edit == fault::EditByHand::Edit::kVote) {
+            config.votes.give(other, config.votes.of(other) + 1);
+        } else if (edit.edit == fault::EditByHand::Edit::kListing && other != index) {
+            config.listed ^= mask_of(other);
+        }
+    }
+    if (config.node_votes() != 0) {
+        write(now, index, config);
+    }
+}
+
+bool ConfigEditor::start(Instant now, const Edit& edit) {
+    const std::uint32_t count = world_.options.nodes;
+    const bool removes = edit.fault.is<fault::RemoveNode>();
+    const NodeMask target = mask_of(edit.node);
+    for (std::uint32_t step = 0; step < count; ++step) {
+        const std::uint32_t on = (edit.node + step) % count;
+        if (!can_write(on) || (removes && on == edit.node)) {
+            continue;
+        }
+        const ClusterConfig from = config_in(shared_text(on), world_.options);
+        ClusterConfig to = from;
+        change::Request request{
+            .from = layout_of(world_.options, from), .version = from.version, .to = {}};
+        if (const auto* set = edit.fault.as<fault::SetVotes>()) {
+            to.votes.give(edit.node, set->votes);
+        } else if (removes) {
+            to.listed &= ~target;
+            request.off = {id_of(edit.node)};
+        } else if (edit.fault.is<fault::AddNode>()) {
+            to.listed |= target;
+            request.joining = id_of(edit.node);
+        }
+        // pvecm builds on no file that this host has rejected.
+        const bool unused = node(on).files() != nullptr && node(on).files()->config()->unused();
+        if (to.node_votes() == 0 || unused || (from.listed & mask_of(on)) == 0 ||
+            (request.joining != totem::kNoNode && (outside_ & target) == 0)) {
+            return true;
+        }
+        request.to = layout_of(world_.options, to);
+        request.written = !edit.fault.is<fault::EditOptions>() && to.same_votes(from);
+        if (removes) {
+            node(edit.node).switch_off(now);
+        }
+        run_.emplace(Run{change::Change(std::move(request)), on, node(on).life(), to});
+        break;
+    }
+    return false;
+}
+
+bool ConfigEditor::proceed(Instant now, const Edit& edit, Run& run) {
+    SimNode& on = node(run.on);
+    if (on.paused() || (on.files() != nullptr && on.files()->config()->writing())) {
+        return false;
+    }
+    if (std::exchange(run.writing, false)) {
+        if (on.files() != nullptr &&
+            cfs::config_version_of(shared_text(run.on)) != run.target.version) {
+            return true;  // the write has failed
+        }
+        run.change.written(run.target.version);
+    }
+    const change::Action action = run.change.next(observe(run.on));
+    if (std::holds_alternative<change::Write>(action)) {
+        write(now, run.on, run.target);
+        run.writing = true;
+    } else if (const auto* expect = std::get_if<change::SetExpected>(&action)) {
+        on.expect_votes(now, expect->votes);
+    } else if (const auto* refusal = std::get_if<change::Refuse>(&action)) {
+        world_.recorder.log(now, "pvecm refuses the change, for reason " +
+                                     std::to_string(static_cast<unsigned>(refusal->why.kind)));
+        return true;
+    } else if (std::holds_alternative<change::Done>(action)) {
+        if (edit.fault.is<fault::AddNode>()) {
+            switch_on(now, edit.node, on.config_host()->core()->setup().text);
+        }
+        return true;
+    }
+    return false;
+}
+
+void ConfigEditor::switch_on(Instant now, std::uint32_t index, const std::string& file) {
+    if ((outside_ & mask_of(index)) == 0 || node(index).config_host()->store(file)) {
+        outside_ &= ~mask_of(index);
+        node(index).switch_on(now);
+    }
+}
+
+void ConfigEditor::leave(Instant now, std::uint32_t index) {
+    node(index).leave(now);
+    node(index).switch_off(now);
+    node(index).config_host()->forget_record();
+    outside_ |= mask_of(index);
+}
+
+}  // namespace sim

@@ -1,0 +1,74 @@
+// ConfigEditor: the administrator's edits in the config profiles. A planned edit runs the core of
+// pvecm's changes on one node; an edit by hand is written as it is.
+//
+// With files an edit goes into the tree, and the daemons do the rest. Without them it is copied to
+// the members of the node's ring, which then reload.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <string>
+
+#include "sim/node/sim_node.h"
+#include "totem/change/change.h"
+
+namespace sim {
+
+class ConfigEditor {
+  public:
+    // `nodes` must outlive it.
+    ConfigEditor(const Surroundings& world, const SimNodes& nodes)
+        : world_(world), nodes_(&nodes), outside_(world.options.quorum.unlisted) {}
+
+    // Faults of other kinds are ignored.
+    void begin(Instant now, const Fault& fault, std::uint32_t index);
+    void on_tick(Instant now);
+    // Interrupts the edit that is under way, and drops the others.
+    void give_up();
+
+    // `pvecm config apply` with the host's own file. Nothing happens unless the node can write.
+    void apply_host_file(Instant now, std::uint32_t index);
+    // `pvecm add` on a machine that is in no cluster, or else its power button.
+    void switch_on(Instant now, std::uint32_t index, const std::string& file);
+    // `pvecm leave`.
+    void leave(Instant now, std::uint32_t index);
+    // Nodes that are in no cluster.
+    [[nodiscard]] NodeMask outside() const noexcept { return outside_; }
+
+  private:
+    struct Edit {
+        Fault fault;
+        std::uint32_t node = 0;
+        Instant give_up_at{};
+    };
+    struct Run {
+        totem::change::Change change;
+        std::uint32_t on = 0;
+        std::uint32_t life = 0;
+        ClusterConfig target;
+        bool writing = false;
+    };
+
+    [[nodiscard]] SimNode& node(std::uint32_t index) const { return *(*nodes_)[index]; }
+    [[nodiscard]] bool can_write(std::uint32_t index) const;
+    [[nodiscard]] bool overridden(std::uint32_t index) const;
+    // The cluster's file, as that node has it.
+    [[nodiscard]] std::string shared_text(std::uint32_t index) const;
+    [[nodiscard]] totem::change::Observation observe(std::uint32_t index) const;
+    // Gives `config` the next version.
+    void write(Instant now, std::uint32_t index, ClusterConfig& config);
+    void edit_by_hand(Instant now, const fault::EditByHand& edit, std::uint32_t index);
+    // Both return true when the edit is over.
+    [[nodiscard]] bool start(Instant now, const Edit& edit);
+    [[nodiscard]] bool proceed(Instant now, const Edit& edit, Run& run);
+
+    Surroundings world_;
+    const SimNodes* nodes_;
+    NodeMask outside_;
+    std::deque<Edit> edits_;
+    std::optional<Run> run_;  // of the first edit
+    std::uint32_t written_ = 0;
+};
+
+}  // namespace sim

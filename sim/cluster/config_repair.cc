@@ -1,0 +1,164 @@
+#include "sim/cluster/config_repair.h"
+
+#include <chrono>
+#include <tuple>
+
+#include "sim/model/random.h"
+
+namespace sim {
+
+namespace {
+
+using totem::rejoin::Remedy;
+
+// Longer than any timer of cfsd that could still change a file.
+constexpr std::chrono::seconds kAgreedFor{2};
+
+}  // namespace
+
+void ConfigRepair::begin(Instant now) {
+    if (began_) {
+        return;
+    }
+    began_ = now;
+    command_at_ = now + command_interval(world_.options);
+    editor_->give_up();
+    world_.recorder.publish(QuorumInput{{now, 0, 0}, QuorumInput::Kind::kFaultsEnd});
+    // A removed node may be switched on again by mistake.
+    if (chance(draw(world_.options.seed, Purpose::kConfig, 2), 500)) {
+        for (std::uint32_t index = 0; index < nodes_->size(); ++index) {
+            if ((editor_->outside() & mask_of(index)) == 0) {
+                node(index).switch_on(now);
+            }
+        }
+    }
+}
+
+NodeMask ConfigRepair::listed() const { return done_ ? listed_ : all_nodes(world_.options.nodes); }
+
+NodeMask ConfigRepair::running() const {
+    NodeMask nodes = 0;
+    for (std::uint32_t index = 0; index < nodes_->size(); ++index) {
+        nodes |= node(index).alive() ? mask_of(index) : 0;
+    }
+    return nodes;
+}
+
+std::optional<std::uint32_t> ConfigRepair::reference() const {
+    const auto rank = [this](std::uint32_t index) {
+        const auto& standing = node(index).config_host()->core()->standing();
+        return std::tuple(standing.quorum == totem::rejoin::Quorum::kMajority,
+                          standing.confirmed.version, standing.file.version);
+    };
+    std::optional<std::uint32_t> best;
+    for (std::uint32_t index = 0; index < nodes_->size(); ++index) {
+        if (node(index).alive() && (!best || rank(index) > rank(*best))) {
+            best = index;
+        }
+    }
+    return best;
+}
+
+bool ConfigRepair::agree(std::uint32_t reference) const {
+    const std::string& text = node(reference).config_host()->on_disk();
+    const NodeMask listed = node(reference).stack()->config().listed;
+    bool all = running() == listed;
+    for (std::uint32_t index = 0; all && index < nodes_->size(); ++index) {
+        const SimNode& found = node(index);
+        if (!found.alive()) {
+            continue;
+        }
+        const CfsProgram* const files = found.files();
+        all = found.config_host()->on_disk() == text &&
+              found.config_host()->core()->setup().text == text && found.configuration() &&
+              found.configuration()->members == listed &&
+              (files == nullptr ||
+               (files->replica() != nullptr && files->replica()->status().in_sync &&
+                files->config()->text() == text));
+    }
+    return all;
+}
+
+// A join that was interrupted is finished, and a removal that was is undone.
+void ConfigRepair::complete_cluster(Instant now, std::uint32_t reference) {
+    const auto& core = *node(reference).config_host()->core();
+    const bool settled = core.standing().is_confirmed() || now >= command_at_;
+    const NodeMask missing = node(reference).stack()->config().listed & ~running();
+    for (std::uint32_t index = 0; index < nodes_->size(); ++index) {
+        if ((missing & mask_of(index)) != 0 &&
+            (settled || (editor_->outside() & mask_of(index)) == 0)) {
+            editor_->switch_on(now, index, core.setup().text);
+        }
+    }
+}
+
+void ConfigRepair::run(Instant now, const Remedy& remedy) {
+    const std::uint32_t on = totem::raw(remedy.on) - 1;
+    world_.recorder.publish(QuorumInput{{now, on, node(on).life()},
+                                        QuorumInput::Kind::kRemedy,
+                                        static_cast<std::uint32_t>(remedy.action)});
+    if (remedy.action == Remedy::Action::kApply) {
+        editor_->apply_host_file(now, on);
+    } else if (remedy.action == Remedy::Action::kLeave) {
+        editor_->leave(now, on);
+    } else if (node(on).config_host()->store(
+                   node(totem::raw(remedy.from) - 1).config_host()->on_disk())) {
+        node(on).leave(now);
+        node(on).boot(now);
+    }
+}
+
+bool ConfigRepair::run_command(Instant now, std::uint32_t index) {
+    const SimNode& found = node(index);
+    if (!found.alive()) {
+        return false;
+    }
+    if (const auto problem = found.config_host()->core()->problem()) {
+        run(now, problem->remedy);
+        return true;
+    }
+    const CfsProgram* const files = found.files();
+    if (files != nullptr && files->replica() != nullptr && files->config()->unused() &&
+        files->replica()->status().obstacle == cfs::Obstacle::kNone) {
+        run(now, {Remedy::Action::kApply, id_of(index), id_of(index)});
+        return true;
+    }
+    // A removed node that knows none of the present ones has nobody to ask.
+    const NodeMask listed = node(reference().value_or(index)).stack()->config().listed;
+    if ((found.stack()->config().listed & listed) == 0) {
+        run(now, {Remedy::Action::kLeave, id_of(index), id_of(index)});
+        return true;
+    }
+    return false;
+}
+
+void ConfigRepair::on_tick(Instant now) {
+    const auto best = reference();
+    if (!busy() || !best) {
+        return;
+    }
+    complete_cluster(now, *best);
+    if (agree(*best)) {
+        agreed_since_ = agreed_since_.value_or(now);
+        done_ = now - *agreed_since_ >= kAgreedFor ? std::optional(now) : std::nullopt;
+        listed_ = running();
+        return;
+    }
+    agreed_since_.reset();
+    if (now < command_at_) {
+        return;
+    }
+    command_at_ = now + command_interval(world_.options);
+    const auto count = static_cast<std::uint32_t>(nodes_->size());
+    const std::uint32_t first =
+        below(draw(world_.options.seed, Purpose::kConfig, 3, ++commands_), count);
+    for (std::uint32_t step = 0; step < count; ++step) {
+        if (run_command(now, (first + step) % count)) {
+            return;
+        }
+    }
+    world_.recorder.publish(
+        QuorumInput{{now, *best, node(*best).life()}, QuorumInput::Kind::kNoRemedy});
+}
+
+}  // namespace sim

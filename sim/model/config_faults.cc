@@ -1,0 +1,152 @@
+#include "sim/model/config_faults.h"
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+
+#include "sim/model/quorum_rules.h"
+#include "sim/model/random.h"
+
+namespace sim {
+
+namespace {
+
+class ConfigFaults {
+  public:
+    ConfigFaults(const Options& options, Schedule& schedule)
+        : options_(&options),
+          schedule_(&schedule),
+          draws_(options.seed, Purpose::kConfig, 1),
+          listed_(first_config(options).listed),
+          pace_(options.ring.token + options.ring.consensus + std::chrono::milliseconds{600}),
+          edit_takes_(std::chrono::milliseconds{options.files.on ? 3000 : 500}) {}
+
+    void draw() {
+        for (Duration at = pace_ + up_to(pace_); at < options_->heal_at; at += up_to(2 * pace_)) {
+            at = draws_.chance(450) ? add_rival_edit(at) : add_edit_beside_unwell_node(at);
+        }
+        std::erase_if(*schedule_,
+                      [&](const Fault& fault) { return fault.at >= options_->heal_at; });
+    }
+
+  private:
+    Duration up_to(Duration most) {
+        constexpr std::chrono::milliseconds kUnit{1};
+        return kUnit * draws_.below(static_cast<std::uint32_t>(most / kUnit));
+    }
+    // `nodes` must not be empty.
+    NodeMask one_of(NodeMask nodes) {
+        for (std::uint32_t skip = draws_.below(count_of(nodes)); skip > 0; --skip) {
+            nodes &= nodes - 1;
+        }
+        return nodes & ~(nodes - 1);
+    }
+    void add(Duration at, Duration lasts, const FaultKind& kind) {
+        schedule_->push_back({at, lasts, kind});
+    }
+    [[nodiscard]] fault::Cut cut(NodeMask side) const {
+        return {{side, all_nodes(options_->nodes) & ~side}, true};
+    }
+
+    // It leaves the nodes of `spared` in the list. `listed_` follows what is planned, not what
+    // comes of it.
+    void add_planned_edit(Duration at, NodeMask spared) {
+        const NodeMask absent = all_nodes(options_->nodes) & ~listed_;
+        const NodeMask removable = listed_ & ~spared;
+        const std::uint32_t what = draws_.below(100);
+        FaultKind kind = fault::EditOptions{one_of(listed_)};
+        if (what < 40 && absent != 0) {
+            const NodeMask node = one_of(absent);
+            listed_ |= node;
+            kind = fault::AddNode{node};
+        } else if (what < 60 && count_of(listed_) > 2 && removable != 0) {
+            const NodeMask node = one_of(removable);
+            listed_ &= ~node;
+            kind = fault::RemoveNode{node};
+        } else if (what < 75) {
+            kind = fault::SetVotes{one_of(listed_), draws_.between(1, 2)};
+        }
+        add(at, 2 * pace_ + edit_takes_, kind);
+    }
+
+    Duration add_edit_beside_unwell_node(Duration at) {
+        const NodeMask node = one_of(listed_);
+        const std::uint32_t edits = draws_.between(1, 2);
+        const Duration lasts = pace_ + (edit_takes_ + up_to(pace_)) * edits;
+        const std::array<FaultKind, 6> troubles{
+            cut(node),
+            fault::Crash{node},
+            fault::Pause{node},
+            fault::DiskFull{node},
+            fault::DiskFull{node},
+            options_->files.on ? FaultKind{fault::ClientCrash{node, 2}} : cut(node)};
+        // Sometimes the trouble begins in the middle of the change.
+        const Duration edit_at = at + pace_;
+        add(draws_.chance(300) ? edit_at + up_to(edit_takes_) : at, lasts, draws_.pick(troubles));
+        for (std::uint32_t edit = 0; edit < edits; ++edit) {
+            add_planned_edit(edit_at + edit_takes_ * edit, draws_.chance(800) ? node : 0);
+        }
+        return at + lasts;
+    }
+
+    // A reload with other votes ends the override, so each edit has its own.
+    Duration add_rival_edit(Duration at) {
+        using Edit = fault::EditByHand::Edit;
+        const NodeMask node = one_of(listed_);
+        const std::uint32_t edits = draws_.chance(750) ? 1 : 2;
+        const Duration lasts = pace_ + (edit_takes_ + pace_ / 2) * edits + up_to(pace_);
+        add(at, lasts, cut(node));
+        for (std::uint32_t edit = 0; edit < edits; ++edit) {
+            const Duration asked = at + pace_ + (edit_takes_ + pace_ / 2) * edit;
+            const std::uint32_t votes = std::max(1U, options_->votes.of_all(node));
+            add(asked, {}, fault::Expect{node, votes + options_->quorum.device_votes});
+            add(asked + pace_ / 4, {},
+                fault::EditByHand{
+                    node,
+                    draws_.pick(std::array{Edit::kOptions, Edit::kOptions, Edit::kVote,
+                                           Edit::kListing, Edit::kListing}),
+                    one_of(all_nodes(options_->nodes))});
+        }
+        if (draws_.chance(500)) {
+            add_planned_edit(at + pace_ + up_to(pace_), node);
+        }
+        if (draws_.chance(400)) {
+            add(at + lasts - pace_ / 2 + up_to(pace_), up_to(pace_), fault::Crash{one_of(listed_)});
+        }
+        return at + lasts;
+    }
+
+    const Options* options_;
+    Schedule* schedule_;
+    Draws draws_;
+    NodeMask listed_;
+    Duration pace_;        // enough for a ring to form
+    Duration edit_takes_;  // until all hosts have reloaded
+};
+
+}  // namespace
+
+// Options that lower the expected votes by themselves are left to the quorum profiles.
+void draw_config_options(Options& options) {
+    Draws draws(options.seed, Purpose::kConfig);
+    QuorumOptions& quorum = options.quorum;
+    if (options.nodes > 3 && draws.chance(600)) {
+        quorum = {};
+        quorum.unlisted = all_nodes(options.nodes) & ~all_nodes(draws.between(3, options.nodes));
+        options.votes = {};
+        options.two_node = false;
+        options.wait_for_all = false;
+    }
+    quorum.last_man_standing = {};
+    quorum.downscale_to = 0;
+    quorum.tracks_votes = false;
+    quorum.device_votes = std::min(quorum.device_votes, 1U);
+    options.core = all_nodes(options.nodes);
+    options.sends_config = draws.chance(850);
+}
+
+void draw_config_faults(const Options& options, Schedule& schedule) {
+    ConfigFaults(options, schedule).draw();
+}
+
+}  // namespace sim

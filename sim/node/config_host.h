@@ -1,0 +1,79 @@
+// ConfigHost: a node's own corosync.conf on its own disk, and the part of totemd that hosts the
+// Reconciler of totem/rejoin. It exists in the config profiles only.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "sim/node/node_clock.h"
+#include "sim/node/stack_machine.h"
+#include "sim/node/surroundings.h"
+#include "totem/rejoin/reconciler.h"
+
+namespace sim {
+
+class ConfigHost {
+  public:
+    // `clock` and `files` must outlive it.
+    ConfigHost(const Surroundings& world, std::uint32_t node, const NodeClock& clock,
+               HostFiles& files);
+
+    // ---- the disk
+    [[nodiscard]] const std::string& on_disk() const noexcept { return on_disk_; }
+    // False if the disk is full, or if totemd could not start with the file.
+    [[nodiscard]] bool store(const std::string& text);
+    void set_full(bool full) noexcept { full_ = full; }
+    // `pvecm leave`.
+    void forget_record() { record_.reset(); }
+
+    // ---- the daemon
+    // Reads the file into HostFiles::config: before each start and each reload.
+    void load();
+    // `machine` lives until stop().
+    void start(const Where& where, const StackMachine& machine);
+    void stop();
+    void reconfigure(Instant now);
+    void follow_ring(Instant now) { step(now, {}); }
+    // Sees each packet of another node first. True: the ring does not get it.
+    [[nodiscard]] bool intercept(Instant now, const Packet& packet);
+    [[nodiscard]] bool withholds(totem::NodeId to) const { return core_->withholds(to); }
+    // The command is due a moment later. It is lost if the daemon is not running.
+    void request(Instant now, HostCommand command);
+    // An event of kind kConfig in this life. Returns what the daemon is to do now.
+    [[nodiscard]] std::optional<HostCommand> on_event(const Event& event);
+
+    // Null while the daemon is not running.
+    [[nodiscard]] const totem::rejoin::Reconciler* core() const noexcept { return core_.get(); }
+
+  private:
+    enum class Due : std::uint8_t { kStep, kInstall, kCommand };
+
+    [[nodiscard]] totem::rejoin::Setup setup() const;
+    void plan(Instant at, Due what, std::uint32_t value = 0);
+    void step(Instant now, totem::rejoin::Effects effects);
+    [[nodiscard]] std::optional<HostCommand> install(Instant now);
+
+    Surroundings world_;
+    std::uint32_t node_;
+    const NodeClock* clock_;
+    HostFiles* files_;
+    totem::FramePool pool_;
+
+    std::string on_disk_;
+    std::optional<std::string> record_;
+    bool full_ = false;
+
+    std::uint32_t life_ = 0;
+    const StackMachine* machine_ = nullptr;
+    std::unique_ptr<totem::rejoin::Reconciler> core_;
+    std::string running_;
+    std::optional<std::string> in_memory_;  // stands in for `on_disk_` until that changes
+    std::optional<std::string> record_to_store_;
+    std::optional<totem::rejoin::Fetched> fetched_;  // until it is stored
+    std::optional<Instant> step_at_;
+    std::uint64_t draws_ = 0;
+};
+
+}  // namespace sim

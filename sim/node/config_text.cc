@@ -1,0 +1,47 @@
+#include "sim/node/config_text.h"
+
+#include <string_view>
+
+#include "totem/config/load.h"
+#include "totem/core/check.h"
+
+namespace sim {
+
+namespace {
+
+constexpr std::string_view kRivalMark = "# nodes or votes were changed under an override\n";
+
+}  // namespace
+
+std::string config_text(const ClusterConfig& config, std::uint32_t edit) {
+    using std::to_string;
+    std::string text = "# edit " + to_string(edit) + '\n';
+    text += config.rival ? kRivalMark : "";
+    text += "totem {\nversion: 2\ncluster_name: simulated\ntransport: udpu\nsecauth: on\n";
+    text += "config_version: " + to_string(config.version) + "\n}\nnodelist {\n";
+    for (std::uint32_t node = 0; node < kNodesMax; ++node) {
+        if ((config.listed & mask_of(node)) != 0) {
+            text += "node {\nnodeid: " + to_string(node + 1) + "\nring0_addr: 10.0.0." +
+                    to_string(node + 1) + "\nquorum_votes: " + to_string(config.votes.of(node)) +
+                    "\n}\n";
+        }
+    }
+    return text + "}\n";
+}
+
+ClusterConfig config_in(const std::string& text, const Options& options) {
+    const totem::config::LoadResult loaded = totem::config::parse(text, "corosync.conf");
+    ClusterConfig config{0, 0, options.votes, options.quorum.device_votes};
+    TOTEM_CHECK(loaded.draft.has_value());
+    if (const auto& file = loaded.draft) {
+        config.version = static_cast<std::uint32_t>(file->totem.config_version);
+        for (const totem::config::NodeConfig& node : file->nodes) {
+            config.listed |= mask_of(node.nodeid - 1);
+            config.votes.give(node.nodeid - 1, node.quorum_votes);
+        }
+    }
+    config.rival = text.find(kRivalMark) != std::string::npos;
+    return config;
+}
+
+}  // namespace sim

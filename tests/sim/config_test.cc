@@ -1,0 +1,152 @@
+// Changes of corosync.conf beside an unwell node, in whole runs, and the checker that judges them.
+#include <chrono>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include <gtest/gtest.h>
+
+#include "sim/checkers/config_convergence.h"
+#include "sim/world/world.h"
+
+namespace sim::config_test {
+namespace {
+
+using namespace std::chrono_literals;
+using Edit = fault::EditByHand::Edit;
+using Kind = QuorumInput::Kind;
+
+constexpr NodeMask kNode3 = 0b00100;
+constexpr NodeMask kNode4 = 0b01000;
+constexpr NodeMask kNode5 = 0b10000;
+
+class Files : public Checker {
+  public:
+    explicit Files(Findings& findings) : Checker("files", findings) {}
+
+    using Checker::on;
+    void on(const ConfigLoaded& event) override { loaded.at(event.where.node) = event; }
+    void on(const QuorumInput& event) override {
+        // A removed node that is switched on again is told to leave.
+        constexpr auto kLeave = static_cast<std::uint32_t>(totem::rejoin::Remedy::Action::kLeave);
+        commands += event.kind == Kind::kRemedy && event.value != kLeave ? 1 : 0;
+        fetched |= event.kind == Kind::kFetched ? mask_of(event.where.node) : 0;
+    }
+
+    std::vector<ConfigLoaded> loaded{5};
+    int commands = 0;
+    NodeMask fetched = 0;
+};
+
+class ConfigChange : public ::testing::Test {
+  public:
+    // Returns the node list that node 3 ends with.
+    NodeMask run(NodeMask unlisted, const Schedule& schedule) {
+        Options options = draw_options(1, 5, 60s, "config-files", Layer::kStack);
+        options.votes = {};
+        options.two_node = options.wait_for_all = false;
+        options.quorum = {};
+        options.quorum.unlisted = unlisted;
+        options.sends_config = true;
+        options.loss_per_mille = 0;
+        World world(options, schedule);
+        const auto& files = world.recorder().add_checker<Files>();
+        const Outcome outcome = world.run();
+        EXPECT_EQ(outcome.violation.value_or(Violation{}).evidence, "");
+        commands = files.commands;
+        fetched = files.fetched;
+        last = files.loaded.at(2).config;
+        return last.listed;
+    }
+    static Fault cut_3(Duration lasts) { return {3s, lasts, fault::Cut{{kNode3, 0b11011}, true}}; }
+    static Schedule edit_on_3(Edit edit) {
+        return {cut_3(15s),
+                {7s, {}, fault::Expect{kNode3, 1}},
+                {9s, {}, fault::EditByHand{kNode3, edit, 0b00001}}};
+    }
+
+    int commands = 0;
+    NodeMask fetched = 0;
+    ClusterConfig last;
+};
+
+TEST_F(ConfigChange, ANodeThatWasCutOffDuringARemovalCatchesUp) {
+    EXPECT_EQ(run(0, {cut_3(15s), {7s, 10s, fault::RemoveNode{kNode5}}}), 0b01111U);
+    EXPECT_EQ(fetched, kNode3);
+    EXPECT_EQ(commands, 0);
+}
+
+TEST_F(ConfigChange, ANodeJoinsBesideAStoppedCfsdOrAFullDisk) {
+    for (const FaultKind& trouble :
+         {FaultKind{fault::ClientCrash{kNode3, kCfsd}}, FaultKind{fault::DiskFull{kNode3}}}) {
+        EXPECT_EQ(run(kNode4 | kNode5, {{3s, 20s, trouble}, {7s, 10s, fault::AddNode{kNode4}}}),
+                  0b01111U);
+        EXPECT_EQ(fetched, kNode3);
+        EXPECT_EQ(commands, 0);
+    }
+}
+
+TEST_F(ConfigChange, AnEditUnderAnOverrideGivesWayToTheMajoritys) {
+    Schedule schedule = edit_on_3(Edit::kListing);
+    schedule.push_back({9s, 8s, fault::AddNode{kNode4}});
+    EXPECT_EQ(run(kNode4 | kNode5, schedule), 0b01111U);
+    EXPECT_EQ(fetched, kNode3);
+    EXPECT_EQ(commands, 0);
+}
+
+TEST_F(ConfigChange, OtherVotesUnderAnOverrideNeedOneCommand) {
+    EXPECT_EQ(run(kNode4 | kNode5, edit_on_3(Edit::kVote)), 0b00111U);
+    EXPECT_EQ(last.total(), 3U);
+    EXPECT_EQ(commands, 1);
+}
+
+class ConfigChecker : public ::testing::Test {
+  public:
+    static Where at(Duration time) { return {Instant{time}, 0, 1}; }
+    void ring(Duration time, NodeMask members) {
+        Configured event;
+        event.where = at(time);
+        event.regular = true;
+        event.members = members;
+        checker.on(event);
+        checker.on(QuorumView{at(time), true, false, {}, {}, members});
+    }
+    [[nodiscard]] std::string property() const {
+        return findings.first().value_or(Violation{}).property;
+    }
+
+    Findings findings;
+    Options options = [] {
+        Options drawn = draw_options(1, 3, 60s, "config", Layer::kStack);
+        drawn.sends_config = true;
+        return drawn;
+    }();
+    ConfigConvergence checker{findings, options};
+};
+
+TEST_F(ConfigChecker, AQuorateRingMayOnlyGrowOnceFaultsAreOver) {
+    ring(1s, 0b011);
+    ring(100s, 0b011);
+    checker.on(QuorumInput{at(101s), Kind::kFaultsEnd});
+    ring(200s, 0b111);
+    EXPECT_EQ(property(), "");
+    ring(300s, 0b111);
+    EXPECT_EQ(property(), "K2");
+}
+
+TEST_F(ConfigChecker, ACommandNeedsAReason) {
+    checker.on(QuorumInput{at(1s), Kind::kRemedy, 1});
+    EXPECT_EQ(property(), "K3");
+}
+
+TEST_F(ConfigChecker, ADifferenceNeedsACommandThatEndsIt) {
+    checker.on(QuorumInput{at(1s), Kind::kRivalEdit, 2});
+    checker.on(QuorumInput{at(2s), Kind::kRemedy, 1});
+    checker.on(QuorumInput{at(3s), Kind::kNoRemedy});
+    EXPECT_EQ(property(), "");
+    checker.on(QuorumInput{at(4s), Kind::kNoRemedy});
+    EXPECT_EQ(property(), "K1");
+}
+
+}  // namespace
+}  // namespace sim::config_test
