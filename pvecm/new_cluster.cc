@@ -23,8 +23,11 @@ Item section(std::string name, std::vector<Item> items) {
 Item tree_of(const NewCluster& cluster) {
     std::vector<Item> node{key("name", cluster.node), key("nodeid", std::to_string(cluster.nodeid)),
                            key("quorum_votes", std::to_string(cluster.votes))};
-    std::vector<Item> totem{key("cluster_name", cluster.name), key("config_version", "1"),
-                            key("secauth", "on"), key("transport", cluster.transport),
+    std::vector<Item> totem{key("cluster_name", cluster.name),
+                            key("config_version", "1"),
+                            key("secauth", "on"),
+                            key("token", "3000"),
+                            key("transport", cluster.transport),
                             key("version", "2")};
     for (const NewNetwork& network : cluster.networks) {
         const auto number = std::to_string(network.number);

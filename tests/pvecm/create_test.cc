@@ -44,6 +44,7 @@ constexpr const char* kUno =
     "  }\n"
     "  ip_version: ipv4\n"
     "  secauth: on\n"
+    "  token: 3000\n"
     "  transport: udpu\n"
     "  version: 2\n"
     "}\n"

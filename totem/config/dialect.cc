@@ -268,16 +268,12 @@ bool Reading::secauth() {
 }
 
 void Reading::read_udp() {
-    const bool timers_of_2 =
+    const bool for_2 =
         traits_.no_nodelist || (!traits_.corosync2.empty() && traits_.corosync3.empty());
-    totem_.dialect = timers_of_2 ? Dialect::kCorosync24 : Dialect::kCorosync3;
+    totem_.dialect = for_2 ? Dialect::kCorosync24 : Dialect::kCorosync3;
     totem_.secauth = secauth();
-    if (totem_.choice == History::kCorosync3 && timers_of_2) {
-        // The other nodes may still run corosync 3, with its timeout.
-        totem_.dialect = Dialect::kCorosync3;
-        if (flat_.number("totem.token", 0) == 0) {
-            lines_.emplace_back("'token: 3000'");
-        }
+    if (totem_.choice == History::kCorosync3 && for_2) {
+        totem_.dialect = Dialect::kCorosync3;  // the other nodes may still run it
     }
 }
 

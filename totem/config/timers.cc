@@ -14,8 +14,8 @@ namespace {
 
 constexpr std::uint64_t kTimeoutMin = 30;
 constexpr std::uint64_t kHoldMin = 14;
-constexpr std::uint32_t kToken3 = 3000;
-constexpr std::uint32_t kToken24 = 1000;
+// Also in a file for corosync 2, whose 1000 ms would exclude a node for an ordinary pause.
+constexpr std::uint32_t kToken = 3000;
 // A very short `token` works in a large cluster only through the share per node. Without that share
 // it would exclude nodes for ordinary scheduling delays.
 constexpr std::uint64_t kDetectionMin = 500;
@@ -127,8 +127,7 @@ EffectiveTimers effective_timers(const ClusterConfig& config) {
     const TotemTimers defaults;
     const TotemTimers& given = totem.timers;
     EffectiveTimers timers;
-    const std::uint64_t base =
-        given_or(given.token, totem.dialect == Dialect::kCorosync24 ? kToken24 : kToken3);
+    const std::uint64_t base = given_or(given.token, kToken);
     const std::size_t nodes = config.nodes_are_members ? 0 : config.nodes.size();
     const std::uint64_t more = nodes > 2 ? nodes - 2 : 0;
     timers.token = narrow(base + more * given.token_coefficient);
@@ -155,10 +154,8 @@ EffectiveTimers effective_timers(const ClusterConfig& config) {
     timers.miss_count_const = given_or(given.miss_count_const, defaults.miss_count_const);
     timers.max_network_delay = given_or(given.max_network_delay, defaults.max_network_delay);
     if (given.fast_exclusion) {
-        // Not corosync 2's default: a line such as rrp_mode must not shorten it.
-        const std::uint64_t wanted = given_or(given.token, kToken3);
         timers.detection =
-            narrow(std::min(token, std::max({wanted, kDetectionMin, knet_detection_min(config)})));
+            narrow(std::min(token, std::max({base, kDetectionMin, knet_detection_min(config)})));
     }
     return timers;
 }

@@ -133,7 +133,7 @@ TEST(Timers, FastExclusionUsesTheBaseTokenAtAnySize) {
     EXPECT_EQ(detection("token: 500\n"), 500U);
     EXPECT_EQ(detection("fast_exclusion: no\n"), 0U);
     EXPECT_EQ(detection("rrp_mode: passive\n"), 3000U);
-    EXPECT_EQ(detection("rrp_mode: passive\n", 3), 1650U);
+    EXPECT_EQ(detection("rrp_mode: passive\n", 3), 3000U);
 }
 
 TEST(Timers, TunedTimersSwitchFastExclusionOffUnlessItIsAskedFor) {

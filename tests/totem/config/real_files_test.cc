@@ -28,7 +28,7 @@ std::string replaced(std::string text, const std::string& from, const std::strin
     return text;
 }
 
-// "udp on 1000" (transport, secauth, token), or the first problem.
+// "udp on 3000" (transport, secauth, token), or the first problem.
 std::string reading(const std::string& text, History history = History::kNone) {
     const auto verdict = examine(parse(text, "f", history), config_test::host(), {});
     if (!verdict.resolved) {
@@ -41,9 +41,9 @@ std::string reading(const std::string& text, History history = History::kNone) {
 
 TEST(MissingLines, TheOptionsTellTheVersion) {
     const std::string udpu = " transport: udpu\n";
-    EXPECT_EQ(reading(with_totem(kOfVersion2)), "udp on 1000");
+    EXPECT_EQ(reading(with_totem(kOfVersion2)), "udp on 3000");
     EXPECT_EQ(reading(with_totem(" interface {\n  mcastaddr: 239.1.1.1\n }\n")), "udp on 3000");
-    EXPECT_EQ(reading(with_totem(udpu + kOfVersion2)), "udpu on 1000");
+    EXPECT_EQ(reading(with_totem(udpu + kOfVersion2)), "udpu on 3000");
     EXPECT_EQ(reading(with_totem(udpu + kOfVersion3)), "udpu off 3000");
     EXPECT_EQ(reading(with_totem(udpu + kOfVersion2 + " link_mode: passive\n")), "udpu off 3000");
     EXPECT_EQ(reading(with_totem(udpu)), "udpu on 3000");
@@ -62,8 +62,8 @@ TEST(MissingLines, CorosyncThreeOnThisHostWins) {
     const auto totem = parse(text, "f", History::kCorosync3).config.value_or(ClusterConfig{}).totem;
     EXPECT_EQ(totem.choice, History::kCorosync3);
     EXPECT_EQ(totem.assumption,
-              "assuming 'secauth: off', 'token: 3000' because the state directory shows that "
-              "corosync 3 ran on this host. Add these lines to section totem to settle it");
+              "assuming 'secauth: off' because the state directory shows that "
+              "corosync 3 ran on this host. Add this line to section totem to settle it");
 }
 
 TEST(MissingLines, AnEditDoesNotUnsealARingThatWasReadAsSealed) {
@@ -77,12 +77,12 @@ TEST(MissingLines, HistoryChangesNoFileThatIsCertain) {
         "  member {\n   memberaddr: 10.81.0.11\n  }\n }\n}\n";
     for (const auto history : {History::kNone, History::kCorosync3}) {
         EXPECT_EQ(reading(with_totem(std::string{kExplicit} + kOfVersion2), history),
-                  "udpu off 1000");
+                  "udpu off 3000");
         EXPECT_EQ(reading(with_totem(std::string{" transport: udp\n"} + kOfVersion3), history),
                   "udp off 3000");
         EXPECT_EQ(reading(with_totem(" secauth: on\n interface {\n  ttl: 2\n }\n"), history),
                   "udp on 3000");
-        EXPECT_EQ(reading(members, history), "udp on 1000");
+        EXPECT_EQ(reading(members, history), "udp on 3000");
     }
 }
 
@@ -95,7 +95,7 @@ TEST(RealFiles, AnyRequestForProtectionSeals) {
                   std::string::npos);
     }
     EXPECT_EQ(reading(with_totem(std::string{" crypto_cipher: aes256\n"} + kOfVersion2)),
-              "udp on 1000");
+              "udp on 3000");
 }
 
 TEST(RealFiles, OptionsThatToolsWriteAreKnown) {
@@ -120,7 +120,7 @@ TEST(RealFiles, AMissingNodelistIsPrintedAndWorks) {
         repaired += line + '\n';
     }
     EXPECT_NE(repaired.find("ring0_addr: 10.81.0.11\n"), std::string::npos);
-    EXPECT_EQ(reading(repaired), "udp off 1000");
+    EXPECT_EQ(reading(repaired), "udp off 3000");
 }
 
 // Everything that was read, without line numbers.
