@@ -32,6 +32,8 @@ std::shared_ptr<const TreeView> Published::snapshot() const {
     return view_;
 }
 
+bool Published::writable() const { return writable_ && clock_now() < lease_end_.load(); }
+
 Status Published::status() const {
     const std::lock_guard lock(mutex_);
     return status_;
@@ -41,7 +43,9 @@ std::string Published::date_and_time(Instant instant) const { return cfs::date_a
 
 ClusterInfo Published::cluster() const {
     const std::lock_guard lock(mutex_);
-    return cluster_;
+    ClusterInfo cluster = cluster_;
+    cluster.quorate = cluster.quorate && clock_now() < lease_end_.load();
+    return cluster;
 }
 
 std::string Published::cluster_log() const {

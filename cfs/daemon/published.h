@@ -29,7 +29,7 @@ class Published final : public Files {
     void set_forward(Forward forward) { forward_ = std::move(forward); }
 
     [[nodiscard]] std::shared_ptr<const TreeView> snapshot() const override;
-    [[nodiscard]] bool writable() const override { return writable_; }
+    [[nodiscard]] bool writable() const override;
     [[nodiscard]] bool accepting() const override { return accepting_; }
     [[nodiscard]] Status status() const override;
     [[nodiscard]] std::string date_and_time(Instant instant) const override;
@@ -46,6 +46,8 @@ class Published final : public Files {
     // By the group thread.
     void publish(std::shared_ptr<const TreeView> view);
     void publish(Status status);
+    // From then on nothing is shown as writable, even if the group thread has not run since.
+    void publish_lease_end(Instant end) noexcept { lease_end_ = end; }
     // Counts its version up when it is another one.
     void publish(ClusterInfo cluster);
     // By the API thread: the address that a node gives for itself, shown in place of the node
@@ -59,6 +61,7 @@ class Published final : public Files {
     const std::function<void(bool)> tell_debug_;
     Forward forward_;
     std::atomic<bool> writable_{false};
+    std::atomic<Instant> lease_end_{Instant::max()};
     std::atomic<bool> accepting_{false};
     std::atomic<bool> debug_{false};
 

@@ -21,7 +21,8 @@ import time
 ETH_P_ALL, PACKET_OUTGOING, SOL_PACKET, PACKET_STATISTICS, SO_RCVBUFFORCE = 3, 4, 263, 6, 33
 ORF, MULTICAST, MERGE, JOIN, COMMIT, HOLD_CANCEL = range(6)
 FIRST_LINK_FRAME = 64
-# totemd ends a join or merge_detect with this and a hash of 4 bytes; corosync checks only their minimum size.
+# totemd ends a join or merge_detect with this, a hash of 4 bytes and 4 bytes of flags, which release 94bb336 lacks.
+# corosync checks only their minimum size.
 MARK = b"QL\x01\0"
 ASSEMBLY_LIMIT = 1 << 20
 SYNC_SERVICES = 128
@@ -38,7 +39,7 @@ class Wrong(Exception):
 
 
 def empty_or_mark(tail):
-    return not tail or (len(tail) == 8 and tail.startswith(MARK))
+    return not tail or (len(tail) in (8, 12) and tail.startswith(MARK))
 
 
 def need(condition, what):

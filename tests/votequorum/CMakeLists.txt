@@ -5,5 +5,6 @@ quorate_test(votequorum_service_test service_test.cc device_test.cc downscale_te
     ring_change_test.cc
     DEPENDS votequorum_core)
 quorate_test(votequorum_adrift_test adrift_test.cc DEPENDS votequorum_core)
+quorate_test(votequorum_lease_test lease_test.cc DEPENDS votequorum_core)
 quorate_test(votequorum_doors_test doors_test.cc DEPENDS votequorum_doors)
 quorate_test(votequorum_option_table_test explorer.cc option_table_test.cc DEPENDS totem_daemon_lib)

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "totem/core/check.h"
+#include "totem/core/mutant.h"
 
 namespace totem::client {
 
@@ -22,7 +23,8 @@ void GroupClient::step(Instant now, const Input& input, Effects& out) {
     const bool can_watch = cpg_.stage == Stage::kMember && cpg_.awaits == Awaits::kNothing &&
                            !cpg_.not_before;  // until then nothing is asked
     for (const std::optional<Instant>& each :
-         {cpg_.not_before, quorum_link_.not_before, can_watch ? watch_at_ : std::nullopt}) {
+         {cpg_.not_before, quorum_link_.not_before, lease_check_at_,
+          can_watch ? watch_at_ : std::nullopt}) {
         if (each && (!out.wake_at || *each < *out.wake_at)) {
             out.wake_at = each;
         }
@@ -40,11 +42,14 @@ void GroupClient::on(const Open& /*input*/, Instant /*now*/, Effects& /*out*/) {
     }
 }
 
-void GroupClient::on(const Connected& input, Instant /*now*/, Effects& /*out*/) {
+void GroupClient::on(const Connected& input, Instant now, Effects& out) {
     Link& which = link(input.door);
     if (which.awaits == Awaits::kConnection) {
         which.awaits = Awaits::kNothing;
         which.stage = input.door == Door::kCpg ? Stage::kAskNode : Stage::kChooseModel;
+        if (input.door == Door::kQuorum) {
+            on_lease(Instant::max(), now, out);  // the new daemon may be one without leases
+        }
     }
 }
 
@@ -160,7 +165,12 @@ void GroupClient::on(const NotTaken& input, Instant now, Effects& /*out*/) {
     }
 }
 
-void GroupClient::on(const Wake& /*input*/, Instant /*now*/, Effects& /*out*/) {}
+void GroupClient::on(const Wake& /*input*/, Instant now, Effects& out) {
+    if (lease_check_at_ && now >= *lease_check_at_) {
+        set_lease_ended(true, out);
+    }
+    lease_check_at_ = lease_check_at_ > now ? lease_check_at_ : std::nullopt;
+}
 
 // Does what comes next on this connection, unless something is unanswered or it is too early.
 void GroupClient::pump(Link& link, Instant now, Effects& out) {
@@ -190,7 +200,9 @@ void GroupClient::pump(Link& link, Instant now, Effects& out) {
             request(link, Awaits::kReply, out);
             break;
         case Stage::kTrack:
-            link.request = quorum_track_start(kTrackCurrent | kTrackChanges);
+            link.request = quorum_track_start(
+                kTrackCurrent | kTrackChanges |
+                (options_.lease && !TOTEM_MUTANT(client_outlives_lease) ? kTrackLease : 0));
             request(link, Awaits::kReply, out);
             break;
         case Stage::kClosed:
@@ -412,6 +424,26 @@ void GroupClient::on_quorum_event(ByteView bytes, Instant now, Effects& out) {
         fail(quorum_link_, {Door::kQuorum, Error::kLibrary, event.error()}, now, out);
     } else if (auto* quorum = std::get_if<QuorumNotification>(&*event)) {
         set_quorum(std::move(*quorum), out);
+    } else if (const auto* lease = std::get_if<LeaseNotification>(&*event)) {
+        on_lease(lease->until, now, out);
+    }
+}
+
+// After a pause of this process, newer events may wait behind one whose time has passed.
+void GroupClient::on_lease(Instant until, Instant now, Effects& out) {
+    lease_end_ = until;
+    lease_check_at_.reset();
+    if (until != Instant::max()) {
+        lease_check_at_ = until > now ? until : now + options_.try_again;
+    }
+    if (until > now) {
+        set_lease_ended(false, out);
+    }
+}
+
+void GroupClient::set_lease_ended(bool ended, Effects& out) {
+    if (std::exchange(lease_ended_, ended) != ended && quorum_.quorate) {
+        out.news.emplace_back(QuorumChanged{quorate(), quorum_});
     }
 }
 

@@ -16,6 +16,7 @@
 // not have reached the group. Own deliveries carry the tag given to Send.
 //
 // Quorum: a notification counts only for the ring that orders the messages here; see quorate().
+// With the option `lease`, it also counts only as long as the daemon confirms it.
 //
 // Watched: cpg says nothing of a group to whoever is not in it, so its members are asked for.
 //
@@ -171,6 +172,8 @@ struct GroupClientOptions {
     // this often. Empty: none.
     std::string watched{};
     std::chrono::milliseconds watch_every{1000};
+    // Follow the lease of totemd, whose clock must be the one that step() is given.
+    bool lease = false;
 };
 
 class GroupClient {
@@ -185,8 +188,12 @@ class GroupClient {
     [[nodiscard]] Process self() const noexcept { return self_; }
     // The last notification says quorate, and it is about the ring that orders our messages.
     [[nodiscard]] bool quorate() const noexcept {
-        return member_ && quorum_.quorate && ring_ && quorum_.ring == *ring_;
+        return member_ && quorum_.quorate && ring_ && quorum_.ring == *ring_ && !lease_ended_;
     }
+    // Quorum is not certain from then on. Instant::max(): the daemon has named no time.
+    [[nodiscard]] Instant lease_end() const noexcept { return lease_end_; }
+    // That time has passed, and this client has acted on it.
+    [[nodiscard]] bool lease_ended() const noexcept { return lease_ended_; }
     [[nodiscard]] std::size_t queued() const noexcept { return queue_.size(); }
 
   private:
@@ -249,6 +256,8 @@ class GroupClient {
     void lose(Link& link, Instant now, Effects& out);
     void lose_membership(Effects& out);
     void finish(Effects& out);
+    void on_lease(Instant until, Instant now, Effects& out);
+    void set_lease_ended(bool ended, Effects& out);
     void set_quorum(QuorumNotification notification, Effects& out);
 
     GroupClientOptions options_;
@@ -259,6 +268,9 @@ class GroupClient {
     bool leave_asked_ = false;
     std::optional<RingId> ring_;
     QuorumNotification quorum_;
+    Instant lease_end_ = Instant::max();
+    std::optional<Instant> lease_check_at_;
+    bool lease_ended_ = false;
     std::optional<Instant> watch_at_;              // joined, and a group is watched
     std::optional<std::vector<Process>> watched_;  // as last told
     std::deque<Outgoing> queue_;

@@ -69,6 +69,7 @@ enum class InitialRing : std::uint8_t { kNotWanted, kWanted };
 
 inline constexpr std::uint32_t kTrackCurrent = 1;
 inline constexpr std::uint32_t kTrackChanges = 2;
+inline constexpr std::uint32_t kTrackLease = 0x100;  // of quorum; only totemd heeds it
 [[nodiscard]] Bytes quorum_get_quorate();
 [[nodiscard]] Bytes quorum_get_type(std::uint32_t model);
 [[nodiscard]] Bytes quorum_track_start(std::uint32_t flags);
@@ -185,8 +186,12 @@ struct NodelistNotification {
     std::vector<NodeId> joined;
     std::vector<NodeId> left;
 };
+// After kTrackLease: quorum is certain until then, on the host's monotonic clock.
+struct LeaseNotification {
+    Instant until{};
+};
 // Those of model 1.
-using QuorumEvent = std::variant<QuorumNotification, NodelistNotification>;
+using QuorumEvent = std::variant<QuorumNotification, NodelistNotification, LeaseNotification>;
 [[nodiscard]] Decoded<QuorumEvent> decode_quorum_event(ByteView event);
 
 struct KeyChange {

@@ -233,6 +233,7 @@ Decoded<CpgEvent> decode_cpg_event(ByteView event) {
 Decoded<QuorumEvent> decode_quorum_event(ByteView event) {
     constexpr std::size_t kQuorumFixed = 52;
     constexpr std::size_t kNodelistFixed = 60;
+    constexpr std::size_t kLeaseBytes = 32;
     const auto header = decode_header(event);
     if (header && header->id == 6) {
         QuorumNotification quorum{u32_field(event, 24) != 0, ring_field(event, 32), {}};
@@ -248,6 +249,10 @@ Decoded<QuorumEvent> decode_quorum_event(ByteView event) {
             tail.take_nodes(u32_field(event, 56), list.left)) {
             return QuorumEvent{std::move(list)};
         }
+    }
+    if (header && header->id == 64 && event.size() >= kLeaseBytes) {
+        const Duration until{static_cast<Duration::rep>(field<std::uint64_t>(event, 24))};
+        return QuorumEvent{LeaseNotification{Instant{until}}};
     }
     return Unexpected<Malformed>{"unknown or short event of quorum"};
 }

@@ -39,6 +39,11 @@ class GroupLayer {
 
     void on_delivery(const Delivery& delivery);
     void on_adrift() { multiplexer_.on_adrift(); }
+    void on_grants(std::span<const link::Grant> grants) { multiplexer_.on_grants(grants); }
+    void hold_barrier(Instant until) { multiplexer_.hold_barrier(until); }
+    [[nodiscard]] std::optional<std::size_t> take_lease_ended() noexcept {
+        return outbox_.take_lease_ended();
+    }
     [[nodiscard]] bool keeps_quorum(std::span<const NodeId> members) const {
         return multiplexer_.keeps_quorum(members);
     }

@@ -72,6 +72,20 @@ void Multiplexer::on_adrift() {
     }
 }
 
+void Multiplexer::on_grants(std::span<const link::Grant> grants) {
+    for (Service* service : services_) {
+        service->on_grants(grants, *out_);
+    }
+}
+
+void Multiplexer::hold_barrier(Instant until) {
+    if (may_be_quorate_ && synchronising() && until > out_->now()) {
+        held_until_ = until;
+    } else if (std::exchange(held_until_, std::nullopt)) {
+        retry_turn();
+    }
+}
+
 bool Multiplexer::keeps_quorum(std::span<const NodeId> members) const {
     return std::ranges::all_of(
         services_, [members](const Service* service) { return service->keeps_quorum(members); });
@@ -118,9 +132,7 @@ void Multiplexer::retry_turn() {
 }
 
 std::optional<Instant> Multiplexer::wake_at() const {
-    const auto service = out_->next_wake();
-    const auto notice = sync_.notice_at();
-    return service && notice ? std::min(*service, *notice) : (service ? service : notice);
+    return earlier(earlier(out_->next_wake(), sync_.notice_at()), held_until_);
 }
 
 void Multiplexer::hash(StateHash& into) const {
@@ -137,6 +149,9 @@ void Multiplexer::hash(StateHash& into) const {
 void Multiplexer::begin_sync(const Configuration& regular) {
     sync_.begin(regular.ring, regular.members, out_->now());
     capabilities_.begin(regular.members);
+    may_be_quorate_ = std::ranges::any_of(services_, [&regular](const Service* service) {
+        return service->may_be_quorate(regular.members);
+    });
     std::vector<std::int32_t> ids;
     for (const Service* service : services_) {
         if (service->synchronises()) {
@@ -158,6 +173,7 @@ void Multiplexer::abort_sync() {
     const auto current = sync_.current();
     const bool in_rounds = sync_.phase() != Sync::Phase::kBuilding;
     sync_.abort();
+    held_until_.reset();
     for (Service* service : services_) {
         const bool over = in_rounds && (!current || number(*service) < *current);
         if (service->synchronises() && !over) {
@@ -170,6 +186,9 @@ void Multiplexer::take_turn() {
     const auto current = sync_.current();
     if (!current) {
         complete_sync();
+        return;
+    }
+    if (held_until_) {
         return;
     }
     Service* service = find(*current);
@@ -190,6 +209,7 @@ void Multiplexer::take_turn() {
 
 void Multiplexer::complete_sync() {
     sync_.finish();
+    held_until_.reset();
     ready_ = true;
     features_ = capabilities_.common();
     for (Service* service : services_) {

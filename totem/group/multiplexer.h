@@ -29,6 +29,10 @@ class Multiplexer {
     // One message as reassembled, group prefix included.
     void on_message(NodeId sender, const FrameRef& message);
     void on_adrift();
+    void on_grants(std::span<const link::Grant> grants);
+    // In a ring that may be quorate, no service takes its turn before `until`. The owner calls this
+    // again when that time has come.
+    void hold_barrier(Instant until);
     [[nodiscard]] bool keeps_quorum(std::span<const NodeId> members) const;
     // Lets every service on that asked for a wake not later than now, and says for whom a
     // synchronisation waits, unless the ring gathers and will end it anyway.
@@ -67,6 +71,8 @@ class Multiplexer {
     std::uint64_t features_ = 0;
     std::vector<NodeId> transitional_;  // members of the last transitional configuration
     std::vector<NodeId> left_;          // those that left with it
+    bool may_be_quorate_ = false;       // the ring that is being synchronised
+    std::optional<Instant> held_until_;
     bool ready_ = false;
 };
 

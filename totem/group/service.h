@@ -18,6 +18,7 @@
 #include "totem/core/effects.h"
 #include "totem/core/frame.h"
 #include "totem/core/types.h"
+#include "totem/link/grant.h"
 
 namespace totem::group {
 
@@ -134,6 +135,9 @@ class Outbox {
     // Calls on_wake() of the caller's service not before `when`; one per service, the last one
     // counts.
     virtual void wake_at(ServiceId service, Instant when) = 0;
+    // Quorum was given up until the next ring, because only so many members, this node included,
+    // still support it with a grant.
+    virtual void lease_ended(std::size_t /*supporters*/) {}
 };
 
 // Whether a service's turn in a synchronisation is finished.
@@ -178,6 +182,12 @@ class Service {
     // Others may have formed a ring without this node (Effects::adrift). Told again and again until
     // the next configuration.
     virtual void on_adrift(Outbox& out) { static_cast<void>(out); }
+    // The grants that this node holds now; none in a ring without leases (totem/link/leases.h).
+    virtual void on_grants(std::span<const link::Grant> /*grants*/, Outbox& /*out*/) {}
+    // True if the new ring of `members` may be quorate, and so must wait for earlier grants to end.
+    [[nodiscard]] virtual bool may_be_quorate(std::span<const NodeId> /*members*/) const {
+        return false;
+    }
     // False if this node would not be quorate with only these members (ascending) left.
     [[nodiscard]] virtual bool keeps_quorum(std::span<const NodeId> /*members*/) const {
         return true;

@@ -27,6 +27,9 @@ struct Stack::Parts final : link::QuorumTest {
     void on_input(Instant now, const Input& input, StackEffects& out);
     void take_link_effects(Instant now, StackEffects& out);
     void take_link_decisions(Instant now, StackEffects& out);
+    void trace(Trace trace, StackEffects& out) const;
+    void follow_leases(Instant now, StackEffects& out);
+    void deliver(Instant now, const Delivery& delivery, StackEffects& out);
     void route(Instant now, std::size_t first, StackEffects& out);
     void step_ring(Instant now, const Input& input, StackEffects& out);
     void on_ring_input(Instant now, const Input& input, StackEffects& out);
@@ -77,6 +80,8 @@ void Stack::Parts::on_input(Instant now, const Input& input, StackEffects& out) 
             link->wake(now, link_effects);
             take_link_effects(now, out);
             take_link_decisions(now, out);
+        } else if (running && std::holds_alternative<Leave>(input)) {
+            link->leases().leave(now, out.ring.datagrams);
         }
         on_ring_input(now, input, out);
     }
@@ -95,18 +100,50 @@ void Stack::Parts::take_link_effects(Instant now, StackEffects& out) {
 
 void Stack::Parts::take_link_decisions(Instant now, StackEffects& out) {
     const link::Decisions decisions = std::exchange(link_effects.decisions, {});
-    for (Trace trace : decisions.traces) {
-        trace.ring = node.ring();
-        if ((traced & trace_bit(trace.kind)) != 0) {
-            out.ring.traces.push_back(trace);
-        }
-    }
-    if (decisions.gives_up_quorum) {
-        layer.on_adrift();
+    for (const Trace& each : decisions.traces) {
+        trace(each, out);
     }
     for (const Input& input : decisions.for_ring) {
         step_ring(now, input, out);
     }
+}
+
+void Stack::Parts::trace(Trace trace, StackEffects& out) const {
+    trace.ring = node.ring();
+    if ((traced & trace_bit(trace.kind)) != 0) {
+        out.ring.traces.push_back(trace);
+    }
+}
+
+// Before each input, so that a node that was paused checks its lease before it answers; and after.
+void Stack::Parts::follow_leases(Instant now, StackEffects& out) {
+    if (!link || !running) {
+        return;
+    }
+    link::Leases& leases = link->leases();
+    if (leases.changed(now)) {
+        layer.on_grants(leases.take_grants(now));
+    }
+    if (const auto supporters = layer.take_lease_ended()) {
+        trace({.kind = TraceKind::kContactLost, .ring = {}, .a = *supporters}, out);
+        link->set_needs_ring(node.state() == State::kOperational);
+    }
+    if (layer.synchronising()) {
+        layer.hold_barrier(leases.barrier_at(now));
+    }
+}
+
+void Stack::Parts::deliver(Instant now, const Delivery& delivery, StackEffects& out) {
+    layer.on_delivery(delivery);
+    const auto* change = std::get_if<Configuration>(&delivery);
+    if (!link || change == nullptr) {
+        return;
+    }
+    if (change->kind == Configuration::Kind::kRegular) {
+        link->set_needs_ring(false);
+        link->leases().on_ring(now, change->ring.seq, change->members, out.ring.datagrams);
+    }
+    follow_leases(now, out);
 }
 
 // Replaces the ring's datagrams from `first` on by those for the wire.
@@ -135,7 +172,7 @@ void Stack::Parts::step_ring(Instant now, const Input& input, StackEffects& out)
     ring_wake = out.ring.wake_at;
     announced = announced && layer.source().backlog() > 0;
     for (std::size_t i = first; i < out.ring.deliveries.size(); ++i) {
-        layer.on_delivery(out.ring.deliveries[i]);
+        deliver(now, out.ring.deliveries[i], out);
     }
     if (out.ring.adrift) {
         layer.on_adrift();
@@ -182,6 +219,7 @@ void Stack::add(Door& door) { parts_->layer.add(door); }
 void Stack::step(Instant now, const StackInput& input, StackEffects& out) {
     GroupLayer& layer = parts_->layer;
     layer.begin_step(now, out);
+    parts_->follow_leases(now, out);
     if (const auto* ring_input = std::get_if<Input>(&input)) {
         parts_->on_input(now, *ring_input, out);
     } else if (const auto* request = std::get_if<ClientRequest>(&input)) {
@@ -195,10 +233,12 @@ void Stack::step(Instant now, const StackInput& input, StackEffects& out) {
     } else if (const auto* networks = std::get_if<SetNetworks>(&input)) {
         parts_->set_networks(now, networks->config, out);
     }
+    parts_->follow_leases(now, out);
     parts_->announce_backlog(now, out);
     out.ring.wake_at = earlier(parts_->ring_wake, layer.wake_at());
     if (parts_->link && parts_->running) {
         out.ring.wake_at = earlier(out.ring.wake_at, parts_->link->deadline());
+        out.ring.wake_at = earlier(out.ring.wake_at, parts_->link->leases().deadline());
     }
 }
 

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <utility>
 #include <vector>
 
 #include "totem/group/packer.h"
@@ -46,6 +47,12 @@ class StackOutbox final : public Outbox {
     void notice(Notice notice) override;
     void request_host(HostRequest request) override;
     void wake_at(ServiceId service, Instant when) override;
+    void lease_ended(std::size_t supporters) override { lease_ended_ = supporters; }
+
+    // What lease_ended() was told since the last call.
+    [[nodiscard]] std::optional<std::size_t> take_lease_ended() noexcept {
+        return std::exchange(lease_ended_, std::nullopt);
+    }
 
     [[nodiscard]] ServiceTraffic& traffic() noexcept { return traffic_; }
     [[nodiscard]] const ServiceTraffic& traffic() const noexcept { return traffic_; }
@@ -70,6 +77,7 @@ class StackOutbox final : public Outbox {
     Instant now_{};
     Lane lane_ = Lane::kNormal;
     std::uint64_t features_ = 0;
+    std::optional<std::size_t> lease_ended_;
     ServiceTraffic traffic_;
     std::vector<ServiceWake> wakes_;  // one per service at most
 };

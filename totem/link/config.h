@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "totem/core/types.h"
@@ -37,6 +38,13 @@ struct Config {
     std::uint64_t incarnation = 1;
 
     [[nodiscard]] bool redundant() const noexcept { return networks.size() > 1; }
+    [[nodiscard]] std::optional<std::size_t> index_of(LinkId link) const {
+        const auto found = std::ranges::find(networks, link, &Network::id);
+        if (found == networks.end()) {
+            return std::nullopt;
+        }
+        return static_cast<std::size_t>(found - networks.begin());
+    }
 };
 
 // Chosen so that both ends report a dead path within half of the token timeout.

@@ -48,12 +48,11 @@ void FailureDetector::review(Instant now, std::span<const NodeId> members, Decis
     probation_.review(now, on, out.traces);
     table_->announce(probation_.withdrawal(), on && steady());
     Findings findings;
-    findings.in_contact.reserve(table_->contacts().size());
     for (const Contact& contact : table_->contacts()) {
         if (on && contact.judged()) {
             judge(now, contact, findings);
-        } else {
-            findings.in_contact.push_back(contact.node);
+        } else if (contact.node != settings_->config.self) {
+            ++findings.in_contact;
         }
     }
     decide(now, std::move(findings), out);
@@ -80,7 +79,8 @@ void FailureDetector::judge(Instant now, const Contact& contact, Findings& findi
             findings.overdue = true;
         }
     } else if (!reached(now, std::max(lapse, grace))) {
-        findings.in_contact.push_back(contact.node);
+        ++findings.in_contact;
+        findings.doubtful = findings.doubtful || (candidate && lapse - now < timing.contact / 2);
         if (candidate && contact.withdrawal != Withdrawal::kNone &&
             contact.echoed_at >= found->since) {
             findings.withdrawn.push_back(contact.node);
@@ -89,28 +89,19 @@ void FailureDetector::judge(Instant now, const Contact& contact, Findings& findi
         findings.silent.push_back(contact.node);
         const Duration wait = TOTEM_MUTANT(excluded_too_late) ? timing.contact : 2 * timing.unit;
         const Instant due = std::max({lapse + wait, grace, excused_until_});
-        // They go together, so each must have had its time to give up quorum.
-        findings.overdue = reached(now, due) && (findings.overdue || findings.silent.size() == 1);
+        findings.overdue = reached(now, due) || findings.overdue;
     }
 }
 
-// All silent candidates go at once. A node that is cut off must not accuse them one by one, in case
-// its first join gets through.
+// All silent candidates go at once: the two intervals of waiting have let them all lapse. A node
+// that is cut off must not accuse them one by one, in case its first join gets through.
 void FailureDetector::decide(Instant now, Findings findings, Decisions& out) {
-    const Config& config = settings_->config;
-    const bool all_present = findings.in_contact.size() == table_->contacts().size();
-    if (!all_present && !TOTEM_MUTANT(loser_keeps_quorum) &&
-        !votes_->keeps_quorum(findings.in_contact) && votes_->keeps_quorum(config.nodes)) {
-        out.gives_up_quorum = owes_gather_ = true;
-        out.traces.push_back(
-            {.kind = TraceKind::kContactLost, .ring = {}, .a = findings.in_contact.size()});
-    }
-    if (owes_gather_ && findings.silent.empty()) {
-        owes_gather_ = false;
+    if (needs_ring_ && findings.silent.empty() && !findings.doubtful) {
+        needs_ring_ = false;
         out.for_ring.emplace_back(ForceGather{GatherReason::kQuorumLapsed});
     }
     if (findings.overdue) {
-        if (findings.in_contact.size() == 1 && findings.silent.size() > 1) {
+        if (findings.in_contact == 0 && findings.silent.size() > 1) {
             probation_.on_isolated(now, out.traces);
         }
         out.for_ring.emplace_back(Exclude{std::move(findings.silent), FailCause::kSilent});

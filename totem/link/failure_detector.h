@@ -1,9 +1,7 @@
-// FailureDetector: decides from the contact table when this node gives up quorum, and whom the ring
-// excludes without waiting for Totem's own timers.
+// FailureDetector: decides from the contact table whom the ring excludes without waiting for
+// Totem's own timers, and when a node whose lease has ended asks for a new ring.
 //
-// Contact is measured in both directions, so both sides of a cut see it end at the same time, give
-// or take two heartbeat intervals. Quorum is given up after the contact timeout, and nodes are
-// excluded two intervals later. The side that loses quorum therefore knows first.
+// It only makes exclusion quick. That an excluded node has given up quorum is up to leases.h.
 #pragma once
 
 #include <optional>
@@ -30,7 +28,6 @@ class QuorumTest {
 };
 
 struct Decisions {
-    bool gives_up_quorum = false;  // until the next configuration
     std::vector<Input> for_ring;
     std::vector<Trace> traces;
 };
@@ -42,8 +39,8 @@ class FailureDetector {
 
     // The nodes (ascending) with which this one forms a ring, or has formed one.
     void set_candidates(Instant now, std::span<const NodeId> nodes);
-    // This node has sent a join, so a new configuration will follow.
-    void on_gathering() noexcept { owes_gather_ = false; }
+    // Whether quorum was given up, and no new configuration is on its way.
+    void set_needs_ring(bool needs) noexcept { needs_ring_ = needs; }
     // With new timers, old contact proves nothing.
     void on_new_settings(Instant now);
     void on_own_pause(Instant now, Duration length);
@@ -63,10 +60,11 @@ class FailureDetector {
     };
     // What one review finds; all lists ascend.
     struct Findings {
-        std::vector<NodeId> in_contact;  // with this node
-        std::vector<NodeId> silent;      // candidates
-        std::vector<NodeId> withdrawn;   // candidates
-        bool overdue = false;            // one of `silent` is to be excluded now
+        std::size_t in_contact = 0;     // other nodes
+        std::vector<NodeId> silent;     // candidates
+        std::vector<NodeId> withdrawn;  // candidates
+        bool overdue = false;           // one of `silent` is to be excluded now
+        bool doubtful = false;          // a candidate is silent, or may soon be
     };
 
     void judge(Instant now, const Contact& contact, Findings& findings);
@@ -80,8 +78,8 @@ class FailureDetector {
     const QuorumTest* votes_;
     Probation probation_;
     std::vector<Candidate> candidates_;
-    Instant excused_until_{};   // this node was paused, and excludes nobody before then
-    bool owes_gather_ = false;  // quorum was given up, and only a new ring brings it back
+    Instant excused_until_{};  // this node was paused, and excludes nobody before then
+    bool needs_ring_ = false;
     std::optional<Instant> review_at_;
 };
 

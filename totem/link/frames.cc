@@ -18,10 +18,13 @@ constexpr std::size_t kHeartbeatBytes = kOriginBytes + 36;
 constexpr std::size_t kReportBytes = 12;
 
 constexpr std::size_t kContactBytes = 28;
+constexpr std::size_t kLeaseBytes = 41;
 constexpr unsigned kAgeBits = 5;
 
 constexpr std::uint32_t kMark = 0x00014C51;  // "QL", version 1, no flags
 constexpr std::size_t kMarkBytes = 8;
+constexpr std::size_t kMarkFlagsBytes = 4;  // behind the mark; release 94bb336 sends none
+constexpr std::uint32_t kLeasesBit = 1;
 constexpr std::size_t kMergeDetectBodyBytes = 12;  // these two: behind the sender's id
 constexpr std::size_t kJoinBodyBytes = 16;
 
@@ -130,6 +133,28 @@ bool read_contact(ByteReader& in, ContactReport& report) {
     return true;
 }
 
+void write_lease(ByteWriter& out, const LeaseReport& report) {
+    out.u64(report.sent_at);
+    out.u32(static_cast<std::uint32_t>(report.requested.count()));
+    out.u8(report.urgent ? kAnswerBit : 0);
+    out.u32(static_cast<std::uint32_t>(report.granted.count()));
+    out.u64(report.echoed_incarnation);
+    out.u64(report.echoed_time);
+    out.u64(report.member_since);
+}
+
+LeaseReport read_lease(ByteReader& in) {
+    LeaseReport report;
+    report.sent_at = in.u64();
+    report.requested = std::chrono::milliseconds{in.u32()};
+    report.urgent = (in.u8() & kAnswerBit) != 0;
+    report.granted = std::chrono::milliseconds{in.u32()};
+    report.echoed_incarnation = in.u64();
+    report.echoed_time = in.u64();
+    report.member_since = in.u64();
+    return report;
+}
+
 }  // namespace
 
 std::optional<LinkFrameType> peek_link_type(Bytes frame) noexcept {
@@ -137,7 +162,7 @@ std::optional<LinkFrameType> peek_link_type(Bytes frame) noexcept {
         return std::nullopt;
     }
     const LinkFrameType type{std::to_integer<std::uint8_t>(frame[3])};
-    if (type < LinkFrameType::kHeartbeat || type > LinkFrameType::kEnvelope) {
+    if (type < LinkFrameType::kHeartbeat || type > LinkFrameType::kLease) {
         return std::nullopt;
     }
     ByteReader in(frame);
@@ -169,6 +194,9 @@ std::optional<Heartbeat> decode_heartbeat(Bytes frame) {
     }
     if (in->left() >= kContactBytes && !read_contact(*in, heartbeat.contact.emplace())) {
         return std::nullopt;
+    }
+    if (in->left() >= kLeaseBytes) {
+        heartbeat.lease = read_lease(*in);
     }
     return heartbeat;
 }
@@ -219,6 +247,11 @@ std::optional<Envelope> decode_envelope(Bytes frame) {
     return envelope;
 }
 
+std::optional<LeaseFrame> decode_lease(Bytes frame) {
+    auto in = open_body(frame, LinkFrameType::kLease, kOriginBytes + kLeaseBytes);
+    return in ? std::optional(LeaseFrame{read_origin(frame, *in), read_lease(*in)}) : std::nullopt;
+}
+
 // Skips a join's lists, which take the ring long enough to check.
 std::optional<Introduction> decode_introduction(Bytes frame) {
     const auto type = peek_type(frame);
@@ -247,14 +280,17 @@ std::optional<Introduction> decode_introduction(Bytes frame) {
     in.skip(rest);
     introduction.marked = in.left() >= kMarkBytes && in.u32() == kMark;
     introduction.fingerprint = introduction.marked ? in.u32() : 0;
+    introduction.leases =
+        introduction.marked && in.left() >= kMarkFlagsBytes && (in.u32() & kLeasesBit) != 0;
     return introduction;
 }
 
-FrameRef mark(FramePool& pool, Bytes frame, std::uint32_t fingerprint) {
-    FrameRef marked = pool.allocate(frame.size() + kMarkBytes);
+FrameRef mark(FramePool& pool, Bytes frame, std::uint32_t fingerprint, bool leases) {
+    FrameRef marked = pool.allocate(frame.size() + kMarkBytes + kMarkFlagsBytes);
     ByteWriter out(copy_bytes(frame, marked.writable()));
     out.u32(kMark);
     out.u32(fingerprint);
+    out.u32(leases ? kLeasesBit : 0);
     return marked;
 }
 
@@ -268,8 +304,10 @@ void encode_envelope(const Envelope& envelope, std::span<std::byte, kEnvelopeByt
 
 FrameRef encode(FramePool& pool, const Heartbeat& heartbeat) {
     const auto& contact = heartbeat.contact;
+    const auto& lease = heartbeat.lease;
     FrameRef frame = pool.allocate(kHeartbeatBytes + kReportBytes * heartbeat.reports.size() +
-                                   (contact ? kContactBytes + contact->gossip.size() : 0));
+                                   (contact ? kContactBytes + contact->gossip.size() : 0) +
+                                   (contact && lease ? kLeaseBytes : 0));
     ByteWriter out(frame.writable());
     write_origin(out, LinkFrameType::kHeartbeat, heartbeat.origin);
     out.u64(heartbeat.sequence);
@@ -287,6 +325,9 @@ FrameRef encode(FramePool& pool, const Heartbeat& heartbeat) {
     if (contact) {
         write_contact(out, *contact);
     }
+    if (contact && lease) {
+        write_lease(out, *lease);
+    }
     return frame;
 }
 
@@ -303,6 +344,14 @@ FrameRef encode(FramePool& pool, const Probe& probe) {
     ByteWriter out(frame.writable());
     write_origin(out, LinkFrameType::kProbe, probe.origin);
     out.u8(probe.size.full ? kFullBit : 0);
+    return frame;
+}
+
+FrameRef encode(FramePool& pool, const LeaseFrame& lease) {
+    FrameRef frame = pool.allocate(kOriginBytes + kLeaseBytes);
+    ByteWriter out(frame.writable());
+    write_origin(out, LinkFrameType::kLease, lease.origin);
+    write_lease(out, lease.report);
     return frame;
 }
 

@@ -4,6 +4,7 @@
 // have. Decoding trusts nothing, and ignores trailing bytes so that a later release can add fields.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -22,6 +23,7 @@ enum class LinkFrameType : std::uint8_t {
     kProbe = 66,
     kFragment = 67,
     kEnvelope = 68,
+    kLease = 69,
 };
 
 // How good a direction of a path is now. The sender uses the paths with the lowest rank.
@@ -93,6 +95,25 @@ struct ContactReport {
     friend bool operator==(const ContactReport&, const ContactReport&) = default;
 };
 
+// A request for a grant, and a grant in return (leases.h).
+struct LeaseReport {
+    std::uint64_t sent_at = 0;              // nanoseconds on the sender's clock
+    std::chrono::milliseconds requested{};  // 0: the sender releases all grants of the receiver
+    bool urgent = false;                    // the sender's grant ends soon: please answer now
+    std::chrono::milliseconds granted{};    // 0: no grant, and the fields below are 0 too
+    std::uint64_t echoed_incarnation = 0;   // these two: of the request that is granted
+    std::uint64_t echoed_time = 0;
+    std::uint64_t member_since = 0;  // the receiver has been in the sender's rings since this one
+
+    friend bool operator==(const LeaseReport&, const LeaseReport&) = default;
+};
+
+// A lease report outside of a heartbeat. Unlike a heartbeat, it can be relayed.
+struct LeaseFrame {
+    Origin origin;  // its round is 0
+    LeaseReport report;
+};
+
 // Sent to one peer on every network at the same time.
 struct Heartbeat {
     Origin origin;
@@ -106,6 +127,7 @@ struct Heartbeat {
     ProbeSize probe;  // a probe of this size was sent just before, on this network; 0 bytes: none
     Reports reports;
     std::optional<ContactReport> contact;
+    std::optional<LeaseReport> lease;  // only after a contact report
 
     friend bool operator==(const Heartbeat&, const Heartbeat&) = default;
 };
@@ -145,6 +167,7 @@ struct Introduction {
     bool alone = false;   // a join that names only its sender, as after a start
     bool leaves = false;
     std::uint32_t fingerprint = 0;  // if marked: as in the sender's ContactReport
+    bool leases = false;            // it gives and needs grants
 };
 
 inline constexpr std::size_t kEnvelopeBytes = 23;
@@ -159,14 +182,16 @@ inline constexpr std::size_t kFragmentHeaderBytes = 23;
 [[nodiscard]] std::optional<Probe> decode_probe(Bytes frame);
 [[nodiscard]] std::optional<Fragment> decode_fragment(Bytes frame);
 [[nodiscard]] std::optional<Envelope> decode_envelope(Bytes frame);
+[[nodiscard]] std::optional<LeaseFrame> decode_lease(Bytes frame);
 [[nodiscard]] std::optional<Introduction> decode_introduction(Bytes frame);
 
-// A join or merge_detect with eight more bytes, which corosync and older releases ignore.
-[[nodiscard]] FrameRef mark(FramePool& pool, Bytes frame, std::uint32_t fingerprint);
+// A join or merge_detect with twelve more bytes, which corosync and older releases ignore.
+[[nodiscard]] FrameRef mark(FramePool& pool, Bytes frame, std::uint32_t fingerprint, bool leases);
 void encode_envelope(const Envelope& envelope, std::span<std::byte, kEnvelopeBytes> bytes);
 [[nodiscard]] FrameRef encode(FramePool& pool, const Heartbeat& heartbeat);
 [[nodiscard]] FrameRef encode(FramePool& pool, const Beacon& beacon);
 [[nodiscard]] FrameRef encode(FramePool& pool, const Probe& probe);
+[[nodiscard]] FrameRef encode(FramePool& pool, const LeaseFrame& lease);
 void encode_fragment_header(const Fragment& fragment,
                             std::span<std::byte, kFragmentHeaderBytes> bytes);
 

@@ -19,14 +19,6 @@ Bytes first_bytes(const Datagram& datagram) {
                                    : datagram.body.bytes();
 }
 
-std::optional<std::size_t> index_of(const Config& config, LinkId link) {
-    const auto found = std::ranges::find(config.networks, link, &Network::id);
-    if (found == config.networks.end()) {
-        return std::nullopt;
-    }
-    return static_cast<std::size_t>(found - config.networks.begin());
-}
-
 void pass_up(std::optional<Received> frame, Effects& out) {
     if (frame) {
         out.frames.push_back(*std::move(frame));
@@ -41,9 +33,10 @@ Layer::Layer(Instant now, const Config& config, FramePool& pool, const QuorumTes
       table_(now, settings_),
       detector_(settings_, table_, votes),
       admission_(settings_, table_),
-      prober_(settings_, table_, pool),
       router_(settings_, pool),
       relay_(settings_, table_, router_, pool),
+      leases_(now, settings_, router_, relay_, pool),
+      prober_(settings_, table_, leases_, pool),
       reassembler_(pool) {
     Effects none;  // no peer has been heard yet, so nothing is sent or reported
     reconfigure(now, config, none);
@@ -55,7 +48,7 @@ void Layer::reconfigure(Instant now, const Config& config, Effects& out) {
     Config next = config;
     next.incarnation = settings_.config.incarnation;
     for (Network& network : next.networks) {
-        const auto old = index_of(settings_.config, network.id);
+        const auto old = settings_.config.index_of(network.id);
         network.up = old ? settings_.config.networks[*old].up : network.up;
     }
     std::ranges::sort(next.nodes);
@@ -63,6 +56,7 @@ void Layer::reconfigure(Instant now, const Config& config, Effects& out) {
     if (table_.reconfigure()) {
         detector_.on_new_settings(now);
     }
+    leases_.reconfigure(now);
 
     std::vector<Peer> peers;
     for (const NodeId node : next.nodes) {
@@ -82,7 +76,7 @@ void Layer::reconfigure(Instant now, const Config& config, Effects& out) {
 }
 
 void Layer::on_interface(Instant now, const LinkChange& change, Effects& out) {
-    if (const auto network = index_of(settings_.config, change.link)) {
+    if (const auto network = settings_.config.index_of(change.link)) {
         settings_.config.networks[*network].up = change.up;
         prober_.suspect(true);
         const std::size_t first = out.changes.size();
@@ -134,7 +128,8 @@ void Layer::send(Instant now, const Datagram& datagram, Effects& out) {
     } else {
         Datagram control = datagram;
         if (*type == FrameType::kJoin || *type == FrameType::kMergeDetect) {
-            control.body = mark(*pool_, datagram.body.bytes(), table_.fingerprint());
+            control.body =
+                mark(*pool_, datagram.body.bytes(), table_.fingerprint(), leases_.enabled());
         } else if (*type == FrameType::kHoldCancel && all_capable_) {
             repeater_.on_cancel_sent(now, datagram);
         }
@@ -152,7 +147,8 @@ void Layer::follow_membership(Instant now, FrameType type, Bytes frame, Effects&
         NodeList candidates = join->proc.minus(join->failed);
         candidates.sort();
         detector_.set_candidates(now, candidates.view());
-        detector_.on_gathering();
+        detector_.set_needs_ring(false);
+        leases_.set_candidates(candidates.view());
         return;
     }
     const auto commit = decode_commit_token(frame);
@@ -251,6 +247,7 @@ void Layer::on_introduction(Instant now, const Introduction& introduction, Effec
     const Contact& contact = *table_.find(peer->node());
     const bool known = contact.capable && !contact.left;
     table_.on_introduction(now, introduction);
+    leases_.set_support(peer->node(), introduction.leases);
     if (introduction.marked && !introduction.leaves) {
         const bool greets = introduction.alone || table_.wants_answer(now, contact);
         if (greets && table_.take_extra_heartbeat(peer->node())) {
@@ -291,12 +288,12 @@ void Layer::receive_link_frame(Instant now, LinkFrameType type, const Received& 
                                Effects& out) {
     const Bytes bytes = received.frame.bytes();
     Peer* peer = find_peer(claimed_sender(bytes));
-    const auto network = index_of(settings_.config, received.link);
+    const auto network = settings_.config.index_of(received.link);
     if (peer == nullptr || !network ||
         (received.source != kNoNode && received.source != peer->node())) {
         return;
     }
-    if (type == LinkFrameType::kEnvelope) {
+    if (type == LinkFrameType::kEnvelope || type == LinkFrameType::kLease) {
         receive_carried(now, received, out);
         return;
     }
@@ -333,13 +330,15 @@ void Layer::receive_link_frame(Instant now, LinkFrameType type, const Received& 
         std::min(*round_at_, std::max(now, prober_.next_round(peer->wants_fast_rounds(now))));
 }
 
-// A frame of the ring, or an envelope around one.
+// A frame of the ring or a lease frame, or an envelope around one.
 void Layer::receive_carried(Instant now, const Received& received, Effects& out) {
-    if (peek_link_type(received.frame.bytes()) != LinkFrameType::kEnvelope) {
-        receive_ring_frame(now, received, out);
-    } else if (withdrawn()) {
-        return;
-    } else if (const auto inner = relay_.receive(now, received, out.datagrams)) {
+    std::optional<Received> inner = received;
+    if (peek_link_type(received.frame.bytes()) == LinkFrameType::kEnvelope) {
+        inner = withdrawn() ? std::nullopt : relay_.receive(now, received, out.datagrams);
+    }
+    if (inner && peek_link_type(inner->frame.bytes()) == LinkFrameType::kLease) {
+        leases_.receive(now, *inner, out.datagrams);
+    } else if (inner) {
         receive_ring_frame(now, *inner, out);
     }
 }
@@ -353,6 +352,7 @@ bool Layer::on_heartbeat(Instant now, Peer& peer, std::size_t network, const Hea
         (heartbeat.urgent || (first_contact && was_silent))) {
         prober_.suspect(false);
     }
+    leases_.on_report(now, heartbeat.origin, heartbeat.lease, out.datagrams);
     if (!heartbeat.contact) {
         return false;
     }
@@ -406,6 +406,7 @@ void Layer::wake(Instant now, Effects& out) {
     detector_.review(now, members_, out.decisions);
     if (round) {
         prober_.begin_round(now, out.datagrams);
+        leases_.tick(now, out.datagrams);
     }
     const std::size_t first = out.changes.size();
     for (Peer& peer : peers_) {
@@ -440,7 +441,7 @@ void Layer::replan(Instant now, Effects& out, std::size_t first) {
     }
     for (PathChange& change : std::span(out.changes).subspan(first)) {
         PathStatus& status = change.status;
-        status.in_use = router_.in_use(status.peer)[*index_of(settings_.config, status.link)];
+        status.in_use = router_.in_use(status.peer)[*settings_.config.index_of(status.link)];
     }
     schedule(now);
 }

@@ -1,6 +1,7 @@
 // The link layer: it lies between the ring and 1 to 8 networks, and makes them look like one
 // network on which every node reaches every other, directly or through relays. It also tells the
-// ring which nodes have fallen silent. docs/internals/link-layer.md has the protocol.
+// ring which nodes have fallen silent, and keeps the leases on which quorum rests.
+// docs/internals/link-layer.md has the protocol.
 //
 // Like every core it has no clock and no I/O. Each call appends to Effects; the owner passes the
 // frames to the ring, sends the datagrams, and calls wake() at deadline().
@@ -18,6 +19,7 @@
 #include "totem/link/contact_table.h"
 #include "totem/link/failure_detector.h"
 #include "totem/link/fragments.h"
+#include "totem/link/leases.h"
 #include "totem/link/path.h"
 #include "totem/link/peer.h"
 #include "totem/link/prober.h"
@@ -55,6 +57,11 @@ class Layer {
     void wake(Instant now, Effects& out);
     [[nodiscard]] std::optional<Instant> deadline() const;
 
+    // The owner tells it of each installed ring, and passes its grants on to the services.
+    [[nodiscard]] Leases& leases() noexcept { return leases_; }
+    // Whether quorum was given up for lack of grants, so that only a new ring brings it back.
+    void set_needs_ring(bool needs) noexcept { detector_.set_needs_ring(needs); }
+
     [[nodiscard]] bool any_interface_up() const;
     // Ascending by peer, then by network.
     [[nodiscard]] std::vector<PathStatus> paths() const;
@@ -90,9 +97,10 @@ class Layer {
     ContactTable table_;
     FailureDetector detector_;
     Admission admission_;
-    Prober prober_;
     Router router_;
     Relay relay_;
+    Leases leases_;
+    Prober prober_;
     Reassembler reassembler_;
     std::optional<Instant> fragment_at_;  // the last one came; incomplete frames may be left
     TokenGate gate_;

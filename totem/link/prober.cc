@@ -65,6 +65,7 @@ void Prober::send_heartbeats(Instant now, Peer& peer, bool in_round, std::vector
         heartbeat.sequence = sequence_;
         heartbeat.urgent = in_round && urgent_;
         heartbeat.contact = table_->report(now, peer.node());
+        heartbeat.lease = leases_->report(now, peer.node());
         if (in_round && peer.reachable() && settings_->config.probes_mtu) {
             heartbeat.probe = send_probes(peer, network, out);
         }

@@ -10,6 +10,7 @@
 
 #include "totem/core/effects.h"
 #include "totem/link/contact_table.h"
+#include "totem/link/leases.h"
 #include "totem/link/peer.h"
 
 namespace totem::link {
@@ -17,8 +18,8 @@ namespace totem::link {
 class Prober {
   public:
     // All must outlive the prober.
-    Prober(const Settings& settings, ContactTable& table, FramePool& pool)
-        : settings_(&settings), table_(&table), pool_(&pool) {}
+    Prober(const Settings& settings, ContactTable& table, Leases& leases, FramePool& pool)
+        : settings_(&settings), table_(&table), leases_(&leases), pool_(&pool) {}
 
     // The ring has lost a frame: send a round with probes as soon as the rate limit allows.
     // `ask_peers` makes the peers do the same, which tests the other direction.
@@ -41,6 +42,7 @@ class Prober {
 
     const Settings* settings_;
     ContactTable* table_;
+    Leases* leases_;
     FramePool* pool_;
     std::uint64_t round_ = 0;
     std::uint64_t sequence_ = 0;

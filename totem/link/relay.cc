@@ -34,6 +34,10 @@ void Relay::send(const Datagram& datagram, std::vector<Datagram>& out) {
     }
 }
 
+bool Relay::carries(NodeId to) const {
+    return std::ranges::find(routes_, to, &Route::to) != routes_.end();
+}
+
 std::optional<Received> Relay::receive(Instant now, const Received& received,
                                        std::vector<Datagram>& out) {
     const NodeId self = settings_->config.self;

@@ -24,6 +24,7 @@ class Relay {
     void plan(Instant now);
     // Appends a copy for each receiver of `datagram` that needs one.
     void send(const Datagram& datagram, std::vector<Datagram>& out);
+    [[nodiscard]] bool carries(NodeId to) const;
     // Returns the ring's frame if the envelope is for this node, and forwards it otherwise.
     [[nodiscard]] std::optional<Received> receive(Instant now, const Received& received,
                                                   std::vector<Datagram>& out);

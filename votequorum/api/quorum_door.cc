@@ -1,6 +1,7 @@
 #include "votequorum/api/quorum_door.h"
 
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "totem/api/layout.h"
@@ -37,6 +38,7 @@ constexpr std::uint32_t kReplyGetType = 4;
 constexpr std::uint32_t kReplyModelGetType = 5;
 constexpr std::uint32_t kEventQuorumV1 = 6;
 constexpr std::uint32_t kEventNodelistV1 = 7;
+constexpr std::uint32_t kEventLease = 64;  // Quorate's own
 
 constexpr std::size_t kRequestBytes = 16;
 constexpr std::size_t kRequestWithNumberBytes = 24;
@@ -99,7 +101,7 @@ bool QuorumDoor::on_request(ConnectionId connection, std::span<const std::byte> 
             track_start(connection, number, out);
             break;
         case Request::kTrackStop:
-            clients_[connection].tracks = false;
+            clients_[connection].tracks = clients_[connection].wants_lease = false;
             out.send(bare_reply(connection, kReplyTrackStop, CsError::kOk));
             break;
         case Request::kGetType:
@@ -139,6 +141,8 @@ void QuorumDoor::choose_model(ConnectionId connection, std::uint32_t model, Outb
 
 void QuorumDoor::track_start(ConnectionId connection, std::uint32_t flags, Outbox& out) {
     Client& client = clients_[connection];
+    client.wants_lease = (flags & kTrackLease) != 0;
+    on_lease(out);
     if (wants_current(flags)) {
         if (client.model == 1) {
             MembershipChange current = service_.membership();
@@ -179,7 +183,25 @@ void QuorumDoor::on_membership(const MembershipChange& change, Outbox& out) {
     }
 }
 
+// The time is absolute, so an event that has waited in a queue promises no more than it should.
+void QuorumDoor::on_lease(Outbox& out) {
+    constexpr std::size_t kBytes = 32;
+    for (auto& [connection, client] : clients_) {
+        if (!client.wants_lease) {
+            continue;
+        }
+        const totem::Instant end = service_.lease_end();
+        if (std::exchange(client.lease_end, end) != end) {
+            MessageBuilder event(connection, ClientMessage::Kind::kEvent, kEventLease, kBytes,
+                                 out.pool());
+            event.u64(24, static_cast<std::uint64_t>(end.time_since_epoch().count()));
+            out.send(event.take());
+        }
+    }
+}
+
 void QuorumDoor::on_quorum(const QuorumView& view, Outbox& out) {
+    on_lease(out);
     for (const auto& [connection, client] : clients_) {
         if (client.tracks && (view.quorate || !TOTEM_MUTANT(quorum_loss_untold))) {
             send_quorum(connection, client, view, out);

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <span>
 
 #include "totem/group/service.h"
@@ -38,10 +39,13 @@ class QuorumDoor final : public totem::group::Door, private QuorumListener {
     struct Client {
         std::uint32_t model = 0;
         bool tracks = false;
+        bool wants_lease = false;
+        std::optional<totem::Instant> lease_end;  // as last sent
     };
 
     void on_membership(const MembershipChange& change, totem::group::Outbox& out) override;
     void on_quorum(const QuorumView& view, totem::group::Outbox& out) override;
+    void on_lease(totem::group::Outbox& out) override;
 
     void answer_number(totem::group::ConnectionId connection, std::uint32_t id,
                        std::uint32_t number, totem::group::Outbox& out) const;

@@ -48,6 +48,12 @@ void QuorumService::provide(QuorumView view, Phase phase, Outbox& out) {
     }
 }
 
+void QuorumService::on_lease_changed(Outbox& out) {
+    if (listener_ != nullptr) {
+        listener_->on_lease(out);
+    }
+}
+
 void QuorumService::on_configuration(const Configuration& change, Outbox& out) {
     static_cast<void>(out);
     if (change.kind == Configuration::Kind::kTransitional) {

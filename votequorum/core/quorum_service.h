@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "totem/group/service.h"
+#include "votequorum/core/lease.h"
 
 namespace votequorum {
 
@@ -43,6 +44,8 @@ class QuorumListener {
 
     virtual void on_membership(const MembershipChange& change, totem::group::Outbox& out) = 0;
     virtual void on_quorum(const QuorumView& view, totem::group::Outbox& out) = 0;
+    // QuorumService::lease_end() may have changed.
+    virtual void on_lease(totem::group::Outbox& /*out*/) {}
 };
 
 class QuorumService final : public totem::group::Service {
@@ -62,6 +65,14 @@ class QuorumService final : public totem::group::Service {
     enum class Phase : std::uint8_t { kChanging, kSettled };
     void provide(QuorumView view, Phase phase, totem::group::Outbox& out);
 
+    // The provider's lease, which must live as long as clients are served.
+    void set_lease(const Lease& lease) noexcept { lease_ = &lease; }
+    void on_lease_changed(totem::group::Outbox& out);
+
+    // As Lease::end().
+    [[nodiscard]] totem::Instant lease_end() const {
+        return lease_ != nullptr ? lease_->end() : totem::Instant::max();
+    }
     [[nodiscard]] Model model() const noexcept { return model_; }
     [[nodiscard]] const QuorumView& view() const noexcept { return view_; }
     // Of the last completed synchronisation.
@@ -84,6 +95,7 @@ class QuorumService final : public totem::group::Service {
   private:
     const Model model_;
     QuorumListener* listener_ = nullptr;
+    const Lease* lease_ = nullptr;
     QuorumView view_;
     totem::RingId noticed_;  // the members of this ring are in the log
     MembershipChange membership_;

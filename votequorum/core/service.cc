@@ -36,6 +36,7 @@ VoteQuorum::VoteQuorum(const Options& options, QuorumService& quorum)
       own_votes_(options.votes),
       told_expected_(ballot_.all_votes()) {
     TOTEM_CHECK(quorum.model() == QuorumService::Model::kSet);
+    quorum.set_lease(lease_);
 }
 
 // ---- configuration changes and their synchronisation --------------------------------------------
@@ -128,16 +129,12 @@ void VoteQuorum::on_adrift(Outbox& out) {
     if (TOTEM_MUTANT(adrift_unheard) || std::exchange(adrift_, true)) {
         return;
     }
-    if (ballot_.quorate()) {
-        Notice notice;
-        notice.kind = Notice::Kind::kAdrift;
-        notice.ring = ring_;
-        out.notice(std::move(notice));
-    }
+    tell_of_adrift(out);
     decide(Report::kChanges, out);
 }
 
 void VoteQuorum::decide(Report report, Outbox& out) {
+    lose_lease(out);
     const bool settled = phase_ == Phase::kSettled && !adrift_;
     const bool was_waiting = ballot_.waiting_for_all();
     const bool lost = adrift_ || presence_ != Presence::kStaying;

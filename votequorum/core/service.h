@@ -11,6 +11,7 @@
 //  synchronisation complete    quorum can be gained; always a report with the new ring's id (Q5)
 //  overtaken after its turn    others may have completed it: Ballot::assume_completed()
 //  others may have a new ring  not quorate until the next configuration (Service::on_adrift)
+//  the lease has ended         likewise
 //  between                     records and administrators' commands take effect as they are ordered
 //
 // Records and commands name no ring, yet are only true of one: they are dropped when their ring
@@ -33,6 +34,7 @@
 #include "totem/group/service.h"
 #include "votequorum/core/ballot.h"
 #include "votequorum/core/device.h"
+#include "votequorum/core/lease.h"
 #include "votequorum/core/pending_commands.h"
 #include "votequorum/core/quorum_service.h"
 
@@ -152,6 +154,17 @@ class VoteQuorum final : public totem::group::Service {
                     totem::group::Outbox& out) override;
     void on_wake(totem::group::Outbox& out) override;
     void on_adrift(totem::group::Outbox& out) override;
+    void on_grants(std::span<const totem::link::Grant> grants, totem::group::Outbox& out) override {
+        lease_.set(grants);
+        if (lose_lease(out)) {
+            decide(Report::kChanges, out);
+        }
+        quorum_.on_lease_changed(out);
+    }
+    // The votes of other members are not known before the synchronisation.
+    [[nodiscard]] bool may_be_quorate(std::span<const totem::NodeId> members) const override {
+        return members.size() > 1 || lease_.quorate_alone();
+    }
     [[nodiscard]] bool keeps_quorum(std::span<const totem::NodeId> members) const override {
         return ballot_.quorate_with(members);
     }
@@ -210,9 +223,23 @@ class VoteQuorum final : public totem::group::Service {
     void tell_of_fewer_votes(std::string_view option, std::uint32_t before,
                              totem::group::Outbox& out) const;
     void tell_of_more_votes(totem::group::Outbox& out);
+    void tell_of_adrift(totem::group::Outbox& out) const;
+    // True: the lease does not cover what decide() would find, so this node is adrift from now on.
+    bool lose_lease(totem::group::Outbox& out) {
+        const bool settled = phase_ == Phase::kSettled;
+        if (adrift_ ||
+            lease_.covers(out.now(), settled ? Ballot::Gain::kAllowed : Ballot::Gain::kForbidden)) {
+            return false;
+        }
+        adrift_ = true;
+        tell_of_adrift(out);
+        out.lease_ended(lease_.supporters(out.now()));
+        return true;
+    }
     void tell_of_waiting(totem::group::Outbox& out) const;
 
     Ballot ballot_;
+    Lease lease_{ballot_};
     Device device_;
     QuorumService& quorum_;
     VoteListener* listener_ = nullptr;

@@ -45,6 +45,15 @@ void VoteQuorum::tell_of_fewer_votes(std::string_view option, std::uint32_t befo
     out.notice(std::move(notice));
 }
 
+void VoteQuorum::tell_of_adrift(Outbox& out) const {
+    if (ballot_.quorate()) {
+        Notice notice;
+        notice.kind = Notice::Kind::kAdrift;
+        notice.ring = ring_;
+        out.notice(std::move(notice));
+    }
+}
+
 void VoteQuorum::tell_of_waiting(Outbox& out) const {
     if (ballot_.waiting_for_all()) {
         Notice notice;

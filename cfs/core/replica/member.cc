@@ -19,6 +19,7 @@ client::GroupClientOptions client_options(const Member::Options& options) {
     client::GroupClientOptions made;
     made.group = kGroupName;
     made.watched = kForeignGroupName;
+    made.lease = true;
     made.pid = options.pid;
     made.queue_max = kQueueMax;
     made.queue_bytes_max = kQueueBytesMax;
@@ -116,7 +117,7 @@ void Member::hear(Instant now, const std::vector<client::News>& news, MemberEffe
         } else if (const auto* message = std::get_if<client::Message>(&each)) {
             heard_.push_back({message->sender, {message->bytes.begin(), message->bytes.end()}});
         } else if (const auto* quorum = std::get_if<client::QuorumChanged>(&each)) {
-            had_quorum_ = quorum->notification.quorate;
+            had_quorum_ = quorum->notification.quorate && !client_.lease_ended();
             drive(now, TOTEM_MUTANT(quorum_gained_unheard) ? QuorumIs{} : this->quorum(), out);
         } else if (const auto* watched = std::get_if<client::WatchedAre>(&each)) {
             drive(now, foreign_of(*watched), out);

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "cfs/core/tree/state.h"
+#include "cfs/daemon/instants.h"
 
 namespace {
 
@@ -32,6 +33,13 @@ constexpr std::array kRefusing{
     Obstacle::kStarting, Obstacle::kNoQuorum,    Obstacle::kForeign, Obstacle::kInsufficient,
     Obstacle::kBehind,   Obstacle::kConflict,    Obstacle::kVoting,  Obstacle::kEarlierVotes,
     Obstacle::kNewer,    Obstacle::kStoreFailed, Obstacle::kStopped};
+
+TEST_F(PublishedTest, NothingIsShownAsWritableOnceTheLeaseHasEnded) {
+    published_.publish_lease_end(cfs::clock_now() + std::chrono::hours{1});
+    EXPECT_TRUE(after(Obstacle::kNone).writable);
+    published_.publish_lease_end(cfs::clock_now());
+    EXPECT_FALSE(published_.writable());
+}
 
 TEST_F(PublishedTest, NothingIsAskedForBeforeTheFirstStatus) {
     EXPECT_FALSE(published_.writable());

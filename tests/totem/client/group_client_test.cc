@@ -83,6 +83,38 @@ TEST_F(GroupClientTest, JoinsAndFollowsMembers) {
     EXPECT_TRUE(host(3).take<totem::client::QuorumChanged>().back().quorate);
 }
 
+TEST_F(GroupClientTest, QuorumLastsOnlyAsLongAsTheDaemonConfirmsItsLease) {
+    using std::chrono::seconds;
+    auto leasing = options(101);
+    leasing.lease = true;
+    hosts.front() = std::make_unique<Host>(ring, 1, leasing);
+    join_all();
+    EXPECT_EQ(host(1).client.lease_end(), totem::Instant::max());
+    const auto grant = [this](std::uint32_t node, seconds first, seconds second) {
+        const std::array<totem::link::Grant, 2> grants{
+            {{NodeId{3 - node}, totem::Instant{first}}, {NodeId{3}, totem::Instant{second}}}};
+        ring.at(node).votes.on_grants(grants, ring.at(node).out);
+        run();
+    };
+    const auto far = std::chrono::duration_cast<seconds>(ring.at(1).out.time.time_since_epoch());
+    grant(1, far + seconds{3}, far + seconds{2});
+    grant(2, far + seconds{3}, far + seconds{2});
+    EXPECT_EQ(host(1).wake_at, totem::Instant{far + seconds{3}}) << "one grant makes a quorum";
+    EXPECT_EQ(host(2).client.lease_end(), totem::Instant::max()) << "it has not asked";
+    host(1).wake();
+    EXPECT_FALSE(host(1).client.quorate());
+    EXPECT_FALSE(host(1).take<totem::client::QuorumChanged>().back().quorate);
+    grant(1, far + seconds{3}, far + seconds{5});
+    EXPECT_TRUE(host(1).take<totem::client::QuorumChanged>().at(0).quorate);
+
+    // A client that was paused reads old events first.
+    host(1).now = totem::Instant{far + seconds{10}};
+    grant(1, far + seconds{6}, far + seconds{6});
+    host(1).step(totem::client::Wake{});
+    grant(1, far + seconds{12}, far + seconds{12});
+    EXPECT_TRUE(host(1).take<totem::client::QuorumChanged>().empty());
+}
+
 TEST_F(GroupClientTest, EverybodyDeliversInOneOrderWithOwnTags) {
     join_all();
     for (std::uint64_t i = 0; i < 30; ++i) {

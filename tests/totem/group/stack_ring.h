@@ -94,6 +94,7 @@ class StackRing {
     }
 
     std::function<void(Member&)> after_step;
+    std::function<bool(std::uint32_t from, std::uint32_t to)> drops;
 
   private:
     struct Arrival {
@@ -138,7 +139,8 @@ class StackRing {
         for (auto& to : members_) {
             const bool meant =
                 datagram.to == totem::kNoNode ? to->id != from.id : to->id == datagram.to;
-            if (meant && to->alive && to->side == from.side) {
+            if (meant && to->alive && to->side == from.side &&
+                !(drops && drops(raw(from.id), raw(to->id)))) {
                 push(raw(to->id), Input(totem::Received{{}, to->pool.copy(bytes)}));
             }
         }

@@ -52,7 +52,7 @@ class Ring : public Fabric {
     bool undisturbed() {
         bool calm = true;
         for (unsigned node = 1; node <= nodes_; ++node) {
-            calm = calm && at(node).inputs.empty() && !at(node).gave_up_quorum;
+            calm = calm && at(node).inputs.empty();
         }
         return calm;
     }
@@ -88,11 +88,10 @@ TEST(Exclusion, TakesTheSameTimeAtAnySize) {
         EXPECT_EQ(ring.excluded(1), Nodes{}) << nodes;
         ring.run(kTimeout * 12 / 100);
         EXPECT_EQ(ring.excluded(1), Nodes{nodes}) << nodes;
-        EXPECT_EQ(ring.at(1).gave_up_quorum.has_value(), nodes == 2);
     }
 }
 
-TEST(Exclusion, TheSmallerSideGivesUpQuorumBeforeItIsExcluded) {
+TEST(Exclusion, BothSidesOfACutExcludeEachOther) {
     for (auto phase = 0ms; phase < 50ms; phase += 7ms) {
         Ring ring(5);
         ring.run(phase);
@@ -100,23 +99,17 @@ TEST(Exclusion, TheSmallerSideGivesUpQuorumBeforeItIsExcluded) {
         ring.run(2 * kTimeout);
         EXPECT_EQ(ring.excluded(3), (Nodes{1, 2}));
         EXPECT_EQ(ring.excluded(1), (Nodes{3, 4, 5}));
-        EXPECT_FALSE(ring.at(3).gave_up_quorum);
-        EXPECT_LE(ring.at(1).gave_up_quorum.value(), ring.at(3).inputs.at(0).first);
     }
 }
 
 TEST(Exclusion, AMemberThatFallsSilentLaterHasItsTimeToo) {
     Ring ring(5);
     ring.at(5).running = false;
-    ring.run(kTimeout / 10);
+    ring.run(kTimeout * 3 / 10);
     ring.isolate(4);
-    for (auto waited = 0ms; waited < kTimeout && !ring.at(4).gave_up_quorum; ++waited) {
-        ring.run(1ms);
-    }
-    ASSERT_TRUE(ring.at(4).gave_up_quorum);
-    ring.run(kTimeout / 20);
-    EXPECT_FALSE(ring.excluded(1).contains(4));
-    ring.run(kTimeout / 10);
+    ring.run(kTimeout * 9 / 10);
+    EXPECT_EQ(ring.excluded(1), Nodes{5});
+    ring.run(kTimeout * 21 / 100);
     EXPECT_EQ(ring.excluded(1), (Nodes{4, 5}));
 }
 
@@ -156,8 +149,8 @@ TEST(Exclusion, APausedNodeAccusesNobodyAndGathersToRegainQuorum) {
     ring.at(3).running = false;
     ring.run(3 * kTimeout);
     ring.at(3).running = true;
+    ring.at(3).layer->set_needs_ring(true);
     ring.run(2 * kTimeout);
-    EXPECT_TRUE(ring.at(3).gave_up_quorum);
     ASSERT_EQ(ring.at(3).inputs.size(), 1U);
     EXPECT_TRUE(std::holds_alternative<totem::ForceGather>(ring.at(3).inputs.front().second));
 }

@@ -39,7 +39,7 @@ class Fabric {
 
     struct Member final : totem::link::QuorumTest {
         [[nodiscard]] bool keeps_quorum(std::span<const NodeId> members) const override {
-            return !gave_up_quorum && 2 * members.size() > config.nodes.size();
+            return 2 * members.size() > config.nodes.size();
         }
 
         totem::link::Config config;
@@ -48,7 +48,6 @@ class Fabric {
         std::vector<totem::link::PathChange> changes;
         std::vector<totem::Trace> traces;
         std::vector<std::pair<Instant, totem::Input>> inputs;  // given to the ring
-        std::optional<Instant> gave_up_quorum;
         totem::NodeList failed;
         bool joins = true;  // after it is told to exclude nodes
         bool running = true;
@@ -92,9 +91,6 @@ class Fabric {
         member.traces.insert(member.traces.end(), decisions.traces.begin(), decisions.traces.end());
         for (const totem::Input& input : decisions.for_ring) {
             member.inputs.emplace_back(now_, input);
-        }
-        if (decisions.gives_up_quorum) {
-            member.gave_up_quorum = now_;
         }
         for (const totem::Datagram& datagram : out.datagrams) {
             transmit(node, datagram);

@@ -22,8 +22,8 @@ std::string hex(const totem::FrameRef& frame) {
 
 TEST(Frames, AHeartbeatHasTheDocumentedBytes) {
     totem::FramePool pool;
-    totem::link::Heartbeat heartbeat{{NodeId{2}, 3, 4}, 5,  6, true, false, 7, 8,
-                                     {0x5C0, true},     {}, {}};
+    totem::link::Heartbeat heartbeat{{NodeId{2}, 3, 4}, 5,  6,  true, false, 7, 8,
+                                     {0x5C0, true},     {}, {}, {}};
     heartbeat.reports.push_back({LinkId{1}, true, totem::link::Rank::kFaulty,
                                  totem::link::Rank::kGood, totem::link::Fault::kSmallMtu, 9, 0x102,
                                  0x304, 0x506});
@@ -59,11 +59,32 @@ TEST(Frames, AContactReportAnEnvelopeAndTheMarkHaveTheDocumentedBytes) {
     totem::Join join{.from = NodeId{2}, .system_from = NodeId{2}, .proc = {}, .failed = {}};
     join.proc.insert(NodeId{0x00014C51});  // an id that looks like the mark
     const totem::FrameRef plain = encode(pool, join);
-    const totem::FrameRef marked = totem::link::mark(pool, plain.bytes(), 7);
-    EXPECT_EQ(hex(marked), hex(plain) + "514c010007000000");
+    const totem::FrameRef marked = totem::link::mark(pool, plain.bytes(), 7, true);
+    EXPECT_EQ(hex(marked), hex(plain) + "514c01000700000001000000");
+    EXPECT_TRUE(totem::link::decode_introduction(marked.bytes()).value().leases);
+    const auto released = totem::link::decode_introduction(marked.bytes().first(plain.size() + 8));
+    EXPECT_TRUE(released.value().marked && !released.value().leases);
     EXPECT_FALSE(totem::link::decode_introduction(plain.bytes()).value().marked);
     EXPECT_TRUE(totem::link::decode_introduction(marked.bytes()).value().marked);
     EXPECT_EQ(totem::decode_join(marked.bytes()).value().proc, join.proc);
+}
+
+TEST(Frames, ALeaseReportHasTheDocumentedBytesAloneAndInAHeartbeat) {
+    totem::FramePool pool;
+    const totem::link::LeaseReport report{1, 2ms, true, 3ms, 4, 5, 6};
+    const std::string bytes =
+        "0100000000000000020000000103000000040000000000000005000000000000000600000000000000";
+    const totem::FrameRef alone = encode(pool, totem::link::LeaseFrame{{NodeId{2}, 7, 0}, report});
+    EXPECT_EQ(hex(alone), "70c003450002000000000000000107000000000000000000000000000000" + bytes);
+    EXPECT_EQ(totem::link::decode_lease(alone.bytes()).value().report, report);
+    EXPECT_FALSE(totem::link::decode_lease(alone.bytes().first(alone.size() - 1)));
+
+    totem::link::Heartbeat heartbeat;
+    heartbeat.contact.emplace();
+    heartbeat.lease = report;
+    const totem::FrameRef frame = encode(pool, heartbeat);
+    EXPECT_TRUE(hex(frame).ends_with(bytes));
+    EXPECT_EQ(totem::link::decode_heartbeat(frame.bytes()), heartbeat);
 }
 
 TEST(Frames, PathsRecoverFromAStormOfDamagedFrames) {

@@ -1,0 +1,282 @@
+#include "totem/link/leases.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "totem/core/mutant.h"
+
+namespace totem::link {
+
+namespace {
+
+using std::chrono::milliseconds;
+
+// Twenty times the longest interval between heartbeats, so no peer needs more.
+constexpr milliseconds kRequestMax{20'000};
+constexpr int kAnswersMax = 2;
+
+std::uint64_t stamp_of(Instant instant) {
+    return static_cast<std::uint64_t>(instant.time_since_epoch().count());
+}
+
+Duration with_margin(Duration duration) { return duration + duration / 10; }
+
+}  // namespace
+
+Leases::Leases(Instant now, const Settings& settings, Router& router, Relay& relay, FramePool& pool)
+    : settings_(&settings), router_(&router), relay_(&relay), pool_(&pool) {
+    reconfigure(now);
+    for (Entry& entry : entries_) {
+        entry.granted_until = now + with_margin(settings.config.detection);
+    }
+}
+
+Leases::Entry* Leases::find(NodeId node) {
+    const auto found = std::ranges::lower_bound(entries_, node, {}, &Entry::node);
+    return found != entries_.end() && found->node == node ? &*found : nullptr;
+}
+
+// ---- membership ---------------------------------------------------------------------------------
+
+void Leases::reconfigure(Instant now) {
+    const Config& config = settings_->config;
+    for (Entry& entry : entries_) {
+        entry.listed = std::ranges::find(config.nodes, entry.node) != config.nodes.end();
+    }
+    std::erase_if(entries_, [now](const Entry& entry) {
+        return !entry.listed && entry.granted_until <= now;
+    });
+    for (const NodeId node : config.nodes) {
+        if (node != config.self && find(node) == nullptr) {
+            Entry entry;
+            entry.node = node;
+            // The joins of a member that was not listed have been missed.
+            entry.support = follow_ring(entry) ? Support::kNo : Support::kUnknown;
+            entries_.insert(std::ranges::lower_bound(entries_, node, {}, &Entry::node), entry);
+        }
+    }
+    changed_ = true;
+}
+
+bool Leases::follow_ring(Entry& entry) const {
+    const bool member = std::ranges::binary_search(members_, entry.node);
+    if (member == entry.member_since.has_value()) {
+        return false;
+    }
+    entry.member_since = member ? std::optional(ring_seq_) : std::nullopt;
+    entry.released_at = entry.sent_at;
+    entry.held_until = {};
+    return true;
+}
+
+void Leases::on_ring(Instant now, std::uint64_t ring_seq, std::span<const NodeId> members,
+                     std::vector<Datagram>& out) {
+    ring_seq_ = ring_seq;
+    members_.assign(members.begin(), members.end());
+    installed_at_ = now;
+    was_in_force_ = changed_ = true;
+    needed_from_ = {};
+    set_candidates(members);
+    for (Entry& entry : entries_) {
+        if (follow_ring(entry) || (entry.member_since && ends_soon(now, entry))) {
+            send(now, entry, out);
+        }
+    }
+}
+
+// No heartbeat will repeat the release, so it is sent twice.
+void Leases::leave(Instant now, std::vector<Datagram>& out) {
+    members_.clear();
+    for (Entry& entry : entries_) {
+        if (follow_ring(entry)) {
+            send(now, entry, out);
+            send(now, entry, out);
+        }
+    }
+}
+
+void Leases::set_candidates(std::span<const NodeId> nodes) {
+    for (Entry& entry : entries_) {
+        entry.candidate = std::ranges::binary_search(nodes, entry.node);
+    }
+}
+
+// ---- arrivals -----------------------------------------------------------------------------------
+
+void Leases::set_support(NodeId node, bool supported) {
+    if (Entry* entry = find(node)) {
+        const Support before =
+            std::exchange(entry->support, supported ? Support::kYes : Support::kNo);
+        changed_ = changed_ || (entry->member_since && before != entry->support);
+    }
+}
+
+void Leases::on_report(Instant now, const Origin& origin, const std::optional<LeaseReport>& report,
+                       std::vector<Datagram>& out) {
+    set_support(origin.from, report.has_value());
+    Entry* entry = find(origin.from);
+    if (entry == nullptr || !report) {
+        return;
+    }
+    take_grant(now, *entry, *report);
+    if (take_request(now, *entry, origin.incarnation, *report) && report->urgent &&
+        entry->member_since && entry->candidate && entry->answers < kAnswersMax) {
+        ++entry->answers;
+        send(now, *entry, out);
+    }
+}
+
+void Leases::receive(Instant now, const Received& received, std::vector<Datagram>& out) {
+    const auto frame = decode_lease(received.frame.bytes());
+    if (frame && (received.source == kNoNode || received.source == frame->origin.from)) {
+        on_report(now, frame->origin, frame->report, out);
+    }
+}
+
+// A report that seems older than the last is believed after a silence, since the last may have been
+// damaged. If it really is older, a late release may follow it, which must not end newer grants.
+bool Leases::take_request(Instant now, Entry& entry, std::uint64_t incarnation,
+                          const LeaseReport& report) const {
+    const bool same = incarnation == entry.incarnation;
+    const bool older =
+        same ? report.sent_at <= entry.their_time : incarnation == entry.previous_incarnation;
+    if (same && older && now - entry.their_time_at <= settings_->timing.recent) {
+        return false;
+    }
+    if (older) {
+        entry.pinned_until = entry.granted_until;
+    }
+    if (!same) {
+        entry.previous_incarnation = std::exchange(entry.incarnation, incarnation);
+    } else if (report.requested.count() == 0 && entry.requested.count() != 0) {
+        entry.granted_until = std::min(entry.granted_until, entry.pinned_until);
+    }
+    entry.their_time = report.sent_at;
+    entry.their_time_at = now;
+    entry.requested = std::min(report.requested, kRequestMax);
+    return true;
+}
+
+// A grantor that has left this node out, and has taken it in again, grants only for the newer ring.
+void Leases::take_grant(Instant now, Entry& entry, const LeaseReport& report) {
+    if (report.granted.count() == 0 || !entry.member_since || report.member_since > ring_seq_ ||
+        report.echoed_incarnation != settings_->config.incarnation ||
+        report.echoed_time <= entry.released_at || report.echoed_time > entry.sent_at) {
+        return;
+    }
+    const Instant asked{Duration{static_cast<Duration::rep>(report.echoed_time)}};
+    const Instant until =
+        asked + std::min(report.granted, std::max(kRequestMax, settings_->config.detection));
+    if (until > entry.held_until) {
+        changed_ = changed_ || ends_soon(now, entry);
+        entry.held_until = until;
+    }
+}
+
+// ---- sending ------------------------------------------------------------------------------------
+
+// A peer with a longer detection time asks more rarely, and so gets longer grants.
+LeaseReport Leases::report_for(Instant now, Entry& entry) const {
+    const milliseconds own = settings_->config.detection;
+    LeaseReport report;
+    report.sent_at = entry.sent_at = std::max(stamp_of(now), entry.sent_at + 1);
+    if (!entry.member_since) {
+        return report;
+    }
+    report.requested = own;
+    report.urgent = ends_soon(now, entry);
+    if (entry.candidate && entry.requested.count() != 0) {
+        report.granted = std::max(own, entry.requested);
+        report.echoed_incarnation = entry.incarnation;
+        report.echoed_time = entry.their_time;
+        report.member_since = *entry.member_since;
+        entry.granted_until =
+            std::max(entry.granted_until, entry.their_time_at + with_margin(report.granted));
+    }
+    return report;
+}
+
+std::optional<LeaseReport> Leases::report(Instant now, NodeId node) {
+    Entry* entry = enabled() ? find(node) : nullptr;
+    return entry != nullptr ? std::optional(report_for(now, *entry)) : std::nullopt;
+}
+
+Datagram Leases::frame_for(Instant now, Entry& entry) const {
+    const Config& config = settings_->config;
+    const LeaseFrame frame{{config.self, config.incarnation, 0}, report_for(now, entry)};
+    return {.to = entry.node, .body = encode(*pool_, frame)};
+}
+
+// Other programs would log the frame as malformed.
+void Leases::send(Instant now, Entry& entry, std::vector<Datagram>& out) {
+    if (enabled() && entry.listed && entry.support == Support::kYes) {
+        const Datagram datagram = frame_for(now, entry);
+        router_->send_control(datagram, out);
+        relay_->send(datagram, out);
+    }
+}
+
+void Leases::tick(Instant now, std::vector<Datagram>& out) {
+    changed_ = changed_ || enabled();
+    for (Entry& entry : entries_) {
+        entry.answers = 0;
+        if (enabled() && entry.member_since && entry.support == Support::kYes &&
+            relay_->carries(entry.node)) {
+            relay_->send(frame_for(now, entry), out);
+        }
+    }
+}
+
+// ---- questions ----------------------------------------------------------------------------------
+
+bool Leases::in_force() const {
+    return enabled() && std::ranges::none_of(entries_, [](const Entry& entry) {
+               return entry.listed && entry.member_since && entry.support == Support::kNo;
+           });
+}
+
+bool Leases::ends_soon(Instant now, const Entry& entry) const {
+    return entry.held_until <= now + settings_->timing.contact / 2;
+}
+
+std::span<const Grant> Leases::take_grants(Instant now) {
+    const bool on = in_force();
+    if (!std::exchange(was_in_force_, on) && on) {
+        needed_from_ = now + settings_->timing.contact;
+    }
+    changed_ = false;
+    next_end_ = Instant::max();
+    grants_.clear();
+    for (const Entry& entry : entries_) {
+        if (on && entry.listed && entry.member_since) {
+            const Instant until = std::max(entry.held_until, needed_from_);
+            grants_.push_back({entry.node, until});
+            next_end_ = until > now ? std::min(next_end_, until) : next_end_;
+        }
+    }
+    return grants_;
+}
+
+std::optional<Instant> Leases::deadline() const noexcept {
+    return next_end_ != Instant::max() ? std::optional(next_end_) : std::nullopt;
+}
+
+// The ring also waits, for a bounded time, until this node holds the grants that its quorum needs.
+Instant Leases::barrier_at(Instant now) const {
+    Instant at{};
+    if (!in_force()) {
+        return at;
+    }
+    for (const Entry& entry : entries_) {
+        if (entry.member_since && entry.listed && ends_soon(now, entry)) {
+            at = std::max(at, installed_at_ + settings_->timing.contact / 2);
+        } else if (!entry.member_since && entry.support != Support::kNo &&
+                   !TOTEM_MUTANT(grants_not_waited_out)) {
+            at = std::max(at, entry.granted_until);
+        }
+    }
+    return at;
+}
+
+}  // namespace totem::link

@@ -1,0 +1,40 @@
+// Lease: how long the grants that this node holds (totem/link/leases.h) carry its quorum.
+//
+// A member's votes count until its grant ends. The votes of this node, of the quorum device, and of
+// members that give no grants always count.
+#pragma once
+
+#include <cstddef>
+#include <span>
+#include <vector>
+
+#include "totem/link/grant.h"
+#include "votequorum/core/ballot.h"
+
+namespace votequorum {
+
+class Lease {
+  public:
+    // `ballot` must outlive the lease.
+    explicit Lease(const Ballot& ballot) : ballot_(&ballot) {}
+
+    void set(std::span<const totem::link::Grant> grants);
+
+    // False if Ballot::decide(gain) would find a quorum that depends on grants which have ended.
+    [[nodiscard]] bool covers(totem::Instant now, Ballot::Gain gain) const;
+    // When the present quorum ends if no grant is renewed. Without quorum it is in the past, and it
+    // is Instant::max() if quorum depends on no grant.
+    [[nodiscard]] totem::Instant end() const;
+    // The members whose grant is valid, and this node.
+    [[nodiscard]] std::size_t supporters(totem::Instant now) const;
+    // Whether this node's own votes would make a ring of one quorate.
+    [[nodiscard]] bool quorate_alone() const;
+
+  private:
+    [[nodiscard]] bool holds_at(totem::Instant when, const Ballot& ballot) const;
+
+    const Ballot* ballot_;
+    std::vector<totem::link::Grant> grants_;  // ascending by their end
+};
+
+}  // namespace votequorum
