@@ -57,6 +57,7 @@ quorate_shell(sim_checkers
     checkers/path_health.cc checkers/property_names.cc checkers/quorum.cc checkers/quorum_coverage.cc
     checkers/rotation.cc checkers/safe_delivery.cc checkers/status_values.cc checkers/two_sides.cc
     checkers/virtual_synchrony.cc checkers/config_convergence.cc
+    checkers/lease.cc
     ${property_rows_source}
     DEPENDS sim_model)
 sim_hide(sim_checkers ${machine_folders} ${runner_folders})

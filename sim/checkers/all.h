@@ -20,6 +20,7 @@
 #include "sim/checkers/file_transfer.h"
 #include "sim/checkers/gauges.h"
 #include "sim/checkers/groups.h"
+#include "sim/checkers/lease.h"
 #include "sim/checkers/link_sending.h"
 #include "sim/checkers/message_order.h"
 #include "sim/checkers/path_health.h"
@@ -86,6 +87,7 @@ inline void add_all_checkers(Recorder& recorder, const Options& options) {
     recorder.add_checker<Quorum>(options);
     recorder.add_checker<ExpectedVotes>(options);
     recorder.add_checker<TwoSides>(options);
+    recorder.add_checker<Lease>(options);
     recorder.add_checker<QuorumCoverage>(recorder, options);
     recorder.add_checker<StaleQuorum>(options);
     recorder.add_checker<Groups>();

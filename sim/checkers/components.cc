@@ -92,7 +92,6 @@ void Components::on(const Configured& event) {
     }
     node.ring = event.ring;
     node.members = event.members;
-    check_losers(event);
 }
 
 void Components::on(const QuorumView& event) {
@@ -108,20 +107,6 @@ void Components::on(const QuorumView& event) {
 bool Components::too_early(Instant now) const {
     const bool brief = now - disturbed_at_ < Duration{options_.networks.detection} * 4 / 5;
     return !changed_at_ && (since_ == Since::kStall || (since_ == Since::kSplit && brief));
-}
-
-void Components::check_losers(const Configured& event) {
-    const bool majority = 2 * options_.votes.of_all(event.members) > options_.votes_of_all();
-    if (since_ != Since::kSplit || changed_at_ || !majority || options_.two_node) {
-        return;
-    }
-    for (std::uint32_t node = 0; node < nodes_.size(); ++node) {
-        if (running(node) && nodes_[node].quorate && (event.members & mask_of(node)) == 0) {
-            violate(event.where, "Q17",
-                    "installed the ring of " + members_text(event.members) + " while node " +
-                        std::to_string(node + 1) + " was still quorate");
-        }
-    }
 }
 
 void Components::follow_change(Instant at) {

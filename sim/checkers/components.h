@@ -1,4 +1,4 @@
-// L7, L10, L11 and Q17: the rings follow the connected components of the two-way links, in time,
+// L7, L10 and L11: the rings follow the connected components of the two-way links, in time,
 // and for no other reason. For runs in which nothing but cuts, pauses and crashes happen.
 #pragma once
 
@@ -44,7 +44,6 @@ class Components : public Checker {
     void advance(Instant now);
     void follow_change(Instant at);
     void check_settled(Instant now);
-    void check_losers(const Configured& event);
     [[nodiscard]] bool running(std::uint32_t node) const { return components_[node] != 0; }
     // Nobody may be excluded, or lose quorum, yet.
     [[nodiscard]] bool too_early(Instant now) const;

@@ -1,13 +1,11 @@
 #include "sim/checkers/two_sides.h"
 
-#include <utility>
-
 namespace sim {
 
-void TwoSides::forget(std::uint32_t node) {
-    nodes_[node] = {};
-    commanded_ &= ~mask_of(node);
-    vote_expired_ &= ~mask_of(node);
+void TwoSides::on(const Started& event) {
+    overridden_.on(event);
+    nodes_[event.where.node] = {};
+    vote_expired_ &= ~mask_of(event.where.node);
 }
 
 void TwoSides::on(const ConfigLoaded& event) {
@@ -18,10 +16,8 @@ void TwoSides::on(const ConfigLoaded& event) {
 void TwoSides::on(const QuorumInput& event) {
     using Kind = QuorumInput::Kind;
     const std::uint32_t node = event.where.node;
-    if (event.kind == Kind::kOverride || event.kind == Kind::kCancelWait) {
-        commanded_ |= nodes_[node].members;
-        commanded_in_.insert(nodes_[node].node_ring);
-    } else if (event.kind == Kind::kVoteExpired) {
+    overridden_.on(event);
+    if (event.kind == Kind::kVoteExpired) {
         vote_expired_ |= mask_of(node);
     } else if (event.kind == Kind::kDeviceVote) {
         vote_expired_ &= ~mask_of(node);
@@ -35,20 +31,14 @@ bool TwoSides::counts(std::uint32_t node) const {
             return false;
         }
     }
-    return view.quorate && !view.synchronising && (view.members & commanded_) == 0 &&
+    return view.quorate && !view.synchronising && !overridden_.any_of(view.members) &&
            (vote_expired_ & mask_of(node)) == 0;
 }
 
 void TwoSides::on(const QuorumView& event) {
     const std::uint32_t node = event.where.node;
-    const QuorumView before = std::exchange(nodes_[node], event);
-    if (before.node_ring != event.node_ring && (event.members & commanded_) != 0) {
-        commanded_ |= mask_of(node);
-    }
-    const bool whole = (votes_.of(node).listed & ~event.members) == 0;
-    if (whole && !event.synchronising && !commanded_in_.contains(event.node_ring)) {
-        commanded_ &= ~mask_of(node);
-    }
+    nodes_[node] = event;
+    overridden_.on(event, votes_.of(node).listed);
     if (needs_fencing_ || !counts(node)) {
         return;
     }

@@ -6,10 +6,10 @@
 // listed nodes meet, and a node that was paused for so long that the arbiter gave its vote away.
 #pragma once
 
-#include <set>
 #include <vector>
 
 #include "sim/checkers/configured_votes.h"
+#include "sim/checkers/overridden.h"
 #include "sim/trace/checker.h"
 
 namespace sim {
@@ -20,27 +20,26 @@ class TwoSides : public Checker {
         : Checker("two-sides", findings),
           options_(options),
           votes_(options),
+          overridden_(options.nodes),
           needs_fencing_(needs_fencing(options, first_config(options))),
           nodes_(options.nodes) {}
 
     using Checker::on;
-    void on(const Started& event) override { forget(event.where.node); }
+    void on(const Started& event) override;
     void on(const Failed& event) override { nodes_[event.where.node] = {}; }
     void on(const ConfigLoaded& event) override;
     void on(const QuorumInput& event) override;
     void on(const QuorumView& event) override;
 
   private:
-    void forget(std::uint32_t node);
     // Quorate without an exemption, in a synchronised ring that no member has left.
     [[nodiscard]] bool counts(std::uint32_t node) const;
 
     Options options_;
     ConfiguredVotes votes_;
+    Overridden overridden_;
     bool needs_fencing_;             // under some version of the file
     std::vector<QuorumView> nodes_;  // the last of each
-    std::set<RingId> commanded_in_;
-    NodeMask commanded_ = 0;
     NodeMask vote_expired_ = 0;
 };
 

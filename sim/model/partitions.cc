@@ -141,6 +141,35 @@ void draw_silences(Draws& draws, const Options& options, Schedule& schedule) {
     }
 }
 
+// What a node that is left out finds hardest to notice: nearly all of its frames are lost; or it
+// only sends, then only receives, and is then cut off; or its totemd is paused under its cfsd.
+void add_lease_episode(Draws& draws, const Options& options, Schedule& schedule) {
+    const microseconds detection{options.networks.detection};
+    const NodeMask node = mask_of(draws.below(options.nodes));
+    const NodeMask others = all_nodes(options.nodes) & ~node;
+    Duration at = microseconds{options.heal_at / milliseconds{1} * draws.below(1000)};
+    const auto add = [&](Duration lasts, const FaultKind& kind) {
+        if (at < options.heal_at) {
+            schedule.push_back({at, lasts, kind});
+        }
+    };
+    const std::uint32_t which = draws.below(options.files.on ? 3 : 2);
+    if (which == 0) {
+        const std::uint32_t per_mille = draws.between(800, 950);
+        add(6 * detection, fault::Loss{{node, others}, per_mille});
+        add(6 * detection, fault::Loss{{others, node}, per_mille});
+    } else if (which == 1) {
+        const Duration sends = detection * draws.between(300, 950) / 1000;
+        add(sends, fault::Cut{{others, node}, false});
+        at += sends;
+        add(3 * detection, fault::Cut{{node, others}, false});
+        at += detection / 10;
+        add(3 * detection, fault::Cut{{others, node}, false});
+    } else {
+        add(3 * detection, fault::Pause{node});
+    }
+}
+
 }  // namespace
 
 void draw_contact_options(Options& options) {
@@ -169,6 +198,12 @@ void draw_partitions(const Options& options, Schedule& schedule) {
         draw_silences(draws, options, schedule);
     } else if (only_partitions(options.profile)) {
         draw_graphs(draws, options, schedule);
+    } else if (options.networks.detection.count() != 0 &&
+               (find_profile(options.profile)->kinds & kBits<fault::Cut>) != 0 &&
+               options.nodes > 1) {
+        for (std::uint32_t left = draws.below(3); left > 0; --left) {
+            add_lease_episode(draws, options, schedule);
+        }
     }
     std::ranges::stable_sort(schedule, {}, &Fault::at);
 }

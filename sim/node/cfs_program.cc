@@ -106,6 +106,8 @@ void CfsProgram::crash(const GroupWhere& at) {
     if (config_ != nullptr) {
         config_->reset();
     }
+    writable_ = false;
+    writable_until_ = {};
     effects_.clear();
     inputs_.clear();
     disk_.crash(fate_, clone_of_ != nullptr ? *clone_of_ : disk_, next_draw());
@@ -211,6 +213,7 @@ void CfsProgram::perform(const GroupWhere& at, Doors& doors) {
         recorder_->report({"invariants", "S24", std::string(*broken), at.where});
     }
     watch_state(at.where);
+    watch_modes(at.where);
     for (const cfs::Notice& notice : effects.notices) {
         recorder_->publish(FileNotice{at.where, notice.kind, notice.node, notice.number});
     }
@@ -244,6 +247,19 @@ void CfsProgram::perform(const GroupWhere& at, Doors& doors) {
 }
 
 // ---- the state ----------------------------------------------------------------------------------
+
+// As cfs/daemon/published.cc: an exchange leaves the modes as they were.
+void CfsProgram::watch_modes(const Where& where) {
+    const cfs::Obstacle obstacle = member_->replica().status().obstacle;
+    if (obstacle != cfs::Obstacle::kExchange) {
+        writable_ = obstacle == cfs::Obstacle::kNone || obstacle == cfs::Obstacle::kDiskFull;
+    }
+    const Instant end = writable_ ? member_->client().lease_end() : Instant{};
+    if (std::exchange(writable_until_, end) != end) {
+        recorder_->tell_checkers(
+            FilesWritable{where, end == Instant::max() ? end : clock_.world(end)});
+    }
+}
 
 void CfsProgram::watch_state(const Where& where) {
     const cfs::State& state = member_->replica().state();

@@ -83,6 +83,7 @@ class CfsProgram final : public Program {
     void show(const cfs::ReplicaEffects& effects);
     void look_around(const Where& where, std::uint32_t caller);
     void let_callers_act(const Where& where);
+    void watch_modes(const Where& where);
     [[nodiscard]] std::uint64_t next_draw();
     [[nodiscard]] FilePlace durable_place(std::uint64_t& promise);
 
@@ -108,6 +109,8 @@ class CfsProgram final : public Program {
     Where where_;           // of the present life
     // The configuration version, the votes in force and two_node, as the replica was given last.
     std::tuple<std::uint64_t, std::uint32_t, bool> votes_read_;
+    bool writable_ = false;  // as the mount shows it while the lease lasts
+    Instant writable_until_{};
     std::size_t vote_changes_ = 0;  // since the last commit began
     // What the first `batches` of the disk's log amount to.
     struct {

@@ -75,9 +75,11 @@ totem::FrameRef NodeNetworks::for_the_ring(const totem::FrameRef& frame, totem::
         return whole;
     }
     const auto envelope = link::decode_envelope(whole.bytes());
-    return envelope && envelope->to == config_.self
-               ? whole.slice(link::kEnvelopeBytes, whole.size() - link::kEnvelopeBytes)
-               : totem::FrameRef{};
+    if (!envelope || envelope->to != config_.self) {
+        return {};
+    }
+    whole = whole.slice(link::kEnvelopeBytes, whole.size() - link::kEnvelopeBytes);
+    return link::peek_link_type(whole.bytes()) ? totem::FrameRef{} : whole;
 }
 
 }  // namespace sim

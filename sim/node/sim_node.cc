@@ -186,6 +186,8 @@ void SimNode::switch_on(Instant now) {
 void SimNode::pause(Instant now) {
     now_ = now;
     ++pauses_;
+    stepped_since_pause_ = false;
+    world_.recorder.tell_checkers(DaemonRuns{where(), false});
 }
 
 void SimNode::resume(Instant now) {

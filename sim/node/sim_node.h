@@ -255,6 +255,7 @@ class SimNode {
     std::optional<Ambush> ambush_;
     std::uint32_t steps_in_state_ = 0;
     std::uint32_t effects_left_ = 0;  // before the planned crash; 0: none planned
+    bool stepped_since_pause_ = true;
     bool dying_ = false;
     DiskFate dying_fate_ = DiskFate::kKept;
     const SimNode* dying_beside_ = nullptr;  // whose disks clones are made from then

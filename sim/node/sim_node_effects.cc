@@ -57,6 +57,9 @@ void SimNode::step(Instant now, const totem::group::StackInput& input) {
         return;
     }
     services_.end_step(where());
+    if (!paused() && !std::exchange(stepped_since_pause_, true)) {
+        world_.recorder.tell_checkers(DaemonRuns{where(), true});
+    }
     check_invariants();
 }
 

@@ -71,6 +71,8 @@ class Checker {
     virtual void on(const QuorumView& /*event*/) {}
     virtual void on(const ConfigLoaded& /*event*/) {}
     virtual void on(const QuorumInput& /*event*/) {}
+    virtual void on(const DaemonRuns& /*event*/) {}
+    virtual void on(const FilesWritable& /*event*/) {}
     virtual void on(const SyncWaits& /*event*/) {}
     virtual void on(const Settled& /*event*/) {}
     virtual void on(const NetworksChanged& /*event*/) {}

@@ -38,4 +38,16 @@ struct QuorumInput {
     std::uint32_t value = 0;
 };
 
+// A node's totemd is paused, or has taken its first step since.
+struct DaemonRuns {
+    Where where;
+    bool runs = false;
+};
+
+// A node's mount shows its files as writable until then, unless cfsd learns otherwise.
+struct FilesWritable {
+    Where where;
+    Instant until{};
+};
+
 }  // namespace sim

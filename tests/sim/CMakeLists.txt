@@ -8,7 +8,7 @@ quorate_test(sim_store_disk_test
     DEPENDS quorate_sim cfs_core)
 quorate_test(sim_checkers_test
     checkers_test.cc file_checkers_test.cc file_content_test.cc file_liveness_test.cc quorum_checker_test.cc token_checkers_test.cc
-    file_sides_test.cc
+    file_sides_test.cc lease_checker_test.cc
     status_checker_test.cc
     link_checkers_test.cc
     DEPENDS quorate_sim)

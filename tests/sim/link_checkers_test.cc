@@ -90,7 +90,7 @@ std::string excluded(Duration after, bool loser_knows) {
 TEST(Components, FailingToReceiveLiftsOnlyTheDeadline) {
     EXPECT_EQ(excluded(1500ms, true), "");
     EXPECT_EQ(excluded(760ms, false), "L11");
-    EXPECT_EQ(excluded(900ms, false), "Q17");
+    EXPECT_EQ(excluded(900ms, false), "") << "the lease delays the synchronisation instead";
 }
 
 }  // namespace sim::link_checkers_test

@@ -1,0 +1,51 @@
+// Q17: once a quorate ring has synchronised without a node, that node is not quorate in an older
+// ring while its totemd runs, and its cfsd does not show files as writable while totemd is paused.
+//
+// It assumes nothing about the network. docs/internals/properties.md lists the exceptions.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "sim/checkers/configured_votes.h"
+#include "sim/checkers/overridden.h"
+#include "sim/trace/checker.h"
+
+namespace sim {
+
+class Lease : public Checker {
+  public:
+    Lease(Findings& findings, const Options& options);
+
+    using Checker::on;
+    void on(const Started& event) override;
+    void on(const Failed& event) override { nodes_[event.where.node].view = {}; }
+    void on(const FilesFailed& event) override { nodes_[event.where.node].writable_until = {}; }
+    void on(const ConfigLoaded& event) override;
+    void on(const QuorumInput& event) override;
+    void on(const QuorumView& event) override;
+    void on(const DaemonRuns& event) override;
+    void on(const FilesWritable& event) override;
+
+  private:
+    struct Node {
+        QuorumView view;
+        std::optional<QuorumView> left_out_by;  // the newest quorate ring without it
+        bool runs = true;
+        bool had_device_vote = false;  // since its start
+        Instant writable_until{};
+        Instant jump_matters_until{};  // grants from before its clock jumped may last until then
+    };
+
+    // Whether the lease promises that `node` has lost quorum when `ring` is quorate.
+    [[nodiscard]] bool covers(const QuorumView& ring, std::uint32_t node) const;
+    void check(std::uint32_t node, Instant now);
+
+    Options options_;
+    ConfiguredVotes votes_;
+    Overridden overridden_;
+    bool needs_fencing_;  // under some version of the file
+    std::vector<Node> nodes_;
+};
+
+}  // namespace sim

@@ -1,0 +1,92 @@
+// The checker of the lease: what it catches, and that each exception is no wider than documented.
+#include <chrono>
+
+#include <gtest/gtest.h>
+
+#include "sim/checkers/lease.h"
+
+namespace sim {
+namespace {
+
+using std::chrono::seconds;
+
+// Node 3 is quorate in a ring of three, which nodes 1 and 2 then leave.
+class LeftOut {
+  public:
+    static Options with_leases() {
+        Options options;
+        options.nodes = 3;
+        options.networks.link_layer = all_nodes(3);
+        options.networks.detection = seconds{3};
+        return options;
+    }
+    static Where at(std::uint32_t node, int second) { return {Instant{seconds{second}}, node, 1}; }
+
+    explicit LeftOut(const Options& options = with_leases()) : checker(findings_, options) {
+        third_is_quorate(true);
+    }
+    void third_is_quorate(bool quorate) {
+        const RingId ring{totem::NodeId{1}, 8};
+        checker.on(QuorumView{at(2, 1), quorate, false, ring, ring, 0b111, 3, 3});
+    }
+    // At 10 s. True if that is a violation.
+    bool others_go_on(bool synchronising = false) {
+        const RingId ring{totem::NodeId{1}, 12};
+        checker.on(QuorumView{at(0, 10), true, synchronising, ring, ring, 0b011, 3, 3});
+        return violated();
+    }
+    [[nodiscard]] bool violated() const { return findings_.first().has_value(); }
+
+  private:
+    Findings findings_;
+
+  public:
+    Lease checker;
+};
+
+TEST(LeaseChecker, TheLoserMustKnowBeforeTheSynchronisationEnds) {
+    LeftOut late;
+    EXPECT_FALSE(late.others_go_on(true));
+    EXPECT_TRUE(late.others_go_on());
+    LeftOut in_time;
+    in_time.third_is_quorate(false);
+    EXPECT_FALSE(in_time.others_go_on());
+    in_time.third_is_quorate(true);
+    EXPECT_TRUE(in_time.violated());
+}
+
+TEST(LeaseChecker, APausedDaemonMustKnowAtItsFirstStepAndItsFilesAtOnce) {
+    for (const int until : {9, 11}) {
+        LeftOut run;
+        run.checker.on(FilesWritable{LeftOut::at(2, 6), Instant{seconds{until}}});
+        run.checker.on(DaemonRuns{LeftOut::at(2, 6), false});
+        EXPECT_EQ(run.others_go_on(), until == 11);
+        run.checker.on(DaemonRuns{LeftOut::at(2, 12), true});
+        EXPECT_TRUE(run.violated());
+    }
+}
+
+TEST(LeaseChecker, ExcusesOnlyClocksThatAreWrongEnoughAndJumpsThatAreRecent) {
+    for (const int ppm : {99'000, 100'000}) {
+        Options options = LeftOut::with_leases();
+        options.clock_ppm.at(0) = ppm;
+        EXPECT_EQ(LeftOut(options).others_go_on(), ppm == 99'000);
+    }
+    for (const int second : {6, 7}) {
+        LeftOut run;
+        run.checker.on(QuorumInput{LeftOut::at(1, second), QuorumInput::Kind::kClockJump});
+        EXPECT_EQ(run.others_go_on(), second == 6);
+    }
+}
+
+TEST(LeaseChecker, ExcusesAnOverrideAndAMemberWithoutLeases) {
+    LeftOut overridden;
+    overridden.checker.on(QuorumInput{LeftOut::at(2, 2), QuorumInput::Kind::kOverride, 1});
+    EXPECT_FALSE(overridden.others_go_on());
+    Options mixed = LeftOut::with_leases();
+    mixed.networks.link_layer = 0b101;
+    EXPECT_FALSE(LeftOut(mixed).others_go_on());
+}
+
+}  // namespace
+}  // namespace sim
