@@ -177,7 +177,7 @@ class Daemon final : private DriverListener {
     SlowWork slow_work_;
     Reloader reloader_;
     RejoinAgent rejoin_{
-        {io_, transport_, services_, configuration_, command_line_, log_, diagnosis_},
+        {io_, transport_, link_, services_, configuration_, command_line_, log_, diagnosis_},
         [this](const Installed& installed) { on_installed(installed); }};
     bool restarted_ = false;
     bool restart_ = false;  // once it has stopped

@@ -73,11 +73,7 @@ RejoinAgent::RejoinAgent(const Parts& parts, OnInstalled on_installed)
       on_installed_(std::move(on_installed)),
       record_path_(state_directory(parts.command_line, parts.configuration) + "/totemd_confirmed"),
       core_(setup_of(parts.configuration, parts.command_line), read_record(), random_seed()),
-      timer_(parts.io) {
-    if (const auto& unstored = parts.configuration.unstored) {
-        unstored_ = {{}, core_.setup().version, unstored->text};
-    }
-}
+      timer_(parts.io) {}
 
 std::optional<rejoin::Confirmed> RejoinAgent::read_record() const {
     const auto text = process::read_file(record_path_);
@@ -117,6 +113,8 @@ void RejoinAgent::configure() {
     core_.reconfigure(setup_of(parts_.configuration, parts_.command_line));
     if (!parts_.configuration.unstored) {
         unstored_.reset();
+    } else if (!unstored_) {
+        unstored_ = {{}, core_.setup().version, parts_.configuration.text};
     }
     step({});
 }
@@ -137,6 +135,22 @@ void RejoinAgent::stop() {
     timer_.cancel();
 }
 
+// On a multicast network that the nodelist leaves out, the link has learnt the addresses.
+NodeId RejoinAgent::sender_at(const rejoin::Endpoint& from) const {
+    const NodeId listed = core_.setup().node_at(from);
+    const net::UdpLink* link = parts_.udp.find(from.link);
+    if (listed != kNoNode || link == nullptr) {
+        return listed;
+    }
+    for (const auto& [node, peer] : core_.peers()) {
+        const auto learnt = peer.membership ? std::nullopt : link->address_of(node);
+        if (learnt && to_config(*learnt) == from.address) {
+            return node;
+        }
+    }
+    return kNoNode;
+}
+
 bool RejoinAgent::intercept(LinkId link, const net::IpAddress& source,
                             std::span<const std::byte> datagram) {
     const auto opened = seal_ ? seal_->open(datagram) : std::nullopt;
@@ -151,7 +165,7 @@ bool RejoinAgent::intercept(LinkId link, const net::IpAddress& source,
     }
     const rejoin::Endpoint from{link, to_config(source)};
     if (bytes.empty()) {
-        const auto verdict = core_.on_frame(now(), core_.setup().node_at(from));
+        const auto verdict = core_.on_frame(now(), sender_at(from));
         if (verdict.step) {
             step({});
         }
@@ -260,7 +274,7 @@ void RejoinAgent::finish(const rejoin::Fetched& file,
     const std::string path = parts_.command_line.config_path();
     const std::string what = fmt::format("corosync.conf version {}", file.version);
     const std::string from = what + " from " + file.from.address.to_string();
-    const bool again = unstored_ && unstored_->text == file.text;
+    const bool again = parts_.configuration.unstored && parts_.configuration.text == file.text;
     store_again_at_ = now() + kStoreAgain;
     if (again && (!outcome || outcome->unstored)) {
         return;

@@ -16,6 +16,7 @@
 #include "totem/ipc/line_limit.h"
 #include "totem/net/datagram_seal.h"
 #include "totem/net/frame_transport.h"
+#include "totem/net/networks.h"
 #include "totem/process/log.h"
 #include "totem/rejoin/reconciler.h"
 #include "totemd/diagnosis_agent.h"
@@ -31,6 +32,7 @@ class RejoinAgent {
     struct Parts {
         boost::asio::io_context& io;
         net::FrameTransport& networks;
+        const net::Networks& udp;  // the same, unless the transport is knet
         Services& services;
         const Configuration& configuration;  // the running one
         const CommandLine& command_line;
@@ -72,6 +74,7 @@ class RejoinAgent {
 
   private:
     [[nodiscard]] std::optional<rejoin::Confirmed> read_record() const;
+    [[nodiscard]] NodeId sender_at(const rejoin::Endpoint& from) const;
     void step(rejoin::Effects effects);
     void send(const rejoin::Outgoing& outgoing);
     void report(const rejoin::Notice& notice);

@@ -40,7 +40,7 @@ void HostConfig::Shared::run() {
         if (ended) {
             return;
         }
-        if (!news && (!last.retry || changing)) {
+        if (!news && (!last.retry || (changing && !repair_only))) {
             continue;
         }
         wanted = std::exchange(text, std::nullopt).value_or(wanted);

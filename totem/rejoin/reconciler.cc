@@ -170,8 +170,11 @@ Instant Reconciler::step(Instant now, const RingState& ring, Effects& out) {
     finish_start(now);
     const Rules rules(now, setup_, own_, peers_);
     const std::optional<Notice> newer = fetch(now, rules, out);
-    decide_admission(rules, newer);
-    report(now, newer ? newer : rules.difference(), out);
+    const auto would_stop = met_others_ ? std::nullopt : rules.newer_in_old_release();
+    closed_ = would_stop || stays_out(newer);
+    decide_admission(rules);
+    const std::optional<Notice>& outdated = newer ? newer : would_stop;
+    report(now, outdated ? outdated : rules.difference(), out);
     Instant next = ask(now, out);
     next = std::min(next, report_at_.value_or(next));
     next = std::min(next, started_ ? next : start_at_.value_or(next));
@@ -266,10 +269,12 @@ std::optional<Notice> Reconciler::fetch(Instant now, const Rules& rules, Effects
 
 // A node with an outdated file admits nobody, so that such nodes form no ring of their own. If it
 // cannot fetch the file, it may still join where cfsd will install it, or where it has been before.
-void Reconciler::decide_admission(const Rules& rules, const std::optional<Notice>& newer) {
-    const bool final =
-        newer && (newer->kind == Notice::Kind::kFetching || newer->kind == Notice::Kind::kRemoved);
-    closed_ = final || (newer && !met_others_ && !setup_.managed);
+bool Reconciler::stays_out(const std::optional<Notice>& newer) const {
+    return newer && (newer->kind == Notice::Kind::kFetching ||
+                     newer->kind == Notice::Kind::kRemoved || (!met_others_ && !setup_.managed));
+}
+
+void Reconciler::decide_admission(const Rules& rules) {
     for (auto& [node, peer] : peers_) {
         if (setup_.version == 0 || peer.membership) {
             peer.refusal = Refusal::kNone;

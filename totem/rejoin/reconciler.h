@@ -79,7 +79,8 @@ class Reconciler {
     void confirm(const RingState& ring, Effects& out);
     void finish_start(Instant now);
     [[nodiscard]] std::optional<Notice> fetch(Instant now, const Rules& rules, Effects& out);
-    void decide_admission(const Rules& rules, const std::optional<Notice>& newer);
+    [[nodiscard]] bool stays_out(const std::optional<Notice>& newer) const;
+    void decide_admission(const Rules& rules);
     void report(Instant now, const std::optional<Notice>& finding, Effects& out);
     [[nodiscard]] Instant ask(Instant now, Effects& out);
 

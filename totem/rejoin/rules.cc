@@ -10,7 +10,7 @@ namespace totem::rejoin {
 namespace {
 
 bool lists_members(const Standing& one, const Standing& other) {
-    return std::ranges::all_of(other.members, [&one](NodeId node) { return one.lists(node); });
+    return one.listed.empty() || std::ranges::includes(one.listed, other.members);
 }
 
 bool other_votes(const Standing& one, const Standing& other) {
@@ -52,42 +52,48 @@ Rules::Rules(Instant now, const Setup& setup, const Standing& own, const Peers& 
                   return peer.fresh(now) && peer.standing && peer.listing == Listing::kListed &&
                          peer.standing->quorum == Quorum::kMajority &&
                          same_file(*peer.standing, own);
-              })) {}
-
-bool Rules::may_merge(const Peer& peer) const {
-    return std::ranges::all_of(ring_of(peer), [this](const Peer* one) { return fits(*one); }) ||
-           TOTEM_MUTANT(any_ring_admitted);
-}
-
-bool Rules::is_refused(const Peer& peer) const {
-    return std::ranges::any_of(ring_of(peer), [](const Peer* one) {
-        return one->standing && one->standing->refusal == Refusal::kOwn;
-    });
-}
-
-// The other members count only while they say that they are in that ring.
-std::vector<const Peer*> Rules::ring_of(const Peer& peer) const {
-    std::vector<const Peer*> ring{&peer};
-    for (const auto& [node, other] : *peers_) {
-        if (&other != &peer && !other.membership && peer.standing && other.standing &&
-            peer.standing->has_member(node) && other.standing->members == peer.standing->members) {
-            ring.push_back(&other);
+              })) {
+    std::vector<const Standing*> other_lists;  // of members
+    for (const auto& [node, peer] : peers) {
+        if (peer.current() && peer.standing && peer.standing->listed != own.listed) {
+            other_lists.push_back(&*peer.standing);
         }
     }
-    return ring;
+    for (const auto& [node, peer] : peers) {
+        if (peer.membership || !peer.standing) {
+            continue;
+        }
+        const Standing& theirs = *peer.standing;
+        const auto lists_them = [&theirs](const Standing* member) {
+            return lists_members(*member, theirs);
+        };
+        if (peer.listing != Listing::kListed || !std::ranges::all_of(other_lists, lists_them) ||
+            !fits(theirs)) {
+            unfit_.push_back({node, &theirs});
+        }
+        if (theirs.refusal == Refusal::kOwn) {
+            refusing_.push_back({node, &theirs});
+        }
+    }
 }
 
-bool Rules::fits(const Peer& peer) const {
-    if (!peer.standing) {
-        return true;
-    }
-    const Standing& theirs = *peer.standing;
-    const auto lacks_one = [&theirs](const Peers::value_type& entry) {
-        const Peer& member = entry.second;
-        return member.current() && member.standing && !lists_members(*member.standing, theirs);
-    };
-    if (peer.listing != Listing::kListed || !lists_members(theirs, *own_) ||
-        !lists_members(*own_, theirs) || std::ranges::any_of(*peers_, lacks_one)) {
+bool Rules::may_merge(const Peer& peer) const {
+    return !in_ring_of(peer, unfit_) || TOTEM_MUTANT(any_ring_admitted);
+}
+
+bool Rules::is_refused(const Peer& peer) const { return in_ring_of(peer, refusing_); }
+
+// The other members count only while they say that they are in that ring.
+bool Rules::in_ring_of(const Peer& peer, const std::vector<Outsider>& some) {
+    const Standing* ring = peer.standing ? &*peer.standing : nullptr;
+    return ring != nullptr && std::ranges::any_of(some, [ring](const Outsider& one) {
+               return one.standing == ring ||
+                      (ring->has_member(one.node) && one.standing->members == ring->members);
+           });
+}
+
+bool Rules::fits(const Standing& theirs) const {
+    if (!lists_members(theirs, *own_) || !lists_members(*own_, theirs)) {
         return false;
     }
     // A ring in which both kinds of file meet already must answer as one.
@@ -136,7 +142,8 @@ bool Rules::offers_file(const Peer& peer) const {
         return false;
     }
     const Standing& theirs = *peer.standing;
-    if (same_file(theirs, *own_) || (peer.membership && TOTEM_MUTANT(members_leave_file_to_cfsd))) {
+    if (same_file(theirs, *own_) || theirs.file.digest == 0 ||
+        (peer.membership && TOTEM_MUTANT(members_leave_file_to_cfsd))) {
         return false;
     }
     // A higher version that another member has too is a change under way, and no rival.
@@ -178,6 +185,18 @@ std::optional<Notice> Rules::newer_file(const std::optional<Endpoint>& avoid) co
         }
     }
     return best;
+}
+
+std::optional<Notice> Rules::newer_in_old_release() const {
+    for (const auto& [node, peer] : *peers_) {
+        if (own_->file.version != 0 && !in_use_ && peer.fresh(now_) && peer.standing &&
+            peer.standing->votes_digest == 0 && peer.standing->file.version > own_->file.version) {
+            return Notice{Notice::Kind::kNoDonor, node,
+                          peer.endpoint,          peer.standing->file.version,
+                          peer.listing,           {Remedy::Action::kCopy, setup_->self, node}};
+        }
+    }
+    return std::nullopt;
 }
 
 // Between rings the file of a majority is kept. Between members it is the higher version, unless

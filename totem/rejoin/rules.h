@@ -28,13 +28,20 @@ class Rules {
     // The file that this node is to take (kFetching), or word that it was removed (kRemoved).
     // `avoid` is a donor that has failed.
     [[nodiscard]] std::optional<Notice> newer_file(const std::optional<Endpoint>& avoid) const;
+    // A node of release 94bb336 with a higher version (kNoDonor). Like corosync, it would make this
+    // node stop when they first meet.
+    [[nodiscard]] std::optional<Notice> newer_in_old_release() const;
     // A difference that neither node can settle: kRival or kDiffers.
     [[nodiscard]] std::optional<Notice> difference() const;
 
   private:
-    // The peer, and the other members of its ring.
-    [[nodiscard]] std::vector<const Peer*> ring_of(const Peer& peer) const;
-    [[nodiscard]] bool fits(const Peer& peer) const;
+    struct Outsider {
+        NodeId node = kNoNode;
+        const Standing* standing = nullptr;
+    };
+
+    [[nodiscard]] static bool in_ring_of(const Peer& peer, const std::vector<Outsider>& some);
+    [[nodiscard]] bool fits(const Standing& theirs) const;
     // Whether a member of `ring` has the nodes and votes of `other`.
     [[nodiscard]] bool has_member_like(const Standing& ring, const Standing& other) const;
     // Whether its members have files with different nodes or votes.
@@ -48,6 +55,8 @@ class Rules {
     const Standing* own_;
     const Peers* peers_;
     bool in_use_;  // a ring with a majority runs this node's file
+    std::vector<Outsider> unfit_;
+    std::vector<Outsider> refusing_;
 };
 
 }  // namespace totem::rejoin

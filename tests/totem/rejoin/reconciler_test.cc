@@ -425,8 +425,8 @@ TEST_F(Rejoin, AFileWithoutAVersionAsksNobodyAndIsNeverReplaced) {
     EXPECT_EQ(problem(3).kind, Kind::kDiffers);
 }
 
-// Release 94bb336 sends no standing.
-TEST_F(Rejoin, TheFileOfAnOlderReleaseIsTakenFromAMajority) {
+// Release 94bb336 sends no standing, and makes a starting node with an older file stop.
+TEST_F(Rejoin, TheFileOfAnOlderReleaseIsAwaitedAndTakenFromAMajority) {
     change_without_3(file(2));
     lose = [](auto, Message& message) {
         if (auto* query = std::get_if<Query>(&message.body)) {
@@ -434,6 +434,12 @@ TEST_F(Rejoin, TheFileOfAnOlderReleaseIsTakenFromAMajority) {
         }
         return false;
     };
+    ring({1, 2}, Quorum::kNone);
+    start(3, file(1));
+    run(1s);
+    EXPECT_EQ(problem(3).kind, Kind::kNoDonor);
+    EXPECT_FALSE(admits(3, 1));
+    ring({1, 2}, Quorum::kMajority);
     run(1s);
     EXPECT_EQ(version(3), 2U);
     EXPECT_TRUE(merge(1, 3));
