@@ -39,6 +39,7 @@ std::string obstacle_text(const Context& context, const Obstacle& obstacle,
                           const totem::change::Request& request, const NodeNames& names) {
     using Kind = Obstacle::Kind;
     const std::string who = names_text(obstacle.nodes, names);
+    const std::string first = who.substr(0, who.find(','));
     switch (obstacle.kind) {
         case Kind::kNoQuorum:
             return "cluster not ready - no quorum?\n" +
@@ -64,17 +65,17 @@ std::string obstacle_text(const Context& context, const Obstacle& obstacle,
                    ". pvecm link move changes addresses without a restart";
         case Kind::kOffline:
             return request.concerns_all
-                       ? "All nodes must be online! Node " + who + " is offline, aborting."
-                       : "node " + who +
+                       ? "All nodes must be online! Node " + first + " is offline, aborting."
+                       : "node " + first +
                              " is offline and might not find the cluster again. Start it, or give "
                              "-force";
         case Kind::kCannotFollow:
-            return who + " would not get the new corosync.conf, because cfsd is not up to date " +
+            return first + " would not get the new corosync.conf, because cfsd is not up to date " +
                    "there. Start it there, or free disk space";
         case Kind::kNotRunning:
-            return who + " does not run the latest corosync.conf; pvecm status there shows why";
+            return first + " does not run the latest corosync.conf; pvecm status there shows why";
         case Kind::kNotStored:
-            return who + " has not stored the latest corosync.conf, and might not find the " +
+            return first + " has not stored the latest corosync.conf, and might not find the " +
                    "cluster after a restart. Free disk space there";
         case Kind::kNoOtherLink:
             return "no other link reaches " + who +

@@ -57,7 +57,8 @@ StagedChange::Error StagedChange::take_lock() {
     }
     lock_is_taken_ = lock.error().ends_with("timeout");
     return lock_is_taken_ ? "another node is joining or leaving the cluster, or changing it: "
-                            "repeat the command when it is done"
+                            "repeat the command when it is done. The lock of an interrupted change "
+                            "expires after two minutes"
                           : lock.error();
 }
 
@@ -167,19 +168,18 @@ totem::Result<change::Action, std::string> StagedChange::await_action() {
             return Unexpected{seen.error()};
         }
         change::Action action = change_->next(*seen);
-        Obstacle obstacle{Obstacle::Kind::kNoQuorum};
         if (const auto* refuse = std::get_if<change::Refuse>(&action)) {
             return Unexpected{obstacle_text(context_, refuse->why, options_.request, names_)};
         }
-        if (const auto* wait = std::get_if<change::Wait>(&action)) {
-            obstacle = wait->why;
-        } else if (const auto* expect = std::get_if<change::SetExpected>(&action)) {
-            if (Error error = set_expected(expect->votes, *seen)) {
-                return Unexpected{std::move(*error)};
-            }
-        } else {
+        const auto* wait = std::get_if<change::Wait>(&action);
+        const auto* expect = std::get_if<change::SetExpected>(&action);
+        if (wait == nullptr && expect == nullptr) {
             return action;
         }
+        if (Error error = expect != nullptr ? set_expected(expect->votes, *seen) : std::nullopt) {
+            return Unexpected{std::move(*error)};
+        }
+        const Obstacle obstacle = wait != nullptr ? wait->why : Obstacle{Obstacle::Kind::kNoQuorum};
         if (waited[obstacle.kind] >= timeout_for(obstacle.kind)) {
             return Unexpected{obstacle_text(context_, obstacle, options_.request, names_)};
         }

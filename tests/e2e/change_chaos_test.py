@@ -116,6 +116,13 @@ class Chaos(changes.ChangeTest):
         if votes := within(8, votes_of_the_side):
             self.overridden = True
             self.wait_for_command(self.launch(Command(side[0], ["expected", votes, "-yes"]), 30))
+        return side
+
+    def rival_changes(self):
+        """Both sides of a cut change the cluster."""
+        side = self.override()
+        for nodes in (side, [node for node in self.nodes if node not in side] or side):
+            self.change(nodes)
 
     def mend(self):
         self.tell("mend everything")
@@ -132,7 +139,7 @@ class Chaos(changes.ChangeTest):
             if "model: net" in self.read(node, CONF) and not self.lab.runs(node, "corosync-qdevic"):
                 self.lab.attempt(node, "sh", "-c", "mkdir -p /run/corosync-qdevice; corosync-qdevice >/dev/null 2>&1")
 
-    # ---- changes: each is given a member and its corosync.conf, and may find nothing to do -------------
+    # ---- changes: each gets a member and its corosync.conf, and may find nothing to do --------
 
     def join(self, node, host, text):
         links = [word for link, network in networks_by_link(text).items()
@@ -185,8 +192,8 @@ class Chaos(changes.ChangeTest):
         setup = Command(node, ["qdevice", "setup", self.lab.address(ARBITER)], ("model: net", True))
         return len(listed(text)) % 2 == 0 and setup
 
-    def change(self):
-        node = self.random.choice(self.nodes)
+    def change(self, nodes=None):
+        node = self.random.choice(nodes or self.nodes)
         text = self.read(node, CONF)
         kinds = [self.add, self.add, self.delnode, self.link, self.link, self.apply, self.rotate_key, self.qdevice]
         self.random.shuffle(kinds)
@@ -325,17 +332,22 @@ class Chaos(changes.ChangeTest):
         for node in MACHINES:
             if node not in self.nodes and (self.read(node, CONF) or self.read(node, JOURNAL)):
                 self.lab.pvecm(node, "leave", "-yes")
+            # They were collected, and would keep the machine from joining again.
+            if node not in self.nodes and self.saved_sets(node):
+                self.lab.pvecm(node, "conflict", "dismiss", "-yes")
 
     def episode(self):
         self.commands = []
         self.overridden = False
         faults = [self.kill, self.cut, self.fill, self.override] * 3 + [self.mend]
         events = [self.random.choice(faults) for _ in range(self.random.randint(1, 3))]
-        events += [self.change] * self.random.randint(1, 2)
+        events += self.random.choice(([self.change], [self.change], [self.change] * 2, [self.rival_changes]))
         self.random.shuffle(events)
         for event in events:
             event()
             time.sleep(self.random.choice((0.3, 1.5, 6)) * self.random.uniform(0.5, 1.5))
+        if self.random.random() < 0.6:
+            within(15, lambda: all(one.child.poll() is not None for one in self.commands))
         self.nodes = self.recover()
         self.check_files()
         self.check_last_change()
