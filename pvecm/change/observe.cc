@@ -88,9 +88,10 @@ totem::Result<change::Observation, std::string> observe(Context& context,
         return totem::Unexpected{view.error().text};
     }
     const bool knet = running.totem.transport == config::Transport::kKnet;
+    // Release 0641bc7 has no such keys. No link then counts as working, which only links need.
     const auto paths = context.cluster.keys(knet ? "stats.knet." : "stats.path.");
-    if (!versions || !paths) {
-        return totem::Unexpected{versions ? paths.error().text : versions.error().text};
+    if (!versions) {
+        return totem::Unexpected{versions.error().text};
     }
     const nlohmann::json files = replica_status(context);
     const bool lowered = view->sums.highest_expected < view->configured_votes;
@@ -108,7 +109,7 @@ totem::Result<change::Observation, std::string> observe(Context& context,
             .stored = number_at(*versions, prefix + ".config_stored_version"),
             .replica = !files.is_object() || (status_lists(files, "synced", member.id) &&
                                               !status_lists(files, "lagging", member.id)),
-            .links = working_links(*paths, knet, member.id)};
+            .links = working_links(paths ? *paths : MapKeys{}, knet, member.id)};
     }
     return seen;
 }

@@ -231,9 +231,12 @@ class Chaos(changes.ChangeTest):
             states[node]["synced"] == nodes and not states[node]["override"] for node in nodes)
         return nodes if agreed else None
 
+    def report(self, node):
+        problems = self.lab.attempt(node, "pvecm", "explain")[1].split("\nRecent changes")[0]
+        return "".join(self.lab.attempt(node, "pvecm", "status")[1:]) + problems
+
     def reports(self):
-        return {node: "".join(self.lab.attempt(node, "pvecm", "status")[1:]) +
-                self.lab.attempt(node, "pvecm", "explain")[1].split("\nRecent changes")[0] for node in self.configured()}
+        return {node: self.report(node) for node in self.configured()}
 
     def advice(self):
         reports = {node: " ".join(report.split()) for node, report in self.reports().items()}
