@@ -71,11 +71,11 @@ void Storage::note(const Operation& operation, const Applied& applied) {
 
 void Storage::adopt(Adoption adoption) {
     for (const TreeChange& change : adoption.batch.changes) {
-        context_->out().changed.push_back(changed(change.before, change.after));
-    }
-    // If only refusals were missed, the next change still has to report the root.
-    if (!adoption.batch.changes.empty()) {
-        publisher_->mark();
+        // If only refusals were missed, the next change still has to report the root.
+        if (change.before != change.after) {
+            context_->out().changed.push_back(changed(change.before, change.after));
+            publisher_->mark();
+        }
     }
     state_ = std::move(adoption.state);
     record_.lineage = std::move(adoption.lineage);

@@ -163,6 +163,12 @@ Batch State::take_batch() {
     batch.records.assign(records.end() - static_cast<std::ptrdiff_t>(fresh), records.end());
     stored_ = position().index;
     batch.changes = tree_.take_changes();
+    // An adopted tree that nothing has changed yet has no difference that would store its root.
+    if (const EntryRef root = tree().find(kRootInode); !batch.records.empty() &&
+                                                       batch.records.front().position.index == 1 &&
+                                                       batch.changes.empty()) {
+        batch.changes.push_back({kRootInode, root, root});
+    }
     batch.parts = parts_.take_changes();
     if (batch.adoption) {
         batch.parts = parts_.all();
