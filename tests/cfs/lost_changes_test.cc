@@ -1,6 +1,7 @@
 // What a replica saves when its history no longer overlaps the one that it adopts.
 #include <gtest/gtest.h>
 
+#include "tests/cfs/running_cluster.h"
 #include "tests/cfs/site.h"
 #include "totem/core/mutant.h"
 
@@ -85,6 +86,44 @@ TEST(LongAbsence, SavesNoFiles) {
         EXPECT_EQ(saved_after_absence(forgot_write, cfs::kLivesPerNode + 2),
                   std::vector<std::string>{});
     }
+}
+
+TEST(LongAbsence, ARenameAndARemovalThatTheHistoryHasForgottenAreSaved) {
+    Site site;
+    const auto change = [&](std::uint32_t id, const cfs::Change& what) {
+        const auto ticket = site.submit(id, what);
+        site.run(300ms);
+        EXPECT_TRUE(site.done(ticket));
+        return site.answer(ticket)->outcome.inode;
+    };
+    change(1, cfs::Create{change(1, cfs::MakeDirectory{cfs::kRootInode, "old"}), "inside", true});
+    ASSERT_TRUE(site.writes(1, "untouched") && site.writes(1, "removed"));
+    site.isolate_third();
+    change(3, cfs::Move{cfs::kRootInode, "old", cfs::kRootInode, "new"});
+    change(3, cfs::Unlink{cfs::kRootInode, "removed"});
+    site.idle_for_long(3);
+    ASSERT_TRUE(site.writes(1, "a"));
+    site.meet();
+    EXPECT_TRUE(site.all_have("a"));
+    std::vector<std::string> saved = site.saved_paths(3);
+    std::ranges::sort(saved);
+    EXPECT_EQ(saved,
+              (std::vector<std::string>{"/new", "/new/inside", "/old", "/old/inside", "/removed"}));
+}
+
+TEST(EmptiedDisk, KeepsAnAdoptedHistoryWithoutFilesOverARestart) {
+    cfs::testing::RunningCluster cluster;
+    cluster.submit(1, cfs::Unlink{cfs::kRootInode, "missing"});
+    cluster.run(100ms);
+    cluster.kill(3);
+    cluster.node(3).disk = std::make_unique<cfs::testing::MemoryDisk>();
+    cluster.start(3);
+    cluster.run(1s);
+    const cfs::Position position = cluster.replica(3).state().position();
+    ASSERT_NE(position.index, 0U);
+    cluster.kill(3);
+    cluster.start(3);
+    EXPECT_EQ(cluster.replica(3).state().position(), position);
 }
 
 TEST(LongAbsence, AnOverrideWithoutWritesSavesNoFiles) {

@@ -1,8 +1,10 @@
 #include "cfs/core/replica/lost_changes.h"
 
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <set>
+#include <string>
 
 #include "cfs/core/replica/resolution.h"
 #include "totem/core/mutant.h"
@@ -90,6 +92,46 @@ std::uint64_t last_traced(const History& own, const History& kept, std::uint64_t
     return last;
 }
 
+// Adds the removals and renames whose records `own` has forgotten. If the kept history remembers
+// the fork, it shows which of its paths existed then.
+void add_forgotten_removals(const State& own, const State& kept,
+                            const std::vector<TreeChange>& changes, Aside& aside) {
+    const std::vector<Floor> own_floors = own.history().floors();
+    const auto& records = kept.history().records();
+    const auto fork = std::ranges::find_if(records, [&](const Record& record) {
+        return trace_of(record.id, record.position.index, own.history(), own_floors) ==
+               Trace::kAbsent;
+    });
+    if (fork == records.begin()) {
+        return;
+    }
+    const std::uint64_t version = std::prev(fork)->outcome.version;
+    std::set<Inode> placed;  // created or renamed in the kept history since
+    for (auto record = fork; record != records.end(); ++record) {
+        if (record->outcome.inode == inode_for(record->id) ||
+            record->kind == Change{Rename{}}.index() + 1) {
+            placed.insert(record->outcome.inode);
+        }
+    }
+    std::set<std::string> saved;
+    for (const AsideEntry& each : aside.entries) {
+        saved.insert(each.path);
+    }
+    for (const TreeChange& change : changes) {
+        const EntryRef& entry = change.after;
+        if (!entry ||
+            (entry->is_directory() ? entry->version > version : placed.contains(entry->inode))) {
+            continue;
+        }
+        const bool same_place = change.before && change.before->parent == entry->parent &&
+                                change.before->name == entry->name;
+        std::string path = kept.tree().path_of(entry->inode);
+        if (!same_place && !own.tree().resolve(path) && !saved.contains(path)) {
+            aside.entries.push_back({std::move(path), nullptr});
+        }
+    }
+}
+
 bool has_files(const Aside& aside) {
     return std::ranges::any_of(aside.entries,
                                [](const AsideEntry& each) { return !names_a_lock(each.path); });
@@ -115,6 +157,9 @@ Aside lost_without_overlap(const ReportedState& own, const ReportedState& kept,
         return {};
     }
     Aside aside = make_aside(tree, history, changes, common, version);
+    if (comparable && history.records().front().position.index > common + 1) {
+        add_forgotten_removals(*own.state, *kept.state, changes, aside);
+    }
     const bool lost = loses_writes || has_files(aside) || std::ranges::any_of(aside.tail, is_write);
     return lost ? aside : Aside{};
 }

@@ -51,6 +51,18 @@ std::set<Inode> carried_by(const std::vector<Record>& tail, const TreeView& old,
     return carried;
 }
 
+// The same for renames that the history has forgotten: any directory that changed after `version`,
+// and is elsewhere or gone in the adopted tree, may have been renamed.
+void add_maybe_carried(const TreeView& old, const std::vector<TreeChange>& changes,
+                       std::uint64_t version, std::set<Inode>& carried) {
+    for (const TreeChange& change : changes) {
+        if (change.before && change.before->version > version && (!change.after || moved(change))) {
+            old.visit_below(change.inode,
+                            [&](const EntryRef& entry) { carried.insert(entry->inode); });
+        }
+    }
+}
+
 // Saves it under the path that the tail gave it, and notes that it left the other one.
 void save_carried(const TreeView& old, const AdoptedEntries& adopted, Inode inode, Aside& aside) {
     aside.entries.push_back({old.path_of(inode), old.find(inode)});
@@ -79,7 +91,10 @@ Aside make_aside(const TreeView& old, const History& history,
     for (const TreeChange& change : changes) {
         adopted[change.inode] = change.after;
     }
-    const std::set<Inode> carried = carried_by(aside.tail, old, adopted);
+    std::set<Inode> carried = carried_by(aside.tail, old, adopted);
+    if (!aside.tail.empty() && aside.tail.front().position.index > common + 1) {
+        add_maybe_carried(old, changes, version, carried);
+    }
     for (const Inode inode : carried) {
         save_carried(old, adopted, inode, aside);
     }
