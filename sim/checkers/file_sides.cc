@@ -5,6 +5,20 @@
 
 namespace sim {
 
+namespace {
+
+// A majority that has lost a disk may open an epoch with the number of one that it has forgotten.
+bool repeats_epoch(const FileLedger& ledger, FileLedger::Ref a, FileLedger::Ref b) {
+    const auto lost_disk = [&](FileLedger::Ref own, FileLedger::Ref other) {
+        const std::vector<FileLedger::Ref> steps = ledger.side(own, other);
+        return !steps.empty() && ledger.former_holders(steps.back()) != 0;
+    };
+    return ledger.step(a).place.position.epoch == ledger.step(b).place.position.epoch &&
+           (lost_disk(a, b) || lost_disk(b, a));
+}
+
+}  // namespace
+
 FileSides::Side FileSides::side(Ref own, Ref other) const {
     Side side;
     const Ref fork = ledger_->fork(own, other);
@@ -46,9 +60,11 @@ void FileSides::on(const FileAdopted& event) {
     const Side winner = side(*after, *before);
     const bool two_node = ledger_->replica(event.where.node).quorum.two_node;
     const Ref fork = ledger_->fork(*before, *after);
+    const bool longer =
+        event.after.position > event.before.position && repeats_epoch(*ledger_, *before, *after);
     for (const Ref ref : ledger_->side(*before, *after)) {
         const FileLedger::Step& lost = ledger_->step(ref);
-        const bool later = event.after.position.epoch > lost.place.position.epoch;
+        const bool later = longer || event.after.position.epoch > lost.place.position.epoch;
         const bool outranked = two_node ? nodes_[event.where.node].interrupted : winner.majority;
         const bool beaten = winner.wrote && outranked && (!ledger_->committed(ref, fork) || later);
         if (!lost.write || !lost.acknowledged || beaten || ledger_->rejected(ref)) {
@@ -89,7 +105,7 @@ bool FileSides::needs_choice(Ref a, Ref b, Instant since) const {
     const auto undecided = [since](const Side& side) {
         return side.wrote && (!side.committed || *side.committed > since);
     };
-    return ledger_->fork(a, b) == FileLedger::kRoot ||
+    return ledger_->fork(a, b) == FileLedger::kRoot || repeats_epoch(*ledger_, a, b) ||
            (undecided(side(a, b)) && undecided(side(b, a)));
 }
 
