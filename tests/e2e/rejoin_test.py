@@ -13,9 +13,10 @@ CONFIRMED = "/var/lib/corosync/totemd_confirmed"
 
 
 class Rejoin(harness.LabTest):
-    def begin(self, daemons=(OURS,) * 4, secauth=True, start=(1, 2), **options):
+    def begin(self, daemons=(OURS,) * 4, secauth=True, start=(1, 2), programs=(), **options):
         """Version 1 lists nodes 1 to 3. Node 3 is off."""
         self.lab = self.cluster(list(daemons), secauth=secauth, **options)
+        self.lab.programs.update(programs)
         for node in self.lab.nodes():
             self.lab.write(node, CONF, self.conf(1))
         self.lab.start(*start)
@@ -214,6 +215,13 @@ class Rejoin(harness.LabTest):
         for node in (1, 3):
             self.lab.wait_log(node, re.compile("corosync.conf differs: .* Both stay in the ring"), 30)
         self.assertEqual([self.file(1), self.file(3)], [self.conf(2), self.conf(5)])
+
+    @harness.long_only
+    def test_the_file_travels_from_and_to_release_94bb336(self):
+        for old in ((1, 2, 4), (3,)):
+            with self.subTest(old=old):
+                self.begin(programs=dict.fromkeys(old, harness.released("94bb336")))
+                self.joins(self.add_node_4(2), [1, 2, 3, 4])
 
     @harness.long_only
     def test_peers_that_do_not_know_the_frames(self):
