@@ -17,6 +17,26 @@ bool repeats_epoch(const FileLedger& ledger, FileLedger::Ref a, FileLedger::Ref 
            (lost_disk(a, b) || lost_disk(b, a));
 }
 
+// An override makes its replica forget the earlier votes. New votes in a group with such a member
+// start a new succession, which proves no majority against a side that forked earlier.
+bool changed_votes_after_override(const FileLedger& ledger, FileLedger::Ref own,
+                                  FileLedger::Ref other) {
+    const auto overrode = [&](NodeMask group) {
+        for (std::uint32_t node = 0; group != 0; group &= ~mask_of(node++)) {
+            if ((group & mask_of(node)) != 0 &&
+                std::ranges::any_of(ledger.replica(node).earlier_quorums, &FileQuorum::lowered)) {
+                return true;
+            }
+        }
+        return false;
+    };
+    return std::ranges::any_of(ledger.side(own, other), [&](FileLedger::Ref ref) {
+        const FileLedger::Step& step = ledger.step(ref);
+        return !step.quorum.same_votes(ledger.step(step.parent).quorum) &&
+               overrode(step.quorum.group);
+    });
+}
+
 }  // namespace
 
 FileSides::Side FileSides::side(Ref own, Ref other) const {
@@ -102,11 +122,13 @@ bool FileSides::needs_choice(Ref a, Ref b, Instant since) const {
     if (ledger_->related(a, b)) {
         return false;
     }
-    const auto undecided = [since](const Side& side) {
-        return side.wrote && (!side.committed || *side.committed > since);
+    const auto undecided = [&](Ref own, Ref other) {
+        const Side made = side(own, other);
+        return made.wrote && (!made.committed || *made.committed > since ||
+                              changed_votes_after_override(*ledger_, own, other));
     };
     return ledger_->fork(a, b) == FileLedger::kRoot || repeats_epoch(*ledger_, a, b) ||
-           (undecided(side(a, b)) && undecided(side(b, a)));
+           (undecided(a, b) && undecided(b, a));
 }
 
 void FileSides::on(const FileStatus& event) {
