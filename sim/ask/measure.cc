@@ -49,6 +49,19 @@ std::size_t ring_changes_of(const States& states, Interval within) {
     return changes;
 }
 
+bool has_two_quorums(const Observation& seen, Duration at) {
+    NodeMask writing = 0;
+    for (const States& states : seen.nodes) {
+        const NodeState& state = *current_state(states, at);
+        writing |= state.writable ? mask_of_nodes(state.members) : 0;
+    }
+    return writing != 0 && std::ranges::any_of(seen.nodes, [&](const States& states) {
+               const NodeState& state = *current_state(states, at);
+               return state.up && state.quorate && state.operational && !state.frozen &&
+                      (mask_of_nodes(state.members) & writing) == 0;
+           });
+}
+
 }  // namespace
 
 const NodeState& state_at(const Observation& seen, std::uint32_t node, Duration at) {
@@ -111,18 +124,7 @@ Duration time_with_two_quorums(const Observation& seen) {
     }
     Duration total{};
     for (auto at = changes.begin(); std::next(at) != changes.end(); ++at) {
-        NodeMask writing = 0;
-        std::vector<NodeMask> quorate;
-        for (const States& states : seen.nodes) {
-            const NodeState& state = *current_state(states, *at);
-            writing |= state.writable ? mask_of_nodes(state.members) : 0;
-            if (state.up && state.quorate && state.operational && !state.frozen) {
-                quorate.push_back(mask_of_nodes(state.members));
-            }
-        }
-        const auto apart = [writing](NodeMask ring) { return (ring & writing) == 0; };
-        total +=
-            writing != 0 && std::ranges::any_of(quorate, apart) ? *std::next(at) - *at : Duration{};
+        total += has_two_quorums(seen, *at) ? *std::next(at) - *at : Duration{};
     }
     return total;
 }

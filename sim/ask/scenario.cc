@@ -56,11 +56,10 @@ void add_events_of(std::uint32_t node, const Cluster& cluster, const std::vector
             formed = state.at;
             line = state.members.front() == node ? events.emplace(state.at, "") : events.end();
         }
-        if (!formed || state.at > *formed + kMoment) {
-            if (state.quorate != before.quorate) {
-                add_change(node, state, changes);
-            }
-        } else if (line != events.end()) {
+        const bool later = !formed || state.at > *formed + kMoment;
+        if (later && state.quorate != before.quorate) {
+            add_change(node, state, changes);
+        } else if (!later && line != events.end()) {
             line->second = "new ring: " + cluster.describe(state.members);
             line->second += state.quorate ? ", with quorum" : ", without quorum";
         }

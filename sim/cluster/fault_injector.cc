@@ -10,7 +10,7 @@ namespace sim {
 struct FaultInjector::NodeEffects {
     FaultInjector& injector;
     const Fault& whole;
-    std::uint32_t index;
+    std::uint32_t index = 0;
     SimNode& node = *(*injector.nodes_)[index];
     Instant now = injector.now_;
 
@@ -27,6 +27,13 @@ struct FaultInjector::NodeEffects {
     void restart() const {
         node.cancel_crash();
         node.boot(now);
+    }
+
+    void begin_fault() const {
+        std::visit([this](const auto& kind) { this->begin(kind); }, whole.kind);
+    }
+    void end_fault() const {
+        std::visit([this](const auto& kind) { this->end(kind); }, whole.kind);
     }
 
     // Kinds that act elsewhere, or that need no end.
@@ -166,11 +173,7 @@ void FaultInjector::begin(Instant now, const Fault& fault) {
             } else {
                 administrator_.begin(now, fault, node);
             }
-            std::visit(
-                [&](const auto& kind) {
-                    NodeEffects{*this, fault, node}.begin(kind);
-                },
-                fault.kind);
+            NodeEffects{*this, fault, node}.begin_fault();
         }
     }
     tell_reach();
@@ -188,11 +191,7 @@ void FaultInjector::end(Instant now, const Fault& fault) {
     const NodeMask nodes = fault.nodes();
     for (std::uint32_t node = 0; node < world_.options.nodes; ++node) {
         if ((nodes & mask_of(node)) != 0) {
-            std::visit(
-                [&](const auto& kind) {
-                    NodeEffects{*this, fault, node}.end(kind);
-                },
-                fault.kind);
+            NodeEffects{*this, fault, node}.end_fault();
         }
     }
     tell_reach();

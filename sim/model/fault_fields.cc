@@ -7,15 +7,19 @@
 
 namespace sim::fault {
 
-Field::Field(std::string_view name, NodeMask& nodes) : Field(name, Type::kNodes, nodes) {}
+Field::Field(std::string_view name, NodeMask& nodes)
+    : key(name), type(Type::kNodes), get(getter(nodes)), set(setter(nodes)) {}
 
-Field::Field(std::string_view name, bool& flag) : Field(name, Type::kFlag, flag) {}
+Field::Field(std::string_view name, bool& flag)
+    : key(name), type(Type::kFlag), get(getter(flag)), set(setter(flag)) {}
 
 Field::Field(std::string_view name, std::uint32_t& count, std::uint32_t from, std::uint32_t to)
-    : Field(name, Type::kCount, count) {
-    least = from;
-    most = to;
-}
+    : key(name),
+      type(Type::kCount),
+      get(getter(count)),
+      set(setter(count)),
+      least(from),
+      most(to) {}
 
 Field::Field(std::string_view name, Network& network)
     : key(name),

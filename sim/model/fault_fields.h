@@ -40,9 +40,7 @@ struct Field {
     // `names` are those of the values from 0 on, separated by ", ".
     template <typename Enum>
     requires std::is_enum_v<Enum> Field(std::string_view name, Enum& value, std::string_view names)
-        : Field(name, Type::kWord, value) {
-        words = names;
-    }
+        : key(name), type(Type::kWord), get(getter(value)), set(setter(value)), words(names) {}
 
     // For kWord.
     [[nodiscard]] std::vector<std::string_view> choices() const;
@@ -50,7 +48,7 @@ struct Field {
     [[nodiscard]] std::string toml() const;
 
     std::string_view key;
-    Type type;
+    Type type{};
     std::function<Value()> get;
     std::function<void(Value)> set;
     Value least = 0;  // a file must give the field if this is not 0
@@ -59,11 +57,13 @@ struct Field {
 
   private:
     template <typename Number>
-    Field(std::string_view name, Type of, Number& number)
-        : key(name),
-          type(of),
-          get([&number] { return static_cast<Value>(number); }),
-          set([&number](Value value) { number = static_cast<Number>(value); }) {}
+    static std::function<Value()> getter(const Number& number) {
+        return [&number] { return static_cast<Value>(number); };
+    }
+    template <typename Number>
+    static std::function<void(Value)> setter(Number& number) {
+        return [&number](Value value) { number = static_cast<Number>(value); };
+    }
 };
 
 using Fields = std::vector<Field>;

@@ -50,11 +50,7 @@ class NetworkFaults {
     // Episodes at any time, also on top of each other, and now and then all networks dead.
     void draw_any() {
         for (Fault& fault : *schedule_) {
-            for (const fault::Field& field : fault.fields()) {
-                if (field.type == fault::Field::Type::kNetwork && draws_.chance(250)) {
-                    field.set(draw_network() + 1);
-                }
-            }
+            maybe_confine(fault);
         }
         const auto chaos_us = static_cast<std::uint64_t>(options_->heal_at / microseconds{1});
         for (std::uint32_t left = draws_.between(1, 8); left > 0; --left) {
@@ -75,6 +71,13 @@ class NetworkFaults {
 
     void add(const Fault& fault) { schedule_->push_back(fault); }
     std::uint32_t draw_network() { return draws_.below(options_->networks.count); }
+    void maybe_confine(Fault& fault) {
+        for (const fault::Field& field : fault.fields()) {
+            if (field.type == fault::Field::Type::kNetwork && draws_.chance(250)) {
+                field.set(draw_network() + 1);
+            }
+        }
+    }
     NodeMask draw_nodes() {
         return draws_.chance(400) ? everybody_ : draw_group(draws_, options_->nodes);
     }

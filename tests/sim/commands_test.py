@@ -261,7 +261,8 @@ class Output(SimulatorTest):
 
     def test_only_who_loses_quorum_is_listed(self):
         for sides, loser in (("[[1], [2, 3]]", "node1"), ("[[1, 2], [3]]", "node3")):
-            self.write("cut.toml", 'nodes = 3\nlength = "6s"\n[[fault]]\nkind = "partition"\nat = "1s"\nsides = ' + sides)
+            self.write("cut.toml",
+                       'nodes = 3\nlength = "6s"\n[[fault]]\nkind = "partition"\nat = "1s"\nsides = ' + sides)
             self.assertEqual(re.findall("quorum lost: (.*)", self.text("run cut.toml")), [loser])
 
     def test_quorum_is_listed_when_it_comes(self):
