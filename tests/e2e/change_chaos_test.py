@@ -34,9 +34,9 @@ WRITER = """in_cluster() { grep -qs '"local": false' /etc/pve/.status; }
         in_cluster && echo $name 2>/dev/null >/etc/pve/chaos/$name && in_cluster && echo $name >>/run/acknowledged
         sleep 0.5
     done"""
-# How `pvecm status` and `pvecm explain` name a command, and the node for it if that is another.
+# How `pvecm status`, `pvecm explain` and totemd's log name a command, and the node for it if that is another.
 ADVICE = [re.compile(pattern) for pattern in (
-    r"run on node(?P<node>\d): (?P<command>pvecm config apply \S+|pvecm leave|scp \S+)",
+    r"run on node ?(?P<node>\d): (?P<command>pvecm config apply \S+|pvecm leave|scp \S+)",
     r"Run '(?P<command>pvecm leave)' on node(?P<node>\d)",
     r"(?P<command>pvecm conflict keep NODE|pvecm config apply /[\w/.-]*\w|pvecm qdevice remove)",
     r"to join again: (?P<command>pvecm leave)",
@@ -233,7 +233,8 @@ class Chaos(changes.ChangeTest):
 
     def report(self, node):
         problems = self.lab.attempt(node, "pvecm", "explain")[1].split("\nRecent changes")[0]
-        return "".join(self.lab.attempt(node, "pvecm", "status")[1:]) + problems
+        rivals = re.findall("corosync.conf differs.*\n", self.lab.log(node)[self.log_sizes[node]:])
+        return "".join(self.lab.attempt(node, "pvecm", "status")[1:]) + problems + "".join(rivals[-1:])
 
     def reports(self):
         return {node: self.report(node) for node in self.configured()}
@@ -254,7 +255,7 @@ class Chaos(changes.ChangeTest):
             words = command.replace("NODE", "node%d" % node).split()[1:]
             if command.startswith("scp"):  # the lab has no sftp, and no systemd for the restart that follows
                 self.tell("node%d: %s" % (node, command))
-                self.lab.write(node, CONF, self.read(int(re.search(r"node(\d)", command).group(1)), CONF))
+                self.lab.write(node, CONF, self.read(int(re.search(r"(\d):", command).group(1)), CONF))
                 self.lab.stop_daemons(node, ["totemd"])
                 self.lab.start_daemons(node, ["totemd"])
                 return
@@ -341,6 +342,7 @@ class Chaos(changes.ChangeTest):
 
     def episode(self):
         self.commands = []
+        self.log_sizes = {node: len(self.lab.log(node)) for node in MACHINES}
         self.overridden = False
         faults = [self.kill, self.cut, self.fill, self.override] * 3 + [self.mend]
         events = [self.random.choice(faults) for _ in range(self.random.randint(1, 3))]

@@ -55,7 +55,8 @@ Nodes Observation::online(Nodes nodes) const {
 
 bool Observation::follows(NodeId member) const {
     const Member& one = members.at(member);
-    return one.replica || (sealed && one.stored.has_value());
+    // A file written under an override is not confirmed, so a member may decline to fetch it.
+    return one.replica || (sealed && one.stored.has_value() && lowered_to == 0);
 }
 
 Check blocked_by(Kind kind, Nodes nodes) {

@@ -126,6 +126,9 @@ TEST_F(PlannedChange, AJoinNeedsEveryMemberToGetTheFile) {
     member(3).stored.reset();
     EXPECT_EQ(run(), Log{"wait"});
     member(3).stored = 1;
+    seen.lowered_to = 2;
+    EXPECT_EQ(run(), Log{"wait"});
+    seen.lowered_to = 0;
     full_disk = NodeId{3};
     EXPECT_EQ(run(), (Log{"target", "done"}));
 }
