@@ -167,14 +167,15 @@ void FaultInjector::begin(Instant now, const Fault& fault) {
     follow_networks();
     const NodeMask nodes = fault.nodes();
     for (std::uint32_t node = 0; node < world_.options.nodes; ++node) {
-        if ((nodes & mask_of(node)) != 0) {
-            if (runs_config_ && !fault.is<fault::Leave, fault::Reload, fault::CancelWait>()) {
-                editor_.begin(now, fault, node);
-            } else {
-                administrator_.begin(now, fault, node);
-            }
-            NodeEffects{*this, fault, node}.begin_fault();
+        if ((nodes & mask_of(node)) == 0) {
+            continue;
         }
+        if (runs_config_ && !fault.is<fault::Leave, fault::Reload, fault::CancelWait>()) {
+            editor_.begin(now, fault, node);
+        } else {
+            administrator_.begin(now, fault, node);
+        }
+        NodeEffects{*this, fault, node}.begin_fault();
     }
     tell_reach();
 }
