@@ -39,7 +39,7 @@ class Lease : public Checker {
 
     // Whether the lease promises that `node` has lost quorum when `ring` is quorate.
     [[nodiscard]] bool covers(const QuorumView& ring, std::uint32_t node) const;
-    void check(std::uint32_t node, Instant now);
+    void check(std::uint32_t index, Instant now);
 
     Options options_;
     ConfiguredVotes votes_;

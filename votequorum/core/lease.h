@@ -8,7 +8,7 @@
 #include <span>
 #include <vector>
 
-#include "totem/link/grant.h"
+#include "totem/group/service.h"
 #include "votequorum/core/ballot.h"
 
 namespace votequorum {
