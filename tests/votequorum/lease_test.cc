@@ -88,15 +88,14 @@ class Cluster : public group_test::StackRing {
 
   private:
     void check() {
-        for (const std::uint32_t winner : all_) {
-            for (const std::uint32_t loser : all_) {
-                const bool left_out = view(winner).quorate && view(loser).quorate &&
-                                      view(loser).ring.seq < view(winner).ring.seq &&
-                                      std::ranges::count(view(winner).members, NodeId{loser}) == 0;
-                if (left_out && member(loser).alive && !std::exchange(failed_, true)) {
-                    ADD_FAILURE() << "node " << winner << " goes on while " << loser
-                                  << " is quorate";
-                }
+        for (const std::uint32_t node : all_) {
+            const auto goes_on_without = [this, node](std::uint32_t winner) {
+                return view(winner).quorate && view(node).ring.seq < view(winner).ring.seq &&
+                       std::ranges::count(view(winner).members, NodeId{node}) == 0;
+            };
+            if (!failed_ && member(node).alive && view(node).quorate) {
+                failed_ = std::ranges::any_of(all_, goes_on_without);
+                EXPECT_FALSE(failed_) << "the others go on while node " << node << " is quorate";
             }
         }
     }
