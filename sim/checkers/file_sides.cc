@@ -17,23 +17,31 @@ bool repeats_epoch(const FileLedger& ledger, FileLedger::Ref a, FileLedger::Ref 
            (lost_disk(a, b) || lost_disk(b, a));
 }
 
+bool has_overridden(const FileLedger& ledger, NodeMask group) {
+    for (std::uint32_t node = 0; group != 0; group &= ~mask_of(node++)) {
+        if ((group & mask_of(node)) != 0 &&
+            std::ranges::any_of(ledger.replica(node).earlier_quorums, &FileQuorum::lowered)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+const char* why_unbeaten(bool two_node, bool majority) {
+    if (two_node) {
+        return "although this node ran on";
+    }
+    return majority ? "whose majority is of an earlier epoch" : "which had no majority";
+}
+
 // An override makes its replica forget the earlier votes. New votes in a group with such a member
 // start a new succession, which proves no majority against a side that forked earlier.
 bool changed_votes_after_override(const FileLedger& ledger, FileLedger::Ref own,
                                   FileLedger::Ref other) {
-    const auto overrode = [&](NodeMask group) {
-        for (std::uint32_t node = 0; group != 0; group &= ~mask_of(node++)) {
-            if ((group & mask_of(node)) != 0 &&
-                std::ranges::any_of(ledger.replica(node).earlier_quorums, &FileQuorum::lowered)) {
-                return true;
-            }
-        }
-        return false;
-    };
     return std::ranges::any_of(ledger.side(own, other), [&](FileLedger::Ref ref) {
         const FileLedger::Step& step = ledger.step(ref);
         return !step.quorum.same_votes(ledger.step(step.parent).quorum) &&
-               overrode(step.quorum.group);
+               has_overridden(ledger, step.quorum.group);
     });
 }
 
@@ -90,9 +98,7 @@ void FileSides::on(const FileAdopted& event) {
         if (!lost.write || !lost.acknowledged || beaten || ledger_->rejected(ref)) {
             continue;
         }
-        const char* const why = two_node          ? "although this node ran on"
-                                : winner.majority ? "whose majority is of an earlier epoch"
-                                                  : "which had no majority";
+        const char* const why = why_unbeaten(two_node, winner.majority);
         violate(event.where, "S22",
                 "the acknowledged write at " + text(lost.place) + " is dropped for " +
                     text(event.after) + ", " + (winner.wrote ? why : "which wrote nothing"));
