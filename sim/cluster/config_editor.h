@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 
+#include "sim/model/schedule.h"
 #include "sim/node/sim_node.h"
 #include "totem/change/change.h"
 

@@ -306,6 +306,23 @@ void Reconciler::report(Instant now, const std::optional<Notice>& finding, Effec
     }
 }
 
+void Reconciler::ask_if_due(Instant now, NodeId node, Peer& peer, Effects& out) const {
+    const Standing standing = standing_for(node);
+    if (!peer.told ||
+        (peer.membership ? file_part(standing) != file_part(*peer.told) : standing != peer.told)) {
+        peer.told = standing;
+        peer.want_answer(now);
+    }
+    if (const auto due = peer.next_question(); due && *due <= now) {
+        peer.on_asked(now);
+        const Query query{digest_of(setup_.cluster_name), setup_.version, setup_.own_name(),
+                          standing};
+        for (const Endpoint& endpoint : setup_.find(node)->endpoints) {
+            out.send.push_back({endpoint, {setup_.self, nonce(now), query}});
+        }
+    }
+}
+
 // A file without a version takes no part, until it meets one that has a version.
 Instant Reconciler::ask(Instant now, Effects& out) {
     Instant next = now + kRemindEvery;
@@ -313,20 +330,7 @@ Instant Reconciler::ask(Instant now, Effects& out) {
         if (setup_.version == 0 && (!peer.membership || peer.membership->version == 0)) {
             continue;
         }
-        const Standing standing = standing_for(node);
-        if (!peer.told || (peer.membership ? file_part(standing) != file_part(*peer.told)
-                                           : standing != peer.told)) {
-            peer.told = standing;
-            peer.want_answer(now);
-        }
-        if (const auto due = peer.next_question(); due && *due <= now) {
-            peer.on_asked(now);
-            const Query query{digest_of(setup_.cluster_name), setup_.version, setup_.own_name(),
-                              standing};
-            for (const Endpoint& endpoint : setup_.find(node)->endpoints) {
-                out.send.push_back({endpoint, {setup_.self, nonce(now), query}});
-            }
-        }
+        ask_if_due(now, node, peer, out);
         next = std::min(next, peer.next_question().value_or(next));
     }
     // A fetch that is to be repeated, or an answer that expires.

@@ -82,6 +82,7 @@ class Reconciler {
     [[nodiscard]] bool stays_out(const std::optional<Notice>& newer) const;
     void decide_admission(const Rules& rules);
     void report(Instant now, const std::optional<Notice>& finding, Effects& out);
+    void ask_if_due(Instant now, NodeId node, Peer& peer, Effects& out) const;
     [[nodiscard]] Instant ask(Instant now, Effects& out);
 
     Setup setup_;
