@@ -196,8 +196,15 @@ void DiagnosisAgent::on_claim(NodeId node, const std::string& source) {
     }
 }
 
-void DiagnosisAgent::on_config_problem(const rejoin::Notice& problem, const rejoin::Setup& setup) {
-    if (problem.kind != rejoin::Notice::Kind::kRival) {
+// Without cfsd, members may have their own variants of one version. That is only logged.
+void DiagnosisAgent::on_config_problem(const rejoin::Reconciler& reconciler) {
+    using Kind = rejoin::Notice::Kind;
+    const rejoin::Setup& setup = reconciler.setup();
+    const rejoin::Notice problem = reconciler.problem().value_or(rejoin::Notice{});
+    const bool differs =
+        problem.kind == Kind::kDiffers && (setup.managed || problem.version != setup.version);
+    if (problem.kind != Kind::kRival && !differs) {
+        recorder_.end_conditions(diagnosis::Kind::kStaleConfig, "rival");
         return;
     }
     const NodeVersion own{setup.self, setup.version};

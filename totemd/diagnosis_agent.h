@@ -51,8 +51,8 @@ class DiagnosisAgent {
     // A message with which nodes compare their configurations.
     void on_rejoin(const rejoin::Reconciler& reconciler, const rejoin::Endpoint& from,
                    const rejoin::Message& message);
-    // For as long as it lasts.
-    void on_config_problem(const rejoin::Notice& problem, const rejoin::Setup& setup);
+    // After each step of the reconciler.
+    void on_config_problem(const rejoin::Reconciler& reconciler);
     void on_ring_id_write(bool under_way);
 
     // For the log: an exclusion on another member's word becomes kSilent if this node agrees.

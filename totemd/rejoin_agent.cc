@@ -198,9 +198,7 @@ void RejoinAgent::step(rejoin::Effects effects) {
     for (const rejoin::Notice& notice : effects.notices) {
         report(notice);
     }
-    if (const auto problem = core_.problem()) {
-        parts_.diagnosis.on_config_problem(*problem, core_.setup());
-    }
+    parts_.diagnosis.on_config_problem(core_);
     show_stored_versions();
     if (effects.confirmed) {
         if (!record_) {

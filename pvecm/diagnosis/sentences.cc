@@ -204,7 +204,7 @@ std::string rival_remedy(std::string_view action, const std::string& keeper,
         command = "on " + other + ": scp root@" + keeper + ':' + path + ' ' + path +
                   " && systemctl restart corosync";
     }
-    return " The files have other nodes or votes. To keep that of " + keeper + ", run " + command;
+    return " Neither replaces the other. To keep that of " + keeper + ", run " + command;
 }
 
 }  // namespace

@@ -3,7 +3,8 @@
 //
 // A ring counts while all its members are still in it; StaleQuorum judges one that some have left.
 // Exempt are nodes that an administrator's command may have reached, until they restart or all
-// listed nodes meet, and a node that was paused for so long that the arbiter gave its vote away.
+// listed nodes meet, a ring whose file differs by an edit under an override, and a node that was
+// paused for so long that the arbiter gave its vote away.
 #pragma once
 
 #include <vector>

@@ -34,6 +34,7 @@ class ConfigEditor {
     void switch_on(Instant now, std::uint32_t index, const std::string& file);
     // `pvecm leave`.
     void leave(Instant now, std::uint32_t index);
+    [[nodiscard]] bool can_write(std::uint32_t index) const;
     // Nodes that are in no cluster.
     [[nodiscard]] NodeMask outside() const noexcept { return outside_; }
 
@@ -52,7 +53,6 @@ class ConfigEditor {
     };
 
     [[nodiscard]] SimNode& node(std::uint32_t index) const { return *(*nodes_)[index]; }
-    [[nodiscard]] bool can_write(std::uint32_t index) const;
     [[nodiscard]] bool overridden(std::uint32_t index) const;
     // The cluster's file, as that node has it.
     [[nodiscard]] std::string shared_text(std::uint32_t index) const;

@@ -114,7 +114,13 @@ bool ConfigRepair::run_command(Instant now, std::uint32_t index) {
         return false;
     }
     if (const auto problem = found.config_host()->core()->problem()) {
-        run(now, problem->remedy);
+        Remedy remedy = problem->remedy;
+        if (remedy.action == Remedy::Action::kApply &&
+            !editor_->can_write(totem::raw(remedy.on) - 1)) {
+            remedy.action = Remedy::Action::kCopy;
+            remedy.on = remedy.from == id_of(index) ? problem->node : id_of(index);
+        }
+        run(now, remedy);
         return true;
     }
     const CfsProgram* const files = found.files();

@@ -116,11 +116,12 @@ class Problems {
         return lasts ? finding : Finding{Cause::kSilent, {node}};
     }
 
-    // Machines other than the missing nodes: a twin of a listed node, or one that was removed.
+    // Machines other than the missing nodes: a twin of a listed node, one that was removed, or a
+    // member with a rival file.
     void add_conditions() {
         for (const Event& event : present_.events()) {
             if (event.kind == Kind::kDuplicateId ||
-                (event.kind == Kind::kStaleConfig && event.what == "removed")) {
+                (event.kind == Kind::kStaleConfig && !event.what.empty())) {
                 merge(findings_, finding_of(event));
             }
         }

@@ -265,6 +265,12 @@ void Recorder::on_interface(LinkId link, bool up) {
     }
 }
 
+void Recorder::end_conditions(Kind kind, std::string_view what) {
+    std::erase_if(conditions_, [&](const auto& entry) {
+        return entry.second.event.kind == kind && entry.second.event.what == what;
+    });
+}
+
 void Recorder::on_condition(Event event) {
     const Instant now = journal_->now();
     const ConditionKey key{event.kind, event.peer, event.what};

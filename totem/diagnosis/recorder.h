@@ -62,6 +62,8 @@ class Recorder {
     // A condition that the host reports again and again while it lasts: kKey, kDuplicateId or
     // kStaleConfig.
     void on_condition(Event event);
+    // The host knows that such conditions have ended.
+    void end_conditions(Kind kind, std::string_view what);
     // When the write of `file` (see Kind::kDisk) that is under way began; empty if none is.
     void on_write(const std::string& file, std::optional<Instant> since);
     void on_tick(const Observation& seen);

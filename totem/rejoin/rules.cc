@@ -246,8 +246,8 @@ std::optional<Notice> Rules::difference() const {
         }
         // Without cfsd, hosts may have their own variants of each version, and confirm none.
         const bool variant = theirs.file.version == own_->file.version && !own_->managed &&
-                             !other_votes(*own_, theirs) &&
-                             (own_->confirmed.version == 0 || theirs.confirmed.version == 0);
+                             !other_votes(*own_, theirs) && own_->confirmed.version == 0 &&
+                             theirs.confirmed.version == 0;
         // A ring with two kinds of file has to settle that first.
         const bool apart = (!may_merge(peer) || theirs.refusal != Refusal::kNone) &&
                            !is_mixed(theirs) && !is_mixed(*own_);

@@ -84,7 +84,7 @@ struct Remedy {
     enum class Action : std::uint8_t {
         kNone,
         kCopy,   // copy the file of `from`, and restart totemd
-        kApply,  // pvecm config apply, with the host's own file
+        kApply,  // pvecm config apply with the host's own file; kCopy if it cannot write
         kLeave,  // pvecm leave
     };
     Action action = Action::kNone;

@@ -43,17 +43,18 @@ namespace {
 std::string remedy_text(const rejoin::Notice& notice, const rejoin::Setup& setup,
                         const std::string& path) {
     const rejoin::Remedy& remedy = notice.remedy;
-    std::string command = "pvecm leave";
-    if (remedy.action == rejoin::Remedy::Action::kApply) {
-        command = "pvecm config apply " + path;
-    } else if (remedy.action == rejoin::Remedy::Action::kCopy) {
-        const auto& own = setup.find(setup.self)->endpoints;
-        const bool from_here = remedy.from == setup.self && !own.empty();
-        command =
-            copy_command((from_here ? own.front() : notice.endpoint).address.to_string(), path);
+    const bool keeps_own = remedy.from == setup.self;
+    const auto& own = setup.find(setup.self)->endpoints;
+    const std::string copy = copy_command(
+        (keeps_own && !own.empty() ? own.front() : notice.endpoint).address.to_string(), path);
+    const std::string start = fmt::format(
+        "To keep the file of node {}, run on node {}: ", raw(remedy.from), raw(remedy.on));
+    if (remedy.action != rejoin::Remedy::Action::kApply) {
+        return start + (remedy.action == rejoin::Remedy::Action::kCopy ? copy : "pvecm leave");
     }
-    return fmt::format("To keep the file of node {}, run on node {}: {}", raw(remedy.from),
-                       raw(remedy.on), command);
+    return fmt::format(
+        "{}pvecm config apply {} (or, if /etc/pve is read-only there, on node {}: {})", start, path,
+        raw(keeps_own ? notice.node : setup.self), copy);
 }
 
 }  // namespace
