@@ -27,6 +27,23 @@ bool has_overridden(const FileLedger& ledger, NodeMask group) {
     return false;
 }
 
+// A quorum device leaves no tie-break node. So once a disk has forgotten a write, the nodes that
+// may still have it can be a bare half, and the members conclude that it was never acknowledged.
+// An absent node may have it, and so may one that knows that its disk was emptied.
+bool looks_unacknowledged(const FileLedger& ledger, FileLedger::Ref write, NodeMask group) {
+    NodeMask may_have = ledger.holders(write) | ~group;
+    NodeMask forgot = ledger.former_holders(write) & ~may_have;
+    const bool any_forgot = forgot != 0;
+    for (std::uint32_t node = 0; forgot != 0; forgot &= ~mask_of(node++)) {
+        if ((forgot & mask_of(node)) != 0 && ledger.replica(node).durable == FileLedger::kRoot) {
+            may_have |= mask_of(node);
+        }
+    }
+    const FileQuorum& quorum = ledger.step(write).quorum;
+    return quorum.device && any_forgot && !ledger.step(write).overridden &&
+           !quorum.majority(may_have);
+}
+
 const char* why_unbeaten(bool two_node, bool majority) {
     if (two_node) {
         return "although this node ran on";
@@ -98,6 +115,10 @@ void FileSides::on(const FileAdopted& event) {
         if (!lost.write || !lost.acknowledged || beaten || ledger_->rejected(ref)) {
             continue;
         }
+        if (ledger_->parted_by_override(*before, *after) &&
+            looks_unacknowledged(*ledger_, ref, event.members)) {
+            continue;
+        }
         const char* const why = why_unbeaten(two_node, winner.majority);
         violate(event.where, "S22",
                 "the acknowledged write at " + text(lost.place) + " is dropped for " +
@@ -151,9 +172,12 @@ void FileSides::on(const FileStatus& event) {
     }
     const NodeMask members = mask_of_ids(event.status->members);
     const std::vector<Ref> places = histories(members, node.read_only_since);
+    const bool two_node = ledger_->replica(event.where.node).quorum.two_node;
     const bool needed = std::ranges::any_of(places, [&](Ref a) {
-        return std::ranges::any_of(places,
-                                   [&](Ref b) { return needs_choice(a, b, node.read_only_since); });
+        return std::ranges::any_of(places, [&](Ref b) {
+            return needs_choice(a, b, node.read_only_since) ||
+                   (two_node && side(a, b).wrote && side(b, a).wrote);
+        });
     });
     if (!needed) {
         violate(event.where, "S23",

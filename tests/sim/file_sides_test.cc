@@ -2,6 +2,8 @@
 // may ask for a choice.
 #include <cstdint>
 #include <memory>
+#include <utility>
+#include <vector>
 
 #include "tests/sim/file_history.h"
 
@@ -37,11 +39,14 @@ class PartedCluster : public FileTale {
         }
         answer(caller, ticket);
     }
-    void report_conflict(std::uint32_t node) {
+    void report(std::uint32_t node, cfs::Obstacle obstacle, std::vector<cfs::NodeId> members) {
         cfs::Status status;
-        status.obstacle = cfs::Obstacle::kConflict;
-        status.members = {id_of(0), id_of(1), id_of(2)};
+        status.obstacle = obstacle;
+        status.members = status.synced = std::move(members);
         publish(FileStatus{at(node), &status});
+    }
+    void report_conflict(std::uint32_t node) {
+        report(node, cfs::Obstacle::kConflict, {id_of(0), id_of(1), id_of(2)});
     }
 };
 
@@ -121,6 +126,45 @@ TEST(FileSides, WithTwoNodeOnlyARestartedNodeLosesItsWrites) {
         ASSERT_EQ(h.property(), "");
         h.adopt(1, h.place(0), 0b011);
         EXPECT_EQ(h.property(), restarted ? "" : "S22");
+    }
+}
+
+TEST(FileSides, WithTwoNodeAnEarlierMajorityNeedsAChoice) {
+    for (const bool two_node : {true, false}) {
+        PartedCluster h;
+        h.write_alone(2, 5);
+        h.open(2, 0b011);
+        h.write(0, 0b011);
+        h.report(0, cfs::Obstacle::kNone, {id_of(0), id_of(1)});
+        const ClusterConfig pair{1, 0b101, Votes{}, 0};
+        h.publish(FileVotes{FileTale::at(0), 2, 2, false, &pair, 0, two_node});
+        ASSERT_EQ(h.property(), "");
+        h.report_conflict(0);
+        EXPECT_EQ(h.property(), two_node ? "" : "S23");
+    }
+}
+
+TEST(FileSides, WithADeviceARolledBackHalfHidesAnAcknowledgement) {
+    for (const bool device : {true, false}) {
+        PartedCluster h;
+        const ClusterConfig pair{1, 0b011, Votes{}, device ? 1U : 0U};
+        for (const std::uint32_t node : {0U, 1U}) {
+            h.publish(FileVotes{FileTale::at(node), 2, 2, false, &pair});
+            h.report(node, cfs::Obstacle::kNone, {id_of(0), id_of(1)});
+        }
+        const std::uint64_t ticket = h.ask(0);
+        h.apply(0, ticket);
+        h.store(0);
+        h.apply(1, ticket);
+        h.publish(FileStored{FileTale::at(1), h.place(1), 1});  // not in the disk's backup
+        h.answer(0, ticket);
+        h.crash(1, DiskFate::kRestored);
+        h.start(1);
+        h.report(1, cfs::Obstacle::kExchange, {id_of(1)});
+        h.write_alone(1, 2);
+        ASSERT_EQ(h.property(), "");
+        h.adopt(0, h.place(1), 0b011);
+        EXPECT_EQ(h.property(), device ? "" : "S22");
     }
 }
 
