@@ -311,6 +311,12 @@ void FileLedger::on(const FileVotes& event) {
         return;
     }
     const NodeMask removed = quorum.listed & ~event.config->listed;
+    // Nodes with a majority were removed under an override, and may go on as a cluster of their
+    // own.
+    if (event.config->rival && 2 * quorum.of(removed) > quorum.of(quorum.listed)) {
+        trusted_ = false;
+        ever_distrusted_ = true;
+    }
     quorum.votes = event.config->votes;
     quorum.listed = event.config->listed;
     quorum.device = event.config->device_votes != 0;
