@@ -25,11 +25,10 @@ void ConfigRepair::begin(Instant now) {
     editor_->give_up();
     world_.recorder.publish(QuorumInput{{now, 0, 0}, QuorumInput::Kind::kFaultsEnd});
     // A removed node may be switched on again by mistake.
-    if (chance(draw(world_.options.seed, Purpose::kConfig, 2), 500)) {
-        for (std::uint32_t index = 0; index < nodes_->size(); ++index) {
-            if ((editor_->outside() & mask_of(index)) == 0) {
-                node(index).switch_on(now);
-            }
+    const bool all = chance(draw(world_.options.seed, Purpose::kConfig, 2), 500);
+    for (std::uint32_t index = 0; all && index < nodes_->size(); ++index) {
+        if ((editor_->outside() & mask_of(index)) == 0) {
+            node(index).switch_on(now);
         }
     }
 }

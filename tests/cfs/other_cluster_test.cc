@@ -20,7 +20,7 @@ constexpr milliseconds kWhile{8000};
 
 // The disk of `node` after it has been alone for so many epochs, with the file /NAME.
 std::unique_ptr<cfs::testing::Disk> disk_of(std::uint32_t node, int epochs,
-                                                  const std::string& name) {
+                                            const std::string& name) {
     Cluster former({.nodes = {node}});
     former.node(node).starts = 100;  // no life of it is one of the others'
     former.start(node);
