@@ -222,8 +222,12 @@ void RejoinAgent::step(rejoin::Effects effects) {
     });
 }
 
-// Absent for corosync and release 94bb336, which run only what they have stored.
+// Absent for nodes that run only what they have stored: corosync, release 94bb336, and all members
+// of a ring on which no file is sent.
 void RejoinAgent::show_stored_versions() {
+    if (!core_.setup().sealed) {
+        return;
+    }
     group::CmapStore& map = parts_.services.map();
     const auto show = [&map](NodeId node, const rejoin::Standing* standing) {
         const std::string key = fmt::format("runtime.members.{}.config_stored_version", raw(node));
