@@ -99,8 +99,8 @@ void FileLedger::on(const FilesFailed& event) {
     replica.alive = false;
     replica.writable = false;
     // Of a stranger's disk an earlier state may come back.
-    const bool may_return =
-        replica.strange || (replica.was_strange && event.fate == DiskFate::kRestored);
+    const bool goes_back = event.fate == DiskFate::kRestored || event.fate == DiskFate::kRolledBack;
+    const bool may_return = replica.strange || (replica.was_strange && goes_back);
     replica.strange = event.fate == DiskFate::kStranger || (may_return && !find(event.durable));
     replica.was_strange = replica.was_strange || replica.strange;
     if (replica.strange) {
