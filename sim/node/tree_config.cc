@@ -16,6 +16,16 @@ constexpr const char* kConfigName = "corosync.conf";
 constexpr std::chrono::seconds kCopyAgain{10};
 constexpr std::chrono::seconds kCheckAgain{1};
 
+cfs::SavedConfig config_among(const std::vector<cfs::AsideEntry>& entries) {
+    const auto found =
+        std::ranges::find(entries, std::string("/") + kConfigName, &cfs::AsideEntry::path);
+    if (found == entries.end() || !found->entry) {
+        return {};
+    }
+    return {cfs::config_version_of(cfs::text_of(*found->entry)).value_or(0),
+            found->entry->content.digest()};
+}
+
 }  // namespace
 
 void TreeConfig::reset() { life_ = {}; }
@@ -78,14 +88,8 @@ std::optional<std::string> TreeConfig::own_write(const cfs::EntryRef& file) cons
     }
     cfs::SavedConfig highest;
     for (const auto& [id, aside] : disk_->asides()) {
-        for (const cfs::AsideEntry& saved : aside->entries) {
-            if (saved.path == std::string("/") + kConfigName && saved.entry) {
-                const auto version = cfs::config_version_of(cfs::text_of(*saved.entry)).value_or(0);
-                highest = version >= highest.version
-                              ? cfs::SavedConfig{version, saved.entry->content.digest()}
-                              : highest;
-            }
-        }
+        const cfs::SavedConfig saved = config_among(aside->entries);
+        highest = saved.version >= highest.version ? saved : highest;
     }
     auto raised = cfs::raise_above(*file, highest);
     return raised ? std::optional(std::move(raised->text)) : std::nullopt;

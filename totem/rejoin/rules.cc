@@ -230,42 +230,47 @@ Remedy Rules::remedy(NodeId node, const Standing& theirs, bool member) const {
     return {Remedy::Action::kCopy, loser, keeper};
 }
 
+bool Rules::differs(const Peer& peer) const {
+    const bool member = peer.membership.has_value();
+    if (!peer.standing || !(member ? peer.current() : peer.fresh(now_))) {
+        return false;
+    }
+    const Standing& theirs = *peer.standing;
+    // The other node reports what it can fetch and does not.
+    if (same_file(theirs, *own_) ||
+        (theirs.lists(setup_->self) && theirs.file.version < own_->file.version &&
+         takes_confirmed(theirs, *own_, member))) {
+        return false;
+    }
+    // Without cfsd, hosts may have their own variants of each version, and confirm none.
+    if (member) {
+        return theirs.file.version != own_->file.version || own_->managed ||
+               other_votes(*own_, theirs) || own_->confirmed.version != 0 ||
+               theirs.confirmed.version != 0;
+    }
+    // A ring with two kinds of file has to settle that first.
+    return (!may_merge(peer) || theirs.refusal != Refusal::kNone) && !is_mixed(theirs) &&
+           !is_mixed(*own_);
+}
+
 std::optional<Notice> Rules::difference() const {
     std::optional<Notice> found;
     for (const auto& [node, peer] : *peers_) {
         const bool member = peer.membership.has_value();
-        if (!peer.standing || !(member ? peer.current() : peer.fresh(now_))) {
+        if (!peer.standing || !differs(peer) ||
+            (found && (member || peer.standing->quorum != Quorum::kMajority))) {
             continue;
         }
-        const Standing& theirs = *peer.standing;
-        // The other node reports what it can fetch and does not.
-        if (same_file(theirs, *own_) ||
-            (theirs.lists(setup_->self) && theirs.file.version < own_->file.version &&
-             takes_confirmed(theirs, *own_, member))) {
-            continue;
+        Remedy way = remedy(node, *peer.standing, member);
+        if (peer.listing != Listing::kListed && way.from == node) {
+            way.action = Remedy::Action::kLeave;
         }
-        // Without cfsd, hosts may have their own variants of each version, and confirm none.
-        const bool variant = theirs.file.version == own_->file.version && !own_->managed &&
-                             !other_votes(*own_, theirs) && own_->confirmed.version == 0 &&
-                             theirs.confirmed.version == 0;
-        // A ring with two kinds of file has to settle that first.
-        const bool apart = (!may_merge(peer) || theirs.refusal != Refusal::kNone) &&
-                           !is_mixed(theirs) && !is_mixed(*own_);
-        if (member ? variant : !apart) {
-            continue;
-        }
-        if (!found || (!member && theirs.quorum == Quorum::kMajority)) {
-            Notice notice{member ? Notice::Kind::kDiffers : Notice::Kind::kRival,
-                          node,
-                          peer.endpoint,
-                          theirs.file.version,
-                          peer.listing,
-                          remedy(node, theirs, member)};
-            if (peer.listing != Listing::kListed && notice.remedy.from == node) {
-                notice.remedy.action = Remedy::Action::kLeave;
-            }
-            found = notice;
-        }
+        found = Notice{member ? Notice::Kind::kDiffers : Notice::Kind::kRival,
+                       node,
+                       peer.endpoint,
+                       peer.standing->file.version,
+                       peer.listing,
+                       way};
     }
     return found;
 }

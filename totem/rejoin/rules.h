@@ -47,6 +47,7 @@ class Rules {
     // Whether its members have files with different nodes or votes.
     [[nodiscard]] bool is_mixed(const Standing& ring) const;
     [[nodiscard]] bool removes_us(const Peer& peer) const;
+    [[nodiscard]] bool differs(const Peer& peer) const;
     [[nodiscard]] bool offers_file(const Peer& peer) const;
     [[nodiscard]] Remedy remedy(NodeId node, const Standing& theirs, bool member) const;
 

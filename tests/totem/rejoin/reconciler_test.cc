@@ -92,17 +92,19 @@ class Rejoin : public ::testing::Test {
                 step(id, {});
             }
             for (; !wire.empty(); wire.pop_front()) {
-                const auto [from, outgoing] = wire.front();
-                const std::uint32_t to = outgoing.to.address.bytes[3];
-                auto message = decode(encode(outgoing.message)).value();
-                if (hosts.contains(to) && hosts[to].core && from != cut && to != cut &&
-                    !lose(from, message)) {
-                    Effects out;
-                    core(to).on_message(now, at(from, static_cast<std::uint8_t>(outgoing.to.link)),
-                                        message, out);
-                    step(to, out);
-                }
+                deliver(wire.front().first, wire.front().second);
             }
+        }
+    }
+    void deliver(std::uint32_t from, const Outgoing& outgoing) {
+        const std::uint32_t to = outgoing.to.address.bytes[3];
+        auto message = decode(encode(outgoing.message)).value();
+        if (hosts.contains(to) && hosts[to].core && from != cut && to != cut &&
+            !lose(from, message)) {
+            Effects out;
+            const auto link = static_cast<std::uint8_t>(outgoing.to.link);
+            core(to).on_message(now, at(from, link), message, out);
+            step(to, out);
         }
     }
     void step(std::uint32_t id, Effects out) {
