@@ -77,7 +77,11 @@ bool has_quorum(const Layout& layout, const Observation& seen, NodeId joining) {
 Check check_old_majority(const Layout& from, const Layout& to, const Observation& seen) {
     const Nodes stay = staying(from, to);
     const std::uint64_t rest = from.votes_of(replicas_among(stay, seen));
-    if (seen.online(without(from.ids(), stay)).empty() || to.nodes.size() == 1 ||
+    const Nodes removed = without(from.ids(), stay);
+    // Started again with their old file, they would be a second cluster.
+    const bool removes_majority =
+        2 * from.votes_of(without(removed, {seen.self})) > from.node_votes();
+    if (seen.online(removed).empty() || (to.nodes.size() == 1 && !removes_majority) ||
         2 * rest > from.node_votes()) {
         return std::nullopt;
     }

@@ -73,6 +73,7 @@ using Check = std::optional<Obstacle>;
                               NodeId joining = kNoNode);
 
 // After the node list changes, cfsd needs a majority of the old list too, unless one node is left.
+// Even then, running nodes with a majority of their own are not removed.
 [[nodiscard]] Check check_old_majority(const Layout& from, const Layout& to,
                                        const Observation& seen);
 // The synced replicas and `joining` must be able to write by the votes of `to`.

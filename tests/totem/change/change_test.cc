@@ -159,6 +159,24 @@ TEST_F(PlannedChange, TheRestMustBeAbleToWrite) {
     EXPECT_EQ(obstacle, (Obstacle{Kind::kRemovesTooMany, {}, 2, 4}));
 }
 
+TEST_F(PlannedChange, ARunningMajorityIsNotRemoved) {
+    Layout heavy = layout_of(2);
+    heavy.nodes[NodeId{2}].votes = 2;
+    online({1, 2});
+    start({.from = heavy, .to = layout_of(1)});
+    EXPECT_EQ(run(), Log{"refuse"});
+    EXPECT_EQ(obstacle, (Obstacle{Kind::kRemovesTooMany, {}, 1, 3}));
+
+    online({1, 2, 3});
+    start({.from = layout_of(3), .to = layout_of(1)});
+    EXPECT_EQ(run(), Log{"refuse"});
+
+    online({1, 2});
+    seen.self = NodeId{2};
+    start({.from = heavy, .to = layout_of(1)});
+    EXPECT_EQ(run(), (Log{"target", "done"}));
+}
+
 TEST_F(PlannedChange, NewVotesWaitUntilAMajorityHasStoredTheOldOnes) {
     online({1, 2});
     member(2).stored = 0;
