@@ -219,6 +219,10 @@ void Stack::add(Door& door) { parts_->layer.add(door); }
 void Stack::step(Instant now, const StackInput& input, StackEffects& out) {
     GroupLayer& layer = parts_->layer;
     layer.begin_step(now, out);
+    // First, so that a lease that has ended is not reported to a connection that is gone.
+    if (const auto* closed = std::get_if<ClientClosed>(&input)) {
+        layer.close(closed->connection);
+    }
     parts_->follow_leases(now, out);
     if (const auto* ring_input = std::get_if<Input>(&input)) {
         parts_->on_input(now, *ring_input, out);
@@ -226,8 +230,6 @@ void Stack::step(Instant now, const StackInput& input, StackEffects& out) {
         parts_->taken = layer.request(*request);
     } else if (const auto* opened = std::get_if<ClientOpened>(&input)) {
         layer.open(*opened);
-    } else if (const auto* closed = std::get_if<ClientClosed>(&input)) {
-        layer.close(closed->connection);
     } else if (const auto* reply = std::get_if<HostReply>(&input)) {
         layer.host_reply(*reply);
     } else if (const auto* networks = std::get_if<SetNetworks>(&input)) {
