@@ -88,5 +88,16 @@ TEST(LeaseChecker, ExcusesAnOverrideAndAMemberWithoutLeases) {
     EXPECT_FALSE(LeftOut(mixed).others_go_on());
 }
 
+TEST(LeaseChecker, ExcusesADeviceOnlyWhereItsVotesDecide) {
+    for (const std::uint32_t votes : {1U, 2U}) {
+        Options options = LeftOut::with_leases();
+        options.quorum.device_votes = votes;
+        EXPECT_TRUE(LeftOut(options).others_go_on());
+        LeftOut voted(options);
+        voted.checker.on(QuorumInput{LeftOut::at(2, 2), QuorumInput::Kind::kDeviceVote, 1});
+        EXPECT_EQ(voted.others_go_on(), votes == 1);
+    }
+}
+
 }  // namespace
 }  // namespace sim
