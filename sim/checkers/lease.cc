@@ -55,11 +55,10 @@ bool Lease::covers(const QuorumView& ring, std::uint32_t node) const {
     }
     const bool by_rival_file = (theirs.rival || own.rival) && !same_votes;
     const NodeMask rest = nodes_[node].view.members & ~ring.members;
-    const bool by_device =
-        (nodes_[reporter].had_device_vote &&
-         2 * votes_.at_least(reporter, ring.members) <= ring.highest_expected) ||
-        (nodes_[node].had_device_vote && 2 * own.votes_of(rest) <= own.total() &&
-         2 * (own.votes_of(rest) + own.device_votes) > own.total());
+    const bool by_device = (nodes_[reporter].had_device_vote &&
+                            2 * votes_.at_least(reporter, ring.members) <= ring.highest_expected) ||
+                           (nodes_[node].had_device_vote && 2 * own.votes_of(rest) <= own.total() &&
+                            2 * (own.votes_of(rest) + own.device_votes) > own.total());
     const NodeMask both = ring.members | nodes_[node].view.members;
     return options_.networks.detection.count() != 0 &&
            (both & ~options_.networks.link_layer) == 0 && !by_device && !needs_fencing_ &&
