@@ -1,4 +1,4 @@
-// `pvecm expected N`: how many votes the cluster expects, until its configuration is read again or
+// `pvecm expected N`: how many votes the cluster expects, until a reload changes nodes or votes or
 // these nodes lose their quorum.
 //
 // Lowered below the votes of all nodes it makes a minority quorate, so it first names the nodes
@@ -99,7 +99,7 @@ int run_expected(Context& context, const Values& values) {
 
 Command expected_command() {
     return {"expected",
-            "Set the expected votes of the cluster until the next configuration reload.",
+            "Set the expected votes of the cluster, for example to regain quorum.",
             {.arguments = {{"expected", Format::kInteger, "Expected number of votes.", 1}},
              .options = {{"yes", Format::kFlag,
                           "Do not ask for confirmation when nodes are missing."}}},

@@ -97,7 +97,7 @@ TEST(PvecmProgram, Help) {
     EXPECT_EQ(program.out,
               "USAGE: pvecm expected <expected> [OPTIONS]\n"
               "\n"
-              "  Set the expected votes of the cluster until the next configuration reload.\n"
+              "  Set the expected votes of the cluster, for example to regain quorum.\n"
               "\n"
               "  <expected> <integer> (1 - N)\n"
               "      Expected number of votes.\n"
