@@ -1,7 +1,7 @@
 // What was put aside: listed, restored into a directory of its own, dropped. From the command line,
 // while cfsd does not run on the database.
 //
-// Source: architecture.md decision 8; docs/admin/cfsd.md, "What was put aside".
+// Source: architecture.md decision 8; docs/admin/cfsd.md, "Saved divergent changes".
 #pragma once
 
 #include <ostream>

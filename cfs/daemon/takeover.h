@@ -1,7 +1,7 @@
 // Taking over from pmxcfs and handing back to it: what cfsd does about a config.db beside its
 // database when it starts, and the options --import-pmxcfs, --ignore-pmxcfs and --export-pmxcfs.
 //
-// Source: docs/admin/migration.md, "What cfsd does with config.db".
+// Source: docs/internals/files.md, "The import of config.db".
 #pragma once
 
 #include <iosfwd>

@@ -1,4 +1,4 @@
-// Retention: which versions the history deletes. docs/admin/backup.md gives the rules for users.
+// Retention: which versions the history deletes. docs/internals/files.md gives the rules.
 #pragma once
 
 #include <cstddef>

@@ -2,4 +2,5 @@
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME docs_references COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/references_test.py -v)
 add_test(NAME docs_advice COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/advice_test.py -v)
-set_tests_properties(docs_references docs_advice PROPERTIES LABELS standalone)
+add_test(NAME docs_commands COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/commands_test.py -v)
+set_tests_properties(docs_references docs_advice docs_commands PROPERTIES LABELS standalone)

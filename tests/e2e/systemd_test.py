@@ -86,6 +86,9 @@ class Units(unittest.TestCase):
         self.assertEqual(run("systemctl", "is-active", "totemd", "cfsd").split(), ["active"] * 2)
         self.assertEqual(run("systemctl", "is-enabled", "totemd"), "enabled")
         self.assertEqual(run("cat", FILE), "first")
+        self.machine.shell("systemctl disable --now cfsd totemd")
+        self.assertEqual([(self.property(unit, "ActiveState"), self.property(unit, "UnitFileState"))
+                          for unit in ("totemd", "cfsd")], [("inactive", "disabled")] * 2)
 
     @harness.long_only
     def test_libknet_runs_in_the_hardened_unit(self):

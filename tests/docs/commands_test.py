@@ -1,0 +1,79 @@
+#!/usr/bin/env python3
+"""Every command that the README and the guide show is run by a test.
+
+tests/e2e/guide_test.py runs all console blocks of the guide. Any other command must be one of those, the first words
+of one, or listed here with the test that runs it.
+"""
+
+import unittest
+
+import shown
+
+GUIDE_TEST = "tests/e2e/guide_test.py"
+PACKAGE_TEST = "tests/e2e/package_test.py"
+QUICKSTART_TEST = "tests/e2e/quickstart_test"
+FRESH_ROOT_TEST = "packaging/fresh_root_test"
+
+# The test has the command word for word.
+VERBATIM = {
+    GUIDE_TEST: ["apt purge quorate", "apt remove quorate", "journalctl -u corosync", "pvecm qdevice remove",
+                 "pvecm status", "pvecm updatecerts", "ssh root@10.99.0.1", "ssh-keygen -R node3", "totemctl explain"],
+    QUICKSTART_TEST: ["./quickstart demo", "./quickstart down", "./quickstart shell 1"],
+    FRESH_ROOT_TEST: ["packaging/build-deb"],
+    "tests/e2e/systemd_test.py": ["systemctl disable --now cfsd totemd"],
+}
+# The test reads the command from the page, or spells it otherwise, in a line with this text.
+OTHERWISE = {
+    "./check": ("check", "stage_unit()"),  # it runs this test
+    "./quickstart": (QUICKSTART_TEST, "./quickstart >/dev/null"),
+    "packaging/need build": (FRESH_ROOT_TEST, "mapfile -t steps"),
+    "cmake --preset programs && cmake --build --preset programs": (FRESH_ROOT_TEST, "mapfile -t steps"),
+    "cmake --install build": (FRESH_ROOT_TEST, "mapfile -t steps"),
+    "cmake --preset programs && cmake --build --preset programs --target totem-sim": (FRESH_ROOT_TEST, "README.md"),
+    "cmake --build build --target uninstall": ("packaging/install_test", '--build "$build" --target uninstall'),
+    "build/bin/totem-sim run --nodes 5 --seed 1 --seconds 60 --faults full":
+        ("tests/e2e/readme_test.py", "def test_without_root"),
+    "build/bin/totem-sim partition --nodes 5 --sites 2 --latency 8ms --loss 0.5% --report cut.html":
+        ("tests/sim/commands_test.py", "def test_the_readme_shows_what_its_command_prints"),
+    "dpkg-deb -x /tmp/quorate-totemd_*.deb /tmp/quorate": (PACKAGE_TEST, "= commands_of_the_readme()"),
+    "/tmp/quorate/usr/sbin/quorate-move check": (PACKAGE_TEST, "= commands_of_the_readme()"),
+    "apt install /tmp/quorate-totemd_*.deb": (PACKAGE_TEST, "= commands_of_the_readme()"),
+    "apt install corosync": (PACKAGE_TEST, 'self.move("corosync", "corosync")'),
+}
+ELSEWHERE = OTHERWISE | {command: (test, command) for test, commands in VERBATIM.items() for command in commands}
+
+
+def not_in_the_guides_blocks(readme, guide):
+    run = [step.command + " " for step in shown.steps(guide)]
+    commands = shown.other_commands(readme) + shown.other_commands(guide)
+    commands += [step.command for step in shown.steps(readme)]
+    return {command for command in commands if not any(each.startswith(command + " ") for each in run)}
+
+
+class Commands(unittest.TestCase):
+    def test_each_is_run(self):
+        commands = not_in_the_guides_blocks(shown.read(shown.README), shown.read(shown.GUIDE))
+        self.assertEqual(commands - set(ELSEWHERE), set(), "no test runs these")
+        self.assertEqual(set(ELSEWHERE) - commands, set(), "these need not be listed any more")
+
+    def test_the_listed_tests_still_run_them(self):
+        self.assertEqual([command for command, (test, text) in ELSEWHERE.items() if text not in shown.read(test)], [])
+
+    def test_a_new_command_is_found_however_it_is_shown(self):
+        guide = "```console\nnode1# pvecm nodes -json\n[]\n```\n\nAs `pvecm nodes` or `pvecm` shows.\n"
+        self.assertEqual(not_in_the_guides_blocks("", guide), set())
+        for new in ("Run `pvecm\nnew`.\n", "```\npvecm new  # why\n```\n", "```sh\n$ pvecm new\noutput\n```\n",
+                    "Run:\n\n    pvecm new\n"):
+            self.assertEqual(not_in_the_guides_blocks(new, guide), {"pvecm new"})
+            self.assertEqual(not_in_the_guides_blocks("", guide + "\n" + new), {"pvecm new"})
+
+    def test_output_may_differ_only_at_the_dots(self):
+        step = shown.Step(1, "command", "first\n...\nset ... of 2\n")
+        self.assertTrue(step.matches("first\nset a of 2\n"))
+        self.assertTrue(step.matches("first \nmore\nlines\nset a of 2\n"))
+        for printed in "", "first\nset a of 3\n", "first\nset a\n of 2\n", "first\nset a of 2\nmore\n":
+            self.assertFalse(step.matches(printed), printed)
+
+
+if __name__ == "__main__":
+    unittest.main()

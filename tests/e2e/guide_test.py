@@ -1,0 +1,165 @@
+#!/usr/bin/env python3
+"""The guide from top to bottom, as it is written, with the package on machines that systemd has booted."""
+
+import os
+import re
+import shutil
+import sys
+import unittest
+
+import booted_machines
+import harness
+import machines
+from harness import wait_for
+
+sys.path.append(os.path.join(harness.SOURCE, "tests", "docs"))
+import shown  # noqa: E402
+
+
+def follow(test, lab, step):
+    """Runs a step. It must print what is shown, and succeed unless that is about a missing quorum."""
+    def run():
+        status, out, _ = lab.attempt(step.node, "bash", "-c", "exec 2>&1; " + step.command,
+                                     typed="y\n" if step.command.startswith("apt ") else "")
+        return status, re.sub(r"(?m)^bash: line \d+:", "bash:", out)
+
+    if step.command.startswith("cat "):  # a write waits for a busy node for 100 ms only
+        wait_for(repr(step), lambda: step.matches(run()[1]), 10)
+        return
+    status, printed = run()
+    test.assertTrue(step.matches(printed), "%s printed:\n%s" % (step, printed))
+    test.assertEqual(status != 0, bool(re.search("Permission denied|no quorum", step.output)), (step, printed))
+
+
+@harness.long_only
+class Guide(booted_machines.BootedTest):
+    """What happens to the cluster between the commands is in the methods before_SECTION and after_SECTION."""
+
+    def test_every_section(self):
+        self.lab = self.booted(3, networks=3)
+        hooks = {name for name in dir(self) if name.startswith(("before_", "after_"))}
+        for heading, text in shown.sections(shown.read(shown.GUIDE)).items():
+            before, after = (when + heading.lower().replace(" ", "_") for when in ("before_", "after_"))
+            hooks -= {before, after}
+            getattr(self, before, lambda: None)()
+            for step in shown.steps(text):
+                print("node%d# %s" % (step.node, step.command), flush=True)
+                follow(self, self.lab, step)
+                self.settle(step)
+            getattr(self, after, lambda: None)()
+        self.assertEqual(hooks, set(), "the guide has no such sections")
+
+    def settle(self, step):
+        """A reader types more slowly than the other nodes react."""
+        if step == shown.Step(2, "systemctl stop cfsd totemd", ""):
+            self.wait_alone(3)
+        elif step.command.startswith("pvecm conflict keep"):
+            self.lab.wait_writable(self.lab.nodes())
+            wait_for("saved changes", lambda: "Changes were saved" in self.lab.pvecm(1, "status"), 20)
+
+    def wait_alone(self, node):
+        wait_for("node%d alone" % node, lambda: self.lab.files_status(node).get("obstacle") == "no-quorum"
+                 and re.search(r"Total votes: +1\b", self.lab.attempt(node, "pvecm", "status")[1]), 30)
+
+    def wait_whole(self, nodes):
+        self.lab.wait_members(nodes, 60)
+        for node in nodes:
+            wait_for("all replicas on node%d" % node, lambda: self.lab.files_status(node).get("synced") == nodes, 60)
+        self.lab.wait_writable(nodes)
+
+    def before_install_the_package(self):
+        for machine in self.lab.booted.values():
+            shutil.copy(booted_machines.packages()["quorate"], machine.path("/tmp"))
+
+    def after_a_first_cluster(self):
+        self.wait_whole([1, 2, 3])
+        self.assertRegex(self.lab.shell(2, "pvecm status"), r"Nodes: +3")
+        harness.wait_text("the journal", lambda: self.lab.shell(1, "journalctl -u corosync"), "Members[3]")
+
+    def after_undo_an_edit(self):
+        self.assertEqual(self.lab.shell(1, "cat /etc/pve/hello"), "together again\n")
+
+    def before_quorum_is_lost(self):
+        self.lab.shell(3, "echo 'name: guest' >/etc/pve/qemu-server/100.conf")
+        self.lab.lab("partition", "1", "2", "3")
+        for node in 2, 3:
+            self.lab.shell(node, "systemctl stop cfsd totemd")
+        self.lab.lab("heal")
+        self.wait_alone(1)
+        self.assertIn("has no quorum", self.lab.attempt(1, "bash", "-c", "totemctl explain")[1])
+
+    def after_quorum_is_lost(self):
+        self.lab.reboot(2)
+        self.wait_whole([1, 2])
+        self.assertEqual(self.lab.shell(2, "cat /etc/pve/hello"), "alone\n")
+
+    def before_replace_a_dead_node(self):
+        lab = self.lab
+        self.old_key = lab.shell(1, "cat %s | sha256sum" % machines.KEY)
+        lab.shell(3, "dpkg --purge quorate; rm -rf /etc/corosync /var/lib/{corosync,pve-cluster} /etc/ssh/ssh_host_*\n"
+                     "ssh-keygen -q -t ed25519 -N '' -f /etc/ssh/ssh_host_ed25519_key; systemctl restart ssh")
+        lab.install(nodes=[3])
+        for node in 1, 2:
+            lab.shell(node, "ssh-keygen -R node3")
+            lab.shell(node, "ssh -o StrictHostKeyChecking=accept-new node3 true")  # the answer at a terminal
+        lab.shell(1, "ssh -o StrictHostKeyChecking=accept-new 10.99.0.3 true")
+        lab.succeed(3, "sh", "-c", "ssh root@10.99.0.1", typed="true\n")
+
+    def after_replace_a_dead_node(self):
+        self.wait_whole([1, 2, 3])
+        self.assertEqual(self.lab.shell(3, "cd /etc/pve; cat hello nodes/node1/qemu-server/*"), "alone\nname: guest\n")
+        self.assertRegex(self.lab.pvecm(3, "nodes"), r"3 +1 node3 \(local\)")
+        self.assertNotEqual(self.lab.shell(3, "cat %s | sha256sum" % machines.KEY), self.old_key)
+
+    def before_two_sides_have_written(self):
+        lab = self.lab
+        lab.lab("partition", "1", "2", "3")
+        for node in 1, 2:
+            self.wait_alone(node)
+            lab.shell(node, "pvecm expected 1 -yes; pvecm wait-quorum; hostname >/etc/pve/hello")
+        lab.lab("heal")
+        for node in lab.nodes():
+            wait_for("a conflict on node%d" % node, lambda: lab.files_status(node).get("obstacle") == "conflict", 60)
+
+    def after_two_sides_have_written(self):
+        self.assertEqual(self.lab.shell(1, "cat /etc/pve/hello /root/saved/hello"), "node1\nnode1\n")
+
+    def before_start_a_node_that_was_off_during_a_change(self):
+        self.lab.shell(3, "systemctl stop cfsd totemd")
+        self.wait_whole([1, 2])
+        self.lab.shell(1, "sed 's/token: 4000/token: 3000/' /etc/pve/corosync.conf >/root/new.conf\n"
+                          "pvecm config apply /root/new.conf")
+
+    def after_start_a_node_that_was_off_during_a_change(self):
+        self.lab.reboot(3)
+        self.wait_whole([1, 2, 3])
+        self.assertIn("token: 3000", self.lab.shell(3, "cat " + machines.CONF))
+
+    def before_remove_a_node(self):
+        self.lab.shell(3, "systemctl stop cfsd totemd")
+        self.wait_whole([1, 2])
+
+    def after_remove_a_node(self):
+        self.assertEqual(self.lab.shell(1, "ls /etc/pve/nodes; grep -c nodeid " + machines.CONF), "node1\nnode2\n2\n")
+
+    def after_add_a_quorum_device(self):
+        self.assertRegex(self.lab.pvecm(2, "status"), r"Total votes: +3")
+        self.lab.shell(1, "pvecm qdevice remove")
+
+    def after_separate_a_node_without_reinstalling(self):
+        self.wait_whole([1])
+        self.lab.shell(2, "echo mine >/etc/pve/hello")
+
+    def after_troubleshooting(self):
+        self.lab.shell(1, "rm -r /etc/pve/nodes/node1; pvecm updatecerts")
+        self.lab.shell(1, "ls /etc/pve/qemu-server/")
+
+    def after_uninstall(self):
+        for command in "apt remove quorate", "apt purge quorate":
+            self.lab.succeed(1, "sh", "-c", command, typed="y\n")
+            self.assertFalse(self.lab.runs(1, "totemd") or self.lab.runs(1, "cfsd"))
+            self.lab.shell(1, "ls /var/lib/pve-cluster/cfs.db %s %s" % (machines.CONF, machines.KEY))
+
+
+if __name__ == "__main__":
+    unittest.main()
