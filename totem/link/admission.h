@@ -6,6 +6,8 @@
 #pragma once
 
 #include <algorithm>
+#include <map>
+#include <span>
 #include <vector>
 
 #include "totem/core/effects.h"
@@ -21,7 +23,23 @@ class Admission {
 
     [[nodiscard]] bool admits(Instant now, NodeId sender) const {
         const Contact* contact = table_->find(sender);
-        return contact == nullptr || !table_->lapsed(now, *contact);
+        if (contact == nullptr || !contact->judged()) {
+            return true;
+        }
+        const auto doubt = doubted_.find(sender);
+        return !table_->lapsed(now, *contact) &&
+               (doubt == doubted_.end() || doubt->second != contact->confirmed_at);
+    }
+    // The ring may give a node up just before contact with it lapses, because another member has.
+    // That contact is then no reason to gather with the node again; it takes a newer one.
+    void on_failed(Instant now, std::span<const NodeId> nodes) {
+        for (const NodeId node : nodes) {
+            const Contact* contact = table_->find(node);
+            if (contact != nullptr && contact->confirmed_at &&
+                now - *contact->confirmed_at > settings_->timing.contact / 2) {
+                doubted_[node] = *contact->confirmed_at;
+            }
+        }
     }
     // `sender` is listed.
     void keep(Instant now, NodeId sender, const Received& frame) {
@@ -49,6 +67,7 @@ class Admission {
     const Settings* settings_;
     const ContactTable* table_;
     std::vector<Kept> kept_;
+    std::map<NodeId, Instant> doubted_;  // the last contact when the ring gave the node up
 };
 
 }  // namespace totem::link

@@ -149,6 +149,7 @@ void Layer::follow_membership(Instant now, FrameType type, Bytes frame, Effects&
         detector_.set_candidates(now, candidates.view());
         detector_.set_needs_ring(false);
         leases_.set_candidates(candidates.view());
+        admission_.on_failed(now, join->failed.view());
         return;
     }
     const auto commit = decode_commit_token(frame);

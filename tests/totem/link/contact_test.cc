@@ -168,6 +168,34 @@ TEST(Exclusion, IsOffWhenSwitchedOffOrAMemberHasOtherSettings) {
     }
 }
 
+TEST(Admission, NeedsNewContactWithANodeThatTheRingGaveUpBeforeItLapsed) {
+    Ring ring(3);
+    const auto give_up_node_3 = [&ring] {
+        const totem::Join join{NodeId{1}, NodeId{1}, Fabric::kRing.seq,
+                               totem::NodeList(ring.at(1).config.nodes),
+                               totem::NodeList(std::vector{NodeId{3}})};
+        ring.send(1, 1, encode(ring.pool(), join));
+    };
+    const auto heard = [&ring](std::uint32_t seq) {
+        const totem::FrameRef frame = ring.data(seq);
+        ring.send(3, 0, frame);
+        ring.run(1ms);
+        return ring.receives(1, frame);
+    };
+    give_up_node_3();
+    EXPECT_TRUE(heard(1)) << "contact is fresh";
+
+    ring.delay_of = dropping([](const Packet& p) { return p.to == 3; });
+    ring.run(kTimeout * 8 / 10);
+    EXPECT_TRUE(heard(2));
+    give_up_node_3();
+    EXPECT_FALSE(heard(3));
+
+    ring.delay_of = dropping(nothing);
+    ring.run(kTimeout / 10);
+    EXPECT_TRUE(heard(4));
+}
+
 TEST(Admission, DropsNothingInARingWithANodeThatLacksTheLayer) {
     Ring ring(3);
     ring.at(3).running = false;
