@@ -13,6 +13,7 @@ constexpr std::uint8_t kEncapsulatedRecovery = 1;
 constexpr std::uint8_t kEncapsulatedNormal = 2;
 
 constexpr std::size_t kOrfTokenBytes = 57;
+constexpr std::size_t kRtrCountAt = kOrfTokenBytes - 4;
 constexpr std::size_t kRtrEntryBytes = 16;
 constexpr std::size_t kMergeDetectBytes = 29;
 constexpr std::size_t kJoinBytes = 33;
@@ -27,7 +28,7 @@ struct Header {
     NodeId from = kNoNode;
 };
 
-Result<Header, DecodeError> read_header(Bytes frame) {
+inline Result<Header, DecodeError> read_header(Bytes frame) {
     if (frame.size() < kFrameHeaderBytes) {
         return Unexpected{DecodeError::kTooShort};
     }
@@ -53,8 +54,8 @@ Result<Header, DecodeError> read_header(Bytes frame) {
 
 // The header of a frame of `type` with at least `bytes` bytes, whose sender is named unless
 // `nobody_allowed`.
-Result<Header, DecodeError> expect(Bytes frame, FrameType type, std::size_t bytes,
-                                   bool nobody_allowed = false) {
+inline Result<Header, DecodeError> expect(Bytes frame, FrameType type, std::size_t bytes,
+                                          bool nobody_allowed = false) {
     auto header = read_header(frame);
     if (!header) {
         return header;
@@ -99,6 +100,28 @@ ByteReader body_of(Bytes frame) {
     ByteReader in(frame);
     in.skip(kFrameHeaderBytes);
     return in;
+}
+
+// The bytes are known to be there. The token is built in place: a copy costs more than reading it.
+Result<OrfToken, DecodeError> read_orf_token(ByteReader in, NodeId from) {
+    Result<OrfToken, DecodeError> result = OrfToken{};
+    OrfToken& token = *result;
+    token.from = from;
+    token.seq = in.seq();
+    token.token_seq = in.u32();
+    token.aru = in.seq();
+    token.aru_addr = in.node();
+    token.ring = in.ring();
+    token.backlog = in.u32();
+    token.fcc = in.u32();
+    token.retrans_flg = in.u32() != 0;
+    for (std::uint32_t left = in.u32(); left > 0; --left) {
+        RtrEntry entry;
+        entry.ring = in.ring();
+        entry.seq = in.seq();
+        token.rtr.push_back(entry);
+    }
+    return result;
 }
 
 }  // namespace
@@ -152,31 +175,14 @@ Result<OrfToken, DecodeError> decode_orf_token(Bytes frame) {
     if (!header) {
         return Unexpected{header.error()};
     }
-    ByteReader in = body_of(frame);
-    OrfToken token;
-    token.from = header->from;
-    token.seq = in.seq();
-    token.token_seq = in.u32();
-    token.aru = in.seq();
-    token.aru_addr = in.node();
-    token.ring = in.ring();
-    token.backlog = in.u32();
-    token.fcc = in.u32();
-    token.retrans_flg = in.u32() != 0;
-    const std::uint32_t count = in.u32();
+    const std::uint32_t count = ByteReader(frame.subspan(kRtrCountAt)).u32();
     if (count > kRtrEntriesMax) {
         return Unexpected{DecodeError::kTooMany};
     }
-    if (in.left() < count * kRtrEntryBytes) {
+    if (frame.size() < kOrfTokenBytes + count * kRtrEntryBytes) {
         return Unexpected{DecodeError::kTooShort};
     }
-    for (std::uint32_t i = 0; i < count; ++i) {
-        RtrEntry entry;
-        entry.ring = in.ring();
-        entry.seq = in.seq();
-        token.rtr.push_back(entry);
-    }
-    return token;
+    return read_orf_token(body_of(frame), header->from);
 }
 
 Result<DataHeader, DecodeError> decode_data_header(Bytes frame) {

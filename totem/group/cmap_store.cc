@@ -326,9 +326,7 @@ void CmapStore::flush(Outbox& out) {
 }
 
 void CmapStore::hash(StateHash& into) const {
-    for (const auto& [key, value] : values_) {
-        into.add(key).add(static_cast<std::uint64_t>(value.type)).add(value.bytes);
-    }
+    into.add(changes_);  // no key or value changes without it
     for (const Listener& listener : listeners_) {
         into.add(listener.tracking.key).add(std::uint64_t{listener.tracking.flags});
         into.add(listener.tracking.id);
