@@ -41,6 +41,8 @@ class HostConfig {
     void repair(const TreeView& tree);
     // Status::in_sync and Status::members, whenever they may have changed.
     void on_status(Instant now, bool in_sync, const std::vector<NodeId>& members);
+    // Replica::durable_version(), after each step.
+    void on_durable(std::uint64_t version) noexcept { timer_.set_durable(version); }
     // Whenever something was published. Cheap when the file is as before.
     // `renamed`: the last change to the file was a rename.
     void look(Instant now, const TreeView& tree, NodeId self, bool renamed = false);

@@ -224,8 +224,11 @@ void CfsProgram::perform(const GroupWhere& at, Doors& doors) {
         chooser_.see(at.where.at, member_->replica().status());
     }
     show(effects);
-    if (config_ != nullptr && (effects.published || effects.status_changed)) {
-        config_->see(at.where.at, *readers_tree_, member_->replica().status());
+    if (config_ != nullptr) {
+        config_->on_durable(member_->replica().durable_version());
+        if (effects.published || effects.status_changed) {
+            config_->see(at.where.at, *readers_tree_, member_->replica().status());
+        }
     }
     for (const cfs::Answer& each : effects.answers) {
         answer(at.where, each);

@@ -27,6 +27,7 @@ class TreeConfig {
     void reset();
     // After a step that has changed the readers' tree or the status.
     void see(Instant now, const cfs::TreeView& tree, const cfs::Status& status);
+    void on_durable(std::uint64_t version) { life_.timer.set_durable(version); }
     void on_running(std::uint64_t version) { life_.timer.on_running(version); }
 
     [[nodiscard]] std::optional<Instant> due() const;

@@ -18,6 +18,7 @@ class ConfigInTree : public ::testing::Test {
   protected:
     ConfigInTree() {
         timer_.set_in_sync(true);
+        timer_.set_durable(100);
         timer_.look({}, state_.tree(), kSelf, false);
         file_ = apply(Create{kRootInode, "corosync.conf", true}).inode;
     }
@@ -40,6 +41,15 @@ class ConfigInTree : public ::testing::Test {
     Inode file_{};
     std::uint64_t operations_ = 0;
 };
+
+TEST_F(ConfigInTree, AChangeIsCopiedOnlyWhenItIsDurable) {
+    timer().set_durable(2);
+    append(Instant{1000ms}, "totem {}", true);
+    EXPECT_FALSE(timer().copy_at());
+    EXPECT_FALSE(timer().take_copy(Instant{5000ms}));
+    timer().set_durable(3);
+    EXPECT_EQ(timer().take_copy(Instant{5000ms}), "totem {}");
+}
 
 TEST_F(ConfigInTree, AFileThatIsWrittenInPlaceIsCopiedAfterASecondWithoutChange) {
     append(Instant{1000ms}, "totem {");

@@ -1,5 +1,6 @@
 #include "cfs/core/config/install_timer.h"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -24,8 +25,10 @@ void InstallTimer::look(Instant now, const TreeView& tree, NodeId self, bool ren
     const std::uint64_t version = entry ? entry->version : 0;
     const Digest content = entry ? entry->content.digest() : Digest{};
     if (version == seen_version_ && content == seen_content_) {
+        changed_in_ = std::min(changed_in_, tree.version());  // another history may be shorter
         return;
     }
+    changed_in_ = TOTEM_MUTANT(file_installed_before_durable) ? 0 : tree.version();
     seen_version_ = version;
     seen_content_ = content;
     mine_ = entry && !first && entry->writer == self;

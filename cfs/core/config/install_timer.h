@@ -1,11 +1,11 @@
 // InstallTimer: when cfsd copies the tree's corosync.conf to its host, and when it asks the ring
 // daemons to reload.
 //
-// Only the tree of an open epoch counts, since any other may still be replaced. A file that arrived
-// by a rename is copied at once; any other after a second without change, since it may be
-// half-written. The node that made the change asks for the reload once the others have had a second
-// to write theirs. Any other node asks if its ring daemon still runs an old version some seconds
-// later.
+// Only the tree of an open epoch counts, since any other may still be replaced, and only a durable
+// change, since a power cut may undo any other. A file that arrived by a rename is copied at once;
+// any other after a second without change, since it may be half-written. The node that made the
+// change asks for the reload once the others have had a second to write theirs. Any other node asks
+// if its ring daemon still runs an old version some seconds later.
 #pragma once
 
 #include <cstdint>
@@ -26,6 +26,8 @@ class InstallTimer {
     void look(Instant now, const TreeView& tree, NodeId self, bool renamed);
     // Status::in_sync of the replica.
     void set_in_sync(bool in_sync) noexcept { in_sync_ = in_sync; }
+    // Replica::durable_version(), after each step and before look().
+    void set_durable(std::uint64_t version) noexcept { durable_ = version; }
     // The host's file was replaced by one with this version.
     void on_replaced(Instant now, std::uint64_t version);
     // The host had the tree's file already. The cfsd that put it there may have ended too soon to
@@ -40,7 +42,7 @@ class InstallTimer {
     [[nodiscard]] std::optional<std::string> take_copy(Instant now);
     [[nodiscard]] bool take_reload(Instant now);
     [[nodiscard]] std::optional<Instant> copy_at() const {
-        return in_sync_ ? copy_at_ : std::nullopt;
+        return in_sync_ && changed_in_ <= durable_ ? copy_at_ : std::nullopt;
     }
     [[nodiscard]] std::optional<Instant> reload_at() const noexcept { return reload_at_; }
     // Whether the text that was taken last is still the cluster's, so that a copy may be repeated.
@@ -48,6 +50,8 @@ class InstallTimer {
 
   private:
     bool in_sync_ = false;
+    std::uint64_t durable_ = 0;
+    std::uint64_t changed_in_ = 0;  // the version of the first tree with this file
     bool looked_ = false;
     std::uint64_t seen_version_ = 0;  // of the tree's entry
     Digest seen_content_;             // two histories may give the entry the same version

@@ -76,7 +76,7 @@ void Member::step(Instant now, ReplicaInput input, MemberEffects& out) {
 
 void Member::wake(Instant now, MemberEffects& out) {
     const bool heard = !heard_.empty();
-    take_heard(now, out);  // a step of the replica, which does all that is due
+    take_heard(now, false, out);  // a step of the replica, which does all that is due
     drive(now, client::Wake{}, out);
     if (!heard) {
         drive(now, Tick{}, out);
@@ -148,7 +148,7 @@ void Member::show_view(Instant now, MemberEffects& out) {
     if (!ring_ || leaving_ || !std::ranges::binary_search(members_, self)) {
         return;
     }
-    take_heard(now, out);
+    take_heard(now, true, out);
     drive(now, client::Forget{}, out);  // whatever it is, it names a view that is gone
     drive(now, View{*ring_, members_, self, ring_nodes_}, out);
     drive(now, quorum(), out);
@@ -191,7 +191,7 @@ void Member::on_client_stopped(Instant now, MemberEffects& out) {
 // ---- the replica --------------------------------------------------------------------------------
 
 // Before anything else that the replica learns: it came before it.
-void Member::take_heard(Instant now, MemberEffects& out) {
+void Member::take_heard(Instant now, bool more, MemberEffects& out) {
     if (heard_.empty()) {
         return;
     }
@@ -201,11 +201,11 @@ void Member::take_heard(Instant now, MemberEffects& out) {
     for (const Heard& each : heard) {
         messages.push_back({each.sender, each.bytes});
     }
-    drive(now, AllDelivered{messages}, out);
+    drive(now, AllDelivered{messages, more}, out);
 }
 
 void Member::drive(Instant now, ReplicaInput input, MemberEffects& out) {
-    take_heard(now, out);
+    take_heard(now, true, out);
     ReplicaEffects& effects = out.replica;
     effects.multicasts.clear();
     effects.leave = false;

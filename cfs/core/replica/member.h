@@ -60,7 +60,7 @@ class Member {
     [[nodiscard]] QuorumIs quorum() const;
     void open(Instant now, MemberEffects& out);
     void leave(Instant now, MemberEffects& out);
-    void take_heard(Instant now, MemberEffects& out);
+    void take_heard(Instant now, bool more, MemberEffects& out);
     void finish(Instant now, MemberEffects& out) const;
 
     struct Heard {

@@ -11,6 +11,7 @@
 #include "cfs/core/replica/acceptor.h"
 #include "cfs/core/replica/chooser.h"
 #include "cfs/core/replica/donor.h"
+#include "cfs/core/replica/durable_version.h"
 #include "cfs/core/replica/ordering.h"
 #include "cfs/core/replica/status_tracker.h"
 #include "totem/core/mutant.h"
@@ -24,11 +25,13 @@ class Replica::Machine {
     void step(Instant now, ReplicaInput& input, ReplicaEffects& out) {
         context_.begin_step(now, out);
         std::visit([this](auto& value) { on(value); }, input);
-        pump();
+        const auto* const batch = std::get_if<AllDelivered>(&input);
+        pump(batch != nullptr && batch->more);
     }
 
     [[nodiscard]] const Status& status() const noexcept { return tracker_.status(); }
     [[nodiscard]] const auto& tree() const noexcept { return publisher_.tree(); }
+    [[nodiscard]] std::uint64_t durable_version() const noexcept { return durable_.value(); }
     [[nodiscard]] const replication::Storage& storage() const noexcept { return storage_; }
     [[nodiscard]] std::optional<std::string_view> broken_invariant() const {
         const auto broken = epoch_ ? epoch_->broken_invariant() : std::nullopt;
@@ -77,7 +80,7 @@ class Replica::Machine {
     void handle(NodeId sender, const Transfer& transfer);
     void unreadable(NodeId sender, DecodeError error);
 
-    void pump();
+    void pump(bool more);
     void agree_on_epoch();
     void run_epoch();
     void handle_full_disk();
@@ -98,6 +101,7 @@ class Replica::Machine {
     replication::CurrentEpoch epoch_;
     replication::Group group_{context_};
     replication::Publisher publisher_{context_};
+    replication::DurableVersion durable_;
     replication::Storage storage_{context_, publisher_, epoch_};
     replication::Callers callers_{context_, storage_, publisher_, epoch_};
     replication::Donor donor_{context_, storage_};
@@ -113,7 +117,7 @@ class Replica::Machine {
 
 // ---- one step -----------------------------------------------------------------------------------
 
-void Replica::Machine::pump() {
+void Replica::Machine::pump(bool more) {
     if (phase_ == Phase::kRunning && !newer_record_) {
         agree_on_epoch();
     }
@@ -126,12 +130,17 @@ void Replica::Machine::pump() {
         callers_.submit_bookkeeping();
         callers_.send();
     }
-    if (cut_off(now)) {
-        callers_.fail_all(now);
+    if (!more) {
+        if (cut_off(now)) {
+            callers_.fail_all(now);
+        }
+        callers_.fail_overdue(now);
     }
-    callers_.fail_overdue(now);
     publisher_.publish(storage_.state(), now == Obstacle::kNone || tracker_.in_sync());
     tracker_.update(now, now == Obstacle::kDiskFull ? std::optional(disk_deadline_) : std::nullopt);
+    if (status().in_sync) {
+        durable_.follow(*epoch_, storage_.state().tree().version());
+    }
     chooser_.step(status(), exchange_.name());
 }
 
@@ -199,6 +208,7 @@ void Replica::Machine::end_epoch() {
     catch_up_.end_epoch();
     donor_.end_epoch();
     callers_.end_epoch();
+    durable_.end_epoch();
     proposer_.begin_round();
     epoch_.reset();
 }
@@ -403,6 +413,8 @@ const Status& Replica::status() const noexcept { return machine_->status(); }
 const TreeView& Replica::snapshot() const noexcept { return *machine_->tree(); }
 std::shared_ptr<const TreeView> Replica::shared_snapshot() const { return machine_->tree(); }
 const State& Replica::state() const noexcept { return machine_->storage().state(); }
+std::uint64_t Replica::durable_version() const noexcept { return machine_->durable_version(); }
+
 std::uint64_t Replica::promised() const noexcept { return machine_->storage().stored_promise(); }
 std::optional<std::string_view> Replica::broken_invariant() const {
     return machine_->broken_invariant();

@@ -59,6 +59,8 @@ struct Delivered {
 // Several that are there at the same moment: what follows from them is done once, after the last.
 struct AllDelivered {
     std::span<const Delivered> messages;
+    // Another input follows at the same moment. No caller is refused for the state in between.
+    bool more = false;
 };
 // votequorum says so for the ring of the last View.
 struct QuorumIs {
@@ -277,6 +279,8 @@ class Replica {
     [[nodiscard]] const TreeView& snapshot() const noexcept;
     // The same, for readers in other threads, as long as they like.
     [[nodiscard]] std::shared_ptr<const TreeView> shared_snapshot() const;
+    // Up to this version of the tree, a replica quorum has stored the changes. 0 without an epoch.
+    [[nodiscard]] std::uint64_t durable_version() const noexcept;
     // For checkers and tests.
     [[nodiscard]] const State& state() const noexcept;
     [[nodiscard]] std::uint64_t promised() const noexcept;

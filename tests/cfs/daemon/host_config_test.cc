@@ -47,6 +47,7 @@ class HostConfigTest : public ::testing::Test {
         path_ = directory_ + "/corosync.conf";
         host_ = std::make_unique<HostConfig>(
             path_, [this](HostConfig::Written written) { written_.set_value(std::move(written)); });
+        host_->on_durable(1000);
         host_->on_status(now, true, {NodeId{1}});
     }
     ~HostConfigTest() override {
@@ -244,6 +245,7 @@ TEST_F(HostConfigTest, OnlyTheTreeOfAnOpenEpochIsInstalled) {
     host_->look(now, state_.tree(), NodeId{1});
     EXPECT_EQ(host_->wake_at(), std::nullopt);
     written_ = {};
+    host_->on_durable(1000);
     host_->on_status(now, true, {NodeId{1}});
     EXPECT_TRUE(written_.get_future().get().replaced);
 
