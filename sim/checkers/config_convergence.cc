@@ -22,6 +22,7 @@ void ConfigConvergence::on(const ContactChanged& event) {
 
 void ConfigConvergence::on(const ConfigLoaded& event) {
     nodes_[event.where.node].version = event.config.version;
+    nodes_[event.where.node].file = event.config.identity();
     if (std::exchange(nodes_[event.where.node].listed, event.config.listed) !=
         event.config.listed) {
         on_cause(event.where);
@@ -31,7 +32,11 @@ void ConfigConvergence::on(const ConfigLoaded& event) {
 void ConfigConvergence::on_remedy(const QuorumInput& event) {
     constexpr std::uint32_t kLeave = 3;
     looks_in_vain_ = 0;
-    const auto unconfirmed = [this](const Node& node) { return node.version > confirmed_; };
+    // Without cfsd, a host that has missed an edit may make another one of the same version.
+    const auto unconfirmed = [this](const Node& node) {
+        return node.version > confirmed_ ||
+               (node.version == confirmed_ && !confirmed_files_.contains(node.file));
+    };
     needs_commands_ = needs_commands_ || std::ranges::any_of(nodes_, unconfirmed);
     if (!needs_commands_ && event.value != kLeave) {
         violate(event.where, "K3", "a command is needed although every edit had a majority");
@@ -51,6 +56,7 @@ void ConfigConvergence::on(const QuorumInput& event) {
         needs_commands_ = true;
     } else if (event.kind == Kind::kConfirmed) {
         confirmed_ = std::max(confirmed_, event.value);
+        confirmed_files_.insert(nodes_[event.where.node].file);
     } else if (event.kind == Kind::kRemedy) {
         on_remedy(event);
     } else if (event.kind == Kind::kNoRemedy && ++looks_in_vain_ > 1) {

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "sim/model/options.h"
@@ -34,6 +35,7 @@ class ConfigConvergence : public Checker {
         NodeMask members = 0;
         NodeMask listed = 0;
         std::uint32_t version = 0;
+        std::uint64_t file = 0;  // ClusterConfig::identity()
         bool withdrawn = false;
     };
 
@@ -46,6 +48,7 @@ class ConfigConvergence : public Checker {
     Duration bound_;
     bool needs_commands_;          // files are not sent, or an edit had no majority
     std::uint32_t confirmed_ = 0;  // the highest version
+    std::set<std::uint64_t> confirmed_files_;
     bool healed_ = false;
     Instant last_cause_{};
     std::uint32_t commands_ = 0;

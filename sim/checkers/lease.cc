@@ -65,9 +65,23 @@ bool Lease::covers(const QuorumView& ring, std::uint32_t node) const {
            !overridden_.any_of(both) && !by_rival_file;
 }
 
+bool Lease::has_ended(const QuorumView& ring) const {
+    for (std::uint32_t member = 0; member < options_.nodes; ++member) {
+        if ((ring.members & mask_of(member)) != 0 && nodes_[member].view.quorate) {
+            return false;
+        }
+    }
+    return votes_.edited();
+}
+
 void Lease::on(const QuorumView& event) {
     overridden_.on(event, votes_.of(event.where.node).listed);
-    nodes_[event.where.node].view = event;
+    Node& self = nodes_[event.where.node];
+    // An older ring may gain quorum by new votes, once the newer one has ended its own.
+    if (event.quorate && !self.view.quorate && self.left_out_by && has_ended(*self.left_out_by)) {
+        self.left_out_by.reset();
+    }
+    self.view = event;
     check(event.where.node, event.where.at);
     if (!event.quorate || event.synchronising) {
         return;

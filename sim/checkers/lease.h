@@ -39,6 +39,8 @@ class Lease : public Checker {
 
     // Whether the lease promises that `node` has lost quorum when `ring` is quorate.
     [[nodiscard]] bool covers(const QuorumView& ring, std::uint32_t node) const;
+    // None of its members is quorate, in a run that changes the votes.
+    [[nodiscard]] bool has_ended(const QuorumView& ring) const;
     void check(std::uint32_t index, Instant now);
 
     Options options_;

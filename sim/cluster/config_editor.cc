@@ -252,8 +252,12 @@ void ConfigEditor::switch_on(Instant now, std::uint32_t index, const std::string
     }
 }
 
+// The node can only return by pvecm add, which removes its database.
 void ConfigEditor::leave(Instant now, std::uint32_t index) {
     node(index).leave(now);
+    if (node(index).files() != nullptr) {
+        node(index).crash_client(now, kCfsd, DiskFate::kLost, node(index));
+    }
     node(index).switch_off(now);
     node(index).config_host()->forget_record();
     outside_ |= mask_of(index);
