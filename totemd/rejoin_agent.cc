@@ -9,6 +9,7 @@
 #include <boost/asio/post.hpp>
 #include <fmt/format.h>
 
+#include "totem/config/quorum_check.h"
 #include "totem/process/process.h"
 #include "totem/process/read_file.h"
 #include "totem/rejoin/confirmation.h"
@@ -57,6 +58,8 @@ rejoin::Setup setup_of(const Configuration& configuration, const CommandLine& li
         .nodes = {},
         .device_votes = device ? device->votes : 0,
         .managed = uses_cfsd(line)};
+    const config::TieBreaker tie = config::requested_tie_breaker(configuration.cluster.quorum);
+    setup.tie_breaker = {static_cast<votequorum::TieBreaker::Kind>(tie.kind), tie.nodes};
     if (configuration.unstored) {
         setup.version_on_disk = configuration.unstored->version_on_disk;
     }
@@ -208,6 +211,9 @@ void RejoinAgent::step(rejoin::Effects effects) {
     }
     if (effects.resets_expected) {
         parts_.services.reset_expected();
+    }
+    if (effects.former_votes_changed) {
+        parts_.services.set_former_votes(core_.former_votes());
     }
     if (effects.fetched) {
         waiting_ = std::move(effects.fetched);

@@ -201,6 +201,9 @@ class Services::HostDoor final : public group::Door {
             s.new_options_.reset();
             s.reset_due_ = std::exchange(s.override_ends_, false) || s.reset_due_;
         }
+        if (std::exchange(s.former_due_, false)) {
+            s.voting_->service.set_former_votes(s.former_votes_, out);
+        }
         if (std::exchange(s.reset_due_, false)) {
             s.voting_->service.give_up_override(out);
         }
@@ -377,7 +380,7 @@ bool Services::state_asked_for() { return std::exchange(watcher_->state_asked_fo
 
 bool Services::owes_step() const {
     return map_.owes_events() || new_options_ || watcher_->cancel_wait_for_all || counters_due_ ||
-           reset_due_;
+           reset_due_ || former_due_;
 }
 
 void Services::reload(const Configuration* fresh, std::uint32_t error) {

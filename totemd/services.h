@@ -90,6 +90,11 @@ class Services {
     void give_up_override() { override_ends_ = votes(); }
     // Takes a HostReply step.
     void reset_expected() { reset_due_ = votes(); }
+    // Takes a HostReply step.
+    void set_former_votes(std::optional<votequorum::FormerVotes::Table> table) {
+        former_votes_ = std::move(table);
+        former_due_ = votes();
+    }
     void change_key(group::KeyName key) { new_key_ = key; }
     [[nodiscard]] group::KeyRotation::Keys keys() const { return cfg_.keys(); }
 
@@ -134,7 +139,9 @@ class Services {
     bool counters_due_ = false;                       // likewise
     bool override_ends_ = false;                      // likewise
     bool reset_due_ = false;                          // likewise
-    bool leave_due_ = false;                          // likewise
+    std::optional<votequorum::FormerVotes::Table> former_votes_;
+    bool former_due_ = false;  // likewise
+    bool leave_due_ = false;   // likewise
 };
 
 }  // namespace totem::daemon

@@ -46,8 +46,9 @@ NodeMask ConfigRepair::running() const {
 std::optional<std::uint32_t> ConfigRepair::reference() const {
     const auto rank = [this](std::uint32_t index) {
         const auto& standing = node(index).config_host()->core()->standing();
-        return std::tuple(standing.quorum == totem::rejoin::Quorum::kMajority,
-                          standing.confirmed.version, standing.file.version);
+        const bool majority = standing.quorum == totem::rejoin::Quorum::kMajority;
+        return std::tuple(majority, majority && standing.is_confirmed(), standing.confirmed.version,
+                          standing.file.version);
     };
     std::optional<std::uint32_t> best;
     for (std::uint32_t index = 0; index < nodes_->size(); ++index) {

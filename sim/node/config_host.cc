@@ -52,6 +52,7 @@ rejoin::Setup ConfigHost::setup() const {
     const ClusterConfig& config = files_->config;
     rejoin::Setup setup{id_of(node_), "simulated", config.version,      options.sends_config,
                         running_,     {},          config.device_votes, options.files.on};
+    setup.tie_breaker = options.quorum.tie_breaker;
     if (in_memory_) {
         setup.version_on_disk = config_in(on_disk_, options).version;
     }
@@ -147,6 +148,10 @@ void ConfigHost::step(Instant now, rejoin::Effects effects) {
     }
     if (effects.resets_expected) {
         plan(now, Due::kCommand, static_cast<std::uint32_t>(HostCommand::kResetExpected));
+    }
+    if (effects.former_votes_changed) {
+        files_->former_votes = core_->former_votes();
+        plan(now, Due::kCommand, static_cast<std::uint32_t>(HostCommand::kSetFormerVotes));
     }
     if (effects.fetched) {
         fetched_ = std::move(effects.fetched);

@@ -133,6 +133,9 @@ void StackMachine::run(HostCommand command, totem::group::Outbox& out) {
         case HostCommand::kResetExpected:
             votes_.give_up_override(out);
             return;
+        case HostCommand::kSetFormerVotes:
+            votes_.set_former_votes(files_->former_votes, out);
+            return;
         case HostCommand::kAskAllToReload:
             // Without room it is not asked again, and the nodes fetch the file or ask later.
             static_cast<void>(cfg_.send_reload(0, out));

@@ -25,6 +25,7 @@ namespace sim {
 struct HostFiles {
     ClusterConfig config;
     std::uint32_t tracked_votes = 0;  // ev_tracking
+    std::optional<votequorum::FormerVotes::Table> former_votes{};
 };
 
 // What totemd's host tells votequorum. It is the token of a HostReply step.
@@ -34,7 +35,8 @@ enum class HostCommand : std::uint8_t {
     kGiveUpVotes,
     kReloadAndEndOverride,
     kAskAllToReload,
-    kResetExpected
+    kResetExpected,
+    kSetFormerVotes
 };
 
 class StackMachine : public Machine {

@@ -24,6 +24,19 @@ TEST(TieBreakingNode, IsChosenAmongThoseThatWereThere) {
     EXPECT_EQ(list.among(ids({1, 5})), std::nullopt);
 }
 
+TEST(FormerVotes, TakeAMajorityOrTheHalfThatHasKeptQuorum) {
+    votequorum::FormerVotes::Table four;
+    for (const totem::NodeId node : ids({1, 2, 3, 4})) {
+        four[node] = 1;
+    }
+    votequorum::FormerVotes former(four, ids({1, 2}));
+    EXPECT_TRUE(former.suffice(ids({2, 3, 4})));
+    EXPECT_TRUE(former.suffice(ids({1, 2, 5})));
+    EXPECT_FALSE(former.suffice(ids({3, 4, 5})));
+    former.on_quorum_lost();
+    EXPECT_FALSE(former.suffice(ids({1, 2, 5})));
+}
+
 class TieBreakerTest : public ::testing::Test {
   protected:
     void start(std::uint32_t nodes, TieBreaker tie_breaker, bool wait_for_all = false) {

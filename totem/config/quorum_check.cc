@@ -300,8 +300,11 @@ std::uint32_t effective_device_votes(const ClusterConfig& config) {
 }
 
 TieBreaker effective_tie_breaker(const ClusterConfig& config) {
-    const bool on = config.quorum.auto_tie_breaker && !needs_wait_for_all(config);
-    return on ? named_tie_breaker(config.quorum) : TieBreaker{};
+    return needs_wait_for_all(config) ? TieBreaker{} : requested_tie_breaker(config.quorum);
+}
+
+TieBreaker requested_tie_breaker(const QuorumConfig& quorum) {
+    return quorum.auto_tie_breaker ? named_tie_breaker(quorum) : TieBreaker{};
 }
 
 }  // namespace totem::config

@@ -31,5 +31,7 @@ struct TieBreaker {
     std::vector<NodeId> nodes{};  // of kList, the first choice first
 };
 [[nodiscard]] TieBreaker effective_tie_breaker(const ClusterConfig& config);
+// The same, whatever the number of votes.
+[[nodiscard]] TieBreaker requested_tie_breaker(const QuorumConfig& quorum);
 
 }  // namespace totem::config

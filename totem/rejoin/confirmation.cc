@@ -93,9 +93,33 @@ bool is_confirmed(const Candidate& file, const RingState& ring, const Peers& pee
         total += votes;
         held += std::ranges::count(holders.nodes, node) != 0 ? votes : 0;
     }
+    std::vector<NodeId> voters;
+    for (const RingMember& member : ring.members) {
+        if (previous.votes.contains(member.id)) {
+            voters.push_back(member.id);
+        }
+    }
+    const std::optional<NodeId> decider = file.setup.tie_breaker.among(voters);
     const std::uint64_t device = ring.device_votes ? previous.device_votes : 0;
     return 2 * held + (TOTEM_MUTANT(half_confirms_file) ? 1 : 0) > total ||
-           (file.loaded_in_majority && 2 * (held + device) >= total);
+           (file.loaded_in_majority && 2 * (held + device) >= total &&
+            (!decider || std::ranges::count(holders.nodes, *decider) != 0));
+}
+
+std::optional<votequorum::FormerVotes::Table> former_votes(const Candidate& file,
+                                                           const Peers& peers) {
+    if (!file.setup.tie_breaker.on() || file.own.is_confirmed()) {
+        return std::nullopt;
+    }
+    if (file.previous) {
+        const bool same = file.previous->votes == record_of(file.setup, file.own.file).votes;
+        return same ? std::nullopt : std::optional(file.previous->votes);
+    }
+    const bool is_edit = std::ranges::any_of(peers, [&file](const Peers::value_type& entry) {
+        const std::optional<Standing>& theirs = entry.second.standing;
+        return theirs && theirs->file == file.own.file && theirs->is_edited();
+    });
+    return is_edit ? std::optional(votequorum::FormerVotes::Table{}) : std::nullopt;
 }
 
 Confirmed record_of(const Setup& setup, const FileId& file) {

@@ -40,6 +40,8 @@ void Reconciler::reconfigure(Setup setup) {
     if (file != own_.file) {
         const bool succeeds = own_.is_edited() && own_.file.version < file.version;
         predecessor_ = succeeds ? std::optional(record_of(setup_, own_.file)) : std::nullopt;
+        loaded_under_override_ =
+            own_.quorum == Quorum::kOverride || (loaded_under_override_ && succeeds);
     }
     setup_ = std::move(setup);
     const Confirmed described = record_of(setup_, file);
@@ -173,6 +175,10 @@ Instant Reconciler::step(Instant now, const RingState& ring, Effects& out) {
     follow_ring(now, ring);
     confirm(ring, out);
     out.resets_expected = waits_in_vain(ring);
+    auto former = loaded_under_override_ ? std::nullopt
+                                         : rejoin::former_votes({setup_, own_, record_}, peers_);
+    out.former_votes_changed = former != former_votes_;
+    former_votes_ = std::move(former);
     finish_start(now);
     const Rules rules(now, setup_, own_, peers_);
     const std::optional<Notice> newer = fetch(now, rules, out);
@@ -320,8 +326,14 @@ void Reconciler::decide_admission(const Rules& rules) {
 }
 
 // Waits for the other answers first, which may change the finding.
-void Reconciler::report(Instant now, const std::optional<Notice>& finding, Effects& out) {
+void Reconciler::report(Instant now, std::optional<Notice> finding, Effects& out) {
     using Kind = Notice::Kind;
+    // A member has loaded another file. Whether that ends the difference, its answer will tell.
+    if (const auto peer = peers_.find(finding_ ? finding_->node : kNoNode);
+        !finding && peer != peers_.end() && peer->second.membership && peer->second.standing &&
+        !peer->second.current()) {
+        finding = finding_;
+    }
     const bool same = finding && finding_ && finding->kind == finding_->kind &&
                       finding->version == finding_->version;
     finding_ = finding;
@@ -331,7 +343,9 @@ void Reconciler::report(Instant now, const std::optional<Notice>& finding, Effec
     } else if (!same) {
         const bool with_member = own_.has_member(finding->node);
         const bool may_pass = finding->kind == Kind::kRival || (setup_.managed && !closed_);
-        report_at_ = now + (with_member ? kDiffersAfter : may_pass ? kRivalAfter : kSettle);
+        const Instant due = now + (with_member ? kDiffersAfter : may_pass ? kRivalAfter : kSettle);
+        // A difference that only changes its form does not wait anew.
+        report_at_ = std::clamp(report_at_.value_or(due), now + kSettle, due);
     } else if (report_at_ && now >= *report_at_) {
         report_at_ = now + kRemindEvery;
         reported_ = true;

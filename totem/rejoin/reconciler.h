@@ -68,6 +68,10 @@ class Reconciler {
     [[nodiscard]] std::optional<Notice> problem() const {
         return reported_ ? finding_ : std::nullopt;
     }
+    // The votes that quorum takes besides those of the running file.
+    [[nodiscard]] const std::optional<votequorum::FormerVotes::Table>& former_votes() const {
+        return former_votes_;
+    }
     // Whether any node has answered since the start.
     [[nodiscard]] bool answered() const noexcept { return answered_; }
 
@@ -84,7 +88,7 @@ class Reconciler {
     [[nodiscard]] bool stays_out(const std::optional<Notice>& newer) const;
     [[nodiscard]] bool keeps_dropped_member(const Peer& member) const;
     void decide_admission(const Rules& rules);
-    void report(Instant now, const std::optional<Notice>& finding, Effects& out);
+    void report(Instant now, std::optional<Notice> finding, Effects& out);
     void ask_if_due(Instant now, NodeId node, Peer& peer, Effects& out) const;
     [[nodiscard]] Instant ask(Instant now, Effects& out);
 
@@ -101,7 +105,9 @@ class Reconciler {
     Responder responder_{setup_};
     Fetcher fetcher_;
 
+    std::optional<votequorum::FormerVotes::Table> former_votes_;
     bool loaded_in_majority_ = false;
+    bool loaded_under_override_ = false;  // this file, or an earlier one since the confirmed one
     bool answered_ = false;
     bool met_others_ = false;
     bool started_ = false;  // until then no frame passes

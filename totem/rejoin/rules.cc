@@ -205,14 +205,17 @@ std::optional<Notice> Rules::newer_in_old_release() const {
     return std::nullopt;
 }
 
-// Between rings the file of a majority is kept. Between members it is the higher version, unless
-// that has other votes than a confirmed file.
+// Between rings the file of a majority is kept, and else the one that builds on the later confirmed
+// file. An edit that gave a side a majority of its own comes after a confirmed one, as its history
+// does in cfsd. Between members it is the higher version, unless that has other votes than a
+// confirmed file.
 Remedy Rules::remedy(NodeId node, const Standing& theirs, bool member) const {
     const bool votes_differ = other_votes(*own_, theirs);
     const auto rank = [=](const Standing& side, NodeId id) {
         const bool first =
             member ? votes_differ && side.is_confirmed() : side.quorum == Quorum::kMajority;
-        return std::tuple(first, side.file.version, side.is_confirmed(), side.file.digest, id);
+        return std::tuple(first, first && side.is_confirmed(), member ? 0 : side.confirmed.version,
+                          side.file.version, side.is_confirmed(), side.file.digest, id);
     };
     const bool keep_own = rank(*own_, setup_->self) > rank(theirs, node);
     const Standing& kept = keep_own ? *own_ : theirs;

@@ -12,6 +12,8 @@
 #include "totem/config/address.h"
 #include "totem/core/types.h"
 #include "totem/rejoin/messages.h"
+#include "votequorum/core/former_votes.h"
+#include "votequorum/core/tie_breaker.h"
 
 namespace totem::rejoin {
 
@@ -42,6 +44,8 @@ struct Setup {
     bool managed = false;  // cfsd installs the file on this host
     // Set while `text` could not be stored: the version of the file on the disk.
     std::optional<std::uint64_t> version_on_disk{};
+    // As the file asks for it, even if an odd number of votes keeps it out of force.
+    votequorum::TieBreaker tie_breaker{};
 
     [[nodiscard]] const ListedNode* find(NodeId id) const;
     // kNoNode if the nodelist does not have that address.
@@ -151,6 +155,7 @@ struct Effects {
     std::optional<Fetched> fetched;      // to be checked and installed
     std::optional<Confirmed> confirmed;  // to be stored; nothing waits for that
     bool resets_expected = false;        // the expected votes are to be those of the file again
+    bool former_votes_changed = false;   // votequorum is to be told Reconciler::former_votes()
 };
 
 }  // namespace totem::rejoin

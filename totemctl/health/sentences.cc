@@ -84,7 +84,8 @@ std::string disk_text(const Event& disk) {
 std::string missing_votes_reason(const View& view) {
     if ((view.sums.flags & totemctl::kWaitForAll) != 0) {
         return " With wait_for_all, which two_node implies, all nodes must be seen once after a "
-               "start.";
+               "start. With auto_tie_breaker, a change of nodes or votes must reach a majority "
+               "of the earlier ones.";
     }
     if (view.sums.total >= view.sums.threshold) {
         return " It has enough votes, but the ring is changing or contact with its members is "

@@ -43,7 +43,7 @@ Ballot::Ballot(const Options& options)
       waiting_(options.waits_for_all()) {
     TOTEM_CHECK(options.self != totem::kNoNode);
     std::ranges::sort(options_.listed);
-    voters_[options.self] = {VoterState::kMember, options.votes, options.expected_votes, 0};
+    voters_[options.self] = {VoterState::kMember, options.votes, options.expected_votes, 0, 0};
     threshold_ = votequorum::threshold(tally(), {options.either_of_two(), true, 0});
 }
 
@@ -141,7 +141,13 @@ void Ballot::assume_completed(std::span<const NodeId> members, const Records& re
     }
 }
 
-void Ballot::learn(const Nodeinfo& record) {
+void Ballot::learn(Nodeinfo record) {
+    // It was queued before the command was delivered, and would raise the threshold for good.
+    if (const auto at = voters_.find(record.node);
+        at != voters_.end() && (record.flags & kFlagQuorate) != 0 &&
+        record.expected_votes == at->second.expected_before) {
+        record.expected_votes = at->second.expected_votes;
+    }
     if (record.node != options_.self && (record.flags & kFlagQuorate) != 0 && listed(record.node)) {
         heed_quorate(record.expected_votes);
     }
@@ -172,6 +178,7 @@ void Ballot::heed_quorate(std::uint32_t expected) {
 void Ballot::take_over(const Nodeinfo& record) {
     Voter& voter = voters_[record.node];
     voter.votes = record.votes;
+    voter.expected_before = 0;
     if (record.node == options_.self) {
         return;  // the rest of it this node knows better
     }
@@ -192,6 +199,15 @@ void Ballot::learn_device_votes(std::uint32_t votes, bool sender_quorate) {
 }
 
 void Ballot::set_expected(std::uint32_t expected) {
+    for (auto& [node, voter] : voters_) {
+        if (voter.state == VoterState::kMember && voter.expected_votes > expected) {
+            voter.expected_before = voter.expected_votes;
+        }
+    }
+    change_expected(expected);
+}
+
+void Ballot::change_expected(std::uint32_t expected) {
     expect_of_members(expected);
     allow_decrease_ = true;
 }
@@ -203,9 +219,23 @@ void Ballot::set_votes(NodeId node, std::uint32_t votes) {
     }
 }
 
-void Ballot::cancel_wait_for_all() { waiting_ = false; }
+void Ballot::cancel_wait_for_all() {
+    waiting_ = held_back_ = false;
+    former_.reset();
+}
 
-void Ballot::expect_only_present() { set_expected(clamped(tally().total)); }
+void Ballot::set_former_votes(const std::optional<FormerVotes::Table>& table) {
+    former_.reset();
+    if (table && !TOTEM_MUTANT(former_votes_ignored)) {
+        former_.emplace(*table, quorate_ ? counted() : std::vector<NodeId>{});
+    }
+}
+
+bool Ballot::lacks_former_votes() const {
+    return former_ && self().expected_votes >= all_votes() && !former_->suffice(counted());
+}
+
+void Ballot::expect_only_present() { change_expected(clamped(tally().total)); }
 
 void Ballot::scale_down() {
     const auto leaves = [this](const auto& entry) {
@@ -217,7 +247,7 @@ void Ballot::scale_down() {
     const Tally now = tally();
     const std::uint32_t fewer = std::max(clamped(now.total), options_.expected_votes);
     if (fewer < now.highest_expected) {
-        set_expected(fewer);
+        change_expected(fewer);
     }
 }
 
@@ -267,8 +297,9 @@ Ballot::Verdict Ballot::decide(Gain gain) {
         waiting_ = false;
     }
     const bool may_gain = gain == Gain::kAllowed || TOTEM_MUTANT(quorum_before_sync);
-    const bool quorate = (enough || (quorate_ && TOTEM_MUTANT(quorum_never_lost))) && !waiting_ &&
-                         (quorate_ || may_gain) && gain != Gain::kLost;
+    held_back_ = enough && lacks_former_votes();
+    const bool quorate = (enough || (quorate_ && TOTEM_MUTANT(quorum_never_lost))) &&
+                         !waiting_for_all() && (quorate_ || may_gain) && gain != Gain::kLost;
     verdict.quorate_changed = quorate != quorate_;
     if (quorate && !quorate_) {
         expect_of_members(clamped(now.highest_expected));  // now it is what quorate nodes say
@@ -276,6 +307,9 @@ Ballot::Verdict Ballot::decide(Gain gain) {
     if (quorate_ && !quorate) {
         waiting_ = options_.waits_for_all();
         expect_everybody();
+    }
+    if (!quorate && former_) {
+        former_->on_quorum_lost();
     }
     quorate_ = quorate;
     if (quorate_ && gain == Gain::kAllowed) {
@@ -420,7 +454,7 @@ void Ballot::hash(totem::group::StateHash& hasher) const {
     hasher.add(voters_.size());
     for (const auto& [node, voter] : voters_) {
         hasher.add(node).add(static_cast<std::uint64_t>(voter.state)).add(voter.votes);
-        hasher.add(voter.expected_votes).add(voter.flags);
+        hasher.add(voter.expected_votes).add(voter.flags).add(voter.expected_before);
     }
     hasher.add(tracked_ ? 1U + std::uint64_t{*tracked_} : 0U);
     hasher.add(std::uint64_t{device_flags_});
@@ -430,6 +464,9 @@ void Ballot::hash(totem::group::StateHash& hasher) const {
     hasher.add(options_.last_man_standing ? 1U : 0U).add(options_.allow_downscale ? 1U : 0U);
     hasher.add(std::span(options_.tie_breaker.list)).add(std::span(quorate_members_));
     hasher.add(std::span(deciders_));
+    if (former_) {
+        former_->hash(hasher.add(held_back_ ? 1U : 0U));
+    }
 }
 
 }  // namespace votequorum

@@ -17,6 +17,7 @@
 #include "totem/core/types.h"
 #include "totem/group/state_hash.h"
 #include "votequorum/core/arithmetic.h"
+#include "votequorum/core/former_votes.h"
 #include "votequorum/core/messages.h"
 #include "votequorum/core/options.h"
 
@@ -30,6 +31,8 @@ struct Voter {
     std::uint32_t votes = 0;
     std::uint32_t expected_votes = 0;
     std::uint32_t flags = 0;  // as in its last record; of this node itself: see own_record()
+    // What a command has replaced since that record; 0: nothing. Its next may still say that.
+    std::uint32_t expected_before = 0;
 };
 
 using Records = std::map<totem::NodeId, Nodeinfo>;
@@ -59,7 +62,7 @@ class Ballot {
     // those that have arrived.
     void assume_completed(std::span<const totem::NodeId> members, const Records& records);
     // A member's record outside of a synchronisation.
-    void learn(const Nodeinfo& record);
+    void learn(Nodeinfo record);
     // The quorum device's votes as `sender`, a known node, tells them.
     void learn_device_votes(std::uint32_t votes, bool sender_quorate);
     // What this node's quorum device says: kDeviceFlags of messages.h.
@@ -76,6 +79,8 @@ class Ballot {
     // Configuration read again: the node list and two_node. Does not arm wait_for_all again (Q10);
     // but two_node that is new brings it along, so that it makes no lone node quorate on the spot.
     void reconfigure(const Options& options);
+    // Quorum also takes these votes, unless the expected votes are lowered. Absent: no longer.
+    void set_former_votes(const std::optional<FormerVotes::Table>& table);
 
     // ---- what follows from it -----------------------------------------------------------------
 
@@ -93,7 +98,7 @@ class Ballot {
     [[nodiscard]] bool quorate() const noexcept { return quorate_; }
     // Whether it would stay so if only `nodes` (ascending) were left.
     [[nodiscard]] bool quorate_with(std::span<const totem::NodeId> nodes) const;
-    [[nodiscard]] bool waiting_for_all() const noexcept { return waiting_; }
+    [[nodiscard]] bool waiting_for_all() const noexcept { return waiting_ || held_back_; }
     [[nodiscard]] bool two_node() const noexcept;
     // Whether the option is in force: it counts nodes, so none may have more than one vote.
     [[nodiscard]] bool last_man_standing() const;
@@ -131,11 +136,13 @@ class Ballot {
     [[nodiscard]] bool counts(totem::NodeId node, const Voter& voter) const;
     void take_over(const Nodeinfo& record);
     void heed_quorate(std::uint32_t expected);
+    void change_expected(std::uint32_t expected);
     void expect_of_members(std::uint32_t expected);
     void expect_everybody();
     void raise_expected(Verdict& verdict);
     [[nodiscard]] bool wins_tie(const Tally& now) const;
     [[nodiscard]] bool wins_by_device() const;
+    [[nodiscard]] bool lacks_former_votes() const;
     [[nodiscard]] Votes votes_if_device_votes() const;
     // None of a device that only others have configured.
     [[nodiscard]] Votes counted_device_votes() const { return options_.device ? device_votes_ : 0; }
@@ -155,6 +162,8 @@ class Ballot {
     std::vector<totem::NodeId> deciders_;
     Votes assumed_votes_ = 0;  // of such a ring, until the next decide()
     bool waiting_ = false;
+    std::optional<FormerVotes> former_;
+    bool held_back_ = false;       // only `former_` stands between this node and quorum
     bool allow_decrease_ = false;  // the threshold may fall at the next decide()
     // A quorate peer is on this ring; until the next decide() that allows a gain.
     bool heard_quorate_ = false;

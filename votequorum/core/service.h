@@ -114,6 +114,12 @@ class VoteQuorum final : public totem::group::Service {
     // This node's votes and the expected votes go back to those of the file. Expected votes are the
     // ring's, so that ends an override for all its members. Without an override nothing is sent.
     void give_up_override(totem::group::Outbox& out);
+    // See Ballot::set_former_votes().
+    void set_former_votes(const std::optional<FormerVotes::Table>& table,
+                          totem::group::Outbox& out) {
+        ballot_.set_former_votes(table);
+        decide(Report::kChanges, out);
+    }
 
     // This node is about to stop. With allow_downscale it gives up its votes and its quorum for
     // good, and says so; without, nothing happens.

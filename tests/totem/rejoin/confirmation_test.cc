@@ -33,6 +33,21 @@ TEST(Confirmation, HalfOfTheVotesSufficeOnlyInARingThatKeptItsMajority) {
     EXPECT_TRUE(is_confirmed({setup, own, previous, true}, alone, {}));
 }
 
+TEST(Confirmation, AHalfThatWouldLoseTheTieConfirmsNothing) {
+    rejoin::Setup setup;
+    setup.self = NodeId{2};
+    setup.nodes = {{NodeId{1}, "a", {}, 1}, {NodeId{2}, "b", {}, 1}};
+    Standing own;
+    own.file = {8, 99};
+    own.stored = true;
+    const std::optional previous = record_of(setup, {7, 98});
+    const RingState both{Quorum::kMajority, false, {{NodeId{1}, 7}, {NodeId{2}, 8}}};
+    setup.tie_breaker.kind = votequorum::TieBreaker::Kind::kLowest;
+    EXPECT_FALSE(is_confirmed({setup, own, previous, true}, both, {}));
+    setup.tie_breaker.kind = votequorum::TieBreaker::Kind::kHighest;
+    EXPECT_TRUE(is_confirmed({setup, own, previous, true}, both, {}));
+}
+
 TEST(QuorumOfARing, IsAMajorityOnlyByTheVotesOfTheFile) {
     EXPECT_EQ(quorum_of({true, false, false, 2, 3, 3}), Quorum::kMajority);
     EXPECT_EQ(quorum_of({true, false, false, 2, 4, 4}), Quorum::kMajority);  // a tie-breaker

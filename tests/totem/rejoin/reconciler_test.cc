@@ -335,6 +335,57 @@ TEST_F(Rejoin, AFloodFromOtherAddressesIsLimitedAndStarvesNoListedNode) {
     EXPECT_EQ(out.send.size(), Responder::kAnswersToOthers + Responder::kAnswersToListed);
 }
 
+rejoin::Setup with_tie_breaker(rejoin::Setup setup) {
+    setup.tie_breaker.kind = votequorum::TieBreaker::Kind::kLowest;
+    return setup;
+}
+
+TEST_F(Rejoin, WithATieBreakerTheFormerVotesCountUntilTheNewOnesAreConfirmed) {
+    const rejoin::Setup four = with_tie_breaker(file(2, {1, 2, 3, 4}));
+    load({3}, four);
+    start(4, four);
+    run(1s);
+    EXPECT_EQ(core(3).former_votes(), hosts[3].record.value_or(Confirmed{}).votes);
+    EXPECT_EQ(core(4).former_votes(), votequorum::FormerVotes::Table{}) << "it has never had any";
+    load({2}, four);
+    run(1s);
+    EXPECT_FALSE(core(3).former_votes());
+    EXPECT_FALSE(core(4).former_votes());
+}
+
+TEST_F(Rejoin, FormerVotesHinderNeitherAnEditUnderAnOverrideNorOneWithoutATieBreaker) {
+    cut_3(Quorum::kOverride);
+    load({3}, with_tie_breaker(file(2, {2, 3})));
+    load({1}, file(2, {1, 2, 3, 4}));
+    run(1s);
+    EXPECT_FALSE(core(3).former_votes());
+    EXPECT_FALSE(core(1).former_votes());
+}
+
+TEST_F(Rejoin, OfTwoMajoritiesTheOneWithAConfirmedFileIsKept) {
+    cut_3(Quorum::kOverride);
+    rejoin::Setup own = file(2, {1, 2, 3}, "more votes");
+    own.nodes.back().votes = 3;
+    load({3}, own);
+    ring({3}, Quorum::kMajority);
+    cut = 0;
+    run(5s);
+    EXPECT_EQ(problem(3).remedy.action, Action::kCopy);
+    EXPECT_EQ(problem(3).remedy.on, NodeId{3});
+    EXPECT_EQ(problem(1).remedy.on, NodeId{3});
+}
+
+TEST_F(Rejoin, ADifferenceThatChangesItsFormIsReportedInTime) {
+    rejoin::Setup unsealed = file(1);
+    unsealed.sealed = false;
+    load({3}, unsealed);
+    load({1, 2}, file(2));
+    run(10s);
+    load({1, 2}, file(3));
+    run(6s);
+    EXPECT_EQ(problem(3).kind, Kind::kNotSealed);
+}
+
 TEST_F(Rejoin, HigherExpectedVotesEndOnlyWhenAllNodesAreThereWithOneFile) {
     hosts[1].expects_more = true;
     run(1s);
