@@ -17,11 +17,12 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import harness  # noqa: E402
 
 
-def parser(text, seconds, slices):
+def parser(text, seconds, slices, nodes=True):
     """Of the options that all of them have."""
     options = argparse.ArgumentParser(description=text,
                                       formatter_class=argparse.RawDescriptionHelpFormatter)
-    options.add_argument("--nodes", type=int, default=3)
+    if nodes:
+        options.add_argument("--nodes", type=int, default=3)
     options.add_argument("--rounds", type=int, default=7)
     options.add_argument("--seconds", type=float, default=seconds)
     options.add_argument("--slices", type=int, default=slices)
