@@ -5,6 +5,7 @@
 #include <string>
 
 #include "totem/core/check.h"
+#include "totem/ipc/event_batch.h"
 #include "totemd/service_names.h"
 #include "totemd/shared_buffers.h"
 
@@ -19,6 +20,7 @@ ipc::ServiceEntry entry_of(group::ServiceId id) {
     entry.shows_counters = id == group::ServiceId::kCmap;  // as stats.ipcs.*
     if (id == group::ServiceId::kCpg) {
         entry.lane = ipc::Lane::kOrdered;
+        entry.asks_for_batches = ipc::batch::is_asked_for;
         entry.make_filter = [] { return std::make_unique<SharedBuffers>(); };
     }
     return entry;

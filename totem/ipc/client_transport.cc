@@ -13,6 +13,7 @@
 #include "totem/client/fields.h"
 #include "totem/client/service_name.h"
 #include "totem/core/check.h"
+#include "totem/ipc/event_batch.h"
 
 namespace totem::ipc {
 
@@ -221,8 +222,14 @@ void ClientTransport::request(Instant now, const client::Request& request) {
         answers_.emplace_back(client::NotTaken{request.door});
         return;
     }
-    const ssize_t sent =
-        qb_ipcc_send(connection.handle, request.bytes.data(), request.bytes.size());
+    client::ByteView bytes = request.bytes;
+    std::array<std::byte, batch::kJoinBytes> join{};
+    if (request.door == Door::kCpg && batch::is_join(bytes)) {
+        std::ranges::copy(bytes, join.begin());
+        join[batch::kFlagAt] |= batch::kFlag;
+        bytes = join;
+    }
+    const ssize_t sent = qb_ipcc_send(connection.handle, bytes.data(), bytes.size());
     if (sent == -EAGAIN) {
         answers_.emplace_back(client::NotTaken{request.door});
     } else if (sent < 0) {
@@ -300,7 +307,8 @@ void ClientTransport::take_reply(Instant now, Connection& connection, const Sink
 
 void ClientTransport::take_events(Connection& connection, const Sink& sink) {
     const std::uint64_t life = connection.life;
-    for (int i = 0; i < kEventsAtOnce && connection.open() && connection.life == life; ++i) {
+    const auto lives = [&] { return connection.open() && connection.life == life; };
+    for (int i = 0; i < kEventsAtOnce && lives(); ++i) {
         const ssize_t size = qb_ipcc_event_recv(connection.handle, buffer_.data(), buffer_.size(),
                                                 /*ms_timeout=*/0);
         if (i > 0 && nothing_there(size)) {
@@ -311,8 +319,15 @@ void ClientTransport::take_events(Connection& connection, const Sink& sink) {
             lose(connection);
             return;
         }
-        sink(client::Event{connection.door,
-                           client::ByteView(buffer_).first(static_cast<std::size_t>(size))});
+        auto events = client::ByteView(buffer_).first(static_cast<std::size_t>(size));
+        if (connection.door != Door::kCpg || events.size() <= batch::kHeaderBytes ||
+            client::u32_field(events, 0) != batch::kEvent) {
+            sink(client::Event{connection.door, events});
+            continue;
+        }
+        for (events = events.subspan(batch::kHeaderBytes); !events.empty() && lives();) {
+            sink(client::Event{connection.door, batch::take_first(events)});
+        }
     }
 }
 

@@ -47,7 +47,11 @@ void ClientsThread::count_unanswered(Connection& connection) {
 // False: the memory that is shared with the client is gone.
 bool ClientsThread::post_request(Connection& connection, std::span<const std::byte> bytes) {
     bool filtered = false;
-    if (connection.filter && !survives([&] { filtered = connection.filter->concerns(bytes); })) {
+    const auto asks = connection.door->asks_for_batches;
+    if (!survives([&] {
+            filtered = connection.filter && connection.filter->concerns(bytes);
+            connection.batches = connection.batches || (asks != nullptr && asks(bytes));
+        })) {
         return false;
     }
     if (!filtered) {

@@ -6,9 +6,20 @@
 #include <utility>
 
 #include "totem/ipc/clients_thread.h"
+#include "totem/ipc/event_batch.h"
 #include "totem/ipc/lost_memory.h"
 
 namespace totem::ipc {
+
+namespace {
+
+// libqb only reads through the pointer.
+iovec part_of(std::span<const std::byte> bytes) {
+    // NOLINTNEXTLINE(cppcoreguidelines-pro-type-const-cast)
+    return {const_cast<std::byte*>(bytes.data()), bytes.size()};
+}
+
+}  // namespace
 
 void ClientsThread::take_outgoing() {
     std::size_t taken = 0;
@@ -17,10 +28,15 @@ void ClientsThread::take_outgoing() {
         if (outgoing == nullptr) {
             break;
         }
+        const auto found =
+            connections_.find(static_cast<std::uint32_t>(outgoing->message.connection));
+        if (const std::size_t sent = found != connections_.end() ? send_batch(*found->second) : 0) {
+            taken += sent - 1;
+            continue;
+        }
         group::ClientMessage message = std::move(outgoing->message);
         const bool disconnect = outgoing->disconnect;
         channel_.outgoing.pop();
-        const auto found = connections_.find(static_cast<std::uint32_t>(message.connection));
         if (found == connections_.end()) {
             give_back(std::move(message.body));
         } else if (disconnect) {
@@ -47,8 +63,10 @@ bool ClientsThread::send_meanwhile() {
         if (found == connections_.end() || must_wait_for(*found->second, *outgoing)) {
             return false;
         }
-        deliver(*found->second, std::move(outgoing->message));
-        channel_.outgoing.pop();
+        if (send_batch(*found->second) == 0) {
+            deliver(*found->second, std::move(outgoing->message));
+            channel_.outgoing.pop();
+        }
     }
     return behind_.empty() && doomed_.empty() && unreturned_.empty() && !loop_.changed();
 }
@@ -73,10 +91,7 @@ void ClientsThread::deliver(Connection& connection, group::ClientMessage&& messa
         give_back(std::move(message.body));
         return;
     }
-    connection.unanswered = 0;
-    if (connection.door->lane == Lane::kOrdered) {
-        unanswered_ = 0;  // whoever waited for this need not wait for us
-    }
+    count_answer(connection);
     const bool reply = message.kind == group::ClientMessage::Kind::kReply;
     Backlog& backlog = reply ? connection.replies : connection.events;
     if (backlog.empty()) {
@@ -106,6 +121,49 @@ void ClientsThread::deliver(Connection& connection, group::ClientMessage&& messa
     }
     if (kept_bytes_ > options_.backlogs_bytes_max) {
         doom_furthest_behind();
+    }
+}
+
+std::size_t ClientsThread::send_batch(Connection& connection) {
+    if (!connection.batches || connection.doomed || !connection.events.empty()) {
+        return 0;
+    }
+    std::array<iovec, 1 + 2 * kBatchEvents> parts{};
+    std::size_t used = 1;
+    std::size_t size = batch::kHeaderBytes;
+    std::size_t count = 0;
+    for (; count < kBatchEvents; ++count) {
+        const Outgoing* next = channel_.outgoing.at(count);
+        if (next == nullptr || next->message.connection != connection.id ||
+            next->message.kind != group::ClientMessage::Kind::kEvent ||
+            must_wait_for(connection, *next)) {
+            break;
+        }
+        const group::ClientMessage& event = next->message;
+        parts.at(used++) = part_of(std::span(event.head).first(event.head_size));
+        if (!event.body.empty()) {
+            parts.at(used++) = part_of(event.body.bytes());
+        }
+        size += event.head_size + event.body.size();
+    }
+    const auto header = batch::header(size);
+    parts.front() = part_of(header);
+    if (count < 2 || size > connection.message_bytes_max ||
+        send_parts(connection, true, std::span(parts).first(used)) != Sent::kDone) {
+        return 0;
+    }
+    count_answer(connection);
+    for (std::size_t i = 0; i < count; ++i) {
+        give_back(std::move(channel_.outgoing.front()->message.body));
+        channel_.outgoing.pop();
+    }
+    return count;
+}
+
+void ClientsThread::count_answer(Connection& connection) {
+    connection.unanswered = 0;
+    if (connection.door->lane == Lane::kOrdered) {
+        unanswered_ = 0;  // whoever waited for this need not wait for us
     }
 }
 
@@ -143,18 +201,20 @@ ClientsThread::Sent ClientsThread::send_now(Connection& connection, group::Clien
         doom(connection, "asked for a buffer too small for a message: disconnected");
         return Sent::kGone;
     }
-    const bool event = message.kind == group::ClientMessage::Kind::kEvent;
+    const std::array parts{part_of(std::span(message.head).first(message.head_size)),
+                           part_of(body)};
+    return send_parts(connection, message.kind == group::ClientMessage::Kind::kEvent,
+                      std::span(parts).first(body.empty() ? 1 : 2));
+}
+
+ClientsThread::Sent ClientsThread::send_parts(Connection& connection, bool event,
+                                              std::span<const iovec> parts) {
     if (event && connection.bytes_owed >= kBytesOwedMax) {
         return Sent::kFull;
     }
-    // libqb only reads through these pointers.
-    const std::array<iovec, 2> parts{{{message.head.data(), message.head_size},
-                                      // NOLINTNEXTLINE(cppcoreguidelines-pro-type-const-cast)
-                                      {const_cast<std::byte*>(body.data()), body.size()}}};
-    const std::size_t count = body.empty() ? 1 : 2;
     const auto send = event ? qb_ipcs_event_sendv : qb_ipcs_response_sendv;
     ssize_t result = 0;
-    if (!survives([&] { result = send(connection.handle, parts.data(), count); })) {
+    if (!survives([&] { result = send(connection.handle, parts.data(), parts.size()); })) {
         qb_ipcs_connection_unref(connection.handle);  // taken by the call that was left
         watch_again_for_lost_memory();
         doom(connection, kTookMemory);

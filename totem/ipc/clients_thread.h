@@ -16,6 +16,7 @@
 #include <mutex>
 #include <span>
 #include <string>
+#include <sys/uio.h>
 #include <unordered_map>
 #include <vector>
 
@@ -103,6 +104,7 @@ class ClientsThread {
         std::string why{};                        // it is doomed; empty: nothing to tell
         std::uint64_t events_given = 0;           // to the ring that it shares
         Reader reader{};
+        bool batches = false;        // it takes several events as one
         bool bytes_left = false;     // libqb may wait until its socket takes them
         std::size_t bytes_owed = 0;  // at most, of events, while there are some
         std::size_t unanswered = 0;  // requests since it was last sent anything, or left alone
@@ -137,6 +139,9 @@ class ClientsThread {
     [[nodiscard]] static bool must_wait_for(const Connection& connection, const Outgoing& outgoing);
     [[nodiscard]] Sent send_now(Connection& connection, group::ClientMessage& message,
                                 std::span<const std::byte> body);
+    // Sends and pops the events at the front of the queue, if they make a batch. Gives their count.
+    [[nodiscard]] std::size_t send_batch(Connection& connection);
+    [[nodiscard]] Sent send_parts(Connection& connection, bool event, std::span<const iovec> parts);
     void retry_backlogs();
     [[nodiscard]] bool drain(Connection& connection, Backlog& backlog);
     void doom(Connection& connection, const std::string& why);
@@ -163,6 +168,7 @@ class ClientsThread {
     void wait_for_work(int timeout);
     void ring_protocol();
     void rest();
+    void count_answer(Connection& connection);
     void count_unanswered(Connection& connection);
     [[nodiscard]] bool overflows() const;
     [[nodiscard]] bool post_request(Connection& connection, std::span<const std::byte> bytes);
@@ -176,6 +182,7 @@ class ClientsThread {
     // token is elsewhere.
     static constexpr std::size_t kMeanwhileMessages = 32;
     static constexpr std::size_t kMeanwhileBytes = 4096;
+    static constexpr std::size_t kBatchEvents = 32;
     // Where strangers have taken all that they may, the daemon's files need some, and accept() has
     // to succeed for the oldest of them to go.
     static constexpr int kDescriptorReserve = PollLoop::kStrangersMax + 32;

@@ -53,6 +53,8 @@ struct ServiceEntry {
     std::function<std::unique_ptr<RequestFilter>()> make_filter{};
     // If set, it decides who may connect, in place of `access`. Called on the IPC thread.
     std::function<bool(std::uint32_t uid, std::uint32_t gid)> admits{};
+    // Whether a request asks for events in batches (event_batch.h). As RequestFilter::concerns.
+    bool (*asks_for_batches)(std::span<const std::byte> request) = nullptr;
 };
 
 using ServiceTable = std::vector<ServiceEntry>;

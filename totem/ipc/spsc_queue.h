@@ -46,6 +46,11 @@ class SpscQueue {
         }
         return &slots_[head & mask_];
     }
+    // Consumer. The value `index` places behind the oldest; nullptr beyond what front() has seen.
+    [[nodiscard]] T* at(std::size_t index) {
+        const std::size_t head = head_.load(std::memory_order_relaxed);
+        return index < tail_seen_ - head ? &slots_[(head + index) & mask_] : nullptr;
+    }
     void pop() {
         head_.store(head_.load(std::memory_order_relaxed) + 1, std::memory_order_release);
     }

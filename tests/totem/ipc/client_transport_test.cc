@@ -11,6 +11,7 @@
 
 #include "tests/totem/ipc/toy_daemon.h"
 #include "totem/ipc/door_suffix.h"
+#include "totem/ipc/event_batch.h"
 
 namespace {
 
@@ -42,6 +43,7 @@ class ClientTransportTest : public ::testing::Test {
     ServerOptions options() {
         ServerOptions options;
         options.services = {toy::cmap_service(), toy::cpg_service()};
+        options.services.back().asks_for_batches = totem::ipc::batch::is_asked_for;
         options.name_suffix = suffix_;
         return options;
     }
@@ -150,6 +152,49 @@ TEST_F(ClientTransportTest, RequestsRepliesAndEvents) {
         EXPECT_EQ(numbers[i], i);
     }
     EXPECT_EQ(count("reply 1024"), 1);
+}
+
+// More than its buffer holds, so that some wait in the backlog between the batches.
+TEST_F(ClientTransportTest, AfterItsJoinEventsTravelInBatchesAndComeSinglyInOrder) {
+    constexpr std::uint32_t kCount = 20000;
+    start();
+    connect(Door::kCpg);
+    ASSERT_TRUE(came("connected cpg"));
+    request(Door::kCpg, totem::client::cpg_join({"g", 7}, totem::client::InitialRing::kWanted));
+    request(Door::kCpg, ask_events(kCount));
+    for (const Instant end = now() + std::chrono::seconds(20);
+         numbers.size() < kCount && now() < end;) {
+        run();
+    }
+    ASSERT_EQ(numbers.size(), kCount);
+    for (std::uint32_t i = 0; i < kCount; ++i) {
+        ASSERT_EQ(numbers[i], i);
+    }
+}
+
+TEST_F(ClientTransportTest, OnlyAJoinWithTheFlagBringsBatches) {
+    namespace batch = totem::ipc::batch;
+    start();
+    for (const bool asks : {false, true}) {
+        toy::Client client("cpg" + suffix_);
+        Bytes join = totem::client::cpg_join({"g", 7}, totem::client::InitialRing::kWanted);
+        join[batch::kFlagAt] = asks ? batch::kFlag : std::byte{0};
+        ASSERT_GT(qb_ipcc_send(client.handle(), join.data(), join.size()), 0);
+        // The clients' thread may take the first event before the second is there.
+        ssize_t largest = 0;
+        for (int round = 0; round < 100; ++round) {
+            ASSERT_TRUE(client.ask_events(10, 100));
+            Bytes buffer(4096);
+            for (ssize_t events = 0; events < 10;) {
+                const ssize_t size =
+                    qb_ipcc_event_recv(client.handle(), buffer.data(), buffer.size(), 5000);
+                ASSERT_GT(size, 0);
+                events += size / 124;
+                largest = std::max(largest, size);
+            }
+        }
+        EXPECT_EQ(largest, asks ? 24 + 10 * 124 : 124);
+    }
 }
 
 // libqb makes file names out of the names of doors.
