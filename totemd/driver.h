@@ -160,8 +160,8 @@ class Driver final : private net::LinkListener, private net::Readable {
     static constexpr std::size_t kAnswerBytesPerTurn = std::size_t{1024} * 1024;
     static constexpr std::size_t kHandlersPerTurn = 64;
     // While the token turns, everything that waits in the io_context is late by this at most, and
-    // so is what clients ask without ringing for it.
-    static constexpr std::chrono::milliseconds kBusyWait{2};
+    // so is what clients ask without ringing for it. A large ring's rotation fits into it.
+    static constexpr std::chrono::milliseconds kBusyWait{10};
     // How long the token waits for a client at most. Longer turns than this are those of large
     // rings, which one client shall not hold up.
     static constexpr std::chrono::microseconds kClientWaitMax{200};
