@@ -91,6 +91,9 @@ void Turns::on_progress(NodeId node, const Progress& progress) {
         return;
     }
     Standing& standing = found->second;
+    // Only a member that has come further can complete a sufficient set.
+    const bool received_more = progress.received > std::max(standing.received, ordered_);
+    const bool stored_more = progress.durable > std::max(standing.durable, durable_);
     standing.received = std::max(standing.received, progress.received);
     standing.durable = std::max(standing.durable, progress.durable);
     standing.shown = std::max(standing.shown, progress.shown);
@@ -104,10 +107,10 @@ void Turns::on_progress(NodeId node, const Progress& progress) {
         }
         return voting_.sufficient(nodes);
     };
-    if (standing.received > ordered_ && sufficient_beyond(&Standing::received, ordered_)) {
+    if (received_more && sufficient_beyond(&Standing::received, ordered_)) {
         ordered_ = std::max(ordered_, sufficient_at(&Standing::received));
     }
-    if (standing.durable > durable_ && sufficient_beyond(&Standing::durable, durable_)) {
+    if (stored_more && sufficient_beyond(&Standing::durable, durable_)) {
         durable_ = std::max(durable_, sufficient_at(&Standing::durable));
     }
 }
