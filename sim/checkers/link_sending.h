@@ -1,9 +1,12 @@
-// N7: whatever state the networks are in, a node sends the ring's frames somewhere, unless it has
-// withdrawn, and does not spin. N13: a node without the link layer is never sent one of its frames.
+// N7: whatever state the networks are in, a node sends the ring's frames somewhere, alone or with
+// the token of their visit, unless it has withdrawn, and does not spin. N13: a node without the
+// link layer is never sent one of its frames, nor a token with riders.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "sim/model/options.h"
@@ -23,8 +26,15 @@ class LinkSending : public Checker {
     using Checker::on;
     void on(const Started& event) override { nodes_[event.where.node] = {}; }
     void on(const Spoke& event) override {
-        check_sent(event.where);
         Node& node = nodes_[event.where.node];
+        const auto kind = static_cast<totem::FrameType>(event.kind);
+        if (node.spoke == totem::FrameType::kData &&
+            (kind == totem::FrameType::kData || kind == totem::FrameType::kOrfToken)) {
+            node.waiting += std::exchange(node.unsent, false) ? 1 : 0;
+        } else {
+            check_sent(event.where);
+        }
+        node.spoke = kind;
         node.unsent = (link_layer_ & mask_of(event.where.node)) != 0 && !node.withdrawn;
     }
     void on(const ContactChanged& event) override {
@@ -32,10 +42,12 @@ class LinkSending : public Checker {
         node.withdrawn = event.withdraws().value_or(node.withdrawn);
     }
     void on(const DatagramSent& event) override {
-        nodes_[event.where.node].unsent = false;
+        Node& node = nodes_[event.where.node];
+        node.unsent = false;
+        node.waiting -= std::min(node.waiting, event.own_riders);
         const NodeMask to =
             event.to == totem::kNoNode ? everybody_ : mask_of(totem::raw(event.to) - 1);
-        if (event.kind == kLinkFrame && (to & ~link_layer_) != 0) {
+        if ((event.kind == kLinkFrame || event.riders != 0) && (to & ~link_layer_) != 0) {
             violate(event.where, "N13",
                     "sent a link layer frame to " + members_text(to & ~link_layer_) +
                         ", which would not understand it");
@@ -58,14 +70,16 @@ class LinkSending : public Checker {
     static constexpr std::chrono::milliseconds kWindow{10};
 
     struct Node {
-        bool unsent = false;  // the ring's last frame has not been put on any network
+        bool unsent = false;        // the ring's last frame has not been put on any network
+        totem::FrameType spoke{};   // the type of that frame
+        std::uint32_t waiting = 0;  // messages before it that have not either, and must ride
         bool withdrawn = false;
         Instant counted_since{};
         std::uint32_t wakes = 0;
     };
 
     void check_sent(const Where& where) {
-        if (nodes_[where.node].unsent) {
+        if (nodes_[where.node].unsent || nodes_[where.node].waiting != 0) {
             violate(where, "N7", "a frame of the ring was sent on no network");
         }
     }

@@ -10,12 +10,25 @@ void FrameTrace::received(const Where& where, const Input& input, const totem::N
     recorder_->input(node.state(),
                      input.type ? static_cast<std::size_t>(*input.type) : kDamagedInput);
     frames_before_ = frames_seen(node);
-    if (input.type == totem::FrameType::kData) {
+    for (const totem::link::Rider& rider : input.riders) {
+        expect_held(where, rider.frame.bytes(), node, ring);
+    }
+    if (input.type == totem::FrameType::kData && input.riders.empty()) {
         expect_held(where, input.frame, node, ring);
     }
     if (input.type == totem::FrameType::kHoldCancel) {
         wanted_ = TokenWanted{where, node.ring()};
     }
+}
+
+std::vector<totem::link::Rider> FrameTrace::new_riders(const totem::FrameRef& frame,
+                                                       totem::FramePool& pool) const {
+    std::vector<totem::link::Rider> riders;
+    const auto token = totem::decode_orf_token(frame.bytes());
+    if (token && token_.followed_by(*token)) {
+        totem::link::decode_riders(pool, frame, *token, riders);
+    }
+    return riders;
 }
 
 void FrameTrace::stepped(const totem::Node& node) {
@@ -95,7 +108,7 @@ void FrameTrace::sent(const Where& where, const totem::Datagram& datagram,
         publish_data(where, datagram);
     } else if (*type == totem::FrameType::kOrfToken) {
         if (const auto token = totem::decode_orf_token(start)) {
-            token_ring_ = token->ring;
+            token_ = totem::link::SentToken::of(*token);
             recorder_->publish(TokenSent{where, &*token, node.snapshot().backlog});
             recorder_->publish(
                 Spoke{where, static_cast<std::uint8_t>(*type), token->ring, token->seq});

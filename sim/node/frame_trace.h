@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "sim/trace/recorder.h"
@@ -11,6 +12,8 @@
 #include "totem/core/effects.h"
 #include "totem/core/node.h"
 #include "totem/core/stats.h"
+#include "totem/link/rider_codec.h"
+#include "totem/link/token_flow.h"
 
 namespace sim {
 
@@ -31,12 +34,13 @@ class FrameTrace {
     struct Input {
         std::optional<totem::FrameType> type;  // absent: it is damaged, or no frame
         totem::Bytes frame;
+        std::span<const totem::link::Rider> riders;  // the ring gets them before the frame
     };
 
     explicit FrameTrace(Recorder& recorder) : recorder_(&recorder) {}
 
     // The daemon is gone.
-    void reset() { token_ring_ = {}; }
+    void reset() { token_ = {}; }
 
     // Before `node` gets it. `ring` is the one that it installed last.
     void received(const Where& where, const Input& input, const totem::Node& node,
@@ -47,7 +51,10 @@ class FrameTrace {
     void sent(const Where& where, const totem::Datagram& datagram, const totem::Node& node);
 
     // The ring of the last token that the node sent.
-    [[nodiscard]] const RingId& token_ring() const noexcept { return token_ring_; }
+    [[nodiscard]] const RingId& token_ring() const noexcept { return token_.ring; }
+    // Those of `frame`, if it is a token that has been round since the node last sent it.
+    [[nodiscard]] std::vector<totem::link::Rider> new_riders(const totem::FrameRef& frame,
+                                                             totem::FramePool& pool) const;
 
   private:
     void expect_held(const Where& where, totem::Bytes frame, const totem::Node& node,
@@ -56,7 +63,7 @@ class FrameTrace {
     void publish_join(const Where& where, totem::Bytes bytes);
 
     Recorder* recorder_;
-    RingId token_ring_;
+    totem::link::SentToken token_;
     // Of the frame that the next step brings:
     std::uint64_t frames_before_ = 0;
     std::vector<Held> held_;

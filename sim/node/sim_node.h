@@ -161,7 +161,7 @@ class SimNode {
     void receive(Instant now, const Packet& packet);
     // Steps the machine with `input`, which brings the ring the frame `bytes`, and judges the
     // effect.
-    void step_judged(const Packet& packet, totem::Bytes bytes, totem::Received input);
+    void step_judged(const Packet& packet, const totem::FrameRef& frame, totem::Received input);
     void arm();
     void stop(Instant now);
     void fall(Instant now, DiskFate fate, const SimNode& other);

@@ -1,5 +1,6 @@
 // Frames in and out of a simulated node, and what of them the checkers hear.
 #include <utility>
+#include <vector>
 
 #include "sim/model/random.h"
 #include "sim/node/sim_node.h"
@@ -18,6 +19,29 @@ Fate fate_of(bool moved, bool taken) {
         return Fate::kMoved;
     }
     return taken ? Fate::kTaken : Fate::kIgnored;
+}
+
+// Without its riders, which a repeated token lacks.
+totem::Bytes bare(totem::Bytes frame) {
+    const auto token = totem::decode_orf_token(frame);
+    return token ? frame.first(totem::link::bare_size(*token)) : frame;
+}
+
+DatagramSent describe(const Where& where, totem::FrameType kind, const totem::Datagram& datagram,
+                      totem::FramePool& pool) {
+    DatagramSent event{where, static_cast<std::uint32_t>(datagram.link), datagram.to, kind};
+    if (kind != totem::FrameType::kOrfToken) {
+        return event;
+    }
+    std::vector<totem::link::Rider> riders;
+    if (const auto token = totem::decode_orf_token(datagram.body.bytes())) {
+        totem::link::decode_riders(pool, datagram.body, *token, riders);
+    }
+    for (const totem::link::Rider& rider : riders) {
+        ++event.riders;
+        event.own_riders += rider.header.from == id_of(where.node) ? 1 : 0;
+    }
+    return event;
 }
 
 }  // namespace
@@ -118,22 +142,29 @@ void SimNode::receive(Instant now, const Packet& packet) {
         (*type == totem::FrameType::kOrfToken || *type == totem::FrameType::kCommitToken);
     if (token) {
         world_.recorder.tell_checkers(TokenArrived{where(), static_cast<std::uint32_t>(packet.link),
-                                                   hash_bytes(for_ring.bytes()), for_ring.bytes()});
+                                                   hash_bytes(bare(for_ring.bytes())),
+                                                   for_ring.bytes()});
     }
-    step_judged(packet, for_ring.bytes(), input);
+    step_judged(packet, for_ring, input);
     if (token) {
         world_.recorder.tell_checkers(TokenHandled{where()});
     }
 }
 
-void SimNode::step_judged(const Packet& packet, totem::Bytes bytes, totem::Received input) {
+void SimNode::step_judged(const Packet& packet, const totem::FrameRef& frame,
+                          totem::Received input) {
     const totem::Node& node = machine_->node();
+    // The riders of a token that the ring must drop count as messages that came alone.
+    const auto riders = frame_trace_.new_riders(frame, pool_);
+    const bool only_riders =
+        !riders.empty() && rule_now(packet, frame.bytes()).reach == Reach::kNothing;
+    const totem::Bytes bytes = (only_riders ? riders.front().frame : frame).bytes();
     // Nothing when what comes is not to be taken for a frame.
     std::optional<totem::FrameType> type;
     if (const auto peeked = totem::peek_type(bytes); peeked && !packet.ignorable) {
         type = *peeked;
     }
-    frame_trace_.received(where(), {type, bytes}, node, configuration_);
+    frame_trace_.received(where(), {type, bytes, riders}, node, configuration_);
     if (!world_.options.host.judges_frames) {
         step(now_, totem::Input{std::move(input)});
         return;
@@ -185,7 +216,8 @@ void SimNode::send(const totem::Datagram& datagram) {
     const totem::FrameType kind = type ? *type : kLinkFrame;
     const std::size_t bytes =
         datagram.head_size + datagram.body.size() + (port_ != nullptr ? SealedPort::overhead() : 0);
-    if ((!type || kind == totem::FrameType::kData) &&
+    const DatagramSent event = describe(where(), kind, datagram, pool_);
+    if ((!type || kind == totem::FrameType::kData || event.riders != 0) &&
         bytes > world_.options.ring.frame_data_max + 2 * totem::kDataHeaderBytes) {
         world_.recorder.report(
             {"frames", "X1", std::to_string(bytes) + " bytes do not fit into netmtu", where()});
@@ -194,8 +226,7 @@ void SimNode::send(const totem::Datagram& datagram) {
         frame_trace_.sent(where(), datagram, machine_->node());
     } else {
         publish_unrouted(datagrams_sent_++);
-        world_.recorder.tell_checkers(
-            DatagramSent{where(), static_cast<std::uint32_t>(datagram.link), datagram.to, kind});
+        world_.recorder.tell_checkers(event);
     }
     put_on_wire(kind, datagram);
 }

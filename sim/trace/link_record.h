@@ -50,6 +50,8 @@ struct DatagramSent {
     std::uint32_t network = 0;
     NodeId to = totem::kNoNode;  // kNoNode: all nodes
     totem::FrameType kind{};
+    std::uint32_t riders = 0;      // frames that travel behind this token
+    std::uint32_t own_riders = 0;  // those of them that this node has made
 };
 // A frame of the link layer reached a node that has several networks.
 struct LinkFrameArrived {

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "sim/checkers/components.h"
+#include "sim/checkers/link_sending.h"
 #include "sim/checkers/path_health.h"
 
 namespace sim::link_checkers_test {
@@ -117,6 +118,28 @@ TEST(Components, FailingToReceiveLiftsOnlyTheDeadline) {
     EXPECT_EQ(excluded(1500ms, true), "");
     EXPECT_EQ(excluded(760ms, false), "L11");
     EXPECT_EQ(excluded(900ms, false), "") << "the lease delays the synchronisation instead";
+}
+
+// Node 1 makes two messages, and sends only the token, with `riders` of them.
+std::string sent_with_token(std::uint32_t riders, NodeMask link_layer) {
+    Options options;
+    options.nodes = 2;
+    options.networks.link_layer = link_layer;
+    Findings findings;
+    LinkSending checker(findings, options);
+    using totem::FrameType;
+    for (const FrameType kind : {FrameType::kData, FrameType::kData, FrameType::kOrfToken}) {
+        checker.on(Spoke{at(1s, 0), static_cast<std::uint8_t>(kind), {}, {}});
+    }
+    checker.on(DatagramSent{at(1s, 0), 0, id_of(1), FrameType::kOrfToken, riders, riders});
+    checker.on(Woke{at(2s, 0)});
+    return property(findings);
+}
+
+TEST(LinkSending, AMessageThatIsNotMulticastMustRideToANodeThatReadsIt) {
+    EXPECT_EQ(sent_with_token(2, 0b11), "");
+    EXPECT_EQ(sent_with_token(1, 0b11), "N7");
+    EXPECT_EQ(sent_with_token(2, 0b01), "N13");
 }
 
 }  // namespace sim::link_checkers_test

@@ -25,8 +25,10 @@ inline constexpr std::uint16_t kCapabilitiesFiller = 1;  // means nothing, to an
 inline constexpr std::uint32_t kCapabilitiesFormat = 1;
 // The node runs the link layer, and understands its heartbeats, probes and fragments.
 inline constexpr std::uint64_t kFeatureLinkLayer = 1;
+// The node reads the frames that ride with a token, and passes them on (totem/link/riders.h).
+inline constexpr std::uint64_t kFeatureRiders = 2;
 // All features that this release knows.
-inline constexpr std::uint64_t kOwnFeatures = kFeatureLinkLayer;
+inline constexpr std::uint64_t kOwnFeatures = kFeatureLinkLayer | kFeatureRiders;
 
 inline constexpr std::size_t kCapabilitiesBodyBytes = 16;
 [[nodiscard]] std::array<std::byte, kCapabilitiesBodyBytes> encode_capabilities(

@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "totem/core/mutant.h"
+#include "totem/group/capabilities.h"
 #include "totem/group/group_layer.h"
 #include "totem/group/state_hash.h"
 #include "totem/link/layer.h"
@@ -53,7 +54,7 @@ void Stack::Parts::set_networks(Instant now, const link::Config& config, StackEf
         take_link_effects(now, out);
     } else {
         link.emplace(now, config, *pool, *this);
-        layer.offer_feature(kFeatureLinkLayer);
+        layer.offer_feature(kFeatureLinkLayer | kFeatureRiders);
     }
 }
 
@@ -136,7 +137,12 @@ void Stack::Parts::follow_leases(Instant now, StackEffects& out) {
 void Stack::Parts::deliver(Instant now, const Delivery& delivery, StackEffects& out) {
     layer.on_delivery(delivery);
     const auto* change = std::get_if<Configuration>(&delivery);
-    if (!link || change == nullptr) {
+    if (!link) {
+        return;
+    }
+    if (change == nullptr) {
+        const bool common = (layer.features() & kFeatureRiders) != 0 || TOTEM_MUTANT(riders_to_all);
+        link->riders().allow(common ? std::get<DeliveredMessage>(delivery).ring : RingId{});
         return;
     }
     if (change->kind == Configuration::Kind::kRegular) {
@@ -149,11 +155,17 @@ void Stack::Parts::deliver(Instant now, const Delivery& delivery, StackEffects& 
 // Replaces the ring's datagrams from `first` on by those for the wire.
 void Stack::Parts::route(Instant now, std::size_t first, StackEffects& out) {
     std::vector<Datagram>& datagrams = out.ring.datagrams;
-    for (const Datagram& datagram : std::span(datagrams).subspan(first)) {
+    const auto step = std::span(datagrams).subspan(first);
+    auto riding = link->riders().board(now, step);
+    for (const Datagram& datagram : step) {
         if (out.unrouted) {
             out.unrouted->push_back({datagram, first + link_effects.datagrams.size()});
         }
-        link->send(now, datagram, link_effects);
+        if (!riding.empty() && &datagram == riding.data()) {
+            riding = riding.subspan(1);
+        } else {
+            link->send(now, datagram, link_effects);
+        }
     }
     datagrams.resize(first);
     std::ranges::move(link_effects.datagrams, std::back_inserter(datagrams));

@@ -2,4 +2,5 @@
 quorate_core(totem_link
     fragments.cc frames.cc layer.cc path.cc path_monitor.cc peer.cc prober.cc router.cc size_search.cc
     token_flow.cc contact_table.cc failure_detector.cc leases.cc probation.cc relay.cc
+    rider_codec.cc riders.cc token_carrier.cc
     DEPENDS totem_core)

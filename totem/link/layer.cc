@@ -11,18 +11,9 @@ namespace totem::link {
 
 namespace {
 
-// A token waits this long for its messages, plus twice the measured skew between the networks.
-constexpr std::chrono::microseconds kTokenWaitMin{500};
-
 Bytes first_bytes(const Datagram& datagram) {
     return datagram.head_size != 0 ? std::span(datagram.head).first(datagram.head_size)
                                    : datagram.body.bytes();
-}
-
-void pass_up(std::optional<Received> frame, Effects& out) {
-    if (frame) {
-        out.frames.push_back(*std::move(frame));
-    }
 }
 
 }  // namespace
@@ -37,7 +28,8 @@ Layer::Layer(Instant now, const Config& config, FramePool& pool, const QuorumTes
       relay_(settings_, table_, router_, pool),
       leases_(now, settings_, router_, relay_, pool),
       prober_(settings_, table_, leases_, pool),
-      reassembler_(pool) {
+      reassembler_(pool),
+      carrier_(settings_, router_, relay_, pool) {
     Effects none;  // no peer has been heard yet, so nothing is sent or reported
     reconfigure(now, config, none);
 }
@@ -124,14 +116,13 @@ void Layer::send(Instant now, const Datagram& datagram, Effects& out) {
         relay_.send(datagram, out.datagrams);
     } else if (*type == FrameType::kOrfToken) {
         send_token(now, datagram, out);
-        relay_.send(datagram, out.datagrams);
     } else {
         Datagram control = datagram;
         if (*type == FrameType::kJoin || *type == FrameType::kMergeDetect) {
             control.body =
                 mark(*pool_, datagram.body.bytes(), table_.fingerprint(), leases_.enabled());
-        } else if (*type == FrameType::kHoldCancel && all_capable_) {
-            repeater_.on_cancel_sent(now, datagram);
+        } else if (*type == FrameType::kHoldCancel) {
+            carrier_.on_cancel_sent(now, datagram);
         }
         router_.send_control(control, out.datagrams);
         relay_.send(control, out.datagrams);
@@ -140,7 +131,7 @@ void Layer::send(Instant now, const Datagram& datagram, Effects& out) {
 
 // The layer learns from the ring's own joins and commit tokens who matters to it.
 void Layer::follow_membership(Instant now, FrameType type, Bytes frame, Effects& out) {
-    repeater_.stop();
+    carrier_.stop();
     if (type == FrameType::kJoin) {
         const auto join = decode_join(frame);
         TOTEM_CHECK(join);
@@ -160,41 +151,10 @@ void Layer::follow_membership(Instant now, FrameType type, Bytes frame, Effects&
 }
 
 void Layer::send_token(Instant now, const Datagram& datagram, Effects& out) {
-    const auto token = decode_orf_token(datagram.body.bytes());
-    TOTEM_CHECK(token);
-    const SentToken sent = SentToken::of(*token);
-    if (!token->rtr.empty()) {
+    const Peer* successor = find_peer(datagram.to);
+    const bool lossy = successor != nullptr && successor->outbound(0).loss_percent != 0;
+    if (carrier_.send(now, datagram, lossy, out.datagrams)) {
         suspect(now);
-    }
-    if (std::exchange(last_token_, sent) == sent) {  // the ring's own retransmission
-        router_.send_everywhere(datagram, {}, out.datagrams);
-        return;
-    }
-    NetworkSet used = router_.send_token(datagram, out.datagrams);
-    if (settings_.config.redundant()) {
-        gate_.on_sent(sent);
-    } else {
-        used.reset();  // a repeat has no other network to take
-        const Peer* successor = all_capable_ ? find_peer(datagram.to) : nullptr;
-        if (successor != nullptr && successor->outbound(0).loss_percent != 0) {
-            router_.send_token(datagram, out.datagrams);  // a copy is cheaper than a timeout
-        }
-    }
-    if (all_capable_ &&
-        (settings_.config.redundant() || !TOTEM_MUTANT(repeats_need_two_networks))) {
-        const bool representative = token->ring.representative == settings_.config.self;
-        repeater_.on_sent(now, sent, {datagram, used},
-                          {representative, settings_.timing.contact / 10});
-    }
-}
-
-void Layer::repeat_token(Instant now, Effects& out) {
-    while (const auto repeat = repeater_.take_due(now)) {
-        router_.send_everywhere(repeat->frame, repeat->already_on, out.datagrams);
-        relay_.send(repeat->frame, out.datagrams);
-        if (repeat->suspicious && settings_.config.redundant()) {
-            suspect(now);
-        }
     }
 }
 
@@ -226,18 +186,7 @@ void Layer::receive_ring_frame(Instant now, const Received& received, Effects& o
         }
         return;
     }
-    if (!all_capable_) {
-        out.frames.push_back(received);
-        return;
-    }
-    const auto header = decode_data_header(bytes);
-    if (!header) {
-        receive_token(now, received, out);
-        return;
-    }
-    out.frames.push_back(received);
-    repeater_.on_data(*header);
-    pass_up(gate_.on_data(*header), out);
+    carrier_.receive(now, received, out.frames);
 }
 
 // A node that leaves, or whose join is not marked, may now be a program without this layer.
@@ -268,22 +217,6 @@ void Layer::on_introduction(Instant now, const Introduction& introduction, Effec
     const std::size_t first = out.changes.size();
     update(now, *peer, false, out);
     replan(now, out, first);
-}
-
-void Layer::receive_token(Instant now, const Received& received, Effects& out) {
-    const auto token = decode_orf_token(received.frame.bytes());
-    if (!token) {
-        out.frames.push_back(received);
-        return;
-    }
-    repeater_.on_token(now, *token);
-    if (!settings_.config.redundant()) {
-        out.frames.push_back(received);
-        return;
-    }
-    const Duration wait =
-        TOTEM_MUTANT(token_waits_too_long) ? Duration(settings_.config.token) / 2 : token_wait_;
-    pass_up(gate_.on_token(received, *token, now + wait), out);
 }
 
 void Layer::receive_link_frame(Instant now, LinkFrameType type, const Received& received,
@@ -380,11 +313,10 @@ void Layer::suspect(Instant now) {
 
 void Layer::wake(Instant now, Effects& out) {
     const auto due = [now](std::optional<Instant> when) { return when && *when <= now; };
-    if (due(gate_.deadline())) {
-        pass_up(gate_.release(), out);
+    const bool waited_in_vain = carrier_.release_overdue(now, out.frames);
+    if (carrier_.repeat(now, out.datagrams) || waited_in_vain) {
         suspect(now);
     }
-    repeat_token(now, out);
     if (!due(round_at_) && !due(peers_at_) && !due(detector_.deadline())) {
         return;
     }
@@ -438,9 +370,7 @@ void Layer::replan(Instant now, Effects& out, std::size_t first) {
             const Contact* contact = table_.find(node);
             return node == settings_.config.self || (contact != nullptr && contact->capable);
         });
-    if (!all_capable_) {
-        repeater_.stop();
-    }
+    carrier_.plan(members_, all_capable_);
     for (PathChange& change : std::span(out.changes).subspan(first)) {
         PathStatus& status = change.status;
         status.in_use = router_.in_use(status.peer)[*settings_.config.index_of(status.link)];
@@ -464,15 +394,12 @@ void Layer::schedule(Instant now) {
     const Instant earliest = std::min(now, round_at_.value_or(now));
     round_at_ =
         monitored ? std::optional(std::max(earliest, prober_.next_round(fast))) : std::nullopt;
-    // Even if every member waits in one rotation, the token stays far from its timeout.
-    const auto members = static_cast<Duration::rep>(std::max<std::size_t>(members_.size(), 1));
-    token_wait_ = std::min<Duration>(kTokenWaitMin + 2 * skew,
-                                     Duration(settings_.config.token) / (8 * members));
+    carrier_.set_skew(skew);
 }
 
 std::optional<Instant> Layer::deadline() const {
     return earlier(earlier(earlier(round_at_, peers_at_), detector_.deadline()),
-                   earlier(gate_.deadline(), repeater_.deadline()));
+                   carrier_.deadline());
 }
 
 Contacts Layer::contacts() const {

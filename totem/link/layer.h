@@ -25,7 +25,7 @@
 #include "totem/link/prober.h"
 #include "totem/link/relay.h"
 #include "totem/link/router.h"
-#include "totem/link/token_flow.h"
+#include "totem/link/token_carrier.h"
 
 namespace totem::link {
 
@@ -59,6 +59,8 @@ class Layer {
 
     // The owner tells it of each installed ring, and passes its grants on to the services.
     [[nodiscard]] Leases& leases() noexcept { return leases_; }
+    // The owner says on which ring frames may ride, and offers those of each step before send().
+    [[nodiscard]] Riders& riders() noexcept { return carrier_.riders(); }
     // Whether quorum was given up for lack of grants, so that only a new ring brings it back.
     void set_needs_ring(bool needs) noexcept { detector_.set_needs_ring(needs); }
 
@@ -73,10 +75,8 @@ class Layer {
     [[nodiscard]] bool withdrawn() const { return detector_.withdrawal() != Withdrawal::kNone; }
     void follow_membership(Instant now, FrameType type, Bytes frame, Effects& out);
     void send_token(Instant now, const Datagram& datagram, Effects& out);
-    void repeat_token(Instant now, Effects& out);
     void receive_ring_frame(Instant now, const Received& received, Effects& out);
     void on_introduction(Instant now, const Introduction& introduction, Effects& out);
-    void receive_token(Instant now, const Received& received, Effects& out);
     void receive_link_frame(Instant now, LinkFrameType type, const Received& received,
                             Effects& out);
     void receive_carried(Instant now, const Received& received, Effects& out);
@@ -103,10 +103,7 @@ class Layer {
     Prober prober_;
     Reassembler reassembler_;
     std::optional<Instant> fragment_at_;  // the last one came; incomplete frames may be left
-    TokenGate gate_;
-    TokenRepeater repeater_;
-    SentToken last_token_;
-    Duration token_wait_{};
+    TokenCarrier carrier_;
     std::optional<Instant> round_at_;  // absent: no peer is monitored
     std::optional<Instant> peers_at_;  // the earliest deadline of any peer
 };

@@ -39,6 +39,8 @@ class Router {
 
     // The networks that carry frames to `node` now.
     [[nodiscard]] NetworkSet in_use(NodeId node) const;
+    // The largest frame that every path takes whole, as far as is known.
+    [[nodiscard]] std::size_t smallest_limit() const noexcept { return smallest_limit_; }
 
   private:
     struct Route {

@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <array>
 #include <iterator>
+#include <vector>
 
 #include "tests/fuzz/target.h"
 #include "totem/link/frames.h"
+#include "totem/link/rider_codec.h"
 
 namespace fuzz::codecs {
 
@@ -60,13 +62,46 @@ void decode_link_frame(Bytes frame) {
     }
 }
 
+void decode_loaded_token(Bytes bytes) {
+    const auto token = totem::decode_orf_token(bytes);
+    if (!token) {
+        return;
+    }
+    totem::FramePool pool;
+    std::vector<totem::link::Rider> riders;
+    decode_riders(pool, pool.copy(bytes), *token, riders);
+    for (const totem::link::Rider& rider : riders) {
+        const std::array packed{totem::link::make_rider(pool, rider.header, rider.frame)};
+        std::vector<totem::link::Rider> again;
+        const Bytes bare = bytes.first(totem::link::bare_size(*token));
+        decode_riders(pool, encode_riders(pool, bare, packed), *token, again);
+        TOTEM_CHECK(again.size() == 1);
+        check_same_bytes(again.front().frame.bytes(), rider.frame.bytes());
+    }
+}
+
+Buffer loaded_token() {
+    totem::FramePool pool;
+    totem::OrfToken token;
+    token.from = totem::NodeId{1};
+    token.seq = {1};
+    const totem::DataHeader header{
+        .from = token.from, .system_from = token.from, .seq = token.seq, .ring = token.ring};
+    totem::FrameRef data = pool.copy(Buffer(200));
+    totem::encode_data_header(header, data.writable().first<totem::kDataHeaderBytes>());
+    const std::vector riders(2, totem::link::make_rider(pool, header, data));
+    const totem::FrameRef frame = encode_riders(pool, encode(pool, token).bytes(), riders);
+    return {frame.bytes().begin(), frame.bytes().end()};
+}
+
 void run(Bytes frame) {
+    decode_loaded_token(frame);
     decode_ring_frame(frame);
     decode_link_frame(frame);
 }
 
 Buffers seeds() {
-    Buffers all;
+    Buffers all{loaded_token()};
     for (const Target& target : {ring_target(), link_target()}) {
         for (const Buffer& seed : target.seeds()) {
             std::ranges::move(split(seed), std::back_inserter(all));

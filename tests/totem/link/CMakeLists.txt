@@ -1,1 +1,2 @@
-quorate_test(totem_link_test frames_test.cc health_test.cc routing_test.cc contact_test.cc DEPENDS totem_link)
+quorate_test(totem_link_test frames_test.cc health_test.cc routing_test.cc contact_test.cc riders_test.cc
+    DEPENDS totem_link)
