@@ -382,7 +382,8 @@ std::vector<NodeId> Ballot::counted() const {
 }
 
 bool Ballot::two_node() const noexcept {
-    return two_node_in_force(options_.either_of_two(), tally());
+    // totemd asks after every step, and a tally visits every node.
+    return options_.either_of_two() && two_node_in_force(true, tally());
 }
 
 std::uint32_t Ballot::device_flags(NodeId node) const {
