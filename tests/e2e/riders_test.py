@@ -1,0 +1,48 @@
+#!/usr/bin/env python3
+"""The answers to a write ride with the token, unless a member would not read them."""
+
+import re
+import unittest
+
+import files
+import harness
+
+NODES = 8
+# Counts the multicast frames that arrive in datagrams of their own: byte 3 of a frame is its type.
+COUNTER = ("add table inet count; add chain inet count in { type filter hook input priority 0; }; "
+           "add rule inet count in udp dport 5405 @th,88,8 1 counter")
+
+
+class Riders(files.FilesTest):
+    def stat(self, node, name):
+        return int(self.lab.tool(node, "corosync-cmapctl", "-m", "stats", "-g", "stats.srp." + name).split()[-1])
+
+    def share_that_came_alone(self, programs):
+        """Of the messages that node 2 receives while node 1 writes."""
+        self.lab = self.cluster([harness.OURS] * NODES, token=3000)
+        self.lab.programs = programs
+        self.lab.start()
+        self.lab.wait_members(self.lab.nodes(), 30)
+        for node in self.lab.nodes():
+            self.start(node)
+        self.wait_writable(self.lab.nodes())
+        self.lab.run(2, "nft", COUNTER)
+        before = self.stat(2, "mcast_rx")
+        self.lab.run(1, "sh", "-c", "for i in $(seq 100); do echo $i; done >>%s/log" % files.MOUNT, timeout=60)
+        received = self.stat(2, "mcast_rx") - before
+        alone = int(re.search(r"packets (\d+)", self.lab.run(2, "nft", "list table inet count")).group(1))
+        self.assertGreater(received, 100 * (NODES - 1))
+        self.assertEqual(self.read(NODES, "log").split(), [str(i) for i in range(1, 101)])
+        return alone / received
+
+    # On a busy machine the answers come far apart, and more of them are alone on their rotation.
+    def test_answers_ride(self):
+        self.assertLess(self.share_that_came_alone({}), 0.8)
+
+    @harness.long_only  # it builds the release first
+    def test_none_rides_beside_the_last_release(self):
+        self.assertGreaterEqual(self.share_that_came_alone({5: harness.released("94bb336")}), 1)
+
+
+if __name__ == "__main__":
+    unittest.main()
