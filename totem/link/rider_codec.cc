@@ -80,11 +80,12 @@ Rider make_rider(FramePool& pool, const DataHeader& header, FrameRef frame) {
             packed[used] = byte;
             used += byte != std::byte{0} ? 1 : 0;
         }
+        std::uint8_t more = 0;
+        for (; tag == 0 && at + kGroupBytes < size && tag_of(group(at + kGroupBytes)) == 0;
+             ++more) {
+            at += kGroupBytes;
+        }
         if (tag == 0) {
-            std::uint8_t more = 0;
-            for (; at + kGroupBytes < size && tag_of(group(at + kGroupBytes)) == 0; ++more) {
-                at += kGroupBytes;
-            }
             packed[used++] = std::byte{more};
         }
     }
