@@ -368,7 +368,10 @@ void Machine::on_hold_cancel(const FrameRef& frame) {
         return refuse(frame.bytes(), FrameRefusal::kLate);
     }
     ++context_.stats.token_hold_cancel_rx;
-    hold_rule_.stir();
+    // A member goes on counting: after a late copy it would not know when the token is held.
+    if (representative()) {
+        hold_rule_.stir();
+    }
     release_hold();
 }
 
