@@ -163,13 +163,14 @@ NetworkSet Router::send_token(const Datagram& datagram, std::vector<Datagram>& o
     return next;
 }
 
+// On one network: copies would multiply with each hop.
 void Router::send_envelope(const Datagram& datagram, std::vector<Datagram>& out) {
     if (const Route* found = find(datagram.to)) {
         Route route = *found;
         for (std::size_t& limit : route.limit) {
             limit = std::min(limit, settings_->config.frame_max);
         }
-        send_to(route, datagram, route.best, out);
+        send_to(route, datagram, next_of(route.best, last_envelope_), out);
     }
 }
 

@@ -74,6 +74,7 @@ class Router {
     std::size_t smallest_limit_ = 0;
     std::size_t last_data_ = 0;
     std::size_t last_token_ = 0;
+    std::size_t last_envelope_ = 0;
 };
 
 }  // namespace totem::link

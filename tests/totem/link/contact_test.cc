@@ -260,6 +260,17 @@ TEST(Relaying, CrossesAChainAndNoticesWhenItBreaks) {
     EXPECT_EQ(ring.excluded(1), (Nodes{5, 6}));
 }
 
+TEST(Relaying, SeveralNetworksDoNotMultiplyAFrameAtEachHop) {
+    Ring ring(6, kTimeout, 3);
+    ring.delay_of =
+        dropping([](const Packet& p) { return p.from != p.to + 1 && p.to != p.from + 1; });
+    ring.run(10 * kTimeout);
+    ring.at(6).frames.clear();
+    ring.send(1, 0, ring.data(1));
+    ring.run(1ms);
+    EXPECT_EQ(ring.at(6).frames.size(), 1U);
+}
+
 TEST(Relaying, UsesPathsThatHaveJustBeenRepaired) {
     Ring ring(5);
     for (const unsigned hub : {4U, 1U}) {
