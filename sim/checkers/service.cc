@@ -186,7 +186,8 @@ void Service::on(const Configured& event) {
     if ((served & ~event.members) != 0) {
         violate(event.where, "L15",
                 "excluded " + members_text(served & ~event.members) + circumstances());
-    } else if (transition_.keeps_ring || event.where.at > steady_at_) {
+    } else if ((transition_.keeps_ring && !transition_.token_may_expire) ||
+               event.where.at > steady_at_) {
         violate(event.where, "L15", "installed a new ring" + circumstances());
     }
 }

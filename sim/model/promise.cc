@@ -21,6 +21,8 @@ constexpr Duration kSilentMemberWait = milliseconds{200 + 300};
 constexpr Duration kSilentDonorWait = seconds{2};
 // "Traffic leaves a failing path within tens of milliseconds."
 constexpr milliseconds kPathFailover{100};
+// The simulated administrator ends a conflict within this time.
+constexpr Duration kChoiceOfSide = seconds{7};
 constexpr std::uint32_t kModerateLossPerMille = 100;
 
 Duration rotation(const Options& options) {
@@ -50,7 +52,12 @@ class Promises {
     Promise operator()(const fault::Crash& crash) const { return lost(crash.nodes, silence()); }
     Promise operator()(const fault::Leave& leave) const { return lost(leave.nodes, ring_change()); }
     Promise operator()(const fault::HostPause& pause) const {
-        return is_stall() ? stall() : lost(pause.nodes, silence());
+        Promise promise = is_stall() ? stall() : lost(pause.nodes, silence());
+        // The tie-break node may have stored a write that the other lacks, and nobody fenced it.
+        if (options_->two_node && pause.nodes == mask_of(0) && !promise.end.keeps_ring) {
+            promise.end = {std::nullopt, promise.end.lasts + kChoiceOfSide};
+        }
+        return promise;
     }
     Promise operator()(const fault::Pause& pause) const {
         Promise promise = (*this)(fault::HostPause{pause.nodes});
@@ -160,10 +167,11 @@ class Promises {
         const auto* const slow = first.as<fault::Latency>();
         if (slow != nullptr && before.served != everybody_ && !second.is<fault::ClientCrash>() &&
             !is_majority(promise.served & before.served)) {
-            // A node stays withdrawn only while the others have quorum without it.
+            // A node stays withdrawn only while the others have quorum without it, which a device
+            // may give them.
             const Transition again{std::nullopt, recovery_bound(*options_) + 10 * slow->delay};
             return {
-                .served = promise.served,
+                .served = has_device() ? promise.served & before.served : promise.served,
                 .slowdown = static_cast<int>(8 * slow->delay / usual_write(*options_)),
                 .begin = again,
                 .end = {std::nullopt, recovery_bound(*options_) + readmission_bound(*options_)}};
@@ -222,7 +230,14 @@ class Promises {
         promise.slowdown = 2;
         return promise;
     }
-    [[nodiscard]] Promise stall() const { return masked(lasts_ + contact_ / 4, lasts_ + contact_); }
+    // An idle token may have rested before the stall, and is repeated up to D / 10 after it.
+    [[nodiscard]] Promise stall() const {
+        Promise promise = masked(lasts_ + contact_ / 4, lasts_ + contact_);
+        const Duration unseen = options_->ring.hold + lasts_ + contact_ / 10 + rotation(*options_);
+        promise.begin.token_may_expire = unseen >= options_->ring.token;
+        promise.end = promise.begin;
+        return promise;
+    }
 
     // The ring goes on without `nodes`, after `pause`.
     [[nodiscard]] Promise lost(NodeMask nodes, Duration pause) const {

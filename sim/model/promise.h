@@ -19,6 +19,7 @@ struct Transition {
     std::optional<Duration> pause;
     Duration lasts{};
     bool keeps_ring = false;
+    bool token_may_expire = false;  // then the same members form the ring again
 };
 
 struct Promise {

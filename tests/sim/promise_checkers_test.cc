@@ -155,6 +155,19 @@ TEST(Service, AShortStallExcludesNobody) {
     }
 }
 
+TEST(Service, AStallKeepsTheRingUnlessAnIdleTokenCanExpire) {
+    for (const Duration lasts : {600ms, 790ms}) {
+        Options options = Cluster::options();
+        options.ring.hold = 180ms;
+        Cluster cluster;
+        cluster.check<Service>(options);
+        cluster.begin(kThirdCutOff, lasts);
+        cluster.wait(lasts);
+        cluster.tell(Configured{cluster.at(0), true, {}, 0b111});
+        EXPECT_EQ(cluster.verdict(), lasts == 600ms ? "L15" : "");
+    }
+}
+
 TEST(Service, ANodeThatIsCutOffIsReadOnlyAfterTheDetectionTime) {
     for (const Duration lease : {990ms, 1100ms}) {
         Cluster cluster;
