@@ -152,15 +152,13 @@ void Router::send_control(const Datagram& datagram, std::vector<Datagram>& out) 
     }
 }
 
-NetworkSet Router::send_token(const Datagram& datagram, std::vector<Datagram>& out) {
+void Router::send_token(const Datagram& datagram, std::vector<Datagram>& out) {
     const Route* route = find(datagram.to);
     if (route == nullptr || route->flood) {
-        send_everywhere(datagram, {}, out);
-        return usable_;
+        send_everywhere(datagram, out);
+    } else {
+        send_to(*route, datagram, next_of(route->best, last_token_), out);
     }
-    const NetworkSet next = next_of(route->best, last_token_);
-    send_to(*route, datagram, next, out);
-    return next;
 }
 
 // On one network: copies would multiply with each hop.
@@ -174,12 +172,11 @@ void Router::send_envelope(const Datagram& datagram, std::vector<Datagram>& out)
     }
 }
 
-void Router::send_everywhere(const Datagram& datagram, NetworkSet except,
-                             std::vector<Datagram>& out) {
+void Router::send_everywhere(const Datagram& datagram, std::vector<Datagram>& out) {
     if (const Route* route = find(datagram.to)) {
-        send_to(*route, datagram, usable_ & ~except, out);
+        send_to(*route, datagram, usable_, out);
     } else {
-        send_whole(datagram, usable_ & ~except, out);
+        send_whole(datagram, usable_, out);
     }
 }
 

@@ -30,12 +30,11 @@ class Router {
 
     void send_data(const Datagram& datagram, std::vector<Datagram>& out);
     void send_control(const Datagram& datagram, std::vector<Datagram>& out);
-    // Returns the networks that got a copy.
-    NetworkSet send_token(const Datagram& datagram, std::vector<Datagram>& out);
+    void send_token(const Datagram& datagram, std::vector<Datagram>& out);
     // In fragments where the envelope has made the frame too large.
     void send_envelope(const Datagram& datagram, std::vector<Datagram>& out);
-    // Sends to one node over every network but `except`, whatever its health.
-    void send_everywhere(const Datagram& datagram, NetworkSet except, std::vector<Datagram>& out);
+    // Sends to one node over every network, whatever its health.
+    void send_everywhere(const Datagram& datagram, std::vector<Datagram>& out);
 
     // The networks that carry frames to `node` now.
     [[nodiscard]] NetworkSet in_use(NodeId node) const;

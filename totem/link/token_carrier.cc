@@ -45,25 +45,21 @@ bool TokenCarrier::send(Instant now, const Datagram& datagram, bool lossy,
     TOTEM_CHECK(token);
     const SentToken sent = SentToken::of(*token);
     if (std::exchange(last_, sent) == sent) {  // the ring's own retransmission
-        router_->send_everywhere(datagram, {}, out);
+        router_->send_everywhere(datagram, out);
         relay_->send(datagram, out);
         return !token->rtr.empty();
     }
     const Datagram loaded = riders_.load(now, datagram, *token, out);
-    NetworkSet used = router_->send_token(loaded, out);
+    router_->send_token(loaded, out);
     if (config.redundant()) {
         gate_.on_sent(sent);
-    } else {
-        used.reset();  // a repeat has no other network to take
-        if (all_capable_ && lossy) {
-            router_->send_token(loaded, out);  // a copy is cheaper than a timeout
-        }
+    } else if (all_capable_ && lossy) {
+        router_->send_token(loaded, out);  // a copy is cheaper than a timeout
     }
     relay_->send(loaded, out);
     if (all_capable_ && (config.redundant() || !TOTEM_MUTANT(repeats_need_two_networks))) {
         const bool representative = token->ring.representative == config.self;
-        repeater_.on_sent(now, sent, {datagram, used},
-                          {representative, settings_->timing.contact / 10});
+        repeater_.on_sent(now, sent, {datagram}, {representative, settings_->timing.contact / 10});
     }
     return !token->rtr.empty();
 }
@@ -80,7 +76,7 @@ bool TokenCarrier::release_overdue(Instant now, std::vector<Received>& frames) {
 bool TokenCarrier::repeat(Instant now, std::vector<Datagram>& out) {
     bool suspicious = false;
     while (const auto due = repeater_.take_due(now)) {
-        router_->send_everywhere(due->frame, due->already_on, out);
+        router_->send_everywhere(due->frame, out);
         relay_->send(due->frame, out);
         suspicious = suspicious || due->suspicious;
     }

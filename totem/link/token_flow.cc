@@ -61,7 +61,7 @@ void TokenRepeater::on_sent(Instant now, const SentToken& token, Repeat repeat, 
 }
 
 void TokenRepeater::on_cancel_sent(Instant now, const Datagram& cancel) {
-    cancel_ = {Repeat{cancel, {}, false}, now + timeout(), now, timeout()};
+    cancel_ = {Repeat{cancel}, now + timeout(), now, timeout()};
 }
 
 void TokenRepeater::on_data(const DataHeader& header) {
@@ -84,7 +84,7 @@ void TokenRepeater::on_token(Instant now, const OrfToken& token) {
         const Duration most = std::max<Duration>(2 * rotation_, kTimeoutMin);
         const Duration sample = std::min(now - first_sent_at_, most);
         // Under heavy loss the rare rotation without one must outweigh the others.
-        rotation_ = sample < rotation_ / 4 ? rotation_ / 4 : rotation_ + (sample - rotation_) / 8;
+        rotation_ = sample < rotation_ / 2 ? rotation_ / 2 : rotation_ + (sample - rotation_) / 8;
     }
 }
 
@@ -99,7 +99,7 @@ std::optional<TokenRepeater::Repeat> TokenRepeater::take_due(Instant now) {
     if (!pending.due || *pending.due > now) {
         return std::nullopt;
     }
-    Repeat repeat = std::exchange(*pending.repeat, {pending.repeat->frame, {}, false});
+    Repeat repeat = std::exchange(*pending.repeat, {pending.repeat->frame});
     pending.sent_at = now;
     pending.wait = std::min(2 * pending.wait, longest_);
     pending.due = cancel || timed_ ? std::optional(now + pending.wait) : std::nullopt;

@@ -68,7 +68,6 @@ class TokenRepeater {
   public:
     struct Repeat {
         Datagram frame;
-        NetworkSet already_on;
         bool suspicious = false;  // a token of a busy ring is overdue for the first time
     };
     struct Role {
