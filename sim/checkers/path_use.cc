@@ -154,6 +154,10 @@ void PathUse::on(const DatagramSent& event) {
     if (equal && faults_ == 0 && good + 1 == NetworkMask{1} << options_.networks.count) {
         count_share(event);
     }
+    // A preferred network keeps the multicast for the nodes that it reaches; the others get copies.
+    if (!equal && options_.networks.multicast && event.to == totem::kNoNode) {
+        return;
+    }
     for (std::uint32_t to = 0; to < options_.nodes && good != 0; ++to) {
         const Direction path{event.network, from, to};
         if (to != from && (event.to == totem::kNoNode || event.to == id_of(to)) &&

@@ -1,6 +1,7 @@
 #include "sim/world/health_check.h"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <string>
 
@@ -66,6 +67,17 @@ diagnosis::Records present_of(const StackMachine& machine, NodeId self) {
     diagnosis::Journal journal(self);
     journal.set_clock(now, diagnosis::to_millis(now.time_since_epoch()));
     return {self, diagnosis::Recorder(journal).present(seen)};
+}
+
+// A path that has failed repeatedly is reported for up to 16 s after it has begun to work again.
+bool may_be_held_down(const Options& options, const diagnosis::Finding& finding) {
+    using diagnosis::Cause;
+    constexpr std::chrono::seconds kHoldDownMax{16};
+    constexpr std::array kOfPaths{Cause::kInterfaceDown, Cause::kNetworkCut, Cause::kOneWay,
+                                  Cause::kLoss,          Cause::kLatency,    Cause::kNoMulticast,
+                                  Cause::kLastNetwork};
+    return options.networks.count > 1 && options.duration - options.whole_at < kHoldDownMax &&
+           std::ranges::count(kOfPaths, finding.cause) != 0;
 }
 
 // The causes that are not past, such as "cfsd_down 3, no_quorum 1".
@@ -162,14 +174,19 @@ void HealthCheck::on(const Settled& event) {
     if (!std::ranges::all_of(members, [this](std::uint32_t node) { return works(node); })) {
         return;
     }
+    const bool recovering = std::ranges::any_of(members, [this](std::uint32_t node) {
+        return std::ranges::any_of((*nodes_)[node]->stack()->stack().paths(),
+                                   &totem::link::PathStatus::recovering);
+    });
     // A node without the link layer is one of an older release.
     const bool mixed = (event.members & ~options_->networks.link_layer) != 0;
     for (const std::uint32_t node : members) {
         diagnosis::Health health = assess(facts_of(node, event.where.at));
         health.problems.insert(health.problems.end(), health.warnings.begin(),
                                health.warnings.end());
-        std::erase_if(health.problems, [mixed](const diagnosis::Finding& finding) {
-            return mixed && finding.cause == diagnosis::Cause::kMixedReleases;
+        std::erase_if(health.problems, [&](const diagnosis::Finding& finding) {
+            return (mixed && finding.cause == diagnosis::Cause::kMixedReleases) ||
+                   (recovering && may_be_held_down(*options_, finding));
         });
         if (const std::string listed = ongoing(health.problems); !listed.empty()) {
             violate(Where{event.where.at, node, (*nodes_)[node]->life()}, "D2",
