@@ -58,6 +58,9 @@ FrameRule rule_for_commit(const Receiver& receiver, totem::Bytes frame) {
     if (node.state == State::kOperational || (node.state == State::kRecovery && !starts)) {
         return {Reach::kNothing, "M5", "commit token that came too late"};
     }
+    if (node.state == State::kGather && token->ring == node.ring) {
+        return {Reach::kNothing, "M5", "commit token of a ring that its receiver has left"};
+    }
     if (node.state != State::kGather && !(token->ring == node.ring)) {
         return {Reach::kNothing, "M9", "commit token of another ring"};
     }

@@ -83,6 +83,7 @@ TEST_F(FrameRules, CommitTokensOnceEach) {
     EXPECT_STREQ(rule(State::kOperational, commit(kOther)).property, "M5");
     EXPECT_STREQ(rule(State::kCommit, commit(kOther)).property, "M9");
     EXPECT_EQ(rule(State::kGather, commit(kOther)).reach, Reach::kAnything);
+    EXPECT_STREQ(rule(State::kGather, commit(kRing)).property, "M5");
 }
 
 TEST_F(FrameRules, JoinsThatANodeMustNotHeed) {
