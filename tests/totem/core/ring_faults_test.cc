@@ -177,17 +177,6 @@ TEST_F(RingFaults, NewsOfAnyNodeCancelTheHold) {
     }
 }
 
-TEST_F(RingFaults, ALateCopyOfAHoldCancelDoesNotKeepAMemberFromAskingForTheToken) {
-    form(3);
-    fall_idle();
-    totem::FramePool pool;
-    const totem::HoldCancel late{.from = NodeId{2}, .ring = ring_->node(3).ring()};
-    ring_->receive(3, encode(pool, late).bytes());
-    ring_->run_for(seconds(1));
-    ring_->submit(3, "news");
-    EXPECT_LT(time_to([&] { return everybody_has(1); }), milliseconds(2));
-}
-
 TEST_F(RingFaults, NothingIsHeldWhileSomebodyMissesAMessage) {
     form(3);
     ring_->drop = [](const Flight& flight) {

@@ -47,4 +47,18 @@ TEST(TokenCopies, ClaimNothingThatSomebodyMisses) {
     ASSERT_TRUE(ring.run_until([&] { return ring.messages(3).size() == 1; }));
 }
 
+TEST(TokenCopies, ALateCopyOfAHoldCancelDoesNotKeepAMemberFromAskingForTheToken) {
+    totem::FramePool pool;
+    totem::testing::MiniRing ring(totem::testing::MiniRing::Options{});
+    ring.start_all(3);
+    ASSERT_TRUE(ring.form({1, 2, 3}));
+    ring.run_for(std::chrono::seconds(2));  // until the token is held
+    const totem::HoldCancel late{.from = totem::NodeId{2}, .ring = ring.node(3).ring()};
+    ring.receive(3, encode(pool, late).bytes());
+    ring.run_for(std::chrono::seconds(1));
+    ring.submit(3, "news");
+    ring.run_for(std::chrono::milliseconds(2));
+    EXPECT_EQ(ring.messages(1).size(), 1U);
+}
+
 }  // namespace

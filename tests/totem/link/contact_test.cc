@@ -348,34 +348,6 @@ TEST(Repeats, StayQuickWhenMostRotationsHaveALoss) {
     EXPECT_TRUE(ring.receives(2, ring.token(401, 401)));
 }
 
-TEST(Repeats, StayWithinAFewRotationsWhenTwoOfThreeHaveALoss) {
-    Ring ring(2);
-    for (std::uint32_t pass = 1; pass < 400; pass += 2) {
-        ring.send(1, 2, ring.token(pass, pass));
-        ring.run(pass % 6 == 3 ? 3ms : 100ms);
-        ring.send(2, 1, ring.token(pass + 1, pass));
-        ring.run(200us);
-    }
-    ring.send(1, 2, ring.token(401, 401));
-    ring.run(1ms);
-    ring.at(2).frames.clear();
-    ring.run(20ms);
-    EXPECT_TRUE(ring.receives(2, ring.token(401, 401)));
-}
-
-// The token has arrived, and the repeat is meant to reach a later member, which has lost it.
-TEST(Repeats, AlsoTakeTheNetworkOfTheOriginal) {
-    for (const unsigned dead : {0U, 1U}) {
-        Ring ring(3, kTimeout, 2);
-        ring.send(1, 2, ring.token(1, 1));
-        ring.run(1ms);
-        ring.at(2).frames.clear();
-        ring.delay_of = dropping([dead](const Packet& p) { return p.network == dead; });
-        ring.run(6ms);
-        EXPECT_TRUE(ring.receives(2, ring.token(1, 1))) << dead;
-    }
-}
-
 TEST(Repeats, AnIdleMemberRepeatsOnlyWhenACopyComes) {
     Ring ring(3);
     for (std::uint32_t pass = 1; pass <= 6; ++pass) {

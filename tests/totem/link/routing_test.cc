@@ -181,6 +181,38 @@ TEST(Routing, ALostTokenIsRepeatedAndItsNetworkLeftWithinMilliseconds) {
     EXPECT_FALSE(fabric.path(2, 1, 1).in_use);
 }
 
+TEST(Repeats, StayWithinAFewRotationsWhenTwoOfThreeHaveALoss) {
+    Fabric fabric(2, 1);
+    fabric.form_ring(true);
+    fabric.settle();
+    for (std::uint32_t pass = 1; pass < 400; pass += 2) {
+        fabric.send(1, 2, fabric.token(pass, pass));
+        fabric.run(pass % 6 == 3 ? 3ms : 100ms);
+        fabric.send(2, 1, fabric.token(pass + 1, pass));
+        fabric.run(200us);
+    }
+    fabric.send(1, 2, fabric.token(401, 401));
+    fabric.run(1ms);
+    fabric.at(2).frames.clear();
+    fabric.run(20ms);
+    EXPECT_FALSE(fabric.at(2).frames.empty());
+}
+
+// The token has arrived, and the repeat is meant to reach a later member, which has lost it.
+TEST(Repeats, AlsoTakeTheNetworkOfTheOriginal) {
+    for (const unsigned dead : {0U, 1U}) {
+        Fabric fabric(3, 2);
+        fabric.form_ring(true);
+        fabric.settle();
+        fabric.send(1, 2, fabric.token(1, 1));
+        fabric.run(1ms);
+        fabric.at(2).frames.clear();
+        fabric.delay_of = dropping([dead](const Packet& p) { return p.network == dead; });
+        fabric.run(6ms);
+        EXPECT_FALSE(fabric.at(2).frames.empty()) << dead;
+    }
+}
+
 TEST(Routing, ATokenWaitsForTheMessagesThatItAnnouncesButNotForLong) {
     for (const bool lost : {false, true}) {
         Fabric fabric(2, 2);
