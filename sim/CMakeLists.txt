@@ -32,7 +32,7 @@ set(runner_folders world scenario experiment report ask)
 quorate_shell(sim_model
     model/draw_schedule.cc model/fault_fields.cc model/file_faults.cc model/graph.cc model/network_faults.cc model/network_state.cc
     model/options.cc model/override_faults.cc model/partitions.cc model/quorum_faults.cc model/quorum_rules.cc
-    model/schedule.cc model/config_faults.cc model/promise.cc model/single_faults.cc
+    model/schedule.cc model/config_faults.cc model/promise.cc model/single_faults.cc model/slow_line.cc
     trace/checker.cc trace/coverage.cc trace/file_ledger.cc trace/frame_rules.cc trace/ledger.cc trace/recorder.cc
     trace/recorder_files.cc trace/trace_line.cc
     DEPENDS cfs_core cfs_status totem_core totem_link totem_group totem_client votequorum_core)

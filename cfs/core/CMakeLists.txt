@@ -10,7 +10,8 @@ quorate_core(cfs_core
     tree/name.cc tree/operation_codec.cc tree/digest.cc tree/content.cc tree/entry.cc tree/tree_view.cc tree/tree.cc tree/tree_rules.cc
     tree/history.cc tree/parts.cc tree/image.cc tree/state.cc
     transfer/transfer_error.cc transfer/transfer_codec.cc transfer/transfer_answers.cc transfer/transfer_donor.cc transfer/transfer_compare.cc
-    transfer/transfer_fetch.cc transfer/transfer_rest.cc transfer/transfer_receiver.cc
+    transfer/transfer_fetch.cc transfer/transfer_rest.cc transfer/transfer_receiver.cc transfer/transfer_pacer.cc
+    transfer/transfer_replies.cc
     tree/access.cc
     ${replica_sources}
     DEPENDS totem_client totem_core)

@@ -12,6 +12,7 @@
 #include "cfs/daemon/config_reissue.h"
 #include "cfs/daemon/file_pages.h"
 #include "cfs/daemon/instants.h"
+#include "cfs/daemon/status_text.h"
 #include "totem/process/process.h"
 
 namespace cfs {
@@ -229,7 +230,7 @@ control::State ControlThread::state(const Status& status) const {
     control::State state{.node = peers_.self(),
                          .writable = status.obstacle == Obstacle::kNone,
                          .reason = word_of(status.obstacle),
-                         .reason_text = to_string(status.obstacle),
+                         .reason_text = reason_text(status),
                          .waiting_for = node_numbers(status.waiting_for),
                          .saved = peers_.saved(),
                          .release = QUORATE_RELEASE,

@@ -114,6 +114,15 @@ std::string names(const std::vector<NodeId>& nodes, const Words& words) {
     return text.empty() ? "nobody" : text;
 }
 
+std::string reason_text(const Status& status) {
+    const auto kib = [](std::uint64_t bytes) { return (bytes + 1023) / 1024; };
+    const Fetched& fetched = status.fetched;
+    return fetched.total == 0
+               ? to_string(status.obstacle)
+               : fmt::format("{}, {} of about {} KiB fetched", to_string(status.obstacle),
+                             kib(fetched.bytes), kib(fetched.total));
+}
+
 Line to_line(const Notice& notice, const Words& words) {
     return {severity_of(notice.kind), with_detail(text_of(notice, words), notice.detail)};
 }

@@ -35,6 +35,9 @@ struct Line {
 // Whether a line about `now` would tell more than the one about `before` did: times alone do not.
 [[nodiscard]] bool worth_a_line(const Status& before, const Status& now);
 
+// "no quorum"; "catching up, 120 of about 2048 KiB fetched".
+[[nodiscard]] std::string reason_text(const Status& status);
+
 [[nodiscard]] std::string names(const std::vector<NodeId>& nodes, const Words& words);
 
 }  // namespace cfs

@@ -38,6 +38,7 @@
 #include "sim/checkers/seal.h"
 #include "sim/checkers/service.h"
 #include "sim/checkers/silence.h"
+#include "sim/checkers/slow_line.h"
 #include "sim/checkers/stale_quorum.h"
 #include "sim/checkers/status_values.h"
 #include "sim/checkers/token_copies.h"
@@ -80,6 +81,9 @@ inline void add_promise_checkers(Recorder& recorder, const Options& options) {
     }
     if (options.profile == "exclusion") {
         recorder.add_checker<Flapping>(options);
+    }
+    if (has_slow_line(options)) {
+        recorder.add_checker<SlowLineService>();
     }
     if (has_promises(options)) {
         recorder.add_checker<Service>(options);

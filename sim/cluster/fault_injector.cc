@@ -122,6 +122,12 @@ struct FaultInjector::NodeEffects {
             node.files()->callers().idle_until(now + whole.lasts);
         }
     }
+    void begin(const fault::AddFiles& add) const {
+        if (node.files() != nullptr) {
+            node.files()->writer().add_files(add.files, add.bytes);
+            node.client(kCfsd).poke(now);
+        }
+    }
     void begin(const fault::Churn& /*churn*/) const {
         if (node.files() != nullptr) {
             node.files()->churner().begin();

@@ -11,6 +11,7 @@
 #include "sim/model/quorum_faults.h"
 #include "sim/model/random.h"
 #include "sim/model/single_faults.h"
+#include "sim/model/slow_line.h"
 #include "totem/core/codec.h"
 #include "totem/core/trace.h"
 
@@ -231,6 +232,7 @@ Schedule draw_schedule(const Options& options) {
     Schedule schedule;
     if (kinds.empty()) {
         draw_single_faults(options, schedule);
+        draw_slow_line(options, schedule);
         return schedule;
     }
     const Span span{static_cast<std::uint32_t>(options.ring.token.count()),

@@ -126,7 +126,7 @@ void draw_variety(Options& options) {
     Draws draws(options.seed, Purpose::kFiles, 3);
     FileLoad& files = options.files;
     const bool quick = options.ring.max_messages > 5 && options.latency.least < milliseconds{1};
-    files.large = draws.chance(600) && quick && !one_fault_at_a_time(options.profile);
+    files.large = draws.chance(600) && quick && !is_healthy_cluster(options.profile);
     files.many = draws.chance(250);
     files.anywhere = draws.chance(400);
 }

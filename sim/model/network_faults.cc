@@ -201,7 +201,7 @@ void draw_networks(Options& options, std::uint32_t count) {
     networks.link_layer = options.layer == Layer::kStack ? all_nodes(options.nodes) : 0;
     // On one network, some nodes may be a corosync or an older totemd.
     if (count == 1 && draws.chance(400) && !only_partitions(options.profile) &&
-        !runs_config(options) && !one_fault_at_a_time(options.profile)) {
+        !runs_config(options) && !is_healthy_cluster(options.profile)) {
         networks.link_layer &= ~draw_group(draws, options.nodes);
     }
     if (count > 1 && draws.chance(400)) {
@@ -213,7 +213,7 @@ void draw_networks(Options& options, std::uint32_t count) {
 
 void draw_network_faults(const Options& options, Schedule& schedule) {
     if (options.networks.count == 1 || options.profile == "calm" ||
-        only_partitions(options.profile) || one_fault_at_a_time(options.profile)) {
+        only_partitions(options.profile) || is_healthy_cluster(options.profile)) {
         return;
     }
     NetworkFaults faults(options, schedule);

@@ -82,6 +82,21 @@ struct Bandwidth {
     }
 };
 
+// The line between a node and its switch, on every network. Each direction has its own queue, which
+// drops at its tail.
+struct SlowLine {
+    static constexpr std::string_view kName = "slow-line";
+    static constexpr std::string_view kSentence =
+        "the line of {nodes} carries {bytes_per_ms} bytes per ms each way, and queues {queue}";
+    NodeMask nodes = 0;
+    std::uint32_t bytes_per_ms = 1;
+    Duration queue{};
+
+    Fields fields() {
+        return {{"nodes", nodes}, {"bytes_per_ms", bytes_per_ms, 1}, {"queue", queue}};
+    }
+};
+
 struct Cut {
     static constexpr std::string_view kName = "cut";
     static constexpr std::string_view kSentence =

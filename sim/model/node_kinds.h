@@ -210,6 +210,19 @@ struct Idle {
     Fields fields() { return {{"nodes", nodes}}; }
 };
 
+struct AddFiles {
+    static constexpr std::string_view kName = "add-files";
+    static constexpr std::string_view kSentence =
+        "a program on {nodes} writes {files} files of {bytes} bytes";
+    NodeMask nodes = 0;
+    std::uint32_t files = 0;
+    std::uint32_t bytes = 1;
+
+    Fields fields() {
+        return {{"nodes", nodes}, {"files", files, 0, 100'000}, {"bytes", bytes, 1, 100'000}};
+    }
+};
+
 struct Churn {
     static constexpr std::string_view kName = "churn";
     static constexpr std::string_view kSentence =

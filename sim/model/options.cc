@@ -238,7 +238,7 @@ Options draw_options(std::uint64_t seed, std::uint32_t nodes, Duration duration,
         options.files.cut_at = options.whole_at + settle;
         draw_files(options);
     }
-    if (one_fault_at_a_time(profile) && options.files.on) {
+    if (is_healthy_cluster(profile) && options.files.on) {
         options.ring = timers(milliseconds{draws.chance(150) ? 2000 : 1000}, draws);
         draw_healthy_cluster(options);
     }

@@ -194,7 +194,7 @@ void draw_contact_options(Options& options) {
     if (draws.chance(800) || options.profile == "exclusion") {
         options.networks.detection = std::max(detection, kDetectionLeast);
     }
-    if (one_fault_at_a_time(options.profile)) {
+    if (is_healthy_cluster(options.profile)) {
         options.networks.detection = draws.chance(850) ? options.ring.token : milliseconds{0};
         return;
     }

@@ -50,7 +50,7 @@ inline constexpr std::uint32_t kDrawnKinds = 20;
 inline constexpr KindMask kEverything =
     kLossy | kDisorder | kSplits | kDeaths | kAmbushes | kStalls | kBits<fault::Corrupt>;
 
-inline constexpr std::array<Profile, 27> kProfiles = {{
+inline constexpr std::array<Profile, 28> kProfiles = {{
     {"calm", 0, 0, 0, 1},
     {"loss", kLossy, 2, 12, 1},
     {"disorder", kDisorder | kLossy, 2, 14, 1},
@@ -78,6 +78,7 @@ inline constexpr std::array<Profile, 27> kProfiles = {{
     {"config", kEverything, 0, 6, kDrawnDiskFates},
     {"config-files", kEverything, 0, 6, kDrawnDiskFates},
     {"one-fault-files", 0, 0, 0, 1},
+    {"slow-line-files", 0, 0, 0, 1},
 }};
 
 // The first client of each node replicates status values, in place of the usual load.
@@ -107,6 +108,16 @@ inline bool only_partitions(std::string_view profile) noexcept {
 // Each fault hits a healthy cluster, and the manual promises something for it (single_faults.h).
 inline bool one_fault_at_a_time(std::string_view profile) noexcept {
     return profile == "one-fault-files";
+}
+
+// A node returns behind a slow line (slow_line.h).
+inline bool has_slow_line(const Options& options) noexcept {
+    return options.files.on && options.profile == "slow-line-files";
+}
+
+// Default timers and a LAN, and no faults but those of the profile's own episodes.
+inline bool is_healthy_cluster(std::string_view profile) noexcept {
+    return one_fault_at_a_time(profile) || profile == "slow-line-files";
 }
 
 // nullptr when there is none of that name.

@@ -36,6 +36,16 @@ class LinkModel {
         std::uint64_t key = 0;  // decides its loss and jitter
     };
 
+    struct Queue {
+        Instant free_at{};
+        std::uint64_t multicast = 0;  // of the last frame
+        bool dropped = false;         // likewise
+
+        // When the frame has left; nothing if more than `longest` was waiting.
+        std::optional<Instant> pass(Instant now, const Frame& frame, std::uint64_t bandwidth,
+                                    Duration longest);
+    };
+
     LinkModel(std::uint32_t networks, std::uint32_t nodes, std::uint64_t interface_bandwidth)
         : nodes_(nodes),
           interface_bandwidth_(interface_bandwidth),
@@ -50,16 +60,6 @@ class LinkModel {
                                                 const Frame& frame);
 
   private:
-    struct Queue {
-        Instant free_at{};
-        std::uint64_t multicast = 0;  // of the last frame
-        bool dropped = false;         // likewise
-
-        // When the frame has left; nothing if more than `longest` was waiting.
-        std::optional<Instant> pass(Instant now, const Frame& frame, std::uint64_t bandwidth,
-                                    Duration longest);
-    };
-
     std::uint32_t nodes_;
     std::uint64_t interface_bandwidth_;
     PerDirection<Path> paths_;

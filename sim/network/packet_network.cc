@@ -67,7 +67,9 @@ PathCondition PacketNetwork::condition(Direction path) const {
     const Pair& link = pairs_[path];
     const std::int32_t loss =
         link.loss_per_mille + link.corrupt_per_mille + static_cast<std::int32_t>(loss_per_mille_);
-    const bool throttled = interfaces_[path.network * nodes_ + path.from].bytes_per_ms != 0;
+    const Interface& sender = interfaces_[path.network * nodes_ + path.from];
+    const bool throttled = sender.bytes_per_ms != 0 || sender.line_bandwidth != 0 ||
+                           interfaces_[path.network * nodes_ + path.to].line_bandwidth != 0;
     if (loss > kLightLossPerMille || link.added > kSkewMax || link.reorder_per_mille > 0 ||
         throttled || hinders_rings(link) || !link.mtus.empty() ||
         (multicast_ && link.multicast_cuts > 0)) {
@@ -135,6 +137,20 @@ bool PacketNetwork::queue(Instant now, Direction path, std::size_t bytes, Durati
     return true;
 }
 
+bool PacketNetwork::pass_lines(Instant now, Direction path, const LinkModel::Frame& frame,
+                               Duration& delay) {
+    const auto pass = [&](std::uint32_t node, LinkModel::Queue Interface::*queue) {
+        Interface& at = interfaces_[path.network * nodes_ + node];
+        if (at.line_bandwidth == 0) {
+            return true;
+        }
+        const auto left = (at.*queue).pass(now + delay, frame, at.line_bandwidth, at.line_queue);
+        delay = left.value_or(now) - now;
+        return left.has_value();
+    };
+    return pass(path.from, &Interface::line_out) && pass(path.to, &Interface::line_in);
+}
+
 bool PacketNetwork::pass_model(Instant now, Direction path, const LinkModel::Frame& frame,
                                Duration& delay) {
     const auto takes = model_ == nullptr ? Duration{} : model_->carry(now, path, frame);
@@ -176,7 +192,8 @@ PacketNetwork::Fate PacketNetwork::send(Instant now, Direction path, const Frame
         return fate;
     }
     const std::uint64_t multicast = multicast_ && frame.for_all ? frame.number : 0;
-    if (!pass_model(now, path, {frame.bytes + kPacketHeaderBytes, multicast, key}, delay)) {
+    const LinkModel::Frame packet{frame.bytes + kPacketHeaderBytes, multicast, key};
+    if (!pass_lines(now, path, packet, delay) || !pass_model(now, path, packet, delay)) {
         return fate;
     }
     if (std::uint32_t& drops = link.drop_next.at(kind_index); drops > 0) {
@@ -307,6 +324,13 @@ struct PacketNetwork::Change {
             interface->bytes_per_ms = sign > 0 ? limit.bytes_per_ms : 0;
             interface->queue_bytes = limit.queue_bytes;
             interface->free_at = {};
+        }
+    }
+    void operator()(const fault::SlowLine& line) const {
+        for (Interface* interface : interfaces(line.nodes, {})) {
+            interface->line_bandwidth = sign > 0 ? std::uint64_t{line.bytes_per_ms} * 8000 : 0;
+            interface->line_queue = line.queue;
+            interface->line_out = interface->line_in = {};
         }
     }
     void operator()(const fault::InterfaceDown& down) const {

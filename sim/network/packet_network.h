@@ -110,6 +110,9 @@ class PacketNetwork {
         std::uint32_t bytes_per_ms = 0;  // 0: no limit
         std::uint32_t queue_bytes = 0;
         Instant free_at{};
+        std::uint64_t line_bandwidth = 0;  // bit/s; 0: the line is not slow
+        Duration line_queue{};
+        LinkModel::Queue line_out, line_in;
         std::int32_t downs = 0;
         std::int32_t removals = 0;
     };
@@ -134,6 +137,7 @@ class PacketNetwork {
     void reload(std::uint32_t node);
     // False: the interface's queue is full and the frame is gone.
     bool queue(Instant now, Direction path, std::size_t bytes, Duration& delay);
+    bool pass_lines(Instant now, Direction path, const LinkModel::Frame& frame, Duration& delay);
     bool pass_model(Instant now, Direction path, const LinkModel::Frame& frame, Duration& delay);
     Duration travel(Instant now, Pair& link, std::uint64_t key, Duration delay);
 

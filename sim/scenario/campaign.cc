@@ -92,7 +92,7 @@ bool counts(const Outcome& outcome, const Request& request) {
         return !outcome.violation && outcome.deliveries >= kDeliveriesLeast &&
                outcome.path_failures > 0;
     }
-    if (only_partitions(request.profile) || one_fault_at_a_time(request.profile)) {
+    if (only_partitions(request.profile) || is_healthy_cluster(request.profile)) {
         return !outcome.violation && outcome.deliveries >= kDeliveriesLeast / 10;
     }
     if (outcome.violation || outcome.ring_changes < kRingsLeast) {

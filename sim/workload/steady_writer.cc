@@ -9,7 +9,7 @@
 namespace sim {
 
 std::optional<Instant> SteadyWriter::due() const {
-    if (queued_ > 0) {
+    if (queued_ > 0 || (adding_ > 0 && in_flight_ == 0)) {
         return Instant{};
     }
     return in_flight_ < wanted_ ? std::optional(retry_at_) : std::nullopt;
@@ -25,10 +25,14 @@ std::optional<FileCallers::Act> SteadyWriter::act(Instant now, const cfs::TreeVi
     const std::uint64_t ticket = first_ticket_ + writes_++;
     const auto request = std::make_shared<FileWish>();
     request->name = "load" + std::to_string(node_ + 1);
+    const bool adds = adding_ > 0;
+    if (adds) {
+        request->name += "_" + std::to_string(--adding_ / 2);
+    }
     const std::string path = "/" + request->name;
     if (const cfs::EntryRef file = tree.resolve(path)) {
-        // No two writes have the same bytes.
-        request->data.resize(bytes_);
+        // No two writes have the same bytes. A state transfer would leave out zeros.
+        request->data.resize(bytes_, adds ? std::byte{1} : std::byte{});
         std::memcpy(request->data.data(), &ticket, std::min<std::size_t>(bytes_, sizeof(ticket)));
         request->opened.push_back({file->inode, place, path});
         request->change = cfs::Write{file->inode, {{0, request->data}}};

@@ -1,4 +1,5 @@
 // SteadyWriter: the writes of an experiment on one node. Each overwrites the node's own file.
+// For the fault add-files, it makes new files instead.
 #pragma once
 
 #include <cstdint>
@@ -18,8 +19,13 @@ class SteadyWriter {
     void submit() { ++queued_; }
     // From now on, a new write whenever fewer are under way.
     void keep_in_flight(std::uint32_t writes) { wanted_ = writes; }
+    // Creates and writes so many files, one after the other.
+    void add_files(std::uint32_t files, std::uint32_t bytes) {
+        adding_ = 2 * files;
+        bytes_ = bytes;
+    }
     // The node's cfsd has restarted: writes in progress are gone.
-    void start() { queued_ = in_flight_ = 0; }
+    void start() { queued_ = in_flight_ = adding_ = 0; }
 
     [[nodiscard]] std::optional<Instant> due() const;
     // The next write, if one is due. `tree` is the state at `place`. The first creates the file.
@@ -35,6 +41,7 @@ class SteadyWriter {
     std::uint32_t bytes_ = 0;
     std::uint32_t queued_ = 0;
     std::uint32_t wanted_ = 0;
+    std::uint32_t adding_ = 0;  // requests that are left, two for each file
     std::uint32_t in_flight_ = 0;
     Instant retry_at_{};  // of a flood, after a refusal
 };

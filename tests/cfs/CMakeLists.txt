@@ -19,7 +19,7 @@ quorate_test(cfs_sqlite_store_test
     DEPENDS cfs_store)
 # One replica catches up with another.
 quorate_test(cfs_transfer_test
-    transfer_codec_test.cc transfer_test.cc transfer_safety_test.cc
+    transfer_codec_test.cc transfer_test.cc transfer_safety_test.cc transfer_pacing_test.cc
     DEPENDS cfs_core)
 # Replicas on a ring in memory.
 add_library(cfs_test_cluster STATIC cluster.cc cluster_checks.cc)
@@ -29,7 +29,7 @@ quorate_test(cfs_replica_test
     replica_test.cc replica_catch_up_test.cc replica_disk_test.cc replica_refusal_test.cc
     replica_votes_test.cc other_cluster_test.cc earlier_votes_test.cc messages_test.cc replica_gathering_test.cc
     diverged_test.cc lost_changes_test.cc two_node_test.cc
-    imported_test.cc
+    imported_test.cc replica_slow_donor_test.cc
     DEPENDS cfs_test_cluster)
 quorate_test(cfs_replica_random_test
     replica_random_test.cc replica_schedule.cc

@@ -58,7 +58,8 @@ class Transfer {
   public:
     Transfer(State& donor, State& own, TransferCache cache = {}, std::uint64_t number = 1)
         : donor_(kDonor, transfer_snapshot(donor, 17)),
-          receiver_({kAsker, Life{5}, number}, kDonor, own.snapshot(), std::move(cache)) {}
+          receiver_({kAsker, Life{5}, number}, kDonor, own.snapshot(), std::move(cache),
+                    {own.history().records().begin(), own.history().records().end()}) {}
 
     // Changes an answer on its way: gets its number, from 0.
     std::function<void(std::size_t, Message&)> tamper;

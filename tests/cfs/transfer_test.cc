@@ -97,6 +97,25 @@ TEST(Transfer, EqualTreesCostTheHistoryOnly) {
     EXPECT_EQ(transfer.receiver().progress().entries, 0U);
 }
 
+TEST(Transfer, OnlyTheMissingHistoryIsFetchedUnlessItHasForked) {
+    for (const bool forked : {false, true}) {
+        Replica donor = with_files(2300);
+        Replica behind = copy_of(donor);
+        if (forked) {
+            behind.put("own", "text");
+            stored(behind);
+        }
+        // The donor forgets its oldest records meanwhile.
+        for (int i = 0; i < 20; ++i) {
+            EXPECT_EQ(donor.unlink("not there"), Errno::kNotFound);
+        }
+        ASSERT_GT(donor.state.history().records().front().position.index, 1U);
+        Transfer transfer(donor.state, behind.state);
+        expect_same(adopted(behind.state, transfer), donor.state);
+        EXPECT_EQ(transfer.receiver().progress().answer_bytes < 4096, !forked);
+    }
+}
+
 TEST(Transfer, TheEmptyStateIsAdoptedByWhoWasAlone) {
     State nothing;
     Replica alone = with_files(200);

@@ -78,6 +78,18 @@ TEST(PacketNetwork, ASlowInterfaceQueuesThenDrops) {
     EXPECT_EQ(arrivals(network, 1, 0, 100), 100U);
 }
 
+TEST(PacketNetwork, ASlowLineHasOneQueueForEachDirection) {
+    PacketNetwork network(three_nodes());
+    const Fault slow{0s, 1s, fault::SlowLine{0b100, 166, 20ms}};  // 1 ms for each frame
+    network.begin(slow);
+    EXPECT_EQ(arrivals(network, 0, 2, 15), 15U);
+    EXPECT_EQ(arrivals(network, 1, 2, 15), 6U);
+    EXPECT_EQ(arrivals(network, 2, 0, 30), 21U);
+    EXPECT_EQ(arrivals(network, 0, 1, 30), 30U);
+    network.end(slow);
+    EXPECT_EQ(arrivals(network, 0, 2, 30), 30U);
+}
+
 TEST(PacketNetwork, OneFaultLessLeavesOtherDecisionsAsTheyWere) {
     PacketNetwork with(three_nodes());
     PacketNetwork without(three_nodes());

@@ -12,6 +12,7 @@
 #include "sim/checkers/lock_expiry.h"
 #include "sim/checkers/path_use.h"
 #include "sim/checkers/service.h"
+#include "sim/checkers/slow_line.h"
 #include "sim/trace/recorder.h"
 
 namespace sim::promises {
@@ -125,6 +126,26 @@ TEST(Service, AWriteWaitsNoLongerThanTheFaultAllows) {
     EXPECT_EQ(write_after(fault::Leave{0b100}, 500ms), "L13");
     EXPECT_EQ(write_after(kSecondNetworkDead, 50ms), "");
     EXPECT_EQ(write_after(kSecondNetworkDead, 200ms), "L13");
+}
+
+// The third node returns behind 2 Mbit/s, and `later` the first one writes.
+std::string write_beside_slow_line(Obstacle third, Duration later, Duration takes,
+                                   Refusal refusal = Refusal::kNone) {
+    Cluster cluster;
+    cluster.check<SlowLineService>();
+    cluster.begin(fault::SlowLine{0b100, 250, 50ms});
+    cluster.status(2, third);
+    cluster.wait(later);
+    cluster.write(0, takes, refusal);
+    return cluster.verdict();
+}
+
+TEST(SlowLine, TheNodeCatchesUpInTimeAndTheOthersWrite) {
+    EXPECT_EQ(write_beside_slow_line(Obstacle::kBehind, 14s, 900ms), "");
+    EXPECT_EQ(write_beside_slow_line(Obstacle::kNone, 16s, 10ms), "");
+    EXPECT_EQ(write_beside_slow_line(Obstacle::kBehind, 16s, 10ms), "L18");
+    EXPECT_EQ(write_beside_slow_line(Obstacle::kBehind, 1s, 1100ms), "L18");
+    EXPECT_EQ(write_beside_slow_line(Obstacle::kBehind, 1s, 10ms, Refusal::kUncertain), "L18");
 }
 
 TEST(Service, OnlyAMinoritysWritesMayFail) {

@@ -162,7 +162,9 @@ class FileCheck {
 
     void check_read_only(const ReplicaFacts& replica) {
         if (replica.reason == "behind") {
-            merge(*found_, {Cause::kCatchingUp, {replica.node}});
+            merge(*found_, {.cause = Cause::kCatchingUp,
+                            .nodes = {replica.node},
+                            .readings = {{.node = replica.node, .text = replica.reason_text}}});
             return;
         }
         if (follows_from_ring(replica)) {

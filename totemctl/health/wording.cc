@@ -200,7 +200,7 @@ constexpr auto kWordings = std::to_array<Wording>({
      "When the disk is repaired"},
     {Cause::kCatchingUp, "", "cfsd on %n is catching up, and is read-only until it is done.",
      "If it lasts, look at the speed of the network and the disk of %n, and at 'journalctl -u "
-     "cfsd' there."},
+     "cfsd' there.", "", "%n is %x."},
     {Cause::kCatchingUp, "silent",
      "cfsd on %n is not up to date, and does not answer: it is catching up over a slow line, or "
      "it is frozen.",

@@ -31,7 +31,11 @@ std::string summary_of(const TransferProgress& progress) {
 }  // namespace
 
 std::optional<NodeId> CatchUp::donor() const {
-    return receiver_ ? std::optional(receiver_->donor()) : std::nullopt;
+    return transfer_ ? std::optional(transfer_->receiver().donor()) : std::nullopt;
+}
+
+Fetched CatchUp::fetched() const {
+    return transfer_ ? Fetched{transfer_->fetched_bytes(), transfer_->total_bytes()} : Fetched{};
 }
 
 // Before the epoch is open, only the proposer is known to have the parent. Afterwards the synced
@@ -51,20 +55,21 @@ std::optional<NodeId> CatchUp::next_donor(const Epoch& epoch) const {
 
 void CatchUp::step(Epoch& epoch) {
     const ReplicaOptions& options = context_->options();
-    if (receiver_ && !receiver_->done() && context_->now() >= donor_heard_ + options.donor_wait) {
+    if (transfer_ && !transfer_->receiver().done() && context_->now() >= donor_deadline()) {
+        ++timeouts_;
         give_up_donor("no reply");
     }
-    if (!receiver_ && !begin_transfer(epoch)) {
+    if (!transfer_ && !begin_transfer(epoch)) {
         return;
     }
-    if (receiver_->done()) {
+    if (transfer_->receiver().done()) {
         adopt(epoch);
         return;
     }
     if (context_->now() >= asked_at_ + options.repeat) {
-        ask(true);
+        send(transfer_->ask_again());
     }
-    context_->waits_until(donor_heard_ + options.donor_wait);
+    context_->waits_until(donor_deadline());
     context_->wake_at(asked_at_ + options.repeat);
 }
 
@@ -77,43 +82,57 @@ bool CatchUp::begin_transfer(const Epoch& epoch) {
     if (!donor) {
         return false;
     }
-    const TransferId id{context_->self(), context_->options().life, ++transfers_};
-    receiver_.emplace(id, *donor, storage_->state().snapshot(), std::exchange(fetched_, {}));
+    const TransferId id{context_->self(), context_->options().life, kTakesPieces | ++transfers_};
+    const auto& records = storage_->state().history().records();
+    transfer_.emplace(TransferReceiver(id, *donor, storage_->state().snapshot(),
+                                       std::exchange(fetched_, {}),
+                                       {records.begin(), records.end()}));
     lineage_.reset();
     donor_heard_ = context_->now();
-    ask(false);
+    send(transfer_->ask(context_->now()));
     return true;
 }
 
-void CatchUp::ask(bool again) {
-    asked_at_ = context_->now();
-    std::vector<std::vector<std::byte>> questions;
-    if (again) {
-        receiver_->ask_again(questions);
-    } else {
-        receiver_->ask(questions);
+// The line may only be slow, so the wait doubles with each donor that has seemed silent.
+Instant CatchUp::donor_deadline() const {
+    constexpr std::uint32_t kDoublingsMax = 2;
+    const totem::Duration least = context_->options().donor_wait;
+    if (TOTEM_MUTANT(transfer_ignores_line)) {
+        return donor_heard_ + least;
     }
-    for (const auto& question : questions) {
-        context_->send(Transfer{question});
+    return donor_heard_ +
+           std::clamp<totem::Duration>(2 * transfer_->last_round_trip(),
+                                       least * (1U << std::min(timeouts_, kDoublingsMax)),
+                                       least * (1U << kDoublingsMax));
+}
+
+void CatchUp::send(const TransferPacer::Messages& requests) {
+    asked_at_ = context_->now();
+    for (const auto& request : requests) {
+        context_->send(Transfer{request});
     }
 }
 
 void CatchUp::on_answer(NodeId sender, const TransferHead& head, const Transfer& transfer) {
-    if (!receiver_ || head.id != receiver_->id() || sender != receiver_->donor()) {
+    if (transfer_ && head.id != transfer_->receiver().id()) {
+        transfer_->overheard(transfer.bytes.size());
+    }
+    if (!transfer_ || head.id != transfer_->receiver().id() ||
+        sender != transfer_->receiver().donor()) {
         return;
     }
-    const auto taken = receiver_->take(transfer.bytes);
+    const auto taken = transfer_->take(context_->now(), transfer.bytes);
     if (!taken) {
         give_up_donor(to_string(taken.error()));
     } else if (*taken == TransferReceiver::Taken::kTaken) {
         lineage_ = transfer.lineage ? transfer.lineage : lineage_;
         donor_heard_ = context_->now();
-        ask(false);
+        send(transfer_->ask(context_->now()));
     }
 }
 
 void CatchUp::give_up_donor(const std::string& why) {
-    const NodeId donor = receiver_->donor();
+    const NodeId donor = transfer_->receiver().donor();
     context_->notify(Notice::Kind::kMemberSilent, donor, 0,
                      "state transfer from it failed: " + why);
     if (!TOTEM_MUTANT(same_donor_again)) {
@@ -124,15 +143,16 @@ void CatchUp::give_up_donor(const std::string& why) {
 }
 
 void CatchUp::drop_transfer() {
-    if (receiver_) {
-        fetched_ = receiver_->take_cache();
-        receiver_.reset();
+    if (transfer_) {
+        fetched_ = transfer_->receiver().take_cache();
+        transfer_.reset();
     }
 }
 
 void CatchUp::end_epoch() {
     drop_transfer();
     failed_donors_.clear();
+    timeouts_ = 0;
     tried_all_ = false;
 }
 
@@ -151,7 +171,8 @@ std::optional<Aside> CatchUp::changes_to_save(const Adoption& next, const Epoch&
     // An adopted history without operations has no time.
     const auto& adopted = next.state.history().records();
     aside->time = (adopted.empty() ? state.history().records() : adopted).back().time;
-    aside->reason = "adopted the state of node " + std::to_string(raw(receiver_->donor()));
+    aside->reason =
+        "adopted the state of node " + std::to_string(raw(transfer_->receiver().donor()));
     if (aside->tail.empty() && aside->entries.empty()) {
         aside->reason += " after a long absence: the old database is in the backup directory";
     }
@@ -160,7 +181,7 @@ std::optional<Aside> CatchUp::changes_to_save(const Adoption& next, const Epoch&
 
 // The old state stays until the store is free to take the new one in one transaction.
 void CatchUp::adopt(Epoch& epoch) {
-    const TransferGoal goal = *receiver_->goal();
+    const TransferGoal goal = *transfer_->receiver().goal();
     if (goal.turn < epoch.turns().forgotten() || goal.turn > epoch.turns().received()) {
         drop_transfer();  // too old: the operations after it were not kept
         context_->wake_at(context_->now() + context_->options().repeat);
@@ -173,13 +194,13 @@ void CatchUp::adopt(Epoch& epoch) {
     if (!storage_->idle()) {
         return;
     }
-    auto state = storage_->state().adopt(receiver_->image());
+    auto state = storage_->state().adopt(transfer_->receiver().image());
     if (!state) {
         give_up_donor(to_string(state.error()));
         fetched_ = {};
         return;
     }
-    Adoption next{std::move(*state), {}, *lineage_, summary_of(receiver_->progress())};
+    Adoption next{std::move(*state), {}, *lineage_, summary_of(transfer_->receiver().progress())};
     next.batch = next.state.take_batch();
     next.batch.aside = changes_to_save(next, epoch);
     if (storage_->report().imported) {
@@ -188,7 +209,7 @@ void CatchUp::adopt(Epoch& epoch) {
                                          : "; the cluster's files have replaced the imported ones";
     }
     epoch.state_adopted(goal.turn, goal.position);
-    receiver_.reset();
+    transfer_.reset();
     fetched_ = {};
     storage_->adopt(std::move(next));
     callers_->adopted(goal.turn);

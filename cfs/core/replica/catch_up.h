@@ -9,7 +9,7 @@
 
 #include "cfs/core/replica/callers.h"
 #include "cfs/core/replica/storage.h"
-#include "cfs/core/transfer/transfer_receiver.h"
+#include "cfs/core/transfer/transfer_pacer.h"
 
 namespace cfs::replication {
 
@@ -26,12 +26,14 @@ class CatchUp {
     void end_epoch();
 
     [[nodiscard]] std::optional<NodeId> donor() const;
+    [[nodiscard]] Fetched fetched() const;
     [[nodiscard]] bool has_tried_all_donors() const noexcept { return tried_all_; }
 
   private:
     [[nodiscard]] std::optional<NodeId> next_donor(const Epoch& epoch) const;
     [[nodiscard]] bool begin_transfer(const Epoch& epoch);
-    void ask(bool again);
+    [[nodiscard]] Instant donor_deadline() const;
+    void send(const TransferPacer::Messages& requests);
     void give_up_donor(const std::string& why);
     void adopt(Epoch& epoch);
     [[nodiscard]] std::optional<Aside> changes_to_save(const Adoption& next,
@@ -40,13 +42,14 @@ class CatchUp {
     Context* context_;
     Storage* storage_;
     Callers* callers_;
-    std::optional<TransferReceiver> receiver_;
+    std::optional<TransferPacer> transfer_;
     std::optional<Lineage> lineage_;  // of the receiver's goal
     TransferCache fetched_;           // by earlier transfers
     std::uint64_t transfers_ = 0;
     Instant donor_heard_;
     Instant asked_at_;
     std::set<NodeId> failed_donors_;  // in this epoch
+    std::uint32_t timeouts_ = 0;      // likewise
     bool tried_all_ = false;
 };
 

@@ -15,19 +15,19 @@ void Donor::answer(const Epoch& epoch, const TransferHead& head, Bytes question)
         return;
     }
     Served& served = transfers_[head.id.asker];
-    if (!served.donor || served.id != head.id) {
+    if (!served.replies || served.id != head.id) {
         served.id = head.id;
-        served.donor.emplace(self, snapshot(epoch));
+        served.replies.emplace(TransferDonor(self, snapshot(epoch)));
         served.lineage = storage_->record().lineage;
     }
     served.asked = context_->now();
-    const auto answer = served.donor->answer(question);
+    const auto answer = served.replies->answer(question);
     if (!answer) {
         context_->malformed(head.id.asker, to_string(answer.error()));
-        return;
+    } else if (!answer->empty()) {
+        context_->send(
+            Transfer{*answer, head.question == 1 ? std::optional(served.lineage) : std::nullopt});
     }
-    context_->send(
-        Transfer{*answer, head.question == 1 ? std::optional(served.lineage) : std::nullopt});
 }
 
 // Receivers that ask at the same log index share one.

@@ -6,7 +6,7 @@
 #include <optional>
 
 #include "cfs/core/replica/storage.h"
-#include "cfs/core/transfer/transfer_donor.h"
+#include "cfs/core/transfer/transfer_replies.h"
 
 namespace cfs::replication {
 
@@ -21,7 +21,7 @@ class Donor {
   private:
     struct Served {
         TransferId id;
-        std::optional<TransferDonor> donor;
+        std::optional<TransferReplies> replies;
         Lineage lineage;  // of the donor's snapshot
         Instant asked;
     };

@@ -179,6 +179,13 @@ struct Side {
     friend bool operator==(const Side&, const Side&) = default;
 };
 
+// Of a state transfer.
+struct Fetched {
+    std::uint64_t bytes = 0;
+    std::uint64_t total = 0;  // an estimate; 0: the donor has not answered yet
+    friend bool operator==(const Fetched&, const Fetched&) = default;
+};
+
 struct Status {
     Obstacle obstacle = Obstacle::kStarting;
     std::vector<NodeId> waiting_for;  // ascending
@@ -194,6 +201,7 @@ struct Status {
     std::vector<NodeId> lagging;  // synced, but not waited for, ascending
     std::vector<NodeId> absent;   // listed, but not synced, ascending
     std::vector<Side> sides;      // with Obstacle::kConflict only; ascending by first node
+    Fetched fetched;              // with Obstacle::kBehind only
     friend bool operator==(const Status&, const Status&) = default;
 };
 
@@ -253,8 +261,8 @@ struct ReplicaOptions {
     // A bare half waits so long for a node whose ring daemon has come without its cfsd.
     std::chrono::milliseconds half_wait{10000};
     std::chrono::milliseconds member_wait{100};  // for the last synced members before an answer
-    std::chrono::milliseconds donor_wait{2000};
-    std::chrono::milliseconds repeat{1000};  // what was multicast and has not come back
+    std::chrono::milliseconds donor_wait{2000};  // at least; longer on a slow line
+    std::chrono::milliseconds repeat{1000};      // what was multicast and has not come back
     std::chrono::milliseconds uncertain{10000};
     std::chrono::milliseconds room_probe{2000};
     std::size_t wishes_max = 1024;  // waiting or under way

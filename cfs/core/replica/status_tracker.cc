@@ -213,6 +213,9 @@ void StatusTracker::update(Obstacle obstacle, std::optional<Instant> until) {
             status_.since && obstacle == status_.obstacle ? status_.since : context_->now();
         next.until = moving ? context_->awaited() : until;
     }
+    if (obstacle == Obstacle::kBehind) {
+        next.fetched = from_.catch_up->fetched();
+    }
     if (obstacle == Obstacle::kConflict) {
         next.sides = from_.exchange->election().resolution().sides;
     }

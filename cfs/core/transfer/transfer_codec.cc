@@ -18,6 +18,8 @@ using totem::Unexpected;
 // A message's kind on the wire is its place in TransferQuestion or TransferAnswer, from here on.
 constexpr std::uint8_t kFirstQuestion = 1;
 constexpr std::uint8_t kFirstAnswer = 17;
+constexpr std::uint8_t kPieceQuestion = 16;
+constexpr std::uint8_t kPiece = 32;
 
 template <typename Item>
 bool ascending(const std::vector<Item>& items) {
@@ -145,6 +147,7 @@ Result<TransferPeek, DecodeError> peek_transfer(Bytes bytes) {
     TransferPeek peek;
     peek.head = read_head(in, kind);
     peek.is_question = kind < kFirstAnswer;
+    peek.is_piece = kind == kPieceQuestion || kind == kPiece;
     if (in.error()) {
         return Unexpected{*in.error()};
     }
@@ -168,6 +171,59 @@ std::vector<std::byte> encode(const TransferAnswered& message) {
     std::visit([&out](const auto& answer) { write(out, answer); }, message.answer);
     TOTEM_CHECK(bytes.size() <= kTransferBytesMax);
     return bytes;
+}
+
+std::vector<std::byte> encode(const PieceAsked& message) {
+    std::vector<std::byte> bytes;
+    FieldWriter out(bytes);
+    write_head(out, kPieceQuestion, message.head);
+    out.u32(message.offset);
+    out.u32(message.most);
+    out.bytes(message.question);
+    return bytes;
+}
+
+std::vector<std::byte> encode(const Piece& message) {
+    std::vector<std::byte> bytes;
+    FieldWriter out(bytes);
+    write_head(out, kPiece, message.head);
+    out.u32(message.offset);
+    out.u8(message.last ? 1 : 0);
+    out.bytes(message.bytes);
+    return bytes;
+}
+
+Result<PieceAsked, DecodeError> decode_piece_question(Bytes bytes) {
+    FieldReader in(bytes);
+    std::uint8_t kind = 0;
+    PieceAsked message;
+    message.head = read_head(in, kind);
+    in.require(kind == kPieceQuestion, DecodeError::kUnknownKind);
+    message.offset = in.u32();
+    message.most = in.u32();
+    in.require(message.most != 0, DecodeError::kBadRange);
+    if (message.offset == 0) {
+        message.question = in.view(in.left());
+        const auto inner = peek_transfer(message.question);
+        in.require(inner && inner->head == message.head, DecodeError::kBadIdentifier);
+    }
+    return finished(in, message);
+}
+
+Result<Piece, DecodeError> decode_piece(Bytes bytes) {
+    FieldReader in(bytes);
+    std::uint8_t kind = 0;
+    Piece message;
+    message.head = read_head(in, kind);
+    in.require(kind == kPiece, DecodeError::kUnknownKind);
+    message.offset = in.u32();
+    const std::uint8_t last = in.u8();
+    in.require(last <= 1, DecodeError::kBadFlag);
+    message.last = last == 1;
+    message.bytes = in.view(in.left());
+    in.require(!message.bytes.empty(), DecodeError::kTooShort);
+    in.require(message.offset + message.bytes.size() <= kTransferBytesMax, DecodeError::kTooLong);
+    return finished(in, message);
 }
 
 Result<TransferAsked, DecodeError> decode_transfer_question(Bytes bytes) {

@@ -32,6 +32,8 @@ inline constexpr std::size_t kTransferDataMax = std::size_t{256} * 1024;
 // What a list has room for besides its count.
 inline constexpr std::size_t kTransferListMax = kTransferDataMax - sizeof(std::uint32_t);
 inline constexpr std::size_t kTransferBytesMax = kTransferDataMax + 256;
+// Questions that wait for their answers at the same time, at most.
+inline constexpr std::size_t kQuestionsUnderWay = 4;
 inline constexpr std::size_t kRangesPerQuestion = 80;
 inline constexpr std::size_t kBlocksPerQuestion = 15;
 // A range with up to so many entries is listed; one with more is split into so many shares.
@@ -49,6 +51,9 @@ struct TransferId {
     friend constexpr std::strong_ordering operator<=>(const TransferId&,
                                                       const TransferId&) noexcept = default;
 };
+
+// A bit of TransferId::number: the asker takes answers in pieces. Release 94bb336 ignores it.
+inline constexpr std::uint64_t kTakesPieces = std::uint64_t{1} << 63U;
 
 struct TransferHead {
     TransferId id;
@@ -190,16 +195,35 @@ struct TransferAnswered {
     Position snapshot;  // which state the answer is about
     TransferAnswer answer;
 };
+// Asks for up to `most` bytes of an encoded answer.
+struct PieceAsked {
+    TransferHead head;
+    std::uint32_t offset = 0;
+    std::uint32_t most = 0;
+    Bytes question{};  // encoded, with the same head; only with offset 0
+};
+// Part of an encoded answer.
+struct Piece {
+    TransferHead head;
+    std::uint32_t offset = 0;
+    bool last = false;
+    Bytes bytes{};
+};
 // Whose a message is; the rest of it has not been looked at.
 struct TransferPeek {
     TransferHead head;
     bool is_question = false;
+    bool is_piece = false;  // a PieceAsked or a Piece
 };
 [[nodiscard]] totem::Result<TransferPeek, DecodeError> peek_transfer(Bytes bytes);
 
 // What breaks the rules above is a bug of its maker (checked).
 [[nodiscard]] std::vector<std::byte> encode(const TransferAsked& message);
 [[nodiscard]] std::vector<std::byte> encode(const TransferAnswered& message);
+[[nodiscard]] std::vector<std::byte> encode(const PieceAsked& message);
+[[nodiscard]] std::vector<std::byte> encode(const Piece& message);
+[[nodiscard]] totem::Result<PieceAsked, DecodeError> decode_piece_question(Bytes bytes);
+[[nodiscard]] totem::Result<Piece, DecodeError> decode_piece(Bytes bytes);
 [[nodiscard]] totem::Result<TransferAsked, DecodeError> decode_transfer_question(Bytes bytes);
 [[nodiscard]] totem::Result<TransferAnswered, DecodeError> decode_transfer_answer(Bytes bytes);
 

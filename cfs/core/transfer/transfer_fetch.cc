@@ -60,6 +60,13 @@ void EntryCollector::want(const Listed& listed) {
     }
     waiting_.emplace(listed.inode, listed);
     waiting_bytes_ += sent_bytes_max(listed.size);
+    content_bytes_ += listed.size;
+}
+
+std::uint64_t EntryCollector::missing_bytes() const noexcept {
+    constexpr std::uint64_t kUsualEntryBytes = 64;
+    return content_bytes_ + (waiting_.size() + asked_.size()) * kUsualEntryBytes +
+           (waiting_blocks_.size() + asked_blocks_.size()) * kBlockBytes;
 }
 
 std::optional<TransferQuestion> EntryCollector::next(bool all_wanted) {
@@ -125,6 +132,7 @@ EntryCollector::Problem EntryCollector::take(const TreeView& own, const Listed& 
         return bad_entry(listed.inode);
     }
     ++fetched_;
+    content_bytes_ -= listed.size;
     if (sent.size > kInlineBytesMax) {
         return take_large(own, listed, sent);
     }

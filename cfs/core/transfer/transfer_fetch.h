@@ -45,6 +45,8 @@ class EntryCollector {
     [[nodiscard]] std::vector<EntryRef> entries() const;
     [[nodiscard]] TransferCache take_cache();
 
+    // An estimate.
+    [[nodiscard]] std::uint64_t missing_bytes() const noexcept;
     [[nodiscard]] std::uint64_t fetched() const noexcept { return fetched_; }
     [[nodiscard]] std::uint64_t fetched_blocks() const noexcept { return fetched_blocks_; }
     [[nodiscard]] std::uint64_t cached() const noexcept { return cached_; }
@@ -71,7 +73,8 @@ class EntryCollector {
     TransferCache cache_;
     std::map<Inode, EntryRef> got_;
     std::map<Inode, Listed> waiting_, asked_;
-    std::size_t waiting_bytes_ = 0;  // at most, of their answers
+    std::size_t waiting_bytes_ = 0;    // at most, of their answers
+    std::uint64_t content_bytes_ = 0;  // of those waiting and asked for
     std::map<Inode, Large> large_;
     std::map<BlockName, Digest> waiting_blocks_, asked_blocks_;
     std::uint64_t fetched_ = 0, fetched_blocks_ = 0, cached_ = 0;

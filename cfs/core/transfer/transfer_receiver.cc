@@ -16,34 +16,25 @@ TransferError other_kind() { return {TransferProblem::kOtherKind}; }
 
 }  // namespace
 
-TransferReceiver::TransferReceiver(TransferId id, NodeId donor, TreeView own, TransferCache cache)
-    : id_(id), donor_(donor), own_(std::move(own)), entries_(std::move(cache)) {}
+TransferReceiver::TransferReceiver(TransferId id, NodeId donor, TreeView own, TransferCache cache,
+                                   std::vector<Record> own_records)
+    : id_(id),
+      donor_(donor),
+      own_(std::move(own)),
+      entries_(std::move(cache)),
+      rest_(std::move(own_records)) {}
 
-void TransferReceiver::ask(std::vector<std::vector<std::byte>>& out) {
-    while (!ended_ && asked_.size() < kQuestionsUnderWay) {
+void TransferReceiver::ask(std::vector<std::vector<std::byte>>& out, std::size_t most) {
+    while (!ended_ && asked_.size() < most) {
         auto question = next();
         if (!question) {
             return;
         }
         const auto asked = asked_.emplace(++last_question_, std::move(*question)).first;
-        out.push_back(bytes_of(asked->first, asked->second));
+        out.push_back(encode(TransferAsked{{id_, donor_, asked->first}, asked->second}));
         ++progress_.questions;
         progress_.question_bytes += out.back().size();
     }
-}
-
-void TransferReceiver::ask_again(std::vector<std::vector<std::byte>>& out) const {
-    if (ended_) {
-        return;
-    }
-    for (const auto& [number, question] : asked_) {
-        out.push_back(bytes_of(number, question));
-    }
-}
-
-std::vector<std::byte> TransferReceiver::bytes_of(std::uint32_t number,
-                                                  const TransferQuestion& question) const {
-    return encode(TransferAsked{{id_, donor_, number}, question});
 }
 
 // The history comes beside the tree; entries only when all that differ are known, or fill a
@@ -173,6 +164,7 @@ TransferCache TransferReceiver::take_cache() {
 
 TransferProgress TransferReceiver::progress() const {
     TransferProgress progress = progress_;
+    progress.missing_bytes = entries_.missing_bytes() + rest_.missing_bytes();
     progress.entries = entries_.fetched();
     progress.blocks = entries_.fetched_blocks();
     progress.cached = entries_.cached();

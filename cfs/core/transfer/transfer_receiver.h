@@ -1,8 +1,8 @@
 // The side of a transfer that catches up: asks for what differs, checks every answer, and ends with
 // a difference that State::adopt() takes.
 //
-// It decides what is asked, not when or of whom: its owner multicasts what ask() gives, hands it
-// the answers that come, says questions again that nobody answered, and drops it to begin anew with
+// It decides what is asked, not when or of whom: TransferPacer sends what ask() gives and hands
+// it the answers, and CatchUp drops it to begin anew with
 // another donor. The state that it is to change is never touched; what was fetched goes on to the
 // next receiver as a cache. An entry counts as fetched only when its digest is the one that the
 // donor's tree has, whose own digest is among what adopt() checks at last.
@@ -31,9 +31,6 @@
 
 namespace cfs {
 
-// Questions that wait for their answers at the same time.
-inline constexpr std::size_t kQuestionsUnderWay = 4;
-
 // The donor's snapshot.
 struct TransferGoal {
     Position position;
@@ -46,21 +43,21 @@ struct TransferProgress {
     std::uint64_t question_bytes = 0;
     std::uint64_t answers = 0;
     std::uint64_t answer_bytes = 0;
-    std::uint64_t entries = 0;  // fetched
-    std::uint64_t blocks = 0;   // of large files, fetched
-    std::uint64_t cached = 0;   // entries that an earlier try had fetched
-    std::uint64_t gone = 0;     // inodes
+    std::uint64_t missing_bytes = 0;  // about, of what is known to differ
+    std::uint64_t entries = 0;        // fetched
+    std::uint64_t blocks = 0;         // of large files, fetched
+    std::uint64_t cached = 0;         // entries that an earlier try had fetched
+    std::uint64_t gone = 0;           // inodes
 };
 
 class TransferReceiver {
   public:
-    // `own` is the state's that will adopt, as it is until then.
-    TransferReceiver(TransferId id, NodeId donor, TreeView own, TransferCache cache = {});
+    // `own` and `own_records` are of the state that will adopt, as it is until then.
+    TransferReceiver(TransferId id, NodeId donor, TreeView own, TransferCache cache = {},
+                     std::vector<Record> own_records = {});
 
-    // Appends the questions that can be asked now, in order.
-    void ask(std::vector<std::vector<std::byte>>& out);
-    // Appends all questions that wait for an answer.
-    void ask_again(std::vector<std::vector<std::byte>>& out) const;
+    // Appends the questions that can be asked now, in order, until `most` wait for an answer.
+    void ask(std::vector<std::vector<std::byte>>& out, std::size_t most = kQuestionsUnderWay);
 
     enum class Taken : std::uint8_t {
         kTaken,
@@ -85,8 +82,6 @@ class TransferReceiver {
     using Problem = std::optional<TransferError>;
 
     [[nodiscard]] std::optional<TransferQuestion> next();
-    [[nodiscard]] std::vector<std::byte> bytes_of(std::uint32_t number,
-                                                  const TransferQuestion& question) const;
     [[nodiscard]] Problem take_answer(const TransferAnswered& message);
     [[nodiscard]] Problem take_answer(const AskSnapshot& asked, const TransferAnswered& message);
     [[nodiscard]] Problem take_answer(const AskRanges& asked, const TransferAnswered& message);

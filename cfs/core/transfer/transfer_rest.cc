@@ -30,7 +30,21 @@ RestCollector::Problem RestCollector::begin(const SnapshotIs& is, const Position
     }
     goal_ = is;
     position_ = position;
+    borrow_own_records();
     return std::nullopt;
+}
+
+void RestCollector::borrow_own_records() {
+    const std::uint64_t first = position_.index + 1 - goal_.records;
+    std::vector<Record> own = std::exchange(own_, {});
+    std::erase_if(own, [&](const Record& record) {
+        return record.position.index < first || record.position.index > position_.index;
+    });
+    if (own.size() > 1 && own.front().position.index == first) {
+        common_ = std::move(own.back());
+        own.pop_back();
+        records_ = std::move(own);
+    }
 }
 
 std::optional<AskRest> RestCollector::next() {
@@ -46,6 +60,11 @@ std::optional<AskRest> RestCollector::next() {
     }
     return AskRest{RestKind::kParts, static_cast<std::uint32_t>(parts_.size()),
                    static_cast<std::uint32_t>(open_bytes_.size())};
+}
+
+std::uint64_t RestCollector::missing_bytes() const noexcept {
+    constexpr std::uint64_t kUsualRecordBytes = 128;
+    return (goal_.records - records_.size()) * kUsualRecordBytes;
 }
 
 bool RestCollector::done() const noexcept {
@@ -71,6 +90,11 @@ RestCollector::Problem RestCollector::take(const AskRest& asked, const TransferA
 }
 
 RestCollector::Problem RestCollector::take(const RecordsAre& answer) {
+    if (const auto common = std::exchange(common_, std::nullopt);
+        common && (answer.records.empty() || answer.records.front() != *common)) {
+        records_.clear();
+        return std::nullopt;
+    }
     for (const Record& record : answer.records) {
         if (records_.size() == goal_.records ||
             (!records_.empty() && !follows(record, records_.back()))) {

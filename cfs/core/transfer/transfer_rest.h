@@ -1,8 +1,9 @@
-// Collects what of a state is not its tree: history, floors, parts of writes. Always whole, one
-// question at a time.
+// Collects what of a state is not its tree: history, floors, parts of writes. One question at a
+// time. Of the history it asks only for what the own one lacks, if they have a record in common.
 #pragma once
 
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "cfs/core/transfer/transfer_codec.h"
@@ -15,6 +16,8 @@ class RestCollector {
   public:
     using Problem = std::optional<TransferError>;
 
+    explicit RestCollector(std::vector<Record> own) : own_(std::move(own)) {}
+
     // A problem if no state can have that much.
     [[nodiscard]] Problem begin(const SnapshotIs& is, const Position& position);
 
@@ -22,10 +25,13 @@ class RestCollector {
     // Of the kind that was asked for, or it is a problem.
     [[nodiscard]] Problem take(const AskRest& asked, const TransferAnswer& answer);
     [[nodiscard]] bool done() const noexcept;
+    // An estimate, for the history.
+    [[nodiscard]] std::uint64_t missing_bytes() const noexcept;
 
     void put_into(Image& image) const;
 
   private:
+    void borrow_own_records();
     [[nodiscard]] Problem take(const RecordsAre& answer);
     [[nodiscard]] Problem take(const FloorsAre& answer);
     [[nodiscard]] Problem take(const PartsAre& answer);
@@ -33,7 +39,10 @@ class RestCollector {
 
     SnapshotIs goal_;
     Position position_;
+    std::vector<Record> own_;  // until begin()
     std::vector<Record> records_;
+    // Records are borrowed, and the donor's next one must be this. Its digest covers them.
+    std::optional<Record> common_;
     std::vector<Floor> floors_;
     std::vector<Part> parts_;
     std::uint64_t parts_bytes_ = 0;

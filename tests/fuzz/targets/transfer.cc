@@ -1,7 +1,7 @@
 // Messages of a state transfer: questions go to a donor, and answers to a receiver, which must
 // refuse them or end with the state that the donor named.
-#include "cfs/core/transfer/transfer_donor.h"
-#include "cfs/core/transfer/transfer_receiver.h"
+#include "cfs/core/transfer/transfer_pacer.h"
+#include "cfs/core/transfer/transfer_replies.h"
 #include "tests/cfs/replica.h"
 #include "tests/fuzz/target.h"
 #include "tests/support/frames.h"
@@ -18,6 +18,7 @@ using fuzz::joined;
 using fuzz::split;
 
 constexpr TransferId kId{NodeId{1}, Life{1}, 1};
+constexpr TransferId kPacedId{NodeId{1}, Life{1}, kTakesPieces | 1U};
 constexpr NodeId kDonor{2};
 
 // It has a file that is sent in blocks, and an unfinished large write.
@@ -46,7 +47,45 @@ void ask_donor(Bytes message) {
     }
 }
 
+// The same messages, to the two ends of a transfer in pieces.
+void run_in_pieces(Bytes input) {
+    State own;
+    TransferPacer pacer(TransferReceiver(kPacedId, kDonor, own.snapshot()));
+    TransferReplies replies(donor());
+    for (const Buffer& message : split(input)) {
+        if (const auto asked = decode_piece_question(message)) {
+            check_same_bytes(encode(*asked), message);
+        }
+        if (const auto piece = decode_piece(message)) {
+            check_same_bytes(encode(*piece), message);
+        }
+        static_cast<void>(pacer.ask({}));
+        const auto peek = peek_transfer(message);
+        if (peek && peek->is_question && peek->head.donor == kDonor) {
+            const auto reply = replies.answer(message);
+            TOTEM_CHECK(!reply || reply->empty() || peek_transfer(*reply).has_value());
+        } else if (!pacer.take({}, message)) {
+            return;
+        }
+    }
+}
+
+// Each request of such a transfer, and its reply.
+Buffer seed_in_pieces() {
+    State own;
+    TransferPacer pacer(TransferReceiver(kPacedId, kDonor, own.snapshot()));
+    TransferReplies replies(donor());
+    Buffers messages;
+    while (!pacer.receiver().done()) {
+        messages.push_back(pacer.ask({}).at(0));
+        messages.push_back(replies.answer(messages.back()).value());
+        TOTEM_CHECK(pacer.take({}, messages.back()).has_value());
+    }
+    return joined(messages);
+}
+
 void run(Bytes input) {
+    run_in_pieces(input);
     State own;
     TransferReceiver receiver(kId, kDonor, own.snapshot());
     bool refused = false;
@@ -79,6 +118,7 @@ Buffers seeds() {
     Buffers all = frames::corpus("transfer/messages");
     all.push_back(joined(questions));
     all.push_back(joined(answers));
+    all.push_back(seed_in_pieces());
     return all;
 }
 

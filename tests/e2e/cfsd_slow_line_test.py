@@ -1,0 +1,147 @@
+#!/usr/bin/env python3
+"""A node that has missed many writes returns behind a slow line, while the others write."""
+
+import json
+import os
+import re
+import time
+import unittest
+
+import files
+import harness
+from harness import OURS, PEERS, wait_for
+
+PVECM = os.path.join(harness.BIN, "pvecm")
+RECORD_BYTES = 110  # of one operation in the history, at least
+
+# Writes COUNT files of SIZE random bytes.
+FILL = """
+import os, sys
+for i in range(int(sys.argv[1])):
+    with open('/etc/pve/%s-%d' % (sys.argv[2], i), 'wb') as file:
+        file.write(os.urandom(int(sys.argv[2])))
+"""
+
+# Five small writes a second until /run/stop is there. Prints their errors and their times.
+STEADY = """
+import json, os, sys, time
+failed, times = [], []
+print('writing', flush=True)
+while not os.path.exists('/run/stop'):
+    start = time.monotonic()
+    try:
+        with open(sys.argv[1], 'w') as file:
+            file.write(str(start))
+    except OSError as error:
+        failed.append(str(error))
+    times.append(time.monotonic() - start)
+    time.sleep(max(0, 0.2 - times[-1]))
+print(json.dumps({'failed': failed, 'times': times}))
+"""
+
+
+class SlowLineTest(files.FilesTest):
+    def miss(self, sizes):
+        """Node 3 is off while node 1 writes {size: count} files. Returns the bytes it lacks."""
+        self.stop(3)
+        self.lab.stop(3)
+        self.lab.wait_members([1, 2], 15)
+        self.wait_writable([1, 2])
+        for size, count in sizes.items():
+            self.lab.run(1, "python3", "-c", FILL, str(count), str(size), timeout=120)
+        records = min(self.status(1)["version"], 4096)
+        return sum(size * count for size, count in sizes.items()) + records * RECORD_BYTES
+
+    def returns(self, missed, mbit, queue_ms, meanwhile=lambda: None):
+        writers = [self.lab.popen(node, "python3", "-c", STEADY, f"/etc/pve/steady{node}")
+                   for node in (1, 2)]
+        for writer in writers:
+            self.assertEqual(writer.stdout.readline(), "writing\n")
+        self.lab.lab("rate", "3", str(mbit), str(queue_ms))
+        needed = missed * 8 / (mbit * 1e6)
+        start = time.monotonic()
+        self.lab.start(3)
+        self.start(3)
+        meanwhile()
+        self.wait_writable([3], 3 * needed + 15 - (time.monotonic() - start))
+        took = time.monotonic() - start
+        times = []
+        for node, writer in enumerate(writers, 1):
+            self.lab.run(node, "touch", "/run/stop")
+            report = json.loads(writer.communicate(timeout=30)[0])
+            self.assertEqual(report["failed"], [])
+            times += report["times"]
+        times.sort()
+        harness.record("slow line", f"{self.lab.daemons[3]} {self.lab.transport} {mbit} Mbit/s "
+                       f"{queue_ms} ms", f"{took:.1f} s, the line needs {needed:.1f} s; writes: "
+                       f"median {times[len(times) // 2]:.2f} s, longest {times[-1]:.2f} s")
+        self.assertNotIn("state transfer from it failed", self.log(3))
+        sums = [self.lab.run(node, "sh", "-c", "cat /etc/pve/*-* | md5sum") for node in (1, 3)]
+        self.assertEqual(sums[0], sums[1])
+
+
+class Quick(SlowLineTest):
+    def fetched_kib(self, node):
+        """What `pvecm status` on `node` says that node 3 has fetched."""
+        text = self.lab.run(node, PVECM, "status", check=False)
+        found = re.search(r"catching up, (\d+) of about (\d+) KiB fetched", text)
+        return int(found[1]) if found and 900 < int(found[2]) < 1300 else 0
+
+    def shows_progress(self):
+        first = wait_for("progress on node 3", lambda: self.fetched_kib(3), 15)
+        wait_for("more progress on node 1", lambda: self.fetched_kib(1) > first, 15)
+        self.assertIn("cfsd on node3 is catching up",
+                      self.lab.run(2, PVECM, "explain", check=False))
+
+    def test_a_node_catches_up_and_shows_its_progress(self):
+        self.ring([OURS] * 3, transport="knet")
+        self.returns(self.miss({10240: 100}), 2, 50, self.shows_progress)
+
+
+@harness.long_only
+class Matrix(SlowLineTest):
+    """Its cases are added below."""
+
+
+def add_case(daemon, transport, mbit, queue_ms):
+    def case(self):
+        self.ring([daemon] * 3, transport=transport)
+        sizes = {100: 2000, 10240: 20, 60000: 5, 1000000: 1 if mbit == 2 else 5}
+        self.returns(self.miss(sizes), mbit, queue_ms)
+    setattr(Matrix, f"test_{daemon}_{transport}_{mbit}_mbit_{queue_ms}_ms", case)
+
+
+for rate in (2, 10):
+    for queue in (20, 200, 1000):
+        add_case(OURS, "udpu", rate, queue)
+        add_case(OURS, "knet", rate, queue)
+    add_case(OURS, "udp", rate, 50)
+    add_case(PEERS, "udpu", rate, 200)
+    add_case(PEERS, "knet", rate, 50)
+
+
+@harness.long_only  # it builds the release first
+class BesideRelease94bb336(SlowLineTest):
+    """That release sends and takes only whole replies, which udpu carries at 10 Mbit/s."""
+
+    def catch_up(self, old_nodes):
+        self.lab = self.cluster([OURS] * 3)
+        self.addCleanup(self.show_cfsd_logs, self.lab)
+        self.lab.programs = dict.fromkeys(old_nodes, harness.released("94bb336"))
+        self.lab.start()
+        for node in self.lab.nodes():
+            self.start(node)
+        self.wait_writable(self.lab.nodes())
+        self.returns(self.miss({10240: 100, 1000000: 3}), 10, 200)
+        for node in self.lab.nodes():
+            self.assertNotIn("cannot be read", self.log(node))
+
+    def test_old_donor(self):
+        self.catch_up([1, 2])
+
+    def test_old_receiver(self):
+        self.catch_up([3])
+
+
+if __name__ == "__main__":
+    unittest.main()
