@@ -34,8 +34,8 @@ void ConfigConvergence::on_remedy(const QuorumInput& event) {
     looks_in_vain_ = 0;
     // Without cfsd, a host that has missed an edit may make another one of the same version.
     const auto unconfirmed = [this](const Node& node) {
-        return node.version > confirmed_ ||
-               (node.version == confirmed_ && !confirmed_files_.contains(node.file));
+        return node.version > confirmed_ || (node.version != 0 && node.version == confirmed_ &&
+                                             !confirmed_files_.contains(node.file));
     };
     needs_commands_ = needs_commands_ || std::ranges::any_of(nodes_, unconfirmed);
     if (!needs_commands_ && event.value != kLeave) {
