@@ -22,7 +22,12 @@ bool Lease::holds_at(Instant when, const Ballot& ballot) const {
             nodes.push_back(node);
         }
     }
-    return ballot.quorate_with(nodes);
+    if (sync_records_ == nullptr) {
+        return ballot.quorate_with(nodes);
+    }
+    Ballot overtaken = ballot;
+    overtaken.assume_completed(sync_members_, *sync_records_);
+    return overtaken.quorate_with(nodes);
 }
 
 bool Lease::covers(Instant now, Ballot::Gain gain) const {

@@ -30,11 +30,21 @@ class Lease {
     // Whether this node's own votes would make a ring of one quorate.
     [[nodiscard]] bool quorate_alone() const;
 
+    // This node has sent its last barrier, so others may complete the ring of `members` without it
+    // (Ballot::assume_completed()). Both must last until end_sync().
+    void await_sync(std::span<const totem::NodeId> members, const Records& records) {
+        sync_members_ = members;
+        sync_records_ = &records;
+    }
+    void end_sync() { sync_records_ = nullptr; }
+
   private:
     [[nodiscard]] bool holds_at(totem::Instant when, const Ballot& ballot) const;
 
     const Ballot* ballot_;
     std::vector<totem::link::Grant> grants_;  // ascending by their end
+    std::span<const totem::NodeId> sync_members_;
+    const Records* sync_records_ = nullptr;
 };
 
 }  // namespace votequorum

@@ -42,6 +42,7 @@ VoteQuorum::VoteQuorum(const Options& options, QuorumService& quorum)
 // ---- configuration changes and their synchronisation --------------------------------------------
 
 void VoteQuorum::on_configuration(const Configuration& change, Outbox& out) {
+    lease_.end_sync();
     if (std::exchange(barrier_sent_, false)) {
         ballot_.assume_completed(members_, records_);
     }
@@ -90,6 +91,7 @@ SyncStep VoteQuorum::sync_step(Outbox& out) {
             multicast_device_name(DeviceRegistration::Operation::kRegister, device_.name(), out));
     }
     barrier_sent_ = true;
+    lease_.await_sync(members_, records_);
     return SyncStep::kDone;
 }
 
@@ -116,6 +118,7 @@ void VoteQuorum::sync_abort(Outbox& out) {
 void VoteQuorum::on_sync_complete(Outbox& out) {
     phase_ = Phase::kSettled;
     barrier_sent_ = false;
+    lease_.end_sync();
     tell_of_more_votes(out);
     decide(Report::kAlways, out);
     tell_of_waiting(out);
