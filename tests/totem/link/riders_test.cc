@@ -131,6 +131,17 @@ TEST(Riders, NothingRidesOverMulticastOrLongHopsOrOnAnotherRing) {
     }
 }
 
+// As on knet. A token with riders would be the first frame to be lost when the MTU shrinks.
+TEST(Riders, NothingRidesWherePathsAreNotProbed) {
+    Circle circle;
+    totem::link::Config config = circle.at(2).config;
+    config.probes_mtu = false;
+    circle.step(2, [&](auto& layer, auto& out) { layer.reconfigure(circle.now(), config, out); });
+    circle.visit({100});
+    circle.visit({100});
+    EXPECT_EQ(circle.packets, 4);
+}
+
 TEST(Riders, ARepeatedTokenCarriesNone) {
     Circle circle;
     circle.visit({100});
