@@ -223,7 +223,8 @@ Resolution Election::resolution_without(const std::vector<NodeId>& silent) const
 }
 
 // A succession goes on if the epoch's quorum meets those of its earlier epochs: by the same votes,
-// or through a quorum of both.
+// or through a quorum of both. Any member whose history ends in it knows its votes, even if the
+// parent's ends in an override.
 SuccessionName Election::succession_after(const HistoryReport& parent) const {
     const bool alone = rules_.two_node && terms_.voting.is_half(voters_);
     if (terms_.voting.lowered() || terms_.device_half || alone) {
@@ -234,9 +235,15 @@ SuccessionName Election::succession_after(const HistoryReport& parent) const {
     }
     const Lineage::Succession& last = parent.lineage.successions.back();
     const VotingName votes = name_of(terms_.voting);
-    const EarlierVotes opened = last_opened();
-    const bool joint = last.last == parent.last.position && !opened.opened().asked.empty() &&
-                       opened.sufficient(voters_);
+    EarlierVotes opened;
+    for (const auto& [node, said] : facts_->heard) {
+        const Lineage::Succession* const theirs = said.history.lineage.find(last.name);
+        if (theirs != nullptr && theirs->last == said.history.last.position &&
+            terms_.voting.listed(node) && !of_other_cluster(node)) {
+            opened.merge(said.earlier.last_opened());
+        }
+    }
+    const bool joint = !opened.opened().asked.empty() && opened.sufficient(voters_);
     if (joint || last.votes == votes || last.votes == VotingName{}) {
         return last.name;
     }
