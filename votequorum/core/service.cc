@@ -361,11 +361,13 @@ bool VoteQuorum::multicast_own_record(Outbox& out) {
 // Records wait for the end of a synchronisation, which brings the same and may change it.
 void VoteQuorum::send_due(Outbox& out) {
     const bool settled = phase_ == Phase::kSettled;
-    // Without quorum, more expected votes go first: new votes must not count against the old sum.
-    const bool expected_first = expected_due_ && !ballot_.quorate() &&
-                                ballot_.expected_by_file() > ballot_.self().expected_votes;
+    // Between the two messages, new votes and the old sum must neither give quorum nor take it.
+    const std::uint32_t before = ballot_.self().expected_votes;
+    const std::uint32_t after = ballot_.expected_by_file();
+    const bool expected_first =
+        expected_due_ && (ballot_.quorate() ? after < before : after > before);
     const auto send_expected = [&] {
-        const Reconfigure command{ballot_.options().self, ballot_.expected_by_file(),
+        const Reconfigure command{ballot_.options().self, after,
                                   Reconfigure::Parameter::kExpectedVotes};
         expected_due_ = multicast_command(command, Origin::kReload, out) != Outcome::kSent;
         return !expected_due_;
