@@ -75,6 +75,27 @@ Rules::Rules(Instant now, const Setup& setup, const Standing& own, const Peers& 
             refusing_.push_back({node, &theirs});
         }
     }
+    keep_outsiders_apart();
+}
+
+// A node that admitted two rings which refuse each other would never stop gathering. It refuses
+// the one whose file leaves the other out.
+void Rules::keep_outsiders_apart() {
+    std::vector<Outsider> admitted;
+    for (const auto& [node, peer] : *peers_) {
+        if (!peer.membership && peer.standing && peer.fresh(now_) && may_merge(peer) &&
+            !is_refused(peer)) {
+            admitted.push_back({node, &*peer.standing});
+        }
+    }
+    for (const Outsider& one : admitted) {
+        const auto left_out = [&one](const Outsider& other) {
+            return !lists_members(*one.standing, *other.standing);
+        };
+        if (one.standing->listed != own_->listed && std::ranges::any_of(admitted, left_out)) {
+            unfit_.push_back(one);
+        }
+    }
 }
 
 bool Rules::may_merge(const Peer& peer) const {

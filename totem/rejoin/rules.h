@@ -40,6 +40,7 @@ class Rules {
         const Standing* standing = nullptr;
     };
 
+    void keep_outsiders_apart();
     [[nodiscard]] static bool in_ring_of(const Peer& peer, const std::vector<Outsider>& some);
     [[nodiscard]] bool fits(const Standing& theirs) const;
     // Whether a member of `ring` has the nodes and votes of `other`.

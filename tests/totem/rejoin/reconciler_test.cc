@@ -441,6 +441,21 @@ TEST_F(Rejoin, TwoConfirmedFilesOfOneVersionWithOtherNodesStayApart) {
     EXPECT_EQ(problem(1).kind, Kind::kRival);
 }
 
+// Node 3 has quorum by a device and has missed that node 4 was added. No ring has formed yet.
+TEST_F(Rejoin, ANodeDoesNotAdmitTwoRingsThatRefuseEachOther) {
+    cut_3(Quorum::kMajority);
+    const rejoin::Setup four = file(2, {1, 2, 3, 4});
+    for (const std::uint32_t id : {1U, 2U, 4U}) {
+        hosts[id].record = record_of(four, {four.version, digest_of(four.text)});
+        start(id, four);
+    }
+    cut = 0;
+    run(5s);
+    EXPECT_TRUE(merge(1, 4));
+    EXPECT_FALSE(merge(1, 3));
+    EXPECT_FALSE(merge(2, 3));
+}
+
 TEST_F(Rejoin, AnotherClusterDoesNotAnswerAndHasNoUseForTheRecord) {
     ring({1, 2}, Quorum::kMajority);
     rejoin::Setup other = file(1);
