@@ -52,12 +52,18 @@ const char* why_unbeaten(bool two_node, bool majority) {
 }
 
 // An override makes its replica forget the earlier votes. New votes in a group with such a member
-// start a new succession, which proves no majority against a side that forked earlier.
+// start a new succession at their first regular epoch, which proves no majority against a side
+// that forked earlier.
 bool changed_votes_after_override(const FileLedger& ledger, FileLedger::Ref own,
                                   FileLedger::Ref other) {
     return std::ranges::any_of(ledger.side(own, other), [&](FileLedger::Ref ref) {
         const FileLedger::Step& step = ledger.step(ref);
-        return !step.quorum.same_votes(ledger.step(step.parent).quorum) &&
+        FileLedger::Ref before = step.parent;
+        while (!step.overridden && ledger.step(before).overridden) {
+            before = ledger.step(before).parent;
+        }
+        return (!step.quorum.same_votes(ledger.step(step.parent).quorum) ||
+                !step.quorum.same_votes(ledger.step(before).quorum)) &&
                has_overridden(ledger, step.quorum.group);
     });
 }
