@@ -60,7 +60,8 @@ class StaleQuorum : public Checker {
     }
     void on(const QuorumView& event) override {
         Node& node = nodes_[event.where.node];
-        if (stable_ && node.left_since && event.where.at - *node.left_since > bound_) {
+        if (stable_ && node.left_since &&
+            event.where.at - *node.left_since > bound_ * (lists_differ(node.view) ? 2 : 1)) {
             violate(event.where, "Q4",
                     "was quorate in ring " + text(node.view.node_ring) + " of " +
                         members_text(node.view.members) + " long after too many had left it");
@@ -89,6 +90,14 @@ class StaleQuorum : public Checker {
         nodes_[where.node] = {};
         begin_all_anew(where.at);
         look(where.at);
+    }
+    // Such a ring refuses a node that others admit, which can make its first recovery fail.
+    [[nodiscard]] bool lists_differ(const QuorumView& view) const {
+        NodeMask refused = 0;
+        for (std::uint32_t member = 0; member < nodes_.size(); ++member) {
+            refused |= (view.members & mask_of(member)) != 0 ? ~votes_.of(member).listed : 0;
+        }
+        return (refused & votes_.of(view.where.node).listed) != 0;
     }
     // Even with the device's vote, and with a tie going their way.
     [[nodiscard]] bool too_few(const QuorumView& view, NodeMask nodes) const {
