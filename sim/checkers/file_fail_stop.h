@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "sim/trace/checker.h"
@@ -15,14 +16,16 @@ namespace sim {
 class FileFailStop : public Checker {
   public:
     FileFailStop(Findings& findings, std::uint32_t nodes)
-        : Checker("file-fail-stop", findings), failed_(nodes), asked_before_(nodes) {}
+        : Checker("file-fail-stop", findings), failed_(nodes), asked_since_(nodes) {}
 
     using Checker::on;
     void on(const FilesStarted& event) override { failed_[event.where.node].reset(); }
     void on(const FileStoreFailed& event) override { failed_[event.where.node] = event.kind; }
     void on(const FileAsked& event) override {
-        if (!failed_[event.where.node]) {
-            asked_before_[event.where.node] = event.ticket;
+        if (failed_[event.where.node]) {
+            asked_since_[event.where.node].insert(event.ticket);
+        } else {
+            asked_since_[event.where.node].clear();
         }
     }
     // With room again it may go on; after a failure only a new life does.
@@ -36,7 +39,7 @@ class FileFailStop : public Checker {
     void on(const FileAnswered& event) override {
         const auto& failed = failed_[event.where.node];
         const bool earlier = failed == cfs::StoreErrorKind::kNoSpace &&
-                             event.ticket <= asked_before_[event.where.node];
+                             !asked_since_[event.where.node].contains(event.ticket);
         if (event.refusal == cfs::Refusal::kNone && failed && !earlier) {
             violate(
                 event.where, "S17",
@@ -53,7 +56,7 @@ class FileFailStop : public Checker {
 
   private:
     std::vector<std::optional<cfs::StoreErrorKind>> failed_;
-    std::vector<std::uint64_t> asked_before_;  // each node's last ticket before the failure
+    std::vector<std::set<std::uint64_t>> asked_since_;  // each node's tickets since the failure
 };
 
 }  // namespace sim

@@ -100,7 +100,8 @@ void CfsProgram::load(const GroupWhere& at) {
     }
     seen_ = last_of(*state);
     recorder_->publish(FilesStarted{at.where, seen_, loaded.promise.epoch});
-    inputs_.emplace_back(cfs::Loaded{std::move(*state), std::move(loaded.promise)});
+    // Before other inputs, which would find the old state beside the new `seen_`.
+    inputs_.emplace_front(cfs::Loaded{std::move(*state), std::move(loaded.promise)});
 }
 
 void CfsProgram::crash(const GroupWhere& at) {
