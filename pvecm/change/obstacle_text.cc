@@ -44,7 +44,8 @@ std::string obstacle_text(const Context& context, const Obstacle& obstacle,
         case Kind::kNoQuorum:
             return "cluster not ready - no quorum?\n" +
                    (who.empty() ? "" : "Missing: " + who + ". ") +
-                   "Repeat the command when the cluster has quorum";
+                   "Repeat the command when the cluster has quorum" +
+                   (who.empty() ? "" : "; pvecm explain names the ways to it");
         case Kind::kReadOnly:
             return "the files are read-only: " + Cfsd(context).status().reason_text +
                    ". pvecm status shows what to do";

@@ -2,6 +2,7 @@
 
 #include <filesystem>
 #include <fstream>
+#include <ostream>
 #include <thread>
 #include <utility>
 
@@ -120,8 +121,12 @@ StagedChange::Error StagedChange::begin() {
 
 StagedChange::Error StagedChange::run() {
     const Error error = run_steps();
-    if (!error || !change_->undo()) {
-        return error && written_
+    if (!error) {
+        name_nodes_left_behind();
+        return std::nullopt;
+    }
+    if (!change_->undo()) {
+        return written_
                    ? *error + "\nThe change is unfinished, at version " +
                          std::to_string(written_->version) + ". Repeat the command to finish it"
                    : error;
@@ -131,6 +136,22 @@ StagedChange::Error StagedChange::run() {
     }
     finish();
     return *error + "\nThe change was undone.";
+}
+
+// No node fetches other nodes or votes that only an override stands behind.
+void StagedChange::name_nodes_left_behind() const {
+    const change::Request& request = options_.request;
+    const auto seen = observe(context_, running_);
+    if (!written_ || !seen || same_votes(request.from, request.to) ||
+        2 * votes_present(request.from, *seen) >= request.from.expected()) {
+        return;
+    }
+    const change::Nodes listed = staying(request.from, request.to);
+    if (const change::Nodes away = change::without(listed, seen->online(listed)); !away.empty()) {
+        context_.err << "no majority made this change, so " << names_text(away, names_)
+                     << " will not fetch it. Once back, pvecm explain there names the command "
+                        "that copies it\n";
+    }
 }
 
 void StagedChange::finish() {

@@ -83,6 +83,7 @@ class StagedChange {
     [[nodiscard]] std::chrono::milliseconds timeout_for(totem::change::Obstacle::Kind kind) const;
     [[nodiscard]] Error set_expected(std::uint32_t votes, const totem::change::Observation& seen);
     [[nodiscard]] Error run_steps();
+    void name_nodes_left_behind() const;
     [[nodiscard]] Error write(totem::change::Stage stage);
 
     Context& context_;

@@ -285,8 +285,8 @@ std::string take_down_device(Context& context, const Values& values) {
     }
     change.finish();
     if (!offline.empty()) {
-        context.err << offline << " still has the QDevice's daemon and certificates. When it is "
-                    << "back, run there: pvecm qdevice remove\n";
+        context.err << offline << " still has the QDevice's daemon and certificates. When it is a "
+                    << "member again, run there: pvecm qdevice remove\n";
     }
     return {};
 }

@@ -175,7 +175,7 @@ totem::Result<Placement, std::string> place_node(Host& host, const ClusterConfig
                           "the old entry: pvecm delnode " + name_in_list(*listed)};
     }
     if (!accept_listed) {
-        return Unexpected{refusal + "If this is the same machine, give -force"};
+        return Unexpected{refusal + "If this is that machine, or takes its place, give -force"};
     }
     return Placement{id, true};
 }

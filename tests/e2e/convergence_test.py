@@ -220,7 +220,9 @@ class RivalEdit(Convergence):
         return lab
 
     def remove_node_1(self):
-        self.lab.pvecm(3, "delnode", "node1", "-yes")
+        status, said, _ = self.lab.attempt(3, "sh", "-c", "pvecm delnode node1 -yes 2>&1")
+        self.assertEqual(status, 0, said)
+        self.assertIn("node2 will not fetch it", said)
         wait_for("the file without node1", lambda: "node1" not in self.file(3), 15)
         return self.file(3)
 

@@ -188,8 +188,8 @@ constexpr auto kWordings = std::to_array<Wording>({
      "others are saved.",
      "To keep those of the first side"},
     {Cause::kReadOnly, "voting", "",
-     "The members run different files. If that lasts for half a minute, '%t explain' names the "
-     "command that ends it."},
+     "The members run different files, or an override is beginning or ending. If that lasts for "
+     "half a minute, '%t explain' names the command that ends it."},
     {Cause::kReadOnly, "unlisted", "", "After it has left, 'pvecm add' joins it again."},
     {Cause::kReadOnly, "newer", "", "Upgrade %n.",
      "After the upgrade"},
