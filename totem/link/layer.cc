@@ -115,7 +115,9 @@ void Layer::send(Instant now, const Datagram& datagram, Effects& out) {
         router_.send_data(datagram, out.datagrams);
         relay_.send(datagram, out.datagrams);
     } else if (*type == FrameType::kOrfToken) {
-        send_token(now, datagram, out);
+        if (carrier_.send(now, datagram, out.datagrams)) {
+            suspect(now);
+        }
     } else {
         Datagram control = datagram;
         if (*type == FrameType::kJoin || *type == FrameType::kMergeDetect) {
@@ -148,14 +150,6 @@ void Layer::follow_membership(Instant now, FrameType type, Bytes frame, Effects&
     members_.assign(commit->addresses.view().begin(), commit->addresses.view().end());
     detector_.set_candidates(now, members_);
     replan(now, out, out.changes.size());
-}
-
-void Layer::send_token(Instant now, const Datagram& datagram, Effects& out) {
-    const Peer* successor = find_peer(datagram.to);
-    const bool lossy = successor != nullptr && successor->outbound(0).loss_percent != 0;
-    if (carrier_.send(now, datagram, lossy, out.datagrams)) {
-        suspect(now);
-    }
 }
 
 // ---- receiving ----------------------------------------------------------------------------------

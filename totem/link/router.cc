@@ -67,6 +67,7 @@ Router::Route Router::route_of(const Peer& peer, bool member) const {
         if (TOTEM_MUTANT(gives_up_without_path) && member && peer.silent()) {
             route.best.reset();
         }
+        route.lossy = route.lossy || (route.best[n] && report.loss_percent != 0);
         const bool by_multicast = !config.multicast || report.multicast_rank <= best.rank ||
                                   TOTEM_MUTANT(multicast_assumed);
         route.by_group[n] = !config.redundant() || (route.best[n] && !route.flood && by_multicast);
@@ -116,6 +117,11 @@ const Router::Route* Router::find(NodeId node) const {
 NetworkSet Router::in_use(NodeId node) const {
     const Route* route = find(node);
     return route == nullptr || route->absent ? NetworkSet{} : route->best;
+}
+
+bool Router::loses_frames_to(NodeId node) const {
+    const Route* route = find(node);
+    return route != nullptr && route->lossy;
 }
 
 NetworkSet Router::next_of(NetworkSet set, std::size_t& last) const {

@@ -38,6 +38,8 @@ class Router {
 
     // The networks that carry frames to `node` now.
     [[nodiscard]] NetworkSet in_use(NodeId node) const;
+    // One of these has lately lost a heartbeat for `node`.
+    [[nodiscard]] bool loses_frames_to(NodeId node) const;
     // The largest frame that every path takes whole, as far as is known.
     [[nodiscard]] std::size_t smallest_limit() const noexcept { return smallest_limit_; }
 
@@ -48,6 +50,7 @@ class Router {
         NetworkSet by_group;  // those on which a frame for all nodes reaches it well
         bool flood = false;   // no reports: send on all of `best`
         bool absent = false;  // no reports, and not in the ring: it needs no data
+        bool lossy = false;   // one of `best` has lately lost a heartbeat
         std::array<std::size_t, kNetworksMax> limit{};  // the largest frame, by network
         std::size_t last_data = 0;                      // the network last used
     };

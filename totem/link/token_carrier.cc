@@ -38,8 +38,7 @@ void TokenCarrier::plan(std::span<const NodeId> members, bool all_capable) {
     }
 }
 
-bool TokenCarrier::send(Instant now, const Datagram& datagram, bool lossy,
-                        std::vector<Datagram>& out) {
+bool TokenCarrier::send(Instant now, const Datagram& datagram, std::vector<Datagram>& out) {
     const Config& config = settings_->config;
     const auto token = decode_orf_token(datagram.body.bytes());
     TOTEM_CHECK(token);
@@ -51,10 +50,11 @@ bool TokenCarrier::send(Instant now, const Datagram& datagram, bool lossy,
     }
     const Datagram loaded = riders_.load(now, datagram, *token, out);
     router_->send_token(loaded, out);
+    if (all_capable_ && router_->loses_frames_to(loaded.to)) {
+        router_->send_token(loaded, out);  // a copy is cheaper than a timeout
+    }
     if (config.redundant()) {
         gate_.on_sent(sent);
-    } else if (all_capable_ && lossy) {
-        router_->send_token(loaded, out);  // a copy is cheaper than a timeout
     }
     relay_->send(loaded, out);
     if (all_capable_ && (config.redundant() || !TOTEM_MUTANT(repeats_need_two_networks))) {

@@ -28,9 +28,7 @@ class TokenCarrier {
     [[nodiscard]] Riders& riders() noexcept { return riders_; }
 
     // These three return true if they have met a sign of loss, so that the paths should be probed.
-    // `lossy`: the receiver has lately missed a heartbeat.
-    [[nodiscard]] bool send(Instant now, const Datagram& datagram, bool lossy,
-                            std::vector<Datagram>& out);
+    [[nodiscard]] bool send(Instant now, const Datagram& datagram, std::vector<Datagram>& out);
     [[nodiscard]] bool release_overdue(Instant now, std::vector<Received>& frames);
     [[nodiscard]] bool repeat(Instant now, std::vector<Datagram>& out);
 

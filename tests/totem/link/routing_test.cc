@@ -181,6 +181,26 @@ TEST(Routing, ALostTokenIsRepeatedAndItsNetworkLeftWithinMilliseconds) {
     EXPECT_FALSE(fabric.path(2, 1, 1).in_use);
 }
 
+// A path that loses 30 % looks good after most rounds, and needs about forty to count as lossy.
+TEST(Routing, ATokenIsSentTwiceWhileAPathInUseHasLatelyLostAHeartbeat) {
+    Fabric fabric(2, 2);
+    fabric.settle();
+    fabric.delay_of = dropping(network_one);
+    while (fabric.path(1, 2, 1).in_use) {
+        fabric.run(1ms);
+    }
+    fabric.send(1, 2, fabric.token(1, 1));
+    EXPECT_EQ(ring_frames(fabric, 2), (Counts{1, 0}));
+    fabric.delay_of = dropping(nothing);
+    fabric.settle();
+    fabric.send(1, 2, fabric.token(2, 1));
+    EXPECT_EQ(ring_frames(fabric, 2), (Counts{1, 1}));
+    fabric.run(6s);
+    fabric.settle();
+    fabric.send(1, 2, fabric.token(3, 1));
+    EXPECT_EQ(ring_frames(fabric, 2)[0] + ring_frames(fabric, 2)[1], 1);
+}
+
 TEST(Repeats, StayWithinAFewRotationsWhenTwoOfThreeHaveALoss) {
     Fabric fabric(2, 1);
     fabric.form_ring(true);
