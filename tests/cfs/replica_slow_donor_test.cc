@@ -1,4 +1,7 @@
 // A replica catches up from donors that answer late.
+#include <algorithm>
+#include <string>
+
 #include <gtest/gtest.h>
 
 #include "tests/cfs/running_cluster.h"
@@ -31,6 +34,42 @@ TEST(ReplicaCatchUp, DonorsThatAreOnlySlowGetMoreTime) {
     EXPECT_TRUE(cluster.has(3, "a"));
     cluster.run(200ms);
     cluster.check_final();
+}
+
+TEST(ReplicaCatchUp, ProgressAndTheSummaryCountWhatEveryDonorHasSent) {
+    RunningCluster cluster;
+    cluster.power_cut(3);
+    cluster.run(20ms);
+    for (int i = 0; i < 300; ++i) {
+        cluster.make(1, std::string(100, 'f') + std::to_string(i));
+    }
+    cluster.run(100ms);
+    cluster.power_on(3);
+    cluster.node(3).paused = true;
+    cluster.heal();
+    cluster.run(300ms);
+    cluster.node(3).paused = false;
+    cfs::Fetched shown;
+    for (int step = 0; step < 100'000 && !cluster.replica(3).writable(); ++step) {
+        if (!cluster.act(0)) {
+            cluster.node(2).paused = true;  // so that no step of the next transfer goes unseen
+            cluster.run(100ms);
+            cluster.node(2).paused = false;
+        }
+        if (const cfs::Status& status = cluster.status(3);
+            status.obstacle == cfs::Obstacle::kBehind) {
+            ASSERT_GE(status.fetched.bytes, shown.bytes);
+            ASSERT_GE(status.fetched.total, shown.total);
+            shown = status.fetched;
+        }
+        cluster.node(1).paused = shown.bytes > 10'000;
+    }
+    ASSERT_GT(shown.bytes, 20'000U) << "from the second donor";
+    const auto& notices = cluster.node(3).notices;
+    const auto synced = std::ranges::find(notices, cfs::Notice::Kind::kSynced, &cfs::Notice::kind);
+    ASSERT_NE(synced, notices.end());
+    const std::string bytes = synced->detail.substr(synced->detail.rfind(',') + 1);
+    EXPECT_GE(std::stoull(bytes), shown.bytes) << synced->detail;
 }
 
 }  // namespace

@@ -22,20 +22,32 @@ bool plausible(const Propose& proposal, const TransferGoal& goal) {
            goal.position.index < wire::kNumberCeiling;
 }
 
-std::string summary_of(const TransferProgress& progress) {
-    return std::to_string(progress.entries) + " entries and " + std::to_string(progress.blocks) +
-           " blocks fetched, " + std::to_string(progress.gone) + " removed, " +
-           std::to_string(progress.answer_bytes) + " bytes";
-}
-
 }  // namespace
 
 std::optional<NodeId> CatchUp::donor() const {
     return transfer_ ? std::optional(transfer_->receiver().donor()) : std::nullopt;
 }
 
-Fetched CatchUp::fetched() const {
-    return transfer_ ? Fetched{transfer_->fetched_bytes(), transfer_->total_bytes()} : Fetched{};
+// A new transfer knows little of what is missing until it has compared the trees.
+CatchUp::Totals CatchUp::totals() const {
+    if (!transfer_) {
+        return earlier_;
+    }
+    const TransferProgress progress = transfer_->receiver().progress();
+    const Fetched& before = earlier_.size;
+    return {earlier_.entries + progress.entries,
+            earlier_.blocks + progress.blocks,
+            {before.bytes + transfer_->fetched_bytes(),
+             std::max(before.total, before.bytes + transfer_->total_bytes())}};
+}
+
+Fetched CatchUp::fetched() const { return totals().size; }
+
+std::string CatchUp::summary() const {
+    const Totals all = totals();
+    return std::to_string(all.entries) + " entries and " + std::to_string(all.blocks) +
+           " blocks fetched, " + std::to_string(transfer_->receiver().progress().gone) +
+           " removed, " + std::to_string(all.size.bytes) + " bytes";
 }
 
 // Before the epoch is open, only the proposer is known to have the parent. Afterwards the synced
@@ -144,13 +156,18 @@ void CatchUp::give_up_donor(const std::string& why) {
 
 void CatchUp::drop_transfer() {
     if (transfer_) {
+        earlier_ = totals();
         fetched_ = transfer_->receiver().take_cache();
         transfer_.reset();
     }
 }
 
-void CatchUp::end_epoch() {
+void CatchUp::end_epoch(bool synced) {
     drop_transfer();
+    if (synced) {
+        fetched_ = {};
+        earlier_ = {};
+    }
     failed_donors_.clear();
     timeouts_ = 0;
     tried_all_ = false;
@@ -200,7 +217,7 @@ void CatchUp::adopt(Epoch& epoch) {
         fetched_ = {};
         return;
     }
-    Adoption next{std::move(*state), {}, *lineage_, summary_of(transfer_->receiver().progress())};
+    Adoption next{std::move(*state), {}, *lineage_, summary()};
     next.batch = next.state.take_batch();
     next.batch.aside = changes_to_save(next, epoch);
     if (storage_->report().imported) {
@@ -211,6 +228,7 @@ void CatchUp::adopt(Epoch& epoch) {
     epoch.state_adopted(goal.turn, goal.position);
     transfer_.reset();
     fetched_ = {};
+    earlier_ = {};
     storage_->adopt(std::move(next));
     callers_->adopted(goal.turn);
 }

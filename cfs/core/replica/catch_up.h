@@ -23,13 +23,23 @@ class CatchUp {
     void on_answer(NodeId sender, const TransferHead& head, const Transfer& transfer);
     // The next step starts another transfer, with what this one has fetched.
     void drop_transfer();
-    void end_epoch();
+    // `synced`: this replica had the epoch's state, so what it has fetched is of no more use.
+    void end_epoch(bool synced);
 
     [[nodiscard]] std::optional<NodeId> donor() const;
     [[nodiscard]] Fetched fetched() const;
     [[nodiscard]] bool has_tried_all_donors() const noexcept { return tried_all_; }
 
   private:
+    // What the transfers since this replica fell behind have brought.
+    struct Totals {
+        std::uint64_t entries = 0;
+        std::uint64_t blocks = 0;
+        Fetched size;
+    };
+
+    [[nodiscard]] Totals totals() const;
+    [[nodiscard]] std::string summary() const;
     [[nodiscard]] std::optional<NodeId> next_donor(const Epoch& epoch) const;
     [[nodiscard]] bool begin_transfer(const Epoch& epoch);
     [[nodiscard]] Instant donor_deadline() const;
@@ -45,6 +55,7 @@ class CatchUp {
     std::optional<TransferPacer> transfer_;
     std::optional<Lineage> lineage_;  // of the receiver's goal
     TransferCache fetched_;           // by earlier transfers
+    Totals earlier_;                  // likewise
     std::uint64_t transfers_ = 0;
     Instant donor_heard_;
     Instant asked_at_;

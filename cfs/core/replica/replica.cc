@@ -205,7 +205,7 @@ bool Replica::Machine::cut_off(Obstacle obstacle) const {
 void Replica::Machine::end_epoch() {
     acceptor_.end_epoch();
     ordering_.end_epoch();
-    catch_up_.end_epoch();
+    catch_up_.end_epoch(epoch_ && epoch_->is_open() && epoch_->turns().synced(context_.self()));
     donor_.end_epoch();
     callers_.end_epoch();
     durable_.end_epoch();
