@@ -93,6 +93,21 @@ class FileCheck {
         });
     }
 
+    // Answers share the ring, so what delays one on its way here delays them all.
+    [[nodiscard]] bool none_has_answered() const {
+        return std::ranges::none_of(facts_->replicas, [this](const ReplicaFacts& replica) {
+            return replica.node != facts_->self && replica.presence == Presence::kRunning;
+        });
+    }
+
+    [[nodiscard]] bool has_poor_line() const {
+        return std::ranges::any_of(*found_, [this](const Finding& finding) {
+            return (finding.cause == Cause::kLoss || finding.cause == Cause::kLatency) &&
+                   (contains(finding.nodes, facts_->self) ||
+                    contains(finding.others, facts_->self));
+        });
+    }
+
     void check_absent(const ReplicaFacts& replica) {
         const bool remote = replica.node != facts_->self;
         if (replica.presence == Presence::kDown) {
@@ -109,9 +124,10 @@ class FileCheck {
                             .nodes = {replica.node},
                             .variant = "silent",
                             .remedy = {{replica.node, "systemctl restart cfsd"}}});
-        } else if (remote && transfer_runs()) {
-            merge(*found_,
-                  {.cause = Cause::kUnchecked, .nodes = {replica.node}, .variant = "cfsd"});
+        } else if (remote && none_has_answered() && (transfer_runs() || has_poor_line())) {
+            merge(*found_, {.cause = Cause::kUnchecked,
+                            .nodes = {replica.node},
+                            .variant = transfer_runs() ? "cfsd" : "line"});
         } else {
             add(Cause::kFilesHung, replica.node, "systemctl restart cfsd");
         }

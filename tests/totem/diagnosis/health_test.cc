@@ -111,6 +111,22 @@ TEST(Health, ATransferOverASlowLineIsNotTakenForHungDaemons) {
               "unchecked/cfsd 2; catching_up/silent 3: 3 systemctl restart cfsd");
 }
 
+TEST(Health, ATransferIsNotBlamedWhenAnotherMembersAnswerHasPassedIt) {
+    Facts facts = cluster_of(3);
+    facts.replicas[0].reason = "behind";
+    facts.replicas[1].presence = Presence::kNoAnswer;
+    EXPECT_EQ(problems_of(facts), "catching_up 1!; cfsd_hung 2: 2 systemctl restart cfsd");
+}
+
+TEST(Health, ANodeBehindACongestedLineDoesNotBlameTheOthers) {
+    Facts facts = cluster_of(3);
+    facts.replicas[1].presence = facts.replicas[2].presence = Presence::kNoAnswer;
+    EXPECT_EQ(problems_of(facts),
+              "cfsd_hung 23: 2 systemctl restart cfsd: 3 systemctl restart cfsd");
+    facts.present.events = decode("path 1 0 1 peer=2 loss_in=13\npath 1 0 1 peer=3 loss_in=23\n");
+    EXPECT_EQ(problems_of(facts), "loss 23; unchecked/line 23");
+}
+
 TEST(Health, OtherReleasesAreNamedAndStillCountAsReplicas) {
     Facts facts = cluster_of(3);
     facts.release = facts.replicas[0].release = "new";
