@@ -97,6 +97,14 @@ class Quick(SlowLineTest):
         self.ring([OURS] * 3, transport="knet")
         self.returns(self.miss({10240: 100}), 2, 50, self.shows_progress)
 
+    def test_on_knet_a_write_that_is_larger_than_the_queue_reaches_the_slow_node(self):
+        self.ring([OURS] * 3, transport="knet", token=3000)  # allows the largest frames
+        self.lab.lab("rate", "3", "2", "50")
+        self.lab.run(1, "python3", "-c", FILL, "1", "60000")
+        self.lab.run(3, "python3", "-c", FILL, "1", "60001")
+        sums = [self.lab.run(node, "sh", "-c", "cat /etc/pve/6000?-0 | md5sum") for node in (1, 3)]
+        self.assertEqual(sums[0], sums[1])
+
 
 @harness.long_only
 class Matrix(SlowLineTest):

@@ -1,6 +1,7 @@
 #include "totem/link/fragments.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "totem/core/copy_bytes.h"
@@ -9,16 +10,56 @@
 
 namespace totem::link {
 
-void Fragmenter::send(const Datagram& datagram, std::size_t limit, std::vector<Datagram>& out) {
+namespace {
+
+// Fits one packet of libknet on Ethernet, with IPv6 and encryption.
+constexpr std::size_t kResentPieceBytes = 1280;
+// 2^32 divided by the golden ratio. Its multiples spread evenly, however many there are.
+constexpr std::uint32_t kGoldenStep = 2654435769U;
+
+bool stays_whole(const Datagram& datagram, std::size_t limit) {
     const std::size_t total = datagram.head_size + datagram.body.size();
+    return total <= limit || total > UINT16_MAX;
+}
+
+}  // namespace
+
+void Fragmenter::send(const Datagram& datagram, std::size_t limit, std::vector<Datagram>& out) {
     limit = std::max<std::size_t>(limit, SizeSearch::kFloor);
-    if (total <= limit || total > UINT16_MAX) {
+    if (stays_whole(datagram, limit)) {
+        out.push_back(datagram);
+    } else {
+        cut(datagram, limit, next_id_++, out);
+    }
+}
+
+void Fragmenter::resend(const Datagram& datagram, const DataHeader& header,
+                        std::vector<Datagram>& out) {
+    if (stays_whole(datagram, kResentPieceBytes)) {
         out.push_back(datagram);
         return;
     }
+    auto* resent = std::ranges::find_if(resent_, [&header](const Resent& other) {
+        return other.times != 0 && other.ring == header.ring && other.seq == header.seq;
+    });
+    if (resent == resent_.end()) {
+        resent = &resent_[std::exchange(next_resent_, (next_resent_ + 1) % resent_.size())];
+        *resent = {header.ring, header.seq, next_id_++};
+    }
+    const std::size_t first = out.size();
+    cut(datagram, kResentPieceBytes, resent->id, out);
+    const auto pieces = std::span(out).subspan(first);
+    const std::uint32_t fraction = resent->times++ * kGoldenStep;
+    const auto start = static_cast<std::ptrdiff_t>((fraction * pieces.size()) >> 32U);
+    std::ranges::rotate(pieces, pieces.begin() + start);
+}
+
+void Fragmenter::cut(const Datagram& datagram, std::size_t limit, std::uint32_t id,
+                     std::vector<Datagram>& out) {
+    const std::size_t total = datagram.head_size + datagram.body.size();
     const FrameRef whole = datagram.head_size == 0 ? datagram.body : flatten(*pool_, datagram);
     const std::size_t piece = limit - kFragmentHeaderBytes;
-    Fragment fragment{self_, next_id_++, static_cast<std::uint16_t>(total),
+    Fragment fragment{self_, id, static_cast<std::uint16_t>(total),
                       static_cast<std::uint16_t>(piece), 0};
     const std::size_t end = TOTEM_MUTANT(last_byte_not_fragmented) ? total - 1 : total;
     for (std::size_t offset = 0; offset < end; offset += piece, ++fragment.index) {
@@ -38,7 +79,7 @@ FrameRef Reassembler::add(const Fragment& fragment, Bytes piece) {
                other.of.piece == fragment.piece;
     });
     if (slot == slots_.end()) {
-        slot = &slots_[std::exchange(next_slot_, (next_slot_ + 1) % kSlots)];
+        slot = &slots_[std::exchange(next_slot_, (next_slot_ + 1) % slots_.size())];
         *slot = {fragment, pool_->allocate(fragment.total), {}, fragment.total};
     }
     if (slot->have[fragment.index]) {

@@ -1,6 +1,7 @@
 // Cuts a ring frame into pieces for a path with a small MTU, and joins the pieces again.
 //
-// A lost piece loses the frame, and the ring retransmits it like any other.
+// A lost piece loses the frame, and the ring retransmits it like any other. Only the pieces of
+// resend() add up over several retransmissions.
 #pragma once
 
 #include <array>
@@ -9,10 +10,14 @@
 #include <cstdint>
 #include <vector>
 
+#include "totem/core/codec.h"
 #include "totem/core/effects.h"
 #include "totem/link/frames.h"
 
 namespace totem::link {
+
+// That are incomplete at a time: more than a token can request.
+inline constexpr std::size_t kFramesInPiecesMax = 32;
 
 class Fragmenter {
   public:
@@ -22,11 +27,27 @@ class Fragmenter {
 
     // Appends `datagram` to `out`: whole if it has at most `limit` bytes, or else in pieces.
     void send(const Datagram& datagram, std::size_t limit, std::vector<Datagram>& out);
+    // The same for the retransmission of a frame that the transport would fragment by itself. A
+    // queue that is shorter than the frame drops its end each time. So each retransmission has the
+    // same id, and starts with another piece.
+    void resend(const Datagram& datagram, const DataHeader& header, std::vector<Datagram>& out);
 
   private:
+    struct Resent {
+        RingId ring{};
+        Seq seq;
+        std::uint32_t id = 0;
+        std::uint32_t times = 0;  // 0: the slot is free
+    };
+
+    void cut(const Datagram& datagram, std::size_t limit, std::uint32_t id,
+             std::vector<Datagram>& out);
+
     NodeId self_;
     std::uint32_t next_id_;
     FramePool* pool_;
+    std::array<Resent, kFramesInPiecesMax> resent_{};  // the oldest gives way
+    std::size_t next_resent_ = 0;
 };
 
 class Reassembler {
@@ -38,9 +59,6 @@ class Reassembler {
     [[nodiscard]] FrameRef add(const Fragment& fragment, Bytes piece);
 
   private:
-    // Pieces are sent back to back, so few frames are incomplete at a time. The oldest gives way.
-    static constexpr std::size_t kSlots = 32;
-
     struct Slot {
         Fragment of;
         FrameRef frame;  // empty: the slot is free
@@ -49,7 +67,7 @@ class Reassembler {
     };
 
     FramePool* pool_;
-    std::array<Slot, kSlots> slots_{};
+    std::array<Slot, kFramesInPiecesMax> slots_{};  // the oldest gives way
     std::size_t next_slot_ = 0;
 };
 

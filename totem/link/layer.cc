@@ -112,7 +112,7 @@ void Layer::send(Instant now, const Datagram& datagram, Effects& out) {
     } else if (withdrawn() && claimed_sender(first_bytes(datagram)) != kNoNode) {  // but a leave
         return;
     } else if (*type == FrameType::kData) {
-        router_.send_data(datagram, out.datagrams);
+        send_data(datagram, out);
         relay_.send(datagram, out.datagrams);
     } else if (*type == FrameType::kOrfToken) {
         if (carrier_.send(now, datagram, out.datagrams)) {
@@ -129,6 +129,17 @@ void Layer::send(Instant now, const Datagram& datagram, Effects& out) {
         router_.send_control(control, out.datagrams);
         relay_.send(control, out.datagrams);
     }
+}
+
+void Layer::send_data(const Datagram& datagram, Effects& out) {
+    if (all_capable_ && !settings_.config.probes_mtu) {
+        const auto header = decode_data_header(datagram.body.bytes());
+        if (header && carrier_.is_retransmission(*header)) {
+            router_.resend_in_pieces(datagram, *header, out.datagrams);
+            return;
+        }
+    }
+    router_.send_data(datagram, out.datagrams);
 }
 
 // The layer learns from the ring's own joins and commit tokens who matters to it.

@@ -74,6 +74,7 @@ class Layer {
     [[nodiscard]] bool monitors(const Peer& peer) const;
     [[nodiscard]] bool withdrawn() const { return detector_.withdrawal() != Withdrawal::kNone; }
     void follow_membership(Instant now, FrameType type, Bytes frame, Effects& out);
+    void send_data(const Datagram& datagram, Effects& out);
     void receive_ring_frame(Instant now, const Received& received, Effects& out);
     void on_introduction(Instant now, const Introduction& introduction, Effects& out);
     void receive_link_frame(Instant now, LinkFrameType type, const Received& received,

@@ -22,7 +22,9 @@ struct Preference {
     Rank rank = Rank::kDead;
 
     [[nodiscard]] static Preference of(const Report& report, const Network& network) {
-        return {std::max(report.rank, Rank::kMissedOne),
+        // The beacons may prove a fault before the heartbeats, which alone make the rank.
+        const bool faulty = report.fault != Fault::kNone && report.fault != Fault::kNoMulticast;
+        return {std::max(report.rank, faulty ? Rank::kFaulty : Rank::kMissedOne),
                 TOTEM_MUTANT(priority_ignored) ? 0 : -int{network.priority}, report.rank};
     }
     friend auto operator<=>(const Preference&, const Preference&) = default;
@@ -146,6 +148,12 @@ void Router::send_data(const Datagram& datagram, std::vector<Datagram>& out) {
     } else {
         send_group(datagram, per_node ? NetworkSet{} : next, out);
     }
+}
+
+void Router::resend_in_pieces(Datagram datagram, const DataHeader& header,
+                              std::vector<Datagram>& out) {
+    datagram.link = settings_->config.networks.front().id;
+    fragmenter_.resend(datagram, header, out);
 }
 
 void Router::send_control(const Datagram& datagram, std::vector<Datagram>& out) {

@@ -29,6 +29,8 @@ class Router {
     void plan(std::span<const Peer> peers, std::span<const NodeId> members);
 
     void send_data(const Datagram& datagram, std::vector<Datagram>& out);
+    // For a transport that fragments by itself, and counts as one network.
+    void resend_in_pieces(Datagram datagram, const DataHeader& header, std::vector<Datagram>& out);
     void send_control(const Datagram& datagram, std::vector<Datagram>& out);
     void send_token(const Datagram& datagram, std::vector<Datagram>& out);
     // In fragments where the envelope has made the frame too large.

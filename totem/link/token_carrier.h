@@ -26,6 +26,11 @@ class TokenCarrier {
     // The ring is over.
     void stop() { repeater_.stop(); }
     [[nodiscard]] Riders& riders() noexcept { return riders_; }
+    // The message had its number when this node last passed the token on, or is another node's.
+    [[nodiscard]] bool is_retransmission(const DataHeader& header) const {
+        return header.from != settings_->config.self ||
+               (header.ring == last_.ring && header.seq <= last_.seq);
+    }
 
     // These three return true if they have met a sign of loss, so that the paths should be probed.
     [[nodiscard]] bool send(Instant now, const Datagram& datagram, std::vector<Datagram>& out);

@@ -142,6 +142,23 @@ TEST(Routing, UnicastTakesOverWhereNoNetworkCarriesMulticast) {
     EXPECT_EQ(fabric.at(3).frames.size(), 10U);
 }
 
+TEST(Routing, UnicastLeavesAPathWhoseBeaconsShowThatItIsLossy) {
+    for (const bool both : {false, true}) {
+        Fabric fabric(2, 2, true);
+        prefer_network_one(fabric, 1);
+        Dice dice;
+        fabric.delay_of = dropping([&](const Packet& p) {
+            return p.multicast && (both || p.network == 1) && dice.below(10) < 3;
+        });
+        fabric.run(5s);
+        fabric.settle();
+        ASSERT_EQ(fabric.path(1, 2, 1).out.fault, totem::link::Fault::kLossy);
+        EXPECT_EQ(fabric.path(1, 2, 1).in_use, both);
+        send_ten_messages(fabric);
+        EXPECT_GE(fabric.at(2).frames.size(), 10U);
+    }
+}
+
 TEST(Routing, AMemberThatSendsNoHeartbeatsGetsACopyOnEveryNetwork) {
     Fabric fabric(3, 2);
     fabric.form_ring(false);
@@ -164,6 +181,56 @@ TEST(Routing, ALargeFrameCrossesASmallMtuInFragments) {
     for (const unsigned node : {2U, 3U}) {
         ASSERT_EQ(fabric.at(node).frames.size(), 1U);
         EXPECT_TRUE(std::ranges::equal(fabric.at(node).frames.front().frame.bytes(), data.bytes()));
+    }
+}
+
+// Like knet. Node 1 has sent messages 1 and 2, and passed the token on.
+void start_on_knet(Fabric& fabric, bool capable) {
+    for (const unsigned node : {1U, 2U}) {
+        fabric.at(node).config.probes_mtu = false;
+        fabric.at(node).config.frame_max = 65000;
+        fabric.restart(node);
+    }
+    fabric.form_ring(capable);
+    fabric.send(1, 2, fabric.token(1, 2));
+    fabric.run(1ms);
+    fabric.send(2, 1, fabric.token(2, 2));
+    fabric.settle();
+}
+
+TEST(Routing, OnKnetRetransmissionsOfLargeFramesAddUpBehindAShortQueue) {
+    Fabric fabric(2, 1);
+    start_on_knet(fabric, true);
+    std::size_t queued = 0;
+    fabric.delay_of = dropping([&queued](const Packet& p) {
+        queued += p.to == 2 ? p.frame.size() : 0;
+        return p.to == 2 && queued > 6000;
+    });
+    const auto arrivals = [&fabric](const totem::FrameRef& data) {
+        return std::ranges::count_if(fabric.at(2).frames, [&data](const totem::Received& got) {
+            return std::ranges::equal(got.frame.bytes(), data.bytes());
+        });
+    };
+    const std::array frames{fabric.data(1, 60000), fabric.data(2, 60000)};
+    for (int visit = 0; visit < 25; ++visit) {
+        for (const totem::FrameRef& data : frames) {
+            queued = 0;
+            fabric.send(1, 0, data);
+            queued = 0;
+            fabric.run(24ms);
+        }
+    }
+    EXPECT_EQ(arrivals(frames[0]), 1);
+    EXPECT_EQ(arrivals(frames[1]), 1);
+}
+
+TEST(Routing, OnKnetANewFrameStaysWholeAndSoDoesAnyBesideACorosync) {
+    for (const bool capable : {true, false}) {
+        Fabric fabric(2, 1);
+        start_on_knet(fabric, capable);
+        fabric.send(1, 0, fabric.data(capable ? 3 : 2, 60000));
+        ASSERT_EQ(fabric.sent.size(), 1U);
+        EXPECT_EQ(fabric.sent.front().frame.size(), 60000U);
     }
 }
 
