@@ -22,8 +22,10 @@ class ConfigFaults {
           edit_takes_(std::chrono::milliseconds{options.files.on ? 3000 : 500}) {}
 
     void draw() {
-        for (Duration at = pace_ + up_to(pace_); at < options_->heal_at; at += up_to(2 * pace_)) {
-            at = draws_.chance(450) ? add_rival_edit(at) : add_edit_beside_unwell_node(at);
+        if (Draws(options_->seed, Purpose::kConfig, 6).chance(200)) {
+            draw_plain_edits();
+        } else {
+            draw_mixed_edits();
         }
         std::erase_if(*schedule_,
                       [&](const Fault& fault) { return fault.at >= options_->heal_at; });
@@ -87,6 +89,21 @@ class ConfigFaults {
             add_planned_edit(edit_at + edit_takes_ * edit, draws_.chance(800) ? node : 0);
         }
         return at + lasts;
+    }
+
+    void draw_mixed_edits() {
+        for (Duration at = pace_ + up_to(pace_); at < options_->heal_at; at += up_to(2 * pace_)) {
+            at = draws_.chance(450) ? add_rival_edit(at) : add_edit_beside_unwell_node(at);
+        }
+    }
+
+    // A rival edit excuses all commands of a run (K3), and a later edit or restart brings a node
+    // the file that it has missed. So these runs have neither, and a member misses the last edit.
+    void draw_plain_edits() {
+        schedule_->clear();
+        const Duration at = add_edit_beside_unwell_node(pace_ + up_to(pace_)) + pace_;
+        add(at, 2 * edit_takes_, fault::DiskFull{one_of(listed_)});
+        add(at + edit_takes_ / 4, edit_takes_, fault::EditOptions{one_of(listed_)});
     }
 
     // A reload with other votes ends the override, so each edit has its own.
