@@ -85,14 +85,28 @@ void add_tail(Draws& draws, const Options& options, Duration at, Schedule& sched
 
 // What one node says is lost while its tokens arrive; then it is cut off. It has delivered its own
 // operations, the others go on behind the gap: one place in the order, two operations delivered.
-void add_gap(Draws& draws, const Options& options, Duration at, Schedule& schedule) {
+void add_gap(Draws& draws, const Options& options, Duration at, std::uint32_t lost_ms_max,
+             Schedule& schedule) {
     const NodeMask one = mask_of(draws.below(options.nodes));
     const NodeMask others = all_nodes(options.nodes) & ~one;
-    const Duration lost = milliseconds{20 + draws.below(150)};
+    const Duration lost = milliseconds{20 + draws.below(lost_ms_max)};
     const Duration away = milliseconds{500 + draws.below(3000)};
     schedule.push_back(
         {at, lost, fault::DropKind{{one, others}, totem::FrameType::kData, fault::DropKind::kAll}});
     schedule.push_back({at + lost, away, cut_off(one, options)});
+}
+
+// A short gap seldom holds an operation of each side, since callers think for up to 600 ms.
+void add_long_gaps(const Options& options, Schedule& schedule) {
+    Draws draws(options.seed, Purpose::kFiles, 9);
+    if (options.nodes == 1 || !draws.chance(400)) {
+        return;
+    }
+    const auto third_ms = static_cast<std::uint32_t>(options.heal_at / milliseconds{3});
+    for (const std::uint32_t third : {0U, 1U}) {
+        add_gap(draws, options, milliseconds{third * third_ms + draws.below(third_ms)}, 1500,
+                schedule);
+    }
 }
 
 // A node is alone for longer than a caller waits for what it has sent.
@@ -180,7 +194,7 @@ void draw_file_faults(const Options& options, Schedule& schedule) {
         add_tail(draws, options, milliseconds{draws.below(chaos_ms)}, schedule);
     }
     if (draws.chance(250) && options.nodes > 1) {
-        add_gap(draws, options, milliseconds{draws.below(chaos_ms)}, schedule);
+        add_gap(draws, options, milliseconds{draws.below(chaos_ms)}, 150, schedule);
     }
     if (draws.chance(80)) {
         add({{},
@@ -197,6 +211,9 @@ void draw_file_faults(const Options& options, Schedule& schedule) {
     Fault crash = crash_of_a_cfsd(draws, options);
     crash.at = milliseconds{chaos_ms / 2 + draws.below(chaos_ms / 2)};
     schedule.push_back(crash);
+    if (options.profile == "files") {
+        add_long_gaps(options, schedule);
+    }
     if (options.files.stores_forget) {
         add_stranger(options, schedule);
     }
