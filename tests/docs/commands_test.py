@@ -17,7 +17,8 @@ FRESH_ROOT_TEST = "packaging/fresh_root_test"
 # The test has the command word for word.
 VERBATIM = {
     GUIDE_TEST: ["apt purge quorate", "apt remove quorate", "journalctl -u corosync", "pvecm qdevice remove",
-                 "pvecm status", "pvecm updatecerts", "ssh root@10.99.0.1", "ssh-keygen -R node3", "totemctl explain"],
+                 "pvecm qdevice setup 10.99.0.3 -force", "pvecm status", "pvecm updatecerts", "ssh root@10.99.0.1",
+                 "ssh-keygen -R node3", "totemctl explain"],
     QUICKSTART_TEST: ["./quickstart demo", "./quickstart down", "./quickstart shell 1"],
     FRESH_ROOT_TEST: ["packaging/build-deb"],
     "tests/e2e/systemd_test.py": ["systemctl disable --now cfsd totemd"],

@@ -93,12 +93,17 @@ class Guide(booted_machines.BootedTest):
         self.wait_whole([1, 2])
         self.assertEqual(self.lab.shell(2, "cat /etc/pve/hello"), "alone\n")
 
+    def reinstall(self, node):
+        self.lab.shell(node, "dpkg --purge corosync-qdevice quorate\n"
+                             "rm -rf /etc/corosync /var/lib/{corosync,pve-cluster}")
+        self.lab.install(nodes=[node])
+
     def before_replace_a_dead_node(self):
         lab = self.lab
         self.old_key = lab.shell(1, "cat %s | sha256sum" % machines.KEY)
-        lab.shell(3, "dpkg --purge quorate; rm -rf /etc/corosync /var/lib/{corosync,pve-cluster} /etc/ssh/ssh_host_*\n"
+        self.reinstall(3)
+        lab.shell(3, "rm /etc/ssh/ssh_host_*\n"
                      "ssh-keygen -q -t ed25519 -N '' -f /etc/ssh/ssh_host_ed25519_key; systemctl restart ssh")
-        lab.install(nodes=[3])
         for node in 1, 2:
             lab.shell(node, "ssh-keygen -R node3")
             lab.shell(node, "ssh -o StrictHostKeyChecking=accept-new node3 true")  # the answer at a terminal
@@ -144,7 +149,18 @@ class Guide(booted_machines.BootedTest):
 
     def after_add_a_quorum_device(self):
         self.assertRegex(self.lab.pvecm(2, "status"), r"Total votes: +3")
+        self.replace_a_node_beside_the_device()
         self.lab.shell(1, "pvecm qdevice remove")
+
+    def replace_a_node_beside_the_device(self):
+        lab = self.lab
+        self.reinstall(2)
+        self.wait_whole([1])
+        lab.shell(2, "pvecm add 10.99.0.1 -force -link0 10.99.2.2 -link1 10.99.1.2")
+        lab.install("corosync-qdevice", [2])
+        lab.shell(1, "pvecm qdevice setup 10.99.0.3 -force")
+        self.wait_whole([1, 2])
+        self.assertRegex(lab.pvecm(2, "status"), r"Total votes: +3")
 
     def after_separate_a_node_without_reinstalling(self):
         self.wait_whole([1])
