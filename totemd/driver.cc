@@ -49,7 +49,13 @@ struct Driver::Performer {
             driver.parts_.link.queue(datagram);
         }
     }
-    void deliver(const Delivery& /*delivery*/) {}  // the services have seen it inside the step
+    // The services have seen it inside the step.
+    void deliver(const Delivery& delivery) {
+        if (const auto* const ring = std::get_if<totem::Configuration>(&delivery)) {
+            driver.busy_wait_ = std::clamp<Duration>(kBusyWaitPerMember * std::ssize(ring->members),
+                                                     kBusyWaitMin, kBusyWaitMax);
+        }
+    }
     void trace(const Trace& trace) { driver.parts_.listener.on_trace(trace); }
     void wake_at(std::optional<Instant> when) { driver.deadline_ = when; }
     void flush() { driver.parts_.link.flush(); }
@@ -103,13 +109,13 @@ void Driver::run(std::optional<Instant> until) {
 void Driver::wait(bool more) {
     const Instant before = now();
     if (std::exchange(traffic_, false)) {
-        busy_until_ = before + kBusyWait;
+        busy_until_ = before + busy_wait_;
     }
     if (more || before < busy_until_) {
-        const Duration left = deadline_ ? *deadline_ - before : Duration(kBusyWait);
+        const Duration left = deadline_ ? *deadline_ - before : busy_wait_;
         parts_.ready.wait(more ? Duration::zero()
-                               : std::clamp<Duration>(left, Duration::zero(), kBusyWait));
-        if (const Instant at = now(); at - io_polled_ >= kBusyWait) {
+                               : std::clamp<Duration>(left, Duration::zero(), busy_wait_));
+        if (const Instant at = now(); at - io_polled_ >= busy_wait_) {
             io_polled_ = at;
             poll_io();
         }

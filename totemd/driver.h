@@ -159,9 +159,11 @@ class Driver final : private net::LinkListener, private net::Readable {
     // So much for clients, and the network is looked at before more is taken from them.
     static constexpr std::size_t kAnswerBytesPerTurn = std::size_t{1024} * 1024;
     static constexpr std::size_t kHandlersPerTurn = 64;
-    // While the token turns, everything that waits in the io_context is late by this at most, and
-    // so is what clients ask without ringing for it. A large ring's rotation fits into it.
-    static constexpr std::chrono::milliseconds kBusyWait{10};
+    // While the token turns, everything that waits in the io_context is late by busy_wait_ at most,
+    // and so is what clients ask without ringing for it. A rotation should just fit into it.
+    static constexpr std::chrono::microseconds kBusyWaitPerMember{625};
+    static constexpr std::chrono::milliseconds kBusyWaitMin{2};
+    static constexpr std::chrono::milliseconds kBusyWaitMax{10};
     // How long the token waits for a client at most. Longer turns than this are those of large
     // rings, which one client shall not hold up.
     static constexpr std::chrono::microseconds kClientWaitMax{200};
@@ -183,6 +185,7 @@ class Driver final : private net::LinkListener, private net::Readable {
     std::optional<Instant> deadline_;             // the stack's
     Instant io_polled_{};                         // when the io_context last had its turn
     Instant busy_until_{};  // until then the loop waits in the ready set, not in the io_context
+    Duration busy_wait_ = kBusyWaitMin;
     Anticipation anticipation_;
     std::optional<KeptToken> kept_;
     std::optional<Instant> armed_;   // when the timer fires; in a rest, never after deadline_
