@@ -195,6 +195,18 @@ void Service::on(const Configured& event) {
 void Service::on(const FileStatus& event) {
     nodes_[event.where.node].awaited =
         mask_of_ids(event.status->synced) & ~mask_of_ids(event.status->lagging);
+    const std::uint64_t fetched = event.status->fetched.bytes;
+    if (fetched <= std::exchange(nodes_[event.where.node].fetched, fetched) || transition_.pause ||
+        promise_.slowdown == 1) {
+        return;
+    }
+    // A slow member that is needed takes a round trip for each piece of the state that it lacks.
+    for (Node& node : nodes_) {
+        if (node.served_from > event.where.at) {
+            node.served_from =
+                std::max(*node.served_from, event.where.at + promise_.slowdown * usual_);
+        }
+    }
 }
 
 void Service::on(const FilesWritable& event) {

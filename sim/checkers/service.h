@@ -32,6 +32,7 @@ class Service : public Checker {
     struct Node {
         std::optional<Instant> served_from;
         std::map<std::uint64_t, Instant> asked;  // the writes without a reply
+        std::uint64_t fetched = 0;               // bytes, while it catches up
         NodeMask awaited = 0;  // the replicas that its writes wait for, by its status
         Instant writable_until{};
         std::deque<Instant> isolations;  // the last three
