@@ -141,7 +141,8 @@ void VoteQuorum::decide(Report report, Outbox& out) {
     const bool settled = phase_ == Phase::kSettled && !adrift_;
     const bool was_waiting = ballot_.waiting_for_all();
     const bool lost = adrift_ || presence_ != Presence::kStaying;
-    const auto gain = settled ? Ballot::Gain::kAllowed : Ballot::Gain::kForbidden;
+    const bool may_gain = settled && (ballot_.quorate() || !counts_by_replaced_file());
+    const auto gain = may_gain ? Ballot::Gain::kAllowed : Ballot::Gain::kForbidden;
     const auto verdict = ballot_.decide(lost ? Ballot::Gain::kLost : gain);
     if (was_waiting && !ballot_.waiting_for_all()) {
         Notice notice;

@@ -225,6 +225,7 @@ class VoteQuorum final : public totem::group::Service {
     void close_window(totem::group::Outbox& out);
     void restore_own_votes();
     void restore_expected();
+    [[nodiscard]] bool counts_by_replaced_file() const;
     void scale_down(totem::group::Outbox& out);
     void tell_of_fewer_votes(std::string_view option, std::uint32_t before,
                              totem::group::Outbox& out) const;

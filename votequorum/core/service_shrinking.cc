@@ -62,6 +62,14 @@ void VoteQuorum::restore_own_votes() {
     own_votes_ = ballot_.options().votes;
 }
 
+// Whether a reload has lowered the own votes or raised the expected ones, and its messages have not
+// been delivered yet.
+bool VoteQuorum::counts_by_replaced_file() const {
+    const bool reloading = expected_due_ || pending_.any_from(PendingCommands::Origin::kReload);
+    return ballot_.self().votes > own_votes_ ||
+           (reloading && ballot_.expected_by_file() > ballot_.self().expected_votes);
+}
+
 void VoteQuorum::restore_expected() {
     told_expected_ = ballot_.all_votes();
     expected_due_ = expected_due_ || ballot_.expected_by_file() != ballot_.self().expected_votes;
