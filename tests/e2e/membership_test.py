@@ -98,6 +98,17 @@ class Life(Membership):
         self.assert_cluster(lab, [1])
 
     @harness.long_only
+    def test_a_join_under_an_override(self):
+        lab = self.machines(3)
+        lab.form([1, 2])
+        lab.stop_daemons(2, signal="KILL")
+        lab.wait_members([1], 20, quorate=False)
+        lab.pvecm(1, "expected", "1", "-yes")
+        lab.pvecm(3, "add", "node1")
+        lab.shell(3, "echo joined >/etc/pve/joined")
+        self.assertEqual(lab.shell(1, "cat /etc/pve/joined"), "joined\n")
+
+    @harness.long_only
     def test_separation_by_hand(self):
         lab = self.machines(2)
         lab.form()

@@ -132,7 +132,9 @@ std::optional<Action> Change::admit(const Observation& seen) {
         return check->kind == Kind::kTooFewReplicas ? Action{Wait{*check}} : Refuse{*check};
     }
     excused_.reset();
-    if (!same_votes(from, to) && !has_quorum(to, seen, request_.joining)) {
+    // After an override, cfsd does not count a node with a new database.
+    const NodeId counted = seen.lowered_to == 0 ? request_.joining : kNoNode;
+    if (!same_votes(from, to) && !has_quorum(to, seen, counted)) {
         excused_ = missing_in(to, seen);
     }
     Check check;

@@ -204,6 +204,14 @@ TEST_F(PlannedChange, AnOverrideOutlivesTheChange) {
     EXPECT_EQ(run(), (Log{"target", "expect 1", "done"}));
 }
 
+// The new node would give the ring quorum, but its empty replica does not count after an override.
+TEST_F(PlannedChange, AnOverrideOutlivesAJoin) {
+    online({1});
+    seen.lowered_to = 1;
+    start({.from = layout_of(2), .to = layout_of(3), .joining = NodeId{3}});
+    EXPECT_EQ(run(), (Log{"target", "expect 1", "done"}));
+}
+
 TEST_F(PlannedChange, AnOverrideIsNotExtendedToANodeThatLeftMeanwhile) {
     online({1, 2});
     seen.lowered_to = 2;
