@@ -34,6 +34,14 @@ diagnosis::Event stale_config(const NodeVersion& older, const NodeVersion& newer
             .newer = version_number(newer.version)};
 }
 
+// The other side may have removed nodes that seemed dead, or may run a file that is a mistake.
+diagnosis::Event in_doubt_if_majority(diagnosis::Event event, rejoin::Quorum of_older) {
+    if (event.what == "removed" && of_older == rejoin::Quorum::kMajority) {
+        event.text = "majority";
+    }
+    return event;
+}
+
 link::PathStatus with_knet_state(link::PathStatus path, bool connected, link::Fault down) {
     if (!connected) {
         path.state = link::PathState::kDown;
@@ -248,8 +256,9 @@ void DiagnosisAgent::on_rejoin(const rejoin::Reconciler& reconciler, const rejoi
             entry != nullptr && listed != message.sender &&
             std::ranges::count(entry->endpoints, from.link, &rejoin::Endpoint::link) != 0;
         if (query->version < own.version && !member && !reconciler.standing().is_edited()) {
-            recorder().on_condition(
-                stale_config({message.sender, query->version}, own, entry == nullptr));
+            recorder().on_condition(in_doubt_if_majority(
+                stale_config({message.sender, query->version}, own, entry == nullptr),
+                query->standing ? query->standing->quorum : rejoin::Quorum::kNone));
         } else if (elsewhere && query->version == own.version) {
             on_claim(message.sender, from.address.to_string());
         }
@@ -260,8 +269,9 @@ void DiagnosisAgent::on_rejoin(const rejoin::Reconciler& reconciler, const rejoi
     }
     const bool edited = status->standing && status->standing->is_edited();
     if (status->version > own.version && !member && !edited) {
-        recorder().on_condition(stale_config(own, {listed, status->version},
-                                             status->listing != rejoin::Listing::kListed));
+        const bool removed = status->listing != rejoin::Listing::kListed;
+        recorder().on_condition(in_doubt_if_majority(
+            stale_config(own, {listed, status->version}, removed), reconciler.standing().quorum));
     } else if (status->version == own.version &&
                status->listing == rejoin::Listing::kOtherAddress) {
         recorder().on_condition(

@@ -394,6 +394,25 @@ class EditWithoutQuorum(Convergence):
 
 class RemovedMajority(Convergence):
     @harness.long_only
+    def test_a_node_that_lists_only_itself_is_not_believed_at_once(self):
+        lab = self.start(3)
+        text = self.file(1)
+        lab.stop_daemons(3)
+        lab.shell(3, "sed -i '/  node {/{N;/node[12]/{N;N;N;N;d}}; s/config_version:.*/config_version: 99/' " + CONF)
+        lab.start_daemons(3)
+        lab.wait_writable([3])
+        lab.shell(3, "echo alone >/etc/pve/alone")
+        lab.shell(1, "echo majority >/etc/pve/majority")
+        for node in (1, 3):
+            wait_for("both ways on", lambda: "is a mistake" in lab.attempt(node, "pvecm", "explain")[1], 30)
+        lab.stop_daemons(3, ["totemd"])
+        lab.write(3, CONF, text)
+        lab.start_daemons(3, ["totemd"])
+        self.converge([1, 2, 3], text)
+        self.assertEqual(self.file(3, "/etc/pve/majority"), "majority\n")
+        self.assertIn("alone", lab.attempt(3, "pvecm", "conflict", "show")[1])
+
+    @harness.long_only
     def test_the_rest_goes_on_after_the_named_command(self):
         """Three of five nodes are dead, and are removed on node 1 alone. Node 2 gets that file by hand."""
         lab = self.start(5)

@@ -104,6 +104,9 @@ Finding finding_of(const Event& event) {
             if (event.what == "rival") {
                 return {Cause::kRivalConfig, {event.peer}, {event.via}, {event}};
             }
+            if (event.text == "majority") {
+                return {Cause::kRemoved, {event.peer}, {event.via}, {event}, "majority"};
+            }
             return about(event.what == "removed" ? Cause::kRemoved : Cause::kStaleConfig,
                          event.peer);
         case Kind::kPaused:

@@ -75,6 +75,12 @@ constexpr auto kWordings = std::to_array<Wording>({
      "The end of 'journalctl -u corosync -u totemd' names the command that copies the newer file."},
     {Cause::kRemoved, "", "%n was removed from the cluster, but still [runs|ran] totemd.",
      "It must not start guests, even if it has a quorum of its own."},
+    {Cause::kRemoved, "majority",
+     "The newer corosync.conf on %o [leaves|left] out %n, where the older file [has|had] a "
+     "majority. These [are|were] two clusters.",
+     "If the newer file is a mistake, stop corosync on %o, copy the older file there and start it "
+     "again. Its writes are then kept or saved aside.",
+     "Only if the removal was meant"},
     {Cause::kRemoved, "stopped", "%n was removed from the cluster."},
     {Cause::kRivalConfig, "",
      "corosync.conf on %n [differs|differed] from that on %o, and neither [replaces|replaced] "

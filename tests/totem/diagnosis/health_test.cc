@@ -93,6 +93,8 @@ TEST(Health, AnOverrideIsOfferedOnlyIfEachMissingNodeMayBeOff) {
     EXPECT_EQ(problems_of(facts), "no_quorum 1!; rival_config/apart 2; silent 3");
     facts.present.events = decode("stale_config 1 0 1 peer=1 via=2 what=removed\n");
     EXPECT_EQ(problems_of(facts), "removed 1!: 1 pvecm leave");
+    facts.present.events = decode("stale_config 1 0 1 peer=1 via=2 what=removed text=majority\n");
+    EXPECT_EQ(problems_of(facts), "removed/majority 1!: 1 pvecm leave");
 }
 
 TEST(Health, ASilentMemberIsNotTakenForHungDaemons) {
