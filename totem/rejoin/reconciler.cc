@@ -340,16 +340,16 @@ void Reconciler::report(Instant now, std::optional<Notice> finding, Effects& out
     reported_ = reported_ && same;
     if (!finding || finding->kind == Kind::kFetching) {
         report_at_.reset();
-    } else if (!same) {
+    } else if (same && report_at_ && now >= *report_at_) {
+        report_at_ = now + kRemindEvery;
+        reported_ = true;
+        out.notices.push_back(*finding);
+    } else if (!reported_) {
         const bool with_member = own_.has_member(finding->node);
         const bool may_pass = finding->kind == Kind::kRival || (setup_.managed && !closed_);
         const Instant due = now + (with_member ? kDiffersAfter : may_pass ? kRivalAfter : kSettle);
         // A difference that only changes its form does not wait anew.
-        report_at_ = std::clamp(report_at_.value_or(due), now + kSettle, due);
-    } else if (report_at_ && now >= *report_at_) {
-        report_at_ = now + kRemindEvery;
-        reported_ = true;
-        out.notices.push_back(*finding);
+        report_at_ = std::clamp(report_at_.value_or(due), same ? now : now + kSettle, due);
     }
 }
 

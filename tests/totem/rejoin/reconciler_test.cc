@@ -386,6 +386,17 @@ TEST_F(Rejoin, ADifferenceThatChangesItsFormIsReportedInTime) {
     EXPECT_EQ(problem(3).kind, Kind::kNotSealed);
 }
 
+TEST_F(Rejoin, ARemovalThatAMemberHearsOfIsReportedOnceItHasLeft) {
+    load({1, 2}, file(2, {1, 2}));
+    ring({3}, Quorum::kNone);
+    hosts[3].ring = {1, 2, 3};
+    run(300ms);
+    ring({1, 2}, Quorum::kMajority);
+    ring({3}, Quorum::kNone);
+    run(1s);
+    EXPECT_EQ(problem(3).kind, Kind::kRemoved);
+}
+
 TEST_F(Rejoin, HigherExpectedVotesEndOnlyWhenAllNodesAreThereWithOneFile) {
     hosts[1].expects_more = true;
     run(1s);
