@@ -226,7 +226,11 @@ void DiagnosisAgent::on_config_problem(const rejoin::Reconciler& reconciler) {
     const rejoin::Notice problem = reconciler.problem().value_or(rejoin::Notice{});
     const bool differs =
         problem.kind == Kind::kDiffers && (setup.managed || problem.version != setup.version);
-    if (problem.kind != Kind::kRival && !differs) {
+    // on_rejoin() reports that, with both ways on.
+    const bool removed = problem.remedy.action == rejoin::Remedy::Action::kLeave &&
+                         problem.remedy.on == setup.self && problem.version > setup.version &&
+                         reconciler.standing().quorum == rejoin::Quorum::kMajority;
+    if ((problem.kind != Kind::kRival && !differs) || removed) {
         recorder_.end_conditions(diagnosis::Kind::kStaleConfig, "rival");
         return;
     }
