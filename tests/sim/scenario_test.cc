@@ -3,6 +3,7 @@
 #include <cstdio>
 #include <filesystem>
 #include <fstream>
+#include <sstream>
 
 #include <gtest/gtest.h>
 
@@ -137,18 +138,29 @@ TEST(Properties, HaveTheWordsOfTheirPage) {
     EXPECT_FALSE(sim::property_words("E1."));
 }
 
-// Each was once the run that showed a bug.
+// Each was once the run that showed a bug. Those with at_us are as the releases had them.
 TEST(Scenarios, BreakNothing) {
-    std::size_t count = 0;
+    std::size_t released = 0;
     for (const auto& entry :
          std::filesystem::directory_iterator(QUORATE_SOURCE_DIR "/sim/scenarios")) {
         const auto scenario = sim::load_scenario(entry.path().string());
         ASSERT_TRUE(scenario) << scenario.error();
         const auto outcome = sim::run_scenario(*scenario, false);
         EXPECT_FALSE(outcome.violation) << entry.path() << " " << outcome.violation->evidence;
-        ++count;
+        std::ostringstream text;
+        text << std::ifstream(entry.path()).rdbuf();
+        released += text.str().find("\nat_us = ") != std::string::npos ? 1 : 0;
     }
-    EXPECT_GE(count, 2U);
+    EXPECT_EQ(released, 24U);
+}
+
+TEST(Scenarios, OneThatAReleaseShrankBreaksTheSameProperty) {
+    const auto scenario =
+        sim::load_scenario(QUORATE_SOURCE_DIR "/tests/sim/seed_files/shrunk_by_94bb336.toml");
+    ASSERT_TRUE(scenario) << scenario.error();
+    const auto outcome = sim::run_scenario(*scenario, false);
+    ASSERT_TRUE(outcome.violation);
+    EXPECT_EQ(outcome.violation->property, "E2.7");
 }
 
 TEST(Schedule, DependsOnTheSeedAloneAndStaysInTheChaos) {
