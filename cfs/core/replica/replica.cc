@@ -196,9 +196,11 @@ Obstacle Replica::Machine::obstacle() {
 
 // Whether sent operations can get no result before the network heals or an administrator acts.
 bool Replica::Machine::cut_off(Obstacle obstacle) const {
+    const QuorumIs& quorum = group_.quorum();
     return !TOTEM_MUTANT(callers_wait_for_ever) &&
            (obstacle == Obstacle::kNoQuorum || obstacle == Obstacle::kConflict ||
             obstacle == Obstacle::kDeviceHalf ||
+            (obstacle == Obstacle::kForeign && !quorum.quorate && !quorum.pending) ||
             (obstacle == Obstacle::kInsufficient && group_.is_cut_off()));
 }
 
