@@ -156,7 +156,9 @@ void Service::on(const FileAnswered& event) {
     } else if (request.mapped() >= steady_at_ && (served & ~node.awaited) != 0) {
         violate(event.where, "L15",
                 "writes do not wait for " + members_text(served & ~node.awaited) + circumstances());
-    } else if (request.mapped() >= steady_at_ || promise_.slowdown > 1) {
+    } else if (request.mapped() >= steady_at_ ||
+               (promise_.slowdown > 1 &&
+                request.mapped() >= since_ + transition_.pause.value_or(Duration{}))) {
         check_median(event.where, event.where.at - request.mapped());
     }
 }
