@@ -121,11 +121,6 @@ NetworkSet Router::in_use(NodeId node) const {
     return route == nullptr || route->absent ? NetworkSet{} : route->best;
 }
 
-bool Router::loses_frames_to(NodeId node) const {
-    const Route* route = find(node);
-    return route != nullptr && route->lossy;
-}
-
 NetworkSet Router::next_of(NetworkSet set, std::size_t& last) const {
     const std::size_t count = settings_->config.networks.size();
     for (std::size_t tried = 0; tried < count; ++tried) {
@@ -172,6 +167,14 @@ void Router::send_token(const Datagram& datagram, std::vector<Datagram>& out) {
         send_everywhere(datagram, out);
     } else {
         send_to(*route, datagram, next_of(route->best, last_token_), out);
+    }
+}
+
+void Router::copy_token_if_lossy(const Datagram& datagram, std::vector<Datagram>& out) {
+    const Route* route = find(datagram.to);
+    if (route != nullptr && route->lossy) {
+        std::size_t last = last_token_;  // the originals go on alternating
+        send_to(*route, datagram, next_of(route->best, last), out);
     }
 }
 

@@ -33,6 +33,8 @@ class Router {
     void resend_in_pieces(Datagram datagram, const DataHeader& header, std::vector<Datagram>& out);
     void send_control(const Datagram& datagram, std::vector<Datagram>& out);
     void send_token(const Datagram& datagram, std::vector<Datagram>& out);
+    // After send_token(), if a path in use has lately lost a heartbeat: cheaper than a timeout.
+    void copy_token_if_lossy(const Datagram& datagram, std::vector<Datagram>& out);
     // In fragments where the envelope has made the frame too large.
     void send_envelope(const Datagram& datagram, std::vector<Datagram>& out);
     // Sends to one node over every network, whatever its health.
@@ -40,8 +42,6 @@ class Router {
 
     // The networks that carry frames to `node` now.
     [[nodiscard]] NetworkSet in_use(NodeId node) const;
-    // One of these has lately lost a heartbeat for `node`.
-    [[nodiscard]] bool loses_frames_to(NodeId node) const;
     // The largest frame that every path takes whole, as far as is known.
     [[nodiscard]] std::size_t smallest_limit() const noexcept { return smallest_limit_; }
 

@@ -29,7 +29,7 @@ void SizeSearch::on_missed(ProbeSize size) {
     if (relied_on && misses_ >= kMissesForLimit) {
         limit_ = kFloor;
     }
-    if (misses_ >= kMissesForProof) {
+    if (misses_ >= (relied_on ? kMissesForProof : kMissesInSearch)) {
         too_large_ = size.bytes;
         bisect();
     }

@@ -28,6 +28,8 @@ class SizeSearch {
   private:
     static constexpr int kMissesForLimit = 2;
     static constexpr int kMissesForProof = 6;
+    // Once a limit is proven, a wrong verdict only makes it smaller than it need be.
+    static constexpr int kMissesInSearch = 4;
 
     void bisect();
 

@@ -50,8 +50,8 @@ bool TokenCarrier::send(Instant now, const Datagram& datagram, std::vector<Datag
     }
     const Datagram loaded = riders_.load(now, datagram, *token, out);
     router_->send_token(loaded, out);
-    if (all_capable_ && router_->loses_frames_to(loaded.to)) {
-        router_->send_token(loaded, out);  // a copy is cheaper than a timeout
+    if (all_capable_) {
+        router_->copy_token_if_lossy(loaded, out);
     }
     if (config.redundant()) {
         gate_.on_sent(sent);
