@@ -51,6 +51,15 @@ TEST_F(ConfigInTree, AChangeIsCopiedOnlyWhenItIsDurable) {
     EXPECT_EQ(timer().take_copy(Instant{5000ms}), "totem {}");
 }
 
+TEST_F(ConfigInTree, AFileThatTheTreeHasLostIsNotReloadedBeforeItsSuccessorCanArrive) {
+    append(Instant{1000ms}, "totem {}", true);
+    ASSERT_TRUE(timer().take_copy(Instant{1000ms}));
+    timer().on_replaced(Instant{1000ms}, 2);
+    append(Instant{1500ms}, "quorum {}");
+    EXPECT_FALSE(timer().take_reload(Instant{2500ms}));
+    EXPECT_TRUE(timer().take_reload(Instant{7500ms})) << "the successor may be refused";
+}
+
 TEST_F(ConfigInTree, AFileThatIsWrittenInPlaceIsCopiedAfterASecondWithoutChange) {
     append(Instant{1000ms}, "totem {");
     EXPECT_EQ(timer().take_copy(Instant{1900ms}), std::nullopt);

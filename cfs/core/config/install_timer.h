@@ -5,7 +5,8 @@
 // change, since a power cut may undo any other. A file that arrived by a rename is copied at once;
 // any other after a second without change, since it may be half-written. The node that made the
 // change asks for the reload once the others have had a second to write theirs. Any other node asks
-// if its ring daemon still runs an old version some seconds later.
+// if its ring daemon still runs an old version some seconds later. So does the first, if the tree
+// has another file by then that it does not copy.
 #pragma once
 
 #include <cstdint>
