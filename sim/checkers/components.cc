@@ -13,7 +13,8 @@ Components::Components(Findings& findings, const Options& options)
       nodes_(options.nodes),
       graph_(graph_with(options.nodes, {})),
       graph_before_(graph_),
-      components_(options.nodes) {}
+      components_(options.nodes),
+      formation_bound_(formation_bound(options)) {}
 
 void Components::on(const ReachChanged& event) {
     advance(event.where.at);
@@ -92,6 +93,10 @@ bool Components::too_early(Instant now) const {
 
 void Components::follow_change(Instant at) {
     components_ = components_of(graph_, alive_ & ~paused_);
+    // A node that is heard one way at first has agreed in that round, so one neighbour fails it a
+    // round later than the others. They fail that neighbour, and merge with it afterwards.
+    const bool uneven = options_.networks.detection.count() == 0 && has_one_way_link(graph_);
+    formation_bound_ = formation_bound(options_) + options_.ring.consensus * (uneven ? 2 : 0);
     // A heartbeat from before the change can be echoed after it. If a link reverses direction, that
     // cannot be told from a moment in which it worked both ways.
     Graph both = std::exchange(graph_before_, graph_);
@@ -128,7 +133,7 @@ void Components::advance(Instant now) {
     const Duration bound =
         since_ == Since::kSplit && !deaf_
             ? exclusion_bound(options_)
-            : formation_bound(options_) + (backs_off_ ? readmission_bound(options_) : Duration{});
+            : formation_bound_ + (backs_off_ ? readmission_bound(options_) : Duration{});
     if (since_ != Since::kNothing && !changed_at_ && now > disturbed_at_ + bound) {
         check_settled(now);
     }

@@ -58,6 +58,7 @@ class Components : public Checker {
     std::optional<Instant> changed_at_;  // several changes at one instant count as one
     std::vector<NodeMask> components_;
     std::vector<NodeMask> settled_;  // the components when the rings were last right
+    Duration formation_bound_;       // for `graph_`
     Since since_ = Since::kAnything;
     Instant disturbed_at_{};
     bool backs_off_ = false;  // a node has been withdrawn since then

@@ -52,6 +52,15 @@ std::vector<NodeMask> components_of(const Graph& graph, NodeMask among) {
     return components;
 }
 
+bool has_one_way_link(const Graph& graph) {
+    for (std::uint32_t node = 0; node < graph.size(); ++node) {
+        if (two_way_neighbours(graph, node) != graph[node]) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool connects(const Graph& graph, NodeMask among) {
     return std::ranges::all_of(components_of(graph, among), [among](NodeMask component) {
         return component == 0 || component == among;

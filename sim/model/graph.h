@@ -24,6 +24,7 @@ using OneWayCuts = std::vector<OneWayCut>;
 [[nodiscard]] std::vector<NodeMask> components_of(const Graph& graph, NodeMask among);
 // Whether `among` is one component.
 [[nodiscard]] bool connects(const Graph& graph, NodeMask among);
+[[nodiscard]] bool has_one_way_link(const Graph& graph);
 // Whether any two nodes of a component have a two-way link, or a common neighbour.
 [[nodiscard]] bool one_relay_suffices(const Graph& graph, const std::vector<NodeMask>& components);
 
