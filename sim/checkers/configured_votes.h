@@ -21,7 +21,10 @@ class ConfiguredVotes {
           highest_total_(first_config(options).total()) {}
 
     void on(const ConfigLoaded& event) {
-        configs_[event.where.node] = event.config;
+        ClusterConfig& loaded = configs_[event.where.node];
+        large_edit_ = large_edit_ || (event.config.version == loaded.version + 1 &&
+                                      votes_moved(loaded, event.config) > 1);
+        loaded = event.config;
         edited_ = edited_ || event.config.version > 1;
         highest_total_ = std::max(highest_total_, event.config.total());
         for (std::uint32_t node = 0; node < configs_.size(); ++node) {
@@ -40,13 +43,33 @@ class ConfiguredVotes {
     }
     [[nodiscard]] std::uint32_t highest_total() const noexcept { return highest_total_; }
     [[nodiscard]] bool edited() const noexcept { return edited_; }
+    // Whether the files of two nodes may each give a side quorum (properties.md, "What the lease
+    // does not cover").
+    [[nodiscard]] bool allow_two_sides(std::uint32_t a, std::uint32_t b) const {
+        const ClusterConfig& own = of(a);
+        const ClusterConfig& theirs = of(b);
+        return ((own.rival || theirs.rival) && !own.same_votes(theirs)) ||
+               (large_edit_ && votes_moved(own, theirs) > 1);
+    }
 
   private:
+    [[nodiscard]] std::uint32_t votes_moved(const ClusterConfig& from,
+                                            const ClusterConfig& to) const {
+        std::uint32_t moved = 0;
+        for (std::uint32_t node = 0; node < configs_.size(); ++node) {
+            const std::uint32_t before = from.votes_of(mask_of(node));
+            const std::uint32_t after = to.votes_of(mask_of(node));
+            moved += std::max(before, after) - std::min(before, after);
+        }
+        return moved;
+    }
+
     std::vector<ClusterConfig> configs_;
     Votes most_;
     Votes least_;
     std::uint32_t highest_total_;
     bool edited_ = false;
+    bool large_edit_ = false;  // one edit has moved more than one vote
 };
 
 }  // namespace sim

@@ -42,18 +42,14 @@ bool Lease::covers(const QuorumView& ring, std::uint32_t node) const {
         return std::int64_t{1'000'000} + options_.clock_ppm.at(of);
     };
     const std::uint32_t reporter = ring.where.node;
-    const ClusterConfig& theirs = votes_.of(reporter);
     const ClusterConfig& own = votes_.of(node);
-    bool same_votes = theirs.listed == own.listed;
     for (std::uint32_t member = 0; member < options_.nodes; ++member) {
-        same_votes = same_votes && theirs.votes.of(member) == own.votes.of(member);
         const bool faulty_clock = rate(member) * 10 >= rate(node) * 11 ||
                                   ring.where.at < nodes_[member].jump_matters_until;
         if ((ring.members & mask_of(member)) != 0 && faulty_clock) {
             return false;
         }
     }
-    const bool by_rival_file = (theirs.rival || own.rival) && !same_votes;
     const NodeMask rest = nodes_[node].view.members & ~ring.members;
     const bool by_device = (nodes_[reporter].had_device_vote &&
                             2 * votes_.at_least(reporter, ring.members) <= ring.highest_expected) ||
@@ -62,7 +58,7 @@ bool Lease::covers(const QuorumView& ring, std::uint32_t node) const {
     const NodeMask both = ring.members | nodes_[node].view.members;
     return options_.networks.detection.count() != 0 &&
            (both & ~options_.networks.link_layer) == 0 && !by_device && !needs_fencing_ &&
-           !overridden_.any_of(both) && !by_rival_file;
+           !overridden_.any_of(both) && !votes_.allow_two_sides(reporter, node);
 }
 
 bool Lease::has_ended(const QuorumView& ring) const {

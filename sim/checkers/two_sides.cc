@@ -43,10 +43,8 @@ void TwoSides::on(const QuorumView& event) {
         return;
     }
     for (std::uint32_t other = 0; other < nodes_.size(); ++other) {
-        const ClusterConfig& own = votes_.of(node);
-        const ClusterConfig& theirs = votes_.of(other);
-        const bool by_rival_file = (own.rival || theirs.rival) && !own.same_votes(theirs);
-        if (nodes_[other].node_ring != event.node_ring && counts(other) && !by_rival_file) {
+        if (nodes_[other].node_ring != event.node_ring && counts(other) &&
+            !votes_.allow_two_sides(node, other)) {
             violate(event.where, "Q15",
                     "the rings of " + members_text(event.members) + " and of " +
                         members_text(nodes_[other].members) + " are both quorate");
