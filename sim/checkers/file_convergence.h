@@ -45,6 +45,10 @@ class FileConvergence : public Checker {
         cfs::OperationId operation;
     };
     void agree(const Where& where, const FilePlace& place, const cfs::OperationId& operation) {
+        if (!ledger_->trusted()) {
+            steps_.clear();  // the history that remains may come to the positions of another
+            return;
+        }
         // An override's epoch may have the same number as one on another side.
         const auto ref = ledger_->find(place);
         if (ledger_->strange(place) || (ref && ledger_->step(*ref).overridden)) {
@@ -52,7 +56,7 @@ class FileConvergence : public Checker {
         }
         const auto& [there, added] = steps_.emplace(place.position, Step{place.digest, operation});
         const Step& first = there->second;
-        if (added || first.state == place.digest || !ledger_->trusted()) {
+        if (added || first.state == place.digest) {
             return;
         }
         const auto rival = ledger_->find({place.position, first.state});

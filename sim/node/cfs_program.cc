@@ -8,6 +8,7 @@
 #include <variant>
 
 #include "cfs/core/replica/replica_changes.h"
+#include "sim/model/quorum_rules.h"
 #include "sim/model/random.h"
 #include "sim/trace/promise_record.h"
 #include "totem/client/cluster_watch.h"
@@ -168,7 +169,8 @@ void CfsProgram::look(const DaemonState& daemon) {
     inputs_.emplace_back(cfs::VotingIs{cfs::voting_of(cluster), daemon.two_node});
     ++vote_changes_;
     recorder_->publish(FileVotes{where_, daemon.expected, config.node_votes(), false, &config,
-                                 daemon.tie_break, daemon.two_node});
+                                 daemon.tie_break, daemon.two_node,
+                                 breaks_ties(*options_, config)});
 }
 
 void CfsProgram::step(const GroupWhere& at, const client::Input& input, Doors& doors) {

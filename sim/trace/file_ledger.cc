@@ -73,7 +73,10 @@ FileLedger::Ref FileLedger::put(const FilePlace& before, const FilePlace& after)
     }
     const Ref parent = find(before).value_or(kRoot);
     const Ref made{static_cast<std::uint32_t>(steps_.size())};
-    Step next{.place = after, .parent = parent, .branch = step(parent).branch};
+    Step next{.place = after,
+              .parent = parent,
+              .first = parent == kRoot ? made : step(parent).first,
+              .branch = step(parent).branch};
     if (branches_[next.branch].tip != parent) {
         next.branch = static_cast<std::uint32_t>(branches_.size());
         branches_.push_back({parent, parent});
@@ -199,9 +202,16 @@ NodeMask FileLedger::voters(const FileQuorum& quorum) const {
     return quorum.group & alike;
 }
 
+// Two clusters have only the votes that each was founded with, and no tie between them is broken.
+FileQuorum FileLedger::votes_at(Ref fork, Ref own) const {
+    FileQuorum quorum = step(fork == kRoot ? step(own).first : fork).quorum;
+    quorum.device = quorum.device || fork == kRoot;
+    return quorum;
+}
+
 // New votes after an override make a side a majority for itself, but not against the other side.
 bool FileLedger::may_go_on_without(std::uint32_t node, Ref state, Ref acknowledged) const {
-    const FileQuorum& then = step(fork(state, acknowledged)).quorum;
+    const FileQuorum then = votes_at(fork(state, acknowledged), state);
     const FileQuorum& now = replicas_.at(node).quorum;
     return overrides(node) || may_lack(state, acknowledged) ||
            (parted_by_override(state, acknowledged) && !then.same_votes(now) &&
@@ -209,8 +219,10 @@ bool FileLedger::may_go_on_without(std::uint32_t node, Ref state, Ref acknowledg
 }
 
 bool FileLedger::committed(Ref ref, Ref fork) const {
-    const FileQuorum& then = step(fork).quorum;
-    return step(ref).committed && (then.same_votes(step(ref).quorum) || fork == kRoot ||
+    const FileQuorum then = votes_at(fork, ref);
+    const Step& first = step(step(ref).first);
+    const bool own_cluster = fork == kRoot && !first.overridden && !first.founded_by_override;
+    return step(ref).committed && (then.same_votes(step(ref).quorum) || own_cluster ||
                                    then.majority(step(ref).quorum.group));
 }
 
@@ -331,7 +343,8 @@ void FileLedger::on(const FileVotes& event) {
     // Nodes with a majority were removed under an override, in one edit or in several, and may go
     // on as a cluster of their own.
     const auto loses_majority = [&event](const FileQuorum& before) {
-        return 2 * before.of(~event.config->listed) > before.of(before.listed);
+        const NodeMask gone = ~event.config->listed;
+        return before.majority(gone) && (!before.half(gone) || before.auto_tie_breaker);
     };
     if (event.config->rival &&
         (loses_majority(quorum) || loses_majority(replicas_.at(event.where.node).regular))) {
@@ -341,6 +354,7 @@ void FileLedger::on(const FileVotes& event) {
     quorum.votes = event.config->votes;
     quorum.listed = event.config->listed;
     quorum.device = event.config->device_votes != 0;
+    quorum.auto_tie_breaker = event.auto_tie_breaker;
     // A removed node takes its disk along, which may have been the last one with a write.
     if (removed != 0 && former_holders(kRoot) != 0) {
         weigh_loss(quorum, true);

@@ -27,6 +27,7 @@ class FileLedger {
     struct Step {
         FilePlace place;
         Ref parent = kRoot;
+        Ref first = kRoot;         // of its history
         std::uint32_t branch = 0;  // steps without a sibling between them share one
         std::uint64_t ticket = 0;  // its operation's; 0: no caller's
         std::uint8_t kind = 0;
@@ -165,6 +166,8 @@ class FileLedger {
   private:
     // The group without its members that have other votes configured: those promise nothing.
     [[nodiscard]] NodeMask voters(const FileQuorum& quorum) const;
+    // In force where the history of `own` parted from another at `fork`.
+    [[nodiscard]] FileQuorum votes_at(Ref fork, Ref own) const;
     Ref put(const FilePlace& before, const FilePlace& after);
     Ref known(const FilePlace& place);
     Epoch& begin(const cfs::Position& position, Ref parent);

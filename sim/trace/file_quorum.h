@@ -15,9 +15,10 @@ struct FileQuorum {
     NodeMask listed = 0;         // the node list
     std::uint32_t expected = 0;  // the nodes' votes in force
     std::uint32_t tie_break = 0;
-    bool device = false;    // a quorum device replaces the tie-break node
-    NodeMask group = 0;     // the members of the cfsd's group
-    bool two_node = false;  // either node may write alone
+    bool device = false;            // a quorum device replaces the tie-break node
+    NodeMask group = 0;             // the members of the cfsd's group
+    bool two_node = false;          // either node may write alone
+    bool auto_tie_breaker = false;  // the half with the tie-break node also has the ring's quorum
 
     [[nodiscard]] std::uint32_t of(NodeMask nodes) const { return votes.of_all(nodes & listed); }
     [[nodiscard]] bool lowered() const { return expected < of(listed); }

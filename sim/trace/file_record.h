@@ -128,7 +128,8 @@ struct FileVotes {
     bool asked = false;                     // by the administrator, here and now
     const ClusterConfig* config = nullptr;  // valid while the event is published; null: as before
     std::uint32_t tie_break = 0;
-    bool two_node = false;  // in force
+    bool two_node = false;          // in force
+    bool auto_tie_breaker = false;  // in force
 };
 // In a conflict, an administrator on this node chose the side of node `kept`.
 struct FileSideChosen {
