@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "sim/model/random.h"
+#include "sim/model/slow_line.h"
 #include "sim/node/sealed_port.h"
 #include "sim/trace/record.h"
 
@@ -20,6 +21,7 @@ NodeNetworks::NodeNetworks(const Options& options, const totem::RingConfig& ring
         config_.nodes.push_back(id_of(node));
     }
     config_.multicast = options.networks.multicast;
+    config_.probes_mtu = !runs_as_on_knet(options);
     config_.token = ring.token;
     config_.detection = options.networks.detection;
     config_.frame_max = ring.frame_data_max + 2 * totem::kDataHeaderBytes;
