@@ -60,6 +60,14 @@ NodeList numbered_side(const std::vector<NodeList>& kinds, std::size_t number) {
     return side;
 }
 
+std::uint64_t votes_of(const Cluster& cluster, const NodeList& nodes) {
+    std::uint64_t votes = 0;
+    for (const std::uint32_t node : nodes) {
+        votes += cluster.nodes[node].votes;
+    }
+    return votes;
+}
+
 }  // namespace
 
 std::optional<std::vector<Incident>> all_splits(const Cluster& cluster, std::size_t most) {
@@ -115,7 +123,8 @@ std::vector<Incident> single_failures(const Cluster& cluster) {
     return failures;
 }
 
-std::vector<std::vector<Incident>> isolations(const Cluster& cluster) {
+std::vector<std::vector<Incident>> isolations(const Cluster& cluster,
+                                              const std::vector<Incident>& splits) {
     if (cluster.quorum.device.model.empty()) {
         return {};
     }
@@ -123,6 +132,15 @@ std::vector<std::vector<Incident>> isolations(const Cluster& cluster) {
     std::erase_if(sides, [](const NodeList& site) { return site.size() == 1; });
     for (const NodeList& kind : interchangeable(cluster)) {
         sides.push_back({kind.front()});
+    }
+    for (const Incident& split : splits) {
+        if (votes_of(cluster, split.sides[0]) == votes_of(cluster, split.sides[1])) {
+            for (const NodeList& half : split.sides) {
+                if (std::ranges::count(sides, half) == 0) {
+                    sides.push_back(half);
+                }
+            }
+        }
     }
     std::vector<std::vector<Incident>> all;
     for (const NodeList& side : sides) {

@@ -49,6 +49,14 @@ std::size_t ring_changes_of(const States& states, Interval within) {
     return changes;
 }
 
+bool expects_too_many(const Observation& seen) {
+    return !seen.formed && std::ranges::all_of(seen.nodes, [&seen](const States& states) {
+        const NodeState& first = states.front();
+        return first.operational && first.members.size() == seen.nodes.size() && !first.quorate &&
+               std::ranges::none_of(states, &NodeState::quorate);
+    });
+}
+
 bool has_two_quorums(const Observation& seen, Duration at) {
     NodeMask writing = 0;
     for (const States& states : seen.nodes) {
@@ -142,6 +150,10 @@ std::optional<std::string> trouble_with(const Observation& seen) {
     if (seen.violation) {
         return "A guarantee of the cluster was violated: " + seen.violation->text;
     }
+    if (expects_too_many(seen)) {
+        return "The nodes form one ring, but it has no quorum even without a fault. The file "
+               "expects more votes than its nodes have.";
+    }
     if (!seen.formed) {
         return "The nodes never formed one writable ring on these links, even without a fault.";
     }
@@ -197,7 +209,7 @@ Failover failover_of(const Experiment& experiment, const Observation& seen) {
     const Interval after{experiment.timeline.front().at, seen.length};
     Failover failover{.before = service_during(seen, {{}, after.from}), .formed = seen.formed};
     failover.read_only = seen.nodes[rest.front()].back().read_only;
-    if (seen.violation) {
+    if (seen.violation || expects_too_many(seen)) {
         failover.violation = trouble_with(seen);
     } else if (seen.formed) {
         failover.new_ring = time_until_ring(seen, rest, after);

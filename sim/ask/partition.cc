@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "cfs/core/replica/replica.h"
 #include "sim/ask/picture.h"
 #include "sim/ask/reply.h"
 #include "sim/ask/words.h"
@@ -37,6 +38,7 @@ struct Partition {
     // From the end of the cut.
     std::optional<Duration> one_ring{};
     std::optional<Duration> all_writable{};
+    std::string read_only{};  // why the first node refuses writes when the run ends
     std::uint64_t seed = 0;
     std::optional<std::string> trouble{};
 };
@@ -81,12 +83,13 @@ Partition partition_of(const Experiment& experiment, const Observation& seen) {
     const Interval after{cut.until, seen.length};
     partition.all_writable = time_until_writable(seen, all, after);
     partition.one_ring = time_until_ring(seen, all, after);
+    partition.read_only = seen.nodes.front().back().read_only;
     partition.seed = experiment.seed;
     partition.trouble = trouble_with(seen);
     return partition;
 }
 
-std::string side_sentence(const Side& side) {
+std::string side_sentence(const Side& side, bool heals) {
     const std::string name = capitalised(side.name);
     if (!side.own_ring) {
         return name + (side.notices ? " has no ring of its own yet" : " has not noticed the cut") +
@@ -101,7 +104,8 @@ std::string side_sentence(const Side& side) {
     }
     const Duration more = side.unwritable - *side.writable;
     return name + " can write again " + duration_text(*side.writable) + " after the cut" +
-           (more > Duration{} ? ", and later pauses for " + duration_text(more) + '.' : ".");
+           (heals && more > Duration{} ? ", and later pauses for " + duration_text(more) + '.'
+                                       : ".");
 }
 
 void judge_partition(const Partition& partition, report::Answer& answer) {
@@ -127,7 +131,7 @@ void judge_partition(const Partition& partition, report::Answer& answer) {
     }
     answer.verdict = {headline};
     for (const Side& side : partition.sides) {
-        answer.verdict.push_back(side_sentence(side));
+        answer.verdict.push_back(side_sentence(side, partition.all_writable.has_value()));
     }
     if (partition.before.ring_changes > 0) {
         answer.grade = std::max(answer.grade, report::Grade::kWarning);
@@ -139,6 +143,10 @@ void judge_partition(const Partition& partition, report::Answer& answer) {
     } else {
         answer.grade = report::Grade::kBad;
         answer.verdict.emplace_back("The cluster has not healed when the run ends.");
+        if (partition.one_ring && partition.read_only == cfs::to_string(cfs::Obstacle::kConflict)) {
+            answer.verdict.emplace_back(
+                "Both sides have written, so the files stay read-only until you choose one.");
+        }
     }
 }
 
@@ -273,6 +281,7 @@ ReplyOrError run_partition(const std::vector<Experiment>& experiments, unsigned 
     answer.figures = partition_figures(runs[0]);
     judge_partition(runs[0], answer);
     judge_seeds(runs, answer);
+    judge_provider(first.cluster, answer);
     return make_reply(std::move(answer), partition_json(first, runs));
 }
 

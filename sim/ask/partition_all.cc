@@ -194,7 +194,7 @@ ReplyOrError ask_all_failures(const Setup& setup, unsigned jobs) {
     std::vector<std::vector<Incident>> timelines;
     const auto alone = [](const Incident& incident) { return std::vector{incident}; };
     std::ranges::transform(single_failures(cluster), std::back_inserter(timelines), alone);
-    std::ranges::move(isolations(cluster), std::back_inserter(timelines));
+    std::ranges::move(isolations(cluster, *splits), std::back_inserter(timelines));
     report::Answer answer;
     answer.title = "Every split and every single failure";
     answer.setup = setup_sentences(*base);
@@ -220,6 +220,7 @@ ReplyOrError ask_all_failures(const Setup& setup, unsigned jobs) {
     answer.sections = case_sections(cluster, cases);
     judge_cases(cases, answer);
     overrule(answer, trouble);
+    judge_provider(cluster, answer);
     return make_reply(std::move(answer), cases_json(*base, cases));
 }
 

@@ -92,10 +92,13 @@ std::string how_often(double a_year) {
     return "all the time";
 }
 
-// A corosync or an older totemd in the ring leaves it to Totem's own timers.
+// A corosync or an older totemd in the ring leaves it to Totem's own timers. A quorum device takes
+// as long as ever.
 Duration mixed_failover(const Candidate& candidate) {
     const auto timers = candidate.experiment.cluster.timers();
-    return milliseconds{timers.token} + milliseconds{timers.consensus};
+    const Duration device =
+        candidate.waits_for_device() ? candidate.one.writable.value_or(Duration{}) : Duration{};
+    return std::max<Duration>(milliseconds{timers.token} + milliseconds{timers.consensus}, device);
 }
 
 report::Section comparison_section(const Plan& plan) {
@@ -174,7 +177,8 @@ report::Section recommendation_section(const Plan& plan) {
             (loss == 0 ? "the links lose nothing, so the default is enough."
                        : lossy + ". " +
                              (mixed_failures_a_year(plan.recommended.experiment.cluster.timers(),
-                                                    plan.rotation) < 1
+                                                    plan.rotation) < 1 &&
+                                      plan.recommended.false_failures < 1
                                   ? "With these, that breaks the ring less than once a year, even "
                                     "with a corosync in it."
                                   : "More would only lengthen the failover."))};

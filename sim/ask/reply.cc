@@ -89,6 +89,17 @@ void overrule(report::Answer& answer, const std::optional<std::string>& trouble)
     }
 }
 
+void judge_provider(const Cluster& cluster, report::Answer& answer) {
+    if (cluster.without_provider) {
+        answer.grade = report::Grade::kBad;
+        answer.verdict.insert(
+            answer.verdict.begin(),
+            "The file names no quorum provider, so every side of a split has quorum. The rest "
+            "holds "
+            "once its section quorum has the line 'provider: corosync_votequorum'.");
+    }
+}
+
 Reply make_reply(report::Answer answer, Json json) {
     constexpr std::array<const char*, 3> kGrades{"good", "warning", "bad"};
     json["grade"] = kGrades.at(static_cast<std::size_t>(answer.grade));

@@ -25,6 +25,8 @@ using Json = nlohmann::ordered_json;
 
 // A run that was in trouble (trouble_with) replaces whatever verdict the answer had.
 void overrule(report::Answer& answer, const std::optional<std::string>& trouble);
+// For an answer about who has quorum after a split.
+void judge_provider(const Cluster& cluster, report::Answer& answer);
 // Adds the answer's verdict to the JSON.
 [[nodiscard]] Reply make_reply(report::Answer answer, Json json);
 

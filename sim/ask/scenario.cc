@@ -111,23 +111,29 @@ Duration time_unwritable(const Observation& seen, const NodeList& nodes) {
     return time_without(seen, nodes, {{}, seen.length}, &NodeState::writable);
 }
 
-// Nodes that went through the same rings share a row.
+std::vector<std::uint64_t> rings_of(const Observation& seen, std::uint32_t node) {
+    std::vector<std::uint64_t> rings;
+    for (const NodeState& state : seen.nodes[node]) {
+        rings.push_back(state.ring);
+    }
+    rings.erase(std::unique(rings.begin(), rings.end()), rings.end());
+    return rings;
+}
+
+// They went through the same rings, and could not write at about the same times.
+bool fared_alike(const Observation& seen, std::uint32_t a, std::uint32_t b) {
+    const Duration least = std::min(time_unwritable(seen, {a}), time_unwritable(seen, {b}));
+    return rings_of(seen, a) == rings_of(seen, b) &&
+           time_unwritable(seen, {a, b}) <= least + least / 10 + std::chrono::milliseconds{100};
+}
+
 report::Section outages_section(const Experiment& experiment, const Observation& seen) {
-    std::map<std::vector<std::uint64_t>, NodeList> by_rings;
-    for (const std::uint32_t node : experiment.cluster.everybody()) {
-        std::vector<std::uint64_t> rings;
-        for (const NodeState& state : seen.nodes[node]) {
-            rings.push_back(state.ring);
-        }
-        rings.erase(std::unique(rings.begin(), rings.end()), rings.end());
-        by_rings[rings].push_back(node);
-    }
     std::vector<NodeList> groups;
-    groups.reserve(by_rings.size());
-    for (const auto& each : by_rings) {
-        groups.push_back(each.second);
+    for (const std::uint32_t node : experiment.cluster.everybody()) {
+        const auto group = std::ranges::find_if(
+            groups, [&](const NodeList& each) { return fared_alike(seen, each.front(), node); });
+        (group == groups.end() ? groups.emplace_back() : *group).push_back(node);
     }
-    std::ranges::sort(groups);
     report::Section section{.heading = "Over the whole " + duration_text(seen.length),
                             .table = {{"nodes", "without quorum", "cannot write"}, {}, 1}};
     const auto text = [](Duration time) {

@@ -58,6 +58,11 @@ void add_nodes(const config::ClusterConfig& file, Cluster& cluster) {
 // The error is for a value with which corosync-qdevice would not start.
 std::optional<std::string> read_device_net(const config::ClusterConfig& file, DeviceNet& device) {
     if (const config::Key* const key = file.find("quorum.device.net.algorithm")) {
+        if (key->text != "ffsplit" && key->text != "lms" && key->text != "2nodelms" &&
+            key->text != "test") {
+            return file.file + ":" + std::to_string(key->line) +
+                   ": algorithm must be ffsplit, lms or 2nodelms";
+        }
         device.ffsplit = key->text == "ffsplit";
     }
     if (const config::Key* const key =
@@ -200,6 +205,7 @@ totem::Result<Cluster, std::string> load_cluster(const std::string& path) {
         .totem = file.totem, .quorum = file.quorum, .old_member_list = file.nodes_are_members};
     cluster.networks = file.networks.empty() ? cluster.networks : file.networks;
     cluster.totem.key.clear();
+    cluster.without_provider = file.quorum.provider.empty();
     add_nodes(file, cluster);
     if (file.totem.transport == config::Transport::kKnet) {
         cluster.totem.netmtu = std::min(file.totem.netmtu, config::TotemConfig{}.netmtu);

@@ -38,6 +38,7 @@ struct Cluster {
     DeviceNet device{};
     bool old_member_list =
         false;  // the file has no nodelist, so token does not grow with the nodes
+    bool without_provider = false;  // the file names none; votequorum is simulated all the same
     // Sentences for the user: where the simulation differs from what the file asks for.
     std::vector<std::string> notes{};
 

@@ -5,6 +5,7 @@
 
 #include "sim/experiment/cluster_tables.h"
 #include "sim/experiment/timeline_tables.h"
+#include "sim/scenario/scenario.h"
 #include "sim/scenario/toml_table.h"
 #include "sim/scenario/units.h"
 
@@ -118,6 +119,11 @@ bool is_experiment_file(const std::string& path) {
     };
     if (has_any({"profile", "layer", "link_layer"}) || any_fault_has("at_us")) {
         return false;
+    }
+    // What has only keys of both formats is a seed file, as in the releases, if it can be one.
+    if (root.has("nodes") && !has_any({"seconds", "fault", "lasting_cut"}) &&
+        !load_scenario(path)) {
+        return true;
     }
     return has_any({"title", "length", "config", "sites", "totem", "hardware", "link", "workload",
                     "expect"}) ||

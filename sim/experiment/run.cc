@@ -156,6 +156,7 @@ Observation ExperimentRun::run(const RunHooks& hooks) {
     observation_.length = now_ - started;
     observation_.nodes = states_->take();
     samples_->finish(now_, observation_);
+    discount_failed_writes(observation_);
     for (const Incident& incident : experiment_->timeline) {
         observation_.spans.push_back(span_of(incident, *experiment_));
     }

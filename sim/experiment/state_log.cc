@@ -1,6 +1,10 @@
 #include "sim/experiment/state_log.h"
 
 #include <algorithm>
+#include <chrono>
+#include <functional>
+#include <iterator>
+#include <utility>
 
 #include "sim/experiment/setup.h"
 
@@ -25,7 +29,43 @@ const char* refusal_of(const SimNode& node, bool quorate) {
     return takes ? "" : cfs::to_string(obstacle);
 }
 
+using States = std::vector<NodeState>;
+
+// The state that begins at `at`, which is inserted if none does.
+States::iterator split_at(States& states, Duration at) {
+    const auto next = std::ranges::upper_bound(states, at, {}, &NodeState::at);
+    NodeState state = *std::prev(next);
+    return std::exchange(state.at, at) == at ? std::prev(next) : states.insert(next, state);
+}
+
+bool writable_throughout(const States& states, const WriteSample& write) {
+    const auto first = std::ranges::upper_bound(states, write.at, {}, &NodeState::at);
+    const auto last =
+        std::ranges::upper_bound(states, write.at + write.latency, {}, &NodeState::at);
+    return std::all_of(std::prev(first), last, std::mem_fn(&NodeState::writable));
+}
+
 }  // namespace
+
+void discount_failed_writes(Observation& seen) {
+    std::vector<WriteSample> unexplained;
+    std::ranges::copy_if(seen.failed_writes, std::back_inserter(unexplained),
+                         [&seen](const WriteSample& write) {
+                             return write.latency >= std::chrono::seconds{1} &&
+                                    writable_throughout(seen.nodes[write.node], write);
+                         });
+    for (const WriteSample& write : unexplained) {
+        States& states = seen.nodes[write.node];
+        const Duration until = write.at + write.latency;
+        if (until < seen.length) {
+            split_at(states, until);
+        }
+        for (auto state = split_at(states, write.at); state != states.end() && state->at < until;
+             ++state) {
+            state->writable = false;
+        }
+    }
+}
 
 StateLog::StateLog(Findings& findings, const SimNodes& nodes, const PacketNetwork& network)
     : Checker("states", findings),

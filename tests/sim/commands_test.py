@@ -156,6 +156,8 @@ class Files(SimulatorTest):
             self.assertEqual([side["nodes"] for side in sides if side["keeps_quorum"]], [[winner]], net)
         self.write("corosync.conf", with_device("tie_breaker: last"))
         self.refused(self.SPLIT, "tie_breaker must be lowest, highest or a node id")
+        self.write("corosync.conf", with_device("algorithm: fsplit"))
+        self.refused(self.SPLIT, "algorithm must be ffsplit, lms or 2nodelms")
 
     def test_what_is_left_out_is_named(self):
         text = with_device("algorithm: 2nodelms", "master_wins: 1\nheuristics {\nmode: on\nexec_ping: /bin/true\n}")
@@ -176,9 +178,33 @@ class Files(SimulatorTest):
         self.assertEqual(answer["grade"], "warning")
         self.assertNotIn("never", " ".join(answer["verdict"]))
 
+    def test_so_does_a_half(self):
+        device = "device {\nmodel: net\nvotes: 1\nnet {\nhost: 10.0.0.9\n}\n}"
+        self.write("corosync.conf", conf(list("abcd"), totem="transport: udpu", quorum=device))
+        cases = self.json("partition --config corosync.conf --all")["cases"]
+        self.assertIn("a, b loses the others and the device", [case["name"] for case in cases if case["overlap_s"]])
+
+    def test_a_file_without_a_provider_gets_no_all_clear(self):
+        self.write("corosync.conf", conf(list("abc")).replace("provider:", "provder:"))
+        for command in (self.SPLIT + " --for 8s", "partition --config corosync.conf --all"):
+            self.assertIn("every side of a split has quorum", self.json(command, 1)["verdict"][0])
+
+    def test_votes_that_are_never_there_are_named(self):
+        self.write("corosync.conf", conf(list("abc"), quorum="expected_votes: 5\nwait_for_all: 1"))
+        for command in (self.SPLIT + " --for 1s", "plan --config corosync.conf"):
+            self.assertIn("expects more votes than its nodes have", self.json(command, 1)["verdict"][0])
+
+    def test_two_nodes_that_both_wrote_need_a_choice(self):
+        self.write("corosync.conf", conf(["a", "b"], totem="transport: udpu", quorum="two_node: 1"))
+        verdict = " ".join(self.json(self.SPLIT + " --for 15s", 1)["verdict"])
+        self.assertIn("until you choose", verdict)
+        self.assertNotIn("later pauses", verdict)
+
     def test_a_plan_names_the_device_when_that_is_too_slow(self):
         self.write("corosync.conf", with_device())
-        self.assertAlmostEqual(self.json("plan --config corosync.conf")["present"]["failover_s"], 8, delta=0.5)
+        present = self.json("plan --config corosync.conf")["present"]
+        self.assertAlmostEqual(present["failover_s"], 8, delta=0.5)
+        self.assertGreaterEqual(present["mixed_failover_s"], present["failover_s"])
         verdict = self.json("plan --config corosync.conf --watchdog 15s", 1)["verdict"][-1]
         self.assertIn("Lower quorum.device.timeout", verdict)
         self.assertNotIn("links", verdict)
@@ -276,6 +302,23 @@ class Output(SimulatorTest):
             self.write("cut.toml",
                        'nodes = 3\nlength = "6s"\n[[fault]]\nkind = "partition"\nat = "1s"\nsides = ' + sides)
             self.assertEqual(re.findall("quorum lost: (.*)", self.text("run cut.toml")), [loser])
+
+    def test_only_who_cannot_write_is_listed(self):
+        self.write("full.toml",
+                   'nodes = 3\nlength = "9s"\n[[fault]]\nkind = "disk-full"\nat = "1s"\nnodes = 3')
+        self.assertRegex(self.text("run full.toml"), r"node1, node2 +never +(never|[\d.]+ ms)\n +node3 +never +[\d.]+ s")
+
+    def test_writes_that_time_out_are_not_writable(self):
+        self.write("slow.toml", 'nodes = 3\nlength = "30s"\n[[fault]]\nkind = "slow-disk"\nat = "5s"\n'
+                   'nodes = [1, 2]\nsync = "30s"\n[[expect]]\nthat = "writable"')
+        for node in self.json("run slow.toml", 1)["runs"][0]["nodes"]:
+            self.assertGreater(node["unwritable_s"], 10)
+
+    def test_a_short_file_that_is_no_seed_file_is_a_scenario(self):
+        self.write("device.toml", 'nodes = 2\n[quorum]\ndevice = "ffsplit"')
+        self.assertIn("No guarantee of the cluster was violated", self.text("run device.toml"))
+        self.write("typo.toml", 'nodes = 3\nlenght = "20s"')
+        self.refused("run typo.toml", "length")
 
     def test_quorum_is_listed_when_it_comes(self):
         self.write("expected.toml", SCENARIO % "10s" + '[[fault]]\nkind = "expected-votes"\nnodes = [3]\nvotes = 1\n'
