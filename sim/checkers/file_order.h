@@ -24,7 +24,7 @@ class FileOrder : public Checker {
     }
     void on(const FileStatus& event) override {
         Shown& shown = shown_[event.where.node];
-        shown.back = shown.back || event.status->obstacle == cfs::Obstacle::kNone;
+        shown.back = shown.back || event.status->epoch != 0;
     }
     void on(const FileApplied& event) override {
         const FileLedger::Wish* const wish =
@@ -80,7 +80,7 @@ class FileOrder : public Checker {
         std::uint64_t life = 0;
         FileLedger::Ref place = FileLedger::kRoot;
         bool reloaded = false;
-        bool back = false;  // writable since then
+        bool back = false;  // in an open epoch since then
     };
     const FileLedger* ledger_;
     std::vector<Shown> shown_;
