@@ -186,7 +186,13 @@ void FileLedger::commit(Ref ref, const FileAnswered& event) {
 }
 
 bool FileLedger::may_lack(Ref state, Ref acknowledged) const {
-    const auto must_stay = [this, parted = fork(state, acknowledged)](Ref ref) {
+    const Ref parted = fork(state, acknowledged);
+    // New votes may have made another cluster the majority. S22 judges that when the two meet.
+    if (parted == kRoot && begins_with_override(state) &&
+        !votes_at(kRoot, state).same_votes(step(state).quorum)) {
+        return true;
+    }
+    const auto must_stay = [this, parted](Ref ref) {
         return step(ref).write && committed(ref, parted) && former_holders(ref) == 0 &&
                !rejected(ref);
     };
@@ -209,6 +215,11 @@ FileQuorum FileLedger::votes_at(Ref fork, Ref own) const {
     return quorum;
 }
 
+bool FileLedger::begins_with_override(Ref ref) const {
+    const Step& first = step(step(ref).first);
+    return first.overridden || first.founded_by_override;
+}
+
 // New votes after an override make a side a majority for itself, but not against the other side.
 bool FileLedger::may_go_on_without(std::uint32_t node, Ref state, Ref acknowledged) const {
     const FileQuorum then = votes_at(fork(state, acknowledged), state);
@@ -220,10 +231,9 @@ bool FileLedger::may_go_on_without(std::uint32_t node, Ref state, Ref acknowledg
 
 bool FileLedger::committed(Ref ref, Ref fork) const {
     const FileQuorum then = votes_at(fork, ref);
-    const Step& first = step(step(ref).first);
-    const bool own_cluster = fork == kRoot && !first.overridden && !first.founded_by_override;
-    return step(ref).committed && (then.same_votes(step(ref).quorum) || own_cluster ||
-                                   then.majority(step(ref).quorum.group));
+    return step(ref).committed &&
+           (then.same_votes(step(ref).quorum) || (fork == kRoot && !begins_with_override(ref)) ||
+            then.majority(step(ref).quorum.group));
 }
 
 bool FileLedger::rejected(Ref ref) const {

@@ -168,6 +168,7 @@ class FileLedger {
     [[nodiscard]] NodeMask voters(const FileQuorum& quorum) const;
     // In force where the history of `own` parted from another at `fork`.
     [[nodiscard]] FileQuorum votes_at(Ref fork, Ref own) const;
+    [[nodiscard]] bool begins_with_override(Ref ref) const;  // its history
     Ref put(const FilePlace& before, const FilePlace& after);
     Ref known(const FilePlace& place);
     Epoch& begin(const cfs::Position& position, Ref parent);
