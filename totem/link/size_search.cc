@@ -21,6 +21,7 @@ void SizeSearch::on_missed(ProbeSize size) {
     if ((wanted_ == 0 && relied_on) || (size.full && size.bytes < wanted_)) {
         wanted_ = size.bytes;
         misses_ = 0;
+        bisecting_ = false;
     }
     if (size.bytes != wanted_) {
         return;
@@ -29,7 +30,7 @@ void SizeSearch::on_missed(ProbeSize size) {
     if (relied_on && misses_ >= kMissesForLimit) {
         limit_ = kFloor;
     }
-    if (misses_ >= (relied_on ? kMissesForProof : kMissesInSearch)) {
+    if (misses_ >= (bisecting_ ? kMissesInSearch : kMissesForProof)) {
         too_large_ = size.bytes;
         bisect();
     }
@@ -37,7 +38,8 @@ void SizeSearch::on_missed(ProbeSize size) {
 
 void SizeSearch::bisect() {
     misses_ = 0;
-    if (limit_ != 0 && too_large_ > limit_ + 1) {
+    bisecting_ = limit_ != 0 && too_large_ > limit_ + 1;
+    if (bisecting_) {
         wanted_ = static_cast<std::uint16_t>((limit_ + too_large_) / 2);
         return;
     }

@@ -38,6 +38,7 @@ class SizeSearch {
     std::uint16_t wanted_ = 0;
     std::uint16_t proven_ = 0;
     int misses_ = 0;  // of wanted_
+    bool bisecting_ = false;
 };
 
 }  // namespace totem::link

@@ -215,5 +215,18 @@ TEST(Health, AMulticastFaultDuringAHoldDownIsNotReportedAsADeadPath) {
     EXPECT_EQ(fabric.path(1, 2, 1).state, PathState::kUp);
 }
 
+TEST(SizeSearch, SixLostProbesProveALimitAndFourEachSizeOfTheSearch) {
+    totem::link::SizeSearch search;
+    const auto misses_until_next_size = [&search](totem::link::ProbeSize size) {
+        int misses = 0;
+        for (; misses == 0 || search.wanted() == size.bytes; ++misses) {
+            search.on_missed(size);
+        }
+        return misses;
+    };
+    EXPECT_EQ(misses_until_next_size({.bytes = 1400, .full = true}), 6);
+    EXPECT_EQ(misses_until_next_size({.bytes = search.wanted(), .full = false}), 4);
+}
+
 }  // namespace
 }  // namespace link_test
