@@ -29,6 +29,10 @@ void InstallTimer::look(Instant now, const TreeView& tree, NodeId self, bool ren
         return;
     }
     changed_in_ = TOTEM_MUTANT(file_installed_before_durable) ? 0 : tree.version();
+    // The host's file may be that of a discarded history, and would split the ring again.
+    if (reload_at_ && content != seen_content_) {
+        reload_at_ = now + kStillOldAfter;
+    }
     seen_version_ = version;
     seen_content_ = content;
     mine_ = entry && !first && entry->writer == self;
@@ -36,10 +40,6 @@ void InstallTimer::look(Instant now, const TreeView& tree, NodeId self, bool ren
     waiting_ = entry && entry->content.size() != 0 ? entry : nullptr;
     const bool complete = first || renamed || TOTEM_MUTANT(half_written_file_installed);
     copy_at_ = waiting_ ? std::optional(complete ? now : now + kUnchangedFor) : std::nullopt;
-    // The host's file may be that of a discarded history, and would split the ring again.
-    if (reload_at_) {
-        reload_at_ = now + kStillOldAfter;
-    }
 }
 
 std::optional<std::string> InstallTimer::take_copy(Instant now) {
