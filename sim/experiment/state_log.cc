@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <functional>
 #include <iterator>
 #include <utility>
 
@@ -38,23 +37,13 @@ States::iterator split_at(States& states, Duration at) {
     return std::exchange(state.at, at) == at ? std::prev(next) : states.insert(next, state);
 }
 
-bool writable_throughout(const States& states, const WriteSample& write) {
-    const auto first = std::ranges::upper_bound(states, write.at, {}, &NodeState::at);
-    const auto last =
-        std::ranges::upper_bound(states, write.at + write.latency, {}, &NodeState::at);
-    return std::all_of(std::prev(first), last, std::mem_fn(&NodeState::writable));
-}
-
 }  // namespace
 
 void discount_failed_writes(Observation& seen) {
-    std::vector<WriteSample> unexplained;
-    std::ranges::copy_if(seen.failed_writes, std::back_inserter(unexplained),
-                         [&seen](const WriteSample& write) {
-                             return write.latency >= std::chrono::seconds{1} &&
-                                    writable_throughout(seen.nodes[write.node], write);
-                         });
-    for (const WriteSample& write : unexplained) {
+    for (const WriteSample& write : seen.failed_writes) {
+        if (write.latency < std::chrono::seconds{1}) {
+            continue;  // it was refused, and the states say why
+        }
         States& states = seen.nodes[write.node];
         const Duration until = write.at + write.latency;
         if (until < seen.length) {
