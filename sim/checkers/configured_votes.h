@@ -5,6 +5,7 @@
 #pragma once
 
 #include <algorithm>
+#include <set>
 #include <vector>
 
 #include "sim/model/quorum_rules.h"
@@ -22,8 +23,9 @@ class ConfiguredVotes {
 
     void on(const ConfigLoaded& event) {
         ClusterConfig& loaded = configs_[event.where.node];
-        large_edit_ = large_edit_ || (event.config.version == loaded.version + 1 &&
-                                      votes_moved(loaded, event.config) > 1);
+        if (event.config.version == loaded.version + 1 && votes_moved(loaded, event.config) > 1) {
+            large_edits_.insert(event.config.version);
+        }
         loaded = event.config;
         edited_ = edited_ || event.config.version > 1;
         highest_total_ = std::max(highest_total_, event.config.total());
@@ -48,8 +50,11 @@ class ConfiguredVotes {
     [[nodiscard]] bool allow_two_sides(std::uint32_t a, std::uint32_t b) const {
         const ClusterConfig& own = of(a);
         const ClusterConfig& theirs = of(b);
+        const auto [older, newer] = std::minmax(own.version, theirs.version);
+        // Two edits of one version have missed each other.
+        const auto missed = large_edits_.lower_bound(std::min(older + 1, newer));
         return ((own.rival || theirs.rival) && !own.same_votes(theirs)) ||
-               (large_edit_ && votes_moved(own, theirs) > 1);
+               (missed != large_edits_.end() && *missed <= newer && votes_moved(own, theirs) > 1);
     }
 
   private:
@@ -69,7 +74,7 @@ class ConfiguredVotes {
     Votes least_;
     std::uint32_t highest_total_;
     bool edited_ = false;
-    bool large_edit_ = false;  // one edit has moved more than one vote
+    std::set<std::uint32_t> large_edits_;  // the versions that moved more than one vote
 };
 
 }  // namespace sim

@@ -2,6 +2,7 @@
 // putting a tail aside (properties.md section 7).
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <vector>
 
@@ -65,7 +66,8 @@ class FileOrder : public Checker {
         Shown& shown = shown_[event.where.node];
         const auto place = ledger_->find(event.place);
         // What the disk had no room for, and nobody else had stored, the others go on without.
-        const bool other = shown.reloaded && shown.back && place;
+        const bool other =
+            shown.reloaded && shown.back && place && !drops_committed(shown.place, *place);
         if (!place || !(other || ledger_->follows(*place, shown.place))) {
             violate(event.where, "S4",
                     "caller " + std::to_string(event.caller) + " sees " + text(event.place) +
@@ -82,6 +84,13 @@ class FileOrder : public Checker {
         bool reloaded = false;
         bool back = false;  // in an open epoch since then
     };
+    [[nodiscard]] bool drops_committed(FileLedger::Ref before, FileLedger::Ref after) const {
+        return ledger_->trusted() &&
+               std::ranges::any_of(ledger_->side(before, after), [this](FileLedger::Ref ref) {
+                   return ledger_->step(ref).write && ledger_->step(ref).committed;
+               });
+    }
+
     const FileLedger* ledger_;
     std::vector<Shown> shown_;
 };

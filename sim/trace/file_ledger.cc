@@ -187,7 +187,7 @@ void FileLedger::commit(Ref ref, const FileAnswered& event) {
 
 bool FileLedger::may_lack(Ref state, Ref acknowledged) const {
     const Ref parted = fork(state, acknowledged);
-    // New votes may have made another cluster the majority. S22 judges that when the two meet.
+    // New votes may have made another cluster the majority. The files that lose are saved (S21).
     if (parted == kRoot && begins_with_override(state) &&
         !votes_at(kRoot, state).same_votes(step(state).quorum)) {
         return true;
