@@ -100,7 +100,9 @@ void Components::follow_change(Instant at) {
     // A heartbeat from before the change can be echoed after it. If a link reverses direction, that
     // cannot be told from a moment in which it worked both ways.
     Graph both = std::exchange(graph_before_, graph_);
+    Graph lasting = both;
     std::ranges::transform(both, graph_, both.begin(), std::bit_or{});
+    std::ranges::transform(lasting, graph_, lasting.begin(), std::bit_and{});
     const auto within_settled = [](NodeMask now, NodeMask before) { return (now & ~before) == 0; };
     const bool split =
         std::ranges::equal(components_of(both, alive_ & ~paused_), settled_, within_settled);
@@ -110,7 +112,9 @@ void Components::follow_change(Instant at) {
     if (since_ == Since::kNothing && as_settled && near) {
         return;
     }
-    const bool fast = options_.networks.detection.count() != 0 && withdrawn_ == 0 && near;
+    // A part that only a new link holds together may split first, and then has to merge.
+    const bool fast = options_.networks.detection.count() != 0 && withdrawn_ == 0 && near &&
+                      components_of(lasting, alive_ & ~paused_) == components_;
     if (since_ == Since::kNothing && split && fast) {
         since_ = Since::kSplit;
     } else {
