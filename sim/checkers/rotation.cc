@@ -192,6 +192,8 @@ void Rotation::on(const TokenSent& event) {
     member.answered.clear();
     member.backlog += token.backlog - ring.last.backlog;
     ring.cancelled = ring.cancelled && ring.started && token.seq == ring.last.seq;
+    // The representative may have crashed in the step in which it let the token go.
+    ring.held = ring.held && token.seq == ring.last.seq;
     ring.last = token;
     ring.started = true;
 }
