@@ -21,11 +21,12 @@ class FileOrder : public Checker {
     void on(const FilesStarted& event) override {
         Shown& shown = shown_[event.where.node];
         const bool again = shown.life == event.where.life;
-        shown = {event.where.life, again ? shown.place : FileLedger::kRoot, again, false};
+        shown = {event.where.life, again ? shown.place : FileLedger::kRoot, again};
     }
     void on(const FileStatus& event) override {
         Shown& shown = shown_[event.where.node];
-        shown.back = shown.back || event.status->epoch != 0;
+        shown.in_epoch = shown.in_epoch || event.status->epoch != 0;
+        shown.back = shown.back || event.status->obstacle == cfs::Obstacle::kNone;
     }
     void on(const FileApplied& event) override {
         const FileLedger::Wish* const wish =
@@ -66,8 +67,9 @@ class FileOrder : public Checker {
         Shown& shown = shown_[event.where.node];
         const auto place = ledger_->find(event.place);
         // What the disk had no room for, and nobody else had stored, the others go on without.
-        const bool other =
-            shown.reloaded && shown.back && place && !drops_committed(shown.place, *place);
+        const bool other = shown.reloaded && shown.in_epoch && place &&
+                           (!drops_committed(shown.place, *place) ||
+                            ledger_->may_go_on_without(event.where.node, *place, shown.place));
         if (!place || !(other || ledger_->follows(*place, shown.place))) {
             violate(event.where, "S4",
                     "caller " + std::to_string(event.caller) + " sees " + text(event.place) +
@@ -82,7 +84,8 @@ class FileOrder : public Checker {
         std::uint64_t life = 0;
         FileLedger::Ref place = FileLedger::kRoot;
         bool reloaded = false;
-        bool back = false;  // in an open epoch since then
+        bool in_epoch = false;  // since then
+        bool back = false;      // writable since then
     };
     [[nodiscard]] bool drops_committed(FileLedger::Ref before, FileLedger::Ref after) const {
         return ledger_->trusted() &&
