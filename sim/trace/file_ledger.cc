@@ -224,9 +224,14 @@ bool FileLedger::begins_with_override(Ref ref) const {
 bool FileLedger::may_go_on_without(std::uint32_t node, Ref state, Ref acknowledged) const {
     const FileQuorum then = votes_at(fork(state, acknowledged), state);
     const FileQuorum& now = replicas_.at(node).quorum;
+    const auto took_override = [&] {
+        return std::ranges::any_of(side(state, acknowledged),
+                                   [this](Ref ref) { return step(ref).overridden; });
+    };
+    // The half with the tie-break node has no quorum on its ring, so it may need an override too.
     return overrides(node) || may_lack(state, acknowledged) ||
            (parted_by_override(state, acknowledged) && !then.same_votes(now) &&
-            !then.majority(voters(now)));
+            (!then.majority(voters(now)) || (then.half(voters(now)) && took_override())));
 }
 
 bool FileLedger::committed(Ref ref, Ref fork) const {
