@@ -313,11 +313,15 @@ bool Peer::has_news() const {
     return false;
 }
 
+// One burst makes no path faulty, however much it has lost. A host that was paused has such a gap
+// where its sockets were full.
 bool Peer::lossy_everywhere() const {
-    constexpr std::uint8_t kHeavyLossPercent = 45;
-    return reachable() && std::ranges::all_of(paths_, [](const Path& path) {
-               return !path.at_peer || std::max(path.unicast.loss_percent(),
-                                                path.out.loss_percent) >= kHeavyLossPercent;
+    const auto heavy = [](Fault fault, std::uint8_t loss_percent) {
+        return fault != Fault::kNone && loss_percent >= 45;
+    };
+    return reachable() && std::ranges::all_of(paths_, [&heavy](const Path& path) {
+               return !path.at_peer || heavy(path.unicast.fault(), path.unicast.loss_percent()) ||
+                      heavy(path.out.fault, path.out.loss_percent);
            });
 }
 
