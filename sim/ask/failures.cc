@@ -1,6 +1,7 @@
 #include "sim/ask/failures.h"
 
 #include <algorithm>
+#include <iterator>
 #include <sstream>
 #include <string>
 #include <utility>
@@ -133,13 +134,12 @@ std::vector<std::vector<Incident>> isolations(const Cluster& cluster,
     for (const NodeList& kind : interchangeable(cluster)) {
         sides.push_back({kind.front()});
     }
+    const auto is_new = [&sides](const NodeList& half) {
+        return std::ranges::count(sides, half) == 0;
+    };
     for (const Incident& split : splits) {
         if (votes_of(cluster, split.sides[0]) == votes_of(cluster, split.sides[1])) {
-            for (const NodeList& half : split.sides) {
-                if (std::ranges::count(sides, half) == 0) {
-                    sides.push_back(half);
-                }
-            }
+            std::ranges::copy_if(split.sides, std::back_inserter(sides), is_new);
         }
     }
     std::vector<std::vector<Incident>> all;

@@ -306,7 +306,8 @@ class Output(SimulatorTest):
     def test_only_who_cannot_write_is_listed(self):
         self.write("full.toml",
                    'nodes = 3\nlength = "9s"\n[[fault]]\nkind = "disk-full"\nat = "1s"\nnodes = 3')
-        self.assertRegex(self.text("run full.toml"), r"node1, node2 +never +(never|[\d.]+ ms)\n +node3 +never +[\d.]+ s")
+        self.assertRegex(self.text("run full.toml"),
+                         r"node1, node2 +never +(never|[\d.]+ ms)\n +node3 +never +[\d.]+ s")
 
     def test_writes_that_time_out_are_not_writable(self):
         self.write("slow.toml", 'nodes = 3\nlength = "30s"\n[[fault]]\nkind = "slow-disk"\nat = "5s"\n'
