@@ -47,7 +47,7 @@ quorate_shell(sim_machines
     cluster/administrator.cc cluster/arbiter.cc cluster/fault_injector.cc cluster/quorum_device.cc
     cluster/record_traps.cc cluster/config_editor.cc cluster/config_repair.cc
     node/config_host.cc node/config_text.cc node/tree_config.cc
-    DEPENDS sim_model cfs_config totem_change totem_rejoin totem_config totem_doors votequorum_doors totem_seal)
+    DEPENDS sim_model cfs_config reconfig_change reconfig_rejoin totem_config totem_doors votequorum_doors totem_seal)
 sim_hide(sim_machines checkers ${runner_folders})
 
 quorate_shell(sim_checkers
@@ -71,7 +71,7 @@ quorate_shell(quorate_sim
     experiment/cluster.cc experiment/cluster_tables.cc experiment/descriptions.cc experiment/expectations.cc
     experiment/experiment_file.cc experiment/limits.cc experiment/narration.cc experiment/omissions.cc experiment/run.cc experiment/setup.cc
     experiment/state_log.cc experiment/steady_load.cc experiment/timeline.cc experiment/timeline_tables.cc
-    DEPENDS sim_machines sim_checkers totem_diagnosis Threads::Threads)
+    DEPENDS sim_machines sim_checkers health_core Threads::Threads)
 target_compile_definitions(quorate_sim PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 
 add_subdirectory(report)

@@ -11,10 +11,10 @@
 #include <boost/asio/post.hpp>
 #include <fmt/format.h>
 
+#include "reconfig/rejoin/ring_state.h"
 #include "totem/core/stats.h"
 #include "totem/process/last_words.h"
 #include "totem/process/read_file.h"
-#include "totem/rejoin/ring_state.h"
 #include "totemd/exit_codes.h"
 #include "totemd/ipc_services.h"
 #include "totemd/link_config.h"

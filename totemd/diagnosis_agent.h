@@ -1,4 +1,4 @@
-// DiagnosisAgent: runs the cores of totem/diagnosis in the daemon. It gives them the clocks and the
+// DiagnosisAgent: runs the cores of health/ in the daemon. It gives them the clocks and the
 // state of the stack, keeps the records file, and fills the keys that `pvecm explain` reads.
 #pragma once
 
@@ -10,11 +10,11 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
 
-#include "totem/diagnosis/exchange.h"
-#include "totem/diagnosis/recorder.h"
+#include "health/exchange.h"
+#include "health/recorder.h"
+#include "reconfig/rejoin/reconciler.h"
 #include "totem/net/packet_seal.h"
 #include "totem/process/log.h"
-#include "totem/rejoin/reconciler.h"
 #include "totemd/services.h"
 #include "totemd/state/records_store.h"
 

@@ -6,8 +6,8 @@
 #include <optional>
 #include <string>
 
+#include "reconfig/rejoin/setup.h"
 #include "totem/core/result.h"
-#include "totem/rejoin/setup.h"
 #include "totemd/configuration.h"
 #include "totemd/options.h"
 

@@ -9,11 +9,11 @@
 #include <boost/asio/post.hpp>
 #include <fmt/format.h>
 
+#include "reconfig/rejoin/confirmation.h"
+#include "reconfig/rejoin/ring_state.h"
 #include "totem/config/quorum_check.h"
 #include "totem/process/process.h"
 #include "totem/process/read_file.h"
-#include "totem/rejoin/confirmation.h"
-#include "totem/rejoin/ring_state.h"
 #include "totemd/driver.h"
 #include "totemd/link_config.h"
 #include "totemd/preflight.h"

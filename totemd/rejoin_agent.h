@@ -1,4 +1,4 @@
-// RejoinAgent: runs the Reconciler of totem/rejoin in the daemon. It takes its datagrams off the
+// RejoinAgent: runs the Reconciler of reconfig/rejoin in the daemon. It takes its datagrams off the
 // ring's sockets, keeps its record, and has a fetched corosync.conf installed by a thread.
 #pragma once
 
@@ -13,12 +13,12 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
 
+#include "reconfig/rejoin/reconciler.h"
 #include "totem/ipc/line_limit.h"
 #include "totem/net/datagram_seal.h"
 #include "totem/net/frame_transport.h"
 #include "totem/net/networks.h"
 #include "totem/process/log.h"
-#include "totem/rejoin/reconciler.h"
 #include "totemd/diagnosis_agent.h"
 #include "totemd/fetched_config.h"
 #include "totemd/services.h"

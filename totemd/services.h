@@ -12,6 +12,7 @@
 #include <span>
 #include <vector>
 
+#include "reconfig/rejoin/ring_state.h"
 #include "totem/api/cfg_door.h"
 #include "totem/api/cmap_door.h"
 #include "totem/api/cpg_door.h"
@@ -22,7 +23,6 @@
 #include "totem/group/facts.h"
 #include "totem/group/stack.h"
 #include "totem/ipc/access.h"
-#include "totem/rejoin/ring_state.h"
 #include "totemd/configuration.h"
 #include "votequorum/api/quorum_door.h"
 #include "votequorum/api/votequorum_door.h"

@@ -12,8 +12,8 @@
 #include <string_view>
 #include <vector>
 
+#include "health/write_watch.h"
 #include "totem/core/result.h"
-#include "totem/diagnosis/write_watch.h"
 
 namespace cfs::control {
 

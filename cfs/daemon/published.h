@@ -14,7 +14,7 @@
 
 #include "cfs/daemon/shared_status.h"
 #include "cfs/fuse/files.h"
-#include "totem/diagnosis/write_watch.h"
+#include "health/write_watch.h"
 
 namespace cfs {
 

@@ -7,7 +7,7 @@
 
 #include "pvecm/command.h"
 #include "pvecm/remote/remote_host.h"
-#include "totem/change/layout.h"
+#include "reconfig/change/layout.h"
 
 namespace pvecm {
 

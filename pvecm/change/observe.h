@@ -1,10 +1,10 @@
-// The inputs of totem/change, taken from a corosync.conf and from this node's daemons.
+// The inputs of reconfig/change, taken from a corosync.conf and from this node's daemons.
 #pragma once
 
 #include <string>
 
 #include "pvecm/command.h"
-#include "totem/change/rules.h"
+#include "reconfig/change/rules.h"
 #include "totem/config/cluster_config.h"
 
 namespace pvecm {

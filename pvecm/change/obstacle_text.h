@@ -5,7 +5,7 @@
 #include <string>
 
 #include "pvecm/command.h"
-#include "totem/change/change.h"
+#include "reconfig/change/change.h"
 
 namespace pvecm {
 

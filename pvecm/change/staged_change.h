@@ -1,5 +1,5 @@
 // StagedChange: how every command changes a running cluster. It holds the cluster's change lock,
-// observes the nodes, and does what totem/change/change.h decides.
+// observes the nodes, and does what reconfig/change/change.h decides.
 //
 //     StagedChange change{context, "delnode pve3"};
 //     auto draft = ConfigChange::begin(context);
@@ -19,7 +19,7 @@
 #include "pvecm/change/obstacle_text.h"
 #include "pvecm/cluster_lock.h"
 #include "pvecm/config_change.h"
-#include "totem/change/change.h"
+#include "reconfig/change/change.h"
 
 namespace pvecm {
 

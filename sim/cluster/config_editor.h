@@ -10,9 +10,9 @@
 #include <optional>
 #include <string>
 
+#include "reconfig/change/change.h"
 #include "sim/model/schedule.h"
 #include "sim/node/sim_node.h"
-#include "totem/change/change.h"
 
 namespace sim {
 

@@ -4,10 +4,10 @@
 #include <chrono>
 #include <utility>
 
+#include "reconfig/rejoin/confirmation.h"
 #include "sim/model/quorum_rules.h"
 #include "sim/model/random.h"
 #include "sim/node/config_text.h"
-#include "totem/rejoin/confirmation.h"
 
 namespace sim {
 

@@ -1,5 +1,5 @@
 // ConfigHost: a node's own corosync.conf on its own disk, and the part of totemd that hosts the
-// Reconciler of totem/rejoin. It exists in the config profiles only.
+// Reconciler of reconfig/rejoin. It exists in the config profiles only.
 #pragma once
 
 #include <cstdint>
@@ -7,10 +7,10 @@
 #include <optional>
 #include <string>
 
+#include "reconfig/rejoin/reconciler.h"
 #include "sim/node/node_clock.h"
 #include "sim/node/stack_machine.h"
 #include "sim/node/surroundings.h"
-#include "totem/rejoin/reconciler.h"
 
 namespace sim {
 

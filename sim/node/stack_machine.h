@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "reconfig/rejoin/ring_state.h"
 #include "sim/node/machine.h"
 #include "totem/api/cmap_door.h"
 #include "totem/api/cpg_door.h"
@@ -13,7 +14,6 @@
 #include "totem/group/cmap_store.h"
 #include "totem/group/cpg_service.h"
 #include "totem/group/stack.h"
-#include "totem/rejoin/ring_state.h"
 #include "votequorum/api/quorum_door.h"
 #include "votequorum/api/votequorum_door.h"
 #include "votequorum/core/quorum_service.h"

@@ -6,8 +6,8 @@
 #include <string>
 
 #include "cfs/core/replica/obstacle_word.h"
-#include "totem/diagnosis/health.h"
-#include "totem/diagnosis/recorder.h"
+#include "health/health.h"
+#include "health/recorder.h"
 
 namespace sim {
 

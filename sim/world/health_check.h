@@ -10,10 +10,10 @@
 #include <optional>
 #include <vector>
 
+#include "health/facts.h"
 #include "sim/model/options.h"
 #include "sim/node/sim_node.h"
 #include "sim/trace/checker.h"
-#include "totem/diagnosis/facts.h"
 
 namespace sim {
 

@@ -594,7 +594,7 @@ class Table(health_lab.HealthTest):
             self.wait_healthy(row.healthy)
 
     def test_every_cause_has_a_row(self):
-        with open(os.path.join(harness.SOURCE, "totem/diagnosis/finding.cc")) as file:
+        with open(os.path.join(harness.SOURCE, "health/finding.cc")) as file:
             names = re.findall(r'"(\w+)"', re.search(r"kCauseNames = .*?;", file.read(), re.S).group())
         # The later ones only explain membership changes. NoCluster has a test of its own.
         causes = set(names[:names.index("token_lost")]) - {"no_cluster"}

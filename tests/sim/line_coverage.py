@@ -21,7 +21,7 @@ from typing import Any
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
 # The cores that decide what a cluster does. The others parse files or answer a tool's requests.
-CORES = ("totem/core", "totem/link", "totem/group", "totem/rejoin", "totem/change",
+CORES = ("totem/core", "totem/link", "totem/group", "reconfig/rejoin", "reconfig/change",
          "votequorum/core", "cfs/core")
 
 

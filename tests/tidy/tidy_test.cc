@@ -35,11 +35,11 @@ const std::vector<Room>& rooms() {
     static const std::vector<Room> kRooms{
         {"totem/core", {}, true},
         {"totem/config", {"totem/core"}, true},
-        {"totem/change", {"totem/core"}, true},
+        {"reconfig/change", {"totem/core"}, true},
         {"totem/link", {"totem/core"}, true},
-        {"totem/rejoin", {"totem/core", "totem/config", "totem/group", "votequorum/core"}, true},
+        {"reconfig/rejoin", {"totem/core", "totem/config", "totem/group", "votequorum/core"}, true},
         {"totem/group", {"totem/core", "totem/link"}, true},
-        {"totem/diagnosis", {"totem/core", "totem/link", "totem/group"}, true},
+        {"health", {"totem/core", "totem/link", "totem/group"}, true},
         {"votequorum/core", {"totem/core", "totem/group"}, true},
         {"totem/client", {"totem/core", "totem/group", "totem/api", "votequorum/api"}, true},
         {"totem/api", {"totem/core", "totem/link", "totem/group"}, true},
@@ -56,30 +56,30 @@ const std::vector<Room>& rooms() {
         {"cfs/daemon",
          {"totem/core", "totem/config", "totem/host", "totem/process", "totem/client", "totem/ipc",
           "totem/net", "cfs/core", "cfs/store", "cfs/fuse", "cfs/api", "cfs/control", "cfs/backup",
-          "cfs/history", "cfs/core/config", "totem/diagnosis"}},
-        {"cfs/control", {"totem/core", "totem/diagnosis"}},
+          "cfs/history", "cfs/core/config", "health"}},
+        {"cfs/control", {"totem/core", "health"}},
         {"totem/net", {"totem/core"}},
         {"totem/ipc", {"totem/core", "totem/group", "totem/client"}},
         {"totemd",
          {"totem/core", "totem/link", "totem/group", "totem/config", "totem/host", "totem/process",
           "totem/net", "totem/ipc", "totem/api", "totem/client", "votequorum/core",
-          "votequorum/api", "totem/rejoin", "totem/diagnosis"}},
+          "votequorum/api", "reconfig/rejoin", "health"}},
         {"totemctl/engine", {"totem/core", "totem/host"}},
         {"totemctl/health",
-         {"totem/core", "totem/config", "totem/diagnosis", "totem/host", "totem/process",
-          "totemctl/engine", "cfs/control", "cfs/core"}},
+         {"totem/core", "totem/config", "health", "totem/host", "totem/process", "totemctl/engine",
+          "cfs/control", "cfs/core"}},
         {"totemctl",
          {"totem/core", "totem/net", "totem/host", "totemctl/engine", "totemctl/health"}},
         {"pvecm",
          {"cfs/control", "totem/core", "totem/config", "totem/host", "totem/net", "totem/process",
-          "totemctl/engine", "cfs/backup", "cfs/core", "totem/diagnosis", "totem/change",
+          "totemctl/engine", "cfs/backup", "cfs/core", "health", "reconfig/change",
           "totemctl/health"}},
         // The simulator runs cores only; sealing is the one shell it borrows, for its sealed
         // profile.
         {"sim",
          {"totem/core", "totem/link", "totem/group", "totem/client", "totem/config", "totem/api",
           "totem/net", "votequorum/core", "votequorum/api", "cfs/core", "cfs/core/config",
-          "totem/change", "totem/rejoin", "totem/diagnosis"}},
+          "reconfig/change", "reconfig/rejoin", "health"}},
     };
     return kRooms;
 }
@@ -98,8 +98,8 @@ const Room* room_of(const std::string& path) {
 std::vector<Source> sources() {
     std::vector<Source> found;
     const fs::path root = QUORATE_SOURCE_DIR;
-    for (const std::string folder :
-         {"totem", "totemd", "votequorum", "cfs", "totemctl", "pvecm", "sim", "tests", "bench"}) {
+    for (const std::string folder : {"totem", "totemd", "votequorum", "reconfig", "health", "cfs",
+                                     "totemctl", "pvecm", "sim", "tests", "bench"}) {
         if (!fs::exists(root / folder)) {
             continue;
         }
@@ -143,6 +143,19 @@ std::string code_of(const std::string& line) {
         }
     }
     return code;
+}
+
+TEST(Tidy, NoTwoTopLevelFoldersIncludeEachOther) {
+    const auto top = [](const std::string& folder) { return folder.substr(0, folder.find('/')); };
+    std::set<std::pair<std::string, std::string>> includes;
+    for (const Room& room : rooms()) {
+        for (const std::string& other : room.may_include) {
+            includes.emplace(top(room.folder), top(other));
+        }
+    }
+    for (const auto& [from, to] : includes) {
+        EXPECT_TRUE(from == to || !includes.contains({to, from})) << from << " and " << to;
+    }
 }
 
 TEST(Tidy, FilesAreShort) {

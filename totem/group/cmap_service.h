@@ -3,7 +3,7 @@
 // Every node tells its totem.config_version at each synchronisation and when it changes; it is
 // kept, with address, status and number of joins, as runtime.members.N.*. A node that meets others
 // for the first time in its life and learns that its configuration is older than theirs stops
-// itself, unless both run totem/rejoin, which settles the difference.
+// itself, unless both run reconfig/rejoin, which settles the difference.
 //
 // Source: wire.md 6.4, ipc.md 12, config.md 14. One difference: "first meeting" is the first
 // synchronisation with another member; a peer lets the first one pass when the node was never
@@ -31,7 +31,7 @@ class CmapService final : public Service, private CmapTracker {
 
     // Of the last regular configuration, also before its synchronisation has ended. Ascending.
     [[nodiscard]] std::span<const NodeId> members() const noexcept { return members_; }
-    // The host runs totem/rejoin. Before the first ring.
+    // The host runs reconfig/rejoin. Before the first ring.
     void set_reconciles() noexcept { reconciles_ = true; }
 
     [[nodiscard]] ServiceId id() const override { return ServiceId::kCmap; }

@@ -3,7 +3,7 @@ find_package(nlohmann_json REQUIRED)
 quorate_shell(totemctl_health
     explanation.cc facts_reader.cc files_status.cc files_text.cc metrics.cc sentences.cc snapshot.cc
     status_blocks.cc verdicts.cc wording.cc
-    DEPENDS cfs_control totem_config totem_diagnosis totem_host totem_process totemctl_engine Threads::Threads)
+    DEPENDS cfs_control totem_config health_core totem_host totem_process totemctl_engine Threads::Threads)
 # It waits for daemons, not for the processor.
 target_compile_options(totemctl_health PRIVATE -Og)
 target_link_libraries(totemctl_health PRIVATE nlohmann_json::nlohmann_json)

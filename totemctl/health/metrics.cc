@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "cfs/core/status/utf8.h"
-#include "totem/diagnosis/timeline.h"
+#include "health/timeline.h"
 #include "totem/host/durable_file.h"
 
 namespace totemctl::health {

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "totem/diagnosis/changes.h"
+#include "health/changes.h"
 #include "totemctl/health/snapshot.h"
 
 namespace totemctl::health {

@@ -5,7 +5,7 @@
 #include <unistd.h>
 #include <utility>
 
-#include "totem/diagnosis/timeline.h"
+#include "health/timeline.h"
 #include "totemctl/health/facts_reader.h"
 
 namespace totemctl::health {

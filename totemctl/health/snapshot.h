@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "totem/diagnosis/health.h"
+#include "health/health.h"
 #include "totemctl/health/files_status.h"
 
 namespace totemctl::health {

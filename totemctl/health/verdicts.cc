@@ -4,7 +4,7 @@
 #include <array>
 #include <nlohmann/json.hpp>
 
-#include "totem/diagnosis/redundancy.h"
+#include "health/redundancy.h"
 #include "totemctl/engine/quorum_text.h"
 #include "totemctl/health/explanation.h"
 #include "totemctl/health/files_text.h"

@@ -8,7 +8,7 @@
 
 #include <string_view>
 
-#include "totem/diagnosis/finding.h"
+#include "health/finding.h"
 
 namespace totemctl::health {
 

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "totem/rejoin/setup.h"
+#include "reconfig/rejoin/setup.h"
 #include "totemd/report/notice_text.h"
 
 namespace totem::daemon {

@@ -1,7 +1,7 @@
 // Diagnosis records: they are read, stored again, and explained.
+#include "health/changes.h"
+#include "health/problems.h"
 #include "tests/fuzz/target.h"
-#include "totem/diagnosis/changes.h"
-#include "totem/diagnosis/problems.h"
 
 namespace totem::diagnosis::fuzzing {
 

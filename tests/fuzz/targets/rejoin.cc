@@ -1,8 +1,8 @@
 // The messages that compare and fetch corosync.conf, given to a starting node; and its stored
 // record.
+#include "reconfig/rejoin/confirmation.h"
+#include "reconfig/rejoin/reconciler.h"
 #include "tests/fuzz/target.h"
-#include "totem/rejoin/confirmation.h"
-#include "totem/rejoin/reconciler.h"
 
 namespace totem::rejoin::fuzzing {
 

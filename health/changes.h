@@ -1,0 +1,28 @@
+// Finds the cause of each recorded membership change.
+//
+// A node's own account outranks what the others saw of it, so an explanation can become more exact
+// when that node is back. docs/internals/findings.md lists the rules.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <vector>
+
+#include "health/finding.h"
+#include "health/timeline.h"
+
+namespace totem::diagnosis {
+
+struct Change {
+    Event event;                  // an own kMembership, kStopped, or kQuorum without a ring
+    std::optional<bool> quorate;  // after it; empty if the next change came first
+    std::vector<Finding> findings;
+};
+
+// The last `count` changes, oldest first.
+[[nodiscard]] std::vector<Change> explain_changes(const Records& records, std::size_t count);
+
+// Why `peer` is among those that left in the membership `change`.
+[[nodiscard]] Finding explain_departure(const Timeline& timeline, const Event& change, NodeId peer);
+
+}  // namespace totem::diagnosis

@@ -1,0 +1,39 @@
+// The checks behind health.h, in the order in which they run. Each adds to the findings so far, and
+// leaves out what is only a consequence of those.
+#pragma once
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "health/facts.h"
+#include "health/finding.h"
+
+namespace totem::diagnosis {
+
+using Findings = std::vector<Finding>;
+
+void check_config(const Facts& facts, Findings& found);
+// Needs a running ring daemon.
+void check_quorum(const Facts& facts, Findings& found);
+void check_files(const Facts& facts, Findings& found);
+
+[[nodiscard]] inline bool has(const Findings& found, Cause cause) {
+    return std::ranges::count(found, cause, &Finding::cause) != 0;
+}
+
+[[nodiscard]] inline bool is_removed(const Facts& facts, const Findings& found) {
+    return std::ranges::any_of(found, [&facts](const Finding& finding) {
+        return finding.cause == Cause::kRemoved && contains(finding.nodes, facts.self);
+    });
+}
+
+// Sets the expected votes of this node's ring.
+[[nodiscard]] Step expect_votes(const Facts& facts, NodeId node, std::int64_t votes);
+// Takes a node that the cluster no longer lists out of it.
+[[nodiscard]] Step leave_cluster(const Facts& facts, NodeId node);
+// Whether the missing nodes may be off. If one is known to run, an override would split the
+// cluster.
+[[nodiscard]] bool missing_may_be_off(const Facts& facts, const Findings& found);
+
+}  // namespace totem::diagnosis

@@ -1,0 +1,130 @@
+// Facts: what one node can learn about the cluster at one moment. health.h judges them.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "health/journal.h"
+#include "health/write_watch.h"
+
+namespace totem::diagnosis {
+
+enum class Presence : std::uint8_t { kDown, kNoAnswer, kRunning };
+
+// The quorum device, as one member sees it.
+enum class Device : std::uint8_t { kNone, kDown, kNoVote, kVotes };
+
+struct NodeFacts {
+    NodeId id = kNoNode;
+    std::string address{};
+    std::int64_t votes = 1;
+    bool member = false;
+    // The rest is known of members only.
+    Device device = Device::kNone;
+    std::int64_t version = 0;  // of the corosync.conf that it runs; 0: unknown
+    bool old_release = false;  // its ring daemon is known to be older than this node's
+};
+
+// Sums include the quorum device.
+struct VoteFacts {
+    bool counted = false;  // there is a quorum provider, and the numbers are valid
+    bool quorate = false;
+    std::int64_t present = 0;
+    std::int64_t needed = 0;
+    std::int64_t expected = 0;    // in force
+    std::int64_t configured = 0;  // expected by the file; 0: unknown
+    std::int64_t device = 0;
+    std::string device_host{};
+    bool two_node = false;
+    bool tracking = false;       // expected votes may stay above the configured ones
+    bool tie_breaker = false;    // exactly half has quorum if it includes `tie_break`
+    NodeId tie_break = kNoNode;  // cfsd uses it also without `tie_breaker`
+};
+
+// The cfsd of one node. All but the first two fields need Presence::kRunning.
+struct ReplicaFacts {
+    NodeId node = kNoNode;
+    Presence presence = Presence::kDown;
+    std::string reason{};  // "none", or why it is read-only, as in /etc/pve/.status
+    std::string reason_text{};
+    Nodes waiting_for{};
+    Nodes members{};  // whose cfsd is in its group
+    Nodes synced{};   // those that have its files; empty between epochs
+    Nodes lagging{};
+    bool local = false;
+    std::string release{};  // empty: too old to tell
+    WriteReport writes{};
+    Millis storing = 0;  // how long its disk has been busy with the present commit
+};
+
+struct ConfigFacts {
+    enum class Provider : std::uint8_t { kFine, kMissing, kNeedsRestart };
+    bool exists = true;
+    bool removes_self = false;  // the host's file has a node list without this node
+    Provider provider = Provider::kFine;
+    std::string path{};  // the host's file
+    std::string backup_path{};
+    std::int64_t installed = 0;  // the version of the host's file
+    std::int64_t shared = 0;     // that of cfsd's file
+    bool differs = false;        // cfsd's file was read, and is not the host's
+    // Why this host cannot use cfsd's file, or its own if the ring daemon is down.
+    std::string objection{};
+    Millis unchanged_for = 0;  // both files
+};
+
+struct DiskFacts {
+    NodeId node = kNoNode;
+    std::string name;
+    std::int64_t free = 0;  // bytes
+    std::int64_t size = 0;
+};
+
+// A cluster-wide lock that a change of the configuration holds.
+struct LockFacts {
+    std::string path;
+    Millis age = 0;  // since it was taken or renewed
+};
+
+struct Facts {
+    NodeId self = kNoNode;  // may be unknown while the ring daemon is down
+    std::string release{};  // of the program that asks
+    bool has_pvecm = true;
+    std::string boot_id{};
+
+    Presence ring = Presence::kDown;
+    bool recording = false;  // the running ring daemon keeps records
+    Records records{};       // from the daemon, or else from its file
+    Records present{};
+    std::vector<NodeFacts> nodes{};  // listed nodes and members, ascending
+    VoteFacts votes{};
+    ConfigFacts config{};
+
+    // This node's first, then those of the members that it could ask. Empty if no cfsd is meant to
+    // run here.
+    std::vector<ReplicaFacts> replicas{};
+    Nodes saved_on{};  // nodes that hold saved changes
+    std::vector<DiskFacts> disks{};
+    std::vector<LockFacts> locks{};
+
+    [[nodiscard]] Nodes where(bool member) const {
+        Nodes found;
+        for (const NodeFacts& node : nodes) {
+            if (node.member == member) {
+                found.push_back(node.id);
+            }
+        }
+        return found;
+    }
+    [[nodiscard]] Nodes members() const { return where(true); }
+    [[nodiscard]] Nodes missing() const { return where(false); }
+    // Null if there is no such node.
+    [[nodiscard]] const NodeFacts* find(NodeId id) const {
+        const auto found = std::ranges::find(nodes, id, &NodeFacts::id);
+        return found == nodes.end() ? nullptr : &*found;
+    }
+};
+
+}  // namespace totem::diagnosis

@@ -1,0 +1,266 @@
+// The cfsd of each member: whether it runs, can write, and keeps up.
+#include <array>
+
+#include "health/checks.h"
+#include "health/timeline.h"
+
+namespace totem::diagnosis {
+
+namespace {
+
+// Failed or slow writes count as present for this long, and then as past.
+constexpr Millis kWritesPresent = 10'000;
+constexpr Millis kSlowMillis = std::chrono::milliseconds(WriteWatch::kSlow).count();
+
+// A unit that has failed several times is not started again otherwise.
+constexpr const char* kStartCfsd = "systemctl reset-failed cfsd; systemctl start cfsd";
+// It was started by hand, and the unit can start only when it has ended.
+constexpr std::string_view kEndLocalMode =
+    "p=$(cat /run/cfsd.pid) && kill $p && tail --pid=$p -f /dev/null && systemctl start cfsd";
+
+// Read-only reasons that more replicas, or fewer expected votes, would end.
+constexpr auto kTooFew = std::to_array<std::string_view>(
+    {"insufficient", "founding", "empty-replica", "device-half", "earlier-votes"});
+
+class FileCheck {
+  public:
+    FileCheck(const Facts& facts, Findings& found) : facts_(&facts), found_(&found) {}
+
+    void check(const ReplicaFacts& replica) {
+        if (replica.presence != Presence::kRunning) {
+            check_absent(replica);
+            return;
+        }
+        check_release(replica);
+        if (replica.local && facts_->config.exists) {
+            add(Cause::kLocalMode, replica.node, std::string(kEndLocalMode));
+        }
+        if (replica.storing >= kSlowMillis) {
+            merge(*found_, {.cause = Cause::kSlowDisk,
+                            .nodes = {replica.node},
+                            .variant = "cfsd",
+                            .readings = {{replica.node, replica.storing}}});
+        }
+        if (replica.reason == "none" || replica.reason == "exchange") {
+            check_writes(replica);
+        } else {
+            check_read_only(replica);
+        }
+    }
+
+    // After all replicas: a node that has a problem of its own is expected to lag.
+    void check_lagging() {
+        Nodes lagging;
+        for (const ReplicaFacts& replica : facts_->replicas) {
+            if (replica.reason == "none" && replica.storing < kSlowMillis &&
+                contains(own().lagging, replica.node)) {
+                insert(lagging, replica.node);
+            }
+        }
+        if (!lagging.empty()) {
+            found_->push_back({Cause::kLagging, lagging});
+        }
+    }
+
+  private:
+    [[nodiscard]] const ReplicaFacts& own() const { return facts_->replicas.front(); }
+
+    void add(Cause cause, NodeId node, const std::string& command) {
+        merge(*found_, {.cause = cause, .nodes = {node}, .remedy = {{node, command}}});
+    }
+
+    // Members that have fallen silent. The ring delivers nothing until they are excluded.
+    [[nodiscard]] Findings silent_members() const {
+        Findings silent;
+        for (const Event* peer : Timeline(facts_->present).all({Kind::kPeer})) {
+            if (peer->heard && !hears(*peer) && peer->via == kNoNode &&
+                contains(facts_->members(), peer->peer)) {
+                merge(silent, {Cause::kSilent, {peer->peer}, {}, {*peer}});
+            }
+        }
+        return silent;
+    }
+
+    [[nodiscard]] bool is_unsynced(NodeId node) const {
+        return !own().synced.empty() && contains(own().members, node) &&
+               !contains(own().synced, node);
+    }
+
+    // On a slow line, questions and answers wait behind it.
+    [[nodiscard]] bool transfer_runs() const {
+        return std::ranges::any_of(facts_->replicas, [this](const ReplicaFacts& replica) {
+            return replica.reason == "behind" || is_unsynced(replica.node);
+        });
+    }
+
+    // Answers share the ring, so what delays one on its way here delays them all.
+    [[nodiscard]] bool none_has_answered() const {
+        return std::ranges::none_of(facts_->replicas, [this](const ReplicaFacts& replica) {
+            return replica.node != facts_->self && replica.presence == Presence::kRunning;
+        });
+    }
+
+    [[nodiscard]] bool has_poor_line() const {
+        return std::ranges::any_of(*found_, [this](const Finding& finding) {
+            return (finding.cause == Cause::kLoss || finding.cause == Cause::kLatency) &&
+                   (contains(finding.nodes, facts_->self) ||
+                    contains(finding.others, facts_->self));
+        });
+    }
+
+    void check_absent(const ReplicaFacts& replica) {
+        const bool remote = replica.node != facts_->self;
+        if (replica.presence == Presence::kDown) {
+            // Release 0641bc7 replicates, but takes no requests.
+            if (remote && contains(own().members, replica.node)) {
+                add_other_release(replica.node);
+            } else {
+                add(Cause::kFilesDown, replica.node, kStartCfsd);
+            }
+        } else if (const Findings silent = silent_members(); remote && !silent.empty()) {
+            merge(*found_, silent.front());
+        } else if (remote && is_unsynced(replica.node)) {
+            merge(*found_, {.cause = Cause::kCatchingUp,
+                            .nodes = {replica.node},
+                            .variant = "silent",
+                            .remedy = {{replica.node, "systemctl restart cfsd"}}});
+        } else if (remote && none_has_answered() && (transfer_runs() || has_poor_line())) {
+            merge(*found_, {.cause = Cause::kUnchecked,
+                            .nodes = {replica.node},
+                            .variant = transfer_runs() ? "cfsd" : "line"});
+        } else {
+            add(Cause::kFilesHung, replica.node, "systemctl restart cfsd");
+        }
+    }
+
+    void add_other_release(NodeId node) {
+        merge(*found_, {.cause = Cause::kMixedReleases, .nodes = {node}, .variant = "cfsd"});
+    }
+
+    void check_release(const ReplicaFacts& replica) {
+        if (replica.release == facts_->release) {
+            return;
+        }
+        if (replica.node != facts_->self) {
+            add_other_release(replica.node);
+            return;
+        }
+        found_->push_back({.cause = Cause::kMixedReleases,
+                           .nodes = {replica.node},
+                           .variant = "restart",
+                           .remedy = {{replica.node, "systemctl restart cfsd"}}});
+    }
+
+    void check_writes(const ReplicaFacts& replica) {
+        const WriteReport& writes = replica.writes;
+        if (writes.failures > 0) {
+            merge(*found_, {.cause = Cause::kWritesFail,
+                            .nodes = {replica.node},
+                            .readings = {{replica.node, writes.failures, writes.failed_ago}},
+                            .past = writes.recovered || writes.failed_ago >= kWritesPresent});
+        }
+        const bool waits = writes.waiting >= kSlowMillis;
+        if (waits || writes.slow > 0) {
+            merge(*found_, {.cause = Cause::kWritesSlow,
+                            .nodes = {replica.node},
+                            .readings = {{replica.node, waits ? writes.waiting : writes.slow}},
+                            .past = !waits && writes.slow_ago >= kWritesPresent});
+        }
+    }
+
+    // Whether a finding about the ring says already why the replica is read-only.
+    [[nodiscard]] bool follows_from_ring(const ReplicaFacts& replica) const {
+        const bool lacks_ring = replica.reason == "starting" || replica.reason == "no-quorum";
+        const bool no_ring = facts_->ring != Presence::kRunning && facts_->config.exists;
+        return (lacks_ring && (no_ring || has(*found_, Cause::kNoQuorum))) ||
+               is_removed(*facts_, *found_);
+    }
+
+    void check_read_only(const ReplicaFacts& replica) {
+        if (replica.reason == "behind") {
+            merge(*found_, {.cause = Cause::kCatchingUp,
+                            .nodes = {replica.node},
+                            .readings = {{.node = replica.node, .text = replica.reason_text}}});
+            return;
+        }
+        if (follows_from_ring(replica)) {
+            return;
+        }
+        Finding finding{.cause = Cause::kReadOnly,
+                        .nodes = {replica.node},
+                        .others = replica.waiting_for,
+                        .variant = replica.reason,
+                        .detail = replica.reason_text};
+        const bool known = std::ranges::any_of(*found_, [&finding](const Finding& old) {
+            return old.cause == finding.cause && old.variant == finding.variant;
+        });
+        finding.remedy = own_remedy(replica);
+        if (finding.remedy.empty() && !known) {
+            finding.remedy = common_remedy(replica);
+        }
+        merge(*found_, finding);
+    }
+
+    // What each read-only node needs.
+    [[nodiscard]] std::vector<Step> own_remedy(const ReplicaFacts& replica) const {
+        if (replica.reason == "unlisted") {
+            return {leave_cluster(*facts_, replica.node)};
+        }
+        if (replica.reason == "store-failed" || replica.reason == "newer") {
+            return {{replica.node, "systemctl restart cfsd"}};
+        }
+        return {};
+    }
+
+    // What makes all of them writable.
+    [[nodiscard]] std::vector<Step> common_remedy(const ReplicaFacts& replica) const {
+        const auto keep = [this](NodeId node) {
+            return std::vector<Step>{
+                {facts_->self, "pvecm conflict keep " + std::to_string(raw(node))}};
+        };
+        const std::string& reason = replica.reason;
+        if (reason == "conflict" && !replica.waiting_for.empty()) {
+            return keep(replica.waiting_for.front());
+        }
+        if (std::ranges::count(kTooFew, reason) == 0) {
+            return {};
+        }
+        std::vector<Step> steps;
+        for (const ReplicaFacts& other : facts_->replicas) {
+            if (other.presence == Presence::kDown) {
+                steps.push_back({other.node, kStartCfsd});
+            }
+        }
+        // The votes of a member stay expected, so an override is no way around its cfsd.
+        const bool all_take_part = std::ranges::none_of(
+            replica.waiting_for, [this](NodeId node) { return contains(facts_->members(), node); });
+        if (steps.empty() && all_take_part && missing_may_be_off(*facts_, *found_)) {
+            return {expect_votes(*facts_, facts_->self, facts_->votes.present)};
+        }
+        const bool all_here = steps.empty() && facts_->missing().empty();
+        return reason == "earlier-votes" && all_here ? keep(replica.node) : steps;
+    }
+
+    const Facts* facts_;
+    Findings* found_;
+};
+
+}  // namespace
+
+void check_files(const Facts& facts, Findings& found) {
+    if (facts.replicas.empty()) {
+        return;
+    }
+    FileCheck check(facts, found);
+    for (const ReplicaFacts& replica : facts.replicas) {
+        check.check(replica);
+    }
+    check.check_lagging();
+    if (!facts.saved_on.empty()) {
+        found.push_back({.cause = Cause::kSavedChanges,
+                         .nodes = facts.saved_on,
+                         .remedy = {{facts.self, "pvecm conflict dismiss"}}});
+    }
+}
+
+}  // namespace totem::diagnosis

@@ -1,0 +1,81 @@
+#include "health/journal.h"
+
+#include <algorithm>
+#include <charconv>
+#include <chrono>
+
+namespace totem::diagnosis {
+
+namespace {
+
+// The node id follows.
+constexpr std::string_view kHeader = "quorate-records 1 ";
+
+}  // namespace
+
+Millis to_millis(Duration duration) {
+    return std::chrono::duration_cast<std::chrono::milliseconds>(duration).count();
+}
+
+std::optional<Records> decode_records(std::string_view text) {
+    const std::size_t end = text.find('\n');
+    if (!text.starts_with(kHeader) || end == std::string_view::npos) {
+        return std::nullopt;
+    }
+    std::uint32_t self = 0;
+    const auto result = std::from_chars(text.data() + kHeader.size(), text.data() + end, self);
+    if (result.ptr != text.data() + end || self == 0) {
+        return std::nullopt;
+    }
+    Records records{NodeId{self}, decode(text.substr(end + 1))};
+    std::ranges::sort(records.events, {}, &Event::id);
+    return records;
+}
+
+void Journal::set_clock(Instant now, Millis wall) {
+    now_ = now;
+    wall_ = wall;
+}
+
+Millis Journal::wall(Instant at) const { return wall_ + to_millis(at - now_); }
+
+// Ids follow the clock, so that they also grow after the file has been lost.
+void Journal::record(Event event) {
+    constexpr std::int64_t kIdsPerMillisecond = 1000;
+    event.node = self_;
+    event.time = wall_;
+    event.id = std::max(wall_ * kIdsPerMillisecond, own().empty() ? 1 : own().back().id + 1);
+    add(event);
+}
+
+void Journal::add(const Event& event) {
+    if (!held_.emplace(event.node, event.id).second) {
+        return;
+    }
+    Queue& queue = event.node == self_ ? own_ : others_;
+    queue.entries.push_back({event.kind, event.node, event.peer, event.id, encode(event)});
+    queue.bytes += queue.entries.back().line.size();
+    while (queue.bytes > kBytesMax) {
+        const Entry& oldest = queue.entries.front();
+        if (oldest.node == self_ && oldest.kind == Kind::kStarted) {
+            displaced_start_ = oldest.line;
+        }
+        queue.bytes -= oldest.line.size();
+        held_.erase({oldest.node, oldest.id});
+        queue.entries.pop_front();
+    }
+    ++revision_;
+}
+
+std::string Journal::text() const {
+    std::string text = std::string(kHeader) + std::to_string(raw(self_)) + '\n' + displaced_start_;
+    text.reserve(text.size() + own_.bytes + others_.bytes);
+    for (const Queue* queue : {&own_, &others_}) {
+        for (const Entry& entry : queue->entries) {
+            text += entry.line;
+        }
+    }
+    return text;
+}
+
+}  // namespace totem::diagnosis

@@ -1,0 +1,102 @@
+// Quorum, the quorum device, and expected votes that differ from the configured ones.
+#include <array>
+
+#include "health/checks.h"
+
+namespace totem::diagnosis {
+
+namespace {
+
+// In a split the device votes for one side only, and then qnetd works.
+void check_device(const Facts& facts, Findings& found) {
+    for (const NodeFacts& node : facts.nodes) {
+        if (node.device == Device::kDown) {
+            merge(found, {.cause = Cause::kDeviceDown,
+                          .nodes = {node.id},
+                          .remedy = {{node.id, "systemctl restart corosync-qdevice"}}});
+        }
+    }
+    Finding no_vote{.cause = Cause::kDeviceNoVote, .detail = facts.votes.device_host};
+    for (const NodeFacts& node : facts.nodes) {
+        if (node.device == Device::kNoVote) {
+            no_vote.nodes.push_back(node.id);
+        }
+    }
+    const bool reached = std::ranges::count(facts.nodes, Device::kVotes, &NodeFacts::device) != 0;
+    if (!reached && !facts.votes.device_host.empty()) {
+        no_vote.remedy = {{kNoNode, "systemctl start corosync-qnetd", facts.votes.device_host}};
+    }
+    if (!no_vote.nodes.empty()) {
+        found.push_back(no_vote);
+    }
+}
+
+// The votes of a device stay expected while it does not vote.
+std::vector<Step> override_steps(const Facts& facts) {
+    const VoteFacts& votes = facts.votes;
+    const NodeFacts* self = facts.find(facts.self);
+    if (self != nullptr && self->device != Device::kVotes && votes.present <= votes.device) {
+        return facts.has_pvecm ? std::vector<Step>{{facts.self, "pvecm qdevice remove -yes"}}
+                               : std::vector<Step>{};
+    }
+    return {expect_votes(facts, facts.self, votes.present)};
+}
+
+void check_votes(const Facts& facts, Findings& found) {
+    const VoteFacts& votes = facts.votes;
+    const Reading reading{facts.self, votes.expected, votes.configured};
+    if (votes.expected < votes.configured && !facts.missing().empty()) {
+        found.push_back({.cause = Cause::kOverride,
+                         .nodes = {facts.self},
+                         .others = facts.missing(),
+                         .readings = {reading}});
+    } else if (votes.configured != 0 && votes.expected > votes.configured && !votes.tracking) {
+        const std::int64_t lowest = std::max(votes.configured, votes.present);
+        Finding finding{.cause = Cause::kVotesRaised, .nodes = {facts.self}, .readings = {reading}};
+        if (lowest < votes.expected) {
+            finding.remedy = {expect_votes(facts, facts.self, lowest)};
+        }
+        found.push_back(finding);
+    }
+}
+
+}  // namespace
+
+Step expect_votes(const Facts& facts, NodeId node, std::int64_t votes) {
+    return {node, (facts.has_pvecm ? "pvecm expected " : "corosync-quorumtool -e ") +
+                      std::to_string(votes)};
+}
+
+Step leave_cluster(const Facts& facts, NodeId node) {
+    return {node, facts.has_pvecm ? "pvecm leave" : "systemctl disable --now corosync"};
+}
+
+bool missing_may_be_off(const Facts& facts, const Findings& found) {
+    constexpr std::array kUnheard{Cause::kSilent, Cause::kIsolated, Cause::kCleanStop};
+    const Nodes missing = facts.missing();
+    return !missing.empty() && std::ranges::all_of(missing, [&](NodeId node) {
+        return std::ranges::any_of(found, [&](const Finding& finding) {
+            return std::ranges::count(kUnheard, finding.cause) != 0 &&
+                   (contains(finding.nodes, node) || contains(finding.others, node));
+        });
+    });
+}
+
+void check_quorum(const Facts& facts, Findings& found) {
+    if (!facts.votes.counted || is_removed(facts, found)) {
+        return;
+    }
+    if (!facts.votes.quorate) {
+        Finding finding{
+            .cause = Cause::kNoQuorum, .nodes = {facts.self}, .others = facts.missing()};
+        if (missing_may_be_off(facts, found)) {
+            finding.variant = "missing";
+            finding.remedy = override_steps(facts);
+        }
+        found.push_back(finding);
+    }
+    check_device(facts, found);
+    check_votes(facts, found);
+}
+
+}  // namespace totem::diagnosis

@@ -1,0 +1,392 @@
+#include "health/recorder.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <utility>
+
+namespace totem::diagnosis {
+
+namespace {
+
+using group::Notice;
+
+// Hosts outside the cluster can provoke conditions.
+constexpr std::size_t kConditionsMax = 256;
+
+// How long a condition counts as present after a report. The seal reports once a minute, and a node
+// with another configuration asks every 2 s at least.
+Duration lifetime(Kind kind) {
+    using std::chrono::seconds;
+    return kind == Kind::kKey || kind == Kind::kDuplicateId ? seconds(75) : seconds(5);
+}
+
+std::string hexadecimal(std::uint64_t number) {
+    std::array<char, 16> digits{};
+    return {digits.data(),
+            std::to_chars(digits.data(), digits.data() + digits.size(), number, 16).ptr};
+}
+
+std::string ring_name(const RingId& ring) {
+    return hexadecimal(raw(ring.representative)) + '.' + hexadecimal(ring.seq);
+}
+
+std::string withdrawal_name(link::Withdrawal withdrawal) {
+    if (withdrawal == link::Withdrawal::kNone) {
+        return "none";
+    }
+    return withdrawal == link::Withdrawal::kFlapping ? "flapping" : "unresponsive";
+}
+
+std::string gather_name(GatherReason reason) {
+    if (reason == GatherReason::kForced) {
+        return "requested";
+    }
+    return reason == GatherReason::kTokenLostOperational ? "token_lost" : "other";
+}
+
+std::string failure_name(FailCause cause) {
+    switch (cause) {
+        case FailCause::kLeaves:
+            return "left";
+        case FailCause::kWithdrawn:
+            return "withdrawn";
+        case FailCause::kCannotReceive:
+            return "cannot_receive";
+        case FailCause::kNoConsensus:
+            return "no_consensus";
+        default:
+            return "silent";
+    }
+}
+
+// A silent peer counts as 100 % loss.
+bool loses_much(const link::DirectionStatus& direction) {
+    return direction.fault == link::Fault::kLossy ||
+           (direction.loss_percent >= 20 && direction.loss_percent < 100);
+}
+
+Event path_event(const link::PathStatus& path) {
+    const auto unless_zero = [](std::uint32_t mtu) { return mtu == 0 ? Number() : Number(mtu); };
+    Event event{.kind = Kind::kPath,
+                .peer = path.peer,
+                .what = std::string(to_string(path.state)),
+                .in = std::string(to_string(path.in.fault)),
+                .out = std::string(to_string(path.out.fault)),
+                .network = static_cast<std::int64_t>(path.link),
+                .loss_in = path.in.loss_percent,
+                .loss_out = path.out.loss_percent,
+                .mtu_in = unless_zero(path.in.mtu),
+                .mtu_out = unless_zero(path.out.mtu)};
+    if (path.round_trip) {
+        event.latency_us = *path.round_trip / std::chrono::microseconds(1);
+    }
+    return event;
+}
+
+}  // namespace
+
+std::string how_it_ended(const Records& records, std::string_view boot_id) {
+    for (auto event = records.events.rbegin(); event != records.events.rend(); ++event) {
+        if (event->node == records.self && event->kind == Kind::kStopped) {
+            return "stop";
+        }
+        if (event->node == records.self && event->kind == Kind::kStarted && !boot_id.empty()) {
+            return event->text == boot_id ? "crash" : "reset";
+        }
+    }
+    return "unknown";
+}
+
+Duration Recorder::tick_interval() const {
+    using std::chrono::milliseconds;
+    return std::clamp<Duration>(timers_.base_token / 5, milliseconds(50), milliseconds(500));
+}
+
+void Recorder::on_start(const Event& started) {
+    started_ = ticked_ = journal_->now();
+    journal_->record(started);
+}
+
+void Recorder::set_stop_reason(std::string_view reason, NodeId by) {
+    if (stopped_.what.empty()) {
+        stopped_.what = reason;
+        stopped_.peer = by;
+    }
+}
+
+void Recorder::on_stop() { journal_->record(stopped_); }
+
+void Recorder::on_trace(const Trace& trace) {
+    if (trace.kind == TraceKind::kState && static_cast<State>(trace.b) == State::kGather) {
+        if (!gathering_) {
+            gathering_ = Gathering{journal_->now(), static_cast<GatherReason>(trace.c)};
+        }
+        quorate_.reset();
+    } else if (trace.kind == TraceKind::kFailed) {
+        // The ring traces a failure before the gathering that it causes.
+        if (!gathering_) {
+            gathering_ = Gathering{journal_->now(), GatherReason::kExcluded};
+        }
+        gathering_->failed.emplace(trace.peer, static_cast<FailCause>(trace.a));
+    } else if (trace.kind == TraceKind::kLeft) {
+        insert(leaving_, trace.peer);
+    } else if (trace.kind == TraceKind::kJoinReceived && contains(members_, trace.peer)) {
+        joins_[trace.peer] = journal_->now();
+    } else if (trace.kind == TraceKind::kWithdrawn) {
+        journal_->record({.kind = Kind::kWithdrawn,
+                          .peer = trace.peer,
+                          .what = withdrawal_name(static_cast<link::Withdrawal>(trace.a))});
+    } else if (trace.kind == TraceKind::kContactLost) {
+        quorate_.reset();
+        journal_->record({.kind = Kind::kContactLost, .count = static_cast<std::int64_t>(trace.a)});
+    }
+}
+
+bool Recorder::needs(const Notice& notice) {
+    return notice.kind == Notice::Kind::kMembershipFormed ||
+           notice.kind == Notice::Kind::kSyncCompleted ||
+           notice.kind == Notice::Kind::kKilledByNode ||
+           notice.kind == Notice::Kind::kNodeShutDown ||
+           notice.kind == Notice::Kind::kConfigVersionTooOld;
+}
+
+void Recorder::on_notice(const Notice& notice, const Observation& seen) {
+    if (notice.kind == Notice::Kind::kMembershipFormed) {
+        on_membership(notice, seen);
+    } else if (notice.kind == Notice::Kind::kSyncCompleted) {
+        record_quorum(seen.quorate, ring_name(notice.ring));
+    } else if (notice.kind == Notice::Kind::kKilledByNode) {
+        set_stop_reason("killed", notice.node);
+    } else if (notice.kind == Notice::Kind::kNodeShutDown && notice.node == journal_->self()) {
+        set_stop_reason("request");
+    } else if (notice.kind == Notice::Kind::kConfigVersionTooOld) {
+        set_stop_reason("stale_config");
+    }
+}
+
+void Recorder::on_membership(const Notice& notice, const Observation& seen) {
+    gathering_ = gathering_.value_or(Gathering{journal_->now(), GatherReason::kJoinOperational});
+    Event change{.kind = Kind::kMembership,
+                 .what = gather_name(gathering_->reason),
+                 .text = ring_name(notice.ring),
+                 .duration = age(gathering_->since) + to_millis(timers_.token * 5 / 4)};
+    for (const NodeId node : notice.others) {
+        record_lost(node, seen);
+        insert(change.left, node);
+        std::erase(members_, node);
+        joins_.erase(node);
+    }
+    for (const NodeId node : notice.nodes) {
+        insert(change.joined, node);
+        insert(members_, node);
+    }
+    std::erase(change.joined, journal_->self());
+    insert(members_, journal_->self());
+    change.members = members_;
+    for (const auto& [node, cause] : gathering_->failed) {
+        if (cause == FailCause::kNoConsensus && !contains(members_, node) &&
+            !contains(change.left, node)) {
+            change.failed.push_back(node);
+        }
+    }
+    std::erase_if(conditions_, [&change](const auto& entry) {
+        const Event& event = entry.second.event;
+        return contains(change.joined, event.peer) || contains(change.joined, event.via);
+    });
+    journal_->record(std::move(change));
+    gathering_.reset();
+    leaving_.clear();
+    quorate_.reset();
+}
+
+void Recorder::record_lost(NodeId peer, const Observation& seen) {
+    Event lost = peer_event(peer, seen);
+    const auto failed = gathering_->failed.find(peer);
+    if (contains(leaving_, peer)) {
+        lost.what = "left";
+    } else if (lost.what != "none") {
+        lost.what = "withdrawn";
+    } else {
+        lost.what = failed == gathering_->failed.end() ? "silent" : failure_name(failed->second);
+    }
+    lost.kind = Kind::kLost;
+    lost.duration = age(gathering_->since);
+    journal_->record(std::move(lost));
+}
+
+Event Recorder::peer_event(NodeId peer, const Observation& seen) const {
+    const Duration heartbeat = std::min<Duration>(timers_.token / 10, std::chrono::seconds(1));
+    Event event{.kind = Kind::kPeer,
+                .peer = peer,
+                .what = "none",
+                .fresh = to_millis(std::max(timers_.base_token / 2, 2 * heartbeat))};
+    for (const link::PathStatus& path : seen.paths) {
+        if (path.peer == peer && path.heard_at &&
+            age(*path.heard_at) < event.heard.value_or(kNumberMax)) {
+            event.heard = age(*path.heard_at);
+            event.in = loses_much(path.in) ? "lossy" : "";
+            event.network =
+                seen.knows_networks ? Number(static_cast<std::int64_t>(path.link)) : Number();
+        }
+    }
+    const auto& peers = seen.contacts.peers;
+    const auto contact = std::ranges::find(peers, peer, &link::ContactStatus::peer);
+    if (contact != peers.end() && contact->capable) {
+        event.echoed = age(contact->echoed_at.value_or(started_));
+        event.via = contact->via;
+        event.what = withdrawal_name(contact->withdrawal);
+    }
+    if (const auto join = joins_.find(peer); !event.heard && join != joins_.end()) {
+        event.heard = age(join->second);
+    }
+    return event;
+}
+
+void Recorder::record_quorum(bool quorate, const std::string& ring) {
+    quorate_ = quorate;
+    journal_->record({.kind = Kind::kQuorum, .what = quorate ? "yes" : "no", .text = ring});
+}
+
+// The silence of a whole node is recorded as kLost, and first contact is no news.
+void Recorder::on_path_change(const link::PathChange& change) {
+    if (change.status.in.fault != link::Fault::kPeerSilent &&
+        (change.before != link::PathState::kUnknown ||
+         change.status.state != link::PathState::kUp)) {
+        journal_->record(path_event(change.status));
+    }
+}
+
+void Recorder::on_interface(LinkId link, bool up) {
+    if (std::exchange(interfaces_.try_emplace(link, true).first->second, up) != up) {
+        journal_->record({.kind = Kind::kInterface,
+                          .what = up ? "up" : "down",
+                          .network = static_cast<std::int64_t>(link)});
+    }
+}
+
+void Recorder::end_conditions(Kind kind, std::string_view what) {
+    std::erase_if(conditions_, [&](const auto& entry) {
+        return entry.second.event.kind == kind && entry.second.event.what == what;
+    });
+}
+
+void Recorder::on_condition(Event event) {
+    const Instant now = journal_->now();
+    const ConditionKey key{event.kind, event.peer, event.what};
+    if (!conditions_.contains(key) && conditions_.size() >= kConditionsMax) {
+        return;
+    }
+    Condition& condition = conditions_[key];
+    if (!condition.recorded || now - *condition.recorded >= kRepeatAfter) {
+        condition.recorded = now;
+        journal_->record(event);
+    }
+    condition.event = std::move(event);
+    condition.reported = now;
+}
+
+// Recording a slow write of the records causes the next one, so those count as one condition.
+void Recorder::on_write(const std::string& file, std::optional<Instant> since) {
+    const auto report = [&](const Write& write, const char* state) {
+        Event event{.kind = Kind::kDisk, .what = file, .text = state, .duration = age(write.since)};
+        if (file == "records") {
+            on_condition(std::move(event));
+        } else {
+            journal_->record(std::move(event));
+        }
+    };
+    if (const auto old = writes_.find(file); old != writes_.end() && since != old->second.since) {
+        if (old->second.slow) {
+            report(old->second, "done");
+        }
+        writes_.erase(old);
+    }
+    if (since) {
+        Write& write = writes_.try_emplace(file, Write{*since}).first->second;
+        if (journal_->now() - *since >= kSlowWrite && !std::exchange(write.slow, true)) {
+            report(write, "waiting");
+        }
+    }
+}
+
+void Recorder::on_tick(const Observation& seen) {
+    const Instant now = journal_->now();
+    const Duration late = now - std::exchange(ticked_, now) - tick_interval();
+    Event pause{.kind = Kind::kPaused, .what = "short", .duration = to_millis(late)};
+    // The pause was up to one tick longer, and one of 0.8 token timeouts excludes nobody.
+    if (late >= timers_.base_token * 3 / 5) {
+        pause.what = "long";
+        journal_->record(std::move(pause));
+    } else if (late >= timers_.base_token / 4) {
+        on_condition(std::move(pause));
+    }
+    if (quorate_ && *quorate_ != seen.quorate) {
+        record_quorum(seen.quorate, {});
+    }
+    record_relays(seen);
+    std::erase_if(conditions_,
+                  [now](const auto& entry) { return now - entry.second.reported >= kRepeatAfter; });
+}
+
+// A state must last, or a lossy path would fill the journal.
+void Recorder::record_relays(const Observation& seen) {
+    for (const link::ContactStatus& contact : seen.contacts.peers) {
+        const bool relayed = contact.via != kNoNode && contains(members_, contact.peer);
+        const Event current = relayed ? relay_of(peer_event(contact.peer, seen)) : Event{};
+        Relay& relay = relays_[contact.peer];
+        if (std::exchange(relay.current, current) != current) {
+            relay.since = journal_->now();
+        }
+        if (journal_->now() - relay.since >= timers_.base_token &&
+            std::exchange(relay.recorded, current) != current) {
+            journal_->record(relayed ? current : Event{.kind = Kind::kRelay, .peer = contact.peer});
+        }
+    }
+}
+
+std::vector<Event> Recorder::present(const Observation& seen) const {
+    std::vector<Event> events;
+    const auto add = [&](Event event, Instant at) {
+        event.node = journal_->self();
+        event.time = journal_->wall(at);
+        events.push_back(std::move(event));
+    };
+    const Instant now = journal_->now();
+    add({.kind = Kind::kWithdrawn,
+         .peer = journal_->self(),
+         .what = withdrawal_name(seen.contacts.withdrawal)},
+        now);
+    Nodes peers;
+    for (const link::PathStatus& path : seen.paths) {
+        insert(peers, path.peer);
+        add(path_event(path), now);
+    }
+    for (const NodeId peer : peers) {
+        add(peer_event(peer, seen), now);
+    }
+    for (const auto& [link, up] : interfaces_) {
+        add({.kind = Kind::kInterface,
+             .what = up ? "up" : "down",
+             .network = static_cast<std::int64_t>(link)},
+            now);
+    }
+    for (const auto& [file, write] : writes_) {
+        if (write.slow) {
+            add({.kind = Kind::kDisk,
+                 .what = file,
+                 .text = "waiting",
+                 .duration = age(write.since)},
+                now);
+        }
+    }
+    for (const auto& [key, condition] : conditions_) {
+        const Kind kind = condition.event.kind;
+        if (kind != Kind::kDisk && now - condition.reported < lifetime(kind)) {
+            add(condition.event, condition.reported);
+        }
+    }
+    return events;
+}
+
+}  // namespace totem::diagnosis

@@ -1,0 +1,120 @@
+// Recorder: turns what the stack and the host report into the events of the journal.
+//
+// The host sets the journal's clock before each call.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <vector>
+
+#include "health/journal.h"
+#include "totem/core/trace.h"
+#include "totem/group/service.h"
+#include "totem/link/path.h"
+
+namespace totem::diagnosis {
+
+// The state of the stack at one moment.
+struct Observation {
+    std::vector<link::PathStatus> paths{};
+    link::Contacts contacts{};
+    bool quorate = false;
+    bool knows_networks = true;  // false: libknet chooses the network of each heartbeat
+};
+
+// How the last run in `records` ended, if it does not run now: unknown, stop, crash or reset.
+[[nodiscard]] std::string how_it_ended(const Records& records, std::string_view boot_id);
+
+class Recorder {
+  public:
+    // A lasting condition is recorded again after this time.
+    static constexpr std::chrono::minutes kRepeatAfter{10};
+    static constexpr std::chrono::seconds kSlowWrite{1};
+
+    struct Timers {
+        Duration base_token = std::chrono::seconds(3);  // after which silence excludes a node
+        Duration token = std::chrono::seconds(3);
+    };
+
+    // `journal` must outlive the recorder.
+    explicit Recorder(Journal& journal) : journal_(&journal) {}
+
+    void configure(const Timers& timers) { timers_ = timers; }
+    // on_tick() is due this often, and takes a late call for a pause of the process.
+    [[nodiscard]] Duration tick_interval() const;
+
+    // `started` is a kStarted event.
+    void on_start(const Event& started);
+    // The first reason that is given holds. See Kind::kStopped.
+    void set_stop_reason(std::string_view reason, NodeId by = kNoNode);
+    void on_stop();
+
+    void on_trace(const Trace& trace);
+    [[nodiscard]] static bool needs(const group::Notice& notice);
+    void on_notice(const group::Notice& notice, const Observation& seen);
+    void on_path_change(const link::PathChange& change);
+    void on_interface(LinkId link, bool up);
+    // A condition that the host reports again and again while it lasts: kKey, kDuplicateId or
+    // kStaleConfig.
+    void on_condition(Event event);
+    // The host knows that such conditions have ended.
+    void end_conditions(Kind kind, std::string_view what);
+    // When the write of `file` (see Kind::kDisk) that is under way began; empty if none is.
+    void on_write(const std::string& file, std::optional<Instant> since);
+    void on_tick(const Observation& seen);
+
+    // The present state: kPeer and kPath events, and the conditions that still last. Each
+    // condition has the time of its last report.
+    [[nodiscard]] std::vector<Event> present(const Observation& seen) const;
+
+  private:
+    struct Gathering {
+        Instant since;
+        GatherReason reason{};
+        std::map<NodeId, FailCause> failed{};
+    };
+    struct Condition {
+        Event event;
+        Instant reported;
+        std::optional<Instant> recorded;
+    };
+    struct Write {
+        Instant since;
+        bool slow = false;
+    };
+    struct Relay {
+        Event current;  // empty: none
+        Instant since{};
+        Event recorded;
+    };
+    using ConditionKey = std::tuple<Kind, NodeId, std::string>;
+
+    void on_membership(const group::Notice& notice, const Observation& seen);
+    void record_lost(NodeId peer, const Observation& seen);
+    void record_quorum(bool quorate, const std::string& ring);
+    void record_relays(const Observation& seen);
+    [[nodiscard]] Event peer_event(NodeId peer, const Observation& seen) const;
+    [[nodiscard]] Millis age(Instant at) const { return to_millis(journal_->now() - at); }
+
+    Journal* journal_;
+    Timers timers_;
+    Instant started_{};
+    Instant ticked_{};
+    Event stopped_{.kind = Kind::kStopped};
+    Nodes members_;
+    Nodes leaving_;                       // have announced it since the last membership
+    std::optional<Gathering> gathering_;  // since the last membership
+    std::map<NodeId, Instant> joins_;     // the last join message of each member
+    std::optional<bool> quorate_;         // as last recorded; empty while the ring changes
+    std::map<ConditionKey, Condition> conditions_;
+    std::map<std::string, Write> writes_;
+    std::map<NodeId, Relay> relays_;
+    std::map<LinkId, bool> interfaces_;
+};
+
+}  // namespace totem::diagnosis

@@ -1,0 +1,57 @@
+#include "health/timeline.h"
+
+namespace totem::diagnosis {
+
+std::vector<const Event*> Timeline::all(const Query& query) const {
+    const bool lasts = query.kind == Kind::kPaused || query.kind == Kind::kDisk;
+    std::vector<const Event*> found;
+    for (const Event& event : events()) {
+        if (event.kind == query.kind && (query.node == kNoNode || event.node == query.node) &&
+            (query.peer == kNoNode || event.peer == query.peer) &&
+            (query.what.empty() || event.what == query.what) && event.time >= query.period.from &&
+            event.time - (lasts ? event.duration.value_or(0) : 0) <= query.period.to) {
+            found.push_back(&event);
+        }
+    }
+    return found;
+}
+
+const Event* Timeline::first(const Query& query) const {
+    const auto found = all(query);
+    return found.empty() ? nullptr : found.front();
+}
+
+const Event* Timeline::last(const Query& query) const {
+    const auto found = all(query);
+    return found.empty() ? nullptr : found.back();
+}
+
+const Event* Timeline::departure(NodeId peer, std::int64_t before) const {
+    const Event* found = nullptr;
+    for (const Event* change : all({Kind::kMembership, self()})) {
+        found = change->id < before && contains(change->left, peer) ? change : found;
+    }
+    return found;
+}
+
+const Event* Timeline::arrival(NodeId peer, const Event& change) const {
+    for (const Event* later : all({Kind::kMembership, self()})) {
+        if (later->id >= change.id && contains(later->joined, peer)) {
+            return later;
+        }
+    }
+    return nullptr;
+}
+
+// A write that began earlier and is not done has no event in the period.
+const Event* Timeline::stuck_write(NodeId node, const Period& period) const {
+    const Event* write = last({Kind::kDisk, node, kNoNode, {0, period.to}, "ring_id"});
+    if (write == nullptr || write->time >= period.from) {
+        return write;
+    }
+    const bool restarted =
+        first({Kind::kStarted, node, kNoNode, {write->time, period.to}}) != nullptr;
+    return write->text == "waiting" && !restarted ? write : nullptr;
+}
+
+}  // namespace totem::diagnosis

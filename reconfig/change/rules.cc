@@ -1,0 +1,138 @@
+#include "reconfig/change/rules.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace totem::change {
+
+namespace {
+
+using Kind = Obstacle::Kind;
+
+template <typename Predicate>
+Nodes members_where(const Nodes& nodes, const Observation& seen, Predicate predicate) {
+    Nodes found = seen.online(nodes);
+    std::erase_if(found, [&](NodeId id) { return !predicate(id, seen.members.at(id)); });
+    return found;
+}
+
+Nodes replicas_among(const Nodes& nodes, const Observation& seen) {
+    return members_where(nodes, seen, [](NodeId, const Member& one) { return one.replica; });
+}
+
+Check check_members_follow(const Nodes& nodes, std::uint64_t version, const Observation& seen) {
+    const auto stuck = [&](NodeId id, const Member&) { return !seen.follows(id); };
+    if (Check check = blocked_by(Kind::kCannotFollow, members_where(nodes, seen, stuck))) {
+        return check;
+    }
+    return blocked_by(Kind::kNotRunning, not_running(nodes, version, seen));
+}
+
+Check check_all_can_return(const Layout& from, std::uint64_t version, const Layout& to,
+                           const Observation& seen) {
+    const Nodes nodes = staying(from, to);
+    if (Check check = blocked_by(Kind::kOffline, without(nodes, seen.online(nodes)))) {
+        return check;
+    }
+    if (Check check = blocked_by(Kind::kNotStored, not_stored(nodes, version, seen))) {
+        return check;
+    }
+    const bool self_stays = std::ranges::count(nodes, seen.self) != 0;
+    const auto unreached = [&](NodeId id, const Member& member) {
+        return self_stays && id != seen.self &&
+               std::ranges::none_of(kept_links(from, to, seen.self, id),
+                                    [&](LinkId link) { return member.links.contains(link); });
+    };
+    return blocked_by(Kind::kNoOtherLink, members_where(nodes, seen, unreached));
+}
+
+}  // namespace
+
+Nodes Observation::online(Nodes nodes) const {
+    std::erase_if(nodes, [this](NodeId id) { return !members.contains(id); });
+    return nodes;
+}
+
+bool Observation::follows(NodeId member) const {
+    const Member& one = members.at(member);
+    // A file written under an override is not confirmed, so a member may decline to fetch it.
+    return one.replica || (sealed && one.stored.has_value() && lowered_to == 0);
+}
+
+Check blocked_by(Kind kind, Nodes nodes) {
+    return nodes.empty() ? Check{} : Obstacle{kind, std::move(nodes)};
+}
+
+std::uint64_t votes_present(const Layout& layout, const Observation& seen, NodeId joining) {
+    return layout.votes_of(without(seen.online(layout.ids()), {joining})) +
+           layout.votes_of({joining}) + (seen.device_voting ? layout.device_votes : 0);
+}
+
+bool has_quorum(const Layout& layout, const Observation& seen, NodeId joining) {
+    const std::uint64_t votes = votes_present(layout, seen, joining);
+    return 2 * votes > layout.expected() ||
+           (layout.two_node && layout.expected() <= 2 && votes != 0);
+}
+
+Check check_old_majority(const Layout& from, const Layout& to, const Observation& seen) {
+    const Nodes stay = staying(from, to);
+    const std::uint64_t rest = from.votes_of(replicas_among(stay, seen));
+    const Nodes removed = without(from.ids(), stay);
+    // Started again with their old file, they would be a second cluster.
+    const bool removes_majority =
+        2 * from.votes_of(without(removed, {seen.self})) > from.node_votes();
+    if (seen.online(removed).empty() || (to.nodes.size() == 1 && !removes_majority) ||
+        2 * rest > from.node_votes()) {
+        return std::nullopt;
+    }
+    const Nodes online = seen.online(stay);
+    if (2 * from.votes_of(online) > from.node_votes()) {
+        return Obstacle{Kind::kTooFewReplicas, without(online, replicas_among(stay, seen))};
+    }
+    return Obstacle{Kind::kRemovesTooMany, without(stay, online), from.votes_of(online),
+                    from.node_votes()};
+}
+
+Check check_replicas(const Layout& to, const Observation& seen, NodeId joining) {
+    const Nodes replicas = replicas_among(without(to.ids(), {joining}), seen);
+    const std::uint64_t votes = to.votes_of(replicas) + to.votes_of({joining});
+    const NodeId tie_break =
+        to.tie_break != kNoNode || to.nodes.empty() ? to.tie_break : to.nodes.begin()->first;
+    const bool wins_tie = to.device_votes == 0 && std::ranges::count(replicas, tie_break) != 0;
+    if (2 * votes > to.node_votes() || (2 * votes == to.node_votes() && wins_tie)) {
+        return std::nullopt;
+    }
+    // If all members are synced, the ring's quorum decides.
+    return blocked_by(Kind::kTooFewReplicas, without(seen.online(to.ids()), replicas));
+}
+
+Nodes not_running(const Nodes& nodes, std::uint64_t version, const Observation& seen) {
+    return members_where(nodes, seen,
+                         [&](NodeId, const Member& one) { return one.running < version; });
+}
+
+Nodes not_stored(const Nodes& nodes, std::uint64_t version, const Observation& seen) {
+    return members_where(nodes, seen, [&](NodeId, const Member& one) {
+        return one.stored.value_or(one.running) < version;
+    });
+}
+
+Check check_ready(const Layout& from, std::uint64_t version, const Layout& to,
+                  const Observation& seen) {
+    const Nodes stay = staying(from, to);
+    if (needs_all_members(from, to)) {
+        if (Check check = check_members_follow(stay, version, seen)) {
+            return check;
+        }
+    }
+    if (takes_address(from, to)) {
+        return check_all_can_return(from, version, to, seen);
+    }
+    const Nodes stored = without(seen.online(from.ids()), not_stored(from.ids(), version, seen));
+    if (same_votes(from, to) || 2 * from.votes_of(stored) > from.node_votes()) {
+        return std::nullopt;
+    }
+    return blocked_by(Kind::kNotStored, not_stored(stay, version, seen));
+}
+
+}  // namespace totem::change

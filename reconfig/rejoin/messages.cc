@@ -1,0 +1,245 @@
+#include "reconfig/rejoin/messages.h"
+
+#include <algorithm>
+#include <array>
+#include <functional>
+
+#include "totem/core/byte_io.h"
+
+namespace totem::rejoin {
+
+namespace {
+
+constexpr std::uint8_t kFormat = 1;
+constexpr std::size_t kHeadBytes = 14;
+constexpr std::size_t kStatusBytes = 24;
+constexpr std::size_t kStandingBytes = 52;
+constexpr std::size_t kListedBytes = 5;
+constexpr std::size_t kMessageMax =
+    kHeadBytes + kStatusBytes + kStandingBytes + (4 + kListedBytes) * kProcessorsMax;
+
+constexpr std::uint8_t kFlagManaged = 1;
+constexpr std::uint8_t kFlagStored = 2;
+constexpr unsigned kRefusalShift = 2;  // two bits
+
+// The ring's magic, version 3, type hold cancel.
+constexpr std::array<std::byte, 4> kPlainStart{std::byte{0x70}, std::byte{0xC0}, std::byte{3},
+                                               std::byte{5}};
+constexpr std::size_t kPlainSenderAt = 5;
+constexpr std::size_t kPlainRingAt = 13;
+constexpr std::size_t kPlainBytes = 25;
+
+void write_text(ByteWriter& out, const std::string& text) {
+    out.u16(static_cast<std::uint16_t>(text.size()));
+    for (const char c : text) {
+        out.u8(static_cast<std::uint8_t>(c));
+    }
+}
+
+bool read_text(ByteReader& in, std::size_t most, std::string& text) {
+    const std::size_t size = in.u16();
+    if (size > most || size > in.left()) {
+        return false;
+    }
+    while (text.size() < size) {
+        text += static_cast<char>(in.u8());
+    }
+    return true;
+}
+
+void write(ByteWriter& out, const std::optional<Standing>& standing) {
+    if (!standing) {
+        return;
+    }
+    for (const FileId& file : {standing->file, standing->confirmed}) {
+        out.u64(file.version);
+        out.u64(file.digest);
+    }
+    out.u64(standing->votes_digest);
+    out.u64(standing->stored_version);
+    out.u8(static_cast<std::uint8_t>(standing->quorum));
+    out.u8(static_cast<std::uint8_t>((standing->managed ? kFlagManaged : 0) |
+                                     (standing->stored ? kFlagStored : 0) |
+                                     (static_cast<int>(standing->refusal) << kRefusalShift)));
+    out.u16(static_cast<std::uint16_t>(standing->listed.size()));
+    for (const NodeId node : standing->listed) {
+        out.node(node);
+        out.u8(standing->has_member(node) ? 1 : 0);
+    }
+}
+
+// A message of release 94bb336 ends before the standing.
+bool read(ByteReader& in, std::optional<Standing>& found) {
+    if (in.left() == 0) {
+        return true;
+    }
+    if (in.left() < kStandingBytes) {
+        return false;
+    }
+    Standing& standing = found.emplace();
+    for (FileId* file : {&standing.file, &standing.confirmed}) {
+        file->version = in.u64();
+        file->digest = in.u64();
+    }
+    standing.votes_digest = in.u64();
+    standing.stored_version = in.u64();
+    standing.quorum = static_cast<Quorum>(in.u8());
+    const std::uint8_t flags = in.u8();
+    standing.managed = (flags & kFlagManaged) != 0;
+    standing.stored = (flags & kFlagStored) != 0;
+    standing.refusal = static_cast<Refusal>((flags >> kRefusalShift) & 3U);
+    const std::size_t count = in.u16();
+    if (standing.quorum > Quorum::kMajority || standing.refusal > Refusal::kInReturn ||
+        count > kProcessorsMax || kListedBytes * count > in.left()) {
+        return false;
+    }
+    while (standing.listed.size() < count) {
+        standing.listed.push_back(in.node());
+        if (in.u8() != 0) {
+            standing.members.push_back(standing.listed.back());
+        }
+    }
+    return std::ranges::adjacent_find(standing.listed, std::greater_equal()) ==
+           standing.listed.end();
+}
+
+void write(ByteWriter& out, const Query& query) {
+    out.u64(query.cluster);
+    out.u64(query.version);
+    write_text(out, query.name);
+    write(out, query.standing);
+}
+
+void write(ByteWriter& out, const Status& status) {
+    out.u64(status.version);
+    out.u8(status.donor ? 1 : 0);
+    out.u8(static_cast<std::uint8_t>(status.listing));
+    out.u32(status.size);
+    out.u64(status.digest);
+    out.u16(static_cast<std::uint16_t>(status.members.size()));
+    for (const NodeId member : status.members) {
+        out.node(member);
+    }
+    write(out, status.standing);
+}
+
+void write(ByteWriter& out, const PieceRequest& request) {
+    out.u64(request.digest);
+    out.u32(request.offset);
+    write_text(out, request.name);
+}
+
+void write(ByteWriter& out, const Piece& piece) {
+    out.u64(piece.digest);
+    out.u32(piece.offset);
+    write_text(out, piece.text);
+}
+
+bool read(ByteReader& in, Query& query) {
+    if (in.left() < 18) {
+        return false;
+    }
+    query.cluster = in.u64();
+    query.version = in.u64();
+    return read_text(in, kNameMax, query.name) && read(in, query.standing);
+}
+
+bool read(ByteReader& in, Status& status) {
+    if (in.left() < kStatusBytes) {
+        return false;
+    }
+    status.version = in.u64();
+    status.donor = in.u8() != 0;
+    status.listing = static_cast<Listing>(in.u8());
+    status.size = in.u32();
+    status.digest = in.u64();
+    const std::size_t count = in.u16();
+    if (status.listing > Listing::kOtherName || count > kProcessorsMax || 4 * count > in.left()) {
+        return false;
+    }
+    while (status.members.size() < count) {
+        status.members.push_back(in.node());
+    }
+    return read(in, status.standing);
+}
+
+bool read(ByteReader& in, PieceRequest& request) {
+    if (in.left() < 14) {
+        return false;
+    }
+    request.digest = in.u64();
+    request.offset = in.u32();
+    return read_text(in, kNameMax, request.name);
+}
+
+bool read(ByteReader& in, Piece& piece) {
+    if (in.left() < 14) {
+        return false;
+    }
+    piece.digest = in.u64();
+    piece.offset = in.u32();
+    return read_text(in, kPieceMax, piece.text);
+}
+
+bool read_body(ByteReader& in, std::uint8_t type, Message& message) {
+    switch (type) {
+        case 0:
+            return read(in, message.body.emplace<0>());
+        case 1:
+            return read(in, message.body.emplace<1>());
+        case 2:
+            return read(in, message.body.emplace<2>());
+        case 3:
+            return read(in, message.body.emplace<3>());
+        default:
+            return false;
+    }
+}
+
+}  // namespace
+
+std::vector<std::byte> encode(const Message& message) {
+    std::vector<std::byte> bytes(kMessageMax);
+    ByteWriter out(bytes);
+    out.u8(kFormat);
+    out.u8(static_cast<std::uint8_t>(message.body.index()));
+    out.node(message.sender);
+    out.u64(message.nonce);
+    std::visit([&out](const auto& body) { write(out, body); }, message.body);
+    bytes.resize(bytes.size() - out.left());
+    return bytes;
+}
+
+std::optional<Message> decode(std::span<const std::byte> bytes) {
+    ByteReader in(bytes);
+    if (in.left() < kHeadBytes || in.u8() != kFormat) {
+        return std::nullopt;
+    }
+    const std::uint8_t type = in.u8();
+    Message message;
+    message.sender = in.node();
+    message.nonce = in.u64();
+    if (!read_body(in, type, message)) {
+        return std::nullopt;
+    }
+    return message;
+}
+
+std::vector<std::byte> wrap_plain(NodeId sender, std::span<const std::byte> message) {
+    std::vector<std::byte> frame(kPlainBytes + message.size());
+    std::ranges::copy(kPlainStart, frame.begin());
+    ByteWriter(std::span(frame).subspan(kPlainSenderAt)).node(sender);
+    std::ranges::copy(message, std::span(frame).subspan(kPlainBytes).begin());
+    return frame;
+}
+
+std::span<const std::byte> unwrap_plain(std::span<const std::byte> frame) {
+    if (frame.size() <= kPlainBytes ||
+        !std::ranges::equal(frame.first(kPlainStart.size()), kPlainStart) ||
+        ByteReader(frame.subspan(kPlainRingAt)).ring() != RingId{}) {
+        return {};
+    }
+    return frame.subspan(kPlainBytes);
+}
+
+}  // namespace totem::rejoin

@@ -1,0 +1,84 @@
+#include "reconfig/rejoin/peers.h"
+
+#include <algorithm>
+
+namespace totem::rejoin {
+
+namespace {
+
+// Release 94bb336 confirms nothing. It gives out the file of any ring that has quorum without an
+// override.
+Standing standing_in(const Status& status) {
+    if (status.standing) {
+        return *status.standing;
+    }
+    const FileId file{status.version, status.digest};
+    Standing standing{.file = file,
+                      .confirmed = status.donor ? file : FileId{},
+                      .stored_version = status.version,
+                      .quorum = status.donor ? Quorum::kMajority : Quorum::kNone,
+                      .stored = true,
+                      .members = status.members};
+    std::ranges::sort(standing.members);
+    return standing;
+}
+
+}  // namespace
+
+void Peer::want_answer(Instant now) {
+    wanted_since = now;
+    backoff = kAskSoon;
+}
+
+void Peer::on_query(Instant now, const Query& query) {
+    heard = now;
+    const bool news = query.standing ? query.standing != standing
+                                     : !standing || standing->file.version != query.version;
+    if (news || !answered) {
+        want_answer(now + Duration{1});  // not to a question of this very moment
+    }
+    if (news && query.standing && !membership && !fresh(now)) {
+        standing = query.standing;
+        listing = Listing::kListed;
+        answered.reset();
+    }
+}
+
+void Peer::on_status(Instant now, Instant at, const Endpoint& from, const Status& status) {
+    // A node whose address has changed on one network is still listed on the others.
+    const bool listed_elsewhere = fresh(now) && listing == Listing::kListed &&
+                                  status.listing != Listing::kListed && from != endpoint &&
+                                  standing && standing->file.version == status.version;
+    if ((answered && at < *answered) || listed_elsewhere) {
+        return;
+    }
+    heard = now;
+    answered = at;
+    standing = standing_in(status);
+    endpoint = from;
+    listing = status.listing;
+    size = status.size;
+    // The ring may tell of a member's new version after the member itself.
+    if (wanted_since && at >= *wanted_since && (!membership || current())) {
+        wanted_since.reset();
+    }
+}
+
+std::optional<Instant> Peer::next_question() const {
+    if (!asked) {
+        return Instant{};
+    }
+    if (wanted_since) {
+        return *asked + std::min(backoff, membership ? kAskSilentMember : kAskEvery);
+    }
+    return membership ? std::nullopt : std::optional(*asked + kAskEvery);
+}
+
+void Peer::on_asked(Instant now) {
+    if (wanted_since && asked && *asked >= *wanted_since) {
+        backoff = std::min(2 * backoff, kAskSilentMember);
+    }
+    asked = now;
+}
+
+}  // namespace totem::rejoin

@@ -1,0 +1,387 @@
+#include "reconfig/rejoin/reconciler.h"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "reconfig/rejoin/confirmation.h"
+#include "reconfig/rejoin/rules.h"
+#include "totem/core/hash.h"
+
+namespace totem::rejoin {
+
+namespace {
+
+std::uint64_t votes_digest(const Confirmed& file) {
+    Hasher hasher;
+    for (const auto& [node, votes] : file.votes) {
+        hasher.add(node);
+        hasher.add(std::uint64_t{votes});
+    }
+    hasher.add(std::uint64_t{file.device_votes});
+    return hasher.value() | 1U;
+}
+
+// What a member needs to know of another.
+auto file_part(const Standing& standing) {
+    return std::tie(standing.file, standing.confirmed, standing.stored, standing.stored_version,
+                    standing.managed);
+}
+
+}  // namespace
+
+Reconciler::Reconciler(Setup setup, std::optional<Confirmed> record, std::uint64_t seed)
+    : seed_(seed), record_(std::move(record)) {
+    reconfigure(std::move(setup));
+}
+
+void Reconciler::reconfigure(Setup setup) {
+    const FileId file{setup.version, digest_of(setup.text)};
+    if (file != own_.file) {
+        const bool succeeds = own_.is_edited() && own_.file.version < file.version;
+        predecessor_ = succeeds ? std::optional(record_of(setup_, own_.file)) : std::nullopt;
+        loaded_under_override_ =
+            own_.quorum == Quorum::kOverride || (loaded_under_override_ && succeeds);
+    }
+    setup_ = std::move(setup);
+    const Confirmed described = record_of(setup_, file);
+    // An administrator has put an older file here, or the node is in another cluster now.
+    if (record_ &&
+        (record_->cluster != described.cluster || record_->file.version > file.version)) {
+        record_.reset();
+    }
+    if (file != own_.file) {
+        loaded_in_majority_ = own_.quorum == Quorum::kMajority;
+        fetcher_ = {};
+    }
+    own_.file = file;
+    own_.confirmed = record_ ? record_->file : FileId{};
+    own_.votes_digest = votes_digest(described);
+    own_.stored = !setup_.version_on_disk;
+    own_.stored_version = setup_.version_on_disk.value_or(setup_.version);
+    own_.managed = setup_.managed;
+    own_.listed.clear();
+    for (const auto& [node, votes] : described.votes) {
+        own_.listed.push_back(node);
+        if (node != setup_.self) {
+            peers_.try_emplace(node);
+        }
+    }
+    std::erase_if(peers_, [this](const auto& entry) { return !own_.lists(entry.first); });
+}
+
+// The time is part of the nonce, so an answer shows its own age and no question is stored.
+std::uint64_t Reconciler::nonce(Instant now) const {
+    return seed_ + static_cast<std::uint64_t>(now.time_since_epoch().count());
+}
+
+std::optional<Instant> Reconciler::asked_at(Instant now, std::uint64_t echo) const {
+    const std::uint64_t age = nonce(now) - echo;
+    if (age >= static_cast<std::uint64_t>(kAnswerLife.count())) {
+        return std::nullopt;
+    }
+    return now - Duration(static_cast<Duration::rep>(age));
+}
+
+Standing Reconciler::standing_for(NodeId node) const {
+    Standing standing = own_;
+    if (const auto peer = peers_.find(node); peer != peers_.end()) {
+        standing.refusal = peer->second.refusal;
+    }
+    return standing;
+}
+
+void Reconciler::on_message(Instant now, const Endpoint& from, const Message& message,
+                            Effects& out) {
+    const NodeId node = setup_.node_at(from);
+    responder_.answer({now, from, message}, standing_for(node), out);
+    const auto peer = peers_.find(node);
+    if (peer == peers_.end()) {
+        return;
+    }
+    if (const auto* query = std::get_if<Query>(&message.body)) {
+        if (message.sender == node && query->cluster == digest_of(setup_.cluster_name)) {
+            peer->second.on_query(now, *query);
+        }
+        return;
+    }
+    const auto asked = asked_at(now, message.nonce);
+    if (!asked) {
+        return;
+    }
+    if (const auto* piece = std::get_if<Piece>(&message.body)) {
+        fetcher_.on_piece(now, from, *piece);
+    } else if (const auto* status = std::get_if<Status>(&message.body)) {
+        peer->second.on_status(now, *asked, from, *status);
+        answered_ = true;
+        start_at_ = earlier(start_at_, now + kSettle);
+    }
+}
+
+Reconciler::Verdict Reconciler::on_frame(Instant now, NodeId node) {
+    const auto found = peers_.find(node);
+    if (!filters()) {
+        return {};
+    }
+    if (found != peers_.end() && found->second.membership) {
+        return {.passes = found->second.refusal == Refusal::kNone};
+    }
+    Verdict verdict{.passes = started_ && !closed_, .step = !started_ && !start_at_};
+    if (!started_) {
+        start_at_ = earlier(start_at_, now + kGrace);
+    }
+    if (found == peers_.end()) {
+        verdict.passes = verdict.passes || own_.members.size() > 1;
+        verdict.step = verdict.step || (!dropped_.empty() && !std::exchange(hears_dropped_, true));
+        return verdict;
+    }
+    Peer& peer = found->second;
+    if (!peer.last_frame || now - *peer.last_frame >= kAnswerLife) {
+        peer.frames_since = now;
+    }
+    peer.last_frame = now;
+    if (peer.heard && now - *peer.heard < kAnswerLife) {
+        verdict.passes = verdict.passes && !withholds(node);
+        return verdict;
+    }
+    // Its file may have changed while it was away. If it never answers, it is a corosync now.
+    if (now - peer.frames_since.value_or(now) < (peer.standing ? kAnswerLife : kGrace)) {
+        peer.want_answer(std::min(now, peer.wanted_since.value_or(now)));
+        return {.passes = false, .step = verdict.step || peer.next_question() <= now};
+    }
+    if (peer.standing) {
+        peer.standing.reset();
+        peer.answered.reset();
+        verdict.step = true;
+    }
+    return verdict;
+}
+
+bool Reconciler::withholds(NodeId to) const {
+    if (!filters()) {
+        return false;
+    }
+    const auto found = peers_.find(to);
+    if (found == peers_.end()) {
+        return (!started_ || closed_) && own_.members.size() <= 1;
+    }
+    const Peer& peer = found->second;
+    return peer.refusal != Refusal::kNone ||
+           (!peer.membership &&
+            (!started_ || (peer.standing && peer.standing->refusal != Refusal::kNone)));
+}
+
+Instant Reconciler::step(Instant now, const RingState& ring, Effects& out) {
+    follow_ring(now, ring);
+    confirm(ring, out);
+    out.resets_expected = waits_in_vain(ring);
+    auto former = loaded_under_override_ ? std::nullopt
+                                         : rejoin::former_votes({setup_, own_, record_}, peers_);
+    out.former_votes_changed = former != former_votes_;
+    former_votes_ = std::move(former);
+    finish_start(now);
+    const Rules rules(now, setup_, own_, peers_);
+    const std::optional<Notice> newer = fetch(now, rules, out);
+    const auto would_stop = met_others_ ? std::nullopt : rules.newer_in_old_release();
+    closed_ = would_stop || stays_out(newer);
+    decide_admission(rules);
+    const std::optional<Notice>& outdated = newer ? newer : would_stop;
+    report(now, outdated ? outdated : rules.difference(), out);
+    Instant next = ask(now, out);
+    next = std::min(next, report_at_.value_or(next));
+    next = std::min(next, started_ ? next : start_at_.value_or(next));
+    return fetcher_.download() ? std::min(next, fetcher_.download()->deadline()) : next;
+}
+
+void Reconciler::follow_ring(Instant now, const RingState& ring) {
+    own_.quorum = ring.quorum;
+    loaded_in_majority_ = loaded_in_majority_ && ring.quorum == Quorum::kMajority;
+    met_others_ = met_others_ || ring.members.size() > 1;
+    own_.members.clear();
+    for (const NodeId node : own_.listed) {
+        if (node == setup_.self || ring.find(node) != nullptr) {
+            own_.members.push_back(node);
+        }
+    }
+    dropped_.clear();
+    for (const RingMember& member : ring.members) {
+        if (!own_.lists(member.id)) {
+            dropped_.push_back(member.id);
+        }
+    }
+    hears_dropped_ = hears_dropped_ && !dropped_.empty();
+    for (auto& [node, peer] : peers_) {
+        const RingMember* member = ring.find(node);
+        const auto membership = member != nullptr ? std::optional(*member) : std::nullopt;
+        if (membership == peer.membership) {
+            continue;
+        }
+        // A node that has just left was heard until now, and its file is the one that we know.
+        if (!membership && peer.standing) {
+            peer.heard = now;
+        }
+        peer.membership = membership;
+        peer.frames_since = peer.last_frame = std::nullopt;
+        peer.want_answer(now);
+    }
+}
+
+// The record is stored only beside its file: after a restart an older file would void it.
+void Reconciler::confirm(const RingState& ring, Effects& out) {
+    const auto keep = [this](const Confirmed& record) {
+        record_ = record;
+        own_.confirmed = record.file;
+        record_stored_ = false;
+        predecessor_.reset();
+    };
+    if (predecessor_ && is_vouched_for(predecessor_->file, peers_)) {
+        keep(*predecessor_);
+    }
+    if (own_.file.version != 0 && !own_.is_confirmed() &&
+        is_confirmed({setup_, own_, record_, loaded_in_majority_}, ring, peers_)) {
+        keep(record_of(setup_, own_.file));
+    }
+    if (!record_stored_ && own_.stored) {
+        record_stored_ = true;
+        out.confirmed = record_;
+    }
+}
+
+// Members pass on the expected votes of a file that none of them runs any more. With all listed
+// nodes here on one confirmed file, nobody can bring those votes.
+bool Reconciler::waits_in_vain(const RingState& ring) const {
+    return ring.quorum == Quorum::kNone && ring.expects_more && own_.is_confirmed() &&
+           std::ranges::all_of(peers_, [this](const Peers::value_type& entry) {
+               const Peer& peer = entry.second;
+               return peer.current() && peer.standing && peer.standing->file == own_.file;
+           });
+}
+
+void Reconciler::finish_start(Instant now) {
+    const auto has_answered = [](const auto& entry) { return entry.second.answered.has_value(); };
+    started_ = started_ || setup_.version == 0 || (start_at_ && now >= *start_at_) ||
+               std::ranges::all_of(peers_, has_answered);
+}
+
+std::optional<Notice> Reconciler::fetch(Instant now, const Rules& rules, Effects& out) {
+    std::optional<Notice> newer = rules.newer_file(fetcher_.failed_donor());
+    const Peer* donor =
+        newer && newer->kind == Notice::Kind::kFetching ? &peers_.at(newer->node) : nullptr;
+    if (donor != nullptr && (!setup_.sealed || donor->size > kTextMax)) {
+        newer->kind = setup_.sealed ? Notice::Kind::kTooLarge : Notice::Kind::kNotSealed;
+        donor = nullptr;
+    }
+    Fetcher::Progress progress = fetcher_.step(now, donor);
+    if (donor == nullptr || !donor->standing) {
+        return newer;
+    }
+    if (fetcher_.was_refused(donor->standing->file)) {
+        newer->kind = Notice::Kind::kUnusable;
+    } else if (progress.started) {
+        out.notices.push_back(*newer);
+    }
+    if (progress.request && fetcher_.download()) {
+        progress.request->name = setup_.own_name();
+        out.send.push_back({fetcher_.download()->donor(),
+                            {setup_.self, nonce(now), std::move(*progress.request)}});
+    }
+    if (progress.fetched) {
+        progress.fetched->replaces_rival = own_.is_edited();
+        progress.fetched->ends_override =
+            own_.quorum == Quorum::kOverride && donor->standing->quorum == Quorum::kMajority;
+        progress.fetched->may_restart =
+            own_.quorum == Quorum::kNone || progress.fetched->ends_override;
+        out.fetched = std::move(progress.fetched);
+    }
+    return newer;
+}
+
+// A node with an outdated file admits nobody, so that such nodes form no ring of their own. If it
+// cannot fetch the file, it may still join where cfsd will install it, or where it has been before.
+bool Reconciler::stays_out(const std::optional<Notice>& newer) const {
+    return newer && (newer->kind == Notice::Kind::kFetching ||
+                     newer->kind == Notice::Kind::kRemoved || (!met_others_ && !setup_.managed));
+}
+
+// It would bring that node into the next ring too. The transport drops that node's messages here,
+// so the ring would stand still. This node leaves it instead, until the files agree.
+bool Reconciler::keeps_dropped_member(const Peer& member) const {
+    return hears_dropped_ && member.standing && !member.standing->listed.empty() &&
+           std::ranges::any_of(dropped_,
+                               [&member](NodeId id) { return member.standing->lists(id); });
+}
+
+void Reconciler::decide_admission(const Rules& rules) {
+    for (auto& [node, peer] : peers_) {
+        if (setup_.version == 0) {
+            peer.refusal = Refusal::kNone;
+        } else if (peer.membership) {
+            peer.refusal = keeps_dropped_member(peer) ? Refusal::kOwn : Refusal::kNone;
+        } else if (closed_ || !rules.may_merge(peer)) {
+            peer.refusal = Refusal::kOwn;
+        } else {
+            peer.refusal = rules.is_refused(peer) ? Refusal::kInReturn : Refusal::kNone;
+        }
+    }
+}
+
+// Waits for the other answers first, which may change the finding.
+void Reconciler::report(Instant now, std::optional<Notice> finding, Effects& out) {
+    using Kind = Notice::Kind;
+    // A member has loaded another file. Whether that ends the difference, its answer will tell.
+    if (const auto peer = peers_.find(finding_ ? finding_->node : kNoNode);
+        !finding && peer != peers_.end() && peer->second.membership && peer->second.standing &&
+        !peer->second.current()) {
+        finding = finding_;
+    }
+    const bool same = finding && finding_ && finding->kind == finding_->kind &&
+                      finding->version == finding_->version;
+    finding_ = finding;
+    reported_ = reported_ && same;
+    if (!finding || finding->kind == Kind::kFetching) {
+        report_at_.reset();
+    } else if (same && report_at_ && now >= *report_at_) {
+        report_at_ = now + kRemindEvery;
+        reported_ = true;
+        out.notices.push_back(*finding);
+    } else if (!reported_) {
+        const bool with_member = own_.has_member(finding->node);
+        const bool may_pass = finding->kind == Kind::kRival || (setup_.managed && !closed_);
+        const Instant due = now + (with_member ? kDiffersAfter : may_pass ? kRivalAfter : kSettle);
+        // A difference that only changes its form does not wait anew.
+        report_at_ = std::clamp(report_at_.value_or(due), same ? now : now + kSettle, due);
+    }
+}
+
+void Reconciler::ask_if_due(Instant now, NodeId node, Peer& peer, Effects& out) const {
+    const Standing standing = standing_for(node);
+    if (!peer.told ||
+        (peer.membership ? file_part(standing) != file_part(*peer.told) : standing != peer.told)) {
+        peer.told = standing;
+        peer.want_answer(now);
+    }
+    if (const auto due = peer.next_question(); due && *due <= now) {
+        peer.on_asked(now);
+        const Query query{digest_of(setup_.cluster_name), setup_.version, setup_.own_name(),
+                          standing};
+        for (const Endpoint& endpoint : setup_.find(node)->endpoints) {
+            out.send.push_back({endpoint, {setup_.self, nonce(now), query}});
+        }
+    }
+}
+
+// A file without a version takes no part, until it meets one that has a version.
+Instant Reconciler::ask(Instant now, Effects& out) {
+    Instant next = now + kRemindEvery;
+    for (auto& [node, peer] : peers_) {
+        if (setup_.version == 0 && (!peer.membership || peer.membership->version == 0)) {
+            continue;
+        }
+        ask_if_due(now, node, peer, out);
+        next = std::min(next, peer.next_question().value_or(next));
+    }
+    // A fetch that is to be repeated, or an answer that expires.
+    return finding_ ? std::min(next, now + kAskEvery) : next;
+}
+
+}  // namespace totem::rejoin

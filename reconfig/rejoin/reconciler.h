@@ -1,0 +1,122 @@
+// Reconciler: brings this node to the cluster's corosync.conf, and keeps rings apart whose files do
+// not fit together. It is the core that totemd and the simulator run; rules.h has its rules.
+//
+// It believes only messages from listed addresses. It never drops a frame of a ring member, so no
+// message can take a ring apart.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+
+#include "reconfig/rejoin/fetcher.h"
+#include "reconfig/rejoin/peers.h"
+#include "reconfig/rejoin/responder.h"
+#include "reconfig/rejoin/setup.h"
+
+namespace totem::rejoin {
+
+class Rules;
+
+class Reconciler {
+  public:
+    // After the first answer, a starting node waits so long for the others.
+    static constexpr Duration kSettle = std::chrono::milliseconds(50);
+    // A node that sends frames but no answer for so long is a corosync.
+    static constexpr Duration kGrace = std::chrono::milliseconds(500);
+    // Files differ for a moment during every change, so a difference is reported only after this.
+    static constexpr Duration kRivalAfter = std::chrono::seconds(3);
+    static constexpr Duration kDiffersAfter = std::chrono::seconds(15);
+    static constexpr Duration kRemindEvery = std::chrono::minutes(1);
+
+    // `record` is the last Effects::confirmed that the host has stored. `seed` is random, and makes
+    // the answers to an earlier incarnation useless.
+    Reconciler(Setup setup, std::optional<Confirmed> record, std::uint64_t seed);
+    Reconciler(const Reconciler&) = delete;
+    Reconciler& operator=(const Reconciler&) = delete;
+    Reconciler(Reconciler&&) = delete;
+    Reconciler& operator=(Reconciler&&) = delete;
+    ~Reconciler() = default;
+
+    // Inputs. Call step() after each, and whenever the ring's state has changed.
+    void reconfigure(Setup setup);
+    void on_message(Instant now, const Endpoint& from, const Message& message, Effects& out);
+    // The host cannot use the file of the last Effects::fetched.
+    void on_refused() { fetcher_.on_refused(); }
+
+    // Returns when to call it again at the latest.
+    [[nodiscard]] Instant step(Instant now, const RingState& ring, Effects& out);
+
+    struct Verdict {
+        bool passes = true;
+        bool step = false;  // call step() now
+    };
+    // Whether on_frame() may drop any frame. If not, the host need not call it.
+    [[nodiscard]] bool filters() const noexcept {
+        return setup_.version != 0 &&
+               (own_.members.size() < own_.listed.size() || !dropped_.empty());
+    }
+    // For each frame of the ring or the link layer. `node` is kNoNode for an unlisted address.
+    [[nodiscard]] Verdict on_frame(Instant now, NodeId node);
+    // Whether to drop such a frame instead of sending it. `to` is kNoNode for one to all nodes.
+    [[nodiscard]] bool withholds(NodeId to) const;
+
+    [[nodiscard]] const Setup& setup() const noexcept { return setup_; }
+    [[nodiscard]] const Standing& standing() const noexcept { return own_; }
+    [[nodiscard]] const Peers& peers() const noexcept { return peers_; }
+    // What has been reported and still holds. It has a remedy.
+    [[nodiscard]] std::optional<Notice> problem() const {
+        return reported_ ? finding_ : std::nullopt;
+    }
+    // The votes that quorum takes besides those of the running file.
+    [[nodiscard]] const std::optional<votequorum::FormerVotes::Table>& former_votes() const {
+        return former_votes_;
+    }
+    // Whether any node has answered since the start.
+    [[nodiscard]] bool answered() const noexcept { return answered_; }
+
+  private:
+    [[nodiscard]] std::uint64_t nonce(Instant now) const;
+    // When the question with this nonce was sent; absent unless it was ours and recent.
+    [[nodiscard]] std::optional<Instant> asked_at(Instant now, std::uint64_t echo) const;
+    [[nodiscard]] Standing standing_for(NodeId node) const;
+    void follow_ring(Instant now, const RingState& ring);
+    void confirm(const RingState& ring, Effects& out);
+    [[nodiscard]] bool waits_in_vain(const RingState& ring) const;
+    void finish_start(Instant now);
+    [[nodiscard]] std::optional<Notice> fetch(Instant now, const Rules& rules, Effects& out);
+    [[nodiscard]] bool stays_out(const std::optional<Notice>& newer) const;
+    [[nodiscard]] bool keeps_dropped_member(const Peer& member) const;
+    void decide_admission(const Rules& rules);
+    void report(Instant now, std::optional<Notice> finding, Effects& out);
+    void ask_if_due(Instant now, NodeId node, Peer& peer, Effects& out) const;
+    [[nodiscard]] Instant ask(Instant now, Effects& out);
+
+    Setup setup_;
+    const std::uint64_t seed_;
+    std::optional<Confirmed> record_;
+    // The file before the running one, if this node has not seen it confirmed. Others may have.
+    std::optional<Confirmed> predecessor_;
+    bool record_stored_ = true;  // the host has been given `record_`
+    Standing own_;
+    Peers peers_;                  // all listed nodes but this one
+    std::vector<NodeId> dropped_;  // members of the ring that the file does not list
+    bool hears_dropped_ = false;   // since then, a frame has come from an unlisted address
+    Responder responder_{setup_};
+    Fetcher fetcher_;
+
+    std::optional<votequorum::FormerVotes::Table> former_votes_;
+    bool loaded_in_majority_ = false;
+    bool loaded_under_override_ = false;  // this file, or an earlier one since the confirmed one
+    bool answered_ = false;
+    bool met_others_ = false;
+    bool started_ = false;  // until then no frame passes
+    std::optional<Instant> start_at_;
+    bool closed_ = false;  // no new member is admitted
+
+    std::optional<Notice> finding_;
+    std::optional<Instant> report_at_;
+    bool reported_ = false;
+};
+
+}  // namespace totem::rejoin

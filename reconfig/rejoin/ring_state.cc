@@ -1,0 +1,63 @@
+#include "reconfig/rejoin/ring_state.h"
+
+#include <algorithm>
+#include <string>
+
+namespace totem::rejoin {
+
+namespace {
+
+Votes votes_by_ballot(const Setup& setup, const votequorum::Ballot& ballot) {
+    const votequorum::Tally tally = ballot.tally();
+    const auto has_more = [&ballot](const ListedNode& node) {
+        const auto voter = ballot.voters().find(node.id);
+        return voter != ballot.voters().end() &&
+               voter->second.state == votequorum::VoterState::kMember &&
+               voter->second.votes > node.votes;
+    };
+    // Without a nodelist, each node has the votes of its own file.
+    const bool has_list = !ballot.options().listed.empty();
+    return {.quorate = ballot.quorate(),
+            .raised = has_list && std::ranges::any_of(setup.nodes, has_more),
+            .two_node = ballot.two_node(),
+            .present = tally.total,
+            .expected = tally.highest_expected,
+            .configured = ballot.options().expected_votes};
+}
+
+// Clients see every such ring as quorate. A file still needs a majority behind it.
+Votes votes_without_provider(const Setup& setup, const RingState& ring) {
+    Votes votes;
+    for (const ListedNode& node : setup.nodes) {
+        votes.configured += node.votes;
+        votes.present += ring.find(node.id) != nullptr ? node.votes : 0;
+    }
+    votes.quorate = 2 * votes.present > votes.configured;
+    return votes;
+}
+
+}  // namespace
+
+RingState ring_state_of(const Setup& setup, const RingServices& services) {
+    RingState ring;
+    for (const NodeId node : services.members) {
+        const std::string key = "runtime.members." + std::to_string(raw(node)) + ".config_version";
+        ring.members.push_back({node, services.map.find_u64(key).value_or(0)});
+    }
+    const votequorum::Ballot* ballot = services.ballot;
+    ring.quorum = quorum_of(ballot != nullptr ? votes_by_ballot(setup, *ballot)
+                                              : votes_without_provider(setup, ring));
+    ring.expects_more =
+        ballot != nullptr && ballot->self().expected_votes > ballot->options().expected_votes;
+    ring.device_votes =
+        ballot != nullptr && (ballot->device_flags(setup.self) & votequorum::kFlagDeviceVotes) != 0;
+    return ring;
+}
+
+bool changes_ring_state(const group::Notice& notice) {
+    using Kind = group::Notice::Kind;
+    return notice.kind == Kind::kMembershipFormed || notice.kind == Kind::kSyncCompleted ||
+           notice.kind == Kind::kQuorumGained || notice.kind == Kind::kQuorumLost;
+}
+
+}  // namespace totem::rejoin

@@ -1,0 +1,26 @@
+// The state of this node's ring for reconfig/rejoin, read from the services. The daemon and the
+// simulator both use it.
+#pragma once
+
+#include <span>
+
+#include "reconfig/rejoin/setup.h"
+#include "totem/group/cmap_store.h"
+#include "totem/group/service.h"
+#include "votequorum/core/ballot.h"
+
+namespace totem::rejoin {
+
+struct RingServices {
+    std::span<const NodeId> members;  // ascending
+    const group::CmapStore& map;
+    const votequorum::Ballot* ballot = nullptr;  // null without a quorum provider
+};
+
+[[nodiscard]] RingState ring_state_of(const Setup& setup, const RingServices& services);
+
+// Whether the state may differ after a step with this notice. Overrides and a device's vote can
+// change it without one, so the host also reads it every second or two.
+[[nodiscard]] bool changes_ring_state(const group::Notice& notice);
+
+}  // namespace totem::rejoin

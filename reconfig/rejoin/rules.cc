@@ -1,0 +1,308 @@
+#include "reconfig/rejoin/rules.h"
+
+#include <algorithm>
+#include <tuple>
+
+#include "totem/core/mutant.h"
+
+namespace totem::rejoin {
+
+namespace {
+
+bool lists_members(const Standing& one, const Standing& other) {
+    return one.listed.empty() || std::ranges::includes(one.listed, other.members);
+}
+
+bool other_votes(const Standing& one, const Standing& other) {
+    return one.votes_digest != other.votes_digest && one.votes_digest != 0 &&
+           other.votes_digest != 0 && one.file.version != 0 && other.file.version != 0;
+}
+
+// Release 94bb336 tells the digest only to a node with an older file.
+bool same_file(const Standing& one, const Standing& other) {
+    return one.file.version == other.file.version &&
+           (one.file.digest == other.file.digest || one.file.digest == 0 || other.file.digest == 0);
+}
+
+// Whether the node with `own` replaces its file by the confirmed one of `theirs`.
+bool takes_confirmed(const Standing& own, const Standing& theirs, bool member) {
+    if (!theirs.is_confirmed() || theirs.file.version <= own.floor() || own.file.version == 0) {
+        return false;
+    }
+    // Nothing outside changes a ring with a majority, and only a majority ends an override.
+    const bool yields = own.quorum == Quorum::kNone ||
+                        (own.quorum == Quorum::kOverride && theirs.quorum == Quorum::kMajority);
+    if (!member && !yields) {
+        return false;
+    }
+    return own.file.version < theirs.file.version ||
+           (own.managed && !TOTEM_MUTANT(rival_file_kept));
+}
+
+}  // namespace
+
+Rules::Rules(Instant now, const Setup& setup, const Standing& own, const Peers& peers)
+    : now_(now),
+      setup_(&setup),
+      own_(&own),
+      peers_(&peers),
+      in_use_(own.quorum == Quorum::kMajority ||
+              std::ranges::any_of(peers, [&](const Peers::value_type& entry) {
+                  const Peer& peer = entry.second;
+                  return peer.fresh(now) && peer.standing && peer.listing == Listing::kListed &&
+                         peer.standing->quorum == Quorum::kMajority &&
+                         same_file(*peer.standing, own);
+              })) {
+    std::vector<const Standing*> other_lists;  // of members
+    for (const auto& [node, peer] : peers) {
+        if (peer.current() && peer.standing && peer.standing->listed != own.listed) {
+            other_lists.push_back(&*peer.standing);
+        }
+    }
+    for (const auto& [node, peer] : peers) {
+        if (peer.membership || !peer.standing) {
+            continue;
+        }
+        const Standing& theirs = *peer.standing;
+        const auto lists_them = [&theirs](const Standing* member) {
+            return lists_members(*member, theirs);
+        };
+        if (peer.listing != Listing::kListed || !std::ranges::all_of(other_lists, lists_them) ||
+            !fits(theirs)) {
+            unfit_.push_back({node, &theirs});
+        }
+        if (theirs.refusal == Refusal::kOwn) {
+            refusing_.push_back({node, &theirs});
+        }
+    }
+    keep_outsiders_apart();
+}
+
+// A node that admitted two rings which refuse each other would never stop gathering. It refuses
+// the one whose file leaves the other out.
+void Rules::keep_outsiders_apart() {
+    std::vector<Outsider> admitted;
+    for (const auto& [node, peer] : *peers_) {
+        if (!peer.membership && peer.standing && peer.fresh(now_) && may_merge(peer) &&
+            !is_refused(peer)) {
+            admitted.push_back({node, &*peer.standing});
+        }
+    }
+    for (const Outsider& one : admitted) {
+        const auto left_out = [&one](const Outsider& other) {
+            return !lists_members(*one.standing, *other.standing);
+        };
+        if (one.standing->listed != own_->listed && std::ranges::any_of(admitted, left_out)) {
+            unfit_.push_back(one);
+        }
+    }
+}
+
+bool Rules::may_merge(const Peer& peer) const {
+    return !in_ring_of(peer, unfit_) || TOTEM_MUTANT(any_ring_admitted);
+}
+
+bool Rules::is_refused(const Peer& peer) const { return in_ring_of(peer, refusing_); }
+
+// The other members count only while they say that they are in that ring.
+bool Rules::in_ring_of(const Peer& peer, const std::vector<Outsider>& some) {
+    const Standing* ring = peer.standing ? &*peer.standing : nullptr;
+    return ring != nullptr && std::ranges::any_of(some, [ring](const Outsider& one) {
+               return one.standing == ring ||
+                      (ring->has_member(one.node) && one.standing->members == ring->members);
+           });
+}
+
+bool Rules::fits(const Standing& theirs) const {
+    if (!lists_members(theirs, *own_) || !lists_members(*own_, theirs)) {
+        return false;
+    }
+    // A ring in which both kinds of file meet already must answer as one.
+    if (!other_votes(*own_, theirs) || has_member_like(*own_, theirs) ||
+        has_member_like(theirs, *own_) || theirs.has_member(setup_->self)) {
+        return true;
+    }
+    // With a quorum device, two halves can each have confirmed a file of one version.
+    const bool twins =
+        own_->is_confirmed() && theirs.is_confirmed() && own_->file.version == theirs.file.version;
+    if (twins || (own_->quorum == Quorum::kMajority && theirs.quorum == Quorum::kMajority)) {
+        return false;
+    }
+    // Without cfsd, a new node list is also rolled out by restarting one node after the other.
+    const auto barred = [](const Standing& side, const Standing& other) {
+        const bool rolling =
+            !side.managed && side.quorum == Quorum::kNone && other.quorum != Quorum::kNone;
+        // A node without a record has an edit of its own if it is not behind a confirmed file.
+        const bool own_work = side.managed && !side.is_confirmed() && other.is_confirmed() &&
+                              side.file.version >= other.file.version;
+        return (side.is_edited() || own_work) && !rolling;
+    };
+    return !barred(*own_, theirs) && !barred(theirs, *own_);
+}
+
+bool Rules::has_member_like(const Standing& ring, const Standing& other) const {
+    return std::ranges::any_of(ring.members, [&](NodeId member) {
+        const auto found = peers_->find(member);
+        return found != peers_->end() && !other.has_member(member) && found->second.standing &&
+               found->second.standing->votes_digest == other.votes_digest;
+    });
+}
+
+bool Rules::is_mixed(const Standing& ring) const {
+    return std::ranges::any_of(ring.members, [&](NodeId member) {
+        const auto found = peers_->find(member);
+        return found != peers_->end() && found->second.standing &&
+               other_votes(*found->second.standing, ring);
+    });
+}
+
+// This holds while the peer is away, so that removed nodes do not form a ring of their own then.
+bool Rules::removes_us(const Peer& peer) const {
+    return peer.answered && peer.standing && peer.listing != Listing::kListed &&
+           (peer.standing->is_confirmed() || peer.standing->quorum == Quorum::kMajority) &&
+           peer.standing->file.version > own_->file.version && !in_use_;
+}
+
+bool Rules::offers_file(const Peer& peer) const {
+    if (!peer.standing || peer.listing != Listing::kListed ||
+        !(peer.fresh(now_) || peer.current())) {
+        return false;
+    }
+    const Standing& theirs = *peer.standing;
+    if (same_file(theirs, *own_) || theirs.file.digest == 0 ||
+        (peer.membership && TOTEM_MUTANT(members_leave_file_to_cfsd))) {
+        return false;
+    }
+    // A higher version that another member has too is a change under way, and no rival.
+    const auto runs_ours = [this](const Peers::value_type& entry) {
+        const Peer& member = entry.second;
+        return member.current() && member.standing && member.standing->file == own_->file;
+    };
+    if (peer.membership && own_->file.version > theirs.file.version &&
+        std::ranges::any_of(*peers_, runs_ours)) {
+        return false;
+    }
+    // An edit that leaves nodes and votes alone needs no confirmation, unless it has a rival.
+    const bool harmless = theirs.file.version > own_->file.version && !own_->is_edited() &&
+                          theirs.votes_digest == own_->votes_digest && !in_use_;
+    return harmless || takes_confirmed(*own_, theirs, peer.membership.has_value());
+}
+
+std::optional<Notice> Rules::newer_file(const std::optional<Endpoint>& avoid) const {
+    using Rank = std::tuple<bool, bool, std::uint64_t, bool, bool>;
+    std::optional<Notice> best;
+    Rank best_rank;
+    for (const auto& [node, peer] : *peers_) {
+        const bool offers = offers_file(peer);
+        if (own_->file.version == 0 || !peer.standing || (!offers && !removes_us(peer))) {
+            continue;
+        }
+        const Standing& theirs = *peer.standing;
+        const Rank rank{theirs.is_confirmed(), theirs.quorum == Quorum::kMajority,
+                        theirs.file.version, offers, peer.endpoint != avoid};
+        if (!best || rank > best_rank) {
+            best_rank = rank;
+            best = Notice{
+                offers ? Notice::Kind::kFetching : Notice::Kind::kRemoved,
+                node,
+                peer.endpoint,
+                theirs.file.version,
+                peer.listing,
+                {offers ? Remedy::Action::kCopy : Remedy::Action::kLeave, setup_->self, node}};
+        }
+    }
+    return best;
+}
+
+std::optional<Notice> Rules::newer_in_old_release() const {
+    for (const auto& [node, peer] : *peers_) {
+        if (own_->file.version != 0 && !in_use_ && peer.fresh(now_) && peer.standing &&
+            peer.standing->votes_digest == 0 && peer.standing->file.version > own_->file.version) {
+            return Notice{Notice::Kind::kNoDonor, node,
+                          peer.endpoint,          peer.standing->file.version,
+                          peer.listing,           {Remedy::Action::kCopy, setup_->self, node}};
+        }
+    }
+    return std::nullopt;
+}
+
+// Between rings the file of a majority is kept, and else the one that builds on the later confirmed
+// file. An edit that gave a side a majority of its own comes after a confirmed one, as its history
+// does in cfsd. Between members it is the higher version, unless that has other votes than a
+// confirmed file.
+Remedy Rules::remedy(NodeId node, const Standing& theirs, bool member) const {
+    const bool votes_differ = other_votes(*own_, theirs);
+    const auto rank = [=](const Standing& side, NodeId id) {
+        const bool first =
+            member ? votes_differ && side.is_confirmed() : side.quorum == Quorum::kMajority;
+        return std::tuple(first, first && side.is_confirmed(), member ? 0 : side.confirmed.version,
+                          side.file.version, side.is_confirmed(), side.file.digest, id);
+    };
+    const bool keep_own = rank(*own_, setup_->self) > rank(theirs, node);
+    const Standing& kept = keep_own ? *own_ : theirs;
+    const Standing& other = keep_own ? theirs : *own_;
+    const NodeId keeper = keep_own ? setup_->self : node;
+    const NodeId loser = keep_own ? node : setup_->self;
+    if (!kept.lists(loser)) {
+        return {Remedy::Action::kLeave, loser, keeper};
+    }
+    // A copy alone would not last: cfsd would bring the other file back from the tree.
+    const bool asks_keepers =
+        std::ranges::any_of(kept.members, [&other](NodeId id) { return other.lists(id); });
+    // Members with other votes may be unable to write.
+    const bool follows = member ? !votes_differ
+                                : setup_->sealed && kept.is_confirmed() && asks_keepers &&
+                                      other.quorum != Quorum::kMajority &&
+                                      other.floor() <= kept.file.version;
+    if (kept.managed && other.managed && kept.quorum == Quorum::kMajority && follows) {
+        return {Remedy::Action::kApply, keeper, keeper};
+    }
+    return {Remedy::Action::kCopy, loser, keeper};
+}
+
+bool Rules::differs(const Peer& peer) const {
+    const bool member = peer.membership.has_value();
+    if (!peer.standing || !(member ? peer.current() : peer.fresh(now_))) {
+        return false;
+    }
+    const Standing& theirs = *peer.standing;
+    // The other node reports what it can fetch and does not.
+    if (same_file(theirs, *own_) ||
+        (theirs.lists(setup_->self) && theirs.file.version < own_->file.version &&
+         takes_confirmed(theirs, *own_, member))) {
+        return false;
+    }
+    // Without cfsd, hosts may have their own variants of each version, and confirm none.
+    if (member) {
+        return theirs.file.version != own_->file.version || own_->managed ||
+               other_votes(*own_, theirs) || own_->confirmed.version != 0 ||
+               theirs.confirmed.version != 0;
+    }
+    // A ring with two kinds of file has to settle that first.
+    return (!may_merge(peer) || theirs.refusal != Refusal::kNone) && !is_mixed(theirs) &&
+           !is_mixed(*own_);
+}
+
+std::optional<Notice> Rules::difference() const {
+    std::optional<Notice> found;
+    for (const auto& [node, peer] : *peers_) {
+        const bool member = peer.membership.has_value();
+        if (!peer.standing || !differs(peer) ||
+            (found && (member || peer.standing->quorum != Quorum::kMajority))) {
+            continue;
+        }
+        Remedy way = remedy(node, *peer.standing, member);
+        if (peer.listing != Listing::kListed && way.from == node) {
+            way.action = Remedy::Action::kLeave;
+        }
+        found = Notice{member ? Notice::Kind::kDiffers : Notice::Kind::kRival,
+                       node,
+                       peer.endpoint,
+                       peer.standing->file.version,
+                       peer.listing,
+                       way};
+    }
+    return found;
+}
+
+}  // namespace totem::rejoin

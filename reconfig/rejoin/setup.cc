@@ -1,0 +1,49 @@
+#include "reconfig/rejoin/setup.h"
+
+#include <algorithm>
+
+#include "totem/core/hash.h"
+
+namespace totem::rejoin {
+
+const ListedNode* Setup::find(NodeId id) const {
+    const auto found = std::ranges::find(nodes, id, &ListedNode::id);
+    return found == nodes.end() ? nullptr : &*found;
+}
+
+NodeId Setup::node_at(const Endpoint& endpoint) const {
+    const auto found = std::ranges::find_if(nodes, [&endpoint](const ListedNode& node) {
+        return std::ranges::count(node.endpoints, endpoint) != 0;
+    });
+    return found == nodes.end() ? kNoNode : found->id;
+}
+
+std::string Setup::own_name() const {
+    const ListedNode* own = find(self);
+    return own == nullptr ? std::string() : own->name;
+}
+
+std::uint64_t digest_of(std::string_view text) {
+    Hasher hasher;
+    for (const char c : text) {
+        hasher.add(std::uint64_t{static_cast<unsigned char>(c)});
+    }
+    return hasher.value();
+}
+
+// With the configured votes in force, quorum may also come from a tie-breaker.
+Quorum quorum_of(const Votes& votes) {
+    if (!votes.quorate) {
+        return Quorum::kNone;
+    }
+    const bool by_file = 2 * votes.present > votes.configured ||
+                         (votes.expected >= votes.configured && !votes.two_node);
+    return by_file && !votes.raised ? Quorum::kMajority : Quorum::kOverride;
+}
+
+const RingMember* RingState::find(NodeId id) const {
+    const auto found = std::ranges::lower_bound(members, id, {}, &RingMember::id);
+    return found == members.end() || found->id != id ? nullptr : &*found;
+}
+
+}  // namespace totem::rejoin

@@ -1,0 +1,64 @@
+// Standing: what a node tells the others about its corosync.conf and its ring. All rules of
+// reconfig/rejoin compare two of these.
+#pragma once
+
+#include <algorithm>
+#include <compare>
+#include <cstdint>
+#include <vector>
+
+#include "totem/core/types.h"
+
+namespace totem::rejoin {
+
+// Identifies one text of corosync.conf.
+struct FileId {
+    std::uint64_t version = 0;  // 0: the file has no config_version
+    std::uint64_t digest = 0;
+
+    friend constexpr auto operator<=>(const FileId&, const FileId&) noexcept = default;
+};
+
+enum class Quorum : std::uint8_t {
+    kNone,
+    kOverride,  // only by lowered expected votes, raised votes, or two_node
+    kMajority,  // by the votes of the file, with its quorum device or tie-breaker
+};
+
+// Whether a node drops the ring frames of another, and why.
+enum class Refusal : std::uint8_t {
+    kNone,
+    kOwn,       // by its own rules
+    kInReturn,  // a member of the other's ring refuses it; this is never passed on
+};
+
+struct Standing {
+    FileId file;                     // the one that the node runs with
+    FileId confirmed;                // its last confirmed file; version 0: none yet
+    std::uint64_t votes_digest = 0;  // of the node ids and votes in `file`; 0: unknown
+    std::uint64_t stored_version = 0;
+    Quorum quorum = Quorum::kNone;
+    bool managed = false;              // cfsd installs the file on this host
+    bool stored = false;               // `file` is on its disk
+    Refusal refusal = Refusal::kNone;  // of the node that gets this
+    std::vector<NodeId> listed{};      // ascending; empty: unknown
+    std::vector<NodeId> members{};     // of its ring, as far as they are listed; ascending
+
+    [[nodiscard]] bool is_confirmed() const { return file.version != 0 && file == confirmed; }
+    // The file has changed since the node last had a confirmed one.
+    [[nodiscard]] bool is_edited() const { return confirmed.version != 0 && file != confirmed; }
+    // Only a confirmed file above this version can replace the node's.
+    [[nodiscard]] std::uint64_t floor() const {
+        return confirmed.version != 0 ? confirmed.version : file.version;
+    }
+    [[nodiscard]] bool has_member(NodeId node) const {
+        return std::ranges::binary_search(members, node);
+    }
+    [[nodiscard]] bool lists(NodeId node) const {
+        return listed.empty() || std::ranges::binary_search(listed, node);
+    }
+
+    friend bool operator==(const Standing&, const Standing&) = default;
+};
+
+}  // namespace totem::rejoin

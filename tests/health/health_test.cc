@@ -1,0 +1,194 @@
+// The list of problems, lost redundancy, and the watch over writes.
+#include "health/health.h"
+
+#include <gtest/gtest.h>
+
+#include "health/redundancy.h"
+
+namespace totem::diagnosis::health_test {
+namespace {
+
+using namespace std::chrono_literals;
+using Result = Outlook::Result;
+
+// A healthy cluster with cfsd, seen from node 1.
+Facts cluster_of(std::uint32_t count, std::int64_t device_votes = 0) {
+    const std::int64_t votes = count + device_votes;
+    Facts facts{.self = NodeId{1}, .ring = Presence::kRunning, .recording = true};
+    facts.present.self = facts.self;
+    facts.votes = {true, true, votes, votes / 2 + 1, votes, votes, device_votes};
+    facts.votes.tie_break = NodeId{1};
+    for (std::uint32_t node = 1; node <= count; ++node) {
+        facts.nodes.push_back(
+            {NodeId{node}, "", 1, true, device_votes == 0 ? Device::kNone : Device::kVotes});
+        facts.replicas.push_back({NodeId{node}, Presence::kRunning, "none"});
+    }
+    return facts;
+}
+
+Facts without_last(Facts facts) {
+    facts.nodes.at(facts.replicas.size() - 1).member = false;
+    facts.replicas.pop_back();
+    facts.votes.quorate = --facts.votes.present >= facts.votes.needed;
+    return facts;
+}
+
+// "cause/variant NODES!: NODE command; ...", where "!" marks a critical one.
+std::string listed(const std::vector<Finding>& findings) {
+    std::string text;
+    for (const Finding& finding : findings) {
+        text.append(text.empty() ? "" : "; ").append(finding.past ? "past " : "");
+        text.append(to_string(finding.cause)).append(finding.variant.empty() ? "" : "/");
+        text += finding.variant + ' ';
+        for (const NodeId node : finding.nodes) {
+            text += std::to_string(raw(node));
+        }
+        text += finding.severity == Severity::kCritical ? "!" : "";
+        for (const Step& step : finding.remedy) {
+            text += ": " + std::to_string(raw(step.node)) + ' ' + step.command;
+        }
+    }
+    return text;
+}
+
+std::string problems_of(const Facts& facts) { return listed(assess(facts).problems); }
+std::string warnings_of(const Facts& facts) { return listed(assess(facts).warnings); }
+Result without(const Facts& facts, std::uint32_t node) {
+    return outlook_without(facts, NodeId{node}).result;
+}
+
+TEST(Health, AWholeClusterHasNoWarningHoweverSmall) {
+    for (const Facts& facts : {cluster_of(1), cluster_of(2), cluster_of(2, 1), cluster_of(4)}) {
+        EXPECT_EQ(assess(facts).level(), 0) << problems_of(facts) << warnings_of(facts);
+    }
+}
+
+TEST(Health, AProblemIsCriticalOnlyOnItsOwnNode) {
+    Facts facts = cluster_of(3);
+    facts.replicas[2] = {NodeId{3}, Presence::kDown};
+    EXPECT_EQ(problems_of(facts),
+              "cfsd_down 3: 3 systemctl reset-failed cfsd; systemctl start cfsd");
+    EXPECT_EQ(warnings_of(facts), "low_redundancy/writes 3");
+    EXPECT_EQ(assess(facts).blocker(), nullptr);
+    facts.replicas = {{NodeId{1}, Presence::kDown}};
+    EXPECT_EQ(problems_of(facts),
+              "cfsd_down 1!: 1 systemctl reset-failed cfsd; systemctl start cfsd");
+    EXPECT_EQ(without(facts, 2), Result::kUnknown);
+}
+
+TEST(Health, EveryReadOnlyReasonIsAProblemEvenAnUnknownOne) {
+    for (const char* reason : {"starting", "no-quorum", "foreign", "stalled", "founding", "voting",
+                               "unlisted", "newer", "store-failed", "stopped", "of-the-future"}) {
+        Facts facts = cluster_of(3);
+        facts.replicas[0].reason = reason;
+        EXPECT_TRUE(problems_of(facts).starts_with("read_only/" + std::string(reason) + " 1!"));
+    }
+}
+
+TEST(Health, AnOverrideIsOfferedOnlyIfEachMissingNodeMayBeOff) {
+    Facts facts = without_last(without_last(cluster_of(3)));
+    facts.replicas[0].reason = "no-quorum";
+    EXPECT_EQ(problems_of(facts), "no_quorum/missing 1!: 1 pvecm expected 1; silent 23");
+    facts.present.events = decode("stale_config 1 0 1 peer=2 via=1 what=apart\n");
+    EXPECT_EQ(problems_of(facts), "no_quorum 1!; rival_config/apart 2; silent 3");
+    facts.present.events = decode("stale_config 1 0 1 peer=1 via=2 what=removed\n");
+    EXPECT_EQ(problems_of(facts), "removed 1!: 1 pvecm leave");
+    facts.present.events = decode("stale_config 1 0 1 peer=1 via=2 what=removed text=majority\n");
+    EXPECT_EQ(problems_of(facts), "removed/majority 1!: 1 pvecm leave");
+}
+
+TEST(Health, ASilentMemberIsNotTakenForHungDaemons) {
+    Facts facts = cluster_of(3);
+    facts.replicas[1].presence = facts.replicas[2].presence = Presence::kNoAnswer;
+    facts.present.events = decode("peer 1 0 1 peer=3 heard=2900 echoed=2900 fresh=1500\n");
+    EXPECT_EQ(problems_of(facts), "silent 3");
+}
+
+TEST(Health, ATransferOverASlowLineIsNotTakenForHungDaemons) {
+    Facts facts = cluster_of(3);
+    facts.replicas[0].members = {NodeId{1}, NodeId{2}, NodeId{3}};
+    facts.replicas[0].synced = {NodeId{1}, NodeId{2}};
+    facts.replicas[1].presence = facts.replicas[2].presence = Presence::kNoAnswer;
+    EXPECT_EQ(problems_of(facts),
+              "unchecked/cfsd 2; catching_up/silent 3: 3 systemctl restart cfsd");
+}
+
+TEST(Health, ATransferIsNotBlamedWhenAnotherMembersAnswerHasPassedIt) {
+    Facts facts = cluster_of(3);
+    facts.replicas[0].reason = "behind";
+    facts.replicas[1].presence = Presence::kNoAnswer;
+    EXPECT_EQ(problems_of(facts), "catching_up 1!; cfsd_hung 2: 2 systemctl restart cfsd");
+}
+
+TEST(Health, ANodeBehindACongestedLineDoesNotBlameTheOthers) {
+    Facts facts = cluster_of(3);
+    facts.replicas[1].presence = facts.replicas[2].presence = Presence::kNoAnswer;
+    EXPECT_EQ(problems_of(facts),
+              "cfsd_hung 23: 2 systemctl restart cfsd: 3 systemctl restart cfsd");
+    facts.present.events = decode("path 1 0 1 peer=2 loss_in=13\npath 1 0 1 peer=3 loss_in=23\n");
+    EXPECT_EQ(problems_of(facts), "loss 23; unchecked/line 23");
+}
+
+TEST(Health, OtherReleasesAreNamedAndStillCountAsReplicas) {
+    Facts facts = cluster_of(3);
+    facts.release = facts.replicas[0].release = "new";
+    facts.replicas[0].members = {NodeId{1}, NodeId{2}, NodeId{3}};
+    facts.replicas[2] = {NodeId{3}, Presence::kDown};
+    EXPECT_EQ(problems_of(facts), "mixed_releases/cfsd 23");
+    EXPECT_EQ(without(facts, 2), Result::kSafe);
+}
+
+TEST(Redundancy, AWarningComparesWithEverythingUp) {
+    EXPECT_EQ(warnings_of(without_last(cluster_of(3))), "low_redundancy/quorum 3");
+    EXPECT_EQ(warnings_of(without_last(cluster_of(5))), "low_redundancy/fewer 5");
+    Facts facts = cluster_of(4);
+    facts.nodes[3].votes = 0;
+    facts.votes = {true, true, 4, 2, 3, 3};
+    EXPECT_EQ(warnings_of(without_last(facts)), "");
+}
+
+TEST(Redundancy, ARebootNeedsQuorumAndReplicas) {
+    EXPECT_EQ(without(cluster_of(1), 1), Result::kLosesQuorum);
+    EXPECT_EQ(without(cluster_of(2), 2), Result::kLosesQuorum);
+    EXPECT_EQ(without(cluster_of(2, 1), 1), Result::kSafe);
+    EXPECT_EQ(without(without_last(cluster_of(3)), 2), Result::kLosesQuorum);
+    EXPECT_EQ(without(without_last(cluster_of(3)), 3), Result::kAway);
+    EXPECT_EQ(without(without_last(cluster_of(3, 2)), 2), Result::kLosesWrites);
+    Facts facts = cluster_of(3);
+    facts.replicas[2].reason = "behind";
+    EXPECT_EQ(without(facts, 2), Result::kLosesWrites);
+    EXPECT_EQ(without(facts, 3), Result::kSafe);
+    facts.replicas.clear();
+    EXPECT_EQ(without(facts, 2), Result::kSafe);
+}
+
+std::string after(const WriteWatch& watch, Duration time) {
+    Facts facts = cluster_of(3);
+    facts.replicas[0].writes = watch.report(Instant{time});
+    return problems_of(facts);
+}
+
+TEST(Writes, AFailureIsPastOnceAWriteSucceedsUnlessTheyKeepFailing) {
+    WriteWatch watch;
+    watch.on_failure(Instant{1s});
+    EXPECT_EQ(after(watch, 2s), "writes_fail 1!");
+    EXPECT_EQ(after(watch, 12s), "past writes_fail 1");
+    watch.on_answer(Instant{2s}, 1, false);
+    EXPECT_EQ(after(watch, 2s), "past writes_fail 1");
+    watch.on_failure(Instant{3s});
+    watch.on_answer(Instant{4s}, 2, false);
+    EXPECT_EQ(after(watch, 5s), "writes_fail 1!");
+    EXPECT_EQ(after(watch, 3s + WriteWatch::kMemory), "");
+}
+
+TEST(Writes, OneThatWaitsIsSlowBeforeItEnds) {
+    WriteWatch watch;
+    watch.on_submit(Instant{1s}, 1);
+    EXPECT_EQ(after(watch, 2s), "");
+    EXPECT_EQ(after(watch, 30s), "writes_slow 1");
+    watch.on_answer(Instant{30s}, 1, false);
+    EXPECT_EQ(after(watch, 45s), "past writes_slow 1");
+}
+
+}  // namespace
+}  // namespace totem::diagnosis::health_test

@@ -1,0 +1,1 @@
+quorate_test(reconfig_rejoin_test confirmation_test.cc messages_test.cc reconciler_test.cc DEPENDS reconfig_rejoin)

@@ -1,1 +1,0 @@
-quorate_test(totem_diagnosis_test diagnosis_test.cc health_test.cc DEPENDS totem_diagnosis)

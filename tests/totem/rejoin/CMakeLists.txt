@@ -1,1 +1,0 @@
-quorate_test(totem_rejoin_test confirmation_test.cc messages_test.cc reconciler_test.cc DEPENDS totem_rejoin)

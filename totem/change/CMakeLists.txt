@@ -1,2 +1,0 @@
-# Plans a change of the cluster's configuration, and decides when each step may begin.
-quorate_core(totem_change change.cc layout.cc rules.cc DEPENDS totem_core)
