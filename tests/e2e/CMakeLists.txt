@@ -34,6 +34,7 @@ quorate_lab_test(interop_tools_situations ${CMAKE_SOURCE_DIR}/tests/interop/tool
 quorate_lab_test(interop_maps ${CMAKE_SOURCE_DIR}/tests/interop/map_test.py)
 quorate_lab_test(interop_libraries ${CMAKE_SOURCE_DIR}/tests/interop/libraries_test.py)
 quorate_lab_test(interop_knet ${CMAKE_SOURCE_DIR}/tests/interop/knet_test.py)
+quorate_lab_test(interop_twin ${CMAKE_SOURCE_DIR}/tests/interop/twin_test.py)
 quorate_lab_test(e2e_knet ${CMAKE_CURRENT_SOURCE_DIR}/knet_cluster_test.py)
 quorate_lab_test(e2e_admin ${CMAKE_CURRENT_SOURCE_DIR}/admin_test.py)
 quorate_lab_test(e2e_process ${CMAKE_CURRENT_SOURCE_DIR}/process_test.py)
@@ -67,14 +68,14 @@ set_tests_properties(interop_mixed_ring e2e_networks PROPERTIES COST 3)
 set_tests_properties(interop_tools interop_tools_situations e2e_load e2e_admin e2e_cfsd_chaos e2e_cfsd_two_node PROPERTIES COST 2)
 add_test(NAME e2e_write_history COMMAND ${Python3_EXECUTABLE}
     ${CMAKE_CURRENT_SOURCE_DIR}/write_history_test.py -v)
-foreach(judge traces frames)
+foreach(judge traces frames twin_judge)
     add_test(NAME interop_${judge}
         COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/interop/${judge}_test.py -v)
 endforeach()
 add_test(NAME unpack_peer COMMAND ${CMAKE_SOURCE_DIR}/packaging/unpack_peer_test)
 add_test(NAME planted_lint COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/.ci/lint_test.py -v)
 # These need nothing built.
-set_tests_properties(e2e_write_history interop_traces interop_frames unpack_peer planted_lint
+set_tests_properties(e2e_write_history interop_traces interop_frames interop_twin_judge unpack_peer planted_lint
     PROPERTIES LABELS standalone)
 # What is installed, not a lab: it needs no namespaces.
 add_test(NAME install COMMAND ${CMAKE_SOURCE_DIR}/packaging/install_test ${CMAKE_BINARY_DIR})
