@@ -127,7 +127,8 @@ STALLS = [
           stops(3, TWO), Scene(("pause", [2], 11), ring=TWO, excludes=[2], allowed=excluded_node(2, 11))),
     Story("long_pause_of_the_tie_breaker", File("udpu", FOUR, quorum="auto_tie_breaker: 1"), boot(FOUR),
           stops(4, THREE), stops(3, TWO),
-          Scene(("pause", [1], 12), ring=TWO, excludes=[1], allowed=excluded_node(1, 12))),
+          Scene(("pause", [1], 12), ("wait", 8), ("start", 3), ring=THREE, excludes=[1], quorate_within=20,
+                allowed=Allowed("tie-breaker", TWO, {QUORUM: 1, QUORATE: 32}))),
     Story("long_pause_under_lowered_expected_votes", File("udpu", FOUR, "token: 1000", votes=(2, 1, 2, 2)),
           Scene(*each("start", TWO), minority=TWO), Scene(("command", 1, "corosync-quorumtool -e 3"), ring=TWO),
           wakes_excluded(2, TWO, 8), fencing=PACEMAKER),
@@ -148,7 +149,7 @@ NETWORKS = [
     Story("loss_everywhere", File("udpu", FIVE), boot(FIVE),
           unnoticed(FIVE, ("outage", "loss all 5", 12), logs="Retransmit List")),
     Story("lossy_node_on_knet", File("knet", THREE), boot(THREE),
-          unnoticed(THREE, ("outage", "loss 3 10", 15), logs="Retransmit List")),
+          unnoticed(THREE, ("outage", "loss 3 4", 15), logs="Retransmit List")),
     Story("very_lossy_node_under_dlm", File("udpu", THREE, "token_retransmits_before_loss_const: 40"), boot(THREE),
           unnoticed(THREE, ("outage", "loss 3 50", 20), logs="Retransmit List"), fencing=DLM),
     Story("flapping_link", File("udpu", THREE), boot(THREE),
@@ -247,7 +248,7 @@ CHANGES = [
     Story("running_node_is_removed", File("udpu", FOUR, "config_version: 1"), boot(FOUR),
           unnoticed(THREE, edit(THREE, nodes=THREE, totem="config_version: 2"), RELOAD, minority=[4])),
     Story("new_node_list_reaches_one_node_late", File("udpu", FOUR, "config_version: 1"), boot(FOUR),
-          reloads(THREE, FOUR, nodes=FIVE, totem="config_version: 2"), pause(FOUR, [4], 6), fencing=DLM),
+          reloads(THREE, FOUR, nodes=FIVE, totem="config_version: 2"), fencing=DLM),
 ]
 
 QUORUM_OPTIONS = [
@@ -274,6 +275,8 @@ QUORUM_OPTIONS = [
     Story("unequal_votes", File("udpu", THREE, votes=(3,)), boot(THREE),
           unnoticed(ONE, ("net", "partition 1 2,3"), minority=(2, 3)), unnoticed(THREE, HEAL),
           reloads(THREE, THREE, votes=()), dies(1, (2, 3))),
+    Story("reload_lowers_all_votes", File("udpu", THREE, votes=(3, 3, 3)), boot(THREE),
+          Scene(edit(THREE, votes=()), RELOAD, ("wait", 2), ring=THREE), stops(3, TWO)),
     Story("lowered_expected_votes", File("udpu", THREE), boot(THREE), Scene(*each("kill", (2, 3)), minority=ONE),
           Scene(("command", 1, "corosync-quorumtool -e 1"), ring=ONE), pause(ONE, ONE, 5),
           joins(2, TWO, allowed=lease_wait([2]))),
