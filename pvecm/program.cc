@@ -7,6 +7,7 @@
 #include <ostream>
 #include <system_error>
 
+#include "pvecm/proxmox/proxmox.h"
 #include "pvecm/usage.h"
 
 namespace pvecm {
@@ -20,13 +21,14 @@ using Names = std::vector<std::string_view>;
 constexpr auto kFirstCommands =
     std::to_array<std::string_view>({"create", "expected", "help", "keygen", "nodes", "status"});
 
-// They start, stop or wait for cfsd, which the package keeps masked while pmxcfs is in charge.
-bool must_wait_for_cfsd(const Context& context, std::string_view command) {
-    constexpr auto kMembership =
-        std::to_array<std::string_view>({"add", "addnode", "create", "delnode", "leave"});
+// Ours need cfsd. While pmxcfs is in charge, Proxmox's commands of the same names run instead.
+constexpr auto kProxmoxCommands = std::to_array<std::string_view>(
+    {"add", "addnode", "create", "delnode", "mtunnel", "qdevice remove", "qdevice setup"});
+
+// The package keeps cfsd masked for that time.
+bool pmxcfs_is_in_charge(const Context& context) {
     std::error_code ignored;
-    return !context.proxmox_pvecm.empty() && std::ranges::count(kMembership, command) != 0 &&
-           std::filesystem::read_symlink(context.units + "/cfsd.service", ignored) == "/dev/null";
+    return std::filesystem::read_symlink(context.units + "/cfsd.service", ignored) == "/dev/null";
 }
 
 int complain(Context& context, const std::string& error) {
@@ -121,15 +123,19 @@ int run_program(Context& context, std::span<const std::string> words) {
         context.err << "please run as root\n";
         return kFailed;
     }
+    if (const auto proxmox = Proxmox::of(context); proxmox && pmxcfs_is_in_charge(context)) {
+        if (std::ranges::count(kProxmoxCommands, command.name) != 0) {
+            return proxmox->run({words.begin(), words.end()}, context.err);
+        }
+        if (command.name == "leave") {
+            context.err
+                << "pmxcfs still serves /etc/pve on this node. Run 'quorate-move to-cfsd' first\n";
+            return kFailed;
+        }
+    }
     const auto values = read_words(command.parameters, words.subspan(found.words));
     if (!values) {
         context.err << values.error().text << '\n' << short_usage(command) << "\n\n";
-        return kFailed;
-    }
-    if (must_wait_for_cfsd(context, command.name)) {
-        context.err << "pmxcfs still serves /etc/pve on this node. Run 'quorate-move to-cfsd' "
-                       "first, or use "
-                       "Proxmox's own command, pvecm.distrib\n";
         return kFailed;
     }
     return command.run(context, *values);

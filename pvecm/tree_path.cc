@@ -1,5 +1,6 @@
 #include "pvecm/tree_path.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <filesystem>
 #include <system_error>
@@ -24,6 +25,22 @@ std::optional<std::string> path_in_tree(const std::string& mount, const std::str
         return std::nullopt;
     }
     return whole.substr(top.size() - 1, whole.size() - top.size());
+}
+
+std::optional<std::string> find_in_tree(const std::string& mount, const std::string& typed,
+                                        const std::function<bool(const std::string&)>& exists) {
+    auto path = path_in_tree(mount, typed);
+    if (!path || exists(*path)) {
+        return path;
+    }
+    // From the root, "." would select every file.
+    const std::filesystem::path name = typed;
+    if (name.is_absolute() || *name.begin() == "." ||
+        std::count(name.begin(), name.end(), "..") != 0) {
+        return std::nullopt;
+    }
+    path = path_in_tree(mount, mount + '/' + typed);
+    return path && exists(*path) ? path : std::nullopt;
 }
 
 }  // namespace pvecm

@@ -1,8 +1,8 @@
 #include "pvecm/change/node_sessions.h"
 
 #include <algorithm>
+#include <chrono>
 #include <filesystem>
-#include <system_error>
 
 #include "pvecm/change/review.h"
 #include "pvecm/membership/node_directory.h"
@@ -39,17 +39,10 @@ Result<std::string, std::string> ssh_target(Host& host, const config::ResolvedNo
     return found->to_string();
 }
 
-// Proxmox VE 8.2 and later keep each node's host key in the node's directory.
 totem::Result<RemoteHost, std::string> log_in(const Context& context,
                                               const config::ResolvedNode& node,
                                               const std::string& target) {
-    const auto known_hosts = membership::node_directory(context, node.name) / "ssh_known_hosts";
-    std::error_code ignored;
-    Login::Options options;
-    if (is_node_name(node.name) && std::filesystem::exists(known_hosts, ignored)) {
-        options = {.known_hosts = known_hosts, .alias = node.name};
-    }
-    auto host = RemoteHost::connect(target, options);
+    auto host = RemoteHost::connect(target, login_options(context, node.name));
     if (!host && target != label_of(node)) {
         return Unexpected{"node " + label_of(node) + ": " + host.error()};
     }
@@ -69,6 +62,38 @@ Result<config::ClusterConfig, std::string> installed_config(Context& context) {
         return Unexpected{to_string(loaded.problems.front())};
     }
     return std::move(*loaded.config);
+}
+
+Login::Options login_options(const Context& context, const std::string& node_name) {
+    const std::string file = membership::node_directory(context, node_name) / "ssh_known_hosts";
+    // A child reads it, since that hangs if cfsd does.
+    if (!is_node_name(node_name) || !run_to_end({"cat", file}, std::chrono::seconds{3})) {
+        return {};
+    }
+    return {.known_hosts = file, .alias = node_name};
+}
+
+std::string node_name_of(Context& context, const std::string& target) {
+    const auto installed = installed_config(context);
+    if (!installed) {
+        return target;
+    }
+    const auto addresses_of = [&](const std::string& name) {
+        const auto numeric = config::IpAddress::parse(name);
+        return numeric ? std::vector{*numeric} : context.host.look_up(name);
+    };
+    const auto wanted = addresses_of(target);
+    const auto is_target = [&](const std::string& name) {
+        return std::ranges::find_first_of(wanted, addresses_of(name)) != wanted.end();
+    };
+    for (const config::NodeConfig& node : installed->nodes) {
+        if (!node.name.empty() &&
+            (std::ranges::any_of(node.addresses, is_target, &config::RingAddress::text) ||
+             is_target(node.name))) {
+            return node.name;
+        }
+    }
+    return target;
 }
 
 Result<ClusterNodes, std::string> ClusterNodes::read(Context& context) {

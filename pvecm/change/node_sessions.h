@@ -24,6 +24,11 @@ struct ClusterNodes {
 [[nodiscard]] totem::Result<totem::config::ClusterConfig, std::string> installed_config(
     Context& context);
 
+// Lets ssh use the host key that Proxmox VE 8.2 and later keep in the directory of that node.
+[[nodiscard]] Login::Options login_options(const Context& context, const std::string& node_name);
+// The name of the listed node that a host name or address stands for; otherwise `target` itself.
+[[nodiscard]] std::string node_name_of(Context& context, const std::string& target);
+
 class NodeSessions {
   public:
     // Logs in with the caller's ssh: to a node's address in `network` (a CIDR) if that is given,

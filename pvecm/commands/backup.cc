@@ -144,8 +144,10 @@ class Restoration {
         }
         RestoreScope scope{{}, values_->flag("keep-new")};
         for (const std::string& typed : values_->rest()) {
-            const auto path = path_in_tree(cfsd_.mount(), typed);
-            if (!path || !backup_->resolve(*path)) {
+            const auto path = find_in_tree(cfsd_.mount(), typed, [this](const std::string& each) {
+                return static_cast<bool>(backup_->resolve(each));
+            });
+            if (!path) {
                 return fail(*context_, "'" + typed + "' is not in the backup");
             }
             scope.paths.push_back(*path);

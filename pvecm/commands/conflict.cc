@@ -216,9 +216,8 @@ int keep(Run& run) {
 
 // ---- restore ------------------------------------------------------------------------------------
 
-bool is_within(const Run& run, const SavedFile& saved, const std::string& typed) {
-    const auto path = path_in_tree(run.cfsd.mount(), typed);
-    return path && (saved.file.path + '/').starts_with(*path + '/');
+bool is_within(const SavedFile& saved, const std::string& path) {
+    return (saved.file.path + '/').starts_with(path + '/');
 }
 
 struct Selection {
@@ -226,37 +225,56 @@ struct Selection {
     std::vector<SavedFile> files;
 };
 
-// The files that the command line names, which must all be in one set.
-Cfsd::Result<Selection> select_files(const Run& run) {
-    const auto& typed = run.values.rest();
-    const auto unwanted = [&](const SavedFile& saved) {
-        return !typed.empty() && std::ranges::none_of(typed, [&](const std::string& path) {
-            return is_within(run, saved, path);
+// The paths in the tree that the command line names. Each has a saved file at or below it.
+Cfsd::Result<std::vector<std::string>> named_paths(const Run& run,
+                                                   const std::vector<Selection>& sets) {
+    const auto is_saved = [&](const std::string& path) {
+        return std::ranges::any_of(sets, [&](const Selection& each) {
+            return std::ranges::any_of(
+                each.files, [&](const SavedFile& saved) { return is_within(saved, path); });
         });
     };
-    Selection selection;
+    std::vector<std::string> paths;
+    for (const std::string& typed : run.values.rest()) {
+        const auto path = find_in_tree(run.cfsd.mount(), typed, is_saved);
+        if (!path) {
+            return totem::Unexpected{control::Error{
+                "'" + typed + "' is not among the saved files: see pvecm conflict show"}};
+        }
+        paths.push_back(*path);
+    }
+    return paths;
+}
+
+// The files that the command line names, which must all be in one set.
+Cfsd::Result<Selection> select_files(const Run& run) {
+    std::vector<Selection> sets;
     for (const auto& set : run.status.saved) {
         auto files = compare_saved(run.cfsd, run.status, set);
         if (!files) {
             return totem::Unexpected{files.error()};
         }
-        std::erase_if(*files, unwanted);
-        if (!files->empty() && !selection.files.empty()) {
-            return totem::Unexpected{control::Error{"the sets " + selection.set.id + " and " +
-                                                    set.id + " both match: choose one with -set"}};
-        }
-        if (!files->empty()) {
-            selection = {set, std::move(*files)};
-        }
+        sets.push_back({set, std::move(*files)});
     }
-    for (const std::string& path : typed) {
-        const auto named = [&](const auto& saved) { return is_within(run, saved, path); };
-        if (path.empty() || std::ranges::none_of(selection.files, named)) {
-            return totem::Unexpected{control::Error{
-                "'" + path + "' is not among the saved files: see pvecm conflict show"}};
-        }
+    const auto paths = named_paths(run, sets);
+    if (!paths) {
+        return totem::Unexpected{paths.error()};
     }
-    return selection;
+    const auto unwanted = [&](const SavedFile& saved) {
+        return !paths->empty() && std::ranges::none_of(*paths, [&](const std::string& path) {
+            return is_within(saved, path);
+        });
+    };
+    for (Selection& each : sets) {
+        std::erase_if(each.files, unwanted);
+    }
+    std::erase_if(sets, [](const Selection& each) { return each.files.empty(); });
+    if (sets.size() > 1) {
+        return totem::Unexpected{control::Error{"the sets " + sets[0].set.id + " and " +
+                                                sets[1].set.id +
+                                                " both match: choose one with -set"}};
+    }
+    return sets.empty() ? Selection{} : std::move(sets.front());
 }
 
 int restore(Run& run) {

@@ -184,6 +184,11 @@ int run_create(Context& context, const Values& values) {
     if (const auto problem = write(context, text); !problem.empty()) {
         return fail(context, problem);
     }
+    if (Proxmox::of(context) && cluster->transport != "knet") {
+        context.err << "Note: corosync cannot run this cluster, since it encrypts only on knet. To "
+                       "keep the way back open, create clusters with '-transport knet', or convert "
+                       "this one: quorate-move to-knet\n";
+    }
     if (start) {
         if (const auto error = start_new_cluster(context, text)) {
             return fail(context, *error +

@@ -14,6 +14,7 @@
 #include "pvecm/commands/all.h"
 #include "pvecm/commands/look.h"
 #include "pvecm/lowered_votes.h"
+#include "pvecm/proxmox/proxmox.h"
 #include "totemctl/engine/quorum_text.h"
 
 namespace pvecm {
@@ -83,7 +84,7 @@ int run_expected(Context& context, const Values& values) {
     context.err << "Missing: " << to_string(missing) << '\n';
     int exit_code = kDone;
     if (!values.flag("yes")) {
-        if (!wants(context, view, votes)) {
+        if (!Proxmox::runs_unattended(context) && !wants(context, view, votes)) {
             context.err << "expected votes are unchanged (in scripts: pvecm expected "
                         << std::to_string(votes) << " -yes)\n";
             return kFailed;

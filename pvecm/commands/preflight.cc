@@ -92,7 +92,7 @@ totem::Result<Survey, std::string> take_survey(Context& context, const Values& v
         return totem::Unexpected{"at most " + std::to_string(kPeersMax) + " peers can be tested"};
     }
     Session session;
-    if (auto error = session.connect(context.host.host_name(), values.rest())) {
+    if (auto error = session.connect(context, values.rest())) {
         return totem::Unexpected{std::move(*error)};
     }
     auto survey = plan_survey(context, values, session.machines());

@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "pvecm/change/node_sessions.h"
 #include "pvecm/commands/all.h"
 #include "pvecm/config_change.h"
 #include "pvecm/membership/node_directory.h"
@@ -107,9 +108,10 @@ class Collection {
   private:
     using Session = totem::Result<RemoteHost, std::string>;
 
-    static Session log_in(const Peer& peer) {
+    [[nodiscard]] Session log_in(const Peer& peer) const {
+        const Login::Options options = login_options(*context_, peer.name);
         for (std::size_t i = 0;; ++i) {
-            Session host = RemoteHost::connect(peer.targets[i]);
+            Session host = RemoteHost::connect(peer.targets[i], options);
             if (host || i + 1 == peer.targets.size()) {
                 return host;
             }

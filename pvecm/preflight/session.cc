@@ -6,6 +6,7 @@
 #include <thread>
 #include <utility>
 
+#include "pvecm/change/node_sessions.h"
 #include "pvecm/preflight/agent.h"
 
 namespace pvecm::preflight {
@@ -18,11 +19,12 @@ constexpr std::chrono::milliseconds kLastArrival{250};
 
 }  // namespace
 
-std::optional<std::string> Session::connect(const std::string& own_name,
+std::optional<std::string> Session::connect(Context& context,
                                             const std::vector<std::string>& peers) {
-    auto error = add(RemoteHost::local(own_name));
+    auto error = add(RemoteHost::local(context.host.host_name()));
     for (auto peer = peers.begin(); !error && peer != peers.end(); ++peer) {
-        error = add(RemoteHost::connect(*peer));
+        error =
+            add(RemoteHost::connect(*peer, login_options(context, node_name_of(context, *peer))));
     }
     if (!error && hosts_.size() < 2) {
         return "name at least one machine other than this one";

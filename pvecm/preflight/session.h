@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "pvecm/command.h"
 #include "pvecm/preflight/survey.h"
 #include "pvecm/remote/remote_host.h"
 
@@ -22,7 +23,7 @@ class Session {
     };
 
     // Logs in to each peer. A machine that is named twice, or is this one, counts once.
-    [[nodiscard]] std::optional<std::string> connect(const std::string& own_name,
+    [[nodiscard]] std::optional<std::string> connect(Context& context,
                                                      const std::vector<std::string>& peers);
     [[nodiscard]] const std::vector<Machine>& machines() const { return machines_; }
 

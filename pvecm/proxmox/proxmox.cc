@@ -2,6 +2,8 @@
 
 #include <chrono>
 #include <cstdlib>
+#include <istream>
+#include <poll.h>
 #include <sstream>
 #include <unistd.h>
 
@@ -48,6 +50,17 @@ std::string Proxmox::find_program() {
 std::optional<Proxmox> Proxmox::of(const Context& context) {
     return context.proxmox_pvecm.empty() ? std::nullopt
                                          : std::optional{Proxmox{context.proxmox_pvecm}};
+}
+
+bool Proxmox::runs_unattended(const Context& context) {
+    if (context.proxmox_pvecm.empty() || context.interactive) {
+        return false;
+    }
+    // ssh keeps the input open, also when nothing will come.
+    constexpr int kAnswerTimeoutMs = 2000;
+    pollfd input{STDIN_FILENO, POLLIN, 0};
+    return ::poll(&input, 1, kAnswerTimeoutMs) == 0 ||
+           context.in.peek() == std::istream::traits_type::eof();
 }
 
 int Proxmox::run(std::vector<std::string> words, std::ostream& err) const {

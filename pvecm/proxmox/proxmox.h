@@ -21,7 +21,12 @@ class Proxmox {
     // None on a machine without Proxmox VE.
     [[nodiscard]] static std::optional<Proxmox> of(const Context& context);
 
-    // Both run Proxmox's command with the caller's options and streams, and return its exit status.
+    // Whether a script on Proxmox VE runs this process, and pipes no answer in. Such scripts were
+    // written for a pvecm that asks nothing.
+    [[nodiscard]] static bool runs_unattended(const Context& context);
+
+    // These run Proxmox's command with the caller's streams, and return its exit status.
+    [[nodiscard]] int run(std::vector<std::string> words, std::ostream& err) const;
     [[nodiscard]] int updatecerts(const Values& values, std::ostream& err) const;
     [[nodiscard]] int add(const Values& values, std::ostream& err) const;
 
@@ -32,8 +37,6 @@ class Proxmox {
 
   private:
     explicit Proxmox(std::string program) : program_(std::move(program)) {}
-
-    [[nodiscard]] int run(std::vector<std::string> words, std::ostream& err) const;
 
     std::string program_;
 };

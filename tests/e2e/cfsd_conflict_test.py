@@ -297,7 +297,9 @@ class BothSidesWrote(AdminTest):
         self.assertIn("differs  /etc/pve/both", self.pvecm(here, "conflict", "show"))
         self.assertIn("nothing was dismissed", self.pvecm(here, "conflict", "dismiss", code=255))
         self.assertIn("not among the saved files", self.pvecm(here, "conflict", "restore", "same", code=1))
-        self.pvecm(here, "conflict", "restore", "-to", "/run/copy", "both")
+        # The name is not below the working directory, so it is tried from the root.
+        self.lab.run(here, "env", "-C", MOUNT + "/dir", harness.BIN + "/pvecm", "conflict", "restore", "-to",
+                     "/run/copy", "both")
         self.assertEqual(self.lab.run(here, "cat", "/run/copy/both"), "of the loser")
 
         said = self.pvecm(here, "conflict", "restore", code=1)

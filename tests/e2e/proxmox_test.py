@@ -78,11 +78,11 @@ class ProxmoxNodes(machines.MachinesTest):
         self.assertEqual(self.calls(lab, 2), [
             "add node1 --fingerprint %s --link1 priority=5,address=10.99.1.2 --link0 10.99.0.2 --force" % CERTIFICATE,
             "updatecerts --silent"])
-        lab.shell(2, "rm /run/proxmox.fails; ln -s /dev/null /etc/systemd/system/cfsd.service")
-        self.assertIn("pmxcfs still serves /etc/pve", lab.attempt(2, "pvecm", "add", "node1")[2])
-        lab.shell(2, "rm /etc/systemd/system/cfsd.service")
+        lab.shell(2, "rm /run/proxmox.fails")
 
-        lab.form([1])
+        status, _, err = lab.attempt(1, "pvecm", "create", "lab", "-start")
+        self.assertEqual(status, 0, err)
+        self.assertRegex(err, "corosync cannot run this cluster.*-transport knet.*quorate-move to-knet")
         self.assertEqual(self.calls(lab, 1), ["updatecerts"])
         self.assertEqual(json.loads(lab.pvecm(2, "add", "node1", "-json"))["nodeid"], 2)
         self.assertEqual(self.calls(lab, 2),
@@ -93,11 +93,33 @@ class ProxmoxNodes(machines.MachinesTest):
         # Proxmox keeps the host keys in the nodes' directories only.
         lab.shell(2, "rm /etc/ssh/known_hosts")
         lab.pvecm(2, "rotate-key")
+        self.assertIn("node1: included", lab.pvecm(2, "report", "/run/report.tar.gz"))
+        status, out, err = lab.attempt(2, "pvecm", "preflight", "10.99.0.1")
+        self.assertIn(status, (0, 1), err)  # a busy machine may fail the limit of the round trip
+        self.assertIn("node1", out)
 
         # Without a migration network, it listens on the host name's address.
         tunnel = lab.background(1, "pvecm", "mtunnel", "-run-command", "--", "echo", "guest")
         self.assertEqual([tunnel.stdout.readline() for _ in range(2)], ["10.99.0.1\n", "60000\n"])
         self.assertEqual(lab.shell(2, "cat </dev/tcp/10.99.0.1/60000"), "guest\n")
+
+        # Proxmox's scripts expect no question, but an answer that is given counts.
+        lab.stop_daemons(2)
+        lab.wait_members([1], 20, quorate=False)
+        self.assertEqual(lab.attempt(1, "pvecm", "expected", "1", typed="no\n")[0], 255)
+        self.assertEqual(lab.pvecm(1, "expected", "1"), "")
+        lab.wait_writable([1])
+
+    def test_while_pmxcfs_is_in_charge_proxmox_runs_its_own_commands(self):
+        lab = self.proxmox(1)
+        lab.write(1, TOOLS + "/pvecm.distrib", '#!/bin/sh\nprintf "%s," "$@"; cat; exit 7\n', "755")
+        lab.shell(1, "ln -s /dev/null /etc/systemd/system/cfsd.service")
+        for command in ("mtunnel -migration_network 10.99.0.0/24 -get_migration_ip", "mtunnel -run-command -- cat -v",
+                        "create lab", "add node2 --unknown", "addnode node2", "deln node2", "qdevice setup 10.99.0.9",
+                        "qdevice remove", "updatecerts --force"):
+            self.assertEqual(lab.attempt(1, "pvecm", *command.split(), typed="input"),
+                             (7, command.replace(" ", ",") + ",input", ""))
+        self.assertIn("pmxcfs still serves /etc/pve", lab.attempt(1, "pvecm", "leave")[2])
 
     @long_only
     def test_a_failure_to_make_the_certificate_leaves_the_node_joined(self):

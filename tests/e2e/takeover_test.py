@@ -68,9 +68,13 @@ class Takeover(files.FilesTest):
         self.assertEqual(self.shell(1, LISTING), damaged)
         self.assertEqual(self.pvecm(1, "restore", "/run/backup.db", "storage.cfg", "-yes"),
                          "replaced: /etc/pve/storage.cfg\n")
-        for directory, path in (("/etc/pve/priv", "key"), ("/etc/pve/nodes", "../priv/key"), ("/run", "priv/key")):
+        for directory, path in (("/etc/pve/priv", "key"), ("/etc/pve/nodes", "../priv/key"), ("/run", "priv/key"),
+                                ("/etc/pve/nodes", "priv/key")):
             self.assertEqual(self.shell(1, "cd %s; %s/pvecm restore /run/backup.db %s -dry-run" % (
                 directory, harness.BIN, path)), "create: /etc/pve/priv/key\n")
+        for path in ".", "./priv/key", "y/..":
+            self.assertIn("is not in the backup", self.shell(
+                1, "cd /etc/pve/user.cfg/x; ! %s/pvecm restore /run/backup.db %s -yes 2>&1" % (harness.BIN, path)))
         self.pvecm(1, "restore", "/run/backup.db", typed="yes\n")
         harness.wait_for("the restored files on node 3", lambda: self.shell(3, LISTING) == before, 10)
         self.assertIn("nothing to restore", self.pvecm(1, "restore", "/run/backup.db"))
