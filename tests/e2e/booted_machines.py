@@ -19,7 +19,7 @@ from harness import wait_for
 
 PACKAGING = os.path.join(harness.SOURCE, "packaging")
 # Debian's packages that apt can install on BootedMachines, which reach no mirror.
-OFFLINE = "corosync corosync-qdevice corosync-qnetd pacemaker pacemaker-cli-utils"
+OFFLINE = "corosync corosync-qdevice corosync-qnetd logrotate pacemaker pacemaker-cli-utils"
 IMAGE = """
 apt-get satisfy -y --no-install-recommends '%s'
 apt-get install -y --no-install-recommends {offline}

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """A Proxmox VE cluster moves to the packages and back, as docs/admin/migration.md says."""
 
+import re
 import unittest
 
 import booted_machines
@@ -42,8 +43,21 @@ class Move(booted_machines.BootedTest):
         return [self.lab.succeed(1, "ssh", "node%d" % node, "findmnt -no FSTYPE /etc/pve").strip().replace(
             "tmpfs", "pmxcfs").replace("fuse.cfsd", "fuse").replace("fuse", "cfsd") for node in self.lab.nodes()]
 
+    def wait_pmxcfs(self, nodes, quorate):
+        for node in nodes:
+            wait_for("pmxcfs on node%d, quorate: %s" % (node, quorate),
+                     lambda: self.lab.run(node, "cat", "/run/pmxcfs.quorate", check=False) == quorate, 40)
+
+    def differences(self, package):
+        return set(re.findall(r"(?m)^Note: \[(\S+)\] \S", self.lab.shell(1, CHECK % package)))
+
+    def start_service(self, node, unit):
+        self.lab.write(node, "/etc/systemd/system/%s.service" % unit, SERVICE)
+        self.lab.shell(node, "systemctl start " + unit)
+
     def test_there_and_back(self):
         lab = self.cluster_of_corosync(3, proxmox=[1, 2, 3])
+        lab.shell(2, "systemctl disable corosync")  # Proxmox's pve-cluster.service starts it all the same
         self.assertRegex(lab.shell(1, CHECK % "quorate"),
                          "(?s)missing vote.*\nPassed: quorate can be installed on node1 node2 node3")
         pmxcfs = lab.unit(1, "pve-cluster", "MainPID")
@@ -67,8 +81,8 @@ class Move(booted_machines.BootedTest):
         self.assertFalse(any(lab.runs(node, "cfsd") for node in lab.nodes()))
 
         for unit in "pve-ha-lrm", "pveproxy":
-            lab.write(2, "/etc/systemd/system/%s.service" % unit, SERVICE)
-            lab.shell(2, "systemctl start " + unit)
+            self.start_service(2, unit)
+        self.assertIn("node2: HA runs", self.refused("quorate-move to-cfsd --local", 2))
         self.assertIn("node2: HA runs", self.refused("quorate-move to-cfsd"))
         lab.shell(2, "systemctl stop pve-ha-lrm")
         proxy = lab.unit(2, "pveproxy", "MainPID")
@@ -83,6 +97,7 @@ class Move(booted_machines.BootedTest):
         self.assertIn("First run: quorate-move to-pmxcfs", self.refused("apt-get install -y corosync"))
         self.assertEqual([lab.unit(1, unit) for unit in ("corosync", "cfsd")], ["active"] * 2)
         lab.shell(1, "quorate-move to-pmxcfs")
+        self.wait_pmxcfs(lab.nodes(), "yes")
         lab.install("corosync")
         lab.shell(3, "dpkg --purge quorate")
         lab.reboot(3)
@@ -91,6 +106,102 @@ class Move(booted_machines.BootedTest):
         self.assertEqual(self.serving(), ["pmxcfs"] * 3)
         self.assertEqual(lab.shell(3, "cat /etc/pve/new; pvecm; dpkg-divert --list 'quorate*'"), "new\ntheirs\n")
         self.assertEqual(lab.shell(3, "find /etc/systemd/system -name 'cfsd*' -o -name '*~'"), "")
+
+    def test_a_node_that_missed_the_move_follows_while_ha_runs(self):
+        lab = self.cluster_of_corosync(3, proxmox=[1, 2, 3])
+        lab.shell(3, "systemctl stop pve-cluster corosync")
+        lab.install(nodes=[1, 2])
+        lab.wait_members([1, 2], 30)
+        for node in 1, 2:
+            lab.shell(node, "quorate-move to-cfsd --local")
+        lab.pvecm(1, "expected", "2", "-yes")
+        lab.wait_writable([1, 2], 60)
+        lab.shell(3, "systemctl start pve-cluster")
+        lab.wait_unit(3, "corosync", "failed")
+        lab.install(nodes=[3])
+
+        for stopped in "", "corosync", "corosync pve-cluster":
+            for node in lab.nodes():
+                self.start_service(node, "pve-ha-lrm")
+            lab.wait_members(lab.nodes(), 30)
+            self.wait_pmxcfs([3], "no")
+            lab.wait_writable([1, 2])
+            lab.shell(1, "echo 'stopped: %s' >/etc/pve/new" % stopped)
+            if stopped:
+                lab.shell(3, "systemctl stop " + stopped)
+            else:
+                self.assertIn("run on node3: quorate-move to-cfsd --local", self.refused("quorate-move to-cfsd"))
+            lab.shell(3, "quorate-move to-cfsd --local")
+            lab.wait_writable(lab.nodes())  # within half of the time that HA's watchdog allows
+            self.assertEqual(lab.shell(3, "cat /etc/pve/new"), "stopped: %s\n" % stopped)
+            self.assertIn("HA runs", self.refused("quorate-move to-pmxcfs --local", 3))
+            lab.shell(3, "systemctl stop pve-ha-lrm; quorate-move to-pmxcfs --local")
+
+        for node in 1, 2:
+            lab.shell(node, "systemctl stop pve-ha-lrm; quorate-move to-pmxcfs --local")
+        self.wait_pmxcfs(lab.nodes(), "yes")
+        for node in lab.nodes():
+            lab.shell(node, "quorate-move to-cfsd --local")
+        lab.wait_writable(lab.nodes())
+
+    def test_a_cluster_of_pvecm_create_goes_to_corosync_over_knet(self):
+        lab = self.lab = self.booted(2, networks=2)
+        lab.install()
+        lab.form()
+        daemons = [lab.unit(1, unit, "MainPID") for unit in ("corosync", "cfsd")]
+        self.assertRegex(self.refused("apt-get install -y corosync"), "encrypts only on knet.*: quorate-move to-knet")
+        self.assertEqual([lab.unit(1, unit, "MainPID") for unit in ("corosync", "cfsd")], daemons)
+        self.start_service(2, "pacemaker")
+        self.assertIn("node2: Pacemaker runs", self.refused("quorate-move to-knet"))
+        lab.shell(2, "systemctl stop pacemaker")
+        self.assertIn("The cluster runs on knet: node1 node2.", lab.shell(1, "quorate-move to-knet"))
+        lab.shell(1, "echo written >/etc/pve/note; cmp %s %s" % (machines.CONF, machines.SHARED_CONF))
+        self.assertIn("on knet already", lab.shell(2, "quorate-move to-knet"))
+        lab.install("corosync", [1])
+        lab.wait_members(lab.nodes(), 30)
+        self.assertTrue(lab.runs(1, "corosync"))
+        self.assertIn("totemknet initialized with nss/aes256/sha256", lab.log(2))
+        wait_for("both links", lambda: len(re.findall(r"\sconnected", lab.tool(1, "corosync-cfgtool", "-s"))) == 2, 30)
+
+    def test_the_change_to_knet_under_pmxcfs(self):
+        lab = self.lab = self.booted(2)
+        lab.secauth = True
+        lab.install("quorate-totemd")
+        for node in lab.nodes():
+            lab.write(node, machines.CONF, lab.conf())
+            lab.write(node, machines.KEY, "quorate test key " * 16, "400")
+            proxmox_packages.install(lab, node, VERSION, [("corosync.conf", lab.conf().encode())])
+        lab.wait_members(lab.nodes(), 30)
+        self.assertIn("quorate-move to-knet", self.refused("apt-get install -y corosync"))
+        lab.shell(1, "quorate-move to-knet; cmp %s %s" % (machines.CONF, machines.SHARED_CONF))
+        lab.install("corosync", [2])
+        lab.wait_members(lab.nodes(), 30)
+
+    def test_the_check_prints_the_differences_that_apply(self):
+        lab = self.cluster_of_corosync(2, proxmox=[])
+        lab.shell(2, "sed -i '1i echo Welcome; printf id=9' /root/.bashrc")
+        for node in lab.nodes():
+            lab.shell(node, "sed -i '/consensus\\|token_coefficient\\|fast_exclusion/d' " + machines.CONF)
+        plain = self.differences("quorate-totemd")
+        self.assertIn("process-names", plain)
+        self.assertFalse(plain & {"write-quorum", "pve8to9", "tie-breaker", "device-votes"})
+        self.start_service(2, "pacemaker")
+        self.assertEqual(plain - self.differences("quorate-totemd"), {"fast-exclusion", "withdrawal", "lease-wait"})
+        for node in lab.nodes():
+            lab.shell(node, "sed -i -e '/transport:/a fast_exclusion: yes' -e '/provider:/a auto_tie_breaker: 1' "
+                      + machines.CONF)
+            proxmox_packages.install(lab, node, VERSION)
+        self.assertLess(plain | {"write-quorum", "pve8to9", "config-db", "tie-breaker"}, self.differences("quorate"))
+
+    def test_local_mode_is_that_of_the_daemon_in_charge(self):
+        lab = self.cluster_of_corosync(1, proxmox=[1])
+        lab.install()
+        for daemon in "pmxcfs", "cfsd":
+            lab.shell(1, "quorate-move to-%s --local; systemctl stop pve-cluster; pmxcfs -l &>/dev/null" % daemon)
+            self.assertEqual(self.serving(), [daemon])
+            lab.shell(1, "kill $(pgrep -x pmxcfs)")
+            wait_for("the end of local mode", lambda: not lab.runs(1, "pmxcfs"), 20)
+            lab.shell(1, "systemctl start pve-cluster")
 
     def test_a_node_that_cannot_convert_stays_reachable(self):
         lab = self.cluster_of_corosync(2, proxmox=[1, 2])

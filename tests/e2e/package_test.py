@@ -21,6 +21,17 @@ crm_attribute --name stonith-enabled --update false
 cibadmin --create --scope resources --xml-text '<primitive id="job" class="systemd" type="job"/>'
 """
 CLIENT = "[Unit]\nRequires={0}.service\nAfter={0}.service\n[Service]\nExecStart=sleep infinity\n"
+# As Debian's unit, but ordered, so that it always ends before the ring daemon.
+SBD = """[Unit]
+PartOf=corosync.service
+After=corosync.service
+RefuseManualStart=true
+RefuseManualStop=true
+[Service]
+ExecStart=sleep infinity
+[Install]
+RequiredBy=corosync.service
+"""
 KEPT = """
 sha256sum /etc/corosync/{corosync.conf,authkey} /etc/default/corosync
 ls -d /var/lib/corosync/ringid_* /var/log/corosync
@@ -99,7 +110,8 @@ class OneMachine(booted_machines.BootedTest):
             lab.write(1, "/etc/systemd/system/%s.service" % name,
                       CLIENT.format(required))
         lab.write(1, machines.CONF, lab.conf())
-        lab.shell(1, "systemctl disable corosync; systemctl restart corosync")
+        lab.write(1, "/etc/systemd/system/sbd.service", SBD)
+        lab.shell(1, "systemctl enable sbd; systemctl disable corosync; systemctl restart corosync")
         for package in "quorate-totemd", "quorate", "corosync":
             lab.shell(1, "systemctl start %s; systemctl stop stopped" % " ".join(units))
             if package == "corosync":
@@ -111,6 +123,69 @@ class OneMachine(booted_machines.BootedTest):
             self.assertEqual(lab.unit(1, "stopped"), "inactive", package)
             self.assertEqual(lab.unit(1, "corosync", "UnitFileState"), "disabled", package)
             lab.wait_unit(1, "quorate-resume", "inactive")
+            self.assertEqual(lab.unit(1, "sbd"), "active", package)
+            self.assertNotIn("Failed with result", lab.shell(1, "journalctl --sync; journalctl -u quorate-resume"))
+
+    def cluster_of_one(self):
+        lab = self.booted(1)
+        lab.install()
+        lab.form()
+        return lab
+
+    def test_the_old_names_and_many_restarts(self):
+        lab = self.cluster_of_one()
+        for ours, theirs in ("totemd", "corosync"), ("cfsd", "pmxcfs"):
+            for command in "pgrep -x " + ours, "pidof " + ours, "pidof " + theirs, "pgrep -f bin/" + theirs:
+                self.assertEqual(lab.succeed(1, *command.split()).strip(), lab.unit(1, ours, "MainPID"), command)
+        for which in "-u pve-cluster", "-u cfsd", "-t cfsd":
+            harness.wait_text("the journal", lambda: lab.shell(1, "journalctl " + which), "/etc/pve is mounted")
+        lab.shell(1, "for k in $(seq 7); do systemctl restart pve-cluster; done")
+        lab.wait_writable([1])
+        # Only on Proxmox VE does it start the ring daemon.
+        lab.shell(1, "systemctl stop corosync; systemctl restart pve-cluster")
+        self.assertEqual(lab.unit(1, "corosync"), "inactive")
+
+    def test_an_upgrade_fails_if_a_daemon_does_not_start(self):
+        lab = self.cluster_of_one()
+
+        def fails(command, text):
+            status, out, err = lab.attempt(1, *command.split())
+            self.assertNotEqual(status, 0)
+            self.assertIn(text, out + err)
+        totemd = lab.unit(1, "corosync", "MainPID")
+        lab.shell(1, "mv %s /root/key" % machines.KEY)
+        fails("dpkg -i /root/quorate.deb", "the old one goes on running")
+        self.assertEqual(lab.unit(1, "corosync", "MainPID"), totemd)
+        lab.shell(1, "mv /root/key %s; dpkg --configure -a" % machines.KEY)
+        for unit, daemon in ("corosync", "totemd"), ("cfsd", "cfsd"):
+            directory = "/etc/systemd/system/%s.service.d" % unit
+            lab.shell(1, "mkdir {0}; printf '[Service]\nExecStartPre=false\n' >{0}/bad.conf".format(directory))
+            for command in "dpkg -i /root/quorate.deb", "dpkg --configure -a":
+                fails(command, daemon + " does not start")
+            lab.shell(1, "rm -r %s; dpkg --configure -a" % directory)
+            lab.wait_writable([1])
+
+    def test_a_failed_unpack_leaves_both_daemons_running(self):
+        lab = self.cluster_of_one()
+        for package in "quorate", "quorate-totemd":
+            lab.shell(1, "head -c 300000 /root/%s.deb >/root/cut.deb" % package)
+            status, out, _ = lab.attempt(1, "dpkg", "-i", "/root/cut.deb")
+            self.assertEqual((status, "Unpacking" in out), (1, True))
+            lab.wait_writable([1])
+
+    def test_the_log_file_is_rotated(self):
+        lab = self.booted(1)
+        log = "/var/log/corosync/corosync.log"
+        lab.install("logrotate")
+        lab.install("quorate-totemd")
+        lab.write(1, machines.CONF, lab.conf().replace("to_syslog: no", "to_logfile: yes\nlogfile: " + log))
+        lab.shell(1, "systemctl start corosync")
+        harness.wait_text("the log", lambda: lab.shell(1, "cat " + log), "Members[1]")
+        lab.shell(1, "logrotate --force /etc/logrotate.conf; grep -q Members %s.1; corosync-cfgtool -R" % log)
+        harness.wait_text("the new log", lambda: lab.run(1, "cat", log, check=False), "reload")
+        for package in "corosync", "quorate-totemd":
+            lab.install(package)
+            self.assertEqual(lab.shell(1, "grep -rl %s /etc/logrotate.d" % log), "/etc/logrotate.d/corosync\n")
 
     def test_a_file_that_totemd_refuses_fails_the_installation(self):
         lab = self.booted(1)

@@ -1,6 +1,7 @@
 """A stand-in for Proxmox VE's package pve-cluster, with its paths, its unit and root's keys in /etc/pve.
 
-Its pmxcfs holds the lock and shows the files of config.db. It replicates nothing.
+Its pmxcfs holds the lock and shows the files of config.db. It replicates nothing, but joins pmxcfs's process group,
+and writes to /run/pmxcfs.quorate whether it has quorum.
 """
 
 import os
@@ -13,7 +14,7 @@ import pmxcfs_db
 from booted_machines import BootedMachines
 
 PMXCFS = """#!/usr/bin/python3
-import fcntl, os, signal, sqlite3, subprocess
+import ctypes, fcntl, os, signal, sqlite3, struct, subprocess, threading, time
 lock = open("/var/lib/pve-cluster/.pmxcfs.lockfile", "a")
 fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
 rows = {row[0]: row for row in sqlite3.connect("/var/lib/pve-cluster/config.db").execute(
@@ -26,8 +27,24 @@ for inode, _, kind, _, data in rows.values():
     if kind == 8:
         with open(path(inode), "wb") as file:
             file.write(data or b"")
+def follow_the_ring():
+    cpg, quorum = ctypes.CDLL("libcpg.so.4"), ctypes.CDLL("libquorum.so.5")
+    group, votes, value = ctypes.c_uint64(), ctypes.c_uint64(), ctypes.c_int()
+    while True:
+        if cpg.cpg_dispatch(group, 2) != 1:
+            cpg.cpg_finalize(group)
+            quorum.quorum_finalize(votes)
+            if (quorum.quorum_initialize(ctypes.byref(votes), None, ctypes.byref(value)) != 1
+                    or cpg.cpg_initialize(ctypes.byref(group), None) != 1
+                    or cpg.cpg_join(group, struct.pack("I128s", 12, b"pve_dcdb_v1")) != 1):
+                cpg.cpg_finalize(group)
+        quorate = quorum.quorum_getquorate(votes, ctypes.byref(value)) == 1 and value.value
+        with open("/run/pmxcfs.quorate", "w") as file:
+            file.write("yes" if quorate else "no")
+        time.sleep(0.3)
 signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
 if os.fork() == 0:
+    threading.Thread(target=follow_the_ring, daemon=True).start()
     signal.sigwait([signal.SIGTERM])
     subprocess.check_call(["umount", "--lazy", "/etc/pve"])
 """
