@@ -16,7 +16,9 @@ using Findings = std::vector<Finding>;
 void check_config(const Facts& facts, Findings& found);
 // Needs a running ring daemon.
 void check_quorum(const Facts& facts, Findings& found);
+void check_pmxcfs(const Facts& facts, Findings& found);
 void check_files(const Facts& facts, Findings& found);
+void warn_of_unknown_requests(const Facts& facts, Findings& warnings);
 
 [[nodiscard]] inline bool has(const Findings& found, Cause cause) {
     return std::ranges::count(found, cause, &Finding::cause) != 0;
@@ -25,6 +27,12 @@ void check_files(const Facts& facts, Findings& found);
 [[nodiscard]] inline bool is_removed(const Facts& facts, const Findings& found) {
     return std::ranges::any_of(found, [&facts](const Finding& finding) {
         return finding.cause == Cause::kRemoved && contains(finding.nodes, facts.self);
+    });
+}
+
+[[nodiscard]] inline bool runs_pmxcfs(const Findings& found, NodeId node) {
+    return std::ranges::any_of(found, [node](const Finding& finding) {
+        return finding.cause == Cause::kPmxcfs && contains(finding.nodes, node);
     });
 }
 

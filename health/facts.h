@@ -44,6 +44,14 @@ struct VoteFacts {
     NodeId tie_break = kNoNode;  // cfsd uses it also without `tie_breaker`
 };
 
+// The nodes that run pmxcfs, as one cfsd knows them.
+struct PmxcfsFacts {
+    Nodes running{};  // on the ring
+    Nodes denied{};   // their totemd gives it no quorum
+    Nodes stopped{};  // their ring daemon was told to stop
+    Nodes quorate{};  // it can write beside cfsd
+};
+
 // The cfsd of one node. All but the first two fields need Presence::kRunning.
 struct ReplicaFacts {
     NodeId node = kNoNode;
@@ -58,6 +66,8 @@ struct ReplicaFacts {
     std::string release{};  // empty: too old to tell
     WriteReport writes{};
     Millis storing = 0;  // how long its disk has been busy with the present commit
+    PmxcfsFacts pmxcfs{};
+    std::vector<std::string> unknown_requests{};  // of its clients, lately
 };
 
 struct ConfigFacts {
@@ -108,6 +118,7 @@ struct Facts {
     Nodes saved_on{};  // nodes that hold saved changes
     std::vector<DiskFacts> disks{};
     std::vector<LockFacts> locks{};
+    bool pmxcfs_denied = false;  // by this node's totemd
 
     [[nodiscard]] Nodes where(bool member) const {
         Nodes found;

@@ -114,7 +114,7 @@ class FileCheck {
             // Release 0641bc7 replicates, but takes no requests.
             if (remote && contains(own().members, replica.node)) {
                 add_other_release(replica.node);
-            } else {
+            } else if (!runs_pmxcfs(*found_, replica.node)) {
                 add(Cause::kFilesDown, replica.node, kStartCfsd);
             }
         } else if (const Findings silent = silent_members(); remote && !silent.empty()) {
@@ -227,7 +227,7 @@ class FileCheck {
         }
         std::vector<Step> steps;
         for (const ReplicaFacts& other : facts_->replicas) {
-            if (other.presence == Presence::kDown) {
+            if (other.presence == Presence::kDown && !runs_pmxcfs(*found_, other.node)) {
                 steps.push_back({other.node, kStartCfsd});
             }
         }

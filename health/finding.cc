@@ -10,17 +10,17 @@ namespace {
 
 // In the order of Cause.
 constexpr auto kCauseNames = std::to_array<std::string_view>(
-    {"clean_stop",     "crash",          "power_off",         "pause",        "slow_disk",
-     "interface_down", "network_cut",    "one_way",           "loss",         "mtu",
-     "latency",        "no_multicast",   "network_missing",   "flapping",     "wrong_key",
-     "duplicate_id",   "stale_config",   "removed",           "rival_config", "no_quorum_provider",
-     "silent",         "isolated",       "not_receiving",     "unresponsive", "no_cluster",
-     "totemd_down",    "totemd_hung",    "no_quorum",         "qdevice_down", "qdevice_no_vote",
-     "override",       "votes_raised",   "config_not_in_use", "stale_lock",   "cfsd_down",
-     "cfsd_hung",      "read_only",      "catching_up",       "lagging",      "local_mode",
-     "writes_fail",    "writes_slow",    "saved_changes",     "disk_space",   "mixed_releases",
-     "unchecked",      "low_redundancy", "last_network",      "token_lost",   "started",
-     "reconnected",    "requested",      "votes_changed"});
+    {"clean_stop",     "crash",        "power_off",         "pause",        "slow_disk",
+     "interface_down", "network_cut",  "one_way",           "loss",         "mtu",
+     "latency",        "no_multicast", "network_missing",   "flapping",     "wrong_key",
+     "duplicate_id",   "stale_config", "removed",           "rival_config", "no_quorum_provider",
+     "silent",         "isolated",     "not_receiving",     "unresponsive", "no_cluster",
+     "totemd_down",    "totemd_hung",  "no_quorum",         "qdevice_down", "qdevice_no_vote",
+     "override",       "votes_raised", "config_not_in_use", "stale_lock",   "cfsd_down",
+     "cfsd_hung",      "read_only",    "catching_up",       "lagging",      "local_mode",
+     "writes_fail",    "writes_slow",  "saved_changes",     "disk_space",   "mixed_releases",
+     "unchecked",      "pmxcfs",       "low_redundancy",    "last_network", "unknown_request",
+     "token_lost",     "started",      "reconnected",       "requested",    "votes_changed"});
 static_assert(kCauseNames.size() == static_cast<std::size_t>(Cause::kVotesChanged) + 1);
 
 // Four of the last 64 heartbeats. One short outage loses up to three.

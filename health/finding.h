@@ -60,9 +60,11 @@ enum class Cause : std::uint8_t {
     kDiskSpace,
     kMixedReleases,
     kUnchecked,
+    kPmxcfs,  // runs on nodes, and cfsd elsewhere
     // The following are warnings.
     kLowRedundancy,
     kLastNetwork,
+    kUnknownRequest,
     // The following only explain membership changes.
     kTokenLost,
     kStarted,

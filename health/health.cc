@@ -18,13 +18,18 @@ constexpr std::array kCriticalCauses{
     Cause::kCleanStop,  Cause::kCrash,     Cause::kPowerOff,   Cause::kRingDown,
     Cause::kRingHung,   Cause::kNoCluster, Cause::kRemoved,    Cause::kNoQuorumProvider,
     Cause::kNoQuorum,   Cause::kFilesDown, Cause::kFilesHung,  Cause::kReadOnly,
-    Cause::kCatchingUp, Cause::kLocalMode, Cause::kWritesFail,
+    Cause::kCatchingUp, Cause::kLocalMode, Cause::kWritesFail, Cause::kPmxcfs,
 };
+
+// Two filesystems then take writes, which endangers the guests of every node.
+bool is_writing_pmxcfs(const Finding& finding) {
+    return finding.cause == Cause::kPmxcfs && finding.variant == "quorate";
+}
 
 Severity severity_of(const Facts& facts, const Finding& finding) {
     const bool critical = std::ranges::count(kCriticalCauses, finding.cause) != 0 &&
                           contains(finding.nodes, facts.self) && !finding.past;
-    return critical ? Severity::kCritical : Severity::kMinor;
+    return critical || is_writing_pmxcfs(finding) ? Severity::kCritical : Severity::kMinor;
 }
 
 Finding why_ring_is_down(const Facts& facts) {
@@ -167,7 +172,8 @@ int Health::level() const {
 const Finding* Health::blocker() const {
     const auto found = std::ranges::find_if(problems, [](const Finding& finding) {
         return finding.severity == Severity::kCritical &&
-               finding.cause != Cause::kNoQuorumProvider && finding.cause != Cause::kWritesFail;
+               finding.cause != Cause::kNoQuorumProvider && finding.cause != Cause::kWritesFail &&
+               !is_writing_pmxcfs(finding);
     });
     return found == problems.end() ? nullptr : &*found;
 }
@@ -181,6 +187,7 @@ Health assess(const Facts& facts) {
         check_config(facts, found);
         check_quorum(facts, found);
     }
+    check_pmxcfs(facts, found);
     check_files(facts, found);
     check_disks(facts, found);
     for (Finding& finding : found) {
@@ -190,6 +197,7 @@ Health assess(const Facts& facts) {
         return std::tuple(finding.severity != Severity::kCritical, finding.past);
     });
     Findings warnings = is_removed(facts, found) ? Findings{} : lost_redundancy(facts);
+    warn_of_unknown_requests(facts, warnings);
     return {std::move(found), std::move(warnings)};
 }
 

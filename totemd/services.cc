@@ -220,6 +220,7 @@ class Services::HostDoor final : public group::Door {
         if (std::exchange(s.counters_due_, false)) {
             s.cmap_door_.refresh_counters(out);
         }
+        s.deny_pmxcfs(out);
         s.cfg_door_.on_host_reply(token, error, out);
     }
 
@@ -374,13 +375,27 @@ std::optional<ipc::AccessRules> Services::changed_access() {
     return rules;
 }
 
-void Services::counters_changed() { counters_due_ = cmap_door_.counters_followed(); }
+void Services::deny_pmxcfs(group::Outbox& out) {
+    const bool before = pmxcfs_.active();
+    pmxcfs_.step(out);
+    const std::string key = "runtime.members." + std::to_string(raw(self_)) + ".pmxcfs_denied";
+    if (pmxcfs_.active() && !before) {
+        map_.set_internal(key, CmapValue::u8(1));
+    } else if (before && !pmxcfs_.active()) {
+        map_.erase_internal(key);
+    }
+}
+
+void Services::counters_changed() {
+    counters_due_ = cmap_door_.counters_followed();
+    pmxcfs_.tick();
+}
 
 bool Services::state_asked_for() { return std::exchange(watcher_->state_asked_for, false); }
 
 bool Services::owes_step() const {
     return map_.owes_events() || new_options_ || watcher_->cancel_wait_for_all || counters_due_ ||
-           reset_due_ || former_due_;
+           reset_due_ || former_due_ || pmxcfs_.owes_step();
 }
 
 void Services::reload(const Configuration* fresh, std::uint32_t error) {

@@ -24,6 +24,7 @@
 #include "totem/group/stack.h"
 #include "totem/ipc/access.h"
 #include "totemd/configuration.h"
+#include "votequorum/api/pmxcfs_denial.h"
 #include "votequorum/api/quorum_door.h"
 #include "votequorum/api/votequorum_door.h"
 #include "votequorum/core/quorum_service.h"
@@ -116,6 +117,7 @@ class Services {
         votequorum::VotequorumDoor door;
     };
 
+    void deny_pmxcfs(group::Outbox& out);
     void fill_map(const Configuration& configuration);
     void replace_keys(const Configuration& configuration);
 
@@ -130,6 +132,7 @@ class Services {
     ipc::CfgDoor cfg_door_;
     ipc::CpgDoor cpg_door_;
     votequorum::QuorumDoor quorum_door_;
+    votequorum::PmxcfsDenial pmxcfs_{cpg_, quorum_door_};
     std::unique_ptr<HostDoor> host_door_;
     std::unique_ptr<KeyWatcher> watcher_;
     std::optional<votequorum::RuntimeKeys> shown_votes_;

@@ -39,7 +39,9 @@ ipc::ServerOptions server_options(const ServiceOptions& options) {
 }  // namespace
 
 Service::Service(const ServiceOptions& options, Backend& backend)
-    : handler_(backend), server_(server_options(options)) {}
+    : handler_(backend),
+      on_unknown_call_(options.on_unknown_call),
+      server_(server_options(options)) {}
 
 std::optional<std::string> Service::listen() {
     server_.set_ready(true);
@@ -108,6 +110,9 @@ void Service::answer(totem::group::ConnectionId connection, const Client& client
     std::memcpy(&id, request.data(), sizeof id);
     Reply reply = handler_.answer(client.caller, static_cast<RequestId>(id),
                                   request.substr(kRequestHeaderBytes));
+    if (reply.error == ECHRNG) {
+        on_unknown_call_(id);
+    }
     if (sizeof(ReplyHeader) + reply.data.size() > client.reply_bytes_max) {
         reply = {EMSGSIZE};
     }

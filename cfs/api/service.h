@@ -23,6 +23,7 @@ struct ServiceOptions {
     std::string name_suffix;
     std::optional<std::uint32_t> reader_gid;  // of www-data; absent: only root may connect
     std::function<void()> on_thread_start = [] {};
+    std::function<void(std::int32_t)> on_unknown_call = [](std::int32_t /*id*/) {};
     // Called in either thread.
     std::function<void(totem::ipc::LogLevel, const std::string&)> log;
 };
@@ -59,6 +60,7 @@ class Service {
                 std::string_view request);
 
     RequestHandler handler_;
+    std::function<void(std::int32_t)> on_unknown_call_;
     totem::FramePool pool_;  // outlives the server, which holds frames
     totem::ipc::Server server_;
     std::map<totem::group::ConnectionId, Client> clients_;

@@ -47,6 +47,14 @@ struct Space {
     std::int64_t size = 0;
 };
 
+// The nodes that run pmxcfs. The last three lists are those of cfs/core/pmxcfs/state.h.
+struct PmxcfsNodes {
+    Nodes running{};  // on the ring
+    Nodes denied{};
+    Nodes stopped{};
+    Nodes quorate{};
+};
+
 struct State {
     std::uint32_t node = 0;  // 0 until the ring daemon has answered
     bool writable = false;
@@ -67,6 +75,8 @@ struct State {
     totem::diagnosis::WriteReport writes{};
     std::int64_t storing_ms = 0;  // how long the commit that is under way has taken
     Space space{};
+    PmxcfsNodes pmxcfs{};
+    std::vector<std::string> unknown_requests{};  // of the last hour, such as "pve2 call 14"
 };
 
 inline constexpr std::string_view kRegular = "file";

@@ -25,7 +25,9 @@ set_target_properties(cfs_core PROPERTIES UNITY_BUILD_MODE GROUP QUORATE_REPLICA
 # What is replicated in memory only. It shares nothing with the replica.
 quorate_core(cfs_status
     status/cluster_log.cc status/metric_table.cc status/rrd_layout.cc status/status_member.cc status/status_message.cc
-    status/status_values.cc
+    status/status_values.cc status/proxmox_version.cc
     DEPENDS totem_client totem_core)
+# Keeps a pmxcfs from writing beside a replica quorum.
+quorate_core(cfs_pmxcfs_guard pmxcfs/guard.cc DEPENDS cfs_core totem_client)
 # When the tree's corosync.conf is copied to the host.
 quorate_core(cfs_config config/config_file.cc config/install_timer.cc DEPENDS cfs_core totem_config)

@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <filesystem>
 #include <fstream>
 #include <grp.h>
 #include <poll.h>
+#include <sys/stat.h>
 #include <thread>
 #include <unistd.h>
 #include <utility>
@@ -42,6 +44,17 @@ std::string address_of_host(const std::string& name) {
     return {};
 }
 
+// Proxmox's programs keep files there, and expect the filesystem's daemon to have made it.
+std::error_code make_run_directory(const std::string& path, std::optional<std::uint32_t> gid) {
+    std::error_code error;
+    std::filesystem::create_directories(path, error);
+    if (!error && (::chmod(path.c_str(), 0750) != 0 ||
+                   ::chown(path.c_str(), ::geteuid(), gid.value_or(::getegid())) != 0)) {
+        error.assign(errno, std::generic_category());
+    }
+    return error;
+}
+
 // While this file exists, Proxmox's clients wait up to 10 s for the service instead of failing.
 class RestartFlag {
   public:
@@ -49,13 +62,7 @@ class RestartFlag {
         : path_(root + "/run/pve-cluster/cfs-restart-flag") {}
 
     void clear() const { ::unlink(path_.c_str()); }
-    [[nodiscard]] bool set(std::optional<std::uint32_t> gid) const {
-        std::error_code error;
-        const std::filesystem::path directory = path_.parent_path();
-        const bool made = std::filesystem::create_directories(directory, error);
-        return (!made || ::chown(directory.c_str(), ::geteuid(), gid.value_or(::getegid())) == 0) &&
-               std::ofstream(path_).good();
-    }
+    [[nodiscard]] bool set() const { return std::ofstream(path_).good(); }
 
   private:
     std::filesystem::path path_;
@@ -78,6 +85,10 @@ class ApiThread::Loop {
                                 .user = "root",
                                 .tag = "cluster",
                                 .text = "starting cluster log"});
+        const std::string directory = around.line.root + "/run/pve-cluster";
+        if (const std::error_code error = make_run_directory(directory, reader_gid_)) {
+            log(Severity::kWarning, "cannot set up " + directory + ": " + error.message());
+        }
         totem::process::raise_descriptor_limit();
         listen(clock_now());
         if (!local) {
@@ -98,7 +109,7 @@ class ApiThread::Loop {
             group_.run(clock_now());
             wait();
         }
-        if (service_ && !restart_flag_.set(reader_gid_)) {
+        if (service_ && !restart_flag_.set()) {
             log(Severity::kInfo, "cannot create /run/pve-cluster/cfs-restart-flag");
         }
         service_.reset();
@@ -116,6 +127,9 @@ class ApiThread::Loop {
         options.name_suffix = around_.line.door_suffix();
         options.reader_gid = reader_gid_;
         options.on_thread_start = [] { totem::process::become_helper("cfsd-clients"); };
+        options.on_unknown_call = [this](std::int32_t id) {
+            group_.note_unknown(clock_now(), "pve2 call " + std::to_string(id));
+        };
         options.log = [this](totem::ipc::LogLevel level, const std::string& text) {
             log(level <= totem::ipc::LogLevel::kWarning ? Severity::kWarning : Severity::kDebug,
                 text);

@@ -32,6 +32,15 @@ control::Nodes node_numbers(const std::vector<NodeId>& nodes) {
     return numbers;
 }
 
+control::PmxcfsNodes pmxcfs_nodes(const Status& status, const PmxcfsStates& states) {
+    std::map<PmxcfsState, control::Nodes> nodes;
+    for (const auto& [node, state] : states) {
+        nodes[state].push_back(totem::raw(node));
+    }
+    return {node_numbers(status.foreign), nodes[PmxcfsState::kDenied], nodes[PmxcfsState::kStopped],
+            nodes[PmxcfsState::kQuorate]};
+}
+
 std::string error_reply(std::string text) {
     return control::encode(control::Reply{std::move(text)});
 }
@@ -240,6 +249,9 @@ control::State ControlThread::state(const Status& status) const {
                          .lagging = node_numbers(status.lagging),
                          .writes = files_.writes(),
                          .storing_ms = files_.storing() / std::chrono::milliseconds(1)};
+    state.pmxcfs = pmxcfs_nodes(status, files_.pmxcfs());
+    state.unknown_requests = files_.shared_status().use(
+        [](const StatusStore& store) { return store.unknown.recent(clock_now()); });
     std::error_code error;
     if (const auto space = std::filesystem::space(options_.database, error); !error) {
         state.space = {options_.disk, static_cast<std::int64_t>(space.available),

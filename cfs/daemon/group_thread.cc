@@ -133,15 +133,17 @@ void GroupThread::wait() {
     const Instant now = clock_now();
     std::optional<Instant> wake = now + kRoundAtLeast;
     for (const auto& at : {member_wake_, watch_wake_, transport_.wake_at(), host_config_.wake_at(),
-                           status_log_.wake_at()}) {
+                           status_log_.wake_at(), pmxcfs_.wake_at()}) {
         wake = totem::earlier(wake, at);
     }
     const auto left = std::max(*wake - now, totem::Duration{0});
     timespec time{};
     time.tv_sec = std::chrono::duration_cast<std::chrono::seconds>(left).count();
     time.tv_nsec = (left % std::chrono::seconds(1)).count();
-    std::array<pollfd, 2> polled{{{inbox_.fd(), POLLIN, 0}, {transport_.fd(), POLLIN, 0}}};
+    std::array<pollfd, 3> polled{
+        {{inbox_.fd(), POLLIN, 0}, {transport_.fd(), POLLIN, 0}, {pmxcfs_.fd(), POLLIN, 0}}};
     ::ppoll(polled.data(), polled.size(), &time, nullptr);
+    pmxcfs_.run(clock_now(), polled.back().revents != 0);
 }
 
 void GroupThread::do_what_is_due(Instant now) {
@@ -318,6 +320,7 @@ void GroupThread::show_tree(Instant now) {
 void GroupThread::show_status(Instant now) {
     const Status& status = member_->replica().status();
     around_.published.publish(status);
+    pmxcfs_.update(now, status, watch_);
     show_cluster();
     around_.mount.status_changed();
     tell_of_status(now);
@@ -374,6 +377,9 @@ void GroupThread::watch(Instant now, const client::Input& input) {
     }
     if (watch_effects_.cluster) {
         on_cluster(now, *watch_effects_.cluster);
+    }
+    if (member_) {
+        pmxcfs_.update(now, member_->replica().status(), watch_);
     }
 }
 

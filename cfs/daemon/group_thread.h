@@ -22,6 +22,7 @@
 #include "cfs/daemon/first_config.h"
 #include "cfs/daemon/host_config.h"
 #include "cfs/daemon/inbox.h"
+#include "cfs/daemon/pmxcfs_watch.h"
 #include "cfs/daemon/published.h"
 #include "cfs/daemon/status_log.h"
 #include "cfs/daemon/status_text.h"
@@ -148,6 +149,7 @@ class GroupThread {
     bool importing_ = false;                   // an operation of it is asked for
     StatusLog status_log_;
     Words words_;
+    PmxcfsWatch pmxcfs_{options_.door_suffix, around_.published, around_.log, words_};
     Instant began_{};
     bool told_of_silence_ = false;
     std::set<totem::client::Door> closed_doors_;    // could not be connected to when last tried

@@ -142,4 +142,14 @@ void Published::show(ClusterInfo cluster) {
     }
 }
 
+PmxcfsStates Published::pmxcfs() const {
+    const std::lock_guard lock(mutex_);
+    return pmxcfs_;
+}
+
+void Published::publish_pmxcfs(const PmxcfsStates& states) {
+    const std::lock_guard lock(mutex_);
+    pmxcfs_ = states;
+}
+
 }  // namespace cfs

@@ -12,6 +12,7 @@
 #include <optional>
 #include <string>
 
+#include "cfs/core/pmxcfs/state.h"
 #include "cfs/daemon/shared_status.h"
 #include "cfs/fuse/files.h"
 #include "health/write_watch.h"
@@ -48,6 +49,7 @@ class Published final : public Files {
     [[nodiscard]] totem::diagnosis::WriteReport writes() const;
     // How long the store has been busy with its present commit.
     [[nodiscard]] totem::Duration storing() const;
+    [[nodiscard]] PmxcfsStates pmxcfs() const;
 
     // By the group thread.
     void publish_storing(std::optional<Instant> since) noexcept {
@@ -55,6 +57,7 @@ class Published final : public Files {
     }
     void publish(std::shared_ptr<const TreeView> view);
     void publish(Status status);
+    void publish_pmxcfs(const PmxcfsStates& states);
     // From then on nothing is shown as writable, even if the group thread has not run since.
     void publish_lease_end(Instant end) noexcept { lease_end_ = end; }
     // Counts its version up when it is another one.
@@ -79,6 +82,7 @@ class Published final : public Files {
     std::shared_ptr<const TreeView> view_;  // by mutex_, as the rest
     Status status_;
     ClusterInfo cluster_;
+    PmxcfsStates pmxcfs_;
     std::map<NodeId, std::string> addresses_;
 
     mutable std::mutex writes_mutex_;

@@ -1,5 +1,6 @@
 #include "cfs/daemon/rrd_writer.h"
 
+#include <algorithm>
 #include <chrono>
 #include <condition_variable>
 #include <ctime>
@@ -12,8 +13,10 @@
 #include <unistd.h>
 #include <utility>
 
+#include "cfs/core/status/proxmox_version.h"
 #include "cfs/core/status/rrd_layout.h"
 #include "totem/process/process.h"
+#include "totem/process/read_file.h"
 
 namespace cfs {
 
@@ -22,8 +25,10 @@ namespace {
 // The client of rrdcached in librrd.so.8. Every call may block.
 class RrdClient {
   public:
-    RrdClient(std::string socket, std::string directory)
-        : socket_(std::move(socket)), directory_(std::move(directory)) {}
+    explicit RrdClient(const RrdWriter::Options& options)
+        : socket_(options.socket),
+          directory_(options.directory),
+          dpkg_status_(options.dpkg_status) {}
 
     // Says what went wrong; empty: nothing.
     std::string write(const MetricSample& sample) {
@@ -36,24 +41,41 @@ class RrdClient {
         if (!rrd_update(sample, RrdGeneration::kCurrent)) {
             return sample.key + " has an unknown format, and is only shown in .rrd";
         }
-        const RrdGeneration sent = rrd_generation(sample.key);
-        local_ = sample.own ? sent : local_;
-        // Only the files that this node reads are created: the upgrade to Proxmox VE 9 converts the
-        // old ones, and must not find them done.
-        std::string problem;
-        for (const auto generation : {RrdGeneration::kCurrent, RrdGeneration::kLegacy}) {
-            const auto update = rrd_update(sample, generation);
-            if (update && (generation == local_.value_or(sent) || exists(*update)) &&
-                !send(sample, *update, generation)) {
-                disconnect_();  // rrdcached may have been restarted
-                problem = send(sample, *update, generation) ? problem
-                                                            : update->file + ": " + get_error_();
-            }
+        const std::string problem = read_host();
+        // Never both generations. Version 9 prefers an old file up to its last sample, and the
+        // upgrade to it converts only the files that have no successor yet.
+        const RrdGeneration generation = rrd_generation(host_, sample.key);
+        const RrdUpdate update = *rrd_update(sample, generation);
+        bool sent = send(sample, update, generation);
+        if (!sent) {
+            disconnect_();  // rrdcached may have been restarted
+            sent = send(sample, update, generation);
         }
-        return problem;
+        return sent ? problem : update.file + ": " + get_error_();
     }
 
   private:
+    // Proxmox VE may be upgraded while cfsd runs. Says what went wrong; empty: nothing.
+    std::string read_host() {
+        std::error_code error;
+        std::string problem;
+        const auto written = std::filesystem::last_write_time(dpkg_status_, error);
+        if (!error && written != dpkg_written_) {
+            if (const auto text = totem::process::read_file(dpkg_status_)) {
+                host_.proxmox_version = proxmox_version(*text);
+                dpkg_written_ = written;
+            } else {
+                problem = "the version of Proxmox VE is unknown: " + dpkg_status_ + ": " +
+                          totem::process::read_file_problem(text.error());
+            }
+        }
+        host_.has_current_directory =
+            std::ranges::any_of(rrd_current_directories(), [&](const std::string& name) {
+                return std::filesystem::is_directory(directory_ + "/" + name, error);
+            });
+        return problem;
+    }
+
     template <typename Function>
     static bool bind(void* library, const char* name, Function*& function) {
         // NOLINTNEXTLINE(cppcoreguidelines-pro-type-reinterpret-cast): as dlsym requires
@@ -110,7 +132,9 @@ class RrdClient {
 
     std::string socket_;
     std::string directory_;
-    std::optional<RrdGeneration> local_;  // of this node's programs, once they have sent a sample
+    std::string dpkg_status_;
+    std::optional<std::filesystem::file_time_type> dpkg_written_;  // when it was last read
+    RrdHost host_;
     bool loaded_ = false;
     int (*connect_)(const char*) = nullptr;
     int (*disconnect_)() = nullptr;
@@ -150,7 +174,7 @@ class RrdWriter::Queue {
     }
 
     void write_until_closed() {
-        RrdClient client(options_.socket, options_.directory);
+        RrdClient client(options_);
         std::unique_lock lock(mutex_);
         while (!closed_) {
             if (samples_.empty()) {

@@ -17,8 +17,9 @@ namespace cfs {
 class RrdWriter {
   public:
     struct Options {
-        std::string socket;     // of rrdcached; while there is none, samples are not written
-        std::string directory;  // of its databases
+        std::string socket;       // of rrdcached; while there is none, samples are not written
+        std::string directory;    // of its databases
+        std::string dpkg_status;  // the file that tells the version of Proxmox VE
         // Called in any thread, at most once a minute, and not after the destructor has begun.
         std::function<void(const std::string&)> warn;
     };

@@ -4,6 +4,9 @@
 #include <unistd.h>
 #include <utility>
 
+#include "cfs/core/status/rrd_layout.h"
+#include "cfs/fuse/view_text.h"
+
 namespace cfs {
 
 namespace {
@@ -22,7 +25,7 @@ StatusGroup::StatusGroup(const Options& options, Published& published)
       transport_({.name_suffix = options.door_suffix}),
       member_(member_for(published.shared_status())),
       rrd_({options.root + "/run/rrdcached.sock", options.root + "/var/lib/rrdcached/db",
-            options.warn}),
+            options.root + "/var/lib/dpkg/status", options.warn}),
       to_open_(!options.local) {}
 
 std::optional<Instant> StatusGroup::wake_at() const {
@@ -36,8 +39,21 @@ void StatusGroup::run(Instant now) {
     transport_.run(now, [&](const totem::client::Input& input) { step(now, input); });
     step(now, totem::client::Wake{});
     publish_addresses();
-    rrd_.write(published_->shared_status().use(
-        [](StatusStore& store) { return store.metrics.take_new(); }));
+    std::vector<MetricSample> samples = published_->shared_status().use(
+        [](StatusStore& store) { return store.metrics.take_new(); });
+    for (const MetricSample& sample : samples) {
+        if (const auto format = unknown_rrd_format(sample.key)) {
+            note_unknown(now, "metric format " + json_quoted(*format));
+        }
+    }
+    rrd_.write(std::move(samples));
+}
+
+void StatusGroup::note_unknown(Instant now, const std::string& what) {
+    if (published_->shared_status().use(
+            [&](StatusStore& store) { return store.unknown.note(now, what); })) {
+        warn_("unknown " + what + ": if Proxmox VE was upgraded, upgrade Quorate too");
+    }
 }
 
 void StatusGroup::step(Instant now, const totem::client::Input& input) {

@@ -29,6 +29,8 @@ class StatusGroup {
     [[nodiscard]] int fd() const noexcept { return transport_.fd(); }
     [[nodiscard]] std::optional<Instant> wake_at() const;
     void run(Instant now);
+    // A client has used a call or a format that cfsd does not know.
+    void note_unknown(Instant now, const std::string& what);
 
   private:
     void step(Instant now, const totem::client::Input& input);

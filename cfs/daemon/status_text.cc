@@ -71,7 +71,7 @@ std::string text_of(const Notice& notice, const Words& words) {
                 who, name_or_a_node(NodeId{static_cast<std::uint32_t>(notice.number)}, words));
         case Kind::kForeign:
             return "another configuration filesystem (pmxcfs) runs on " + who +
-                   ": nothing can be written while it does";
+                   ": see pvecm explain";
         case Kind::kNewerFormat:
             return who + " uses a newer protocol version: this node is read-only";
         case Kind::kMalformed:

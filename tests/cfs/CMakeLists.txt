@@ -53,8 +53,8 @@ quorate_test(cfs_replica_fuzz_test
     replica_fuzz_test.cc
     DEPENDS cfs_test_cluster)
 quorate_test(cfs_member_test
-    member_test.cc
-    DEPENDS cfs_test_cluster totem_doors votequorum_doors)
+    member_test.cc pmxcfs_test.cc
+    DEPENDS cfs_pmxcfs_guard cfs_test_cluster totem_doors votequorum_doors)
 # The kernel's interface: its parts alone, and on real mounts (which needs root).
 quorate_test(cfs_fuse_test
     fuse/attributes_test.cc fuse/view_text_test.cc

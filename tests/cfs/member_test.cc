@@ -210,7 +210,7 @@ TEST_F(MemberTest, StopLeavesTheGroup) {
     EXPECT_EQ(host(1).obstacle(), Obstacle::kNone);
 }
 
-TEST_F(MemberTest, TheOtherFilesystemOnTheRingMakesItReadOnly) {
+TEST_F(MemberTest, TheOtherFilesystemOnTheRingMakesTooFewReplicasReadOnly) {
     class Other : public client_test::Host {
       public:
         explicit Other(Ring& on)
@@ -224,6 +224,9 @@ TEST_F(MemberTest, TheOtherFilesystemOnTheRingMakesItReadOnly) {
     }
     ASSERT_TRUE(other.client.joined());
     pass(1500ms);
+    EXPECT_EQ(host(1).obstacle(), Obstacle::kNone);
+    host(3).input(cfs::Stop{});
+    pass(300ms);
     EXPECT_EQ(host(1).obstacle(), Obstacle::kForeign);
     EXPECT_EQ(host(1).member.replica().status().waiting_for, std::vector{NodeId{2}});
 }

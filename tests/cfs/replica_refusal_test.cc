@@ -171,7 +171,7 @@ TEST(ReplicaRefusal, TheRootIsToldOfWhenOnlyRefusalsWereMissed) {
 TEST(Replica, AWaitingWriteEndsWithoutQuorumAlsoBesideAnotherFilesystem) {
     cfs::testing::RunningCluster cluster;
     const auto ticket = cluster.make(1, "a");
-    cluster.input(1, cfs::ForeignAre{{totem::NodeId{1}}});
+    cluster.input(1, cfs::ForeignAre{{totem::NodeId{1}, totem::NodeId{2}}});
     cluster.split({{2, 3}});
     cluster.run(200ms);
     ASSERT_EQ(cluster.status(1).obstacle, cfs::Obstacle::kForeign);

@@ -283,11 +283,12 @@ TEST(Replica, WhatTheOthersWentOnWithoutDoesNotAppearLater) {
     }
 }
 
-TEST(Replica, AnotherFilesystemOnTheRingStopsWrites) {
+TEST(Replica, AnotherFilesystemOnMostNodesStopsWrites) {
     RunningCluster cluster;
-    cluster.input(1, cfs::ForeignAre{{NodeId{2}}});
+    const std::vector nodes{NodeId{2}, NodeId{3}};
+    cluster.input(1, cfs::ForeignAre{nodes});
     EXPECT_EQ(cluster.status(1).obstacle, Obstacle::kForeign);
-    EXPECT_EQ(cluster.status(1).waiting_for, std::vector{NodeId{2}});
+    EXPECT_EQ(cluster.status(1).waiting_for, nodes);
     EXPECT_EQ(cluster.refusal(cluster.make(1, "a")), Refusal::kNotWritable);
     cluster.input(1, cfs::ForeignAre{});
     const auto ticket = cluster.make(1, "a");

@@ -8,6 +8,7 @@
 
 #include <gtest/gtest.h>
 
+#include "cfs/core/status/proxmox_version.h"
 #include "cfs/core/status/rrd_layout.h"
 #include "cfs/core/status/status_message.h"
 #include "cfs/core/status/status_store.h"
@@ -230,6 +231,28 @@ TEST(StatusMessage, DecodesToTheSameBytesOrIsRefused) {
     message[0] = std::byte{kStatusFormat + 1};
     EXPECT_STREQ(decode_status_message(message).error(),
                  "it has a newer format; upgrade this node");
+}
+
+TEST(ProxmoxVersion, IsThatOfAnInstalledPackage) {
+    const std::string other = "Package: pve-manager-x\nVersion: 3\nDescription: x\n Version: 4\n\n";
+    const std::string cluster =
+        "Package: pve-cluster\nStatus: install ok installed\nVersion: 8.1\n\n";
+    const std::string manager = "Package: pve-manager\nVersion: 1:10.0~1\nStatus: ";
+    EXPECT_EQ(proxmox_version(other), std::nullopt);
+    EXPECT_EQ(proxmox_version(other + cluster), 8U);
+    EXPECT_EQ(proxmox_version(cluster + manager + "install ok unpacked"), 10U);
+    EXPECT_EQ(proxmox_version(cluster + manager + "deinstall ok config-files\n"), 8U);
+}
+
+TEST(UnknownRequests, AreBoundedAndExpire) {
+    UnknownRequests unknown;
+    const totem::Instant start{};
+    for (std::size_t i = 0; i < 20; ++i) {
+        EXPECT_EQ(unknown.note(start, std::to_string(i)), i < UnknownRequests::kCountMax);
+    }
+    EXPECT_FALSE(unknown.note(start + 30min, "1"));
+    EXPECT_EQ(unknown.recent(start + 61min), std::vector{"1"s});
+    EXPECT_TRUE(unknown.note(start + 61min, "19"));
 }
 
 }  // namespace

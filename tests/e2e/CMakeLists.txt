@@ -49,6 +49,7 @@ quorate_lab_test(e2e_cfsd_history ${CMAKE_CURRENT_SOURCE_DIR}/cfsd_history_test.
 quorate_lab_test(e2e_cfsd_slow_line ${CMAKE_CURRENT_SOURCE_DIR}/cfsd_slow_line_test.py)
 quorate_lab_test(e2e_cfsd_chaos ${CMAKE_CURRENT_SOURCE_DIR}/cfsd_chaos_test.py)
 quorate_lab_test(e2e_cfsd_two_node ${CMAKE_CURRENT_SOURCE_DIR}/cfsd_two_node_test.py)
+quorate_lab_test(e2e_cfsd_pmxcfs ${CMAKE_CURRENT_SOURCE_DIR}/cfsd_pmxcfs_test.py)
 quorate_lab_test(e2e_cfsd_conflict ${CMAKE_CURRENT_SOURCE_DIR}/cfsd_conflict_test.py)
 quorate_lab_test(e2e_boot ${CMAKE_CURRENT_SOURCE_DIR}/boot_test.py)
 quorate_lab_test(e2e_report ${CMAKE_CURRENT_SOURCE_DIR}/report_test.py)

@@ -107,6 +107,10 @@ class ApiTest(files.FilesTest):
             return self.rrdtool(node, "lastupdate", RRD_FILES + "/" + name)
         harness.wait_text("%s on node %d" % (name, node), last, "%s: %s\n" % (sample_time, values))
 
+    def install_proxmox(self, node, version):
+        self.lab.write(node, "/var/lib/dpkg/status",
+                       "Package: pve-manager\nStatus: install ok installed\nVersion: %s\n" % version)
+
     def signal_rrdcached(self, node, number):
         self.lab.run(node, "kill", "-%d" % number, self.lab.run(node, "cat", "/run/rrdcached.pid").strip())
 
@@ -184,22 +188,25 @@ class ThreeNodes(ApiTest):
         for client in self.everybody():
             self.wait_reply(client, METRICS, (0, self.dump))
         self.wait_rrd(2, "pve-storage-9.0/node1/local", now, "100 40")
-        self.wait_rrd(2, "pve2-node/node1", now, "0.1 2 0.05 0.0 1000 500 0 0 100 50 10 20")
-        self.assertIn("rra[9].rows = 70", self.rrdtool(2, "info", RRD_FILES + "/pve2-node/node1"))
+        # Without Proxmox VE, a directory of version 9 decides.
+        self.wait_rrd(2, "pve-node-9.0/node1", now, "0.1 2 0.05 0.0 1000 500 0 0 100 50 10 20" + " U" * 7)
 
         def send(node, key, data):
             samples[key] = data
             self.assertEqual(self.root[node](pve2.set_status("rrd/" + key, pve2.text(data))), OK)
         # Node 2 runs Proxmox VE 8, and gets the files of that version, whichever version sends the sample.
+        self.install_proxmox(2, "8.4.1")
         send(2, "pve2-storage/node2/old", "%d:8:1" % now)
         send(1, "pve-storage-9.0/node1/new", "%d:9:1" % now)
         self.wait_rrd(2, "pve2-storage/node1/new", now, "9 1")
         self.assertEqual(self.lab.run(2, "ls", RRD_FILES + "/pve-storage-9.0/node1"), "local\n")
-        # It is upgraded.
-        send(2, "pve-storage-9.0/node2/old", "%d:8:2" % (now + 1))
+        self.assertIn("rra[9].rows = 70", self.rrdtool(2, "info", RRD_FILES + "/pve2-storage/node1/new"))
+        # It is upgraded. Its old file must end here, or the graphs would go on using it.
+        self.install_proxmox(2, "9.2.2")
+        send(2, "pve2-storage/node2/old", "%d:8:2" % (now + 1))
         send(1, "pve2-node/node1", "123:0:%d:0.2:2:0.05:0.0:1000:500:0:0:100:50:10:20" % (now + 1))
         self.wait_rrd(2, "pve-storage-9.0/node2/old", now + 1, "8 2")
-        self.wait_rrd(2, "pve2-storage/node2/old", now + 1, "8 2")
+        self.wait_rrd(2, "pve2-storage/node2/old", now, "8 1")
         self.wait_rrd(2, "pve-node-9.0/node1", now + 1, "0.2 2 0.05 0.0 1000 500 0 0 100 50 10 20" + " U" * 7)
         self.dump = "".join("%s:%s\n" % sample for sample in sorted(samples.items())).encode() + b"\0"
         for client in self.everybody():
@@ -354,6 +361,30 @@ class OneNode(ApiTest):
         self.start(1, "-l", env=files.SLOW_DISK)
         self.client = self.connect(1)
 
+    def test_the_run_directory(self):
+        self.assertEqual(self.lab.run(1, "stat", "-c", "%U:%G %a", "/run/pve-cluster"), "root:www-data 750\n")
+
+    def test_the_first_guest_of_version_9_comes_with_the_old_key(self):
+        now = int(time.time())
+        self.install_proxmox(1, "9.2.2")
+        self.start_rrdcached(1)
+        self.client(pve2.set_status("rrd/pve2.3-vm/100", pve2.text("5:vm:running:0:%d:0:1:2:3:4:5:6:7:8:9" % now)))
+        self.wait_rrd(1, "pve-vm-9.0/100", now, "0 1 2 3 4 5 6 7 8 9" + " U" * 7)
+        self.assertEqual(self.lab.run(1, "ls", RRD_FILES), "pve-vm-9.0\n")
+        self.assertNotIn("unknown", self.log(1))
+
+    def test_requests_of_a_newer_proxmox_are_logged_once_and_warned_of(self):
+        for value in 1, 2:
+            self.assertEqual(self.client(pve2.set_status("rrd/pve-storage-10.0/a/b", pve2.text("9:9:%d" % value))), OK)
+            self.assertEqual(self.client((99, b"")), (ECHRNG, b""))
+        self.wait_log(1, "unknown pve2 call 99")
+        explained = self.lab.run(1, os.path.join(harness.BIN, "totemctl"), "explain", "--json", check=False)
+        warnings = json.loads(explained)["warnings"]
+        self.assertEqual([each["cause"] for each in warnings], ["unknown_request"] * 2)
+        for what, warning in zip(('metric format "pve-storage-10.0"', "pve2 call 99"), warnings):
+            self.assertIn(what, warning["text"])
+            self.assertEqual(self.log(1).count(what), 1)
+
     def test_local_mode_beside_a_stuck_disk_and_a_stuck_rrdcached(self):
         now = int(time.time())
 
@@ -379,16 +410,12 @@ class OneNode(ApiTest):
         self.assertNotIn("not done in time", self.log(1))
 
     @harness.long_only
-    def test_rrdcached_is_restarted_and_old_files_are_continued(self):
+    def test_rrdcached_is_restarted(self):
         now = int(time.time())
         self.start_rrdcached(1)
-        self.lab.run(1, "mkdir", RRD_FILES + "/pve2-vm")
-        self.rrdtool(1, "create", RRD_FILES + "/pve2-vm/100", "--step", "60",
-                     *("DS:c%d:GAUGE:120:0:U" % column for column in range(10)), "RRA:AVERAGE:0.5:1:70")
         for sample_time in (now + 1, now + 2):
             data = "5:vm100:running:0:%d:%s" % (sample_time, ":".join(map(str, range(17))))
             self.assertEqual(self.client(pve2.set_status("rrd/pve-vm-9.0/100", pve2.text(data))), OK)
-            self.wait_rrd(1, "pve2-vm/100", sample_time, "0 1 2 3 4 5 6 7 8 9")
             self.wait_rrd(1, "pve-vm-9.0/100", sample_time, " ".join(map(str, range(17))))
             self.signal_rrdcached(1, signal.SIGTERM)
             wait_for("the end of rrdcached", lambda: "rrdcached" not in self.lab.run(1, "ls", "/run"), 10)

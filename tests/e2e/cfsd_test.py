@@ -212,13 +212,15 @@ class Others(files.FilesTest):
         """On a ring of both daemons, the other's members on a node of each."""
         self.ring([OURS, PEERS, OURS])
         self.write(1, "before", "yes")
-        other = self.lab.popen(2, harness.client("cpg_member"), "pve_dcdb_v1")
-        self.assertEqual(other.stdout.readline().strip(), "joined")
+        for node in 2, 3:
+            other = self.lab.popen(node, harness.client("cpg_member"), "pve_dcdb_v1")
+            self.assertEqual(other.stdout.readline().strip(), "joined")
         self.wait_status([1, 2, 3], writable=False, obstacle="foreign")
         self.assertIn("Permission denied", self.cannot_write(1))
         self.assertEqual(self.read(3, "before"), "yes")
         self.wait_log(1, "(pmxcfs) runs on node2")
         self.lab.end(2, "cpg_member")
+        self.lab.end(3, "cpg_member")
         self.wait_writable([1, 2, 3])
 
     def test_corosync_conf(self):

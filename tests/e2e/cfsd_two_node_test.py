@@ -85,7 +85,7 @@ class TwoNodes(chaos.ChaosTest):
 
 
 class OtherFilesystem(chaos.ChaosTest):
-    """Members of pmxcfs's group on the ring: ours read, say on which nodes they are, and write later."""
+    """Members of pmxcfs's group on the ring: a replica quorum writes on, and fewer replicas only read."""
 
     def foreign_on(self, nodes):
         others = []
@@ -111,8 +111,11 @@ class OtherFilesystem(chaos.ChaosTest):
         self.storm(3)
         self.kill_at_once([(3, "cfsd")])
         self.wait_writable([1, 2])
-        self.foreign_on([3])
-        self.they_leave([3])
+        self.lab.popen(3, harness.client("cpg_member"), "pve_dcdb_v1")
+        for node in 1, 2:
+            self.wait_log(node, "(pmxcfs) runs on node3")
+            self.write(node, "beside", "x")
+        self.lab.end(3, "cpg_member")
         self.wait_writable([1, 2])
         self.judge("1 foreign, 2 ours")
 
@@ -125,8 +128,7 @@ class OtherFilesystem(chaos.ChaosTest):
         self.revive([(2, "cfsd")])
         self.wait_status([1, 2], writable=False, obstacle="foreign")
         self.they_leave([2])
-        self.assertIn("Permission denied", self.cannot_write(1))
-        self.wait_status([1, 2], writable=False, obstacle="foreign")
+        self.wait_writable([1, 2])
         self.they_leave([3])
         self.wait_writable([1, 2])
         self.judge("2 foreign, 1 ours")

@@ -488,9 +488,11 @@ def most_nodes_removed_at_once(t):
 
 
 @row({1: "read_only/foreign!", 3: "read_only/foreign!"}, remedy=False)
-def pmxcfs_on_the_ring(t):
-    t.lab.popen(3, harness.client("cpg_member"), "pve_dcdb_v1")
-    return lambda: t.lab.end(3, "cpg_member")
+def pmxcfs_on_most_nodes(t):
+    t.side_effects = {"pmxcfs"}
+    for node in 2, 3:
+        t.lab.popen(node, harness.client("cpg_member"), "pve_dcdb_v1")
+    return lambda: [t.lab.end(node, "cpg_member") for node in (2, 3)]
 
 
 @row({3: "read_only/disk-full!", 1: "read_only/disk-full"}, remedy=False)

@@ -85,6 +85,16 @@ TEST(Health, EveryReadOnlyReasonIsAProblemEvenAnUnknownOne) {
     }
 }
 
+TEST(Health, APmxcfsWithQuorumIsCriticalButBlocksNoStart) {
+    Facts facts = cluster_of(3);
+    facts.replicas[2].presence = Presence::kDown;
+    facts.replicas[0].pmxcfs.denied = {NodeId{3}};
+    EXPECT_EQ(problems_of(facts), "pmxcfs/denied 3: 3 quorate-move to-cfsd --local");
+    facts.replicas[1].pmxcfs.quorate = {NodeId{3}};
+    EXPECT_EQ(problems_of(facts), "pmxcfs/quorate 3!: 3 quorate-move to-cfsd --local");
+    EXPECT_EQ(assess(facts).blocker(), nullptr);
+}
+
 TEST(Health, AnOverrideIsOfferedOnlyIfEachMissingNodeMayBeOff) {
     Facts facts = without_last(without_last(cluster_of(3)));
     facts.replicas[0].reason = "no-quorum";

@@ -74,6 +74,8 @@ class ClusterWatch {
 
     // As last told.
     [[nodiscard]] const std::optional<Cluster>& cluster() const noexcept { return told_; }
+    // The last answer of votequorum.
+    [[nodiscard]] const std::optional<VoteInfo>& votes() const noexcept { return votes_info_; }
 
   private:
     enum class Stage : std::uint8_t { kClosed, kConnect, kTrack, kFollow };

@@ -96,6 +96,8 @@ struct CmapTrack {
 [[nodiscard]] Bytes cfg_local_get();
 // Every node reads its configuration anew.
 [[nodiscard]] Bytes cfg_reload();
+// That node's daemon logs `reason`, of at most 255 characters (checked), and exits.
+[[nodiscard]] Bytes cfg_kill_node(NodeId node, std::string_view reason);
 
 // ---- replies ------------------------------------------------------------------------------------
 

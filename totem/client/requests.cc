@@ -117,4 +117,13 @@ Bytes cmap_track_delete(std::uint64_t handle) {
 Bytes cfg_local_get() { return request(6, kRequestHeaderBytes); }
 Bytes cfg_reload() { return request(7, kRequestHeaderBytes); }
 
+Bytes cfg_kill_node(NodeId node, std::string_view reason) {
+    TOTEM_CHECK(reason.size() <= kKeyMax);
+    Bytes bytes = request(2, 288);
+    set_field(bytes, 16, raw(node));
+    set_field(bytes, 24, static_cast<std::uint16_t>(reason.size() + 1));
+    set_bytes(bytes, 26, bytes_of(reason));
+    return bytes;
+}
+
 }  // namespace totem::client

@@ -138,6 +138,7 @@ class FactsReader {
         const auto key = [](NodeId node, const char* name) {
             return "runtime.members." + std::to_string(totem::raw(node)) + name;
         };
+        facts_->pmxcfs_denied = keys().contains(key(view.self, ".pmxcfs_denied"));
         std::map<NodeId, diagnosis::NodeFacts> nodes;
         for (const ListedNode& node : view.listed) {
             nodes[node.id] = {node.id, node.address, node.votes};
@@ -222,18 +223,22 @@ class FactsReader {
     void add_replica(NodeId node, const FilesStatus& status) {
         const Presence absence =
             status.reason == kCfsdNotRunning ? Presence::kDown : Presence::kNoAnswer;
-        facts_->replicas.push_back({.node = node,
-                                    .presence = is_answer(status) ? Presence::kRunning : absence,
-                                    .reason = status.reason,
-                                    .reason_text = status.reason_text,
-                                    .waiting_for = node_ids(status.waiting_for),
-                                    .members = node_ids(status.members),
-                                    .synced = node_ids(status.synced),
-                                    .lagging = node_ids(status.lagging),
-                                    .local = status.local,
-                                    .release = status.release,
-                                    .writes = status.writes,
-                                    .storing = status.storing_ms});
+        facts_->replicas.push_back(
+            {.node = node,
+             .presence = is_answer(status) ? Presence::kRunning : absence,
+             .reason = status.reason,
+             .reason_text = status.reason_text,
+             .waiting_for = node_ids(status.waiting_for),
+             .members = node_ids(status.members),
+             .synced = node_ids(status.synced),
+             .lagging = node_ids(status.lagging),
+             .local = status.local,
+             .release = status.release,
+             .writes = status.writes,
+             .storing = status.storing_ms,
+             .pmxcfs = {node_ids(status.pmxcfs.running), node_ids(status.pmxcfs.denied),
+                        node_ids(status.pmxcfs.stopped), node_ids(status.pmxcfs.quorate)},
+             .unknown_requests = status.unknown_requests});
         if (status.space.size > 0) {
             facts_->disks.push_back(
                 {node, status.space.name, status.space.free, status.space.size});

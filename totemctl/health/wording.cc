@@ -10,6 +10,8 @@ namespace {
 using totem::diagnosis::Cause;
 
 constexpr std::string_view kIfOff = "Only if you are sure that each missing node is off";
+constexpr std::string_view kMoveNode =
+    "Unless you are moving the cluster back to pmxcfs, install the package quorate on %n.";
 constexpr std::string_view kSpare = "Nodes that may still fail: %v, and %l with everything up.";
 
 // clang-format off
@@ -181,7 +183,8 @@ constexpr auto kWordings = std::to_array<Wording>({
     {Cause::kReadOnly, "", "/etc/pve is read-only on %n: %d.",
      "If it lasts, look at 'journalctl -u cfsd' on %n."},
     {Cause::kReadOnly, "foreign", "",
-     "pmxcfs runs on %o. Stop it there, and move that node to cfsd."},
+     "pmxcfs runs on %o, and too few nodes run a cfsd that has the cluster's files. Start cfsd "
+     "where it is stopped, or finish the move on all nodes."},
     {Cause::kReadOnly, "stalled", "", "Look at the disk and at 'journalctl -u cfsd' on %o."},
     {Cause::kReadOnly, "insufficient", "", "It needs cfsd on %o.", kIfOff},
     {Cause::kReadOnly, "founding", "", "Start %o.", kIfOff},
@@ -245,6 +248,21 @@ constexpr auto kWordings = std::to_array<Wording>({
     {Cause::kUnchecked, "line",
      "cfsd on %n was not checked: no answer has come in time over this node's network.",
      "Run '%t explain' on %n."},
+    {Cause::kPmxcfs, "", "pmxcfs runs on %n, and shares no files with cfsd.", kMoveNode, "Then"},
+    {Cause::kPmxcfs, "denied",
+     "pmxcfs runs on %n, while the cluster runs cfsd. It gets no quorum, so /etc/pve is read-only "
+     "and out of date there.", kMoveNode, "Then"},
+    {Cause::kPmxcfs, "stopped",
+     "pmxcfs runs on %n, while the cluster runs cfsd. The ring daemon there was told to stop, so "
+     "that pmxcfs has no quorum.", kMoveNode, "Then"},
+    {Cause::kPmxcfs, "quorate",
+     "pmxcfs on %n has quorum beside cfsd, and can start guests from old files. Its ring daemon "
+     "cannot be stopped: quorum needs its vote, or it did not react.",
+     "At once, run 'systemctl stop pve-ha-lrm pve-ha-crm' on %n, and start no guest there. "
+     "Install the package quorate on %n.", "Then"},
+    {Cause::kUnknownRequest, "", "cfsd on %n does not know the %d, which a client has used.",
+     "If Proxmox VE was upgraded, upgrade Quorate too. This warning ends an hour after the last "
+     "use."},
     {Cause::kLowRedundancy, "", "With %n away, one more failure costs quorum."},
     {Cause::kLowRedundancy, "writes",
      "Without an up-to-date cfsd on %n, one more failure makes /etc/pve read-only."},

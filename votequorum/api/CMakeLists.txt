@@ -1,5 +1,5 @@
 # The doors of quorum and votequorum: bytes of clients to calls and back, pure.
 quorate_core(votequorum_doors
-    quorum_door.cc votequorum_door.cc
+    quorum_door.cc votequorum_door.cc pmxcfs_denial.cc
     DEPENDS votequorum_core totem_doors)
 set_target_properties(votequorum_doors PROPERTIES UNITY_BUILD OFF)  # as totem_doors

@@ -73,9 +73,21 @@ QuorumDoor::QuorumDoor(QuorumService& service) : service_(service) { service_.li
 QuorumDoor::~QuorumDoor() { service_.listen(nullptr); }
 
 void QuorumDoor::on_open(ConnectionId connection, std::uint32_t pid, Outbox& out) {
-    static_cast<void>(pid);
     static_cast<void>(out);
     clients_[connection] = {};
+    clients_[connection].pid = pid;
+}
+
+bool QuorumDoor::is_quorate(const Client& client, const QuorumView& view) const {
+    return view.quorate && (filter_ == nullptr || !filter_->denies(client.pid));
+}
+
+void QuorumDoor::notify(std::uint32_t pid, Outbox& out) const {
+    for (const auto& [connection, client] : clients_) {
+        if (client.tracks && client.pid == pid) {
+            send_quorum(connection, client, service_.view(), out);
+        }
+    }
 }
 
 void QuorumDoor::on_close(ConnectionId connection, Outbox& out) {
@@ -95,7 +107,8 @@ bool QuorumDoor::on_request(ConnectionId connection, std::span<const std::byte> 
     const std::uint32_t number = StructReader(request).u32(16);
     switch (id) {
         case Request::kGetQuorate:
-            answer_number(connection, kReplyGetQuorate, service_.view().quorate ? 1 : 0, out);
+            answer_number(connection, kReplyGetQuorate,
+                          is_quorate(clients_[connection], service_.view()) ? 1 : 0, out);
             break;
         case Request::kTrackStart:
             track_start(connection, number, out);
@@ -166,7 +179,7 @@ void QuorumDoor::send_quorum(ConnectionId connection, const Client& client, cons
     MessageBuilder event(connection, ClientMessage::Kind::kEvent,
                          with_ring ? kEventQuorumV1 : kEventQuorumV0,
                          fixed + bytes_of(view.members), out.pool());
-    event.u32(24, view.quorate ? 1 : 0);
+    event.u32(24, is_quorate(client, view) ? 1 : 0);
     if (with_ring) {
         event.ring(32, view.ring).u32(48, count_of(view.members));
     } else {

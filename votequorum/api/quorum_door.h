@@ -15,6 +15,19 @@
 
 namespace votequorum {
 
+// Names the client processes that are told "no quorum" whatever the votes are.
+class QuorumFilter {
+  public:
+    QuorumFilter() = default;
+    QuorumFilter(const QuorumFilter&) = delete;
+    QuorumFilter& operator=(const QuorumFilter&) = delete;
+    QuorumFilter(QuorumFilter&&) = delete;
+    QuorumFilter& operator=(QuorumFilter&&) = delete;
+    virtual ~QuorumFilter() = default;
+
+    [[nodiscard]] virtual bool denies(std::uint32_t pid) const = 0;
+};
+
 class QuorumDoor final : public totem::group::Door, private QuorumListener {
   public:
     // Listens to `service` while it lives.
@@ -35,8 +48,14 @@ class QuorumDoor final : public totem::group::Door, private QuorumListener {
                                   std::span<const std::byte> request,
                                   totem::group::Outbox& out) override;
 
+    // It must outlive this, or be reset with nullptr.
+    void set_filter(const QuorumFilter* filter) noexcept { filter_ = filter; }
+    // The filter's answer for this process has changed.
+    void notify(std::uint32_t pid, totem::group::Outbox& out) const;
+
   private:
     struct Client {
+        std::uint32_t pid = 0;
         std::uint32_t model = 0;
         bool tracks = false;
         bool wants_lease = false;
@@ -47,6 +66,7 @@ class QuorumDoor final : public totem::group::Door, private QuorumListener {
     void on_quorum(const QuorumView& view, totem::group::Outbox& out) override;
     void on_lease(totem::group::Outbox& out) override;
 
+    [[nodiscard]] bool is_quorate(const Client& client, const QuorumView& view) const;
     void answer_number(totem::group::ConnectionId connection, std::uint32_t id,
                        std::uint32_t number, totem::group::Outbox& out) const;
     void track_start(totem::group::ConnectionId connection, std::uint32_t flags,
@@ -57,6 +77,7 @@ class QuorumDoor final : public totem::group::Door, private QuorumListener {
                      const QuorumView& view, totem::group::Outbox& out) const;
 
     QuorumService& service_;
+    const QuorumFilter* filter_ = nullptr;
     std::map<totem::group::ConnectionId, Client> clients_;
 };
 

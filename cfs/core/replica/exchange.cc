@@ -39,6 +39,35 @@ bool Exchange::may_use_device() const {
     return group_->kept_quorum() || storage_->record().device_half;
 }
 
+// A missing Hello does not change the last verdict, so a new view causes no gap.
+bool Exchange::is_established(NodeId node) const {
+    const CurrentEpoch& epoch = *epoch_;
+    if (std::ranges::binary_search(group_->foreign(), node)) {
+        return false;
+    }
+    if (epoch && epoch->is_open() && epoch->turns().synced(node)) {
+        return true;
+    }
+    const auto hello = round_.facts.heard.find(node);
+    if (hello == round_.facts.heard.end()) {
+        return group_->established();
+    }
+    // Only the election knows the members with another cluster's files, and it is costly.
+    return !hello->second.history.newcomer &&
+           (group_->foreign().empty() || std::ranges::count(election().newcomers(), node) == 0);
+}
+
+bool Exchange::finds_established() const {
+    std::vector<NodeId> nodes;
+    nodes.reserve(group_->nodes().size());
+    std::ranges::copy_if(group_->nodes(), std::back_inserter(nodes),
+                         [this](NodeId node) { return is_established(node); });
+    const CurrentEpoch& epoch = *epoch_;
+    const Voting& voting = group_->voting();
+    return voting.sufficient(nodes) || (group_->may_act_as_half() && voting.is_half(nodes)) ||
+           (epoch && epoch->is_open() && epoch->proposal().voting.sufficient(nodes));
+}
+
 Hello Exchange::own_hello() const {
     return {group_->view_name(),       round_.number,
             context_->options().life,  storage_->promised(),

@@ -41,6 +41,8 @@ class Exchange {
     // The members whose Hello is missing.
     [[nodiscard]] std::vector<NodeId> unheard() const;
     [[nodiscard]] bool may_use_device() const;
+    // What Status::established is now.
+    [[nodiscard]] bool finds_established() const;
 
   private:
     struct Round {
@@ -52,6 +54,7 @@ class Exchange {
         bool restart_wanted = false;
     };
 
+    [[nodiscard]] bool is_established(NodeId node) const;
     [[nodiscard]] Hello own_hello() const;
     [[nodiscard]] bool contradicts(const HistoryReport& other) const;
 

@@ -44,6 +44,7 @@ void Group::leave() {
     unmet_.clear();
     quorum_ = {};
     kept_quorum_ = false;
+    established_ = false;
 }
 
 void Group::on(const QuorumIs& input) {

@@ -29,6 +29,7 @@ class Group {
     void understood(NodeId node) { understood_.insert(node); }
     // A member uses a later format, so the order of this view is not known here.
     void met_newer_format() { newer_format_ = true; }
+    void set_established(bool established) noexcept { established_ = established; }
     // This replica is synced in an open epoch, with these members.
     void shares_epoch(const Voting& votes, const std::vector<NodeId>& synced);
 
@@ -42,11 +43,14 @@ class Group {
     [[nodiscard]] bool listed(NodeId node) const { return voting_.listed(node); }
     [[nodiscard]] const QuorumIs& quorum() const noexcept { return quorum_; }
     [[nodiscard]] const std::vector<NodeId>& foreign() const noexcept { return foreign_; }
+    // As Status::established.
+    [[nodiscard]] bool established() const noexcept { return established_; }
+    [[nodiscard]] bool yields_to_foreign() const { return !foreign_.empty() && !established_; }
     [[nodiscard]] bool newer_format() const noexcept { return newer_format_; }
     [[nodiscard]] bool is_understood(NodeId node) const { return understood_.contains(node); }
     // Whether the replica may propose, promise, order and acknowledge.
     [[nodiscard]] bool may_act() const {
-        return quorum_.quorate && foreign_.empty() && !newer_format_ && joined();
+        return quorum_.quorate && !yields_to_foreign() && !newer_format_ && joined();
     }
 
     // Whether half of the votes may be a replica quorum: the ring has exactly half and a quorum
@@ -76,6 +80,7 @@ class Group {
     Voting voting_;
     bool two_node_ = false;
     std::vector<NodeId> foreign_;
+    bool established_ = false;
 };
 
 }  // namespace cfs::replication

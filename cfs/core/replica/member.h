@@ -14,12 +14,13 @@
 
 #include "cfs/core/replica/replica.h"
 #include "totem/client/group_client.h"
+#include "totem/core/pmxcfs_groups.h"
 
 namespace cfs {
 
 // The group of our replicas, and the one of the filesystem that must not write beside us.
-inline constexpr std::string_view kGroupName{"quorate_cfs\0", 12};
-inline constexpr std::string_view kForeignGroupName{"pve_dcdb_v1\0", 12};
+inline constexpr std::string_view kGroupName = totem::kReplicaGroup;
+inline constexpr std::string_view kForeignGroupName = totem::kPmxcfsGroup;
 
 struct MemberEffects {
     std::vector<totem::client::Action> actions;  // for the doors, in order

@@ -13,6 +13,7 @@ std::vector<NodeId> Proposer::awaited_by_half() const {
     }
     for (const auto& [node, since] : group_->unmet()) {
         if (group_->listed(node) && !exchange_->facts().heard.contains(node) &&
+            !std::ranges::binary_search(group_->foreign(), node) &&
             context_->waits_until(since + context_->options().half_wait)) {
             nodes.push_back(node);
         }

@@ -118,6 +118,7 @@ class Replica::Machine {
 // ---- one step -----------------------------------------------------------------------------------
 
 void Replica::Machine::pump(bool more) {
+    group_.set_established(exchange_.finds_established());
     if (phase_ == Phase::kRunning && !newer_record_) {
         agree_on_epoch();
     }

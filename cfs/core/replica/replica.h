@@ -149,7 +149,7 @@ enum class Obstacle : std::uint8_t {
     kNone,
     kStarting,      // no state loaded, or not a member of the group yet
     kNoQuorum,      // the ring has none
-    kForeign,       // another configuration filesystem is on the ring
+    kForeign,       // a pmxcfs is on the ring, and the replicas are not established
     kExchange,      // members have not said what they have; or no proposal came
     kStalled,       // the same, for longer than writers are kept waiting
     kFounding,      // no epoch has ever been open, and a listed node is missing
@@ -202,6 +202,9 @@ struct Status {
     std::vector<NodeId> absent;   // listed, but not synced, ascending
     std::vector<Side> sides;      // with Obstacle::kConflict only; ascending by first node
     Fetched fetched;              // with Obstacle::kBehind only
+    std::vector<NodeId> foreign;  // the nodes that run pmxcfs, ascending
+    // The members that are no newcomers and run no pmxcfs form a replica quorum, writable or not.
+    bool established = false;
     friend bool operator==(const Status&, const Status&) = default;
 };
 

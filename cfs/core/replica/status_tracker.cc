@@ -78,7 +78,7 @@ Obstacle StatusTracker::group_obstacle() const {
     if (!group.joined()) {
         return Obstacle::kStarting;
     }
-    if (!group.foreign().empty()) {
+    if (group.yields_to_foreign()) {
         return Obstacle::kForeign;
     }
     if (!group.quorum().quorate) {
@@ -205,6 +205,10 @@ void StatusTracker::update(Obstacle obstacle, std::optional<Instant> until) {
     next.waiting_for = waiting_for(obstacle);
     next.local = context_->options().local;
     next.in_sync = in_sync();
+    if (from_.group->joined()) {
+        next.foreign = from_.group->foreign();
+    }
+    next.established = from_.group->established();
     next.members.assign(from_.group->nodes().begin(), from_.group->nodes().end());
     if (obstacle != Obstacle::kNone) {
         const bool moving = obstacle == Obstacle::kExchange || obstacle == Obstacle::kStalled ||

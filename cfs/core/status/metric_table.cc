@@ -53,7 +53,6 @@ Errno MetricTable::put(totem::Instant now, NodeId sender, const MetricSample& sa
     }
     if (!sample.data.empty() && (!known || found->second.data != sample.data)) {
         new_.push_back(sample);
-        new_.back().own = sender == totem::kNoNode;
     }
     bytes_ = bytes;
     Stored stored{sample.data, now - sample.age, sender};

@@ -28,7 +28,6 @@ struct MetricSample {
     std::string key;   // "pve2-node/pve1"
     std::string data;  // columns, separated by colons
     std::chrono::milliseconds age{0};
-    bool own = false;  // taken on this node; set only by MetricTable::take_new()
 };
 
 class MetricTable {

@@ -47,6 +47,8 @@ const RrdKind* rrd_kind(std::string_view key) {
     return found == kRrdKinds.end() ? nullptr : found;
 }
 
+std::string current_directory(const RrdKind& kind) { return std::string(kind.prefix) + "9.0"; }
+
 std::vector<std::string_view> columns_of(const RrdKind& kind, RrdGeneration generation) {
     auto columns = split_at(' ', kind.columns);
     columns.resize(generation == RrdGeneration::kLegacy ? kind.legacy_columns : columns.size());
@@ -84,9 +86,26 @@ bool fits_column(std::string_view column, std::string_view value) {
 
 }  // namespace
 
-RrdGeneration rrd_generation(const std::string& key) {
-    return key.starts_with(rrd_kind(key)->prefix) ? RrdGeneration::kCurrent
-                                                  : RrdGeneration::kLegacy;
+std::vector<std::string> rrd_current_directories() {
+    std::vector<std::string> names(kRrdKinds.size());
+    std::ranges::transform(kRrdKinds, names.begin(), current_directory);
+    return names;
+}
+
+// Version 9 sends a kind's old key until that kind's new directory exists.
+RrdGeneration rrd_generation(const RrdHost& host, const std::string& key) {
+    const bool current = host.proxmox_version
+                             ? *host.proxmox_version >= 9
+                             : host.has_current_directory || key.starts_with(rrd_kind(key)->prefix);
+    return current ? RrdGeneration::kCurrent : RrdGeneration::kLegacy;
+}
+
+std::optional<std::string> unknown_rrd_format(const std::string& key) {
+    const RrdKind* kind = rrd_kind(key);
+    const std::string first = key.substr(0, key.find('/'));
+    const bool known =
+        kind != nullptr && (first == kind->legacy_key || first == current_directory(*kind));
+    return known ? std::nullopt : std::optional(first);
 }
 
 std::optional<RrdUpdate> rrd_update(const MetricSample& sample, RrdGeneration generation) {
@@ -104,7 +123,7 @@ std::optional<RrdUpdate> rrd_update(const MetricSample& sample, RrdGeneration ge
     if (generation == RrdGeneration::kLegacy) {
         update.file = kind->legacy_directory;
     } else {
-        update.file = std::string(kind->prefix) + "9.0";
+        update.file = current_directory(*kind);
     }
     update.file += sample.key.substr(names.front().size());
     update.values = std::to_string(update.time);

@@ -21,8 +21,16 @@ struct RrdUpdate {
     std::string values;      // "TIME:VALUE:...", with U for what is missing or no number
 };
 
-// That of the program which sends such keys. The key is one that rrd_update() accepts.
-[[nodiscard]] RrdGeneration rrd_generation(const std::string& key);
+// What tells which files the programs of a host read.
+struct RrdHost {
+    std::optional<unsigned> proxmox_version{};  // major; absent: not installed
+    bool has_current_directory = false;         // one of rrd_current_directories() exists
+};
+[[nodiscard]] std::vector<std::string> rrd_current_directories();
+// The key decides only if the host does not. It is one that rrd_update() accepts.
+[[nodiscard]] RrdGeneration rrd_generation(const RrdHost& host, const std::string& key);
+// The key's first component, unless it is of a known kind and version.
+[[nodiscard]] std::optional<std::string> unknown_rrd_format(const std::string& key);
 // Absent: the key is of no known kind or names no plain file, or the sample has no time.
 [[nodiscard]] std::optional<RrdUpdate> rrd_update(const MetricSample& sample,
                                                   RrdGeneration generation);

@@ -7,6 +7,7 @@
 #include "cfs/core/status/cluster_log.h"
 #include "cfs/core/status/metric_table.h"
 #include "cfs/core/status/status_values.h"
+#include "cfs/core/status/unknown_requests.h"
 
 namespace cfs {
 
@@ -21,6 +22,7 @@ inline constexpr std::string_view kAddressKey = "nodeip";
 struct StatusStore {
     StatusValues values;
     MetricTable metrics;
+    UnknownRequests unknown;  // not replicated
     ClusterLog log;
 
     // A client's "set status": a key that starts with "rrd/" names a metric.

@@ -76,8 +76,7 @@ TEST(StatusText, NoticesNameNodes) {
     EXPECT_EQ(line({Notice::Kind::kMemberLagging, NodeId{3}, 0, ""}),
               "pve3 is slow to store, writers do not wait for it any more");
     EXPECT_EQ(line({Notice::Kind::kForeign, NodeId{2}, 0, ""}),
-              "another configuration filesystem (pmxcfs) runs on pve2: nothing can be written "
-              "while it does");
+              "another configuration filesystem (pmxcfs) runs on pve2: see pvecm explain");
     EXPECT_EQ(line({Notice::Kind::kTailAside, NodeId{1}, 4, "backup in /b"}),
               "4 operations of this node are not part of the cluster's history and were put "
               "aside: backup in /b");

@@ -1,0 +1,61 @@
+// Proxmox VE beside cfsd: nodes that still run pmxcfs, and requests that cfsd does not know.
+#include <map>
+
+#include "health/checks.h"
+
+namespace totem::diagnosis {
+
+namespace {
+
+// By node. Of several replicas' reports the gravest counts.
+std::map<NodeId, std::string> pmxcfs_variants(const Facts& facts) {
+    std::map<NodeId, std::string> variants;
+    const auto collect = [&](Nodes PmxcfsFacts::*list, const char* variant) {
+        for (const ReplicaFacts& replica : facts.replicas) {
+            for (const NodeId node : replica.pmxcfs.*list) {
+                variants[node] = variant;
+            }
+        }
+    };
+    collect(&PmxcfsFacts::running, "");
+    collect(&PmxcfsFacts::denied, "denied");
+    collect(&PmxcfsFacts::stopped, "stopped");
+    collect(&PmxcfsFacts::quorate, "quorate");
+    if (facts.pmxcfs_denied) {
+        variants[facts.self] = "denied";
+    }
+    return variants;
+}
+
+}  // namespace
+
+void check_pmxcfs(const Facts& facts, Findings& found) {
+    if (facts.ring != Presence::kRunning) {
+        return;
+    }
+    for (const auto& [node, variant] : pmxcfs_variants(facts)) {
+        merge(found, {.cause = Cause::kPmxcfs,
+                      .nodes = {node},
+                      .variant = variant,
+                      .remedy = {{node, "quorate-move to-cfsd --local"}}});
+    }
+    // That explains why they have left, and to start their ring daemon again would not help.
+    std::erase_if(found, [all = found](const Finding& finding) {
+        return (finding.cause == Cause::kSilent || finding.cause == Cause::kCleanStop) &&
+               std::ranges::all_of(finding.nodes,
+                                   [&](NodeId node) { return runs_pmxcfs(all, node); });
+    });
+}
+
+void warn_of_unknown_requests(const Facts& facts, Findings& warnings) {
+    for (const ReplicaFacts& replica : facts.replicas) {
+        for (const std::string& what : replica.unknown_requests) {
+            merge(warnings, {.cause = Cause::kUnknownRequest,
+                             .nodes = {replica.node},
+                             .detail = what,
+                             .severity = Severity::kWarning});
+        }
+    }
+}
+
+}  // namespace totem::diagnosis
