@@ -26,7 +26,7 @@ bool measures_path(const Received& received) {
     }
     const auto type = static_cast<link::LinkFrameType>(bytes[kTypeOffset]);
     return type == link::LinkFrameType::kHeartbeat || type == link::LinkFrameType::kBeacon ||
-           type == link::LinkFrameType::kProbe;
+           type == link::LinkFrameType::kProbe || link::decode_plain_beacon(bytes);
 }
 
 bool asks_for_more_than_a_deadline(const group::StackEffects& effects) {

@@ -97,9 +97,7 @@ class Promises {
         return spares_a_network(removal.network) ? other_network() : none();
     }
     Promise operator()(const fault::NoMulticast& filter) const {
-        return options_->networks.count > 1 && filter.paths.network ? other_network()
-               : options_->networks.count > 1                       ? bridged()
-                                                                    : none();
+        return spares_a_network(filter.paths.network) ? other_network() : bridged();
     }
     Promise operator()(const fault::Mtu& mtu) const {
         return spares_a_network(mtu.paths.network) ? other_network() : bridged();

@@ -95,7 +95,8 @@ class SingleFaults {
             fault::SlowDisk{node_, milliseconds{either ? 50 : 400}},
             fault::ClientCrash{node_, kCfsd},
             device ? FaultKind{fault::ArbiterCrash{}} : fault::HostPause{node_},
-            fault::Cut{{node_, peer_}, true},
+            options_->networks.multicast && either ? FaultKind{fault::NoMulticast{paths}}
+                                                   : fault::Cut{{node_, peer_}, true},
             fault::Latency{paths, options_->ring.token / 5}};
         return kinds.at(turn % kKinds % kLastingKinds);
     }

@@ -70,6 +70,9 @@ bool NodeNetworks::has(totem::LinkId link) const {
 
 totem::FrameRef NodeNetworks::for_the_ring(const totem::FrameRef& frame, totem::FramePool& pool) {
     namespace link = totem::link;
+    if (link::decode_plain_beacon(frame.bytes())) {
+        return {};
+    }
     totem::FrameRef whole = frame;
     if (const auto fragment = link::decode_fragment(frame.bytes())) {
         whole = reassembler_.add(*fragment, frame.bytes().subspan(link::kFragmentHeaderBytes));

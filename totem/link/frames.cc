@@ -34,6 +34,7 @@ constexpr unsigned kSteadyBit = 2;
 constexpr unsigned kUrgentBit = 1;
 constexpr unsigned kHurryBit = 2;
 constexpr unsigned kFullBit = 4;
+constexpr unsigned kBeaconsBit = 8;
 
 void write_header(ByteWriter& out, LinkFrameType type, NodeId from) {
     out.u16(kMagic);
@@ -184,6 +185,7 @@ std::optional<Heartbeat> decode_heartbeat(Bytes frame) {
     const unsigned flags = in->u8();
     heartbeat.urgent = (flags & kUrgentBit) != 0;
     heartbeat.hurry = (flags & kHurryBit) != 0;
+    heartbeat.beacons = (flags & kBeaconsBit) != 0;
     heartbeat.probe.full = (flags & kFullBit) != 0;
     const std::size_t count = in->u8();
     if (count > kNetworksMax || in->left() < count * kReportBytes) {
@@ -204,6 +206,17 @@ std::optional<Heartbeat> decode_heartbeat(Bytes frame) {
 std::optional<Beacon> decode_beacon(Bytes frame) {
     auto in = open_body(frame, LinkFrameType::kBeacon, kOriginBytes);
     return in ? std::optional(Beacon{read_origin(frame, *in)}) : std::nullopt;
+}
+
+std::optional<PlainBeacon> decode_plain_beacon(Bytes frame) {
+    if (frame.size() != kHoldCancelBytes) {
+        return std::nullopt;
+    }
+    const auto cancel = decode_hold_cancel(frame);
+    if (!cancel || cancel->ring.representative != kNoNode) {
+        return std::nullopt;
+    }
+    return PlainBeacon{cancel->from, cancel->ring.seq};
 }
 
 std::optional<Probe> decode_probe(Bytes frame) {
@@ -315,9 +328,9 @@ FrameRef encode(FramePool& pool, const Heartbeat& heartbeat) {
     out.u64(heartbeat.sent_at);
     out.u64(heartbeat.echo);
     out.u16(heartbeat.probe.bytes);
-    out.u8(static_cast<std::uint8_t>((heartbeat.urgent ? kUrgentBit : 0) |
-                                     (heartbeat.hurry ? kHurryBit : 0) |
-                                     (heartbeat.probe.full ? kFullBit : 0)));
+    out.u8(static_cast<std::uint8_t>(
+        (heartbeat.urgent ? kUrgentBit : 0) | (heartbeat.hurry ? kHurryBit : 0) |
+        (heartbeat.beacons ? kBeaconsBit : 0) | (heartbeat.probe.full ? kFullBit : 0)));
     out.u8(static_cast<std::uint8_t>(heartbeat.reports.size()));
     for (const Report& report : heartbeat.reports) {
         write_report(out, report);
@@ -336,6 +349,10 @@ FrameRef encode(FramePool& pool, const Beacon& beacon) {
     ByteWriter out(frame.writable());
     write_origin(out, LinkFrameType::kBeacon, beacon.origin);
     return frame;
+}
+
+FrameRef encode(FramePool& pool, const PlainBeacon& beacon) {
+    return totem::encode(pool, HoldCancel{.from = beacon.from, .ring = {kNoNode, beacon.round}});
 }
 
 FrameRef encode(FramePool& pool, const Probe& probe) {

@@ -121,7 +121,8 @@ struct Heartbeat {
     std::uint64_t peer_incarnation = 0;  // the one that the reports and the echo are about
     bool urgent = false;                 // the ring lost a frame: please send a round now
     bool hurry = false;                  // a path is in doubt: please send rounds at the fast rate
-    std::uint64_t sent_at = 0;           // nanoseconds on the sender's clock
+    bool beacons = false;       // each of the sender's rounds has a beacon, even on one network
+    std::uint64_t sent_at = 0;  // nanoseconds on the sender's clock
     // `sent_at` of the last heartbeat received on this network, plus the time since; 0: none.
     std::uint64_t echo = 0;
     ProbeSize probe;  // a probe of this size was sent just before, on this network; 0 bytes: none
@@ -135,6 +136,13 @@ struct Heartbeat {
 // Multicast on every network in every round, to test multicast delivery.
 struct Beacon {
     Origin origin;
+};
+
+// The beacon of a single network, where corosync or an older totemd may listen too. On the wire it
+// is a hold_cancel for a ring that cannot exist, which they drop silently.
+struct PlainBeacon {
+    NodeId from = kNoNode;
+    std::uint64_t round = 0;
 };
 
 // Padded to its size, to test the path's MTU.
@@ -179,6 +187,7 @@ inline constexpr std::size_t kFragmentHeaderBytes = 23;
 
 [[nodiscard]] std::optional<Heartbeat> decode_heartbeat(Bytes frame);
 [[nodiscard]] std::optional<Beacon> decode_beacon(Bytes frame);
+[[nodiscard]] std::optional<PlainBeacon> decode_plain_beacon(Bytes frame);
 [[nodiscard]] std::optional<Probe> decode_probe(Bytes frame);
 [[nodiscard]] std::optional<Fragment> decode_fragment(Bytes frame);
 [[nodiscard]] std::optional<Envelope> decode_envelope(Bytes frame);
@@ -190,6 +199,7 @@ inline constexpr std::size_t kFragmentHeaderBytes = 23;
 void encode_envelope(const Envelope& envelope, std::span<std::byte, kEnvelopeBytes> bytes);
 [[nodiscard]] FrameRef encode(FramePool& pool, const Heartbeat& heartbeat);
 [[nodiscard]] FrameRef encode(FramePool& pool, const Beacon& beacon);
+[[nodiscard]] FrameRef encode(FramePool& pool, const PlainBeacon& beacon);
 [[nodiscard]] FrameRef encode(FramePool& pool, const Probe& probe);
 [[nodiscard]] FrameRef encode(FramePool& pool, const LeaseFrame& lease);
 void encode_fragment_header(const Fragment& fragment,

@@ -123,11 +123,30 @@ void Layer::send(Instant now, const Datagram& datagram, Effects& out) {
         if (*type == FrameType::kJoin || *type == FrameType::kMergeDetect) {
             control.body =
                 mark(*pool_, datagram.body.bytes(), table_.fingerprint(), leases_.enabled());
+            greet_silent_peers(control, out);
         } else if (*type == FrameType::kHoldCancel) {
             carrier_.on_cancel_sent(now, datagram);
         }
         router_.send_control(control, out.datagrams);
         relay_.send(control, out.datagrams);
+    }
+}
+
+// On one network, heartbeats begin with a marked frame. Multicast may not bring it.
+void Layer::greet_silent_peers(Datagram datagram, Effects& out) {
+    if (!settings_.config.multicast || settings_.config.redundant()) {
+        return;
+    }
+    const auto introduction = decode_introduction(datagram.body.bytes());
+    TOTEM_CHECK(introduction);
+    if (*peek_type(datagram.body.bytes()) == FrameType::kJoin && !introduction->alone) {
+        return;
+    }
+    for (const Peer& peer : peers_) {
+        if (!monitors(peer) && !std::ranges::binary_search(members_, peer.node())) {
+            datagram.to = peer.node();
+            router_.send_control(datagram, out.datagrams);
+        }
     }
 }
 
@@ -168,9 +187,21 @@ void Layer::follow_membership(Instant now, FrameType type, Bytes frame, Effects&
 void Layer::receive(Instant now, const Received& received, Effects& out) {
     if (const auto type = peek_link_type(received.frame.bytes())) {
         receive_link_frame(now, *type, received, out);
+    } else if (const auto beacon = decode_plain_beacon(received.frame.bytes())) {
+        receive_beacon(now, *beacon, received);
     } else {
         receive_ring_frame(now, received, out);
     }
+}
+
+void Layer::receive_beacon(Instant now, const PlainBeacon& beacon, const Received& received) {
+    Peer* peer = find_peer(beacon.from);
+    const auto network = settings_.config.index_of(received.link);
+    if (peer == nullptr || !network ||
+        (received.source != kNoNode && received.source != beacon.from)) {
+        return;
+    }
+    peer->on_beacon(now, *network, beacon);
 }
 
 // What does not decode goes to the ring, which refuses and reports it.

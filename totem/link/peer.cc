@@ -118,6 +118,7 @@ bool Peer::on_heartbeat(Instant now, std::size_t network, const Heartbeat& heart
         return false;
     }
     Path& path = paths_[network];
+    always_beacons_ = heartbeat.beacons;
     if (heartbeat.origin.round != 0) {
         path.unicast.on_arrival(now, heartbeat.origin.round);
         note_skew(now, heartbeat.origin.round);
@@ -160,6 +161,14 @@ void Peer::on_beacon(Instant now, std::size_t network, const Beacon& beacon) {
     }
 }
 
+// It names no incarnation, so it counts only beside the heartbeats of about the same round.
+void Peer::on_beacon(Instant now, std::size_t network, const PlainBeacon& beacon) {
+    constexpr std::uint64_t kAheadMax = 8;
+    if (!silent_ && beacon.round <= newest_round_ + kAheadMax) {
+        paths_[network].multicast.on_arrival(now, beacon.round);
+    }
+}
+
 void Peer::on_probe(std::size_t network, const Probe& probe) {
     if (probe.origin.incarnation == incarnation_) {
         paths_[network].probe_round = probe.origin.round;
@@ -179,7 +188,7 @@ void Peer::on_own_pause(Instant now) { heard_at_ = now; }
 
 bool Peer::beacons() const noexcept {
     const auto shared = std::ranges::count(paths_, true, &Path::at_peer);
-    return settings_->config.multicast && shared > 1;
+    return settings_->config.multicast && (shared > 1 || always_beacons_);
 }
 
 bool Peer::round_complete() const {
@@ -257,7 +266,8 @@ Fault Peer::inbound_fault(const Path& path) const {
     if (path.only_multicast_dead) {
         return Fault::kNoMulticast;
     }
-    const Fault multicast = path.multicast.fault();
+    // With one network, a beacon that is merely late has no faster network to be compared with.
+    const Fault multicast = paths_.size() > 1 ? path.multicast.fault() : Fault::kNone;
     if (multicast != Fault::kNone && !path.unicast.in_doubt()) {
         return multicast;
     }
@@ -305,6 +315,11 @@ bool Peer::has_news() const {
     }
     for (std::size_t network = 0; network < paths_.size(); ++network) {
         Report news = report(network);
+        // A report for each lost beacon would hide the loss of the only path from the contact
+        // table.
+        if (paths_.size() == 1 && news.fault == Fault::kLossy) {
+            news.multicast_rank = paths_[network].told.multicast_rank;
+        }
         news.loss_percent = paths_[network].told.loss_percent;
         if (!(news == paths_[network].told)) {
             return true;
@@ -326,8 +341,8 @@ bool Peer::lossy_everywhere() const {
 }
 
 bool Peer::in_doubt() const {
-    return std::ranges::any_of(paths_, [](const Path& path) {
-        return path.unicast.in_doubt() || path.multicast.in_doubt() ||
+    return std::ranges::any_of(paths_, [this](const Path& path) {
+        return path.unicast.in_doubt() || (paths_.size() > 1 && path.multicast.in_doubt()) ||
                (path.size.wanted() != 0 && path.unicast.rank() <= Rank::kFaulty);
     });
 }

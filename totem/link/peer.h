@@ -27,6 +27,7 @@ class Peer {
     // False: it is from an earlier incarnation, and is ignored.
     bool on_heartbeat(Instant now, std::size_t network, const Heartbeat& heartbeat);
     void on_beacon(Instant now, std::size_t network, const Beacon& beacon);
+    void on_beacon(Instant now, std::size_t network, const PlainBeacon& beacon);
     void on_probe(std::size_t network, const Probe& probe);
     // This node did not run until `now`, so the peer's silence until then proves nothing.
     void on_own_pause(Instant now);
@@ -50,6 +51,8 @@ class Peer {
     [[nodiscard]] bool silent() const noexcept { return silent_; }
     // The peer's reports are there and current.
     [[nodiscard]] bool reachable() const noexcept { return !silent_ && reported_; }
+    // The peer sends beacons, and reports on those of this node.
+    [[nodiscard]] bool beacons() const noexcept;
     // Every network loses about half of the heartbeats, or more, in one direction at least.
     [[nodiscard]] bool lossy_everywhere() const;
     // The peer's last report about frames from this node.
@@ -94,7 +97,6 @@ class Peer {
     void forget_measurements();
     void take_reports(const Heartbeat& heartbeat);
     void note_skew(Instant now, std::uint64_t round);
-    [[nodiscard]] bool beacons() const noexcept;
     [[nodiscard]] bool round_complete() const;
     void judge(Instant now, std::size_t network);
     [[nodiscard]] Fault inbound_fault(const Path& path) const;
@@ -119,6 +121,7 @@ class Peer {
     bool silent_ = true;
     bool reported_ = false;
     bool asks_to_hurry_ = false;
+    bool always_beacons_ = false;  // Heartbeat::beacons
 };
 
 }  // namespace totem::link

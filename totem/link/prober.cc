@@ -39,8 +39,11 @@ void Prober::begin_round(Instant now, std::vector<Datagram>& out) {
     ++round_;
     const Config& config = settings_->config;
     for (const Network& network : config.networks) {
-        if (network.up && config.multicast && config.redundant()) {
-            out.push_back(datagram_of(network.id, kNoNode, encode(*pool_, Beacon{origin(round_)})));
+        if (network.up && config.multicast) {
+            out.push_back(datagram_of(network.id, kNoNode,
+                                      config.redundant()
+                                          ? encode(*pool_, Beacon{origin(round_)})
+                                          : encode(*pool_, PlainBeacon{config.self, round_})));
         }
     }
 }
@@ -64,6 +67,7 @@ void Prober::send_heartbeats(Instant now, Peer& peer, bool in_round, std::vector
         heartbeat.origin = origin(in_round ? round_ : 0);
         heartbeat.sequence = sequence_;
         heartbeat.urgent = in_round && urgent_;
+        heartbeat.beacons = settings_->config.multicast;
         heartbeat.contact = table_->report(now, peer.node());
         heartbeat.lease = leases_->report(now, peer.node());
         if (in_round && peer.reachable() && settings_->config.probes_mtu) {

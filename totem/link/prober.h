@@ -1,7 +1,7 @@
 // Prober: decides when heartbeat rounds are sent, and builds their frames.
 //
 // A round is one heartbeat to every monitored peer on every network, a beacon on every network
-// where multicast is redundant, and now and then a size probe before each heartbeat.
+// that uses multicast, and now and then a size probe before each heartbeat.
 #pragma once
 
 #include <cstdint>

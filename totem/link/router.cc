@@ -72,7 +72,8 @@ Router::Route Router::route_of(const Peer& peer, bool member) const {
         route.lossy = route.lossy || (route.best[n] && report.loss_percent != 0);
         const bool by_multicast = !config.multicast || report.multicast_rank <= best.rank ||
                                   TOTEM_MUTANT(multicast_assumed);
-        route.by_group[n] = !config.redundant() || (route.best[n] && !route.flood && by_multicast);
+        const bool no_choice = !config.redundant() && !peer.beacons();
+        route.by_group[n] = no_choice || (route.best[n] && !route.flood && by_multicast);
     }
     return route;
 }

@@ -29,7 +29,10 @@ struct Packet {
     bool multicast = false;
     totem::FrameRef frame;
 
-    [[nodiscard]] bool of_ring() const { return !totem::link::peek_link_type(frame.bytes()); }
+    [[nodiscard]] bool of_ring() const {
+        return !totem::link::peek_link_type(frame.bytes()) &&
+               !totem::link::decode_plain_beacon(frame.bytes());
+    }
 };
 
 class Fabric {

@@ -142,6 +142,33 @@ TEST(Routing, UnicastTakesOverWhereNoNetworkCarriesMulticast) {
     EXPECT_EQ(fabric.at(3).frames.size(), 10U);
 }
 
+TEST(Routing, UnicastTakesOverOnASingleNetworkUntilMulticastReturns) {
+    Fabric fabric(3, 1, true);
+    fabric.form_ring(true);
+    for (const bool lost : {false, true, false}) {
+        fabric.delay_of =
+            dropping([lost](const Packet& p) { return lost && p.multicast && p.to == 3; });
+        fabric.run(3s);
+        fabric.settle();
+        EXPECT_EQ(fabric.path(1, 3, 0).out.fault,
+                  lost ? totem::link::Fault::kNoMulticast : totem::link::Fault::kNone);
+        send_ten_messages(fabric);
+        EXPECT_EQ(fabric.at(2).frames.size(), 10U);
+        EXPECT_EQ(fabric.at(3).frames.size(), 10U);
+        const auto is_copy = [](const Packet& p) { return p.of_ring() && !p.multicast; };
+        EXPECT_EQ(std::ranges::count_if(fabric.sent, is_copy), lost ? 10 : 0);
+    }
+}
+
+TEST(Routing, NodesThatStartWithoutMulticastFindEachOther) {
+    Fabric fabric(2, 1, true);
+    fabric.delay_of = dropping([](const Packet& p) { return p.multicast; });
+    fabric.introduce(2);
+    fabric.settle();
+    send_ten_messages(fabric);
+    EXPECT_EQ(fabric.at(2).frames.size(), 10U);
+}
+
 TEST(Routing, UnicastLeavesAPathWhoseBeaconsShowThatItIsLossy) {
     for (const bool both : {false, true}) {
         Fabric fabric(2, 2, true);
