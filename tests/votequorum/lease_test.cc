@@ -30,18 +30,21 @@ std::vector<NodeId> ids(const Nodes& nodes) {
 // After every step, it checks that no running node is quorate beside a newer ring without it.
 class Cluster : public group_test::StackRing {
   public:
-    explicit Cluster(std::uint32_t size) : StackRing(size) {
+    // The link layers of `late` begin with their configure().
+    explicit Cluster(std::uint32_t size, votequorum::Options options = {}, const Nodes& late = {})
+        : StackRing(size) {
         for (std::uint32_t node = 1; node <= size; ++node) {
             all_.push_back(node);
         }
         for (const std::uint32_t node : all_) {
             QuorumService& quorum = quorum_.emplace_back(QuorumService::Model::kSet);
-            votequorum::Options options;
             options.self = NodeId{node};
             options.expected_votes = size;
             member(node).stack.add(quorum);
             member(node).stack.add(votes_.emplace_back(options, quorum));
-            configure(node, kDetection, all_);
+            if (std::ranges::count(late, node) == 0) {
+                configure(node, kDetection, all_);
+            }
         }
         after_step = [this](Member& /*stepped*/) { check(); };
     }
@@ -178,8 +181,32 @@ TEST(Lease, AStartingNodeWaitsForListedNodesThatAreAbsent) {
     EXPECT_TRUE(cluster.run_until([&] { return cluster.member(1).stack.ready(); }, kToForm))
         << "a ring of one without quorum has no reason to wait";
     cluster.start(2);
-    EXPECT_FALSE(cluster.becomes_quorate({1, 2}, kDetection));
-    EXPECT_TRUE(cluster.becomes_quorate({1, 2}, kGrant));
+    EXPECT_TRUE(cluster.run_until(
+        [&] {
+            return cluster.view(1).members == ids({1, 2});
+        },
+        2 * kToForm))
+        << "only quorum waits, not the ring";
+    EXPECT_FALSE(cluster.becomes_quorate({1, 2}, kDetection - kToForm));
+    EXPECT_TRUE(cluster.becomes_quorate({1, 2}, kGrant - kDetection + 2 * kToForm));
+}
+
+TEST(Lease, AStartingNodeDoesNotHoldUpARunningMajority) {
+    Cluster cluster(5, {}, {4});
+    for (const std::uint32_t node : {1U, 2U, 3U}) {
+        cluster.start(node);
+    }
+    ASSERT_TRUE(cluster.becomes_quorate({1, 2, 3}, 2 * kGrant));
+    cluster.configure(4, kDetection, {1, 2, 3, 4, 5});
+    cluster.start(4);
+    EXPECT_TRUE(cluster.becomes_quorate({1, 2, 3, 4}, 2 * kToForm));
+    EXPECT_TRUE(cluster.undisturbed({1, 2, 3, 4}, 2 * kGrant));
+}
+
+TEST(Lease, IsNotWaitedForWithTwoNode) {
+    Cluster cluster(2, {.two_node = true, .wait_for_all = false});
+    cluster.start(1);
+    EXPECT_TRUE(cluster.becomes_quorate({1}, kToForm));
 }
 
 TEST(Lease, GrantsTravelThroughRelays) {

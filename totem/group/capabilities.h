@@ -27,8 +27,12 @@ inline constexpr std::uint32_t kCapabilitiesFormat = 1;
 inline constexpr std::uint64_t kFeatureLinkLayer = 1;
 // The node reads the frames that ride with a token, and passes them on (totem/link/riders.h).
 inline constexpr std::uint64_t kFeatureRiders = 2;
+// The node heeds votequorum's kFlagBound, so a member that has just started need not hold up the
+// synchronisation.
+inline constexpr std::uint64_t kFeatureBoundVotes = 4;
 // All features that this release knows.
-inline constexpr std::uint64_t kOwnFeatures = kFeatureLinkLayer | kFeatureRiders;
+inline constexpr std::uint64_t kOwnFeatures =
+    kFeatureLinkLayer | kFeatureRiders | kFeatureBoundVotes;
 
 inline constexpr std::size_t kCapabilitiesBodyBytes = 16;
 [[nodiscard]] std::array<std::byte, kCapabilitiesBodyBytes> encode_capabilities(

@@ -39,8 +39,12 @@ class GroupLayer {
 
     void on_delivery(const Delivery& delivery);
     void on_adrift() { multiplexer_.on_adrift(); }
-    void on_grants(std::span<const link::Grant> grants) { multiplexer_.on_grants(grants); }
-    void hold_barrier(Instant until) { multiplexer_.hold_barrier(until); }
+    void on_grants(std::span<const link::Grant> grants, bool bound) {
+        multiplexer_.on_grants(grants, bound);
+    }
+    void hold_barrier(Instant until, Instant bound_until) {
+        multiplexer_.hold_barrier(until, bound_until);
+    }
     [[nodiscard]] std::optional<std::size_t> take_lease_ended() noexcept {
         return outbox_.take_lease_ended();
     }

@@ -72,13 +72,17 @@ void Multiplexer::on_adrift() {
     }
 }
 
-void Multiplexer::on_grants(std::span<const link::Grant> grants) {
+void Multiplexer::on_grants(std::span<const link::Grant> grants, bool bound) {
     for (Service* service : services_) {
         service->on_grants(grants, *out_);
+        service->on_bound(bound, *out_);
     }
 }
 
-void Multiplexer::hold_barrier(Instant until) {
+void Multiplexer::hold_barrier(Instant until, Instant bound_until) {
+    if ((capabilities_.common() & kFeatureBoundVotes) == 0) {
+        until = std::max(until, bound_until);
+    }
     if (may_be_quorate_ && synchronising() && until > out_->now()) {
         held_until_ = until;
     } else if (std::exchange(held_until_, std::nullopt)) {

@@ -29,10 +29,10 @@ class Multiplexer {
     // One message as reassembled, group prefix included.
     void on_message(NodeId sender, const FrameRef& message);
     void on_adrift();
-    void on_grants(std::span<const link::Grant> grants);
+    void on_grants(std::span<const link::Grant> grants, bool bound);
     // In a ring that may be quorate, no service takes its turn before `until`. The owner calls this
-    // again when that time has come.
-    void hold_barrier(Instant until);
+    // again when that time has come. `bound_until` counts too unless all have kFeatureBoundVotes.
+    void hold_barrier(Instant until, Instant bound_until);
     [[nodiscard]] bool keeps_quorum(std::span<const NodeId> members) const;
     // Lets every service on that asked for a wake not later than now, and says for whom a
     // synchronisation waits, unless the ring gathers and will end it anyway.

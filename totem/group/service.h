@@ -74,6 +74,7 @@ struct Notice {
         kConfigurationError,   // text
         kReloadRequested,      // node: "Config reload requested by node N"
         kKeyChangeWaiting,     // nodes = members without the new key of the ring
+        kVotesBound,  // quorum waits for the earlier grants of `nodes`, which have just started
     };
     Kind kind{};
     NodeId node = kNoNode;
@@ -184,6 +185,8 @@ class Service {
     virtual void on_adrift(Outbox& out) { static_cast<void>(out); }
     // The grants that this node holds now; none in a ring without leases (totem/link/leases.h).
     virtual void on_grants(std::span<const link::Grant> /*grants*/, Outbox& /*out*/) {}
+    // Whether a non-member may still hold a grant from an earlier run of this node.
+    virtual void on_bound(bool /*bound*/, Outbox& /*out*/) {}
     // True if the new ring of `members` may be quorate, and so must wait for earlier grants to end.
     [[nodiscard]] virtual bool may_be_quorate(std::span<const NodeId> /*members*/) const {
         return false;

@@ -54,7 +54,7 @@ void Stack::Parts::set_networks(Instant now, const link::Config& config, StackEf
         take_link_effects(now, out);
     } else {
         link.emplace(now, config, *pool, *this);
-        layer.offer_feature(kFeatureLinkLayer | kFeatureRiders);
+        layer.offer_feature(kOwnFeatures);
     }
 }
 
@@ -123,14 +123,14 @@ void Stack::Parts::follow_leases(Instant now, StackEffects& out) {
     }
     link::Leases& leases = link->leases();
     if (leases.changed(now)) {
-        layer.on_grants(leases.take_grants(now));
+        layer.on_grants(leases.take_grants(now), now < leases.inherited_until());
     }
     if (const auto supporters = layer.take_lease_ended()) {
         trace({.kind = TraceKind::kContactLost, .ring = {}, .a = *supporters}, out);
         link->set_needs_ring(node.state() == State::kOperational);
     }
     if (layer.synchronising()) {
-        layer.hold_barrier(leases.barrier_at(now));
+        layer.hold_barrier(leases.barrier_at(now), leases.inherited_until());
     }
 }
 
@@ -143,9 +143,10 @@ void Stack::Parts::deliver(Instant now, const Delivery& delivery, StackEffects& 
     if (change == nullptr) {
         const bool common = (layer.features() & kFeatureRiders) != 0 || TOTEM_MUTANT(riders_to_all);
         link->riders().allow(common ? std::get<DeliveredMessage>(delivery).ring : RingId{});
-        return;
-    }
-    if (change->kind == Configuration::Kind::kRegular) {
+        if (!layer.synchronising()) {
+            return;
+        }
+    } else if (change->kind == Configuration::Kind::kRegular) {
         link->set_needs_ring(false);
         link->leases().on_ring(now, change->ring.seq, change->members, out.ring.datagrams);
     }

@@ -28,9 +28,9 @@ Leases::Leases(Instant now, const Settings& settings, Router& router, Relay& rel
     : settings_(&settings), router_(&router), relay_(&relay), pool_(&pool) {
     reconfigure(now);
     for (Entry& entry : entries_) {
-        entry.granted_until = TOTEM_MUTANT(grants_forgotten_at_start)
-                                  ? now
-                                  : now + with_margin(settings.config.detection);
+        entry.inherited_until = TOTEM_MUTANT(grants_forgotten_at_start)
+                                    ? now
+                                    : now + with_margin(settings.config.detection);
     }
 }
 
@@ -47,7 +47,7 @@ void Leases::reconfigure(Instant now) {
         entry.listed = std::ranges::find(config.nodes, entry.node) != config.nodes.end();
     }
     std::erase_if(entries_, [now](const Entry& entry) {
-        return !entry.listed && entry.granted_until <= now;
+        return !entry.listed && std::max(entry.granted_until, entry.inherited_until) <= now;
     });
     for (const NodeId node : config.nodes) {
         if (node != config.self && find(node) == nullptr) {
@@ -69,6 +69,7 @@ bool Leases::follow_ring(Entry& entry) const {
     entry.member_since = member ? std::optional(ring_seq_) : std::nullopt;
     entry.released_at = entry.sent_at;
     entry.held_until = {};
+    entry.granted_until = std::max(entry.granted_until, std::exchange(entry.inherited_until, {}));
     return true;
 }
 
@@ -249,7 +250,8 @@ std::span<const Grant> Leases::take_grants(Instant now) {
         needed_from_ = now + settings_->timing.contact;
     }
     changed_ = false;
-    next_end_ = Instant::max();
+    const Instant inherited = inherited_until();
+    next_end_ = inherited > now ? inherited : Instant::max();
     grants_.clear();
     for (const Entry& entry : entries_) {
         if (on && entry.listed && entry.member_since) {
@@ -280,6 +282,16 @@ Instant Leases::barrier_at(Instant now) const {
         }
     }
     return at;
+}
+
+Instant Leases::inherited_until() const {
+    Instant until{};
+    for (const Entry& entry : entries_) {
+        if (entry.support != Support::kNo) {
+            until = std::max(until, entry.inherited_until);
+        }
+    }
+    return in_force() ? until : Instant{};
 }
 
 }  // namespace totem::link

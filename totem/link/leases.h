@@ -53,10 +53,13 @@ class Leases {
     [[nodiscard]] bool changed(Instant now) const noexcept { return changed_ || now >= next_end_; }
     // One for each other listed member, ended or not. Empty in a ring that does not use leases.
     [[nodiscard]] std::span<const Grant> take_grants(Instant now);
-    // When the next of those ends.
+    // When the next of those ends, or the inherited ones.
     [[nodiscard]] std::optional<Instant> deadline() const noexcept;
     // The installed ring must not synchronise before then.
     [[nodiscard]] Instant barrier_at(Instant now) const;
+    // Until then, a non-member may hold a grant from an earlier run of this node. That does not
+    // hold up the ring, but this node's votes must not give it quorum.
+    [[nodiscard]] Instant inherited_until() const;
 
   private:
     enum class Support : std::uint8_t { kUnknown, kYes, kNo };  // kUnknown is waited for like kYes
@@ -81,8 +84,9 @@ class Leases {
         Instant their_time_at{};
         std::chrono::milliseconds requested{};  // by that report; 0: it asks for no grant
         Instant granted_until{};
-        Instant pinned_until{};  // no release shortens granted_until below this
-        int answers = 0;         // to its urgent requests, in this round
+        Instant inherited_until{};  // by an earlier run; part of granted_until once it is a member
+        Instant pinned_until{};     // no release shortens granted_until below this
+        int answers = 0;            // to its urgent requests, in this round
     };
 
     [[nodiscard]] Entry* find(NodeId node);

@@ -188,6 +188,12 @@ LogLine expected_line(const Notice& notice) {
 }
 
 LogLine wait_for_all_line(const Notice& notice) {
+    if (notice.kind == Notice::Kind::kVotesBound) {
+        return {Severity::kNotice, "VOTEQ",
+                "Quorum follows within 1.1 detection times. Until then, an absent node may still "
+                "count the votes of the nodes that have just started: " +
+                    to_string(notice.nodes)};
+    }
     if (notice.kind == Notice::Kind::kWaitingForAll) {
         return {Severity::kNotice, "VOTEQ",
                 fmt::format("Waiting for all cluster members. Current votes: {} expected_votes: {}",
@@ -282,6 +288,7 @@ std::vector<LogLine> to_lines(const Notice& notice) {
                      "This node gives up quorum, since the others may have formed a ring without "
                      "it: it has lost contact with them, or cannot write its ring id file. See "
                      "'pvecm explain'"}};
+        case Notice::Kind::kVotesBound:
         case Notice::Kind::kWaitingForAll:
         case Notice::Kind::kWaitForAllCleared:
         case Notice::Kind::kWaitForAllCancelled:

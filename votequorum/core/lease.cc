@@ -14,6 +14,34 @@ void Lease::set(std::span<const Grant> grants) {
     std::ranges::sort(grants_, {}, &Grant::until);
 }
 
+// Beside a quorate member, no node outside the ring has quorum, whatever grant it holds. And the
+// lease promises nothing for two_node, for an override, or for a quorum by the device's vote.
+std::vector<totem::NodeId> Lease::awaited() const {
+    if (ballot_->two_node() || ballot_->self().expected_votes < ballot_->all_votes()) {
+        return {};
+    }
+    std::vector<totem::NodeId> nodes;
+    Votes present = 0;
+    Votes unbound = 0;
+    for (const auto& [node, voter] : ballot_->voters()) {
+        if (voter.state != VoterState::kMember || !ballot_->listed(node)) {
+            continue;
+        }
+        const bool own = node == ballot_->options().self;
+        if (own ? ballot_->quorate() : (voter.flags & kFlagQuorate) != 0) {
+            return {};
+        }
+        present += voter.votes;
+        if (own ? bound_ : (voter.flags & kFlagBound) != 0) {
+            nodes.push_back(node);
+        } else {
+            unbound += voter.votes;
+        }
+    }
+    const Votes needed = majority(std::max(ballot_->tally().highest_expected, present));
+    return unbound < needed && needed <= present ? nodes : std::vector<totem::NodeId>{};
+}
+
 bool Lease::holds_at(Instant when, const Ballot& ballot) const {
     std::vector<totem::NodeId> nodes;
     for (const auto& [node, voter] : ballot.voters()) {

@@ -19,6 +19,11 @@ class Lease {
     explicit Lease(const Ballot& ballot) : ballot_(&ballot) {}
 
     void set(std::span<const totem::link::Grant> grants);
+    // Whether this node's record has kFlagBound.
+    void set_bound(bool bound) noexcept { bound_ = bound; }
+    [[nodiscard]] bool bound() const noexcept { return bound_; }
+    // The bound members, if the ring would gain quorum only by their votes. It must wait then.
+    [[nodiscard]] std::vector<totem::NodeId> awaited() const;
 
     // False if Ballot::decide(gain) would find a quorum that depends on grants which have ended.
     [[nodiscard]] bool covers(totem::Instant now, Ballot::Gain gain) const;
@@ -43,6 +48,7 @@ class Lease {
 
     const Ballot* ballot_;
     std::vector<totem::link::Grant> grants_;  // ascending by their end
+    bool bound_ = false;
     std::span<const totem::NodeId> sync_members_;
     const Records* sync_records_ = nullptr;
 };

@@ -29,6 +29,8 @@ inline constexpr std::uint32_t kFlagQuorate = 1;
 inline constexpr std::uint32_t kFlagLeaving = 2;
 inline constexpr std::uint32_t kFlagWaitingForAll = 4;
 inline constexpr std::uint32_t kFlagFirst = 8;
+// Ours: the node has just started, and a non-member may still hold a grant of its earlier run.
+inline constexpr std::uint32_t kFlagBound = 1U << 16U;
 // What the sender's quorum device says.
 inline constexpr std::uint32_t kFlagDeviceRegistered = 16;
 inline constexpr std::uint32_t kFlagDeviceAlive = 32;

@@ -141,7 +141,8 @@ void VoteQuorum::decide(Report report, Outbox& out) {
     const bool settled = phase_ == Phase::kSettled && !adrift_;
     const bool was_waiting = ballot_.waiting_for_all();
     const bool lost = adrift_ || presence_ != Presence::kStaying;
-    const bool may_gain = settled && (ballot_.quorate() || !counts_by_replaced_file());
+    const bool may_gain =
+        settled && (ballot_.quorate() || (!counts_by_replaced_file() && lease_.awaited().empty()));
     const auto gain = may_gain ? Ballot::Gain::kAllowed : Ballot::Gain::kForbidden;
     const auto verdict = ballot_.decide(lost ? Ballot::Gain::kLost : gain);
     if (was_waiting && !ballot_.waiting_for_all()) {
@@ -171,7 +172,7 @@ void VoteQuorum::decide(Report report, Outbox& out) {
     if (listener_ != nullptr && (news || report == Report::kVotes)) {
         listener_->on_votes(out);
     }
-    constexpr std::uint32_t kTold = kFlagQuorate | kFlagWaitingForAll | kDeviceFlags;
+    constexpr std::uint32_t kTold = kFlagQuorate | kFlagWaitingForAll | kFlagBound | kDeviceFlags;
     if (settled && ((own_record().flags ^ sent_flags_) & kTold) != 0) {
         record_due_ = true;
         send_due(out);
@@ -229,6 +230,8 @@ void VoteQuorum::on_nodeinfo(NodeId sender, const FrameRef& message, Outbox& out
         return;
     }
     ballot_.learn(*record);
+    // The synchronisation may have overtaken this record, which must then be corrected.
+    sent_flags_ |= sender == ballot_.options().self ? record->flags & kFlagBound : 0;
     if (taking_leave() && sender == ballot_.options().self && (record->flags & kFlagLeaving) != 0) {
         presence_ = Presence::kLeft;
     }
@@ -317,7 +320,7 @@ Nodeinfo VoteQuorum::own_record() const {
     record.flags |= ballot_.waiting_for_all() ? kFlagWaitingForAll : 0;
     record.flags |= rings_ <= 1 ? kFlagFirst : 0;
     record.flags |= presence_ != Presence::kStaying ? kFlagLeaving : 0;
-    record.flags |= device_.flags();
+    record.flags |= device_.flags() | (lease_.bound() ? kFlagBound : 0);
     return record;
 }
 

@@ -167,9 +167,16 @@ class VoteQuorum final : public totem::group::Service {
         }
         quorum_.on_lease_changed(out);
     }
-    // The votes of other members are not known before the synchronisation.
+    void on_bound(bool bound, totem::group::Outbox& out) override {
+        if (bound != lease_.bound()) {
+            lease_.set_bound(bound);
+            decide(Report::kChanges, out);
+        }
+    }
+    // The votes of other members are not known before the synchronisation. With two_node, a node
+    // that is left out keeps quorum without any grant, so waiting would gain nothing.
     [[nodiscard]] bool may_be_quorate(std::span<const totem::NodeId> members) const override {
-        return members.size() > 1 || lease_.quorate_alone();
+        return members.size() > 1 || (lease_.quorate_alone() && !ballot_.two_node());
     }
     [[nodiscard]] bool keeps_quorum(std::span<const totem::NodeId> members) const override {
         return ballot_.quorate_with(members);

@@ -61,6 +61,11 @@ void VoteQuorum::tell_of_waiting(Outbox& out) const {
         notice.a = ballot_.tally().total;
         notice.b = ballot_.tally().highest_expected;
         out.notice(std::move(notice));
+    } else if (auto nodes = lease_.awaited(); !nodes.empty()) {
+        Notice notice;
+        notice.kind = Notice::Kind::kVotesBound;
+        notice.nodes = std::move(nodes);
+        out.notice(std::move(notice));
     }
 }
 
