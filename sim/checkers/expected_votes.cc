@@ -54,7 +54,7 @@ ExpectedVotes::Ring& ExpectedVotes::enter(const QuorumView& event) {
     }
     ring.least = std::min(ring.least, votes_.of(event.where.node).total());
     const auto before = rings_.find(nodes_[event.where.node]);
-    if (event.quorate && before != rings_.end()) {
+    if (event.keeps_votes() && before != rings_.end()) {
         ring.least =
             std::min(ring.least, std::max(event.expected, least(before->second, event.where)));
     }
@@ -69,7 +69,7 @@ void ExpectedVotes::on(const QuorumView& event) {
     }
     Ring& ring = nodes_[node] == event.node_ring ? rings_[event.node_ring] : enter(event);
     // Until a synchronisation ends, the number of a node without quorum decides nothing.
-    if (event.synchronising && !event.quorate) {
+    if (event.synchronising && !event.keeps_votes()) {
         return;
     }
     const std::uint32_t present =

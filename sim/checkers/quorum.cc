@@ -23,10 +23,10 @@ void Quorum::on(const QuorumInput& event) {
 
 void Quorum::on(const QuorumView& event) {
     const QuorumView before = std::exchange(nodes_[event.where.node], event);
-    if (event.quorate) {
+    if (event.keeps_votes()) {
         check_quorate(event, before);
         check_waiting(event, before);
-    } else if (before.quorate && !cancelled_in_.contains(before.node_ring) &&
+    } else if (before.keeps_votes() && !cancelled_in_.contains(before.node_ring) &&
                !cancelled_in_.contains(event.node_ring)) {
         cancelled_ &= ~mask_of(event.where.node);
     }
@@ -59,7 +59,7 @@ bool Quorum::fixed_votes() const {
 void Quorum::check_waiting(const QuorumView& event, const QuorumView& before) {
     // In one step the old ring's synchronisation may end and a new ring begin.
     const bool in_old_ring = event.synchronising && !(before.node_ring == event.node_ring);
-    if (!before.quorate && !may_gain(in_old_ring ? before : event)) {
+    if (!before.keeps_votes() && !may_gain(in_old_ring ? before : event)) {
         violate(event.where, "Q10",
                 "quorate with " + members_text(event.members) +
                     " while it has to wait for all, and nobody there was quorate before");
@@ -69,7 +69,7 @@ void Quorum::check_waiting(const QuorumView& event, const QuorumView& before) {
 
 void Quorum::check_quorate(const QuorumView& event, const QuorumView& before) {
     // In one step the old ring's synchronisation may end and a new ring begin.
-    const bool gained = !before.quorate && before.node_ring == event.node_ring;
+    const bool gained = event.quorate && !before.quorate && before.node_ring == event.node_ring;
     if (gained && event.synchronising) {
         violate(event.where, "Q16", "quorum gained during a synchronisation");
     }
@@ -88,7 +88,7 @@ void Quorum::check_quorate(const QuorumView& event, const QuorumView& before) {
         // Between the configuration and the end of its synchronisation this is Q16, after it Q2.
         const char* const property = event.synchronising ? "Q16" : "Q2";
         violate(event.where, votes_.of(node).device_votes != 0 ? "Q14" : property, evidence());
-    } else if (found == Share::kTie && !before.quorate && !event.synchronising) {
+    } else if (found == Share::kTie && !before.keeps_votes() && !event.synchronising) {
         violate(event.where, "Q12", "became " + evidence() + ": a half may only keep quorum");
     }
 }

@@ -80,11 +80,13 @@ void ServiceTrace::publish_quorum(const Where& where, const StackMachine& daemon
                           ring ? ring->ring : RingId{},
                           ring ? ring->members : 0,
                           votes.ballot().self().expected_votes,
-                          daemon.highest_expected()};
+                          daemon.highest_expected(),
+                          votes.ballot().suspended()};
     const bool same = view_ && view_->quorate == view.quorate && view_->ring == view.ring &&
                       view_->node_ring == view.node_ring && view_->expected == view.expected &&
                       view_->highest_expected == view.highest_expected &&
-                      view_->synchronising == view.synchronising;
+                      view_->synchronising == view.synchronising &&
+                      view_->suspended == view.suspended;
     if (!same) {
         view_ = view;
         recorder_->publish(view);

@@ -173,6 +173,10 @@ struct QuorumView {
     NodeMask members = 0;                // of node_ring
     std::uint32_t expected = 0;          // votes, as the node has it
     std::uint32_t highest_expected = 0;  // of any member, as far as the node heeds that
+    bool suspended = false;              // not quorate only because its lease has ended
+
+    // Its members have had quorum, and no configuration has taken it since.
+    [[nodiscard]] bool keeps_votes() const noexcept { return quorate || suspended; }
 };
 // A synchronisation waits for the barriers of these nodes.
 struct SyncWaits {

@@ -209,6 +209,41 @@ TEST(Lease, IsNotWaitedForWithTwoNode) {
     EXPECT_TRUE(cluster.becomes_quorate({1}, kToForm));
 }
 
+TEST(Lease, AQuorumThatCouldNotBeGainedAgainOutlastsAStall) {
+    const std::vector<votequorum::Options> all{
+        {.wait_for_all = true},
+        {.tie_breaker = {votequorum::TieBreaker::Kind::kLowest, {}}},
+        {.last_man_standing = 1000ms}};
+    for (const votequorum::Options& options : all) {
+        Cluster cluster(4, options);
+        cluster.start_all();
+        Nodes left{1, 2, 3, 4};
+        while (left.size() > (options.wait_for_all ? 3U : 2U)) {
+            cluster.kill(left.back());
+            left.pop_back();
+            ASSERT_TRUE(cluster.becomes_quorate(left, kGrant + kToForm));
+            cluster.run_for(2s);
+        }
+        cluster.drops = [](std::uint32_t from, std::uint32_t to) { return from != to; };
+        cluster.run_for(4500ms);
+        EXPECT_FALSE(cluster.view(1).quorate);
+        cluster.drops = {};
+        EXPECT_TRUE(cluster.becomes_quorate(left, 1s));
+    }
+}
+
+TEST(Lease, ASuspendedQuorumEndsWhenTheMembersPart) {
+    Cluster cluster(3, {.wait_for_all = true});
+    cluster.start_all();
+    cluster.kill(3);
+    ASSERT_TRUE(cluster.becomes_quorate({1, 2}, kGrant + kToForm));
+    cluster.isolate(2);
+    cluster.run_for(20s);
+    cluster.drops = {};
+    EXPECT_FALSE(cluster.becomes_quorate({1, 2}, 20s));
+    EXPECT_EQ(cluster.view(1).members, ids({1, 2}));
+}
+
 TEST(Lease, GrantsTravelThroughRelays) {
     Cluster cluster(5);
     cluster.start_all();

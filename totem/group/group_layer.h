@@ -51,6 +51,9 @@ class GroupLayer {
     [[nodiscard]] bool keeps_quorum(std::span<const NodeId> members) const {
         return multiplexer_.keeps_quorum(members);
     }
+    [[nodiscard]] bool stranded_with(std::span<const NodeId> members) const {
+        return multiplexer_.stranded_with(members);
+    }
     void on_wake(bool operational) { multiplexer_.on_wake(operational); }
     void set_frame_data_max(std::size_t bytes) { packer_.set_frame_data_max(bytes); }
 

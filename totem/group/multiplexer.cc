@@ -95,6 +95,11 @@ bool Multiplexer::keeps_quorum(std::span<const NodeId> members) const {
         services_, [members](const Service* service) { return service->keeps_quorum(members); });
 }
 
+bool Multiplexer::stranded_with(std::span<const NodeId> members) const {
+    return std::ranges::any_of(
+        services_, [members](const Service* service) { return service->stranded_with(members); });
+}
+
 void Multiplexer::on_wake(bool operational) {
     while (const auto due = out_->take_due()) {
         Service* service = find(static_cast<std::uint8_t>(*due));

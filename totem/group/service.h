@@ -195,6 +195,10 @@ class Service {
     [[nodiscard]] virtual bool keeps_quorum(std::span<const NodeId> /*members*/) const {
         return true;
     }
+    // True if it would lose quorum then, and might need an administrator to regain it.
+    [[nodiscard]] virtual bool stranded_with(std::span<const NodeId> /*members*/) const {
+        return false;
+    }
 
     // Hash of everything that decides future behaviour.
     [[nodiscard]] virtual std::uint64_t state_hash() const = 0;

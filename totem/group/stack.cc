@@ -24,6 +24,9 @@ struct Stack::Parts final : link::QuorumTest {
     [[nodiscard]] bool keeps_quorum(std::span<const NodeId> members) const override {
         return layer.keeps_quorum(members);
     }
+    [[nodiscard]] bool stranded_with(std::span<const NodeId> members) const override {
+        return layer.stranded_with(members);
+    }
     void set_networks(Instant now, const link::Config& config, StackEffects& out);
     void on_input(Instant now, const Input& input, StackEffects& out);
     void take_link_effects(Instant now, StackEffects& out);

@@ -100,7 +100,10 @@ void FailureDetector::decide(Instant now, Findings findings, Decisions& out) {
         needs_ring_ = false;
         out.for_ring.emplace_back(ForceGather{GatherReason::kQuorumLapsed});
     }
-    if (findings.overdue) {
+    if (stranded_without(findings.silent)) {
+        // It may be a stall, so Totem's timers decide. After one, contacts return one by one.
+        excused_until_ = std::max(excused_until_, now + settings_->timing.contact / 2);
+    } else if (findings.overdue) {
         if (findings.in_contact == 0 && findings.silent.size() > 1) {
             probation_.on_isolated(now, out.traces);
         }
@@ -109,6 +112,19 @@ void FailureDetector::decide(Instant now, Findings findings, Decisions& out) {
     if (!findings.withdrawn.empty()) {
         out.for_ring.emplace_back(Exclude{std::move(findings.withdrawn), FailCause::kWithdrawn});
     }
+}
+
+bool FailureDetector::stranded_without(std::span<const NodeId> silent) const {
+    if (silent.empty() || probation_.withdrawal() != Withdrawal::kNone) {
+        return false;
+    }
+    std::vector<NodeId> rest;
+    for (const Candidate& candidate : candidates_) {
+        if (!std::ranges::binary_search(silent, candidate.node)) {
+            rest.push_back(candidate.node);
+        }
+    }
+    return votes_->stranded_with(rest);
 }
 
 // Only a peer in trouble reads this, so the votes are not counted while there is none.

@@ -25,6 +25,10 @@ class QuorumTest {
 
     // Whether this node would be quorate with only these members (ascending) left.
     [[nodiscard]] virtual bool keeps_quorum(std::span<const NodeId> members) const = 0;
+    // Whether it would lose quorum then, and might need an administrator to regain it.
+    [[nodiscard]] virtual bool stranded_with(std::span<const NodeId> /*members*/) const {
+        return false;
+    }
 };
 
 struct Decisions {
@@ -69,6 +73,7 @@ class FailureDetector {
 
     void judge(Instant now, const Contact& contact, Findings& findings);
     void decide(Instant now, Findings findings, Decisions& out);
+    [[nodiscard]] bool stranded_without(std::span<const NodeId> silent) const;
     [[nodiscard]] bool steady() const;
     // True if `when` has come; otherwise there will be a review then.
     bool reached(Instant now, Instant when);
@@ -78,7 +83,7 @@ class FailureDetector {
     const QuorumTest* votes_;
     Probation probation_;
     std::vector<Candidate> candidates_;
-    Instant excused_until_{};  // this node was paused, and excludes nobody before then
+    Instant excused_until_{};  // after a pause or a stall, no node is excluded before then
     bool needs_ring_ = false;
     std::optional<Instant> review_at_;
 };

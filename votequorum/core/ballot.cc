@@ -300,7 +300,9 @@ Ballot::Verdict Ballot::decide(Gain gain) {
     held_back_ = enough && lacks_former_votes();
     const bool quorate = (enough || (quorate_ && TOTEM_MUTANT(quorum_never_lost))) &&
                          !waiting_for_all() && (quorate_ || may_gain) && gain != Gain::kLost;
-    verdict.quorate_changed = quorate != quorate_;
+    const bool reported = this->quorate();
+    suspended_ = quorate && (gain == Gain::kSuspended || (suspended_ && gain != Gain::kAllowed));
+    verdict.quorate_changed = (quorate && !suspended_) != reported;
     if (quorate && !quorate_) {
         expect_of_members(clamped(now.highest_expected));  // now it is what quorate nodes say
     }
@@ -326,7 +328,17 @@ bool Ballot::quorate_with(std::span<const NodeId> nodes) const {
     Ballot smaller = *this;
     smaller.keep_only(nodes);
     smaller.decide(Gain::kForbidden);
-    return smaller.quorate();
+    return smaller.quorate_;
+}
+
+bool Ballot::stranded_with(std::span<const NodeId> nodes) const {
+    if (!quorate_ || quorate_with(nodes)) {
+        return false;
+    }
+    Ballot again = *this;
+    again.decide(Gain::kLost);
+    again.decide(Gain::kAllowed);
+    return options_.waits_for_all() || !again.quorate_;
 }
 
 // Half of the votes keeps quorum and never gains it: who comes back to a half that lost it cannot
@@ -460,7 +472,7 @@ void Ballot::hash(totem::group::StateHash& hasher) const {
     hasher.add(tracked_ ? 1U + std::uint64_t{*tracked_} : 0U);
     hasher.add(std::uint64_t{device_flags_});
     hasher.add(device_votes_).add(threshold_).add(quorate_ ? 1U : 0U).add(waiting_ ? 1U : 0U);
-    hasher.add(allow_decrease_ ? 1U : 0U).add(heard_quorate_ ? 1U : 0U);
+    hasher.add(allow_decrease_ ? 1U : 0U).add(heard_quorate_ ? 1U : 0U).add(suspended_ ? 1U : 0U);
     hasher.add(static_cast<std::uint64_t>(options_.tie_breaker.kind));
     hasher.add(options_.last_man_standing ? 1U : 0U).add(options_.allow_downscale ? 1U : 0U);
     hasher.add(std::span(options_.tie_breaker.list)).add(std::span(quorate_members_));

@@ -85,7 +85,10 @@ class Ballot {
     // ---- what follows from it -----------------------------------------------------------------
 
     // kLost: not quorate, however many votes there are.
-    enum class Gain : std::uint8_t { kForbidden, kAllowed, kLost };
+    // kSuspended: not quorate before the next kAllowed, but otherwise as kForbidden. So if the
+    // members stay together, lowered expected votes and a won tie last, and wait_for_all is not
+    // armed.
+    enum class Gain : std::uint8_t { kForbidden, kAllowed, kLost, kSuspended };
     struct Verdict {
         bool quorate_changed = false;
         // The votes present exceed what was expected: so many are expected from now on.
@@ -95,8 +98,12 @@ class Ballot {
     };
     Verdict decide(Gain gain);
 
-    [[nodiscard]] bool quorate() const noexcept { return quorate_; }
-    // Whether it would stay so if only `nodes` (ascending) were left.
+    [[nodiscard]] bool quorate() const noexcept { return quorate_ && !suspended_; }
+    [[nodiscard]] bool suspended() const noexcept { return suspended_; }
+    // Quorum, suspended or not, would be lost with only `nodes` (ascending) left, and the return of
+    // the other members might not bring it back.
+    [[nodiscard]] bool stranded_with(std::span<const totem::NodeId> nodes) const;
+    // Whether quorum, suspended or not, would last if only `nodes` (ascending) were left.
     [[nodiscard]] bool quorate_with(std::span<const totem::NodeId> nodes) const;
     [[nodiscard]] bool waiting_for_all() const noexcept { return waiting_ || held_back_; }
     [[nodiscard]] bool two_node() const noexcept;
@@ -155,6 +162,7 @@ class Ballot {
     std::optional<std::uint32_t> tracked_;  // absent: the option is off
     Votes threshold_ = 1;
     bool quorate_ = false;
+    bool suspended_ = false;  // only while quorate_
     // Of the last settled ring in which this node was quorate, and of all rings since then that
     // assume_completed() was told of: their members, and the tie-breaking node of each. kNoNode: no
     // half can win.

@@ -140,11 +140,12 @@ void VoteQuorum::decide(Report report, Outbox& out) {
     lose_lease(out);
     const bool settled = phase_ == Phase::kSettled && !adrift_;
     const bool was_waiting = ballot_.waiting_for_all();
-    const bool lost = adrift_ || presence_ != Presence::kStaying;
+    const auto denied = adrift_ ? Ballot::Gain::kSuspended : Ballot::Gain::kForbidden;
     const bool may_gain =
         settled && (ballot_.quorate() || (!counts_by_replaced_file() && lease_.awaited().empty()));
-    const auto gain = may_gain ? Ballot::Gain::kAllowed : Ballot::Gain::kForbidden;
-    const auto verdict = ballot_.decide(lost ? Ballot::Gain::kLost : gain);
+    const auto gain = may_gain ? Ballot::Gain::kAllowed : denied;
+    const auto verdict =
+        ballot_.decide(presence_ != Presence::kStaying ? Ballot::Gain::kLost : gain);
     if (was_waiting && !ballot_.waiting_for_all()) {
         Notice notice;
         notice.kind = Notice::Kind::kWaitForAllCleared;
@@ -316,7 +317,7 @@ void VoteQuorum::apply_deferred(Outbox& out) {
 
 Nodeinfo VoteQuorum::own_record() const {
     Nodeinfo record{ballot_.options().self, own_votes_, ballot_.self().expected_votes, 0};
-    record.flags |= ballot_.quorate() ? kFlagQuorate : 0;
+    record.flags |= ballot_.quorate() || ballot_.suspended() ? kFlagQuorate : 0;
     record.flags |= ballot_.waiting_for_all() ? kFlagWaitingForAll : 0;
     record.flags |= rings_ <= 1 ? kFlagFirst : 0;
     record.flags |= presence_ != Presence::kStaying ? kFlagLeaving : 0;

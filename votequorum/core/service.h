@@ -10,7 +10,7 @@
 //  activation                  what was kept aside is in force; quorum can still only be lost
 //  synchronisation complete    quorum can be gained; always a report with the new ring's id (Q5)
 //  overtaken after its turn    others may have completed it: Ballot::assume_completed()
-//  others may have a new ring  not quorate until the next configuration (Service::on_adrift)
+//  others may have a new ring  quorum is suspended until the next ring (Service::on_adrift)
 //  the lease has ended         likewise
 //  between                     records and administrators' commands take effect as they are ordered
 //
@@ -180,6 +180,9 @@ class VoteQuorum final : public totem::group::Service {
     }
     [[nodiscard]] bool keeps_quorum(std::span<const totem::NodeId> members) const override {
         return ballot_.quorate_with(members);
+    }
+    [[nodiscard]] bool stranded_with(std::span<const totem::NodeId> members) const override {
+        return ballot_.stranded_with(members);
     }
     [[nodiscard]] std::uint64_t state_hash() const override;
 
