@@ -209,9 +209,6 @@ std::optional<Beacon> decode_beacon(Bytes frame) {
 }
 
 std::optional<PlainBeacon> decode_plain_beacon(Bytes frame) {
-    if (frame.size() != kHoldCancelBytes) {
-        return std::nullopt;
-    }
     const auto cancel = decode_hold_cancel(frame);
     if (!cancel || cancel->ring.representative != kNoNode) {
         return std::nullopt;
