@@ -87,6 +87,12 @@ std::vector<Key> runtime_keys(const ClusterConfig& config, const ResolvedConfig&
     if (!config.nodes_are_members) {
         keys.number("nodelist.local_node_pos", KeyType::kU32,
                     resolved.nodes[resolved.local_index].pos);
+        for (const ResolvedNode& node : resolved.nodes) {
+            const std::string name = "nodelist.node." + std::to_string(node.pos) + ".nodeid";
+            if (config.find(name) == nullptr) {
+                keys.number(name, KeyType::kU32, raw(node.id));  // corosync-cfgtool needs it
+            }
+        }
     }
     for (const auto& link : resolved.links) {
         add_link(resolved, link, keys);

@@ -120,6 +120,20 @@ void Checker::others() {
     }
 }
 
+// corosync 3.1 counts a node twice if its entry has nothing but ring0_addr. Its users rely on the
+// longer timeout that results, and so does a ring with both programs.
+std::size_t nodes_for_token(const ClusterConfig& config) {
+    const auto only_address = [&config](const NodeConfig& node) {
+        const auto of_node = [&node](const Key& key) {
+            return key.name.starts_with("nodelist.node." + std::to_string(node.pos) + '.');
+        };
+        return node.nodeid == 0 && node.name.empty() &&
+               std::ranges::count_if(config.keys, of_node) == 1;
+    };
+    return config.nodes.size() +
+           static_cast<std::size_t>(std::ranges::count_if(config.nodes, only_address));
+}
+
 }  // namespace
 
 EffectiveTimers effective_timers(const ClusterConfig& config) {
@@ -128,7 +142,7 @@ EffectiveTimers effective_timers(const ClusterConfig& config) {
     const TotemTimers& given = totem.timers;
     EffectiveTimers timers;
     const std::uint64_t base = given_or(given.token, kToken);
-    const std::size_t nodes = config.nodes_are_members ? 0 : config.nodes.size();
+    const std::size_t nodes = config.nodes_are_members ? 0 : nodes_for_token(config);
     const std::uint64_t more = nodes > 2 ? nodes - 2 : 0;
     timers.token = narrow(base + more * given.token_coefficient);
     timers.token_warning = given.token_warning;
