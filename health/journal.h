@@ -21,6 +21,7 @@ inline constexpr std::string_view kRecordsFile = "totemd_records";
 inline constexpr std::string_view kKeyPrefix = "stats.diagnosis.";
 inline constexpr std::string_view kRecordsKey = "stats.diagnosis.records";  // as in the file
 inline constexpr std::string_view kPresentKey = "stats.diagnosis.present";  // Recorder::present()
+inline constexpr std::string_view kTimersKey = "stats.diagnosis.timers";    // a sentence
 
 struct Records {
     NodeId self = kNoNode;

@@ -151,7 +151,7 @@ std::optional<Failure> Daemon::open() {
 
 std::optional<Failure> Daemon::open_link() {
     if (configuration_.knet()) {
-        driver_.input(group::SetNetworks{link_layer_config(configuration_.resolved, link_)});
+        driver_.input(group::SetNetworks{link_layer_config(configuration_, link_)});
         return knet_.open(configuration_, command_line_,
                           {.listener = &driver_.link_listener(),
                            .intercept = std::bind_front(&RejoinAgent::intercept, &rejoin_)});
@@ -184,7 +184,6 @@ std::optional<Failure> Daemon::open_doors() {
         say(Severity::kInfo, "TOTEM", configured_link_text(network));
     }
     tell_of_peers({});
-    say(Severity::kNotice, "TOTEM", fast_exclusion_text(configuration_));
     return std::nullopt;
 }
 
@@ -238,7 +237,8 @@ void Daemon::on_notice(const group::Notice& notice) {
         rejoin_.follow_ring();
     }
     if (notice.kind == group::Notice::Kind::kConfigVersionTooOld) {
-        restart_ = !stopping_ && rejoin_.restart_helps(restarted_);
+        restart_ =
+            !stopping_ && rejoin_.restart_helps(!restarted_ && stack_.fencing_client().empty());
     }
     if (notice.kind == group::Notice::Kind::kQuorumGained) {
         id_watch_.on_quorum();

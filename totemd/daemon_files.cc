@@ -239,6 +239,12 @@ void Daemon::on_installed(const Installed& installed) {
     }
     if (!installed.needs_restart) {
         start_reload(0);
+    } else if (!stack_.fencing_client().empty()) {
+        say(Severity::kWarning, "CFG",
+            fmt::format("A part of the new corosync.conf needs a restart, which {0} would take for "
+                        "a failure. Stop {0} on this node, and then restart corosync",
+                        stack_.fencing_client()));
+        start_reload(0);
     } else if (!stopping_) {
         restart_ = true;
         stop(0);
@@ -301,7 +307,7 @@ void Daemon::tell_of_peers(const std::vector<config::ResolvedNode>& before) {
 
 void Daemon::use_links(const std::vector<config::ResolvedLink>& before) {
     const auto& links = configuration_.resolved.links;
-    driver_.input(group::SetNetworks{link_layer_config(configuration_.resolved, link_)});
+    driver_.input(group::SetNetworks{link_layer_config(configuration_, link_)});
     for (const config::ResolvedLink& old : before) {
         if (std::ranges::count(links, old.number, &config::ResolvedLink::number) == 0) {
             say(Severity::kNotice, "TOTEM",
@@ -335,9 +341,6 @@ void Daemon::apply(Reloaded fresh) {
     }
     const auto before = std::exchange(configuration_, std::move(fresh.configuration)).resolved;
     tell_of_peers(before.nodes);
-    if (before.timers.detection != configuration_.resolved.timers.detection) {
-        say(Severity::kNotice, "TOTEM", fast_exclusion_text(configuration_));
-    }
     log_.configure(configuration_.cluster.logging,
                    when_logs_are_open([this](const std::string& problem) {
                        if (!problem.empty()) {

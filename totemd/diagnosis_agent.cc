@@ -11,6 +11,7 @@
 #include "totem/host/boot.h"
 #include "totem/process/read_file.h"
 #include "totemd/driver.h"
+#include "totemd/report/timers_text.h"
 
 namespace totem::daemon {
 
@@ -72,7 +73,7 @@ void DiagnosisAgent::open(const std::string& state_directory) {
         parts_.log.write(
             process::Severity::kWarning, "MAIN",
             fmt::format("{} is unreadable, of a newer version or of another node. It is renamed to "
-                        "{}, and 'pvecm explain' starts with no records",
+                        "{}, and 'totemctl explain' starts with no records",
                         path_, RecordsStore::old_path(path_)));
     }
     for (const diagnosis::Event& event : records->events) {
@@ -113,8 +114,15 @@ diagnosis::Observation DiagnosisAgent::observe() const {
 void DiagnosisAgent::tick() {
     const std::chrono::milliseconds detection{parts_.configuration.resolved.timers.detection};
     const Duration token = parts_.configuration.resolved.ring.token;
-    recorder().on_tick(observe());
-    recorder_.configure({detection.count() == 0 ? token : Duration(detection), token});
+    const diagnosis::Observation seen = observe();
+    recorder().on_tick(seen);
+    const bool patient = detection.count() == 0 ||
+                         (!parts_.stack.fencing_client().empty() && !seen.contacts.fast_exclusion);
+    recorder_.configure({patient ? token : Duration(detection), token});
+    if (std::string timers = timers_text(parts_.configuration, parts_.stack); timers != timers_) {
+        timers_ = std::move(timers);
+        parts_.log.write(process::Severity::kNotice, "TOTEM", timers_);
+    }
     const RecordsStore::Status status = store_->status();
     const auto writing = status.writing_since;
     recorder_.on_write(
@@ -122,7 +130,7 @@ void DiagnosisAgent::tick() {
     recorder_.on_write("ring_id", ring_id_since_);
     if (std::exchange(logged_error_, status.error) != status.error && status.error != 0) {
         parts_.log.write(process::Severity::kWarning, "MAIN",
-                         fmt::format("Cannot write {}: {}. 'pvecm explain' will lack the newest "
+                         fmt::format("Cannot write {}: {}. 'totemctl explain' will lack the newest "
                                      "records after a restart",
                                      path_, std::generic_category().message(status.error)));
     }
@@ -320,6 +328,7 @@ void DiagnosisAgent::fill(group::CmapStore& stats, std::string_view about) {
             present.push_back(std::move(event));
         }
         stats.set_internal(diagnosis::kPresentKey, group::CmapValue::text(encode(present)));
+        stats.set_internal(diagnosis::kTimersKey, group::CmapValue::text(timers_));
         stats.set_internal(diagnosis::kRecordsKey, group::CmapValue::text(journal_.text()));
     } else if (diagnosis::kKeyPrefix.starts_with(about)) {
         stats.erase_prefix_internal(diagnosis::kKeyPrefix);

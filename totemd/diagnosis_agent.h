@@ -81,6 +81,7 @@ class DiagnosisAgent {
     std::optional<RecordsStore> store_;  // between start() and stop()
     std::uint64_t saved_ = 0;            // a revision of the journal
     int logged_error_ = 0;
+    std::string timers_;  // as last logged
     std::optional<Instant> ring_id_since_;
     diagnosis::Nodes last_joined_;  // in the last membership change, at last_change_
     Instant last_change_{};

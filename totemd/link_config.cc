@@ -71,8 +71,8 @@ std::vector<net::LinkConfig> link_configs(const config::ResolvedConfig& resolved
     return links;
 }
 
-link::Config link_layer_config(const config::ResolvedConfig& resolved,
-                               const net::Networks& networks) {
+link::Config link_layer_config(const Configuration& configuration, const net::Networks& networks) {
+    const config::ResolvedConfig& resolved = configuration.resolved;
     link::Config layer;
     layer.self = resolved.self;
     // libknet chooses among its links and fragments, so it counts as one network without an MTU.
@@ -83,21 +83,11 @@ link::Config link_layer_config(const config::ResolvedConfig& resolved,
     layer.multicast = resolved.transport == config::Transport::kUdp;
     layer.token = resolved.ring.token;
     layer.detection = std::chrono::milliseconds(resolved.timers.detection);
+    layer.detection_explicit = configuration.cluster.find("totem.fast_exclusion") != nullptr;
     layer.frame_max = resolved.ring.frame_data_max + 2 * kDataHeaderBytes;
     net::system_random().fill(std::as_writable_bytes(std::span(&layer.incarnation, 1)));
     layer.incarnation |= 1U;
     return layer;
-}
-
-std::string fast_exclusion_text(const Configuration& configuration) {
-    if (const std::uint32_t detection = configuration.resolved.timers.detection; detection != 0) {
-        return "Fast exclusion is on, with a detection time of " + std::to_string(detection) +
-               " ms. It applies while all members support it";
-    }
-    return configuration.cluster.find("totem.fast_exclusion") != nullptr
-               ? "Fast exclusion is off, as configured"
-               : "Fast exclusion is off because the file sets consensus, or a token_coefficient of "
-                 "650 or more. 'fast_exclusion: yes' switches it on";
 }
 
 std::vector<NodeId> node_ids(const config::ResolvedConfig& resolved) {

@@ -17,10 +17,8 @@ namespace totem::daemon {
 
 [[nodiscard]] std::vector<net::LinkConfig> link_configs(const config::ResolvedConfig& resolved);
 // `networks` has been opened from the same configuration, unless that is for knet.
-[[nodiscard]] link::Config link_layer_config(const config::ResolvedConfig& resolved,
+[[nodiscard]] link::Config link_layer_config(const Configuration& configuration,
                                              const net::Networks& networks);
-// For the log: whether the file has fast exclusion on, and if not, why.
-[[nodiscard]] std::string fast_exclusion_text(const Configuration& configuration);
 [[nodiscard]] std::vector<NodeId> node_ids(const config::ResolvedConfig& resolved);
 [[nodiscard]] process::Scheduling scheduling_of(const config::SystemConfig& system);
 

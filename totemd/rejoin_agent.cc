@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <chrono>
+#include <filesystem>
 #include <unistd.h>
 #include <utility>
 
@@ -122,8 +123,8 @@ void RejoinAgent::configure() {
     step({});
 }
 
-bool RejoinAgent::restart_helps(bool restarted_before) {
-    if (core_.answered() && !restarted_before) {
+bool RejoinAgent::restart_helps(bool may_restart) {
+    if (core_.answered() && may_restart) {
         return true;
     }
     parts_.log.write(process::Severity::kError, "CFG",
@@ -131,6 +132,12 @@ bool RejoinAgent::restart_helps(bool restarted_before) {
                      "version, run: " +
                          copy_command("NODE", parts_.command_line.config_path()));
     return false;
+}
+
+bool RejoinAgent::whole_stack_installed() {
+    std::error_code error;
+    const auto self = std::filesystem::read_symlink("/proc/self/exe", error);
+    return std::filesystem::exists(self.parent_path() / "cfsd", error);
 }
 
 void RejoinAgent::stop() {
@@ -263,7 +270,8 @@ void RejoinAgent::send(const rejoin::Outgoing& outgoing) {
 
 // Other hosts can provoke these lines.
 void RejoinAgent::report(const rejoin::Notice& notice) {
-    const LogLine line = rejoin_line(notice, core_.setup(), parts_.command_line.config_path());
+    const LogLine line =
+        rejoin_line(notice, core_.setup(), parts_.command_line.config_path(), has_pvecm_);
     const std::string text =
         line_limit_.line(std::chrono::steady_clock::now(), rejoin::digest_of(line.text), line.text);
     if (!text.empty()) {

@@ -62,7 +62,7 @@ class RejoinAgent {
     // The ring's own comparison of versions is stopping the daemon, because a member that runs
     // corosync or release 94bb336 has a newer file. Returns whether a restart can still fetch it;
     // if not, logs how to copy it.
-    [[nodiscard]] bool restart_helps(bool restarted_before);
+    [[nodiscard]] bool restart_helps(bool may_restart);
     // The daemon is leaving.
     void stop();
 
@@ -82,7 +82,10 @@ class RejoinAgent {
     void install(rejoin::Fetched file);
     void finish(const rejoin::Fetched& file, const Result<Installed, std::string>& outcome);
 
+    [[nodiscard]] static bool whole_stack_installed();
+
     Parts parts_;
+    const bool has_pvecm_ = whole_stack_installed();
     const OnInstalled on_installed_;
     const std::string record_path_;
     rejoin::Reconciler core_;

@@ -250,6 +250,7 @@ std::vector<std::string> sweep_setup(const Sweep& sweep, const Setup& setup) {
     links += setup.link.jitter ? ", " + duration_text(*setup.link.jitter) + " jitter" : "";
     links += setup.link.bandwidth ? ", " + bandwidth_text(*setup.link.bandwidth) : "";
     sentences.push_back(links + '.');
+    sentences.push_back(timers_sentence(last.cluster));
     sentences.push_back(load_sentence(last));
     sentences.push_back("Each row is " + duration_text(sweep.question.steady) +
                         " of that, then a node loses power. Messages/s is from a flood of 1 KiB.");

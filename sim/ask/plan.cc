@@ -168,7 +168,9 @@ report::Section recommendation_section(const Plan& plan) {
             " (--pause), and an idle ring may have held the token before that.",
         "Why fast exclusion: a silent node is then excluded after that token time, whatever the "
         "size "
-        "of the cluster. Without the line, a large token_coefficient would switch it off.",
+        "of the cluster. Without the line, a large token_coefficient would switch it off. Leave "
+        "the line out under Pacemaker, sbd or dlm: they cannot undo the loss of quorum that a "
+        "stall then causes.",
         "Why this coefficient, which is added for each node beyond two: the token goes round in " +
             duration_text(plan.rotation.time) + ". Two such rotations, with " +
             duration_text(kSchedulingAllowance) +

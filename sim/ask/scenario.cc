@@ -185,7 +185,7 @@ void judge_run(const Observation& seen, report::Answer& answer) {
 report::Answer run_answer(const Experiment& experiment, const Observation& seen) {
     report::Answer answer;
     answer.title = experiment.title;
-    answer.setup = setup_sentences(experiment);
+    answer.setup = setup_sentences(experiment, /*in_scenario=*/true);
     answer.setup.push_back(load_sentence(experiment));
     answer.sections = {events_section(experiment.cluster, seen), outages_section(experiment, seen)};
     const Service service = service_during(seen, {{}, seen.length});

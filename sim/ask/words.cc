@@ -193,7 +193,18 @@ std::string load_sentence(const Experiment& experiment) {
            (load.files ? "; a disk syncs in " + duration_text(experiment.hardware.disk) : "") + '.';
 }
 
-std::vector<std::string> setup_sentences(const Experiment& experiment) {
+std::string timers_sentence(const Cluster& cluster, bool in_scenario) {
+    if (cluster.timers().detection == 0) {
+        return std::string(
+                   "This assumes Totem's timers, as under Pacemaker, sbd or dlm; otherwise ") +
+               (in_scenario ? "set fast_exclusion = true in [totem]."
+                            : "use --fast-exclusion yes.");
+    }
+    return std::string("This assumes fast exclusion; for Pacemaker, sbd or dlm, ") +
+           (in_scenario ? "set fast_exclusion = false in [totem]." : "use --fast-exclusion no.");
+}
+
+std::vector<std::string> setup_sentences(const Experiment& experiment, bool in_scenario) {
     using std::chrono::milliseconds;
     const auto timers = experiment.cluster.timers();
     std::vector<std::string> sentences{
@@ -202,7 +213,8 @@ std::vector<std::string> setup_sentences(const Experiment& experiment) {
             duration_text(milliseconds{timers.consensus}) + "; fast exclusion " +
             (timers.detection == 0 ? "is off"
                                    : "after " + duration_text(milliseconds{timers.detection})) +
-            '.'};
+            '.',
+        timers_sentence(experiment.cluster, in_scenario)};
     std::erase(sentences, "");
     sentences.insert(sentences.end(), experiment.cluster.notes.begin(),
                      experiment.cluster.notes.end());

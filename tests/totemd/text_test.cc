@@ -211,7 +211,7 @@ TEST(NoticeText, contact) {
     for (int i = 0; i < 2; ++i) {  // monitoring counts this line
         EXPECT_EQ(text(TraceKind::kFailed, 3, silent),
                   "A processor failed, forming new configuration: no member has contact with node "
-                  "3. See 'pvecm explain'");
+                  "3. See 'totemctl explain'");
     }
     EXPECT_EQ(text(TraceKind::kRelayed, 3, 2),
               "No direct contact with node 3: relaying frames through node 2");

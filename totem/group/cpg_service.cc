@@ -7,6 +7,7 @@
 
 #include "totem/core/check.h"
 #include "totem/core/mutant.h"
+#include "totem/group/fencing_clients.h"
 
 namespace totem::group {
 
@@ -273,6 +274,9 @@ void CpgService::apply_joined(const Changes& changes, Outbox& out) {
     for (const auto& [name, joined] : changes) {
         for (const CpgAddress& address : joined) {
             table_.add(name, address.process);
+        }
+        if (const auto client = fencing_client_of(name)) {
+            out.client_fences(*client);
         }
         if (observer_ != nullptr) {
             observer_->on_group_change({name, table_.members(name), {}, joined}, out);

@@ -48,6 +48,9 @@ class GroupLayer {
     [[nodiscard]] std::optional<std::size_t> take_lease_ended() noexcept {
         return outbox_.take_lease_ended();
     }
+    [[nodiscard]] std::string_view fencing_client() const noexcept {
+        return outbox_.fencing_client();
+    }
     [[nodiscard]] bool keeps_quorum(std::span<const NodeId> members) const {
         return multiplexer_.keeps_quorum(members);
     }

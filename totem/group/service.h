@@ -13,6 +13,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "totem/core/effects.h"
@@ -139,6 +140,8 @@ class Outbox {
     // Quorum was given up until the next ring, because only so many members, this node included,
     // still support it with a grant.
     virtual void lease_ended(std::size_t /*supporters*/) {}
+    // A client that fences has joined its process group, on any member. `name` is a literal.
+    virtual void client_fences(std::string_view /*name*/) {}
 };
 
 // Whether a service's turn in a synchronisation is finished.

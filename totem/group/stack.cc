@@ -8,6 +8,7 @@
 
 #include "totem/core/mutant.h"
 #include "totem/group/capabilities.h"
+#include "totem/group/fencing_clients.h"
 #include "totem/group/group_layer.h"
 #include "totem/group/state_hash.h"
 #include "totem/link/layer.h"
@@ -53,7 +54,8 @@ struct Stack::Parts final : link::QuorumTest {
 
 void Stack::Parts::set_networks(Instant now, const link::Config& config, StackEffects& out) {
     if (link) {
-        link->reconfigure(now, config, link_effects);
+        link->reconfigure(now, layer.fencing_client().empty() ? config : under_fencing(config),
+                          link_effects);
         take_link_effects(now, out);
     } else {
         link.emplace(now, config, *pool, *this);
@@ -251,6 +253,9 @@ void Stack::step(Instant now, const StackInput& input, StackEffects& out) {
     } else if (const auto* networks = std::get_if<SetNetworks>(&input)) {
         parts_->set_networks(now, networks->config, out);
     }
+    if (parts_->link && parts_->link->config().may_withdraw && !layer.fencing_client().empty()) {
+        parts_->set_networks(now, parts_->link->config(), out);
+    }
     parts_->follow_leases(now, out);
     parts_->announce_backlog(now, out);
     out.ring.wake_at = earlier(parts_->ring_wake, layer.wake_at());
@@ -285,6 +290,8 @@ std::vector<link::PathStatus> Stack::paths() const {
 link::Contacts Stack::contacts() const {
     return parts_->link ? parts_->link->contacts() : link::Contacts{};
 }
+
+std::string_view Stack::fencing_client() const noexcept { return parts_->layer.fencing_client(); }
 
 std::uint64_t Stack::state_hash() const {
     StateHash hash;

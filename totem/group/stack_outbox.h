@@ -47,6 +47,10 @@ class StackOutbox final : public Outbox {
     void notice(Notice notice) override;
     void request_host(HostRequest request) override;
     void wake_at(ServiceId service, Instant when) override;
+    void client_fences(std::string_view name) override {
+        fencing_client_ = fencing_client_.empty() ? name : fencing_client_;
+    }
+    [[nodiscard]] std::string_view fencing_client() const noexcept { return fencing_client_; }
     void lease_ended(std::size_t supporters) override { lease_ended_ = supporters; }
 
     // What lease_ended() was told since the last call.
@@ -77,6 +81,7 @@ class StackOutbox final : public Outbox {
     Instant now_{};
     Lane lane_ = Lane::kNormal;
     std::uint64_t features_ = 0;
+    std::string_view fencing_client_;
     std::optional<std::size_t> lease_ended_;
     ServiceTraffic traffic_;
     std::vector<ServiceWake> wakes_;  // one per service at most

@@ -33,8 +33,10 @@ struct Config {
     std::chrono::milliseconds token{3000};  // the ring's token timeout
     // Fast exclusion: `token` as the file has it, without the share per node. 0: off.
     std::chrono::milliseconds detection{0};
-    std::size_t frame_max = 1472;  // the largest data frame that the ring sends
-    bool probes_mtu = true;        // false where the transport fragments by itself
+    bool detection_explicit = false;  // the file asks for it, so it stays under clients that fence
+    bool may_withdraw = true;         // from the ring (probation.h)
+    std::size_t frame_max = 1472;     // the largest data frame that the ring sends
+    bool probes_mtu = true;           // false where the transport fragments by itself
     // Random and not 0. Tells this run of the node from its earlier ones; it cannot be
     // reconfigured.
     std::uint64_t incarnation = 1;

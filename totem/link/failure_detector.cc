@@ -45,7 +45,7 @@ bool FailureDetector::in_force(std::span<const NodeId> members) const {
 void FailureDetector::review(Instant now, std::span<const NodeId> members, Decisions& out) {
     review_at_.reset();
     const bool on = in_force(members);
-    probation_.review(now, on, out.traces);
+    probation_.review(now, on && settings_->config.may_withdraw, out.traces);
     table_->announce(probation_.withdrawal(), on && steady());
     Findings findings;
     for (const Contact& contact : table_->contacts()) {
@@ -104,7 +104,8 @@ void FailureDetector::decide(Instant now, Findings findings, Decisions& out) {
         // It may be a stall, so Totem's timers decide. After one, contacts return one by one.
         excused_until_ = std::max(excused_until_, now + settings_->timing.contact / 2);
     } else if (findings.overdue) {
-        if (findings.in_contact == 0 && findings.silent.size() > 1) {
+        if (findings.in_contact == 0 && findings.silent.size() > 1 &&
+            settings_->config.may_withdraw) {
             probation_.on_isolated(now, out.traces);
         }
         out.for_ring.emplace_back(Exclude{std::move(findings.silent), FailCause::kSilent});

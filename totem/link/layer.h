@@ -64,6 +64,7 @@ class Layer {
     // Whether quorum was given up for lack of grants, so that only a new ring brings it back.
     void set_needs_ring(bool needs) noexcept { detector_.set_needs_ring(needs); }
 
+    [[nodiscard]] const Config& config() const noexcept { return settings_.config; }
     [[nodiscard]] bool any_interface_up() const;
     // Ascending by peer, then by network.
     [[nodiscard]] std::vector<PathStatus> paths() const;

@@ -28,6 +28,11 @@ std::string records_note(const Snapshot& snapshot) {
     return {};
 }
 
+std::string timers_note(const Snapshot& snapshot) {
+    const auto found = snapshot.ring.keys.find(std::string(diagnosis::kTimersKey));
+    return found == snapshot.ring.keys.end() ? "" : found->second + '.';
+}
+
 // A large cluster has a sighting by every node; --json has them all.
 std::string finding_text(const Sentences& say, const diagnosis::Finding& finding, Tense tense) {
     constexpr std::size_t kEvidenceMax = 6;
@@ -159,8 +164,8 @@ std::string files_sentence(const FilesStatus& files) {
 std::string explanation_text(const Snapshot& snapshot, std::size_t count) {
     const Sentences say(snapshot);
     std::string text;
-    for (const std::string& line :
-         {say.quorum(), files_sentence(snapshot.files), records_note(snapshot)}) {
+    for (const std::string& line : {say.quorum(), files_sentence(snapshot.files),
+                                    timers_note(snapshot), records_note(snapshot)}) {
         text += line.empty() ? "" : line + '\n';
     }
     text += snapshot.health.problems.empty() ? "No problem is known now.\n" : "";
@@ -192,6 +197,7 @@ std::string explanation_json(const Snapshot& snapshot, std::size_t count) {
                                 {"quorate", snapshot.facts.votes.quorate},
                                 {"text", Sentences(snapshot).quorum()},
                                 {"note", records_note(snapshot)},
+                                {"timers", timers_note(snapshot)},
                                 {"members", nodes_json(snapshot, snapshot.facts.members())},
                                 {"missing", nodes_json(snapshot, snapshot.facts.missing())}};
     json.update(health_json(snapshot));

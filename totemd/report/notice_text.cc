@@ -96,7 +96,7 @@ LogLine failed_line(const Trace& trace, const RingConfig& config) {
     if (static_cast<FailCause>(trace.a) == FailCause::kSilent) {
         return {Severity::kNotice, "TOTEM",
                 fmt::format("A processor failed, forming new configuration: no member has contact "
-                            "with node {}. See 'pvecm explain'",
+                            "with node {}. See 'totemctl explain'",
                             raw(trace.peer))};
     }
     if (static_cast<FailCause>(trace.a) != FailCause::kNoConsensus) {
@@ -287,7 +287,7 @@ std::vector<LogLine> to_lines(const Notice& notice) {
             return {{Severity::kWarning, "QUORUM",
                      "This node gives up quorum, since the others may have formed a ring without "
                      "it: it has lost contact with them, or cannot write its ring id file. See "
-                     "'pvecm explain'"}};
+                     "'totemctl explain'"}};
         case Notice::Kind::kVotesBound:
         case Notice::Kind::kWaitingForAll:
         case Notice::Kind::kWaitForAllCleared:

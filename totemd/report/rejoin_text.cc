@@ -16,14 +16,21 @@ std::string listing_text(rejoin::Listing listing, NodeId node) {
                        listing == rejoin::Listing::kOtherName ? "name" : "address");
 }
 
-std::string removed_text(const rejoin::Notice& notice, NodeId self, const std::string& path) {
+std::string leave_command(bool has_pvecm) {
+    return has_pvecm ? "pvecm leave" : "systemctl disable --now corosync";
+}
+
+std::string removed_text(const rejoin::Notice& notice, NodeId self, const std::string& path,
+                         bool has_pvecm) {
     std::string text = fmt::format(
         "This node was removed from the cluster: corosync.conf version {} on node {} ({}) {}. It "
-        "stays out of the ring, and has no vote there. Run 'pvecm leave' here, and then 'pvecm add "
-        "{}' "
-        "if it is to join again",
+        "stays out of the ring, and has no vote there. Run '{}' here",
         notice.version, raw(notice.node), notice.endpoint.address.to_string(),
-        listing_text(notice.listing, self), notice.endpoint.address.to_string());
+        listing_text(notice.listing, self), leave_command(has_pvecm));
+    if (has_pvecm) {
+        text += ", and then 'pvecm add " + notice.endpoint.address.to_string() +
+                "' if it is to join again";
+    }
     if (notice.listing != rejoin::Listing::kAbsent) {
         text += ". If that entry means this machine, run instead: " +
                 copy_command(notice.endpoint.address.to_string(), path);
@@ -42,7 +49,7 @@ std::string copy_command(const std::string& host, const std::string& path) {
 namespace {
 
 std::string remedy_text(const rejoin::Notice& notice, const rejoin::Setup& setup,
-                        const std::string& path) {
+                        const std::string& path, bool has_pvecm) {
     const rejoin::Remedy& remedy = notice.remedy;
     const bool keeps_own = remedy.from == setup.self;
     const auto& own = setup.find(setup.self)->endpoints;
@@ -51,7 +58,8 @@ std::string remedy_text(const rejoin::Notice& notice, const rejoin::Setup& setup
     const std::string start = fmt::format(
         "To keep the file of node {}, run on node {}: ", raw(remedy.from), raw(remedy.on));
     if (remedy.action != rejoin::Remedy::Action::kApply) {
-        return start + (remedy.action == rejoin::Remedy::Action::kCopy ? copy : "pvecm leave");
+        return start +
+               (remedy.action == rejoin::Remedy::Action::kCopy ? copy : leave_command(has_pvecm));
     }
     return fmt::format(
         "{}pvecm config apply {} (or, if /etc/pve is read-only there, on node {}: {})", start, path,
@@ -61,7 +69,7 @@ std::string remedy_text(const rejoin::Notice& notice, const rejoin::Setup& setup
 }  // namespace
 
 LogLine rejoin_line(const rejoin::Notice& notice, const rejoin::Setup& setup,
-                    const std::string& path) {
+                    const std::string& path, bool has_pvecm) {
     using Kind = rejoin::Notice::Kind;
     using process::Severity;
     const std::string address = notice.endpoint.address.to_string();
@@ -77,7 +85,7 @@ LogLine rejoin_line(const rejoin::Notice& notice, const rejoin::Setup& setup,
     const auto differs = [&](Severity severity, std::string_view effect) {
         return LogLine{severity, "CFG",
                        fmt::format("corosync.conf differs: {}. {}. {}", versions, effect,
-                                   remedy_text(notice, setup, path))};
+                                   remedy_text(notice, setup, path, has_pvecm))};
     };
     switch (notice.kind) {
         case Kind::kFetching:
@@ -98,7 +106,7 @@ LogLine rejoin_line(const rejoin::Notice& notice, const rejoin::Setup& setup,
         case Kind::kDiffers:
             return differs(Severity::kWarning, "Both stay in the ring");
         case Kind::kRemoved:
-            return {Severity::kError, "CFG", removed_text(notice, setup.self, path)};
+            return {Severity::kError, "CFG", removed_text(notice, setup.self, path, has_pvecm)};
         case Kind::kSent:
             return {Severity::kNotice, "CFG",
                     fmt::format("Sent corosync.conf version {} to node {} ({})", setup.version,
@@ -108,10 +116,10 @@ LogLine rejoin_line(const rejoin::Notice& notice, const rejoin::Setup& setup,
     }
     return {Severity::kWarning, "CFG",
             fmt::format("{} runs as node {} with corosync.conf version {}, but version {} {}. It "
-                        "gets no vote and no configuration. If it was removed, run 'pvecm leave' "
+                        "gets no vote and no configuration. If it was removed, run '{}' "
                         "there",
                         address, raw(notice.node), notice.version, setup.version,
-                        listing_text(notice.listing, notice.node))};
+                        listing_text(notice.listing, notice.node), leave_command(has_pvecm))};
 }
 
 }  // namespace totem::daemon
