@@ -171,6 +171,23 @@ TEST_F(ExpectedVotes, AReloadEndsWhatAnOldFileMadeAllExpect) {
     EXPECT_EQ(numbers(node), (Numbers{true, 3, 3, 2, 2}));
 }
 
+TEST_F(ExpectedVotes, AReloadThatLowersEveryNodesVotesLowersThemToo) {
+    for (int order = 0; order < 20; ++order) {
+        for (const std::uint32_t node : {1U, 2U, 3U}) {
+            cluster.start({.self = NodeId{node}, .votes = 3, .expected_votes = 9});
+        }
+        ASSERT_TRUE(cluster.quorate({1, 2, 3}));
+        for (const std::uint32_t node : {1U, 2U, 3U}) {
+            cluster.at(node).votes.reconfigure({.self = NodeId{node}, .expected_votes = 3},
+                                               cluster.at(node).out);
+        }
+        cluster.settle(ids({1, 2, 3}));
+        for (const std::uint32_t node : {1U, 2U, 3U}) {
+            EXPECT_EQ(numbers(cluster.at(node)), (Numbers{true, 3, 3, 3, 2}));
+        }
+    }
+}
+
 TEST_F(ExpectedVotes, AnOverrideOutlivesAReloadThatLeavesTheVotesAlone) {
     cluster.start_all(3);
     cluster.form(ids({1}));

@@ -316,7 +316,9 @@ void VoteQuorum::apply_deferred(Outbox& out) {
 // ---- sending ------------------------------------------------------------------------------------
 
 Nodeinfo VoteQuorum::own_record() const {
-    Nodeinfo record{ballot_.options().self, own_votes_, ballot_.self().expected_votes, 0};
+    const bool reloaded = pending_.any_from(Origin::kReload);  // and that command arrives first
+    Nodeinfo record{ballot_.options().self, own_votes_,
+                    reloaded ? ballot_.expected_by_file() : ballot_.self().expected_votes, 0};
     record.flags |= ballot_.quorate() || ballot_.suspended() ? kFlagQuorate : 0;
     record.flags |= ballot_.waiting_for_all() ? kFlagWaitingForAll : 0;
     record.flags |= rings_ <= 1 ? kFlagFirst : 0;
@@ -380,6 +382,8 @@ void VoteQuorum::send_due(Outbox& out) {
     if (settled && (!expected_first || send_expected()) && record_due_ &&
         multicast_own_record(out)) {
         record_due_ = false;
+        // Until this record arrives, the old votes raise the expected ones again.
+        expected_due_ = expected_due_ || own_votes_ < ballot_.self().votes;
     }
     if (settled && device_due_ && !record_due_ && multicast_device_record(out)) {
         device_due_ = false;
@@ -400,12 +404,9 @@ void VoteQuorum::plan_wake(Outbox& out) const {
     std::optional<Instant> next = window_ends_;
     const bool due = record_due_ || device_due_ || unregistered_due_ || expected_due_;
     if (due && phase_ == Phase::kSettled) {
-        const Instant retry = out.now() + kRetry;
-        next = std::min(next.value_or(retry), retry);
+        next = totem::earlier(next, out.now() + kRetry);
     }
-    if (const auto silence = device_.deadline()) {
-        next = std::min(next.value_or(*silence), *silence);
-    }
+    next = totem::earlier(next, device_.deadline());
     if (next) {
         out.wake_at(id(), *next);
     }
@@ -470,10 +471,7 @@ void VoteQuorum::reconfigure(const Options& options, Outbox& out) {
 std::uint64_t VoteQuorum::state_hash() const {
     StateHash hasher;
     ballot_.hash(hasher);
-    hasher.add(static_cast<std::uint64_t>(phase_)).add(ring_).add(members_.size());
-    for (const NodeId node : members_) {
-        hasher.add(node);
-    }
+    hasher.add(static_cast<std::uint64_t>(phase_)).add(ring_).add(std::span(members_));
     for (const Records* records : {&records_, &device_records_}) {
         hasher.add(records->size());
         for (const auto& [sender, record] : *records) {
