@@ -7,6 +7,7 @@ namespace sim {
 
 void Quorum::on(const Started& event) {
     nodes_[event.where.node] = {};
+    in_majority_ &= ~mask_of(event.where.node);
     cancelled_ &= ~mask_of(event.where.node);
     device_votes_for_ &= ~mask_of(event.where.node);
 }
@@ -23,9 +24,15 @@ void Quorum::on(const QuorumInput& event) {
 
 void Quorum::on(const QuorumView& event) {
     const QuorumView before = std::exchange(nodes_[event.where.node], event);
+    const std::uint32_t node = event.where.node;
+    if (!event.synchronising &&
+        share(node, votes_.at_most(node, event.members), event.expected) == Share::kTooFew) {
+        in_majority_ &= ~mask_of(node);
+    }
     if (event.keeps_votes()) {
         check_quorate(event, before);
         check_waiting(event, before);
+        in_majority_ |= mask_of(node);
     } else if (before.keeps_votes() && !cancelled_in_.contains(before.node_ring) &&
                !cancelled_in_.contains(event.node_ring)) {
         cancelled_ &= ~mask_of(event.where.node);
@@ -45,7 +52,12 @@ Quorum::Share Quorum::share(std::uint32_t node, std::uint32_t node_votes,
 
 bool Quorum::may_gain(const QuorumView& view) const {
     const std::uint32_t node = view.where.node;
-    return !waits_for_all(options_) || (view.members & cancelled_) != 0 ||
+    const ClusterConfig& config = votes_.of(node);
+    const bool plain = !either_of_two(options_, config) && !breaks_ties(options_, config) &&
+                       config.device_votes == 0 && options_.quorum.downscale_to == 0 &&
+                       options_.quorum.last_man_standing.count() == 0;
+    return !waits_for_all(options_) || (plain && (in_majority_ & mask_of(node)) != 0) ||
+           (view.members & cancelled_) != 0 ||
            votes_.at_most(node, view.members) + votes_.of(node).device_votes >= view.expected ||
            quorate_in_.contains(view.node_ring);
 }

@@ -48,6 +48,7 @@ class Quorum : public Checker {
     std::set<RingId> quorate_in_;    // rings that had a quorate member
     std::set<RingId> cancelled_in_;  // rings in which wait_for_all was cancelled
     NodeMask cancelled_ = 0;         // nodes that may have stopped waiting by a cancellation
+    NodeMask in_majority_ = 0;  // were quorate, and in no settled ring with too few votes since
     NodeMask device_votes_for_ = 0;
 };
 

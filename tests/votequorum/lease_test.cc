@@ -244,6 +244,19 @@ TEST(Lease, ASuspendedQuorumEndsWhenTheMembersPart) {
     EXPECT_EQ(cluster.view(1).members, ids({1, 2}));
 }
 
+TEST(Lease, ANodeThatWakesIntoAMajorityDoesNotWaitForAll) {
+    Cluster cluster(3, {.wait_for_all = true});
+    cluster.start_all();
+    cluster.kill(3);
+    ASSERT_TRUE(cluster.becomes_quorate({1, 2}, kGrant + kToForm));
+    cluster.kill(2);
+    cluster.run_for(20s);
+    ASSERT_EQ(cluster.view(1).members, ids({1}));
+    cluster.member(2).alive = true;
+    cluster.step(2, totem::group::ClientClosed{});
+    EXPECT_TRUE(cluster.becomes_quorate({1, 2}, 2 * kGrant));
+}
+
 TEST(Lease, GrantsTravelThroughRelays) {
     Cluster cluster(5);
     cluster.start_all();

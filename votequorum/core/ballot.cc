@@ -307,8 +307,12 @@ Ballot::Verdict Ballot::decide(Gain gain) {
         expect_of_members(clamped(now.highest_expected));  // now it is what quorate nodes say
     }
     if (quorate_ && !quorate) {
-        waiting_ = options_.waits_for_all();
+        wait_due_ = true;
         expect_everybody();
+    }
+    // A node that wakes from a pause is alone only in its transitional configuration.
+    if ((gain == Gain::kAllowed || !options_.plain_majority()) && std::exchange(wait_due_, false)) {
+        waiting_ = !quorate && options_.waits_for_all();
     }
     if (!quorate && former_) {
         former_->on_quorum_lost();
@@ -473,6 +477,7 @@ void Ballot::hash(totem::group::StateHash& hasher) const {
     hasher.add(std::uint64_t{device_flags_});
     hasher.add(device_votes_).add(threshold_).add(quorate_ ? 1U : 0U).add(waiting_ ? 1U : 0U);
     hasher.add(allow_decrease_ ? 1U : 0U).add(heard_quorate_ ? 1U : 0U).add(suspended_ ? 1U : 0U);
+    hasher.add(wait_due_ && options_.waits_for_all() ? 1U : 0U);
     hasher.add(static_cast<std::uint64_t>(options_.tie_breaker.kind));
     hasher.add(options_.last_man_standing ? 1U : 0U).add(options_.allow_downscale ? 1U : 0U);
     hasher.add(std::span(options_.tie_breaker.list)).add(std::span(quorate_members_));

@@ -170,6 +170,7 @@ class Ballot {
     std::vector<totem::NodeId> deciders_;
     Votes assumed_votes_ = 0;  // of such a ring, until the next decide()
     bool waiting_ = false;
+    bool wait_due_ = false;  // waiting_, unless the next settled ring has quorum
     std::optional<FormerVotes> former_;
     bool held_back_ = false;       // only `former_` stands between this node and quorum
     bool allow_decrease_ = false;  // the threshold may fall at the next decide()

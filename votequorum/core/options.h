@@ -40,6 +40,11 @@ struct Options {
     std::optional<DeviceOptions> device{};
 
     [[nodiscard]] bool waits_for_all() const { return wait_for_all.value_or(two_node); }
+    // Quorum always takes a majority of all nodes' votes.
+    [[nodiscard]] bool plain_majority() const {
+        return !either_of_two() && !tie_breaker.on() && !last_man_standing && !allow_downscale &&
+               !device;
+    }
     // Whether two_node can apply. Not in a larger cluster that has come down to two votes, and not
     // beside a tie-breaker: a node decides then, not who fences first.
     [[nodiscard]] bool either_of_two() const {
