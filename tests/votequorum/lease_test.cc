@@ -237,7 +237,7 @@ TEST(Lease, ASuspendedQuorumEndsWhenTheMembersPart) {
     cluster.start_all();
     cluster.kill(3);
     ASSERT_TRUE(cluster.becomes_quorate({1, 2}, kGrant + kToForm));
-    cluster.isolate(2);
+    cluster.drops = [](std::uint32_t from, std::uint32_t to) { return from != to; };
     cluster.run_for(20s);
     cluster.drops = {};
     EXPECT_FALSE(cluster.becomes_quorate({1, 2}, 20s));

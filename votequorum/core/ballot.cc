@@ -78,6 +78,9 @@ void Ballot::keep_only(std::span<const NodeId> nodes) {
         expect_everybody();
     }
     heard_quorate_ = false;
+    if (!nodes.empty() && std::exchange(wait_due_, false)) {
+        waiting_ = options_.waits_for_all();  // a second change, and still no quorum
+    }
     for (auto& [node, voter] : voters_) {
         if (node != options_.self && !std::ranges::binary_search(nodes, node)) {
             voter.state = VoterState::kDead;
