@@ -84,6 +84,14 @@ class Multicast(PatienceTest):
         self.assert_no_change(lambda: None, 3)
         self.assertEqual(self.lab.log(1), before)
 
+    @long_only
+    def test_a_node_without_it_does_not_disturb_a_ring_of_corosync(self):
+        self.begin([harness.PEERS, harness.PEERS, harness.OURS], transport="udp")
+        moment = timeline.filter_frames(self.lab, "; ".join(DROP_MULTICAST % (way + "ifname port3") for way in "io"))
+        self.lab.kill(3)
+        timeline.quorate_ring(self.lab, [1, 2], moment, 30)
+        self.assert_no_change(lambda: self.lab.start(3), 6, nodes=[1, 2])
+
 
 class Fencing(PatienceTest):
     def join(self, node, group):

@@ -42,7 +42,8 @@ bool FailureDetector::in_force(std::span<const NodeId> members) const {
            });
 }
 
-void FailureDetector::review(Instant now, std::span<const NodeId> members, Decisions& out) {
+void FailureDetector::review(Instant now, std::span<const NodeId> members, bool leased,
+                             Decisions& out) {
     review_at_.reset();
     const bool on = in_force(members);
     probation_.review(now, on && settings_->config.may_withdraw, out.traces);
@@ -54,6 +55,11 @@ void FailureDetector::review(Instant now, std::span<const NodeId> members, Decis
         } else if (contact.node != settings_->config.self) {
             ++findings.in_contact;
         }
+    }
+    if (leased && stranded_without(findings.silent)) {
+        // It may be a stall, so Totem's timers decide. After one, contacts return one by one.
+        excused_until_ = std::max(excused_until_, now + settings_->timing.contact / 2);
+        findings.overdue = false;
     }
     decide(now, std::move(findings), out);
 }
@@ -100,10 +106,7 @@ void FailureDetector::decide(Instant now, Findings findings, Decisions& out) {
         needs_ring_ = false;
         out.for_ring.emplace_back(ForceGather{GatherReason::kQuorumLapsed});
     }
-    if (stranded_without(findings.silent)) {
-        // It may be a stall, so Totem's timers decide. After one, contacts return one by one.
-        excused_until_ = std::max(excused_until_, now + settings_->timing.contact / 2);
-    } else if (findings.overdue) {
+    if (findings.overdue) {
         if (findings.in_contact == 0 && findings.silent.size() > 1 &&
             settings_->config.may_withdraw) {
             probation_.on_isolated(now, out.traces);

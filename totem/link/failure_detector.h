@@ -49,8 +49,9 @@ class FailureDetector {
     void on_new_settings(Instant now);
     void on_own_pause(Instant now, Duration length);
 
-    // In each round, and at deadline(). `members` are those of the ring.
-    void review(Instant now, std::span<const NodeId> members, Decisions& out);
+    // In each round, and at deadline(). `members` are those of the ring. `leased`: a lease ends
+    // this node's quorum in time, whenever it excludes the others.
+    void review(Instant now, std::span<const NodeId> members, bool leased, Decisions& out);
     [[nodiscard]] std::optional<Instant> deadline() const noexcept { return review_at_; }
 
     // Fast exclusion is on at all of `members`, with the same node list and timers.

@@ -142,7 +142,7 @@ struct Beacon {
 // is a hold_cancel for a ring that cannot exist, which they drop silently.
 struct PlainBeacon {
     NodeId from = kNoNode;
-    std::uint64_t round = 0;
+    std::uint64_t round = 0;  // 0: a unicast that asks for a heartbeat
 };
 
 // Padded to its size, to test the path's MTU.

@@ -132,8 +132,9 @@ void Layer::send(Instant now, const Datagram& datagram, Effects& out) {
     }
 }
 
-// On one network, heartbeats begin with a marked frame. Multicast may not bring it.
-void Layer::greet_silent_peers(Datagram datagram, Effects& out) {
+// On one network, heartbeats begin with a marked frame. Multicast may not bring it. A unicast
+// copy would draw a corosync into gathers that cannot succeed, so a beacon of round 0 goes instead.
+void Layer::greet_silent_peers(const Datagram& datagram, Effects& out) {
     if (!settings_.config.multicast || settings_.config.redundant()) {
         return;
     }
@@ -144,8 +145,9 @@ void Layer::greet_silent_peers(Datagram datagram, Effects& out) {
     }
     for (const Peer& peer : peers_) {
         if (!monitors(peer) && !std::ranges::binary_search(members_, peer.node())) {
-            datagram.to = peer.node();
-            router_.send_control(datagram, out.datagrams);
+            const PlainBeacon greeting{settings_.config.self, 0};
+            router_.send_control({.to = peer.node(), .body = encode(*pool_, greeting)},
+                                 out.datagrams);
         }
     }
 }
@@ -188,20 +190,25 @@ void Layer::receive(Instant now, const Received& received, Effects& out) {
     if (const auto type = peek_link_type(received.frame.bytes())) {
         receive_link_frame(now, *type, received, out);
     } else if (const auto beacon = decode_plain_beacon(received.frame.bytes())) {
-        receive_beacon(now, *beacon, received);
+        receive_beacon(now, *beacon, received, out);
     } else {
         receive_ring_frame(now, received, out);
     }
 }
 
-void Layer::receive_beacon(Instant now, const PlainBeacon& beacon, const Received& received) {
+void Layer::receive_beacon(Instant now, const PlainBeacon& beacon, const Received& received,
+                           Effects& out) {
     Peer* peer = find_peer(beacon.from);
     const auto network = settings_.config.index_of(received.link);
     if (peer == nullptr || !network ||
         (received.source != kNoNode && received.source != beacon.from)) {
         return;
     }
-    peer->on_beacon(now, *network, beacon);
+    if (beacon.round != 0) {
+        peer->on_beacon(now, *network, beacon);
+    } else if (!monitors(*peer)) {
+        prober_.send_reports(now, *peer, out.datagrams);
+    }
 }
 
 // What does not decode goes to the ring, which refuses and reports it.
@@ -373,7 +380,7 @@ void Layer::wake(Instant now, Effects& out) {
         table_.tick(now, out.decisions.traces);
         admission_.release(now, out.frames);
     }
-    detector_.review(now, members_, out.decisions);
+    detector_.review(now, members_, leases_.in_force(), out.decisions);
     if (round) {
         prober_.begin_round(now, out.datagrams);
         leases_.tick(now, out.datagrams);

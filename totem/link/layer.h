@@ -76,8 +76,9 @@ class Layer {
     [[nodiscard]] bool withdrawn() const { return detector_.withdrawal() != Withdrawal::kNone; }
     void follow_membership(Instant now, FrameType type, Bytes frame, Effects& out);
     void send_data(const Datagram& datagram, Effects& out);
-    void greet_silent_peers(Datagram datagram, Effects& out);
-    void receive_beacon(Instant now, const PlainBeacon& beacon, const Received& received);
+    void greet_silent_peers(const Datagram& datagram, Effects& out);
+    void receive_beacon(Instant now, const PlainBeacon& beacon, const Received& received,
+                        Effects& out);
     void receive_ring_frame(Instant now, const Received& received, Effects& out);
     void on_introduction(Instant now, const Introduction& introduction, Effects& out);
     void receive_link_frame(Instant now, LinkFrameType type, const Received& received,

@@ -49,6 +49,8 @@ class Leases {
     [[nodiscard]] std::optional<LeaseReport> report(Instant now, NodeId node);
 
     [[nodiscard]] bool enabled() const noexcept { return settings_->config.detection.count() != 0; }
+    // This node and all listed members use leases.
+    [[nodiscard]] bool in_force() const;
     // Whether take_grants() has news: a grant was renewed or has ended.
     [[nodiscard]] bool changed(Instant now) const noexcept { return changed_ || now >= next_end_; }
     // One for each other listed member, ended or not. Empty in a ring that does not use leases.
@@ -90,8 +92,6 @@ class Leases {
     };
 
     [[nodiscard]] Entry* find(NodeId node);
-    // This node and all listed members use leases.
-    [[nodiscard]] bool in_force() const;
     [[nodiscard]] bool ends_soon(Instant now, const Entry& entry) const;
     // True: it has become a member, or has ceased to be one.
     bool follow_ring(Entry& entry) const;
