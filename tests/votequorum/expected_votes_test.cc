@@ -188,6 +188,20 @@ TEST_F(ExpectedVotes, AReloadThatLowersEveryNodesVotesLowersThemToo) {
     }
 }
 
+TEST_F(ExpectedVotes, AReloadThatLowersVotesKeepsQuorumWhileANodeIsOff) {
+    cluster.start({.self = NodeId{1}, .votes = 3, .expected_votes = 5});
+    cluster.start({.self = NodeId{2}, .expected_votes = 5});
+    ASSERT_TRUE(cluster.quorate({1, 2}));
+    const auto reports = cluster.at(2).views.size();
+    for (const std::uint32_t node : {1U, 2U}) {
+        cluster.at(node).votes.reconfigure({.self = NodeId{node}, .expected_votes = 3},
+                                           cluster.at(node).out);
+    }
+    cluster.settle(ids({1, 2}));
+    EXPECT_EQ(numbers(cluster.at(2)), (Numbers{true, 3, 3, 2, 2}));
+    EXPECT_EQ(cluster.at(2).views.size(), reports);
+}
+
 TEST_F(ExpectedVotes, AnOverrideOutlivesAReloadThatLeavesTheVotesAlone) {
     cluster.start_all(3);
     cluster.form(ids({1}));

@@ -145,6 +145,12 @@ void Ballot::assume_completed(std::span<const NodeId> members, const Records& re
 }
 
 void Ballot::learn(Nodeinfo record) {
+    // A reload has lowered both. The new votes against the old sum could cost quorum.
+    if (const auto at = voters_.find(record.node);
+        at != voters_.end() && (record.flags & kFlagQuorate) != 0 && listed(record.node) &&
+        record.votes < at->second.votes && record.expected_votes < at->second.expected_votes) {
+        set_expected(record.expected_votes);
+    }
     // It was queued before the command was delivered, and would raise the threshold for good.
     if (const auto at = voters_.find(record.node);
         at != voters_.end() && (record.flags & kFlagQuorate) != 0 &&
