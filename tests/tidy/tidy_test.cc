@@ -41,7 +41,7 @@ const std::vector<Room>& rooms() {
         {"totem/group", {"totem/core", "totem/link"}, true},
         {"health", {"totem/core", "totem/link", "totem/group"}, true},
         {"votequorum/core", {"totem/core", "totem/group"}, true},
-        {"totem/client", {"totem/core", "totem/group", "totem/api", "votequorum/api"}, true},
+        {"totem/client", {"totem/core", "totem/group", "totem/api"}, true},
         {"totem/api", {"totem/core", "totem/link", "totem/group"}, true},
         {"votequorum/api", {"totem/core", "totem/group", "votequorum/core", "totem/api"}, true},
         {"totem/host", {"totem/config"}},
