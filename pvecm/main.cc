@@ -13,6 +13,7 @@
 #include "pvecm/remote/login.h"
 #include "pvecm/system/system_daemons.h"
 #include "pvecm/system_host.h"
+#include "totemctl/health/ring_query.h"
 
 // NOLINTNEXTLINE(bugprone-exception-escape): only of lack of memory
 int main(int argc, char** argv) {
@@ -41,5 +42,5 @@ int main(int argc, char** argv) {
     context.proxmox_pvecm = pvecm::Proxmox::find_program();
     const int status = pvecm::run_program(context, words);
     std::cout.flush();
-    return std::cout ? status : pvecm::kFailed;
+    return totemctl::health::finish_program(std::cout ? status : pvecm::kFailed);
 }

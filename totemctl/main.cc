@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "totemctl/health/ring_query.h"
 #include "totemctl/tools.h"
 
 // NOLINTNEXTLINE(bugprone-exception-escape): only of lack of memory
@@ -11,5 +12,5 @@ int main(int argc, char** argv) {
     const int status =
         totemctl::run_program(words.empty() ? std::vector<std::string>{"totemctl"} : words);
     std::cout.flush();
-    return std::cout ? status : totemctl::kFailed;
+    return totemctl::health::finish_program(std::cout ? status : totemctl::kFailed);
 }

@@ -1,7 +1,11 @@
 // pvecm explain, metrics and status --watch on an invented cluster.
+#include <chrono>
+#include <thread>
+
 #include <gtest/gtest.h>
 
 #include "tests/pvecm/fakes.h"
+#include "totemctl/health/snapshot.h"
 
 namespace pvecm_test::explain {
 namespace {
@@ -23,6 +27,21 @@ void split(Program& program) {
          "peer 1 0 90000 peer=3 what=none network=1 heard=100 echoed=9000 fresh=1500\n"
          "path 1 0 90000 peer=3 what=up network=1 loss_in=25 loss_out=0 latency_us=250\n"},
         {"stats.srp.mcast_retx", "12"}};
+}
+
+TEST(Explain, ADaemonThatAnswersSlowlyIsNotFrozen) {
+    namespace health = totemctl::health;
+    health::Sources sources;
+    sources.look = [] { return view_of({1}, 1, 9); };
+    sources.keys = [](const std::string& /*prefix*/) {
+        std::this_thread::sleep_for(std::chrono::milliseconds{250});
+        return health::Keys{};
+    };
+    sources.ring_runs = [] { return true; };
+    sources.whole_stack = false;
+    sources.config_path = sources.var_lib = "/nonexistent";
+    health::SnapshotSource source(sources, {.ring_timeout = std::chrono::seconds{1}});
+    EXPECT_TRUE(source.take().ring.view.has_value());
 }
 
 TEST(Explain, SaysWhyThereIsNoQuorum) {

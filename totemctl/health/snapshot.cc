@@ -1,12 +1,17 @@
 #include "totemctl/health/snapshot.h"
 
 #include <algorithm>
+#include <atomic>
+#include <cstdio>
+#include <cstdlib>
+#include <memory>
 #include <thread>
 #include <unistd.h>
 #include <utility>
 
 #include "health/timeline.h"
 #include "totemctl/health/facts_reader.h"
+#include "totemctl/health/ring_query.h"
 
 namespace totemctl::health {
 
@@ -25,19 +30,35 @@ Keys ask_for_records(const Sources& sources) {
     return {};
 }
 
-RingAnswer ask_daemon(const Sources& sources) {
+std::atomic<int>& open_queries() {
+    static std::atomic<int> count{0};
+    return count;
+}
+
+// Sets `answered` after each part.
+RingAnswer ask_daemon(const Sources& sources, std::atomic<bool>& answered) {
     auto view = sources.look();
     if (!view) {
         return {std::nullopt, view.error().text, {}};
     }
+    answered = true;
     RingAnswer answer{std::move(*view), {}, ask_for_records(sources)};
     for (const char* prefix : {"stats.srp.", "runtime.members.", "quorum."}) {
+        answered = true;
         answer.keys.merge(sources.keys(prefix));
     }
     return answer;
 }
 
 }  // namespace
+
+int finish_program(int status) {
+    if (open_queries() != 0) {
+        static_cast<void>(std::fflush(nullptr));
+        std::_Exit(status);
+    }
+    return status;
+}
 
 const diagnosis::Event* Snapshot::peer(totem::NodeId node) const {
     return diagnosis::Timeline(facts.present).first({diagnosis::Kind::kPeer, facts.self, node});
@@ -55,14 +76,22 @@ int Snapshot::exit_status() const {
 }
 
 RingAnswer SnapshotSource::ask_ring() {
+    const auto answered = std::make_shared<std::atomic<bool>>(false);
     if (!pending_.valid()) {
-        std::packaged_task<RingAnswer()> task([sources = sources_] { return ask_daemon(sources); });
+        ++open_queries();
+        std::packaged_task<RingAnswer()> task([sources = sources_, answered] {
+            RingAnswer answer = ask_daemon(sources, *answered);
+            --open_queries();
+            return answer;
+        });
         pending_ = task.get_future();
         std::thread(std::move(task)).detach();
     }
-    if (pending_.wait_for(options_.ring_timeout) == std::future_status::ready) {
-        return pending_.get();
-    }
+    do {  // a daemon on a slow host is not a frozen one
+        if (pending_.wait_for(options_.ring_timeout) == std::future_status::ready) {
+            return pending_.get();
+        }
+    } while (answered->exchange(false));
     ::alarm(0);  // of totemctl::Patience, which would end the program
     return {};
 }
