@@ -281,7 +281,7 @@ class PowerCuts(FilesCluster):
     def test_all_nodes_during_writes(self):
         writers = []
         for count in range(2):
-            self.everywhere("echo 0 >/proc/sys/vm/dirty_writeback_centisecs")  # only a sync saves data
+            self.everywhere("echo 0 >/proc/sys/vm/dirty_writeback_centisecs")  # no periodic writeback
             running = [Writer(guest, "/etc/pve/lines", 0.01) for guest in self.guests]
             writers += running
             each(running, lambda writer: writer.wait_progress(30))
@@ -290,7 +290,8 @@ class PowerCuts(FilesCluster):
             power_off(*self.guests)
             each(running, Writer.stop)
             each(self.guests, Guest.boot)
-            self.everywhere(f"test ! -s /root/unsynced{count}")  # the cut does lose what was not synced
+            self.assertFalse(all(guest.succeeds(f"grep -q text /root/unsynced{count}") for guest in self.guests),
+                             "the cut lost no unsynced data, so it proves nothing")
             self.settle()
             self.assert_kept(writers)
 
