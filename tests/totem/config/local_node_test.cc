@@ -122,7 +122,8 @@ TEST(Timers, AsCorosyncDerivesThem) {
 std::uint32_t detection(const std::string& totem, int nodes = 16) {
     std::string text = "totem {\nversion: 2\ntransport: udpu\n" + totem + "}\nnodelist {\n";
     for (int node = 1; node <= nodes; ++node) {
-        text += "node {\nring0_addr: 10.81.0." + std::to_string(10 + node) + "\n}\n";
+        text += "node {\nnodeid: " + std::to_string(node) + "\nring0_addr: 10.81.0." +
+                std::to_string(10 + node) + "\n}\n";
     }
     return config_test::examine(text + "}\n").resolved.value().timers.detection;
 }
