@@ -7,20 +7,22 @@ namespace totem::diagnosis {
 
 namespace {
 
+void mark_reported(const Facts& facts, Nodes PmxcfsFacts::*list, const char* variant,
+                   std::map<NodeId, std::string>& variants) {
+    for (const ReplicaFacts& replica : facts.replicas) {
+        for (const NodeId node : replica.pmxcfs.*list) {
+            variants[node] = variant;
+        }
+    }
+}
+
 // By node. Of several replicas' reports the gravest counts.
 std::map<NodeId, std::string> pmxcfs_variants(const Facts& facts) {
     std::map<NodeId, std::string> variants;
-    const auto collect = [&](Nodes PmxcfsFacts::*list, const char* variant) {
-        for (const ReplicaFacts& replica : facts.replicas) {
-            for (const NodeId node : replica.pmxcfs.*list) {
-                variants[node] = variant;
-            }
-        }
-    };
-    collect(&PmxcfsFacts::running, "");
-    collect(&PmxcfsFacts::denied, "denied");
-    collect(&PmxcfsFacts::stopped, "stopped");
-    collect(&PmxcfsFacts::quorate, "quorate");
+    mark_reported(facts, &PmxcfsFacts::running, "", variants);
+    mark_reported(facts, &PmxcfsFacts::denied, "denied", variants);
+    mark_reported(facts, &PmxcfsFacts::stopped, "stopped", variants);
+    mark_reported(facts, &PmxcfsFacts::quorate, "quorate", variants);
     if (facts.pmxcfs_denied) {
         variants[facts.self] = "denied";
     }

@@ -223,16 +223,18 @@ bool is_within(const SavedFile& saved, const std::string& path) {
 struct Selection {
     control::SavedSet set;
     std::vector<SavedFile> files;
+
+    [[nodiscard]] bool has(const std::string& path) const {
+        return std::ranges::any_of(files,
+                                   [&](const SavedFile& saved) { return is_within(saved, path); });
+    }
 };
 
 // The paths in the tree that the command line names. Each has a saved file at or below it.
 Cfsd::Result<std::vector<std::string>> named_paths(const Run& run,
                                                    const std::vector<Selection>& sets) {
     const auto is_saved = [&](const std::string& path) {
-        return std::ranges::any_of(sets, [&](const Selection& each) {
-            return std::ranges::any_of(
-                each.files, [&](const SavedFile& saved) { return is_within(saved, path); });
-        });
+        return std::ranges::any_of(sets, [&](const Selection& each) { return each.has(path); });
     };
     std::vector<std::string> paths;
     for (const std::string& typed : run.values.rest()) {
