@@ -316,10 +316,11 @@ class Bond(FilesCluster):
     def install(self):
         switch.snoop(membership_seconds=10)
         self.set_querier(True)
+        # udev would derive the bond's address from the machine id, which the guests share.
         each(self.guests, lambda guest: guest.run("modprobe bonding max_bonds=0; ip -batch -", f"""
             address flush dev eth1
             link set eth1 down
-            link add bond0 up type bond mode active-backup miimon 100
+            link add bond0 address 02:00:00:00:ff:{guest.node:02} up type bond mode active-backup miimon 100
             link set eth1 master bond0
             link set eth2 master bond0
             link add link bond0 name ring up type vlan id {switch.VLAN}
