@@ -600,6 +600,11 @@ class Table(health_lab.HealthTest):
             names = re.findall(r'"(\w+)"', re.search(r"kCauseNames = .*?;", file.read(), re.S).group())
         # The later ones only explain membership changes. NoCluster has a test of its own.
         causes = set(names[:names.index("token_lost")]) - {"no_cluster"}
+        # So have these two, which need stand-ins for Proxmox's programs.
+        for cause, script in (("pmxcfs", "cfsd_pmxcfs_test.py"), ("unknown_request", "cfsd_api_test.py")):
+            with open(os.path.join(harness.SOURCE, "tests/e2e", script)) as file:
+                self.assertRegex(file.read(), r'\["cause"\].*"%s"' % cause)
+            causes.remove(cause)
         self.assertEqual(causes, {re.match(r"\w+", kind).group() for row in ROWS for kind in row.seen.values()})
 
 
