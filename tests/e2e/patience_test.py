@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""Faults that must not cost a cluster its quorum: lost multicast, a starting node, and stalls (docs/admin/failover.md)."""
+"""Faults that must not cost a cluster its quorum: lost multicast, a starting node, and stalls
+(docs/admin/failover.md)."""
 
 import json
 import re
