@@ -18,6 +18,7 @@ void check_config(const Facts& facts, Findings& found);
 void check_quorum(const Facts& facts, Findings& found);
 void check_pmxcfs(const Facts& facts, Findings& found);
 void check_files(const Facts& facts, Findings& found);
+void list_alerts(const Facts& facts, Findings& found, Findings& warnings);
 void warn_of_unknown_requests(const Facts& facts, Findings& warnings);
 
 [[nodiscard]] inline bool has(const Findings& found, Cause cause) {

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "health/alert.h"
 #include "health/journal.h"
 #include "health/write_watch.h"
 
@@ -68,6 +69,7 @@ struct ReplicaFacts {
     Millis storing = 0;  // how long its disk has been busy with the present commit
     PmxcfsFacts pmxcfs{};
     std::vector<std::string> unknown_requests{};  // of its clients, lately
+    std::vector<Alert> alerts{};
 };
 
 struct ConfigFacts {

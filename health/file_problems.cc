@@ -263,4 +263,19 @@ void check_files(const Facts& facts, Findings& found) {
     }
 }
 
+void list_alerts(const Facts& facts, Findings& found, Findings& warnings) {
+    for (const ReplicaFacts& replica : facts.replicas) {
+        for (const Alert& alert : replica.alerts) {
+            Finding finding{.cause = Cause::kAlert,
+                            .nodes = {replica.node},
+                            .severity = Severity::kWarning,
+                            .alert = alert};
+            finding.readings.assign(alert.evidence.empty() ? 0 : 1,
+                                    Reading{.node = replica.node, .text = alert.evidence});
+            finding.remedy.assign(alert.command.empty() ? 0 : 1, Step{replica.node, alert.command});
+            merge(alert.severity == "warning" ? warnings : found, finding);
+        }
+    }
+}
+
 }  // namespace totem::diagnosis

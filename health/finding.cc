@@ -9,18 +9,62 @@ namespace totem::diagnosis {
 namespace {
 
 // In the order of Cause.
-constexpr auto kCauseNames = std::to_array<std::string_view>(
-    {"clean_stop",     "crash",        "power_off",         "pause",        "slow_disk",
-     "interface_down", "network_cut",  "one_way",           "loss",         "mtu",
-     "latency",        "no_multicast", "network_missing",   "flapping",     "wrong_key",
-     "duplicate_id",   "stale_config", "removed",           "rival_config", "no_quorum_provider",
-     "silent",         "isolated",     "not_receiving",     "unresponsive", "no_cluster",
-     "totemd_down",    "totemd_hung",  "no_quorum",         "qdevice_down", "qdevice_no_vote",
-     "override",       "votes_raised", "config_not_in_use", "stale_lock",   "cfsd_down",
-     "cfsd_hung",      "read_only",    "catching_up",       "lagging",      "local_mode",
-     "writes_fail",    "writes_slow",  "saved_changes",     "disk_space",   "mixed_releases",
-     "unchecked",      "pmxcfs",       "low_redundancy",    "last_network", "unknown_request",
-     "token_lost",     "started",      "reconnected",       "requested",    "votes_changed"});
+constexpr auto kCauseNames = std::to_array<std::string_view>({"clean_stop",
+                                                              "crash",
+                                                              "power_off",
+                                                              "pause",
+                                                              "slow_disk",
+                                                              "interface_down",
+                                                              "network_cut",
+                                                              "one_way",
+                                                              "loss",
+                                                              "mtu",
+                                                              "latency",
+                                                              "no_multicast",
+                                                              "network_missing",
+                                                              "flapping",
+                                                              "wrong_key",
+                                                              "duplicate_id",
+                                                              "stale_config",
+                                                              "removed",
+                                                              "rival_config",
+                                                              "no_quorum_provider",
+                                                              "silent",
+                                                              "isolated",
+                                                              "not_receiving",
+                                                              "unresponsive",
+                                                              "no_cluster",
+                                                              "totemd_down",
+                                                              "totemd_hung",
+                                                              "no_quorum",
+                                                              "qdevice_down",
+                                                              "qdevice_no_vote",
+                                                              "override",
+                                                              "votes_raised",
+                                                              "config_not_in_use",
+                                                              "stale_lock",
+                                                              "cfsd_down",
+                                                              "cfsd_hung",
+                                                              "read_only",
+                                                              "catching_up",
+                                                              "lagging",
+                                                              "local_mode",
+                                                              "writes_fail",
+                                                              "writes_slow",
+                                                              "saved_changes",
+                                                              "disk_space",
+                                                              "mixed_releases",
+                                                              "unchecked",
+                                                              "pmxcfs",
+                                                              "alert",
+                                                              "low_redundancy",
+                                                              "last_network",
+                                                              "unknown_request",
+                                                              "token_lost",
+                                                              "started",
+                                                              "reconnected",
+                                                              "requested",
+                                                              "votes_changed"});
 static_assert(kCauseNames.size() == static_cast<std::size_t>(Cause::kVotesChanged) + 1);
 
 // Four of the last 64 heartbeats. One short outage loses up to three.
@@ -68,8 +112,9 @@ std::string_view to_string(Severity severity) {
 void merge(std::vector<Finding>& findings, const Finding& finding) {
     const Finding added = oriented(findings, finding);
     const auto same = std::ranges::find_if(findings, [&added](const Finding& old) {
-        return std::tie(old.cause, old.variant, old.detail, old.past) ==
-                   std::tie(added.cause, added.variant, added.detail, added.past) &&
+        return std::tie(old.cause, old.variant, old.detail, old.past, old.alert.text) ==
+                   std::tie(added.cause, added.variant, added.detail, added.past,
+                            added.alert.text) &&
                (old.nodes == added.nodes || old.others == added.others);
     });
     if (same == findings.end()) {

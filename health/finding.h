@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "health/alert.h"
 #include "health/event.h"
 
 namespace totem::diagnosis {
@@ -61,6 +62,7 @@ enum class Cause : std::uint8_t {
     kMixedReleases,
     kUnchecked,
     kPmxcfs,  // runs on nodes, and cfsd elsewhere
+    kAlert,   // a daemon has named and worded it
     // The following are warnings.
     kLowRedundancy,
     kLastNetwork,
@@ -105,11 +107,16 @@ struct Finding {
     std::vector<Step> remedy{};  // in order; empty if no command can help
     Severity severity = Severity::kMinor;
     bool past = false;  // it is over, and is listed for a while so that monitoring sees it
+    Alert alert{};      // with kAlert
 };
 
 // Stable lower-case names, for JSON and metrics.
 [[nodiscard]] std::string_view to_string(Cause cause);
 [[nodiscard]] std::string_view to_string(Severity severity);
+[[nodiscard]] inline std::string_view cause_name(const Finding& finding) {
+    return finding.cause == Cause::kAlert ? std::string_view(finding.alert.cause)
+                                          : to_string(finding.cause);
+}
 
 // Adds a finding, or merges it into one with the same wording and the same nodes on one side.
 void merge(std::vector<Finding>& findings, const Finding& finding);

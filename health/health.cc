@@ -27,7 +27,8 @@ bool is_writing_pmxcfs(const Finding& finding) {
 }
 
 Severity severity_of(const Facts& facts, const Finding& finding) {
-    const bool critical = std::ranges::count(kCriticalCauses, finding.cause) != 0 &&
+    const bool critical = (std::ranges::count(kCriticalCauses, finding.cause) != 0 ||
+                           finding.alert.severity == "critical") &&
                           contains(finding.nodes, facts.self) && !finding.past;
     return critical || is_writing_pmxcfs(finding) ? Severity::kCritical : Severity::kMinor;
 }
@@ -190,14 +191,15 @@ Health assess(const Facts& facts) {
     check_pmxcfs(facts, found);
     check_files(facts, found);
     check_disks(facts, found);
+    Findings warnings = is_removed(facts, found) ? Findings{} : lost_redundancy(facts);
+    warn_of_unknown_requests(facts, warnings);
+    list_alerts(facts, found, warnings);
     for (Finding& finding : found) {
         finding.severity = severity_of(facts, finding);
     }
     std::ranges::stable_sort(found, {}, [](const Finding& finding) {
         return std::tuple(finding.severity != Severity::kCritical, finding.past);
     });
-    Findings warnings = is_removed(facts, found) ? Findings{} : lost_redundancy(facts);
-    warn_of_unknown_requests(facts, warnings);
     return {std::move(found), std::move(warnings)};
 }
 

@@ -7,6 +7,9 @@ namespace totem::diagnosis {
 // NOLINTBEGIN: the library's macro
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(WriteReport, waiting, failures, failed_ago,
                                                 recovered, slow, slow_ago)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Alert, cause, severity, text, evidence, advice,
+                                                command)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Measure, name, help, value)
 // NOLINTEND
 }  // namespace totem::diagnosis
 
@@ -20,7 +23,8 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(PmxcfsNodes, running, denied, st
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(State, node, writable, reason, reason_text,
                                                 waiting_for, sides, disk, saved, names, holders,
                                                 release, local, members, synced, lagging, writes,
-                                                storing_ms, space, pmxcfs, unknown_requests)
+                                                storing_ms, space, pmxcfs, unknown_requests, alerts,
+                                                measures)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(File, path, type, size, mtime, digest, owner_only)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Request, command, node, set, path, offset, version)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Reply, error, state, files, data, next)

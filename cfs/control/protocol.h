@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "health/alert.h"
 #include "health/write_watch.h"
 #include "totem/core/result.h"
 
@@ -77,6 +78,8 @@ struct State {
     Space space{};
     PmxcfsNodes pmxcfs{};
     std::vector<std::string> unknown_requests{};  // of the last hour, such as "pve2 call 14"
+    std::vector<totem::diagnosis::Alert> alerts{};
+    std::vector<totem::diagnosis::Measure> measures{};
 };
 
 inline constexpr std::string_view kRegular = "file";

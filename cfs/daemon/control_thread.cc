@@ -249,6 +249,8 @@ control::State ControlThread::state(const Status& status) const {
                          .lagging = node_numbers(status.lagging),
                          .writes = files_.writes(),
                          .storing_ms = files_.storing() / std::chrono::milliseconds(1)};
+    state.alerts = files_.alerts().raised(clock_now());
+    state.measures = files_.alerts().measures();
     state.pmxcfs = pmxcfs_nodes(status, files_.pmxcfs());
     state.unknown_requests = files_.shared_status().use(
         [](const StatusStore& store) { return store.unknown.recent(clock_now()); });

@@ -13,6 +13,7 @@
 #include <string>
 
 #include "cfs/core/pmxcfs/state.h"
+#include "cfs/daemon/alerts.h"
 #include "cfs/daemon/shared_status.h"
 #include "cfs/fuse/files.h"
 #include "health/write_watch.h"
@@ -46,6 +47,7 @@ class Published final : public Files {
     [[nodiscard]] std::string metrics() const override;
     [[nodiscard]] StatusVersions status_versions() const override;
     [[nodiscard]] SharedStatus& shared_status() const noexcept { return shared_status_; }
+    [[nodiscard]] Alerts& alerts() noexcept { return alerts_; }
     [[nodiscard]] totem::diagnosis::WriteReport writes() const;
     // How long the store has been busy with its present commit.
     [[nodiscard]] totem::Duration storing() const;
@@ -90,6 +92,7 @@ class Published final : public Files {
     std::uint64_t submitted_ = 0;
 
     mutable SharedStatus shared_status_{node_name_};  // has its own lock
+    Alerts alerts_;                                   // likewise
 };
 
 }  // namespace cfs

@@ -115,7 +115,7 @@ nlohmann::ordered_json findings_json(const Snapshot& snapshot,
             evidence.push_back(evidence_json(say, event));
         }
         nlohmann::ordered_json json{
-            {"cause", to_string(finding.cause)},
+            {"cause", cause_name(finding)},
             {"nodes", nodes_json(snapshot, finding.nodes)},
             {"others", nodes_json(snapshot, finding.others)},
             {"text", say.cause(finding, finding.past ? Tense::kPast : tense)},

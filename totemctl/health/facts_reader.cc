@@ -238,7 +238,8 @@ class FactsReader {
              .storing = status.storing_ms,
              .pmxcfs = {node_ids(status.pmxcfs.running), node_ids(status.pmxcfs.denied),
                         node_ids(status.pmxcfs.stopped), node_ids(status.pmxcfs.quorate)},
-             .unknown_requests = status.unknown_requests});
+             .unknown_requests = status.unknown_requests,
+             .alerts = status.alerts});
         if (status.space.size > 0) {
             facts_->disks.push_back(
                 {node, status.space.name, status.space.free, status.space.size});

@@ -157,8 +157,7 @@ void add_peer_metrics(const Snapshot& snapshot, totem::NodeId node, Exposition& 
 void add_finding(const Snapshot& snapshot, const Metric& metric, const diagnosis::Finding& finding,
                  Exposition& out) {
     for (const totem::NodeId node : finding.nodes) {
-        out.add(metric, 1,
-                label("cause", to_string(finding.cause)) + ',' + node_labels(snapshot, node));
+        out.add(metric, 1, label("cause", cause_name(finding)) + ',' + node_labels(snapshot, node));
     }
 }
 
@@ -198,6 +197,9 @@ void add_files_metrics(const FilesStatus& files, Exposition& out) {
     }
     out.add({"files_saved_sets", "Sets of divergent changes that 'pvecm conflict show' lists."},
             std::ranges::count_if(files.saved, [](const auto& set) { return set.files > 0; }));
+    for (const diagnosis::Measure& measure : files.measures) {
+        out.add({measure.name, measure.help}, measure.value);
+    }
 }
 
 }  // namespace

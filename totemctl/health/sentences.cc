@@ -101,6 +101,14 @@ std::string capitalized(std::string text) {
     return text;
 }
 
+// An alert may quote any text, so it is no pattern.
+std::string alert_sentence(std::string text, const std::string& nodes) {
+    for (std::size_t at = 0; (at = text.find("%n", at)) != std::string::npos; at += nodes.size()) {
+        text.replace(at, 2, nodes);
+    }
+    return capitalized(printable_path(text));
+}
+
 std::string reading_field(char field, const diagnosis::Reading& reading) {
     switch (field) {
         case 'v':
@@ -208,6 +216,9 @@ std::string Sentences::filled(std::string_view pattern, const diagnosis::Finding
 }
 
 std::string Sentences::cause(const diagnosis::Finding& finding, Tense tense) const {
+    if (finding.cause == Cause::kAlert) {
+        return alert_sentence(finding.alert.text, names(finding.nodes));
+    }
     return filled(in_tense(wording_of(finding).text, tense), finding);
 }
 
@@ -216,6 +227,9 @@ std::string Sentences::problem(const diagnosis::Finding& finding) const {
 }
 
 std::string Sentences::advice(const diagnosis::Finding& finding) const {
+    if (finding.cause == Cause::kAlert) {
+        return alert_sentence(finding.alert.advice, names(finding.nodes));
+    }
     return filled(wording_of(finding).advice, finding);
 }
 

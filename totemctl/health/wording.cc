@@ -260,6 +260,7 @@ constexpr auto kWordings = std::to_array<Wording>({
      "cannot be stopped: quorum needs its vote, or it did not react.",
      "At once, run 'systemctl stop pve-ha-lrm pve-ha-crm' on %n, and start no guest there. "
      "Install the package quorate on %n.", "Then"},
+    {Cause::kAlert, "", "", "", "", "On %n: %x"},
     {Cause::kUnknownRequest, "", "cfsd on %n does not know the %d, which a client has used.",
      "If Proxmox VE was upgraded, upgrade Quorate too. This warning ends an hour after the last "
      "use."},
