@@ -192,6 +192,15 @@ struct DiskFails {
     Fields fields() { return {{"nodes", nodes}}; }
 };
 
+// A running cfsd rewrites it with its next commit. One that starts has lost its content.
+struct DiskDamage {
+    static constexpr std::string_view kName = "disk-damage";
+    static constexpr std::string_view kSentence = "the database is damaged on {nodes}";
+    NodeMask nodes = 0;
+
+    Fields fields() { return {{"nodes", nodes}}; }
+};
+
 struct Foreign {
     static constexpr std::string_view kName = "foreign";
     static constexpr std::string_view kSentence =

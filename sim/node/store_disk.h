@@ -46,6 +46,10 @@ class StoreDisk {
     void heal(Instant now);
     // The next sync fails; whether the batch is there all the same is drawn by `h`.
     void fail_once(std::uint64_t h) noexcept { failure_ = h; }
+    // The next commit that succeeds has rewritten the database from memory.
+    void damage() noexcept { damaged_ = true; }
+    // At a start: a damaged database gives way to an empty one that knows its mark. True if so.
+    [[nodiscard]] bool replace_if_damaged();
     void drop_aside(std::uint64_t id) { dropped_.push_back(id); }
 
     // The process is gone, and with a fate other than kKept the machine was off. `other` is the
@@ -77,6 +81,7 @@ class StoreDisk {
     std::optional<Instant> due_;
     bool full_ = false;
     bool broken_ = false;
+    bool damaged_ = false;
     std::optional<std::uint64_t> failure_;
 };
 

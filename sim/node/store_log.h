@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "cfs/core/tree/store.h"
+#include "cfs/core/tree/stored_state.h"
 
 namespace sim {
 
@@ -17,42 +17,11 @@ using BatchRef = std::shared_ptr<const cfs::Batch>;
 using StoreLog = std::vector<BatchRef>;
 
 inline cfs::Store::Loaded fold(const StoreLog& log) {
-    cfs::Store::Loaded loaded;
-    cfs::Image& image = loaded.image;
-    std::map<cfs::Inode, cfs::EntryRef> entries;
-    std::map<std::pair<cfs::WriteId, std::uint32_t>, cfs::Part> parts;
-    std::uint64_t oldest = 0;
+    cfs::StoredState stored;
     for (const BatchRef& batch : log) {
-        if (batch->adoption) {
-            image.records.clear();
-            parts.clear();
-            oldest = 0;
-        }
-        image.records.insert(image.records.end(), batch->records.begin(), batch->records.end());
-        oldest = std::max(oldest, batch->oldest_index);
-        for (const cfs::TreeChange& change : batch->changes) {
-            entries[change.inode] = change.after;
-        }
-        for (const cfs::Part& part : batch->parts) {
-            parts[{part.id, part.sequence}] = part;
-        }
-        image.limits = batch->limits.value_or(image.limits);
-        image.floors = batch->floors.value_or(image.floors);
-        loaded.promise = batch->promise.value_or(loaded.promise);
+        stored.apply(*batch);
     }
-    std::erase_if(image.records,
-                  [oldest](const cfs::Record& record) { return record.position.index < oldest; });
-    for (const auto& [inode, entry] : entries) {
-        if (entry) {
-            image.entries.push_back(entry);
-        }
-    }
-    for (const auto& [key, part] : parts) {
-        if (part.ranges) {
-            image.parts.push_back(part);
-        }
-    }
-    return loaded;
+    return stored.load();
 }
 
 // What was put aside, numbered from 1 in the order of commits.

@@ -42,6 +42,8 @@ const char* to_string(Obstacle obstacle) noexcept {
             return "too few members have the files; a node with a new database does not count";
         case Obstacle::kDeviceHalf:
             return "this half of the cluster lost quorum or restarted, and may lack recent writes";
+        case Obstacle::kDamaged:
+            return "the database was damaged, and no member is known to have its latest changes";
     }
     return "unknown";
 }

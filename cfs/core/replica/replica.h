@@ -165,6 +165,7 @@ enum class Obstacle : std::uint8_t {
     kStopped,
     kEmptyReplica,  // enough members only if those count whose database is new
     kDeviceHalf,    // half of the nodes with a quorum device, after losing quorum or a restart
+    kDamaged,       // its database was lost, and no member is known to have all that it held
 };
 [[nodiscard]] const char* to_string(Obstacle obstacle) noexcept;
 
