@@ -241,4 +241,24 @@ struct Churn {
     Fields fields() { return {{"nodes", nodes}}; }
 };
 
+// While it lasts, it hits each of its nodes once, at a moment that is too short to draw.
+struct Trap {
+    static constexpr std::string_view kName = "trap";
+    static constexpr std::string_view kSentence =
+        "each of {nodes} suffers a {effect} of {down} at the moment {moment}";
+    enum class Moment : std::uint8_t { kConfigStored, kConfigConfirmed, kDonating };
+    enum class Effect : std::uint8_t { kPowerCut, kCut, kPause };
+    NodeMask nodes = 0;
+    Moment moment{};
+    Effect effect{};
+    Duration down{};
+
+    Fields fields() {
+        return {{"nodes", nodes},
+                {"moment", moment, "config-stored, config-confirmed, donating"},
+                {"effect", effect, "power-cut, cut, pause"},
+                {"down", down}};
+    }
+};
+
 }  // namespace sim::fault

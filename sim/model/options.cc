@@ -115,18 +115,6 @@ Duration rotations(const Options& options, std::uint32_t members, int count) {
     return hop * static_cast<int>(members) * count;
 }
 
-// How long a phase after a heal lasts: rings merge one by one, services synchronise, clients come
-// back. Much longer than rings may take.
-Duration settling_time(const Options& options) {
-    const auto& ring = options.ring;
-    const Duration merges =
-        (ring.merge + 3 * ring.join + ring.hold) * static_cast<int>(options.nodes);
-    const Duration sum = ring.token + 2 * Duration{ring.consensus} + merges +
-                         rotations(options, options.nodes, 40) + ring.commit * 3 +
-                         ring.send_join * 4 + seconds{1};
-    return sum * 5 / 4;
-}
-
 // The ring never breaks, so no time is needed for it to form again, whatever its timers are.
 void draw_for_network_faults(Options& options) {
     Draws draws(options.seed, Purpose::kNetworks, 2);
@@ -189,6 +177,18 @@ Duration readmission_bound(const Options& options) {
     return 10 * Duration{detection.count() != 0 ? detection : options.ring.token};
 }
 
+// How long a phase after a heal lasts: rings merge one by one, services synchronise, clients come
+// back. Much longer than rings may take.
+Duration phase_bound(const Options& options) {
+    const auto& ring = options.ring;
+    const Duration merges =
+        (ring.merge + 3 * ring.join + ring.hold) * static_cast<int>(options.nodes);
+    const Duration sum = ring.token + 2 * Duration{ring.consensus} + merges +
+                         rotations(options, options.nodes, 40) + ring.commit * 3 +
+                         ring.send_join * 4 + seconds{1};
+    return sum * 5 / 4;
+}
+
 Duration command_interval(const Options& options) {
     return std::max<Duration>(seconds{12}, 3 * formation_bound(options) + seconds{4});
 }
@@ -216,10 +216,10 @@ Options draw_options(std::uint64_t seed, std::uint32_t nodes, Duration duration,
     // Settling takes at most half of the run.
     const std::int64_t phases = options.files.on ? 3 : 2;
     options.files.settle = options.files.on ? file_settling(nodes) : Duration{};
-    Duration settle = settling_time(options) + options.files.settle;
+    Duration settle = phase_bound(options) + options.files.settle;
     if (settle > duration / (2 * phases)) {
         options.ring = timers(milliseconds{300}, draws);
-        settle = std::min(settling_time(options) + options.files.settle, duration / (2 * phases));
+        settle = std::min(phase_bound(options) + options.files.settle, duration / (2 * phases));
     }
     options.heal_at = duration - phases * settle;
     options.whole_at = options.heal_at + settle;

@@ -24,6 +24,12 @@ namespace sim {
 // Which part of a node runs: the ring alone, or everything that totemd runs.
 enum class Layer : std::uint8_t { kRing, kStack };
 
+enum class Timers : std::uint8_t {
+    kLegacy,   // drawn to fit phases of a fixed length, as in seed files that name no timers
+    kShort,    // the same timers, but a phase ends once the cluster has settled
+    kShipped,  // totemd's defaults, with such phases
+};
+
 struct Load {
     Duration every{};               // mean time between two submits of one node
     std::uint32_t burst_max = 1;    // messages per submit, 1 up to this
@@ -75,9 +81,11 @@ struct Options {
     std::uint64_t seed = 1;
     std::uint32_t nodes = 5;
     Duration duration{};
+    Duration overtime{};  // the part of `duration` that the shipped timers have added
     std::string profile = "full";
     Layer layer = Layer::kStack;
 
+    Timers timers = Timers::kLegacy;
     totem::RingConfig ring;  // `self` and `seed` are set for each node
     Networks networks;
     Latency latency;
@@ -117,6 +125,8 @@ struct Options {
 [[nodiscard]] Duration exclusion_bound(const Options& options);
 // Longest time for which a node stays withdrawn once its links are clean (L12).
 [[nodiscard]] Duration readmission_bound(const Options& options);
+// Longest time for a phase after a heal, without that for the files.
+[[nodiscard]] Duration phase_bound(const Options& options);
 // How long the administrator of the config profiles waits before each command: longer than a node
 // takes to name one, and long enough to see whether rings stay as they are.
 [[nodiscard]] Duration command_interval(const Options& options);

@@ -39,7 +39,8 @@ using FaultKind = std::variant<
     fault::RemoveNetwork, fault::Reload, fault::AddNode, fault::RemoveNode, fault::SetVotes,
     fault::CancelWait, fault::DeviceSlow, fault::DeviceCut, fault::DeviceCrash, fault::ArbiterCrash,
     fault::CutAtRecord, fault::LargeMessage, fault::Idle, fault::Churn,
-    fault::EditOptions, fault::EditByHand, fault::SlowLine, fault::AddFiles, fault::DiskDamage
+    fault::EditOptions, fault::EditByHand, fault::SlowLine, fault::AddFiles, fault::DiskDamage,
+    fault::Trap
     >;
 // clang-format on
 

@@ -4,6 +4,12 @@
 
 namespace sim {
 
+bool Findings::applies(const char* property, const char* excuse) {
+    Occasions& occasions = tally_[property];
+    ++(excuse == nullptr ? occasions.checked : occasions.excused[excuse]);
+    return excuse == nullptr;
+}
+
 std::string text(const Where& where) {
     const auto us =
         std::chrono::duration_cast<std::chrono::microseconds>(where.at.time_since_epoch()).count();

@@ -13,6 +13,7 @@
 #include "sim/trace/link_record.h"
 #include "sim/trace/quorum_record.h"
 #include "sim/trace/record.h"
+#include "sim/trace/tally.h"
 
 namespace sim {
 
@@ -37,7 +38,13 @@ class Findings {
     }
     [[nodiscard]] const std::optional<Violation>& first() const noexcept { return first_; }
 
+    // Counts one occasion to check `property`. `excuse` names the exception that covers it, or is
+    // null. Both are string literals. Returns true if the property must hold.
+    bool applies(const char* property, const char* excuse = nullptr);
+    [[nodiscard]] const Tally& tally() const noexcept { return tally_; }
+
   private:
+    Tally tally_;
     std::optional<Violation> first_;
 };
 
@@ -50,75 +57,85 @@ class Checker {
     Checker& operator=(Checker&&) = delete;
     virtual ~Checker() = default;
 
-    virtual void on(const Started& /*event*/) {}
-    virtual void on(const Paused& /*event*/) {}
-    virtual void on(const GraphChanged& /*event*/) {}
-    virtual void on(const FaultChanged& /*event*/) {}
-    virtual void on(const Failed& /*event*/) {}
-    virtual void on(const Originated& /*event*/) {}
-    virtual void on(const Held& /*event*/) {}
-    virtual void on(const Delivered& /*event*/) {}
-    virtual void on(const Configured& /*event*/) {}
-    virtual void on(const StateChanged& /*event*/) {}
-    virtual void on(const Released& /*event*/) {}
-    virtual void on(const TokenTaken& /*event*/) {}
-    virtual void on(const TokenSent& /*event*/) {}
-    virtual void on(const SafeLine& /*event*/) {}
-    virtual void on(const Idle& /*event*/) {}
-    virtual void on(const TokenWanted& /*event*/) {}
-    virtual void on(const Spoke& /*event*/) {}
-    virtual void on(const Durable& /*event*/) {}
-    virtual void on(const Ignorable& /*event*/) {}
-    virtual void on(const FrameOpened& /*event*/) {}
-    virtual void on(const Gauge& /*event*/) {}
-    virtual void on(const QuorumView& /*event*/) {}
-    virtual void on(const ConfigLoaded& /*event*/) {}
-    virtual void on(const QuorumInput& /*event*/) {}
-    virtual void on(const DaemonRuns& /*event*/) {}
-    virtual void on(const FilesWritable& /*event*/) {}
-    virtual void on(const SyncWaits& /*event*/) {}
-    virtual void on(const Settled& /*event*/) {}
-    virtual void on(const NetworksChanged& /*event*/) {}
-    virtual void on(const ReachChanged& /*event*/) {}
-    virtual void on(const ContactChanged& /*event*/) {}
-    virtual void on(const PathReported& /*event*/) {}
-    virtual void on(const DatagramSent& /*event*/) {}
-    virtual void on(const LinkFrameArrived& /*event*/) {}
-    virtual void on(const TokenArrived& /*event*/) {}
-    virtual void on(const TokenHandled& /*event*/) {}
-    virtual void on(const Woke& /*event*/) {}
-    virtual void on(const GroupStarted& /*event*/) {}
-    virtual void on(const GroupFailed& /*event*/) {}
-    virtual void on(const GroupExpelled& /*event*/) {}
-    virtual void on(const GroupSaid& /*event*/) {}
-    virtual void on(const GroupRefused& /*event*/) {}
-    virtual void on(const GroupHeard& /*event*/) {}
-    virtual void on(const GroupView& /*event*/) {}
-    virtual void on(const GroupRing& /*event*/) {}
-    virtual void on(const GroupQuorum& /*event*/) {}
-    virtual void on(const GroupTrouble& /*event*/) {}
-    virtual void on(const FilesStarted& /*event*/) {}
-    virtual void on(const FilesFailed& /*event*/) {}
-    virtual void on(const FileAsked& /*event*/) {}
-    virtual void on(const FileAnswered& /*event*/) {}
-    virtual void on(const FileApplied& /*event*/) {}
-    virtual void on(const FileAdopted& /*event*/) {}
-    virtual void on(const FileStored& /*event*/) {}
-    virtual void on(const FileStoreFailed& /*event*/) {}
-    virtual void on(const FileStatus& /*event*/) {}
-    virtual void on(const FileNotice& /*event*/) {}
-    virtual void on(const FileRead& /*event*/) {}
-    virtual void on(const FilesShown& /*event*/) {}
-    virtual void on(const FileVotes& /*event*/) {}
-    virtual void on(const FileSideChosen& /*event*/) {}
-    virtual void on(const FilesWoke& /*event*/) {}
-    virtual void on(const FilesDue& /*event*/) {}
-    virtual void on(const FilesSettled& /*event*/) {}
-    virtual void on(const StatusEvent& /*event*/) {}
+    virtual void on(const Started& event) { ignore(&event); }
+    virtual void on(const Paused& event) { ignore(&event); }
+    virtual void on(const GraphChanged& event) { ignore(&event); }
+    virtual void on(const FaultChanged& event) { ignore(&event); }
+    virtual void on(const Failed& event) { ignore(&event); }
+    virtual void on(const Originated& event) { ignore(&event); }
+    virtual void on(const Held& event) { ignore(&event); }
+    virtual void on(const Delivered& event) { ignore(&event); }
+    virtual void on(const Configured& event) { ignore(&event); }
+    virtual void on(const StateChanged& event) { ignore(&event); }
+    virtual void on(const Released& event) { ignore(&event); }
+    virtual void on(const TokenTaken& event) { ignore(&event); }
+    virtual void on(const TokenSent& event) { ignore(&event); }
+    virtual void on(const SafeLine& event) { ignore(&event); }
+    virtual void on(const Idle& event) { ignore(&event); }
+    virtual void on(const TokenWanted& event) { ignore(&event); }
+    virtual void on(const Spoke& event) { ignore(&event); }
+    virtual void on(const Durable& event) { ignore(&event); }
+    virtual void on(const Ignorable& event) { ignore(&event); }
+    virtual void on(const FrameOpened& event) { ignore(&event); }
+    virtual void on(const Gauge& event) { ignore(&event); }
+    virtual void on(const QuorumView& event) { ignore(&event); }
+    virtual void on(const ConfigLoaded& event) { ignore(&event); }
+    virtual void on(const QuorumInput& event) { ignore(&event); }
+    virtual void on(const DaemonRuns& event) { ignore(&event); }
+    virtual void on(const FilesWritable& event) { ignore(&event); }
+    virtual void on(const SyncWaits& event) { ignore(&event); }
+    virtual void on(const Settled& event) { ignore(&event); }
+    virtual void on(const NetworksChanged& event) { ignore(&event); }
+    virtual void on(const ReachChanged& event) { ignore(&event); }
+    virtual void on(const ContactChanged& event) { ignore(&event); }
+    virtual void on(const PathReported& event) { ignore(&event); }
+    virtual void on(const DatagramSent& event) { ignore(&event); }
+    virtual void on(const LinkFrameArrived& event) { ignore(&event); }
+    virtual void on(const TokenArrived& event) { ignore(&event); }
+    virtual void on(const TokenHandled& event) { ignore(&event); }
+    virtual void on(const Woke& event) { ignore(&event); }
+    virtual void on(const GroupStarted& event) { ignore(&event); }
+    virtual void on(const GroupFailed& event) { ignore(&event); }
+    virtual void on(const GroupExpelled& event) { ignore(&event); }
+    virtual void on(const GroupSaid& event) { ignore(&event); }
+    virtual void on(const GroupRefused& event) { ignore(&event); }
+    virtual void on(const GroupHeard& event) { ignore(&event); }
+    virtual void on(const GroupView& event) { ignore(&event); }
+    virtual void on(const GroupRing& event) { ignore(&event); }
+    virtual void on(const GroupQuorum& event) { ignore(&event); }
+    virtual void on(const GroupTrouble& event) { ignore(&event); }
+    virtual void on(const FilesStarted& event) { ignore(&event); }
+    virtual void on(const FilesFailed& event) { ignore(&event); }
+    virtual void on(const FileAsked& event) { ignore(&event); }
+    virtual void on(const FileAnswered& event) { ignore(&event); }
+    virtual void on(const FileApplied& event) { ignore(&event); }
+    virtual void on(const FileAdopted& event) { ignore(&event); }
+    virtual void on(const FileStored& event) { ignore(&event); }
+    virtual void on(const FileStoreFailed& event) { ignore(&event); }
+    virtual void on(const FileStatus& event) { ignore(&event); }
+    virtual void on(const FileNotice& event) { ignore(&event); }
+    virtual void on(const FileRead& event) { ignore(&event); }
+    virtual void on(const FilesShown& event) { ignore(&event); }
+    virtual void on(const FileVotes& event) { ignore(&event); }
+    virtual void on(const FileSideChosen& event) { ignore(&event); }
+    virtual void on(const FilesWoke& event) { ignore(&event); }
+    virtual void on(const FilesDue& event) { ignore(&event); }
+    virtual void on(const FilesSettled& event) { ignore(&event); }
+    virtual void on(const StatusEvent& event) { ignore(&event); }
+
+    // Calls on(). Returns false if this checker has no handler for events of that type.
+    template <typename Event>
+    bool handle(const Event& event) {
+        on(event);
+        return std::exchange(ignored_, nullptr) != &event;
+    }
 
     [[nodiscard]] std::string_view name() const noexcept { return name_; }
 
   protected:
+    bool applies(const char* property, const char* excuse = nullptr) {
+        return findings_->applies(property, excuse);
+    }
     void violate(const GroupWhere& at, std::string property, const std::string& evidence) {
         violate(at.where, std::move(property),
                 "client " + std::to_string(at.client) + " pid " + std::to_string(at.pid) + ": " +
@@ -129,6 +146,9 @@ class Checker {
     }
 
   private:
+    void ignore(const void* event) noexcept { ignored_ = event; }
+
+    const void* ignored_ = nullptr;  // only within handle()
     std::string_view name_;
     Findings* findings_;
 };

@@ -1,6 +1,9 @@
 #include "sim/trace/recorder.h"
 
+#include <atomic>
 #include <utility>
+
+#include "totem/core/check.h"
 
 namespace sim {
 
@@ -28,6 +31,19 @@ std::uint64_t fold(NodeMask wide) {
 Recorder::Recorder(Seq first, std::uint32_t nodes, const Votes& votes)
     : ledger_(first), files_(nodes, votes), everybody_(all_nodes(nodes)) {
     lines_.reserve(kRemembered);
+}
+
+std::size_t Recorder::next_event_type() {
+    static std::atomic<std::size_t> types{0};
+    return types++;
+}
+
+void Recorder::subscribe(std::unique_ptr<Checker> checker) {
+    TOTEM_CHECK(checkers_.size() < 64);
+    for (std::uint64_t& subscribers : subscribers_) {
+        subscribers |= std::uint64_t{1} << checkers_.size();
+    }
+    checkers_.push_back(std::move(checker));
 }
 
 Recorder::Line Recorder::line(const Started& e) {

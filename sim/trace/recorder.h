@@ -3,6 +3,7 @@
 #pragma once
 
 #include <array>
+#include <bit>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -44,7 +45,7 @@ class Recorder {
     T& add_checker(Args&&... args) {
         auto checker = std::make_unique<T>(findings_, std::forward<Args>(args)...);
         T& added = *checker;
-        checkers_.push_back(std::move(checker));
+        subscribe(std::move(checker));
         return added;
     }
 
@@ -57,8 +58,13 @@ class Recorder {
     // For events that are too frequent for the trace.
     template <typename Event>
     void tell_checkers(const Event& event) {
-        for (const auto& checker : checkers_) {
-            checker->on(event);
+        static const std::size_t kType = next_event_type();
+        std::uint64_t& subscribers = subscribers_.at(kType);
+        for (std::uint64_t rest = subscribers; rest != 0; rest &= rest - 1) {
+            const auto index = static_cast<std::size_t>(std::countr_zero(rest));
+            if (!checkers_[index]->handle(event)) {
+                subscribers &= ~(std::uint64_t{1} << index);
+            }
         }
     }
 
@@ -110,6 +116,10 @@ class Recorder {
   private:
     using Line = TraceLine;
     static constexpr std::size_t kRemembered = 512;
+    static constexpr std::size_t kEventTypesMax = 128;
+
+    static std::size_t next_event_type();
+    void subscribe(std::unique_ptr<Checker> checker);
 
     static Line line(const Started& e);
     static Line line(const Paused& e);
@@ -224,6 +234,8 @@ class Recorder {
     FileLedger files_;
     Coverage coverage_;
     std::vector<std::unique_ptr<Checker>> checkers_;
+    // For each type of event, a bit for each checker that has not ignored it yet.
+    std::array<std::uint64_t, kEventTypesMax> subscribers_{};
     std::function<void(const std::string&)> log_;
     bool log_all_ = false;
     std::vector<Line> lines_;
