@@ -118,6 +118,9 @@ struct Facts {
     // run here.
     std::vector<ReplicaFacts> replicas{};
     Nodes saved_on{};  // nodes that hold saved changes
+
+    // Some of those changes were made to this cluster's files, and not before a join.
+    bool changes_undone = false;
     std::vector<DiskFacts> disks{};
     std::vector<LockFacts> locks{};
     bool pmxcfs_denied = false;  // by this node's totemd

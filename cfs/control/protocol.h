@@ -38,6 +38,8 @@ struct SavedSet {
     std::uint64_t time = 0;   // seconds since 1970
     std::uint64_t files = 0;  // 0: there is only a backup of the whole database
     Nodes nodes{};            // that hold it
+    bool outdated = false;    // nothing shows that its files are more than old versions
+    bool foreign = false;     // its files were never part of this cluster
     friend bool operator==(const SavedSet&, const SavedSet&) = default;
 };
 

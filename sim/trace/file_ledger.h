@@ -61,6 +61,8 @@ class FileLedger {
         FileQuorum regular;         // when it was last writable without an override
         std::vector<FileQuorum> earlier_quorums;
         bool writable = false;
+        // The epoch in which this run of cfsd was first writable.
+        std::optional<std::uint64_t> serves_since;
         // Commits that it ended while writable, since its disk was new.
         std::uint64_t commits = 0;
         std::vector<Ref> forgotten;  // what its disk held each time that it was lost or replaced
@@ -147,7 +149,8 @@ class FileLedger {
     // It was acknowledged without an override, in a group that is a majority by the votes at
     // `fork`.
     [[nodiscard]] bool committed(Ref ref, Ref fork) const;
-    // An administrator was shown a history with this step, and chose one without it.
+    // An administrator was shown a history with this step, and chose one without it. Or the
+    // history has met one that may be kept instead (side_in_service.h).
     [[nodiscard]] bool rejected(Ref ref) const;
     [[nodiscard]] std::uint64_t acknowledged_epoch() const noexcept { return acknowledged_epoch_; }
     [[nodiscard]] std::uint64_t acknowledgements() const noexcept { return acknowledgements_; }

@@ -26,9 +26,14 @@ struct FileQuorum {
         return listed == other.listed && of(listed) == other.of(listed);
     }
     [[nodiscard]] bool half(NodeMask nodes) const { return 2 * of(nodes) == of(listed); }
+    // auto_tie_breaker may keep such a ring quorate after the tie-break node has died.
+    [[nodiscard]] bool tied(NodeMask nodes) const {
+        return auto_tie_breaker && !device && of(nodes) != 0 && of(nodes) == expected / 2 &&
+               !majority(nodes);
+    }
     // Another side may be writing at the same time.
     [[nodiscard]] bool overrides() const {
-        return lowered() || ((device || two_node) && half(group));
+        return lowered() || ((device || two_node) && half(group)) || tied(group);
     }
 
     // By the node list's votes. Any two such sets share a node.
@@ -42,7 +47,8 @@ struct FileQuorum {
     }
     // These replicas may write.
     [[nodiscard]] bool may_suffice(NodeMask nodes) const {
-        return majority(nodes) || (overrides() && 2 * of(nodes) >= expected);
+        return majority(nodes) || (overrides() && 2 * of(nodes) >= expected) ||
+               (tied(group) && of(nodes) >= of(group));
     }
 };
 

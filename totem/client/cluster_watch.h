@@ -37,6 +37,7 @@ struct Cluster {
     std::uint32_t expected_votes = 0;   // in force: as configured, or what an administrator set
     bool device = false;                // a quorum device with votes is configured
     bool two_node = false;              // the option is in force
+    bool auto_tie_breaker = false;      // the same
     friend bool operator==(const Cluster&, const Cluster&) = default;
 };
 

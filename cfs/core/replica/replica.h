@@ -70,6 +70,7 @@ struct QuorumIs {
 struct VotingIs {
     Voting voting;
     bool two_node = false;  // the option is in force: either node may write alone
+    bool auto_tie_breaker = false;
 };
 // Members of another configuration filesystem's group on this ring; empty: there are none.
 struct ForeignAre {
