@@ -66,25 +66,18 @@ ConfigCopied copy_config(const CopyTarget& to, std::string_view text) {
         there ? totem::host::parse_on_host(*there, path, to.root) : config::LoadResult{};
     const std::uint64_t version = config_version_of(present).value_or(0);
     const std::uint64_t fresh = config_version_of(wanted).value_or(0);
-    if (to.repair_only && present.config) {
-        return {.version = version, .problem = {}, .found = there && *there == text};
+    using Action = InstallVerdict::Action;
+    const auto host = there ? std::optional<std::string_view>(*there) : std::nullopt;
+    auto [action, why] =
+        decide_install({text, host, to.last_copy, to.members, to.repair_only}, wanted, present);
+    if (action == Action::kKeep || action == Action::kFound) {
+        return {.version = version, .problem = {}, .found = action == Action::kFound};
     }
-    if (wanted.draft && fresh == 0) {
-        return {
-            version, false,
-            "corosync.conf in the tree has no totem.config_version: " + path + " stays as it is"};
-    }
-    if (there && *there == text) {
-        return {.version = version, .problem = {}, .found = true};
-    }
-    // The host may have copied a file that was still being written.
-    const bool is_copy = there && (*there == to.last_copy || text.starts_with(*there));
     const std::string unused =
         "corosync.conf in the tree is not used, " + path + " stays as it is: ";
-    if (const auto why = there ? out_of_line({wanted, present, is_copy}) : ""; !why.empty()) {
+    if (action == Action::kRefuse) {
         return {version, false, unused + why};
     }
-    std::string why = splits_cluster({wanted, present}, to.members);
     if (why.empty() && (there || !wanted.draft)) {
         why = worse(wanted, present, to);
     }

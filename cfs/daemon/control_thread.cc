@@ -9,7 +9,6 @@
 #include "cfs/control/history.h"
 #include "cfs/control/snapshot.h"
 #include "cfs/core/replica/obstacle_word.h"
-#include "cfs/daemon/config_reissue.h"
 #include "cfs/daemon/file_pages.h"
 #include "cfs/daemon/instants.h"
 #include "cfs/daemon/status_text.h"
@@ -22,7 +21,6 @@ using totem::process::Severity;
 namespace {
 
 constexpr std::chrono::seconds kPeerTimeout{10};
-constexpr std::chrono::milliseconds kConfigCheckInterval{250};
 
 control::Nodes node_numbers(const std::vector<NodeId>& nodes) {
     control::Nodes numbers;
@@ -109,7 +107,7 @@ void ControlThread::run() {
             on_request(now, received);
         }
         fail_lost_requests(now);
-        reissue_config_if_due(now);
+        reissue_.run(now, saved_.config());
         wait();
     }
     store_.reset();
@@ -129,7 +127,7 @@ bool ControlThread::take_wakeups() {
 
 void ControlThread::wait() {
     std::optional<Instant> wake = totem::earlier(peers_.wake_at(), socket_.wake_at());
-    wake = totem::earlier(wake, check_config_at_);
+    wake = totem::earlier(wake, reissue_.wake_at());
     wake = totem::earlier(wake, snapshots_.expire(clock_now()));
     if (!forwarded_.empty()) {
         wake = totem::earlier(wake, std::optional(forwarded_.begin()->second.deadline));
@@ -172,6 +170,8 @@ void ControlThread::on_message(Instant now, const ControlPeers::Message& message
         const auto request = control::decode_request(message.body);
         peers_.send(now, {ControlPeers::Kind::kReply, message.node, message.ticket,
                           request ? answer(now, *request) : error_reply(request.error().text)});
+    } else if (message.ticket == ConfigReissue::kTicket) {
+        reissue_.on_reply(message.node, message.body);
     } else if (message.kind == ControlPeers::Kind::kReply && forwarded_.erase(message.ticket) > 0) {
         socket_.reply(message.ticket, message.body);
     }
@@ -213,6 +213,9 @@ control::Reply ControlThread::perform(Instant now, const control::Request& reque
     }
     if (request.command == control::kHistoryList || request.command == control::kHistoryRead) {
         return options_.history(request);
+    }
+    if (request.command == ConfigReissue::kCommand) {
+        return reissue_.answer();
     }
     if (request.command == control::kRead) {
         return saved_.read(request);
@@ -289,44 +292,6 @@ void ControlThread::refresh_saved(Instant now) {
         log(Severity::kError, problem);
     }
     peers_.announce(now, saved_.sets());
-    if (!options_.local && saved_.config().version != 0) {
-        check_config_at_ = now;
-    }
-}
-
-// Checks until this node is writable and its tree needs no new version.
-void ControlThread::reissue_config_if_due(Instant now) {
-    if (!check_config_at_ || now < *check_config_at_) {
-        return;
-    }
-    check_config_at_ = now + kConfigCheckInterval;
-    const bool writing = config_write_.valid() && config_write_.wait_for(std::chrono::seconds(0)) !=
-                                                      std::future_status::ready;
-    if (writing || files_.status().obstacle != Obstacle::kNone) {
-        return;
-    }
-    const Done last = config_write_.valid() ? config_write_.get() : Done{};
-    auto reissue = reissue_config(*files_.snapshot(), saved_.config());
-    if (!reissue) {
-        check_config_at_.reset();
-        return;
-    }
-    if (last.refusal == Refusal::kNone && last.outcome.error != Errno::kOk &&
-        last.outcome.error != Errno::kStale) {
-        log(Severity::kError,
-            fmt::format(
-                "corosync.conf cannot be written (error {}): raise its config_version to {}",
-                static_cast<int>(last.outcome.error), reissue->version));
-        check_config_at_.reset();
-        return;
-    }
-    log(Severity::kNotice, fmt::format("an edit of corosync.conf is among the saved changes: "
-                                       "writing the cluster's file again as config_version {}",
-                                       reissue->version));
-    auto done = std::make_shared<std::promise<Done>>();
-    config_write_ = done->get_future();
-    files_.submit(std::move(reissue->write),
-                  [done](const Done& result) { done->set_value(result); });
 }
 
 void ControlThread::log(Severity severity, const std::string& text) {

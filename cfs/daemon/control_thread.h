@@ -13,6 +13,7 @@
 #include <optional>
 #include <string>
 
+#include "cfs/daemon/config_reissue.h"
 #include "cfs/daemon/control_peers.h"
 #include "cfs/daemon/control_socket.h"
 #include "cfs/daemon/inbox.h"
@@ -29,6 +30,7 @@ class ControlThread {
         bool local = false;
         std::string socket_path;
         std::string door_suffix;
+        std::string corosync_conf;
         std::string database;  // its path
         std::string disk;      // that of the database, for people
         // Called in this thread: the administrator keeps this node's side of a conflict.
@@ -77,7 +79,6 @@ class ControlThread {
     [[nodiscard]] control::State state(const Status& status) const;
     [[nodiscard]] std::string name_of(std::uint32_t node) const;
     void refresh_saved(Instant now);
-    void reissue_config_if_due(Instant now);
     void log(totem::process::Severity severity, const std::string& text);
 
     const Options options_;
@@ -90,8 +91,7 @@ class ControlThread {
     ControlSocket socket_;
     ControlPeers peers_;
     std::map<std::uint64_t, Forwarded> forwarded_;  // by ticket
-    std::optional<Instant> check_config_at_;
-    std::future<Done> config_write_;  // valid while one is under way
+    ConfigReissue reissue_{options_.corosync_conf, files_, peers_, log_};
     Inbox<Wakeup> wakeups_;
     std::future<void> thread_;
 };

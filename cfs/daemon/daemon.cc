@@ -18,7 +18,8 @@
 #include "cfs/core/config/config_file.h"
 #include "cfs/core/replica/promise_record.h"
 #include "cfs/daemon/disk_name.h"
-#include "cfs/daemon/exit_codes.h"
+#include "cfs/daemon/instants.h"
+#include "cfs/daemon/live_export.h"
 #include "cfs/daemon/mount_guard.h"
 #include "cfs/daemon/shared_store.h"
 #include "cfs/fuse/view_text.h"
@@ -37,6 +38,7 @@ namespace {
 
 constexpr std::chrono::milliseconds kLeaveAtMost{1200};  // then what is left is left
 constexpr std::chrono::milliseconds kStoreAtLeast{300};
+constexpr std::chrono::milliseconds kExportLonger{550};
 constexpr std::chrono::seconds kEndAtMost{2};  // whatever hangs then, even the log
 constexpr std::chrono::milliseconds kLook{250};
 constexpr std::chrono::milliseconds kGlance{10};  // while everything is opened
@@ -176,6 +178,7 @@ std::optional<Failure> Daemon::open_all() {
     if (auto problem = mount_->start()) {
         return Failure{*problem, kExitStart};
     }
+    start_host_files();
     group_->start(*store_, std::move(*loaded_));
     loaded_.reset();
     history_->start();
@@ -252,8 +255,12 @@ void Daemon::decide_mode() {
         !adopted_example && (loaded_->state.position().epoch != 0 || loaded_->promise.epoch != 0);
     const auto record = decode_promise_record(loaded_->promise.record);
     facts.written_locally = record && record->branch;
+    facts.separated = local_config_.emplace(line_, loaded_->state.tree(), log_).separated();
     const Mode mode = mode_of(facts);
     local_ = mode.local;
+    if (!local_) {
+        local_config_->rejoin(facts.written_locally);
+    }
     if (!mode.line.empty()) {
         say(Severity::kNotice, mode.line);
     }
@@ -274,6 +281,7 @@ void Daemon::make_control() {
     options.local = local_;
     options.socket_path = line_.socket_path();
     options.door_suffix = line_.door_suffix();
+    options.corosync_conf = line_.corosync_conf();
     options.database = line_.database_path();
     options.disk = disk_name(options.database);
     options.keep = [this](NodeId node, Files::Completion completion) {
@@ -322,6 +330,19 @@ void Daemon::make_group() {
     });
     published_->set_forward([this](Wish& wish, Files::Completion& completion) {
         return group_->submit(wish, completion);
+    });
+}
+
+void Daemon::start_host_files() {
+    const auto config_db = std::make_shared<LiveExport>(
+        line_, loaded_->state.tree(), published_->alerts(),
+        [this](Severity severity, const std::string& text) { say(severity, text); });
+    host_files_.start("cfsd-host", [this, config_db](bool last) {
+        const auto tree = published_->snapshot();
+        if (local_) {
+            local_config_->poll(*tree, last);
+        }
+        config_db->poll(clock_now(), *tree, last);
     });
 }
 
@@ -394,6 +415,7 @@ int Daemon::stop() {
     if (!group_->stop(leave_at_)) {
         stuck.emplace_back("leaving the group (the ring daemon does not answer)");
     }
+    host_files_.begin_to_stop();
     if (!control_->stop(leave_at_)) {
         stuck.emplace_back("answering pvecm (the disk does not answer)");
     }
@@ -410,18 +432,22 @@ int Daemon::stop() {
     if (!stuck.empty()) {
         leave_behind(stuck);
     }
-    return failed_ ? kExitStart : 0;
+    const int status = failed_ ? kExitStart : 0;
+    if (!host_files_.ends_by(leave_at_ + kExportLonger)) {
+        leave_behind({"updating config.db or corosync.conf; the next start does that"}, status);
+    }
+    return status;
 }
 
 // Threads still run that use what we own: there is no way to end but this one.
-void Daemon::leave_behind(const std::vector<std::string>& stuck) {
+void Daemon::leave_behind(const std::vector<std::string>& stuck, int status) {
     for (const std::string& what : stuck) {
         say(Severity::kError, "not done in time: " + what);
     }
     say(Severity::kNotice, "exiting anyway");
     pid_file_.reset();
     log_.flush();
-    ::_exit(kExitStuck);
+    ::_exit(status);
 }
 
 }  // namespace cfs

@@ -15,9 +15,12 @@
 
 #include "cfs/daemon/api_thread.h"
 #include "cfs/daemon/control_thread.h"
+#include "cfs/daemon/exit_codes.h"
 #include "cfs/daemon/group_thread.h"
 #include "cfs/daemon/history_thread.h"
+#include "cfs/daemon/local_config.h"
 #include "cfs/daemon/options.h"
+#include "cfs/daemon/polling_thread.h"
 #include "cfs/daemon/published.h"
 #include "cfs/daemon/store_thread.h"
 #include "cfs/daemon/takeover.h"
@@ -57,11 +60,12 @@ class Daemon {
     void make_history();
     void make_control();
     void make_group();
+    void start_host_files();
     void on_signal(int signal);
     void begin_to_stop();
     void feed_watchdog();
     [[nodiscard]] int stop();
-    [[noreturn]] void leave_behind(const std::vector<std::string>& stuck);
+    [[noreturn]] void leave_behind(const std::vector<std::string>& stuck, int status = kExitStuck);
     void fail(const std::string& why);
     void say(totem::process::Severity severity, const std::string& text);
     void set_debug(bool on);
@@ -81,6 +85,8 @@ class Daemon {
     std::unique_ptr<ControlThread> control_;  // the next two threads call it, so it outlives them
     std::unique_ptr<StoreThread> store_;
     std::unique_ptr<GroupThread> group_;
+    std::optional<LocalConfig> local_config_;
+    PollingThread host_files_;
     std::uint64_t rounds_seen_ = 0;
     std::chrono::steady_clock::time_point rounds_seen_at_{};
     std::atomic<bool> failed_{false};
@@ -100,6 +106,7 @@ struct ModeFacts {
     bool tree_config = false;      // the tree has one
     bool was_in_cluster = false;   // the history has an epoch, or one was promised
     bool written_locally = false;  // since it was last in a cluster
+    bool separated = false;        // see LocalConfig
 };
 [[nodiscard]] Mode mode_of(const ModeFacts& facts);
 

@@ -34,6 +34,11 @@ Mode mode_of(const ModeFacts& facts) {
                             "node rejoins its cluster (see pvecm conflict show)"
                           : "local mode as asked (-l)"};
     }
+    if (facts.separated && facts.written_locally) {
+        return {true,
+                "local mode: corosync.conf was removed from /etc/pve in local mode. To rejoin the "
+                "cluster, copy the host's file there and restart cfsd"};
+    }
     if (facts.host_config || facts.tree_config) {
         return {};
     }

@@ -1,20 +1,24 @@
 #include "cfs/daemon/takeover.h"
 
+#include <cerrno>
 #include <filesystem>
 #include <ostream>
 
 #include "cfs/backup/pmxcfs_reader.h"
 #include "cfs/backup/pmxcfs_writer.h"
 #include "cfs/backup/tree_stream.h"
+#include "cfs/core/config/config_file.h"
 #include "cfs/daemon/store_thread.h"
 #include "cfs/daemon/takeover_files.h"
 #include "cfs/store/sqlite_store.h"
+#include "totem/process/read_file.h"
 
 namespace cfs {
 
 namespace takeover {
 namespace {
 
+using Found = TakeoverFiles::Found;
 using Problem = TakeoverFiles::Problem;
 
 constexpr const char* kStopCfsd = "cfsd runs on this database: stop it first (systemctl stop cfsd)";
@@ -34,6 +38,9 @@ std::string digest_of_config_db(const TakeoverFiles& files) {
 // From before the record is written until the database is in place, the staged file exists. So a
 // record without it means that the import is complete, and any other state can be started anew.
 Problem import(const TakeoverFiles& files, Takeover& result) {
+    if (Problem problem = files.check_unused()) {
+        return problem;
+    }
     const std::string stamp = files.stamp();
     auto read = read_pmxcfs_database(files.config_db());
     if (!read) {
@@ -45,15 +52,14 @@ Problem import(const TakeoverFiles& files, Takeover& result) {
     std::string moved_to;
     Problem problem = files.has_database() ? std::nullopt : files.remove_record();
     problem = problem ? problem : files.stage(read->state);
-    problem = problem ? problem : files.move_away(files.database(), moved_to);
+    problem = problem ? problem : files.retire_database(moved_to);
     problem = problem ? problem
                       : files.write_record({"imported", hex_of(tree.summary().digest), stamp, {}});
     problem = problem ? problem : files.install_staged();
     if (problem) {
         return "importing " + files.config_db() + " failed: " + *problem;
     }
-    result.notices.push_back("imported " + files.config_db() +
-                             ", and left it untouched: " + size_text(tree));
+    result.notices.push_back("imported " + files.config_db() + ": " + size_text(tree));
     if (!moved_to.empty()) {
         result.notices.push_back("the previous database is now " + moved_to);
     }
@@ -65,50 +71,98 @@ Problem import(const TakeoverFiles& files, Takeover& result) {
     return std::nullopt;
 }
 
-Problem check_unchanged(const TakeoverFiles& files, TakeoverRecord record, Takeover& result) {
-    const std::string stamp = files.stamp();
-    if (stamp == record.stamp) {
-        return std::nullopt;
-    }
-    // pmxcfs rewrites the files even if it changes nothing, and so does a copy.
-    const std::string digest = digest_of_config_db(files);
-    if (digest.empty() || (digest != record.digest && digest != record.exported)) {
-        return files.config_db() + " has changed since cfsd " +
-               (record.event.empty() ? "last saw" : record.event) +
-               " it, probably because pmxcfs has run. Choose, and the same on all nodes: cfsd "
-               "--import-pmxcfs takes its files and moves " +
-               files.database() + " into the backup directory; cfsd --ignore-pmxcfs keeps cfsd's";
-    }
-    record.event = digest == record.digest ? record.event : "exported";
-    record.digest = digest;
-    record.stamp = stamp;
-    if (const Problem problem = files.write_record(record)) {
-        result.warnings.push_back(*problem);  // the next start reads config.db again
-    }
-    return std::nullopt;
+std::string changed_text(const TakeoverFiles& files, const TakeoverRecord& record) {
+    return files.config_db() + " has changed since cfsd " +
+           (record.event.empty() ? "last saw" : record.event) +
+           " it: pmxcfs has run, or it was replaced. Choose, and the same on all nodes: cfsd "
+           "--import-pmxcfs takes its files and moves " +
+           files.database() + " into the backup directory; cfsd --ignore-pmxcfs keeps cfsd's";
 }
 
-Problem at_start(const TakeoverFiles& files, Takeover& result) {
-    const auto record = files.read_record();
-    if (!files.has_database() && (!record || files.has_staged())) {
+// A node that joins has the cluster's corosync.conf on its host only.
+bool is_member(const CommandLine& line, const TreeView& tree) {
+    const EntryRef shared = tree.child(kRootInode, "corosync.conf");
+    const auto host = totem::process::read_file(line.corosync_conf());
+    return shared &&
+           (host ? strange_cluster(text_of(*shared), *host).empty() : host.error() != ENOENT);
+}
+
+// What cfs.db does about a config.db that was deleted or replaced.
+enum class Database : std::uint8_t { kYields, kStays, kInUse };
+
+Database examine_database(const TakeoverFiles& files, const CommandLine& line) {
+    if (!files.has_database()) {
+        const bool lost = files.has_mark() && totem::process::read_file(line.corosync_conf());
+        return lost ? Database::kStays : Database::kYields;
+    }
+    Loaded loaded;
+    const auto store = SqliteStore::open({files.database(), line.backup_directory()}, loaded.state,
+                                         loaded.promise);
+    if (!store) {
+        return store.error().kind == StoreErrorKind::kInUse ? Database::kInUse : Database::kStays;
+    }
+    const TreeView& tree = loaded.state.tree();
+    const bool fresh = is_untouched(tree) && loaded.promise.epoch == 0;
+    return fresh || (files.recorded_stop() == fingerprint_of(tree) && !is_member(line, tree))
+               ? Database::kYields
+               : Database::kStays;
+}
+
+enum class Step : std::uint8_t { kServe, kImport, kReset, kRefuse, kWarn };
+
+Step first_step(const TakeoverFiles& files, const CommandLine& line) {
+    auto record = files.read_record();
+    if (files.has_config_db() && !files.has_database() && (!record || files.has_staged())) {
+        return Step::kImport;
+    }
+    const Found found = files.identify(record);
+    const bool replaced = found == Found::kForeign;
+    if (!replaced && (found != Found::kNothing || files.recorded_stop().empty())) {
+        return Step::kServe;
+    }
+    const Database database = examine_database(files, line);
+    if (database == Database::kYields) {
+        return replaced ? Step::kImport : Step::kReset;
+    }
+    if (!replaced || database == Database::kInUse) {
+        return Step::kServe;
+    }
+    return record ? Step::kRefuse : Step::kWarn;
+}
+
+Problem reset(const TakeoverFiles& files, Takeover& result) {
+    std::string moved_to;
+    Problem problem = files.retire_database(moved_to);
+    if (!problem && !moved_to.empty()) {
+        result.warnings.push_back(files.config_db() +
+                                  " was deleted, so this node starts without "
+                                  "files. The previous database is now " +
+                                  moved_to);
+    }
+    return problem;
+}
+
+Problem at_start(const TakeoverFiles& files, const CommandLine& line, Takeover& result) {
+    const Step step = first_step(files, line);
+    if (step == Step::kImport) {
         return import(files, result);
     }
     files.remove_staged();
     const std::string instead = "To use its files instead, stop cfsd and run cfsd --import-pmxcfs";
-    if (!record) {
+    if (step == Step::kRefuse) {
+        return changed_text(files, files.read_record().value_or(TakeoverRecord{}));
+    }
+    if (step == Step::kWarn) {
         result.warnings.push_back(files.config_db() + " is not imported, because " +
                                   files.database() + " exists. " + instead +
                                   "; cfsd --ignore-pmxcfs ends this warning");
-        return std::nullopt;
-    }
-    if (Problem problem = check_unchanged(files, *record, result)) {
-        return problem;
-    }
-    if (!files.has_database()) {
+    } else if (files.has_config_db() && !files.has_database()) {
         result.warnings.push_back("starting without files: " + files.config_db() +
-                                  " is not imported a second time. " + instead);
+                                  " is not imported a second time, and moves to " +
+                                  line.backup_directory() +
+                                  " at the first change. pvecm restore FILE reads it");
     }
-    return std::nullopt;
+    return step == Step::kReset ? reset(files, result) : std::nullopt;
 }
 
 Problem import_on_request(const TakeoverFiles& files, const CommandLine& line, Takeover& result) {
@@ -152,6 +206,7 @@ Problem publish_export(const TakeoverFiles& files, const std::string& path, cons
     }
     const bool in_place = files.is_config_db(path);
     auto record = files.read_record();
+    static_cast<void>(files.identify(record));  // config.db may be the record's `exported`
     if (!record) {
         const bool other = files.has_config_db();
         record = {other ? "ignored" : "exported",
@@ -186,11 +241,10 @@ Problem export_to(const TakeoverFiles& files, const CommandLine& line, Takeover&
         return store.error().kind == StoreErrorKind::kInUse ? kStopCfsd : store.error().text;
     }
     // If pmxcfs has run since, its files are newer than those that would replace them.
-    if (const auto record = files.read_record();
-        record && files.has_config_db() && files.is_config_db(line.export_pmxcfs)) {
-        if (const Problem problem = check_unchanged(files, *record, result)) {
-            return "nothing was exported: " + *problem + ", and lets an export replace it";
-        }
+    if (auto record = files.read_record(); record && files.is_config_db(line.export_pmxcfs) &&
+                                           files.identify(record) == Found::kForeign) {
+        return "nothing was exported: " + changed_text(files, *record) +
+               ", and lets an export replace it";
     }
     const auto loaded = load_whole(**store);
     if (!loaded) {
@@ -212,6 +266,8 @@ Problem perform(const CommandLine& line, Takeover& result) {
     Problem problem = files.lock();
     if (!problem && (!exporting || files.is_config_db(line.export_pmxcfs))) {
         problem = files.exclude_pmxcfs(result.lock);
+        problem = problem ? problem : files.check_unused();
+        problem = problem ? problem : files.forget_stop();
     }
     if (problem) {
         return problem;
@@ -228,13 +284,26 @@ Problem perform(const CommandLine& line, Takeover& result) {
 Takeover take_over(const CommandLine& line) {
     Takeover result;
     TakeoverFiles files(line);
-    if (files.has_config_db()) {
+    if (files.has_config_db() || files.read_record() || !files.recorded_stop().empty()) {
         TakeoverFiles::Problem problem = files.lock();
         problem = problem ? problem : files.exclude_pmxcfs(result.lock);
-        problem = problem ? problem : takeover::at_start(files, result);
+        problem = problem ? problem : takeover::at_start(files, line, result);
+        problem = problem ? problem : files.forget_stop();
         result.refusal = problem.value_or("");
     }
     return result;
+}
+
+std::string takeover_refusal(const CommandLine& line) {
+    const TakeoverFiles files(line);
+    const takeover::Step step = takeover::first_step(files, line);
+    if (step == takeover::Step::kImport) {
+        const auto read = read_pmxcfs_database(files.config_db());
+        return read ? "" : read.error().text;
+    }
+    return step == takeover::Step::kRefuse
+               ? takeover::changed_text(files, files.read_record().value_or(TakeoverRecord{}))
+               : "";
 }
 
 int run_pmxcfs_option(const CommandLine& line, std::ostream& out, std::ostream& err) {

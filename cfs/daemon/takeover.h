@@ -23,6 +23,9 @@ struct Takeover {
 // Call it before the database is opened, which creates one.
 [[nodiscard]] Takeover take_over(const CommandLine& line);
 
+// Why take_over() would refuse config.db; empty if it would not. Safe beside a running cfsd.
+[[nodiscard]] std::string takeover_refusal(const CommandLine& line);
+
 // The exit status.
 [[nodiscard]] int run_pmxcfs_option(const CommandLine& line, std::ostream& out, std::ostream& err);
 

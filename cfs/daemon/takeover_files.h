@@ -2,6 +2,7 @@
 // that changes them. Every step is durable when it returns. takeover.cc puts them in order.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 
@@ -20,24 +21,38 @@ struct TakeoverRecord {
     std::string exported;  // the digest of the last export, which may be moved into place
 };
 
+// Nothing was ever written to it.
+[[nodiscard]] bool is_untouched(const TreeView& tree);
+// Changes with the tree, except with locks, HA's status files and the times of directories.
+[[nodiscard]] std::string fingerprint_of(const TreeView& tree);
+
 class TakeoverFiles {
   public:
     using Problem = std::optional<std::string>;  // a line for people
+    enum class Found : std::uint8_t { kNothing, kKnown, kEmpty, kDamaged, kForeign };
 
     explicit TakeoverFiles(const CommandLine& line);
 
     [[nodiscard]] const std::string& database() const { return database_; }
     [[nodiscard]] const std::string& config_db() const { return config_db_; }
     [[nodiscard]] bool has_database() const;
+    // The mark of the database, which tells that there was one.
+    [[nodiscard]] bool has_mark() const;
     [[nodiscard]] bool has_config_db() const;
     [[nodiscard]] bool is_config_db(const std::string& path) const;
+    // The host has config.db, has had it, or runs Proxmox VE.
+    [[nodiscard]] bool wants_export() const;
+    // What config.db is. For a file that `record` knows, it brings `record` up to date.
+    [[nodiscard]] Found identify(std::optional<TakeoverRecord>& record) const;
     // An import was interrupted before its database was in place.
     [[nodiscard]] bool has_staged() const;
 
     // Waits for other imports and exports, and excludes them for the life of this object.
     [[nodiscard]] Problem lock();
-    // Fails if pmxcfs has config.db open. No pmxcfs starts while `held` stays open.
+    // Fails if pmxcfs runs. No pmxcfs starts while `held` stays open.
     [[nodiscard]] Problem exclude_pmxcfs(totem::net::FileDescriptor& held) const;
+    // Fails if a process may be writing to config.db.
+    [[nodiscard]] Problem check_unused() const;
 
     // Inode numbers, sizes and times of config.db and its log.
     [[nodiscard]] std::string stamp() const;
@@ -45,12 +60,24 @@ class TakeoverFiles {
     [[nodiscard]] std::optional<TakeoverRecord> read_record() const;
     [[nodiscard]] Problem write_record(const TakeoverRecord& record) const;
     [[nodiscard]] Problem remove_record() const;
+    // cfsd stops with this tree, and leaves its own export. That is a file of its own, so that the
+    // next start can remove it on a full disk.
+    [[nodiscard]] Problem record_stop(const TreeView& tree) const;
+    // The fingerprint of that tree; empty if no stop is recorded.
+    [[nodiscard]] std::string recorded_stop() const;
+    [[nodiscard]] Problem forget_stop() const;
 
     [[nodiscard]] Problem stage(State& imported) const;
     [[nodiscard]] Problem install_staged() const;
     void remove_staged() const;
+    // Those of interrupted exports.
+    void remove_drafts() const;
+    // SQLite would apply the logs of config.db to its successor.
+    void remove_logs() const;
     // Moves a database and its log into the backup directory. `moved_to` stays empty without one.
     [[nodiscard]] Problem move_away(const std::string& path, std::string& moved_to) const;
+    // The same for cfs.db, which is not to count as lost then.
+    [[nodiscard]] Problem retire_database(std::string& moved_to) const;
 
   private:
     std::string database_;
@@ -59,6 +86,8 @@ class TakeoverFiles {
     std::string config_db_;
     std::string record_;
     std::string staged_;
+    std::string stop_;
+    std::string proxmox_;  // exists under Proxmox VE; empty with --database
     totem::net::FileDescriptor lock_;
 };
 

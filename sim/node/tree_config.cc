@@ -39,6 +39,8 @@ void TreeConfig::see(Instant now, const cfs::TreeView& tree, const cfs::Status& 
         life_.content = content;
         life_.text = file ? cfs::text_of(*file) : std::string();
         life_.unused = false;
+        life_.highest_seen =
+            std::max(life_.highest_seen, cfs::config_version_of(life_.text).value_or(0));
     }
     if (!std::exchange(life_.started, true) && life_.text == host_->on_disk()) {
         life_.timer.on_found(now, cfs::config_version_of(life_.text).value_or(0));
@@ -64,38 +66,45 @@ std::optional<Instant> TreeConfig::due() const {
 }
 
 void TreeConfig::copy(Instant now, const std::string& text) {
+    using Action = cfs::InstallVerdict::Action;
+    const Action action =
+        cfs::decide_install({text, host_->on_disk(), life_.last_copy, life_.members}).action;
+    const std::uint64_t version = cfs::config_version_of(text).value_or(0);
     life_.copy_again_at.reset();
-    life_.unused = false;
-    if (text == host_->on_disk()) {
-        life_.last_copy = text;
-        life_.timer.on_found(now, cfs::config_version_of(text).value_or(0));
-        return;
-    }
-    const auto wanted = totem::config::parse(text, kConfigName);
-    const auto present = totem::config::parse(host_->on_disk(), kConfigName);
-    const cfs::Succession files{wanted, present, host_->on_disk() == life_.last_copy};
-    if (!cfs::out_of_line(files).empty()) {
-        life_.unused = true;
-    } else if (cfs::splits_cluster(files, life_.members).empty() && host_->store(text)) {
-        life_.last_copy = text;
-        life_.timer.on_replaced(now, cfs::config_version_of(wanted).value_or(0));
-    } else {
-        life_.unused = true;
+    if (action == Action::kFound) {
+        life_.timer.on_found(now, version);
+    } else if (action == Action::kInstall && host_->store(text)) {
+        life_.timer.on_replaced(now, version);
+    } else if (action != Action::kRefuse) {
         life_.copy_again_at = now + kCopyAgain;
     }
+    life_.unused = text != host_->on_disk();
+    life_.last_copy = life_.unused ? life_.last_copy : text;
 }
 
-std::optional<std::string> TreeConfig::own_write(const cfs::EntryRef& file) const {
-    if (!file || file->content.size() == 0) {
+std::optional<std::string> TreeConfig::own_write(Instant now) {
+    if (life_.text.empty()) {
         return life_.lowest ? std::optional(host_->on_disk()) : std::nullopt;
     }
-    cfs::SavedConfig highest;
+    cfs::UpdateFacts facts{.tree = life_.text,
+                           .content = life_.content,
+                           .highest_seen = life_.highest_seen,
+                           .lowest = life_.lowest};
     for (const auto& [id, aside] : disk_->asides()) {
         const cfs::SavedConfig saved = config_among(aside->entries);
-        highest = saved.version >= highest.version ? saved : highest;
+        facts.saved = saved.version >= facts.saved.version ? saved : facts.saved;
     }
-    auto raised = cfs::raise_above(*file, highest);
-    return raised ? std::optional(std::move(raised->text)) : std::nullopt;
+    if (!cfs::may_update(facts, life_.running)) {
+        return std::nullopt;
+    }
+    life_.check_at = now + kCheckAgain;
+    for (const TreeConfig* peer : peers_) {
+        if (std::ranges::count(life_.members, id_of(peer->node_)) != 0) {
+            facts.hosts.push_back({peer->host_->on_disk(), peer->life_.running});
+        }
+    }
+    auto update = cfs::decide_update(facts);
+    return update ? std::optional(std::move(update->text)) : std::nullopt;
 }
 
 std::optional<FileCallers::Act> TreeConfig::act(Instant now, const cfs::TreeView& tree,
@@ -116,7 +125,7 @@ std::optional<FileCallers::Act> TreeConfig::act(Instant now, const cfs::TreeView
     std::optional<std::string> text = std::exchange(life_.wanted, std::nullopt);
     if (!text && life_.check_at && now >= *life_.check_at) {
         life_.check_at.reset();
-        text = life_.writable ? own_write(file) : std::nullopt;
+        text = life_.writable ? own_write(now) : std::nullopt;
     }
     if (!text) {
         return std::nullopt;

@@ -1,6 +1,6 @@
 // TreeConfig: what a simulated cfsd does with corosync.conf in its tree. It copies the file to the
-// host by the rules of cfs/core/config, raises its version above a discarded edit, gives a new tree
-// the host's file, and writes what the administrator asks for.
+// host and rewrites it by the rules of cfs/core/config, gives a new tree the host's file, and
+// writes what the administrator asks for.
 #pragma once
 
 #include <cstdint>
@@ -23,12 +23,20 @@ class TreeConfig {
     TreeConfig(std::uint32_t node, ConfigHost& host, const StoreDisk& disk)
         : node_(node), host_(&host), disk_(&disk) {}
 
+    // For each pair, this one and itself included. Peers tell their hosts' files without delay.
+    void add_peer(const TreeConfig& peer) { peers_.push_back(&peer); }
     // The cfsd starts or ends.
     void reset();
     // After a step that has changed the readers' tree or the status.
     void see(Instant now, const cfs::TreeView& tree, const cfs::Status& status);
     void on_durable(std::uint64_t version) { life_.timer.set_durable(version); }
-    void on_running(std::uint64_t version) { life_.timer.on_running(version); }
+    void on_running(std::uint64_t version) {
+        life_.running = version;
+        if (life_.writable && version > life_.highest_seen) {
+            life_.check_at = Instant{};
+        }
+        life_.timer.on_running(version);
+    }
 
     [[nodiscard]] std::optional<Instant> due() const;
     // Does what is due, and returns a write if one is. `tree` is the state at `place`.
@@ -50,6 +58,8 @@ class TreeConfig {
         cfs::InstallTimer timer;
         std::string text;
         cfs::Digest content;
+        std::uint64_t highest_seen = 0;
+        std::uint64_t running = 0;
         bool writable = false;
         bool lowest = false;  // of the synced replicas
         std::vector<NodeId> members;
@@ -63,11 +73,12 @@ class TreeConfig {
     };
 
     void copy(Instant now, const std::string& text);
-    [[nodiscard]] std::optional<std::string> own_write(const cfs::EntryRef& file) const;
+    [[nodiscard]] std::optional<std::string> own_write(Instant now);
 
     std::uint32_t node_;
     ConfigHost* host_;
     const StoreDisk* disk_;
+    std::vector<const TreeConfig*> peers_;
     std::uint64_t writes_ = 0;
     Life life_;
 };

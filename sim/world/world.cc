@@ -37,6 +37,13 @@ World::World(const Options& options, const Schedule& schedule)
             {.at = after(at), .kind = EventKind::kBoot, .node = static_cast<std::uint8_t>(node)});
         next_submit(node);
     }
+    if (runs_config(options_) && nodes_.front()->files() != nullptr) {
+        std::ranges::for_each(nodes_, [&](const auto& node) {
+            for (const auto& peer : nodes_) {
+                node->files()->config()->add_peer(*peer->files()->config());
+            }
+        });
+    }
     for (std::uint32_t i = 0; i < schedule_.size(); ++i) {
         plan_fault(i);
     }

@@ -73,4 +73,4 @@ set_tests_properties(cfs_fuse_mount_test PROPERTIES LABELS lab TIMEOUT 300)
 # The pve2 service, and what it replicates in memory.
 quorate_test(cfs_api_test request_handler_test.cc status_test.cc DEPENDS cfs_api)
 quorate_test(cfs_control_test control/protocol_test.cc DEPENDS cfs_control)
-quorate_test(cfs_install_timer_test install_timer_test.cc DEPENDS cfs_config)
+quorate_test(cfs_install_timer_test install_timer_test.cc config_file_test.cc DEPENDS cfs_config)

@@ -164,10 +164,8 @@ class Buttons(booted_machines.BootedTest):
             self.assertEqual(lab.shell(node, "cat /run/pveproxy.pem; ls /etc/pve | grep -o ^own. | uniq"),
                              "CA of node1\nown1\n")
             self.assertRegex(lab.shell(node, "stat -c %a " + machines.KEY), "[46]00")
-        # Proxmox's join does not know cfsd's database, so the former files of those nodes are saved changes.
-        saved = json.loads(lab.pvecm(1, "status", "-json"))["files"]["saved"]
-        self.assertEqual(sorted(node["name"] for one in saved for node in one["nodes"]), ["node2", "node3"])
-        lab.pvecm(1, "conflict", "dismiss", "-yes")
+        for node in (2, 3):  # Proxmox's join deletes config.db
+            lab.shell(node, "grep -q own%d /var/lib/pve-cluster/backup/cfs.db.replaced.*" % node)
         self.assertEqual(json.loads(lab.pvecm(1, "status", "-json"))["files"]["saved"], [])
         lab.pvecm(4, "rotate-key")
 

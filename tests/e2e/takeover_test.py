@@ -44,7 +44,7 @@ class Takeover(files.FilesTest):
             self.give_config_db(node, [("storage.cfg", b"newest\n"), ("user.cfg", b"anna\n")])
         for node in NODES:
             self.start(node)
-            self.assertIn("imported %s, and left it untouched" % CONFIG_DB, self.log(node))
+            self.assertIn("imported %s: " % CONFIG_DB, self.log(node))
         self.wait_status(NODES, 30, writable=True, synced=list(NODES))
         self.assertEqual([self.read(node, "storage.cfg") for node in NODES], ["newest\n"] * 3)
         self.pvecm(1, "conflict", "restore", "-to", "/run/saved")
@@ -88,7 +88,7 @@ class Takeover(files.FilesTest):
         self.wait_status(NODES, 30, writable=True, synced=list(NODES))
         self.assertEqual(self.read(3, "missed"), "x")
         for node in NODES:
-            self.assertNotIn("backup", self.shell(node, "ls " + STATE))
+            self.assertNotIn("cfs.db", self.shell(node, "ls %s/backup" % STATE))
 
     def hand_back_and_return(self):
         before = self.shell(1, LISTING)

@@ -4,6 +4,7 @@
 
 #include "cfs/core/tree/operation.h"
 #include "totem/config/editor.h"
+#include "totem/core/check.h"
 
 namespace cfs {
 
@@ -18,6 +19,76 @@ std::string other_cluster(const config::LoadResult& tree, const config::LoadResu
     return theirs.empty() || ours.empty() || theirs == ours
                ? std::string()
                : "of cluster '" + theirs + "', and this node is in '" + ours + "'";
+}
+
+// Running members that `wanted` drops cannot load it. With a majority they would go on alone.
+std::string splits_cluster(const config::LoadResult& wanted, const config::LoadResult& present,
+                           const std::vector<NodeId>& members) {
+    if (!wanted.draft || !present.draft) {
+        return {};
+    }
+    const auto& kept = wanted.draft->nodes;
+    const auto id = &config::NodeConfig::nodeid;
+    if (kept.empty() || std::ranges::count(kept, 0U, id) != 0) {
+        return {};  // only the host can tell which nodes those are
+    }
+    std::uint64_t total = 0;
+    std::uint64_t dropped = 0;
+    std::string names;
+    for (const config::NodeConfig& node : present.draft->nodes) {
+        total += node.quorum_votes;
+        if (std::ranges::count(members, NodeId{node.nodeid}) != 0 &&
+            std::ranges::count(kept, node.nodeid, id) == 0) {
+            dropped += node.quorum_votes;
+            names += (names.empty() ? "" : ", ") + std::to_string(node.nodeid);
+        }
+    }
+    return 2 * dropped > total ? "it removes running nodes that have quorum by themselves: " + names
+                               : std::string();
+}
+
+bool renames(const config::ClusterConfig& before, const config::ClusterConfig& after) {
+    const auto same = [](const config::NodeConfig& a, const config::NodeConfig& b) {
+        return a.nodeid == b.nodeid && a.name == b.name;
+    };
+    return after.totem.config_version > before.totem.config_version &&
+           std::ranges::is_permutation(before.nodes, after.nodes, same);
+}
+
+bool is_outbid(const UpdateFacts& facts) {
+    return facts.saved.version != 0 && facts.content != facts.saved.content &&
+           config_version_of(facts.tree).value_or(0) <= facts.saved.version;
+}
+
+// A version that the tree has had before was either discarded, or replaced by an administrator.
+bool may_take(const UpdateFacts& facts, std::uint64_t running) {
+    return facts.lowest && (running > facts.highest_seen || running <= facts.saved.version) &&
+           running > config_version_of(facts.tree).value_or(running);
+}
+
+std::optional<TreeUpdate> taken_from_hosts(const UpdateFacts& facts) {
+    const MemberConfig& first = facts.hosts.front();
+    const bool agree = std::ranges::all_of(facts.hosts, [&](const MemberConfig& host) {
+        return host.text == first.text && host.running == first.running;
+    });
+    // The edit of one host is a draft, which the tree would carry to the others.
+    const auto tree = config::parse(facts.tree, "corosync.conf").draft;
+    const bool draft = facts.hosts.size() == 1 && tree && tree->nodes.size() != 1;
+    if (!facts.complete || !agree || draft || config_version_of(first.text) != first.running ||
+        !may_take(facts, first.running)) {
+        return std::nullopt;
+    }
+    return TreeUpdate{first.running, first.text, true};
+}
+
+std::optional<TreeUpdate> raised_above_saved(const UpdateFacts& facts) {
+    config::ConfigEditor editor(facts.tree);
+    const std::uint64_t version = editor.raise_version(facts.saved.version);
+    const auto edited = editor.text();
+    if (!is_outbid(facts) || !edited || version <= facts.saved.version) {
+        return std::nullopt;
+    }
+    return TreeUpdate{version, *edited, false};
 }
 
 }  // namespace
@@ -40,65 +111,60 @@ std::optional<std::uint64_t> config_version_of(std::string_view text) {
 }
 
 std::string strange_cluster(std::string_view tree, std::string_view host) {
-    return other_cluster(config::parse(tree, "corosync.conf"),
-                         config::parse(host, "corosync.conf"));
+    const auto before = config::parse(tree, "corosync.conf");
+    const auto after = config::parse(host, "corosync.conf");
+    const bool renamed = before.draft && after.draft && renames(*before.draft, *after.draft);
+    return renamed ? std::string() : other_cluster(before, after);
 }
 
-std::string out_of_line(const Succession& files) {
-    const std::uint64_t version = config_version_of(files.present).value_or(0);
-    const std::uint64_t fresh = config_version_of(files.wanted).value_or(0);
-    if (const std::string other = other_cluster(files.wanted, files.present); !other.empty()) {
-        return "it is " + other;
-    }
-    if (files.wanted.draft && (fresh < version || (fresh == version && !files.present_is_copy))) {
-        return "its totem.config_version must be above " + std::to_string(version) +
-               ". pvecm config apply FILE raises it";
-    }
-    return {};
+InstallVerdict decide_install(const InstallFacts& facts) {
+    return decide_install(facts, config::parse(facts.tree, "corosync.conf"),
+                          config::parse(facts.host.value_or(""), "corosync.conf"));
 }
 
-std::string splits_cluster(const Succession& files, std::span<const NodeId> members) {
-    if (!files.wanted.draft || !files.present.draft) {
-        return {};
+InstallVerdict decide_install(const InstallFacts& facts, const config::LoadResult& wanted,
+                              const config::LoadResult& present) {
+    using Action = InstallVerdict::Action;
+    const std::uint64_t version = config_version_of(present).value_or(0);
+    const std::uint64_t fresh = config_version_of(wanted).value_or(0);
+    if (facts.repair_only && present.config) {
+        return {facts.host == facts.tree ? Action::kFound : Action::kKeep};
     }
-    const auto& kept = files.wanted.draft->nodes;
-    const auto id = &config::NodeConfig::nodeid;
-    if (kept.empty() || std::ranges::count(kept, 0U, id) != 0) {
-        return {};  // only the host can tell which nodes those are
+    if (wanted.draft && fresh == 0) {
+        return {Action::kRefuse, "it has no totem.config_version"};
     }
-    std::uint64_t total = 0;
-    std::uint64_t dropped = 0;
-    std::string names;
-    for (const config::NodeConfig& node : files.present.draft->nodes) {
-        total += node.quorum_votes;
-        if (std::ranges::count(members, NodeId{node.nodeid}) != 0 &&
-            std::ranges::count(kept, node.nodeid, id) == 0) {
-            dropped += node.quorum_votes;
-            names += (names.empty() ? "" : ", ") + std::to_string(node.nodeid);
-        }
+    if (!facts.host || facts.host == facts.tree) {
+        return {facts.host ? Action::kFound : Action::kInstall};
     }
-    return 2 * dropped > total ? "it removes running nodes that have quorum by themselves: " + names
-                               : std::string();
+    if (const std::string other = other_cluster(wanted, present); !other.empty()) {
+        return {Action::kRefuse, "it is " + other};
+    }
+    // The host may have copied a file that was still being written.
+    const bool is_copy = facts.host == facts.last_copy || facts.tree.starts_with(*facts.host);
+    if (wanted.draft && (fresh < version || (fresh == version && !is_copy))) {
+        return {Action::kRefuse, "its totem.config_version must be above " +
+                                     std::to_string(version) +
+                                     ". pvecm config apply FILE raises it"};
+    }
+    const std::string split = splits_cluster(wanted, present, facts.members);
+    return {split.empty() ? Action::kInstall : Action::kWait, split};
 }
 
-std::optional<RaisedConfig> raise_above(const Entry& file, const SavedConfig& saved) {
-    if (saved.version == 0 || file.is_directory() || file.content.digest() == saved.content) {
-        return std::nullopt;
+bool may_update(const UpdateFacts& facts, std::uint64_t running) {
+    return is_outbid(facts) || may_take(facts, running);
+}
+
+std::optional<TreeUpdate> decide_update(const UpdateFacts& facts) {
+    TOTEM_CHECK(!facts.hosts.empty());
+    const std::uint64_t version = config_version_of(facts.tree).value_or(0);
+    const bool left_behind = std::ranges::all_of(facts.hosts, [&](const MemberConfig& host) {
+        return host.text != facts.tree && config_version_of(host.text) >= version;
+    });
+    auto update = left_behind ? taken_from_hosts(facts) : raised_above_saved(facts);
+    if (update && std::max(update->text.size(), facts.tree.size()) > kOperationDataMax) {
+        update.reset();  // one write could not replace the file
     }
-    const std::string present = text_of(file);
-    if (config_version_of(present).value_or(0) > saved.version) {
-        return std::nullopt;
-    }
-    config::ConfigEditor editor(present);
-    const std::uint64_t version = editor.raise_version(saved.version);
-    const auto edited = editor.text();
-    if (!edited || version <= saved.version ||
-        std::max(edited->size(), present.size()) > kOperationDataMax) {
-        return std::nullopt;
-    }
-    RaisedConfig raised{version, *edited};
-    raised.text.resize(std::max(raised.text.size(), present.size()), '\n');
-    return raised;
+    return update;
 }
 
 }  // namespace cfs

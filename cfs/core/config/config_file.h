@@ -1,12 +1,12 @@
-// The rules for corosync.conf in the tree: when it may replace a host's file, and when it needs a
-// higher version.
+// The rules for corosync.conf in the tree: when it replaces a host's file, and when cfsd itself
+// rewrites it. cfsd and the simulator both decide by them.
 #pragma once
 
 #include <cstdint>
 #include <optional>
-#include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "cfs/core/tree/entry.h"
 #include "totem/config/load.h"
@@ -21,32 +21,65 @@ namespace cfs {
 [[nodiscard]] std::optional<std::uint64_t> config_version_of(const totem::config::LoadResult& file);
 
 // "of cluster 'a', and this node is in 'b'", by the texts of corosync.conf in the tree and on the
-// host; empty: they are of one, or do not say.
+// host; empty: they are of one, or do not say. A host's file with the same nodes and a higher
+// version has renamed the cluster.
 [[nodiscard]] std::string strange_cluster(std::string_view tree, std::string_view host);
 
-struct Succession {
-    const totem::config::LoadResult& wanted;   // the tree's file
-    const totem::config::LoadResult& present;  // the host's, which differs from it
-    bool present_is_copy = false;              // cfsd has put it there
+struct InstallFacts {
+    std::string_view tree{};
+    std::optional<std::string_view> host{};  // absent: it has no file
+    std::string_view last_copy{};            // the tree's text that the host took last
+    std::vector<NodeId> members{};
+    // The tree is not known to be the cluster's: it replaces only a missing or invalid file.
+    bool repair_only = false;
 };
-// Why the tree's file is no successor of the host's; empty if it is one.
-[[nodiscard]] std::string out_of_line(const Succession& files);
-// Why it would leave two quorate sides: it drops running `members` that have a majority by the
-// host's file. They cannot load it, and would go on without the others. Empty otherwise.
-[[nodiscard]] std::string splits_cluster(const Succession& files, std::span<const NodeId> members);
+struct InstallVerdict {
+    enum class Action : std::uint8_t {
+        kKeep,     // with `repair_only`: the host's file is valid
+        kFound,    // the host has this text
+        kInstall,  // provided that it passes the host's own checks
+        kRefuse,   // until one of the files changes
+        kWait,     // until other members run
+    };
+    Action action{};
+    std::string why{};  // for kRefuse and kWait
+};
+[[nodiscard]] InstallVerdict decide_install(const InstallFacts& facts);
+// The same for a caller that has parsed the tree's file and the host's.
+[[nodiscard]] InstallVerdict decide_install(const InstallFacts& facts,
+                                            const totem::config::LoadResult& wanted,
+                                            const totem::config::LoadResult& present);
 
 // A corosync.conf among the saved files.
 struct SavedConfig {
     std::uint64_t version = 0;  // its config_version; 0: there is none
     Digest content;
 };
-struct RaisedConfig {
-    std::uint64_t version = 0;
-    std::string text;  // no shorter than the file, so that one write replaces it
+struct MemberConfig {
+    std::string text{};         // the host's file; empty if its release cannot tell
+    std::uint64_t running = 0;  // the config_version of its ring daemon
 };
-// A side that edited corosync.conf and then lost a conflict has installed that edit on its hosts.
-// They take the winner's `file` only with a higher version. Absent if it has one, or if it cannot
-// be edited.
-[[nodiscard]] std::optional<RaisedConfig> raise_above(const Entry& file, const SavedConfig& saved);
+// As a writable member sees them.
+struct UpdateFacts {
+    std::string tree{};
+    Digest content{};                   // of the tree's file
+    std::vector<MemberConfig> hosts{};  // of the members that have answered, this one included
+    bool complete = true;               // all have
+    SavedConfig saved{};
+    std::uint64_t highest_seen = 0;  // config_version in the tree, since this cfsd started
+    bool lowest = true;              // this member has the lowest id
+};
+struct TreeUpdate {
+    std::uint64_t version = 0;
+    std::string text;
+    bool from_hosts = false;
+};
+// False if decide_update() has no result for a member that runs this version, whatever `hosts` is.
+[[nodiscard]] bool may_update(const UpdateFacts& facts, std::uint64_t running);
+// The text that this member is to write over the tree's file.
+// - If all hosts have left that file behind, it is never brought back. The tree takes their file
+//   if all run the same one, unless an administrator has put the older one into the tree.
+// - Otherwise it gets a version above a discarded edit, so that hosts with that edit install it.
+[[nodiscard]] std::optional<TreeUpdate> decide_update(const UpdateFacts& facts);
 
 }  // namespace cfs

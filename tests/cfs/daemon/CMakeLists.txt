@@ -5,4 +5,5 @@ quorate_test(cfs_daemon_test
     released_database_test.cc
     takeover_test.cc
     file_history_test.cc
+    live_export_test.cc
     DEPENDS cfs_daemon_lib)

@@ -9,7 +9,6 @@
 #include "cfs/control/history.h"
 #include "cfs/core/replica/promise_record.h"
 #include "cfs/daemon/config_copy.h"
-#include "cfs/daemon/config_reissue.h"
 #include "cfs/daemon/file_pages.h"
 #include "cfs/daemon/history_thread.h"
 #include "cfs/daemon/saved_changes.h"
@@ -124,14 +123,13 @@ void ReleasedDatabase::expect_saved_changes() {
 TEST_F(ReleasedDatabase, ItsSavedChangesAreListedReadAndDismissed) { expect_saved_changes(); }
 
 TEST_F(ReleasedDatabase, ItsConfigurationIsReissuedOnce) {
-    State state = loaded().state;
-    const SavedConfig discarded{7, {}};
-    const auto reissue = reissue_config(state.tree(), discarded);
-    ASSERT_TRUE(reissue);
-    const Operation write{{NodeId{3}, Life{1}, 1}, 0, reissue->write.change};
-    ASSERT_EQ(state.apply(7, write).outcome.error, Errno::kOk);
-    EXPECT_EQ(config_version_of(text_of(*state.tree().resolve("corosync.conf"))), 8U);
-    EXPECT_FALSE(reissue_config(state.tree(), discarded));
+    const std::string text = text_of(*loaded().state.tree().resolve("corosync.conf"));
+    UpdateFacts facts{.tree = text, .hosts = {{text}}, .saved = {7, Hasher().finish()}};
+    const auto update = decide_update(facts);
+    ASSERT_TRUE(update);
+    EXPECT_EQ(config_version_of(update->text), 8U);
+    facts.tree = update->text;
+    EXPECT_FALSE(decide_update(facts));
 }
 
 class SecondRelease : public ReleasedDatabase {

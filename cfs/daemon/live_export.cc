@@ -1,0 +1,140 @@
+#include "cfs/daemon/live_export.h"
+
+#include <algorithm>
+#include <chrono>
+#include <filesystem>
+#include <utility>
+
+#include "cfs/backup/pmxcfs_writer.h"
+#include "cfs/backup/tree_stream.h"
+
+namespace cfs {
+
+using totem::process::Severity;
+
+namespace {
+
+// An export must not take the room that cfs.db needs for the next writes.
+constexpr std::uint64_t kExportReserveBytes = std::uint64_t{16} << 20U;
+constexpr std::uint64_t kExportBytesPerSecond = 8192;
+
+std::uint64_t export_bytes(const TreeView& tree) {
+    return tree.summary().bytes + 128 * tree.summary().inodes;
+}
+
+// Bounds the wear of the disk, as far as an export within a minute allows.
+std::chrono::seconds pause_after_export(const TreeView& tree) {
+    return std::chrono::seconds(
+        std::min<std::uint64_t>(4 + export_bytes(tree) / kExportBytesPerSecond, 50));
+}
+
+}  // namespace
+
+LiveExport::LiveExport(CommandLine line, const TreeView& tree, Alerts& alerts, Log log)
+    : line_(std::move(line)),
+      files_(line_),
+      alerts_(&alerts),
+      log_(std::move(log)),
+      started_empty_(is_untouched(tree) && files_.has_config_db()) {}
+
+void LiveExport::poll(totem::Instant now, const TreeView& tree, bool last) {
+    const bool intact = files_.stamp() == stamp_;
+    const bool due = last || now >= next_at_ || (!intact && !reported_);
+    if (!due || !files_.wants_export() ||
+        (started_empty_ && is_untouched(tree) && files_.has_config_db())) {
+        return;
+    }
+    // First, because a large export may outlast the stop.
+    Problem problem = last && intact ? files_.record_stop(tree) : std::nullopt;
+    if (intact && (tree.summary().digest == compared_ || fingerprint_of(tree) == fingerprint_)) {
+        compared_ = tree.summary().digest;
+    } else {
+        next_at_ = now + pause_after_export(tree);
+        problem = problem ? problem : refresh(now, tree);
+    }
+    report(last && !intact && !problem ? files_.record_stop(tree) : problem);
+}
+
+// The record accepts the old file and the new one until the rename is durable.
+LiveExport::Problem LiveExport::refresh(totem::Instant now, const TreeView& tree) {
+    using Found = TakeoverFiles::Found;
+    if (auto none = files_.read_record(); !none && files_.identify(none) == Found::kForeign) {
+        return "it has other files. Stop cfsd, and run cfsd --import-pmxcfs to take them, or cfsd "
+               "--ignore-pmxcfs to keep those of /etc/pve";
+    }
+    files_.remove_drafts();
+    std::error_code error;
+    const auto directory = std::filesystem::path(files_.config_db()).parent_path();
+    const std::uint64_t needed = export_bytes(tree) + kExportReserveBytes;
+    if (std::filesystem::space(directory, error).available < needed) {
+        return directory.string() + " has less than " + std::to_string(needed >> 20U) + " MiB free";
+    }
+    DatabaseDraft draft(files_.config_db());
+    if (const auto failure = draft.write(tree, DatabaseDraft::Purpose::kExport)) {
+        return failure->text;
+    }
+    TakeoverFiles exclusive(line_);
+    Problem problem = exclusive.lock();
+    auto record = files_.read_record();
+    const Found found = files_.identify(record);
+    if (found != Found::kKnown || record->event != "exported" || started_empty_) {
+        problem = problem ? problem : save_previous(now, found);
+        record = {"exported", {}, {}, {}};
+    }
+    record->exported = hex_of(draft.digest());
+    problem = problem ? problem : files_.write_record(*record);
+    if (problem) {
+        return problem;
+    }
+    files_.remove_logs();
+    if (const auto failure = draft.publish(true)) {
+        return failure->text;
+    }
+    started_empty_ = false;
+    const std::string stamp = files_.stamp();
+    problem = files_.write_record({"exported", record->exported, stamp, {}});
+    stamp_ = problem ? "" : stamp;
+    fingerprint_ = fingerprint_of(tree);
+    compared_ = tree.summary().digest;
+    return problem;
+}
+
+LiveExport::Problem LiveExport::save_previous(totem::Instant now, TakeoverFiles::Found found) {
+    using Found = TakeoverFiles::Found;
+    std::string saved;
+    Problem problem = files_.move_away(files_.config_db(), saved);
+    if (problem || saved.empty()) {
+        return problem;
+    }
+    if (found != Found::kDamaged && found != Found::kForeign) {
+        log_(Severity::kNotice, "the previous config.db is now " + saved);
+        return std::nullopt;
+    }
+    const std::string what = found == Found::kDamaged ? "damaged" : "replaced while cfsd ran";
+    log_(Severity::kWarning, "config.db was " + what + ", and is now " + saved);
+    alerts_->raise(
+        {.cause = "config_db_replaced",
+         .text = "config.db on %n was " + what + ", and has been exported again.",
+         .evidence = "That file is now " + saved + ".",
+         .advice = "/etc/pve is unchanged. To restore a backup, use pvecm restore FILE."},
+        now + std::chrono::hours(1));
+    return std::nullopt;
+}
+
+void LiveExport::report(const Problem& problem) {
+    if (std::exchange(reported_, problem) == problem) {
+        return;
+    }
+    if (!problem) {
+        log_(Severity::kNotice, files_.config_db() + " is up to date again");
+        alerts_->clear("config_db_stale");
+        return;
+    }
+    log_(Severity::kError, files_.config_db() + " is out of date: " + *problem);
+    alerts_->raise({.cause = "config_db_stale",
+                    .text = "config.db on %n is out of date, so backups of it lack changes.",
+                    .evidence = "cfsd cannot replace it: " + *problem + ".",
+                    .advice = "cfsd keeps trying. Meanwhile use pvecm backup FILE."});
+}
+
+}  // namespace cfs
