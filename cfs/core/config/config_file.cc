@@ -47,14 +47,6 @@ std::string splits_cluster(const config::LoadResult& wanted, const config::LoadR
                                : std::string();
 }
 
-bool renames(const config::ClusterConfig& before, const config::ClusterConfig& after) {
-    const auto same = [](const config::NodeConfig& a, const config::NodeConfig& b) {
-        return a.nodeid == b.nodeid && a.name == b.name;
-    };
-    return after.totem.config_version > before.totem.config_version &&
-           std::ranges::is_permutation(before.nodes, after.nodes, same);
-}
-
 bool is_outbid(const UpdateFacts& facts) {
     return facts.saved.version != 0 && facts.content != facts.saved.content &&
            config_version_of(facts.tree).value_or(0) <= facts.saved.version;
@@ -113,7 +105,12 @@ std::optional<std::uint64_t> config_version_of(std::string_view text) {
 std::string strange_cluster(std::string_view tree, std::string_view host) {
     const auto before = config::parse(tree, "corosync.conf");
     const auto after = config::parse(host, "corosync.conf");
-    const bool renamed = before.draft && after.draft && renames(*before.draft, *after.draft);
+    const auto same = [](const config::NodeConfig& a, const config::NodeConfig& b) {
+        return a.nodeid == b.nodeid && a.name == b.name;
+    };
+    const bool renamed = before.draft && after.draft &&
+                         config_version_of(after) > config_version_of(before) &&
+                         std::ranges::is_permutation(before.draft->nodes, after.draft->nodes, same);
     return renamed ? std::string() : other_cluster(before, after);
 }
 
