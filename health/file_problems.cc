@@ -257,9 +257,12 @@ void check_files(const Facts& facts, Findings& found) {
     }
     check.check_lagging();
     if (!facts.saved_on.empty()) {
-        found.push_back({.cause = Cause::kSavedChanges,
-                         .nodes = facts.saved_on,
-                         .remedy = {{facts.self, "pvecm conflict dismiss"}}});
+        found.push_back(
+            {.cause = Cause::kSavedChanges,
+             .nodes = facts.saved_on,
+             .variant = facts.changes_undone ? "" : "foreign",
+             .remedy = {{facts.self, facts.changes_undone ? "pvecm conflict restore -all"
+                                                          : "pvecm conflict dismiss"}}});
     }
 }
 

@@ -35,8 +35,9 @@ void add_holder(std::vector<control::SavedSet>& all, const control::SavedSet& se
                 std::uint32_t node) {
     auto found = std::ranges::find(all, set.id, &control::SavedSet::id);
     if (found == all.end()) {
-        found = all.insert(all.end(), {set.id, set.time, set.files});
+        found = all.insert(all.end(), {set.id, set.time, set.files, {}, set.outdated, set.foreign});
     }
+    found->outdated = found->outdated && set.outdated;
     found->time = std::max(found->time, set.time);
     if (std::ranges::count(found->nodes, node) == 0) {
         found->nodes.push_back(node);

@@ -394,7 +394,7 @@ void GroupThread::on_cluster(Instant now, const client::Cluster& cluster) {
                                         raw(cluster.self)));
         return;
     }
-    step(now, VotingIs{voting_of(cluster), cluster.two_node});
+    step(now, VotingIs{voting_of(cluster), cluster.two_node, cluster.auto_tie_breaker});
     host_config_.on_running(now, cluster.config_version);
     show_cluster();
     around_.mount.status_changed();

@@ -1,7 +1,10 @@
 #include "cfs/daemon/saved_changes.h"
 
 #include <algorithm>
+#include <set>
 
+#include "cfs/core/replica/saved_reason.h"
+#include "cfs/core/tree/ha_status.h"
 #include "cfs/daemon/config_copy.h"
 #include "cfs/daemon/file_pages.h"
 
@@ -15,6 +18,20 @@ EntryRef saved_file(const std::vector<AsideEntry>& files, const std::string& pat
     const bool regular = found != files.end() && found->path == path && found->entry &&
                          !found->entry->is_directory();
     return regular ? found->entry : nullptr;
+}
+
+// Replacing a status file also changes its directory.
+bool only_ha_status(const std::vector<AsideEntry>& files) {
+    std::set<std::string> status;
+    for (const AsideEntry& each : files) {
+        if (is_ha_status(each.path)) {
+            status.insert(each.path);
+            status.insert(each.path.substr(0, each.path.rfind('/')));
+        }
+    }
+    return !files.empty() && std::ranges::all_of(files, [&](const AsideEntry& each) {
+        return status.contains(each.path);
+    });
 }
 
 std::string no_such_set(const std::string& id) { return "there are no saved changes " + id; }
@@ -41,6 +58,8 @@ std::vector<std::string> SavedChanges::refresh() {
         }
         const std::vector<AsideEntry> files = restorable(aside->entries);
         known.set = {saved_set_id(files), head.time, files.size()};
+        known.set.foreign = head.reason.ends_with(kReasonForeign);
+        known.set.outdated = head.reason.ends_with(kReasonOutdated) || only_ha_status(files);
         if (const EntryRef config = saved_file(files, "/corosync.conf")) {
             known.config = {config_version_of(text_of(*config)).value_or(0),
                             config->content.digest()};

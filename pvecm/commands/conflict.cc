@@ -10,6 +10,7 @@
 #include <ostream>
 #include <sys/stat.h>
 
+#include "cfs/core/tree/ha_status.h"
 #include "pvecm/commands/all.h"
 #include "pvecm/conflict/comparison.h"
 #include "pvecm/conflict/files_report.h"
@@ -37,6 +38,11 @@ struct Run {
     }
     void print(const std::string& text, const Json& json) const {
         context.out << (values.flag("json") ? json_output(json) : text);
+    }
+    [[nodiscard]] bool is_confirmed() const {
+        std::string answer;
+        std::getline(context.in, answer);
+        return answer == "yes" || answer == "y";
     }
     [[nodiscard]] std::string shown(const std::string& path) const {
         return printable_path(cfsd.mount() + path);
@@ -102,6 +108,7 @@ std::string show_sides(const Run& run, const SideFiles& files, Json& json) {
 std::string show_set(const Run& run, const control::SavedSet& set,
                      const std::vector<SavedFile>& files, Json& json) {
     std::string text = "Set " + set.id + ": " + saved_set_text(run.status, set) + '\n';
+    text += set.outdated ? "    These are probably only old versions, and no lost changes.\n" : "";
     Json listed = Json::array();
     for (const SavedFile& saved : files) {
         std::string current(saved.current);
@@ -114,6 +121,7 @@ std::string show_set(const Run& run, const control::SavedSet& set,
     }
     json["saved"].push_back({{"id", set.id},
                              {"time", set.time},
+                             {"outdated", set.outdated},
                              {"nodes", named_nodes_json(run.status, set.nodes)},
                              {"files", listed}});
     return text + (files.empty() ? "    The previous database is in /var/lib/pve-cluster/backup "
@@ -142,10 +150,14 @@ int show(Run& run) {
             exit_code = run.fail("set " + set.id + ": " + files.error().text);
         }
     }
-    text +=
-        run.status.saved.empty()
-            ? "No reachable node has saved changes.\n"
-            : "\nBring files back with pvecm conflict restore, then run pvecm conflict dismiss.\n";
+    if (run.status.saved.empty()) {
+        text += "No reachable node has saved changes.\n";
+    } else if (std::ranges::all_of(run.status.saved, &control::SavedSet::outdated)) {
+        text += "\nDelete them with pvecm conflict dismiss.\n";
+    } else {
+        text +=
+            "\nBring files back with pvecm conflict restore, then run pvecm conflict dismiss.\n";
+    }
     run.print(text, json);
     return exit_code;
 }
@@ -279,35 +291,39 @@ Cfsd::Result<Selection> select_files(const Run& run) {
     return sets.empty() ? Selection{} : std::move(sets.front());
 }
 
-int restore(Run& run) {
-    const auto selection = select_files(run);
-    if (!selection || selection->files.empty()) {
-        return run.fail(selection ? "no reachable node has saved files" : selection.error().text);
-    }
+// Adds the results to `text` and `json`. Returns whether every file is back.
+bool restore_set(const Run& run, const Selection& selection, std::string& text, Json& json) {
     const std::string* to = run.values.find("to");
-    if (to == nullptr && !run.status.writable) {
-        return run.fail(run.cfsd.mount() + " is read-only (" + run.status.reason_text +
-                        "): see pvecm status, or copy the files elsewhere with -to");
-    }
-    if (to != nullptr && ::mkdir(to->c_str(), S_IRWXU) != 0) {
-        const std::string why = std::generic_category().message(errno);
-        return run.fail("-to needs a new directory: '" + *to + "': " + why, kFailed);
-    }
-    const RestoreOptions options{to != nullptr ? *to : run.cfsd.mount(), to != nullptr,
-                                 run.values.flag("force"), [&](const control::File& file) {
-                                     return run.cfsd.read(holder_of(run.status, selection->set),
-                                                          selection->set.id, file);
-                                 }};
-    std::string text;
-    Json json{{"id", selection->set.id}, {"files", Json::array()}};
+    const RestoreOptions options{
+        to != nullptr ? *to : run.cfsd.mount(), to != nullptr,
+        run.values.flag("force") || run.values.flag("all"), [&](const control::File& file) {
+            return run.cfsd.read(holder_of(run.status, selection.set), selection.set.id, file);
+        }};
+    json = {{"id", selection.set.id}, {"files", Json::array()}};
     bool complete = true;
-    for (const RestoreResult& each : restore_files(selection->files, options)) {
+    for (const RestoreResult& each : restore_files(selection.files, options)) {
         text += each.result + ": " + printable_path(options.directory + each.path) +
                 (each.reason.empty() ? "" : " (" + each.reason + ')') + '\n';
         json["files"].push_back(
             {{"path", each.path}, {"result", each.result}, {"reason", each.reason}});
         complete = complete && each.reason.empty();
     }
+    return complete;
+}
+
+int restore_selected(Run& run) {
+    const auto selection = select_files(run);
+    if (!selection || selection->files.empty()) {
+        return run.fail(selection ? "no reachable node has saved files" : selection.error().text);
+    }
+    const std::string* to = run.values.find("to");
+    if (to != nullptr && ::mkdir(to->c_str(), S_IRWXU) != 0) {
+        const std::string why = std::generic_category().message(errno);
+        return run.fail("-to needs a new directory: '" + *to + "': " + why, kFailed);
+    }
+    std::string text;
+    Json json;
+    const bool complete = restore_set(run, *selection, text, json);
     run.print(text, json);
     return complete ? kDone : kRefused;
 }
@@ -328,9 +344,7 @@ bool may_dismiss(const Run& run) {
     }
     run.context.err << "Saved changes that are not in " << run.cfsd.mount() << ": " << unrestored
                     << ". Delete them? (yes/no) " << std::flush;
-    std::string answer;
-    std::getline(run.context.in, answer);
-    return answer == "yes" || answer == "y";
+    return run.is_confirmed();
 }
 
 // Returns the nodes that have dismissed it. A failure is reported, and sets `exit_code`.
@@ -366,7 +380,68 @@ int dismiss(Run& run) {
     return exit_code;
 }
 
+// ---- restore -all -------------------------------------------------------------------------------
+
+// Asks first if current files would be replaced or removed.
+bool may_replace(const Run& run, const std::vector<SavedFile>& files) {
+    std::string list;
+    for (const SavedFile& saved : files) {
+        if (saved.current == SavedFile::kDiffers || saved.current == SavedFile::kPresent) {
+            list +=
+                "    " + run.shown(saved.file.path) + " (saved: " + describe(saved.file) + ")\n";
+        }
+    }
+    if (list.empty() || run.values.flag("force")) {
+        return true;
+    }
+    run.context.err << list << "Replace these current files? (yes/no) " << std::flush;
+    return run.is_confirmed();
+}
+
+// Oldest first, so that the later of two changes to a file stays.
+int restore_all(Run& run) {
+    std::erase_if(run.status.saved,
+                  [](const auto& set) { return set.files == 0 || set.outdated || set.foreign; });
+    std::string text =
+        run.status.saved.empty() ? "No reachable node has changes to bring back.\n" : "";
+    Json json{{"sets", Json::array()}};
+    int exit_code = kDone;
+    for (const auto& set : run.status.saved) {
+        auto files = compare_saved(run.cfsd, run.status, set);
+        if (!files) {
+            exit_code = run.fail("set " + set.id + ": " + files.error().text);
+            continue;
+        }
+        std::erase_if(*files, [](const auto& saved) { return cfs::is_ha_status(saved.file.path); });
+        if (!may_replace(run, *files)) {
+            exit_code =
+                run.fail("set " + set.id + " was not restored (in scripts: add -force)", kFailed);
+        } else if (restore_set(run, {set, *files}, text, json["sets"].emplace_back())) {
+            dismiss_set(run, set, exit_code);
+        } else {
+            text += "The set stays saved until: pvecm conflict dismiss -set " + set.id + '\n';
+            exit_code = kRefused;
+        }
+    }
+    run.print(text, json);
+    return exit_code;
+}
+
+int restore(Run& run) {
+    const bool all = run.values.flag("all");
+    const bool copies = run.values.find("to") != nullptr;
+    if (all && (copies || !run.values.rest().empty())) {
+        return run.fail("-all restores every file in place: leave out -to and the paths", kFailed);
+    }
+    if (!copies && !run.status.writable && !run.status.saved.empty()) {
+        return run.fail(run.cfsd.mount() + " is read-only (" + run.status.reason_text +
+                        "): see pvecm status, or copy the files elsewhere with -to");
+    }
+    return all ? restore_all(run) : restore_selected(run);
+}
+
 std::vector<Command> table() {
+    const Parameter all{"all", Format::kFlag, "Repeat the changes of all sets, and dismiss those."};
     const Parameter json{"json", Format::kFlag, "Print JSON."};
     const Parameter set{"set", Format::kText, "Only this set of saved changes."};
     const Parameter force{"force", Format::kFlag,
@@ -383,7 +458,7 @@ std::vector<Command> table() {
              with_state<keep>},
             {"conflict restore",
              "Bring back all saved files, or the named files and directories.",
-             {.options = {set, force, to, json}, .rest = "path"},
+             {.options = {set, all, force, to, json}, .rest = "path"},
              with_state<restore>},
             {"conflict dismiss",
              "Delete saved changes on all reachable nodes.",

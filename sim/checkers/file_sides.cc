@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <string>
 
+#include "sim/trace/side_in_service.h"
+
 namespace sim {
 
 namespace {
@@ -44,6 +46,10 @@ bool looks_unacknowledged(const FileLedger& ledger, FileLedger::Ref write, NodeM
            !quorum.majority(may_have);
 }
 
+const char* excuse_of(const FileLedger& ledger) {
+    return ledger.trusted() ? nullptr : "too many lost disks";
+}
+
 const char* why_unbeaten(bool two_node, bool majority) {
     if (two_node) {
         return "although this node ran on";
@@ -66,6 +72,52 @@ bool changed_votes_after_override(const FileLedger& ledger, FileLedger::Ref own,
                 !step.quorum.same_votes(ledger.step(before).quorum)) &&
                has_overridden(ledger, step.quorum.group);
     });
+}
+
+// Whether the node gives up an override's acknowledged write although its side alone was in
+// service, had made the most changes, and was needed for the epoch.
+bool yields_in_service(const FileLedger& ledger, const FileAdopted& event, FileLedger::Ref before,
+                       FileLedger::Ref after) {
+    const auto served = [&](const FileLedger::Replica& replica) {
+        return replica.serves_since && *replica.serves_since < event.epoch;
+    };
+    const NodeMask others = event.members & ~mask_of(event.where.node);
+    const auto is_outdone = [&](const FileLedger::Replica* other) {
+        return other->alive && !served(*other) &&
+               in_service::is_not_outdone(ledger, before, other->applied);
+    };
+    const auto binds = [&](FileLedger::Ref ref) {
+        const FileLedger::Step& step = ledger.step(ref);
+        return step.write && step.acknowledged && step.overridden && !ledger.rejected(ref);
+    };
+    return served(ledger.replica(event.where.node)) &&
+           ledger.fork(before, after) != FileLedger::kRoot &&
+           !ledger.may_suffice(event.where.node, others) &&
+           std::ranges::all_of(in_service::replicas_of(ledger, others), is_outdone) &&
+           std::ranges::any_of(ledger.side(before, after), binds);
+}
+
+// Whether service, or the number of changes with two_node, ends this conflict of two sides.
+bool service_decides(const FileLedger& ledger, std::vector<cfs::Side> sides, bool two_node) {
+    std::erase_if(sides, [](const cfs::Side& side) { return !side.wrote; });
+    const auto state = [&](const cfs::Side& side) {
+        return ledger.replica(totem::raw(side.holder) - 1).applied;
+    };
+    const auto is_current = [&](const cfs::Side& side) {
+        return side.fork.index != 0 &&
+               ledger.replica(totem::raw(side.holder) - 1).quorum.group != 0 &&
+               ledger.replica(totem::raw(side.holder) - 1).alive &&
+               ledger.step(state(side)).place.position == side.position;
+    };
+    if (sides.size() != 2 || !std::ranges::all_of(sides, is_current)) {
+        return false;
+    }
+    const auto wins = [&](const cfs::Side& own, const cfs::Side& other) {
+        return in_service::serves(ledger, mask_of_ids(own.nodes), state(own), state(other)) &&
+               !in_service::serves(ledger, mask_of_ids(other.nodes), state(other), state(own)) &&
+               in_service::is_not_outdone(ledger, state(own), state(other));
+    };
+    return two_node || wins(sides[0], sides[1]) || wins(sides[1], sides[0]);
 }
 
 }  // namespace
@@ -105,7 +157,14 @@ void FileSides::on(const FileAdopted& event) {
         return;
     }
     nodes_[event.where.node].left.push_back({*before, event.where.at});
-    if (!ledger_->trusted() || other_cluster_wins(event.where.node, *before, *after)) {
+    if (other_cluster_wins(event.where.node, *before, *after) ||
+        !applies("S22", excuse_of(*ledger_))) {
+        return;
+    }
+    if (yields_in_service(*ledger_, event, *before, *after)) {
+        violate(event.where, "S22",
+                "the only side in service gives up " + text(event.before) + " for " +
+                    text(event.after));
         return;
     }
     const Side winner = side(*after, *before);
@@ -173,7 +232,8 @@ void FileSides::on(const FileStatus& event) {
         node.interrupted = event.status->members.empty();
     }
     const bool conflict = event.status->obstacle == cfs::Obstacle::kConflict;
-    if (std::exchange(node.conflict, conflict) || !conflict || !ledger_->trusted()) {
+    if (std::exchange(node.conflict, conflict) || !conflict ||
+        !applies("S23", excuse_of(*ledger_))) {
         return;
     }
     const NodeMask members = mask_of_ids(event.status->members);
@@ -189,6 +249,9 @@ void FileSides::on(const FileStatus& event) {
         violate(event.where, "S23",
                 "a conflict among " + members_text(members) +
                     ", although no two sides wrote without a majority");
+    } else if (service_decides(*ledger_, event.status->sides, two_node)) {
+        violate(event.where, "S23",
+                "a conflict among " + members_text(members) + ", although service decides it");
     }
 }
 

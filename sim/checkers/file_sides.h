@@ -2,6 +2,7 @@
 // the tree only for a side that wrote and had a majority, or by an administrator's choice; and the
 // replicas ask for a choice only when two sides wrote and neither had a majority.
 //
+// The only side in service goes before these, unless another has made more changes.
 // With two_node neither node is a majority, and a node that was interrupted loses instead.
 //
 // What a side did is read from the ledger: who acknowledged what, under which votes. A replica

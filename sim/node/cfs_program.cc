@@ -166,7 +166,8 @@ void CfsProgram::look(const DaemonState& daemon) {
     cluster.tie_break = id_of(daemon.tie_break);
     cluster.device = config.device_votes != 0;
     cluster.expected_votes = daemon.expected;
-    inputs_.emplace_back(cfs::VotingIs{cfs::voting_of(cluster), daemon.two_node});
+    inputs_.emplace_back(
+        cfs::VotingIs{cfs::voting_of(cluster), daemon.two_node, breaks_ties(*options_, config)});
     ++vote_changes_;
     recorder_->publish(FileVotes{where_, daemon.expected, config.node_votes(), false, &config,
                                  daemon.tie_break, daemon.two_node,

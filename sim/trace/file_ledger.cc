@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "sim/trace/checker.h"
+#include "sim/trace/side_in_service.h"
 
 namespace sim {
 
@@ -101,6 +102,7 @@ void FileLedger::on(const FilesFailed& event) {
     Replica& replica = replicas_.at(event.where.node);
     replica.alive = false;
     replica.writable = false;
+    replica.serves_since.reset();
     // Of a stranger's disk an earlier state may come back.
     const bool goes_back = event.fate == DiskFate::kRestored || event.fate == DiskFate::kRolledBack;
     const bool may_return = replica.strange || (replica.was_strange && goes_back);
@@ -340,6 +342,13 @@ void FileLedger::on(const FileStatus& event) {
     if (replica.writable && !overrides(event.where.node)) {
         replica.regular = replica.quorum;
     }
+    if (replica.writable) {
+        replica.serves_since = replica.serves_since.value_or(event.status->epoch);
+        return;
+    }
+    for (const auto& [kept, other] : in_service::verdicts(*this, replica.quorum)) {
+        rejections_.push_back({kept, other});
+    }
 }
 
 void FileLedger::on(const FileVotes& event) {
@@ -461,7 +470,8 @@ bool FileLedger::must_suffice(std::uint32_t node, NodeMask nodes) const {
     for (std::uint32_t other = 0; other < nodes_; ++other) {
         counted |= replicas_[other].commits > 1 ? mask_of(other) : 0;
     }
-    return (quorum.listed & ~nodes) == 0 || quorum.must_suffice(nodes & counted);
+    return (quorum.listed & ~nodes) == 0 || quorum.must_suffice(nodes & counted) ||
+           (quorum.tied(nodes) && (nodes & ~counted) == 0);
 }
 
 bool FileLedger::undecided(NodeMask nodes) const {

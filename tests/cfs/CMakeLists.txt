@@ -31,6 +31,7 @@ quorate_test(cfs_replica_test
     diverged_test.cc lost_changes_test.cc two_node_test.cc
     imported_test.cc replica_slow_donor_test.cc
     DEPENDS cfs_test_cluster)
+quorate_test(cfs_side_in_service_test side_in_service_test.cc DEPENDS cfs_test_cluster)
 quorate_test(cfs_replica_random_test
     replica_random_test.cc replica_schedule.cc
     DEPENDS cfs_test_cluster)

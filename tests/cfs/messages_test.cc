@@ -31,11 +31,12 @@ std::vector<Message> one_of_each(const std::vector<std::byte>& payload) {
     cfs::Lineage lineage;
     lineage.add({EpochName{3}, cfs::kFirstSuccession, cfs::VotingName{5}, three}, {2, 3}, true);
     lineage.add({EpochName{5}, {}, cfs::VotingName{5}, three}, {3, 4}, true);
+    lineage.changes = {1, 4, 2, {3, 4}};
     const cfs::HistoryReport history{point(3, 4), cfs::Position{2, 3}, EpochName{3}, true,
                                      lineage,     cfs::ImportAge{7, 8}};
     const cfs::HistoryChoice choice{3, lineage.last_write(), {cfs::WriteMark{}}};
-    const cfs::Hello hello{cfs::ViewName{7}, 2,      cfs::Life{9}, 3, cfs::VotingName{5}, votes,
-                           history,          choice, true};
+    const cfs::Hello hello{
+        cfs::ViewName{7}, 2, cfs::Service{9}, 3, cfs::VotingName{5}, votes, history, choice, true};
     return {
         hello,
         cfs::Propose{cfs::StageName{7}, 8, point(3, 4), cfs::testing::equal_votes({1, 2}), {}},

@@ -6,7 +6,6 @@
 namespace two_node_test {
 
 using namespace std::chrono_literals;
-using cfs::NodeId;
 using cfs::Obstacle;
 using Paths = std::vector<std::string>;
 
@@ -75,21 +74,27 @@ TEST(TwoNode, IfBothWroteTheNodeThatWasNotRestartedWins) {
     }
 }
 
-TEST(TwoNode, IfBothWroteAndNeitherOrBothWereRestartedTheAdministratorChooses) {
+TEST(TwoNode, IfBothWroteAndNeitherOrBothWereRestartedMoreChangesWin) {
     for (const bool restarted : {false, true}) {
         Pair pair;
         pair.both_write();
+        ASSERT_TRUE(pair.writes(2, "more"));
         if (restarted) {
             pair.restart(1);
             pair.restart(2);
         }
         pair.meet();
-        ASSERT_EQ(pair.status(1).obstacle, Obstacle::kConflict);
-        pair.keep(1, NodeId{2});
-        pair.run(3s);
         EXPECT_TRUE(pair.all_have("from2"));
         EXPECT_EQ(pair.saved_paths(1), Paths{"/from1"});
     }
+}
+
+TEST(TwoNode, WithEquallyManyChangesTheTieBreakNodeWins) {
+    Pair pair;
+    pair.both_write();
+    pair.meet();
+    EXPECT_TRUE(pair.all_have("from1"));
+    EXPECT_EQ(pair.saved_paths(2), Paths{"/from2"});
 }
 
 // Node 1 breaks the tie in a shared epoch, so its disk alone has acknowledged the write.
@@ -109,8 +114,8 @@ TEST(TwoNode, ALastWriteOfTheTieBreakNodeDoesNotBeatTheSurvivor) {
         pair.power_on(1);
         pair.meet();
         EXPECT_TRUE(pair.has(2, "a"));
-        EXPECT_EQ(pair.status(2).obstacle, restarted ? Obstacle::kConflict : Obstacle::kNone);
-        EXPECT_EQ(pair.saved_paths(1), restarted ? Paths{} : Paths{"/last"});
+        EXPECT_EQ(pair.status(2).obstacle, Obstacle::kNone);
+        EXPECT_EQ(pair.saved_paths(1), Paths{"/last"});
     }
 }
 

@@ -228,14 +228,12 @@ class TwoNode(AdminTest):
         self.assertEqual(self.read(1, "a"), "of node 2")
         self.assertEqual(self.saved_files(1), {"a": "of node 1"})
 
-    @harness.long_only
-    def test_without_fencing_the_administrator_chooses(self):
+    def test_without_fencing_the_tie_break_node_is_kept(self):
         self.both_write()
         self.heal()
-        self.wait_status([1, 2], obstacle="conflict")
-        self.pvecm(1, "conflict", "keep", "node2")
-        self.assertEqual(self.read(1, "a"), "of node 2")
-        self.assertEqual(self.saved_files(1), {"a": "of node 1"})
+        self.wait_status([1, 2], 25, writable=True, synced=[1, 2])
+        self.assertEqual(self.read(2, "a"), "of node 1")
+        self.assertEqual(self.saved_files(1), {"a": "of node 2"})
 
 
 class BothSidesWrote(AdminTest):
@@ -293,7 +291,7 @@ class BothSidesWrote(AdminTest):
             wait_for("saved changes in the status of node %d" % node, lambda n=node: [
                 [holder["id"] for holder in each["nodes"]] for each in self.files_status(n)["saved"]] == [losers], 10)
         self.assertRegex(self.pvecm(here, "status"),
-                         r"Changes were saved aside\n(.*\n)+.*pvecm conflict show.*\n.*pvecm conflict dismiss\n$")
+                         r"Changes were saved aside\n(.*\n)+.*pvecm conflict show.*\n.*pvecm conflict restore -all\n$")
         self.assertIn("differs  /etc/pve/both", self.pvecm(here, "conflict", "show"))
         self.assertIn("nothing was dismissed", self.pvecm(here, "conflict", "dismiss", code=255))
         self.assertIn("not among the saved files", self.pvecm(here, "conflict", "restore", "same", code=1))

@@ -113,8 +113,8 @@ class RollingUpgrade(UpgradeTest):
 class RollingUpgradeOfBothDaemons(UpgradeTest):
     """From release 94bb336, whose replicas write together with the current ones."""
 
-    def upgrade(self, order, **options):
-        released = harness.released("94bb336")
+    def upgrade(self, order, release="94bb336", **options):
+        released = harness.released(release)
         self.old_cluster(released, sorted(order), **options)
         for node in order:
             self.replace(node, harness.BIN, harness.BIN)
@@ -129,6 +129,9 @@ class RollingUpgradeOfBothDaemons(UpgradeTest):
 
     def test_over_knet(self):
         self.upgrade((2, 1, 3), transport="knet")
+
+    def test_from_78ee305(self):
+        self.upgrade((2, 1, 3), "78ee305", transport="knet")
 
     def test_with_two_node(self):
         """Node 2 comes first: of the old replicas, only the tie-break node writes alone."""

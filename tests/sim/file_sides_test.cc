@@ -68,6 +68,45 @@ TEST(FileSides, AnOverrideDoesNotBeatAMajorityThatWrote) {
     EXPECT_EQ(h.property(), "S7");
 }
 
+// Nodes 0 and 1 write twice. Node 2 then writes alone, and meets node 0.
+void meet_survivor(PartedCluster& h, int writes, bool restarted) {
+    h.open(2, 0b011);
+    h.report(0, cfs::Obstacle::kNone, {id_of(0), id_of(1)});
+    h.write(0, 0b011);
+    h.write(0, 0b011);
+    h.alone(2, 3, [&] {
+        h.report(2, cfs::Obstacle::kNone, {id_of(2)});
+        for (int i = 0; i < writes; ++i) {
+            h.write(2, 0b100);
+        }
+    });
+    if (restarted) {
+        h.crash(0);
+        h.start(0);
+    }
+    h.report(0, cfs::Obstacle::kExchange, {id_of(0), id_of(2)});
+    h.open(4, 0b101);
+    EXPECT_EQ(h.property(), "");
+}
+
+TEST(FileSides, AMajorityYieldsOnlyAfterARestartAndWithoutMoreChanges) {
+    for (const int bits : {0, 1, 2, 3}) {
+        PartedCluster h;
+        meet_survivor(h, 1 + bits % 2, bits >= 2);
+        h.adopt(0, h.place(2), 0b101);
+        EXPECT_EQ(h.property(), bits == 3 ? "" : "S7") << bits;
+    }
+}
+
+TEST(FileSides, TheOnlySideInServiceDoesNotYield) {
+    for (const int bits : {0, 1, 2, 3}) {
+        PartedCluster h;
+        meet_survivor(h, 1 + bits % 2, bits >= 2);
+        h.adopt(2, h.place(0), 0b101);
+        EXPECT_EQ(h.property(), bits == 3 ? "S22" : "") << bits;
+    }
+}
+
 TEST(FileSides, TheOnlySideThatWroteWinsOverLocks) {
     PartedCluster h;
     h.write_alone(2, 2);

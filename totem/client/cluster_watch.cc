@@ -17,6 +17,7 @@ constexpr const char* kToken = "runtime.config.totem.token";
 constexpr const char* kConsensus = "runtime.config.totem.consensus";
 constexpr std::uint8_t kStringType = 11;
 constexpr std::uint32_t kFlagTwoNode = 1;  // of VoteInfo
+constexpr std::uint32_t kFlagAutoTieBreaker = 16;
 
 std::string node_key(std::uint32_t position, std::string_view field) {
     return "nodelist.node." + std::to_string(position) + "." + std::string(field);
@@ -373,6 +374,7 @@ void ClusterWatch::tell(Instant now, ClusterEffects& out) {
     cluster.self = votes_info_->node;
     cluster.device = votes_info_->device_votes != 0;
     cluster.two_node = (votes_info_->flags & kFlagTwoNode) != 0;
+    cluster.auto_tie_breaker = (votes_info_->flags & kFlagAutoTieBreaker) != 0;
     cluster.expected_votes =
         follow ? total
                : node_votes_in_force(

@@ -257,7 +257,9 @@ class FactsReader {
             }
         }
         for (const cfs::control::SavedSet& set : snapshot_->files.saved) {
-            for (const std::uint32_t node : set.files > 0 ? set.nodes : cfs::control::Nodes{}) {
+            const bool reported = set.files > 0 && !set.outdated;
+            facts_->changes_undone = facts_->changes_undone || (reported && !set.foreign);
+            for (const std::uint32_t node : reported ? set.nodes : cfs::control::Nodes{}) {
                 diagnosis::insert(facts_->saved_on, node == 0 ? facts_->self : NodeId{node});
             }
         }

@@ -85,7 +85,9 @@ std::string saved_block(const Snapshot& snapshot, const Finding& finding) {
         heading("Changes were saved aside") +
         row("Reason", {"made apart from the cluster, so " + snapshot.mount + " lacks them"});
     for (const auto& set : snapshot.files.saved) {
-        text += set.files == 0 ? "" : row("Set " + set.id, {saved_set_text(snapshot.files, set)});
+        text += set.files == 0 || set.outdated
+                    ? ""
+                    : row("Set " + set.id, {saved_set_text(snapshot.files, set)});
     }
     return text + row("What to do", Sentences(snapshot).what_to_do(finding));
 }

@@ -17,10 +17,17 @@ bool wins_against(const Epoch& epoch, NodeId self, const HistoryReport& own, boo
     HistoryReport theirs = parent_of(epoch);
     theirs.last.position = {epoch.number(), theirs.last.position.index + 1};
     theirs.lineage.add(epoch.terms(), theirs.last.position, false);
-    const ResolutionRules rules{.voting = epoch.proposal().voting,
-                                .earlier_choice = epoch.proposal().choice,
-                                .two_node = two_node};
-    return resolve({{self, own}, {epoch.proposer(), theirs}}, rules).winner == epoch.proposer();
+    theirs.lineage.changes.to += 1;
+    ResolutionRules rules{.voting = epoch.proposal().voting,
+                          .earlier_choice = epoch.proposal().choice,
+                          .two_node = two_node};
+    const Reports both{{self, own}, {epoch.proposer(), theirs}};
+    if (resolve(both, rules).winner != epoch.proposer()) {
+        return false;
+    }
+    // The epoch's majority may have written nothing but HA's status files.
+    rules.serving = std::vector{epoch.proposer()};
+    return own.lineage.last_write().regular() || resolve(both, rules).winner != self;
 }
 
 const char* kind_of(const Propose& proposal) {

@@ -181,18 +181,20 @@ std::optional<Aside> CatchUp::changes_to_save(const Adoption& next, const Epoch&
     const HistoryReport theirs{
         {next.state.position(), {}}, {}, epoch.origin(), false, next.lineage};
     const State& state = storage_->state();
-    auto aside = lost_changes({&state, own}, {&next.state, theirs}, next.batch.changes);
+    const bool outvoted =
+        std::ranges::count(epoch.proposal().choice.dropped, own.lineage.last_write()) != 0;
+    auto aside = lost_changes({&state, own, outvoted}, {&next.state, theirs}, next.batch.changes);
     if (!aside) {
         return std::nullopt;
     }
     // An adopted history without operations has no time.
     const auto& adopted = next.state.history().records();
     aside->time = (adopted.empty() ? state.history().records() : adopted).back().time;
-    aside->reason =
-        "adopted the state of node " + std::to_string(raw(transfer_->receiver().donor()));
     if (aside->tail.empty() && aside->entries.empty()) {
-        aside->reason += " after a long absence: the old database is in the backup directory";
+        aside->reason = " after a long absence: the old database is in the backup directory";
     }
+    aside->reason = "adopted the state of node " +
+                    std::to_string(raw(transfer_->receiver().donor())) + aside->reason;
     return aside;
 }
 

@@ -24,6 +24,19 @@ bool satisfies_earlier_votes(const Propose& proposal, const std::vector<NodeId>&
     });
 }
 
+// Absent beside an older member, which would expect another proposer.
+std::optional<std::vector<NodeId>> serving_members(const RoundFacts& facts) {
+    std::vector<NodeId> nodes;
+    for (const auto& [node, hello] : facts.heard) {
+        if (hello.service == Service::kServing) {
+            nodes.push_back(node);
+        } else if (hello.service != Service::kRestarted) {
+            return std::nullopt;
+        }
+    }
+    return nodes;
+}
+
 }  // namespace
 
 Voting quorum_of(const Propose& proposal, NodeId proposer) {
@@ -70,9 +83,10 @@ Election::Election(const RoundFacts& facts, Voting voting, Halves halves) : fact
         }
     }
     complete_ = nodes.size() == terms_.voting.voters.size();
-    if (halves.two_node && rules_.kept == totem::kNoNode && !rules_.contradiction) {
-        rules_.kept = only_unbroken_member();
+    if (halves.two_node && !rules_.contradiction) {
+        rules_.unbroken = only_unbroken_member();
     }
+    rules_.serving = serving_members(facts);
     resolution_ = resolve(reports_, rules_);
     terms_.origin = find_origin();
     voters_ = without_overtaken(nodes);
@@ -215,7 +229,7 @@ Resolution Election::resolution_without(const std::vector<NodeId>& silent) const
         return resolution_;
     }
     if (!resolution_.sides.empty()) {
-        return {};  // an administrator's choice is not passed over
+        return {};  // a choice is not passed over
     }
     Reports rest = reports_;
     std::erase_if(rest, [&](const auto& each) { return among(silent, each.first); });

@@ -70,7 +70,7 @@ bool Exchange::finds_established() const {
 
 Hello Exchange::own_hello() const {
     return {group_->view_name(),       round_.number,
-            context_->options().life,  storage_->promised(),
+            group_->service(),         storage_->promised(),
             name_of(group_->voting()), storage_->record().earlier,
             storage_->report(),        storage_->record().choice,
             may_use_device()};
@@ -138,8 +138,9 @@ void Exchange::on(NodeId sender, const Choose& choose) {
 }
 
 void Exchange::on(NodeId sender, const Propose& proposal) {
-    const bool undecided =
-        !round_.facts.contradicting.empty() && round_.facts.kept == totem::kNoNode;
+    const bool undecided = !round_.facts.contradicting.empty() &&
+                           round_.facts.kept == totem::kNoNode &&
+                           proposal.choice.epoch != proposal.epoch;
     if (proposal.stage != round_.name || *epoch_ || undecided || !proposal.voting.listed(sender) ||
         !group_->listed(sender)) {
         return;

@@ -7,7 +7,7 @@
 
 namespace cfs::replication {
 
-void Group::enter(const View& view) {
+void Group::enter(const View& view, bool newcomer) {
     totem::Hasher name;
     name.add(view.ring);
     std::set<NodeId> on_ring(view.ring_nodes.begin(), view.ring_nodes.end());
@@ -35,6 +35,31 @@ void Group::enter(const View& view) {
     view_since_ = context_->now();
     newer_format_ = false;
     understood_.clear();
+    newcomer_ = newcomer;
+    voting_ = votes_in_force();
+}
+
+bool Group::set_voting(VotingIs input) {
+    const bool was_two_node = two_node();
+    configured_ = std::move(input);
+    const Voting before = std::exchange(voting_, votes_in_force());
+    return before != voting_ || was_two_node != two_node();
+}
+
+// After the tie-break node has died, auto_tie_breaker passes its role on, and may keep a half
+// quorate that is no replica quorum. That half writes under an override which needs all its votes.
+// A newcomer would count in an override, so it does not agree to this one.
+Voting Group::votes_in_force() const {
+    Voting voting = configured_.voting;
+    std::uint32_t present = 0;
+    for (const Voter& each : voting.voters) {
+        present += std::ranges::binary_search(ring_nodes_, each.node) ? each.votes : 0;
+    }
+    if (configured_.auto_tie_breaker && !voting.has_device() && !newcomer_ && present != 0 &&
+        present == voting.expected / 2 && !voting.sufficient(ring_nodes_)) {
+        voting.expected = 2 * present - 1;
+    }
+    return voting;
 }
 
 void Group::leave() {
@@ -64,7 +89,7 @@ void Group::on(ForeignAre& input) {
 }
 
 void Group::shares_epoch(const Voting& votes, const std::vector<NodeId>& synced) {
-    const bool alone = two_node_ && votes.is_half(synced);
+    const bool alone = two_node() && votes.is_half(synced);
     kept_quorum_ = kept_quorum_ || (quorum_.quorate && !votes.lowered() && !alone);
     for (const NodeId node : synced) {
         unmet_.erase(node);
@@ -75,7 +100,7 @@ bool Group::may_act_as_half() const {
     if (voting_.has_device()) {
         return voting_.is_half(ring_nodes_);
     }
-    return two_node_ && voting_.is_half(std::vector(nodes_.begin(), nodes_.end()));
+    return two_node() && voting_.is_half(std::vector(nodes_.begin(), nodes_.end()));
 }
 
 bool Group::is_cut_off() const { return !voting_.sufficient(ring_nodes_) && !may_act_as_half(); }

@@ -17,14 +17,14 @@ class Group {
   public:
     explicit Group(Context& context) : context_(&context) {}
 
-    void enter(const View& view);
+    // `newcomer`: this replica's database has never been in an open epoch.
+    void enter(const View& view, bool newcomer);
     void leave();
     void on(const QuorumIs& input);
     void on(ForeignAre& input);
-    void set_voting(VotingIs input) {
-        voting_ = std::move(input.voting);
-        two_node_ = input.two_node;
-    }
+    // Returns whether voting() or two_node() have changed.
+    bool set_voting(VotingIs input);
+    void became_writable() noexcept { service_ = Service::kServing; }
     // The member has sent a message in this replica's format.
     void understood(NodeId node) { understood_.insert(node); }
     // A member uses a later format, so the order of this view is not known here.
@@ -39,7 +39,8 @@ class Group {
     // The members that take part: those with exactly one process in the group.
     [[nodiscard]] const std::set<NodeId>& nodes() const noexcept { return nodes_; }
     [[nodiscard]] const Voting& voting() const noexcept { return voting_; }
-    [[nodiscard]] bool two_node() const noexcept { return two_node_; }
+    [[nodiscard]] bool two_node() const noexcept { return configured_.two_node; }
+    [[nodiscard]] Service service() const noexcept { return service_; }
     [[nodiscard]] bool listed(NodeId node) const { return voting_.listed(node); }
     [[nodiscard]] const QuorumIs& quorum() const noexcept { return quorum_; }
     [[nodiscard]] const std::vector<NodeId>& foreign() const noexcept { return foreign_; }
@@ -66,6 +67,8 @@ class Group {
     [[nodiscard]] const std::map<NodeId, Instant>& unmet() const noexcept { return unmet_; }
 
   private:
+    [[nodiscard]] Voting votes_in_force() const;
+
     Context* context_;
     std::optional<RingId> ring_;
     std::vector<NodeId> ring_nodes_;
@@ -77,8 +80,10 @@ class Group {
     bool newer_format_ = false;
     QuorumIs quorum_;
     bool kept_quorum_ = false;
-    Voting voting_;
-    bool two_node_ = false;
+    VotingIs configured_;
+    bool newcomer_ = false;  // when it entered the view
+    Voting voting_;          // votes_in_force()
+    Service service_ = Service::kRestarted;
     std::vector<NodeId> foreign_;
     bool established_ = false;
 };

@@ -5,6 +5,7 @@
 #include <type_traits>
 #include <variant>
 
+#include "cfs/core/tree/ha_status.h"
 #include "cfs/core/tree/operation.h"
 
 namespace cfs {
@@ -39,6 +40,32 @@ bool is_write(const Record& record) {
     }
     return !has_kind<MakeDirectory, RemoveDirectory, SetTime>(record) ||
            !names_a_lock(record.subject);
+}
+
+bool is_change(const Record& record) {
+    constexpr std::string_view kArrow = " -> ";
+    const std::string_view paths = record.subject;
+    const std::size_t arrow = paths.find(kArrow);
+    const bool status =
+        is_ha_status(paths.substr(0, arrow)) &&
+        (arrow == std::string_view::npos || is_ha_status(paths.substr(arrow + kArrow.size())));
+    return !status && is_write(record);
+}
+
+void Lineage::count(const Record& record) {
+    // The count is encoded among these voters, and older releases must see when they are unknown.
+    if (regular_quorum.voters.empty() && last_write().regular()) {
+        changes = {};
+        return;
+    }
+    if (changes.to + 1 != record.position.index) {
+        changes = {.from = record.position.index - 1};
+    }
+    changes.to = record.position.index;
+    if (is_change(record)) {
+        ++changes.count;
+        changes.last = record.position;
+    }
 }
 
 void Lineage::add(const EpochTerms& terms, const Position& position, bool write) {

@@ -33,6 +33,8 @@ inline constexpr std::size_t kOverridesMax = 64;
 [[nodiscard]] bool names_a_lock(std::string_view path);
 // Whether the operation changed files. Refusals, locks and cfsd's bookkeeping do not.
 [[nodiscard]] bool is_write(const Record& record);
+// Whether it is a write, and not to one of HA's status files.
+[[nodiscard]] bool is_change(const Record& record);
 
 // What a lineage needs to know of the epoch in which an operation is applied.
 struct EpochTerms {
@@ -54,6 +56,16 @@ struct WriteMark {
     friend bool operator==(const WriteMark&, const WriteMark&) = default;
 };
 
+// Counts a history's changes. Members of an epoch have the same count, so after a fork the higher
+// one belongs to the side that has made more. Releases up to 0.2.0 pass it on without counting.
+struct ChangeCount {
+    std::uint64_t from = 0;  // it covers the operations after this index,
+    std::uint64_t to = 0;    // and up to this one; 0: none
+    std::uint64_t count = 0;
+    Position last{};  // of the last change among them
+    friend bool operator==(const ChangeCount&, const ChangeCount&) = default;
+};
+
 struct Lineage {
     struct Succession {
         SuccessionName name{};
@@ -72,9 +84,12 @@ struct Lineage {
     std::vector<Override> overrides{};      // oldest first
     Voting regular_quorum{};                // of the last regular epoch with a write
     Voting override_quorum{};               // of the last of `overrides`
+    ChangeCount changes{};
 
     // Adds the next operation.
     void add(const EpochTerms& terms, const Position& position, bool write);
+    // Counts the operation that was added last.
+    void count(const Record& record);
 
     [[nodiscard]] WriteMark last_write() const;
     [[nodiscard]] const Succession* find(SuccessionName name) const;
@@ -110,7 +125,8 @@ struct HistoryReport {
     friend bool operator==(const HistoryReport&, const HistoryReport&) = default;
 };
 
-// An administrator's choice between histories, as every promise since then has stored it.
+// A choice between histories, by an administrator or for the side in service, as every promise
+// since then has stored it.
 struct HistoryChoice {
     std::uint64_t epoch = 0;  // that was proposed with it; 0: there has been none
     WriteMark kept{};

@@ -7,6 +7,8 @@
 #include <string>
 
 #include "cfs/core/replica/resolution.h"
+#include "cfs/core/replica/saved_reason.h"
+#include "cfs/core/replica/side_in_service.h"
 #include "totem/core/mutant.h"
 
 namespace cfs::replication {
@@ -137,6 +139,25 @@ bool has_files(const Aside& aside) {
                                [](const AsideEntry& each) { return !names_a_lock(each.path); });
 }
 
+// Whether anything shows that `own` is more than an earlier state of `kept`.
+bool has_diverged(const ReportedState& own, const ReportedState& kept) {
+    const History& history = kept.state->history();
+    const std::vector<Floor> floors = history.floors();
+    const auto lacks_floor = [&](const Floor& floor) {
+        return trace_of({floor.node, floor.life, floor.number}, floor.index, history, floors) ==
+               Trace::kAbsent;
+    };
+    const auto lacks_record = [&](const Record& record) {
+        return trace_of(record.id, record.position.index, history, floors) == Trace::kAbsent ||
+               history.place(record.position, record.state) == History::Place::kOther;
+    };
+    return own.outvoted || !covers(kept.report, own.report) ||
+           forked_earlier(own.report.lineage, kept.report.lineage) ||
+           forked_earlier(kept.report.lineage, own.report.lineage) ||
+           std::ranges::any_of(own.state->history().floors(), lacks_floor) ||
+           std::ranges::any_of(own.state->history().records(), lacks_record);
+}
+
 // For histories without a common operation. The lineages can show that a write is lost, but not
 // that it is kept.
 Aside lost_without_overlap(const ReportedState& own, const ReportedState& kept,
@@ -159,6 +180,9 @@ Aside lost_without_overlap(const ReportedState& own, const ReportedState& kept,
     Aside aside = make_aside(tree, history, changes, common, version);
     if (comparable && history.records().front().position.index > common + 1) {
         add_forgotten_removals(*own.state, *kept.state, changes, aside);
+    }
+    if (!comparable || !has_diverged(own, kept)) {
+        aside.reason = comparable ? kReasonOutdated : kReasonForeign;
     }
     const bool lost = loses_writes || has_files(aside) || std::ranges::any_of(aside.tail, is_write);
     return lost ? aside : Aside{};

@@ -17,11 +17,12 @@ namespace cfs::replication {
 struct ReportedState {
     const State* state = nullptr;
     HistoryReport report;
+    bool outvoted = false;  // a choice between histories has dropped its last write
 };
 
 // `changes` turn the tree of `own` into that of `kept`. Absent: `kept` has every write of `own`.
 // Empty: no write seems lost, but the histories no longer overlap, so the store makes a backup.
-// Time and reason are left to the caller.
+// The reason is kReasonOutdated, kReasonForeign or empty. The caller sets its start, and the time.
 [[nodiscard]] std::optional<Aside> lost_changes(const ReportedState& own, const ReportedState& kept,
                                                 const std::vector<TreeChange>& changes);
 

@@ -20,7 +20,7 @@ using wire::write;
 void write(FieldWriter& out, const Hello& value) {
     write_name(out, value.view);
     out.u32(value.round);
-    write_name(out, value.life);
+    write_name(out, value.service);
     out.u64(value.promised);
     write_name(out, value.voting);
     write(out, value.earlier);
@@ -31,7 +31,7 @@ void write(FieldWriter& out, const Hello& value) {
 void read(FieldReader& in, Hello& value) {
     value.view = read_name<ViewName>(in);
     value.round = in.u32();
-    value.life = read_name<Life>(in);
+    value.service = read_name<Service>(in);
     value.promised = read_count(in);
     value.voting = read_name<VotingName>(in);
     read(in, value.earlier);

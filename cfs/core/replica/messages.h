@@ -31,11 +31,15 @@ inline constexpr std::size_t kCarriedBytesMax = std::size_t{512} * 1024;
 [[nodiscard]] VotingName name_of(const Voting& voting) noexcept;
 [[nodiscard]] StageName name_of(ViewName view, std::uint32_t round) noexcept;
 
+// Whether this run of the sender's cfsd has been writable. Releases up to 0.2.0 send a random
+// number instead, which none of them reads.
+enum class Service : std::uint64_t { kRestarted = 0x5345'5256'4943'4500, kServing };
+
 // "This is what I have." Of a round above the present one: "let us begin again."
 struct Hello {
     ViewName view{};
     std::uint32_t round = 0;
-    Life life{};
+    Service service{};
     std::uint64_t promised = 0;  // no epoch up to it
     VotingName voting{};         // of this member's configuration
     EarlierVotes earlier{};      // as known here

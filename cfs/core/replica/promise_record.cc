@@ -65,6 +65,7 @@ void PromiseRecord::add(const Record& record) {
     } else {
         lineage.add(terms, record.position, is_write(record));
     }
+    lineage.count(record);
     lineage_index = record.position.index;
 }
 

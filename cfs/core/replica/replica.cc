@@ -128,6 +128,7 @@ void Replica::Machine::pump(bool more) {
     handle_full_disk();
     const Obstacle now = obstacle();
     if (now == Obstacle::kNone && epoch_) {
+        group_.became_writable();
         callers_.submit_bookkeeping();
         callers_.send();
     }
@@ -236,13 +237,12 @@ void Replica::Machine::on(const View& input) {
         return;
     }
     end_epoch();
-    group_.enter(input);
+    group_.enter(input, storage_.record().newcomer);
     exchange_.begin_round(0);
 }
 
 void Replica::Machine::on(VotingIs& input) {
-    if (group_.voting() != input.voting || group_.two_node() != input.two_node) {
-        group_.set_voting(std::move(input));
+    if (group_.set_voting(std::move(input))) {
         exchange_.votes_changed();
     }
 }

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "cfs/core/replica/side_in_service.h"
 #include "totem/core/mutant.h"
 
 namespace cfs::replication {
@@ -48,8 +49,12 @@ NodeId best_of(const Reports& reports, const Nodes& nodes) {
 // Compares the histories of one set of members.
 class Comparison {
   public:
-    Comparison(const Reports& reports, const ResolutionRules& rules)
-        : reports_(&reports), rules_(&rules) {
+    // Whether a later regular epoch is taken to contain the overrides before an earlier one.
+    enum class Epochs : std::uint8_t { kTrusted, kChecked };
+
+    Comparison(const Reports& reports, const ResolutionRules& rules,
+               Epochs epochs = Epochs::kTrusted)
+        : reports_(&reports), rules_(&rules), epochs_(epochs) {
         const bool choice_applies = std::ranges::any_of(reports, [&](const auto& each) {
             return has_operations(each.second) && !lost_earlier_choice(each.second) &&
                    each.second.lineage.reaches(rules.earlier_choice.kept);
@@ -65,15 +70,13 @@ class Comparison {
         if (writers_.empty()) {
             return contenders_;
         }
-        const auto winner = std::ranges::find_if(writers_, [&](NodeId node) {
-            return std::ranges::all_of(
-                writers_, [&](NodeId other) { return other == node || had_majority(node, other); });
-        });
+        const auto winner =
+            std::ranges::find_if(writers_, [&](NodeId node) { return outranks_all(node); });
         if (winner == writers_.end()) {
             return std::nullopt;
         }
         Nodes nodes = contenders_;
-        std::erase_if(nodes, [&](NodeId node) { return !covers(of(node), of(*winner)); });
+        std::erase_if(nodes, [&](NodeId node) { return !has_writes_of(node, *winner); });
         return nodes;
     }
 
@@ -83,7 +86,7 @@ class Comparison {
         std::map<NodeId, Nodes> by_writer;
         for (const NodeId node : members_where(*reports_, has_operations)) {
             Nodes covering = writers_;
-            std::erase_if(covering, [&](NodeId writer) { return !covers(of(writer), of(node)); });
+            std::erase_if(covering, [&](NodeId writer) { return !has_writes_of(writer, node); });
             const bool writer = std::ranges::count(writers_, node) != 0;
             const NodeId only = covering.size() == 1 ? covering.front() : totem::kNoNode;
             if (writer || only != totem::kNoNode || !is_behind_all_writers(node)) {
@@ -99,8 +102,58 @@ class Comparison {
         return sides;
     }
 
+    // Of the sides that wrote. Empty unless there are several, and all can be compared.
+    [[nodiscard]] std::vector<SideActivity> activities() const {
+        if (writers_.size() < 2 || !rules_->serving) {
+            return {};
+        }
+        std::vector<Side> written = sides();
+        std::erase_if(written, [](const Side& side) { return !side.wrote; });
+        std::vector<SideActivity> all;
+        for (const Side& side : written) {
+            const auto activity = activity_of(side);
+            if (!activity) {
+                return {};
+            }
+            all.push_back(*activity);
+        }
+        return all;
+    }
+
+    [[nodiscard]] bool has_writes_of(NodeId node, NodeId owner) const {
+        return covers(of(node), of(owner)) && !hides_fork(of(node), of(owner));
+    }
+
   private:
     [[nodiscard]] const HistoryReport& of(NodeId node) const { return reports_->at(node); }
+
+    [[nodiscard]] bool hides_fork(const HistoryReport& history, const HistoryReport& owner) const {
+        return epochs_ == Epochs::kChecked &&
+               (forked_earlier(owner.lineage, history.lineage) ||
+                (rules_->contradiction && forked_earlier(history.lineage, owner.lineage)));
+    }
+
+    [[nodiscard]] bool outranks_all(NodeId node) const {
+        return std::ranges::all_of(
+            writers_, [&](NodeId other) { return other == node || had_majority(node, other); });
+    }
+
+    [[nodiscard]] std::optional<SideActivity> activity_of(const Side& side) const {
+        const HistoryReport& own = of(side.holder);
+        SideActivity activity{side.holder, own.lineage.changes.count};
+        activity.serving =
+            std::ranges::find_first_of(side.nodes, *rules_->serving) != side.nodes.end();
+        activity.majority = !rules_->contradiction && outranks_all(side.holder);
+        for (const NodeId other : writers_) {
+            const auto changed =
+                other == side.holder ? std::optional(false) : changed_since_fork(own, of(other));
+            if (!changed) {
+                return std::nullopt;
+            }
+            activity.changed = activity.changed || *changed;
+        }
+        return activity;
+    }
 
     [[nodiscard]] bool is_behind_all_writers(NodeId node) const {
         return std::ranges::all_of(writers_, [&](NodeId writer) {
@@ -148,7 +201,8 @@ class Comparison {
     [[nodiscard]] bool claims_writes(const HistoryReport& report) const {
         return report.lineage.last_write().exists() &&
                std::ranges::none_of(contenders_, [&](NodeId other) {
-                   return related(of(other), report) && refutes(of(other), report);
+                   return related(of(other), report) && !hides_fork(of(other), report) &&
+                          refutes(of(other), report);
                });
     }
 
@@ -159,8 +213,8 @@ class Comparison {
         while (!claimants.empty()) {
             const NodeId next = best_of(*reports_, claimants);
             std::erase(claimants, next);
-            const auto covering = [&](NodeId writer) { return covers(of(writer), of(next)); };
-            const auto covered = [&](NodeId writer) { return covers(of(next), of(writer)); };
+            const auto covering = [&](NodeId writer) { return has_writes_of(writer, next); };
+            const auto covered = [&](NodeId writer) { return has_writes_of(next, writer); };
             if (std::ranges::none_of(writers_, covering)) {
                 std::erase_if(writers_, covered);
                 writers_.push_back(next);
@@ -195,6 +249,7 @@ class Comparison {
 
     const Reports* reports_;
     const ResolutionRules* rules_;
+    Epochs epochs_;
     Nodes contenders_;  // all members but those that an administrator has ruled out
     Nodes writers_;
 };
@@ -267,6 +322,32 @@ void keep_newest_import(Reports& reports) {
     });
 }
 
+// Ends a conflict by an administrator's choice, or for the node of two_node that kept quorum. If
+// neither applies and it `must_end`, the side with the most changes is kept.
+Resolution end_conflict(const Comparison& comparison, const ResolutionRules& rules, bool must_end) {
+    NodeId kept = rules.kept != totem::kNoNode ? rules.kept : rules.unbroken;
+    if (kept == totem::kNoNode && must_end) {
+        kept = kept_by_changes(comparison.activities(), rules.voting.tie_break);
+    }
+    return conflict_of(comparison.sides(), kept);
+}
+
+// The choice of the side in service. Absent if there is none, or its members are the `winners` by
+// majority anyway.
+std::optional<Resolution> choice_by_service(const Reports& bases, const ResolutionRules& rules,
+                                            const std::optional<Nodes>& winners) {
+    if (!winners && rules.kept != totem::kNoNode) {
+        return std::nullopt;
+    }
+    const Comparison comparison(bases, rules, Comparison::Epochs::kChecked);
+    const NodeId kept = kept_by_service(comparison.activities());
+    if (kept == totem::kNoNode ||
+        (winners && comparison.has_writes_of(best_of(bases, *winners), kept))) {
+        return std::nullopt;
+    }
+    return conflict_of(comparison.sides(), kept);
+}
+
 // For the planted bugs that let positions decide where writes should.
 std::optional<NodeId> planted_winner(const Reports& reports) {
     const auto latest = std::ranges::max_element(reports, {}, [](const auto& each) {
@@ -315,7 +396,8 @@ Resolution resolve(const Reports& reports, const ResolutionRules& rules) {
         return {};
     }
     if (rules.contradiction) {
-        return conflict_of_states(reports, rules.kept);
+        return choice_by_service(without_branches(reports), rules, std::nullopt)
+            .value_or(conflict_of_states(reports, rules.kept));
     }
     if (const auto winner = planted_winner(reports)) {
         return {*winner, {}};
@@ -325,8 +407,11 @@ Resolution resolve(const Reports& reports, const ResolutionRules& rules) {
     const Reports bases = without_branches(members);
     const Comparison comparison(bases, rules);
     const auto winners = comparison.winners();
+    if (auto choice = choice_by_service(bases, rules, winners)) {
+        return std::move(*choice);
+    }
     if (!winners) {
-        return conflict_of(comparison.sides(), rules.kept);
+        return end_conflict(comparison, rules, rules.two_node);
     }
     // What was written in local mode is taken only if no other member has the cluster's files.
     Nodes holders;
@@ -345,8 +430,7 @@ Resolution resolve(const Reports& reports, const ResolutionRules& rules) {
     keep_newest_import(branches);
     const Comparison local(branches, rules);
     const auto chosen = local.winners();
-    return chosen ? Resolution{best_of(branches, *chosen), {}}
-                  : conflict_of(local.sides(), rules.kept);
+    return chosen ? Resolution{best_of(branches, *chosen), {}} : end_conflict(local, rules, true);
 }
 
 }  // namespace cfs::replication

@@ -1,12 +1,14 @@
 // Which of the members' histories the cluster continues: a function of their reports.
 //
 // Without overrides that is the highest position, as in Raft. Where histories have diverged, writes
-// decide: the only side that wrote, else the side that had a majority, else an administrator.
+// decide: the only side that wrote, else the side in service, else the side that had a majority,
+// else an administrator.
 //
 // Source: docs/internals/replication.md, "Diverged histories".
 #pragma once
 
 #include <map>
+#include <optional>
 #include <vector>
 
 #include "cfs/core/replica/lineage.h"
@@ -19,15 +21,18 @@ using Reports = std::map<NodeId, HistoryReport>;
 
 struct ResolutionRules {
     Voting voting{};
-    HistoryChoice earlier_choice{};  // the latest that a member has stored
-    NodeId kept = totem::kNoNode;    // an administrator has chosen this member's side
-    bool contradiction = false;      // two members have different states at one regular position
-    bool two_node = false;           // either node may write alone, so neither is a majority
+    HistoryChoice earlier_choice{};    // the latest that a member has stored
+    NodeId kept = totem::kNoNode;      // an administrator has chosen this member's side
+    bool contradiction = false;        // two members have different states at one regular position
+    bool two_node = false;             // either node may write alone, so neither is a majority
+    NodeId unbroken = totem::kNoNode;  // with two_node, the only member that has kept quorum
+    // The members that have been writable since they started. Absent: service decides nothing.
+    std::optional<std::vector<NodeId>> serving{};
 };
 
 struct Resolution {
     NodeId winner = totem::kNoNode;  // none: a conflict, or there are no reports
-    std::vector<Side> sides{};       // of the conflict; with a winner, `kept` has ended it
+    std::vector<Side> sides{};       // of the conflict; with a winner, a choice has ended it
 };
 
 [[nodiscard]] Resolution resolve(const Reports& reports, const ResolutionRules& rules);

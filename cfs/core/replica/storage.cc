@@ -5,6 +5,7 @@
 
 #include "cfs/core/replica/imported.h"
 #include "cfs/core/replica/invariants.h"
+#include "cfs/core/replica/saved_reason.h"
 
 namespace cfs::replication {
 
@@ -65,6 +66,9 @@ void Storage::note(const Operation& operation, const Applied& applied) {
                is_write(state_.history().record(operation.id))) {
         // The override acknowledges a write that an earlier epoch had only ordered.
         record_.lineage.add(record_.terms, state_.position(), true);
+        if (is_change(state_.history().record(operation.id))) {
+            record_.lineage.changes.last = state_.position();
+        }
         record_changed_ = true;
     }
 }
@@ -83,7 +87,7 @@ void Storage::adopt(Adoption adoption) {
     update_record();
     Commit commit;
     commit.caught_up = std::move(adoption.summary);
-    if (adoption.batch.aside) {
+    if (adoption.batch.aside && !adoption.batch.aside->reason.ends_with(kReasonOutdated)) {
         commit.aside = adoption.batch.aside->tail.size();
     }
     hand_over(std::move(adoption.batch), std::move(commit));

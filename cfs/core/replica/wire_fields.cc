@@ -1,8 +1,47 @@
 #include "cfs/core/replica/wire_fields.h"
 
+#include <algorithm>
+#include <span>
 #include <utility>
 
 namespace cfs::wire {
+
+namespace {
+
+// A lineage's change count follows the voters of its regular quorum, as ten 32-bit words in voters
+// with node id 0. Those never count, so older releases read and store such a lineage as before.
+constexpr std::size_t kChangeCountWords = 10;
+
+Voting with_change_count(Voting quorum, const ChangeCount& changes) {
+    if (changes.to == 0) {
+        return quorum;
+    }
+    for (const std::uint64_t number :
+         {changes.from, changes.to, changes.count, changes.last.epoch, changes.last.index}) {
+        quorum.voters.push_back({totem::kNoNode, static_cast<std::uint32_t>(number)});
+        quorum.voters.push_back({totem::kNoNode, static_cast<std::uint32_t>(number >> 32U)});
+    }
+    return quorum;
+}
+
+ChangeCount take_change_count(std::vector<Voter>& voters) {
+    if (voters.size() < kChangeCountWords) {
+        return {};
+    }
+    const auto words = std::span(voters).last(kChangeCountWords);
+    const auto number = [&](std::size_t i) {
+        return words[2 * i].votes | (std::uint64_t{words[2 * i + 1].votes} << 32U);
+    };
+    const ChangeCount changes{number(0), number(1), number(2), {number(3), number(4)}};
+    if (changes.to == 0 ||
+        std::ranges::any_of(words, [](const Voter& each) { return each.node != totem::kNoNode; })) {
+        return {};
+    }
+    voters.resize(voters.size() - kChangeCountWords);
+    return changes;
+}
+
+}  // namespace
 
 std::uint64_t read_count(FieldReader& in) {
     const std::uint64_t count = in.u64();
@@ -133,13 +172,14 @@ void read(FieldReader& in, Lineage::Override& value) {
 void write(FieldWriter& out, const Lineage& value) {
     write(out, value.successions);
     write(out, value.overrides);
-    write(out, value.regular_quorum);
+    write(out, with_change_count(value.regular_quorum, value.changes));
     write(out, value.override_quorum);
 }
 void read(FieldReader& in, Lineage& value) {
     read(in, value.successions);
     read(in, value.overrides);
     read(in, value.regular_quorum);
+    value.changes = take_change_count(value.regular_quorum.voters);
     read(in, value.override_quorum);
     in.require(
         value.successions.size() <= kSuccessionsMax && value.overrides.size() <= kOverridesMax,

@@ -106,7 +106,8 @@ Buffers messages() {
     const HistoryReport history{point, Position{2, 3}, epoch, true, lineage, ImportAge{7, 8}};
     const HistoryChoice choice{3, lineage.last_write(), {WriteMark{}}};
     const Buffer payload = buffer_of("payload");
-    return {encode(Hello{ViewName{1}, 2, Life{1}, 3, name_of(votes), earlier, history, choice}),
+    return {encode(Hello{ViewName{1}, 2, Service::kServing, 3, name_of(votes), earlier, history,
+                         choice}),
             encode(Propose{StageName{1}, 8, point, votes, earlier, epoch, lineage}),
             encode(Promised{epoch}),
             encode(Operate{epoch, {payload}}),

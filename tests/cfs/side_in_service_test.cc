@@ -1,0 +1,260 @@
+// Several sides have written: the one in service keeps its files.
+#include <gtest/gtest.h>
+
+#include "cfs/core/replica/election.h"
+#include "cfs/core/replica/promise_record.h"
+#include "cfs/core/replica/saved_reason.h"
+#include "cfs/core/replica/wire_fields.h"
+#include "tests/cfs/site.h"
+
+namespace side_in_service_test {
+
+using namespace std::chrono_literals;
+using cfs::NodeId;
+using Paths = std::vector<std::string>;
+
+class Outage : public cfs::testing::Site {
+  public:
+    using Site::Site;
+
+    // Node 3 dies. The others write /last after so many restarts, and die. Node 3 goes on alone.
+    void leave_third_alone(int restarts = 0) {
+        power_cut(3);
+        for (int i = 0; i < restarts; ++i) {
+            restart(2);
+        }
+        EXPECT_TRUE(writes(1, "last"));
+        power_cut(1);
+        power_cut(2);
+        power_on(3);
+        override_on(3);
+    }
+    void replace_second() {
+        node(2).disk = std::make_unique<cfs::testing::MemoryDisk>();
+        power_on(2);
+        cut({{2, 3}});
+        override_on(2);
+        meet({2, 3});
+    }
+    void boot(std::uint32_t id) {
+        power_on(id);
+        meet();
+    }
+    void write_status(std::uint32_t id) {
+        const cfs::Inode ha = replica(id).snapshot().resolve("ha")->inode;
+        submit(id, cfs::Create{ha, "manager_status.tmp.7", true});
+        const auto ticket = submit(id, cfs::Move{ha, "manager_status.tmp.7", ha, "manager_status"});
+        run(300ms);
+        EXPECT_TRUE(done(ticket));
+    }
+    void make_ha_directory() {
+        submit(1, cfs::MakeDirectory{cfs::kRootInode, "ha"});
+        run(300ms);
+    }
+    void set_auto_tie_breaker() {
+        for (const std::uint32_t id : options.nodes) {
+            input(id, cfs::VotingIs{options.voting, false, true});
+        }
+    }
+    bool saved_as_outdated(std::uint32_t id) {
+        const auto heads = node(id).store->asides();
+        return !heads->empty() && heads->back().reason.ends_with(cfs::kReasonOutdated);
+    }
+};
+
+TEST(SideInService, KeepsItsFilesWhenAFormerMajorityReturns) {
+    for (const bool long_ago : {false, true}) {
+        Outage site;
+        site.leave_third_alone(2);
+        ASSERT_TRUE(site.writes(3, "live"));
+        if (long_ago) {
+            site.idle_for_long(3);
+            site.restart(3);
+        }
+        site.boot(1);
+        site.boot(2);
+        EXPECT_TRUE(site.all_have("live"));
+        EXPECT_EQ(site.saved_paths(1), Paths{"/last"});
+        EXPECT_EQ(site.saved_paths(2), Paths{"/last"});
+        EXPECT_FALSE(site.saved_as_outdated(1) || site.saved_as_outdated(2));
+    }
+}
+
+// The new majority's epoch is above, equal to or below the last one of the dead nodes.
+TEST(SideInService, KeepsItsFilesAfterANodeWasReplaced) {
+    for (int variant = 0; variant < 16; ++variant) {
+        Outage site;
+        site.leave_third_alone(variant / 2);
+        ASSERT_TRUE(site.writes(3, "live"));
+        site.replace_second();
+        ASSERT_TRUE(variant % 2 == 0 || site.writes(2, "more"));
+        site.boot(1);
+        EXPECT_TRUE(site.all_have("live")) << variant;
+        EXPECT_EQ(site.saved_paths(1), Paths{"/last"}) << variant;
+    }
+}
+
+TEST(SideInService, YieldsToAMajorityThatRunsOrHasMoreChanges) {
+    for (const bool runs : {false, true}) {
+        Outage site;
+        site.isolate_third();
+        ASSERT_TRUE(site.writes(1, "a") && site.writes(3, "b") && site.writes(runs ? 3 : 1, "c"));
+        site.power_cut(2);
+        if (!runs) {
+            site.restart(1);
+        }
+        site.boot(2);
+        EXPECT_TRUE(site.all_have("a"));
+        EXPECT_EQ(site.saved(3), 1U);
+    }
+}
+
+TEST(SideInService, StatusFilesDoNotOutnumberAChange) {
+    Outage site;
+    site.make_ha_directory();
+    site.power_cut(3);
+    site.write_status(1);
+    site.leave_third_alone();
+    ASSERT_TRUE(site.writes(3, "live"));
+    site.boot(1);
+    EXPECT_TRUE(site.has(1, "live"));
+}
+
+TEST(SideInService, TheOnlySideWithChangesIsKeptEvenIfItIsLate) {
+    for (const bool late : {false, true}) {
+        Outage site;
+        site.make_ha_directory();
+        site.isolate_third();
+        site.write_status(1);
+        ASSERT_TRUE(site.writes(3, "a"));
+        site.power_cut(3);
+        site.power_on(3);
+        site.node(3).paused = late;
+        site.meet();
+        site.node(3).paused = false;
+        site.run(5s);
+        EXPECT_TRUE(site.all_have("a")) << late;
+    }
+}
+
+TEST(SideInService, APowerCutDuringTheChoiceLosesNeitherSide) {
+    for (int steps = 0; steps < 90; steps += 3) {
+        Outage site;
+        site.leave_third_alone();
+        ASSERT_TRUE(site.writes(3, "live"));
+        site.power_on(1);
+        site.heal();
+        site.set_voting(site.options.voting);
+        for (int i = 0; i < steps; ++i) {
+            static_cast<void>(site.act(0) || site.next_instant(site.now + 10ms));
+        }
+        const bool begun = site.saved(1) != 0;
+        site.power_cut(1);
+        site.power_cut(3);
+        site.power_on(1);
+        site.power_on(3);
+        site.boot(2);
+        const bool undecided = !begun && site.all_have("last") && site.saved(3) == 1;
+        EXPECT_TRUE(undecided || (site.all_have("live") && site.saved(1) == 1)) << steps;
+    }
+}
+
+TEST(SideInService, BesideAnOlderMemberOrWithoutCountsTheMajorityIsKept) {
+    Outage site;
+    site.leave_third_alone();
+    ASSERT_TRUE(site.writes(3, "live"));
+    site.power_on(1);
+    cfs::replication::RoundFacts facts;
+    for (const std::uint32_t id : {1U, 3U}) {
+        const cfs::State& state = site.replica(id).state();
+        auto record = *cfs::decode_promise_record(site.node(id).durable_promise.record);
+        record.complete(site.replica(id).promised(), state.history());
+        cfs::Hello& hello = facts.heard[NodeId{id}];
+        hello.service = id == 3 ? cfs::Service::kServing : cfs::Service::kRestarted;
+        hello.voting = name_of(site.options.voting);
+        hello.history = {
+            {state.position(), state.digest()}, {}, record.origin, false, record.lineage};
+    }
+    const auto winner = [&](const cfs::replication::RoundFacts& heard) {
+        return cfs::replication::Election(heard, site.options.voting, {}).resolution().winner;
+    };
+    EXPECT_EQ(winner(facts), NodeId{3});
+    auto older = facts;
+    older.heard[NodeId{1}].service = cfs::Service{1001};
+    EXPECT_EQ(winner(older), NodeId{1});
+    facts.heard[NodeId{1}].history.lineage.changes.to -= 1;
+    EXPECT_EQ(winner(facts), NodeId{1});
+}
+
+TEST(ChangeCount, IsStoredAsVotersThatNeverCount) {
+    const std::vector<std::uint32_t> words{0, 0, 1, 1, 11, 1, 1, 0, 2, 0, 0, 0, 9, 0, 1,
+                                           0, 5, 0, 0, 0,  3, 0, 0, 0, 8, 0, 0, 0, 0, 0};
+    std::vector<std::byte> stored;
+    cfs::FieldWriter out(stored);
+    std::ranges::for_each(words, [&](std::uint32_t word) { out.u32(word); });
+    cfs::FieldReader in(stored);
+    cfs::Lineage lineage;
+    cfs::wire::read(in, lineage);
+    EXPECT_TRUE(!in.error() && in.left() == 0);
+    EXPECT_EQ(lineage.regular_quorum, cfs::testing::equal_votes({1}));
+    EXPECT_EQ(lineage.changes, (cfs::ChangeCount{2, 0x1'0000'0009, 5, {3, 8}}));
+}
+
+TEST(LocalMode, OnAllNodesEndsWithTheMostChanges) {
+    Outage site;
+    std::ranges::for_each(site.options.nodes, [&](std::uint32_t id) { site.power_cut(id); });
+    site.replica_options.local = true;
+    for (const std::uint32_t id : site.options.nodes) {
+        site.power_on(id);
+        ASSERT_TRUE(site.writes(id, "edit"));
+    }
+    ASSERT_TRUE(site.writes(2, "more"));
+    site.replica_options.local = false;
+    std::ranges::for_each(site.options.nodes, [&](std::uint32_t id) { site.restart(id); });
+    site.meet();
+    EXPECT_TRUE(site.all_have("more"));
+    EXPECT_EQ(site.saved_paths(1), Paths{"/edit"});
+}
+
+TEST(AutoTieBreaker, TheHalfThatKeepsQuorumWritesAsUnderAnOverride) {
+    for (const cfs::testing::Ids& ids : {cfs::testing::Ids{1, 2, 3, 4}, {1, 2, 3, 4, 5}}) {
+        Outage site(ids);
+        site.set_auto_tie_breaker();
+        site.cut({{2, 3, 4}});
+        site.cut({{2, 3}});
+        EXPECT_TRUE(site.writes(3, "a"));
+        EXPECT_TRUE(site.status(3).override_epoch);
+        site.kill(2);
+        EXPECT_FALSE(site.writes(3, "refused"));
+        site.start(2);
+        site.heal();
+        site.run(5s);
+        EXPECT_TRUE(site.all_have("a"));
+        EXPECT_FALSE(site.status(3).override_epoch);
+    }
+}
+
+TEST(AutoTieBreaker, AnEmptiedReplicaDoesNotCompleteTheHalf) {
+    Outage site({1, 2, 3, 4});
+    site.cut({{2, 3}});
+    site.restart(2, true);
+    site.set_auto_tie_breaker();
+    site.run(8s);
+    EXPECT_FALSE(site.writes(3, "a"));
+}
+
+TEST(LongAbsence, FilesWithoutASignOfLossAreSavedAsOutdated) {
+    Outage site;
+    site.kill(3);
+    for (std::size_t i = 0; i < cfs::kLivesPerNode; ++i) {
+        site.restart(1);
+        site.touch(1, "shared");
+    }
+    site.idle_for_long(1);
+    site.start(3);
+    site.run(3s);
+    EXPECT_TRUE(site.saved_as_outdated(3));
+    EXPECT_FALSE(site.told(3, cfs::Notice::Kind::kTailAside));
+}
+
+}  // namespace side_in_service_test

@@ -1,0 +1,150 @@
+#!/usr/bin/env python3
+"""The side in service keeps its files, and health names the command that brings the other side's changes back."""
+
+import json
+import unittest
+
+import cfsd_conflict_test as conflict
+import harness
+from files import MOUNT
+from harness import OURS, wait_for
+
+
+class ServiceTest(conflict.AdminTest):
+    def shell(self, node, script):
+        self.lab.lab("run", str(node), "sh", "-ec", "cd %s; %s" % (MOUNT, script), timeout=120)
+
+    def remedies(self, node):
+        """The commands that explain gives for saved changes, once there are some."""
+        wait_for("saved changes", lambda: self.files_status(node)["saved"], 20)
+        problems = json.loads(self.attempt(node, "explain", "--json")[1])["problems"]
+        return [step["command"] for each in problems if each["cause"] == "saved_changes"
+                for step in each["remedy"]["steps"]]
+
+    def wait_synced(self, nodes, **more):
+        self.wait_status(nodes, 40, writable=True, synced=nodes, **more)
+
+
+class RepairedNode(ServiceTest):
+    def outage(self, **options):
+        """Node 3 dies. The others write once more, and die. Node 3 goes on alone."""
+        self.ring([OURS] * 3, token=1000, **options)
+        self.write(1, "both", "before")
+        self.spread(1, 2, 3)
+        self.power_off(3)
+        for _ in range(3):  # their epochs are above those that node 3 will open
+            self.stop(2)
+            self.start(2)
+            self.wait_synced([1, 2])
+        self.write(1, "both", "of the outage")
+        self.power_off(1, 2)
+        self.boot(3)
+        self.override([3])
+        self.shell(3, "mkdir live; for i in $(seq 100); do echo $i >live/$i; done; printf live >both")
+
+    def assert_live_files_stay(self, nodes):
+        self.wait_synced(nodes)
+        for node in nodes:
+            self.assertEqual((self.read(node, "both"), len(self.listing(node, "live"))), ("live", 100))
+
+    def bring_back(self):
+        self.assertEqual(self.remedies(3), ["pvecm conflict restore -all"])
+        self.assertIn("leave out -to", self.pvecm(3, "conflict", "restore", "-all", "both", code=255))
+        self.assertIn("/etc/pve/both", self.pvecm(3, "conflict", "restore", "-all", code=255))
+        self.assertEqual(self.read(3, "both"), "live")
+        status, output = self.attempt(3, "conflict", "restore", "-all", typed="yes\n")
+        self.assertEqual(status, 0, output)
+        wait_for("no saved changes", lambda: not any(self.files_status(n)["saved"] for n in (1, 2, 3)), 20)
+        self.assert_nothing_lost(**{"both": "of the outage", "live/100": "100\n"})
+
+    def meets_the_survivor(self, transport):
+        self.outage(transport=transport)
+        self.boot(1)
+        self.assert_live_files_stay([1, 3])
+        self.boot(2)
+        self.assert_live_files_stay([1, 2, 3])
+        self.bring_back()
+
+    def meets_a_new_majority(self, transport):
+        self.outage(transport=transport)
+        self.lab.run(2, "rm", "-r", conflict.STATE)
+        self.boot(2)
+        self.wait_synced([2, 3])
+        self.pvecm(3, "expected", "3", "-yes")
+        self.wait_synced([2, 3], override=False)
+        self.write(2, "more", "of the new majority")
+        self.boot(1)
+        self.assert_live_files_stay([1, 2, 3])
+        self.bring_back()
+
+    def test_meets_the_survivor_over_udpu(self):
+        self.meets_the_survivor("udpu")
+
+    @harness.long_only
+    def test_meets_the_survivor_over_knet(self):
+        self.meets_the_survivor("knet")
+
+    @harness.long_only
+    def test_meets_a_new_majority_over_udpu(self):
+        self.meets_a_new_majority("udpu")
+
+    @harness.long_only
+    def test_meets_a_new_majority_over_knet(self):
+        self.meets_a_new_majority("knet")
+
+    @harness.long_only
+    def test_beside_an_older_cfsd_the_majority_is_kept(self):
+        self.outage()
+        self.lab.programs[1] = harness.released("78ee305")
+        self.boot(1)
+        self.wait_synced([1, 3])
+        self.assertEqual(self.read(3, "both"), "of the outage")
+        self.assertEqual(self.saved_files(3)["both"], "live")
+
+
+@harness.long_only
+class Unattended(ServiceTest):
+    def test_two_nodes_that_wrote_status_files_heal(self):
+        self.ring([OURS] * 2, token=1000, quorum="two_node: 1")
+        self.shell(1, "mkdir -p nodes/node1 nodes/node2")
+        self.spread(1, 2)
+        self.lab.lab("partition", "1", "2")
+        for node in 1, 2:
+            self.wait_synced([node])
+            self.shell(node, "cd nodes/node%d; printf idle >lrm_status.tmp.7; mv lrm_status.tmp.7 lrm_status" % node)
+        self.heal()
+        self.wait_synced([1, 2])
+        self.assertEqual(self.saved_files(1), {"nodes/node2/lrm_status": "idle"})
+        self.assertEqual(self.remedies(1), [])
+
+    def test_the_half_that_auto_tie_breaker_keeps_writes(self):
+        self.ring([OURS] * 4, token=1000, quorum="auto_tie_breaker: 1")
+        self.power_off(1)
+        self.wait_synced([2, 3, 4])
+        self.power_off(4)
+        self.wait_synced([2, 3], override=True)
+        self.write(3, "a", "of the half")
+        self.boot(1, 4)
+        self.assert_nothing_lost(a="of the half")
+
+    def test_a_long_absence_brings_no_advice_to_restore(self):
+        self.ring([OURS] * 3, token=1000)
+        self.shell(1, "mkdir -p priv/lock; echo obsolete >a")
+        wait_for("the file", lambda: self.read(3, "a") == "obsolete\n", 10)
+        self.shut_down(3)
+        for number in range(4):
+            self.stop(1)
+            self.start(1)
+            self.wait_synced([1, 2])
+            self.write(1, "a", "edit %d" % number)
+        self.lab.lab("run", "1", "python3", "-c", conflict.LostDisk.LOCKER, MOUNT + "/priv/lock/busy", timeout=300)
+        self.boot(3)
+        self.wait_synced([1, 2, 3])
+        self.assertEqual(self.remedies(1), [])
+        self.assertNotIn("restore", self.pvecm(1, "conflict", "show"))
+        self.pvecm(1, "conflict", "restore", "-all", "-force")
+        self.assertEqual(self.read(3, "a"), "edit 3")
+
+
+if __name__ == "__main__":
+    unittest.main()
