@@ -30,6 +30,7 @@ constexpr std::size_t kJoinBodyBytes = 16;
 
 constexpr unsigned kAnswerBit = 1;
 constexpr unsigned kSteadyBit = 2;
+constexpr unsigned kBoundedBit = 2;  // in a lease report
 
 constexpr unsigned kUrgentBit = 1;
 constexpr unsigned kHurryBit = 2;
@@ -137,7 +138,8 @@ bool read_contact(ByteReader& in, ContactReport& report) {
 void write_lease(ByteWriter& out, const LeaseReport& report) {
     out.u64(report.sent_at);
     out.u32(static_cast<std::uint32_t>(report.requested.count()));
-    out.u8(report.urgent ? kAnswerBit : 0);
+    out.u8(static_cast<std::uint8_t>((report.urgent ? kAnswerBit : 0) |
+                                     (report.bounded ? kBoundedBit : 0)));
     out.u32(static_cast<std::uint32_t>(report.granted.count()));
     out.u64(report.echoed_incarnation);
     out.u64(report.echoed_time);
@@ -148,7 +150,9 @@ LeaseReport read_lease(ByteReader& in) {
     LeaseReport report;
     report.sent_at = in.u64();
     report.requested = std::chrono::milliseconds{in.u32()};
-    report.urgent = (in.u8() & kAnswerBit) != 0;
+    const unsigned flags = in.u8();
+    report.urgent = (flags & kAnswerBit) != 0;
+    report.bounded = (flags & kBoundedBit) != 0;
     report.granted = std::chrono::milliseconds{in.u32()};
     report.echoed_incarnation = in.u64();
     report.echoed_time = in.u64();

@@ -104,6 +104,8 @@ struct LeaseReport {
     std::uint64_t echoed_incarnation = 0;   // these two: of the request that is granted
     std::uint64_t echoed_time = 0;
     std::uint64_t member_since = 0;  // the receiver has been in the sender's rings since this one
+    // The sender holds no grant for longer than `requested` or 20 s, whichever is more.
+    bool bounded = false;
 
     friend bool operator==(const LeaseReport&, const LeaseReport&) = default;
 };

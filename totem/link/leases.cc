@@ -45,6 +45,8 @@ void Leases::reconfigure(Instant now) {
     const Config& config = settings_->config;
     for (Entry& entry : entries_) {
         entry.listed = std::ranges::find(config.nodes, entry.node) != config.nodes.end();
+        entry.held_until =
+            std::min<Instant>(entry.held_until, now + std::max(kRequestMax, config.detection));
     }
     std::erase_if(entries_, [now](const Entry& entry) {
         return !entry.listed && std::max(entry.granted_until, entry.inherited_until) <= now;
@@ -155,6 +157,10 @@ bool Leases::take_request(Instant now, Entry& entry, std::uint64_t incarnation,
     } else if (report.requested.count() == 0 && entry.requested.count() != 0 &&
                !TOTEM_MUTANT(release_ignored)) {
         entry.granted_until = std::min(entry.granted_until, entry.pinned_until);
+    } else if (report.bounded) {
+        // The long grants of a token timeout that has been lowered since must not delay failover.
+        const Instant end = now + with_margin(std::max(kRequestMax, report.requested));
+        entry.granted_until = std::min(entry.granted_until, std::max(end, entry.pinned_until));
     }
     entry.their_time = report.sent_at;
     entry.their_time_at = now;
@@ -189,6 +195,7 @@ LeaseReport Leases::report_for(Instant now, Entry& entry) const {
         return report;
     }
     report.requested = own;
+    report.bounded = true;
     report.urgent = ends_soon(now, entry);
     if (entry.candidate && entry.requested.count() != 0) {
         report.granted = std::max(own, entry.requested);
