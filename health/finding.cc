@@ -149,6 +149,12 @@ Finding finding_of(const Event& event) {
             if (event.what == "rival") {
                 return {Cause::kRivalConfig, {event.peer}, {event.via}, {event}};
             }
+            if (event.what == "two_clusters") {
+                return {Cause::kRivalConfig, {event.peer}, {event.via}, {event}, "quorate"};
+            }
+            if (event.what == "replaced") {
+                return {Cause::kConfigUnused, {event.peer}, {}, {event}, "replaced"};
+            }
             if (event.text == "majority") {
                 return {Cause::kRemoved, {event.peer}, {event.via}, {event}, "majority"};
             }

@@ -22,15 +22,17 @@ constexpr std::array kCriticalCauses{
 };
 
 // Two filesystems then take writes, which endangers the guests of every node.
-bool is_writing_pmxcfs(const Finding& finding) {
-    return finding.cause == Cause::kPmxcfs && finding.variant == "quorate";
+bool is_split_brain(const Finding& finding) {
+    return ((finding.cause == Cause::kPmxcfs || finding.cause == Cause::kRivalConfig) &&
+            finding.variant == "quorate") ||
+           (finding.cause == Cause::kRemoved && finding.variant == "majority");
 }
 
 Severity severity_of(const Facts& facts, const Finding& finding) {
     const bool critical = (std::ranges::count(kCriticalCauses, finding.cause) != 0 ||
                            finding.alert.severity == "critical") &&
                           contains(finding.nodes, facts.self) && !finding.past;
-    return critical || is_writing_pmxcfs(finding) ? Severity::kCritical : Severity::kMinor;
+    return critical || is_split_brain(finding) ? Severity::kCritical : Severity::kMinor;
 }
 
 Finding why_ring_is_down(const Facts& facts) {
@@ -110,6 +112,10 @@ std::vector<Step> config_remedy(const Facts& facts, const Finding& finding) {
         if (event.kind != Kind::kStaleConfig) {
             continue;
         }
+        if (event.what == "replaced") {
+            return {{event.peer, "rm " + facts.config.path + ".rival-" +
+                                     std::to_string(event.version.value_or(0))}};
+        }
         if (event.text == "apply") {
             return {{event.via, "pvecm config apply " + facts.config.path}};
         }
@@ -174,7 +180,7 @@ const Finding* Health::blocker() const {
     const auto found = std::ranges::find_if(problems, [](const Finding& finding) {
         return finding.severity == Severity::kCritical &&
                finding.cause != Cause::kNoQuorumProvider && finding.cause != Cause::kWritesFail &&
-               !is_writing_pmxcfs(finding);
+               !is_split_brain(finding);
     });
     return found == problems.end() ? nullptr : &*found;
 }

@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "reconfig/rejoin/relation.h"
 #include "totem/host/boot.h"
 #include "totem/process/read_file.h"
 #include "totemd/driver.h"
@@ -35,12 +36,22 @@ diagnosis::Event stale_config(const NodeVersion& older, const NodeVersion& newer
             .newer = version_number(newer.version)};
 }
 
-// The other side may have removed nodes that seemed dead, or may run a file that is a mistake.
-diagnosis::Event in_doubt_if_majority(diagnosis::Event event, rejoin::Quorum of_older) {
-    if (event.what == "removed" && of_older == rejoin::Quorum::kMajority) {
+// What a query shows of a node with a lower version. This node asks no node that it does not list,
+// so only here can it learn that those are a second cluster.
+std::optional<diagnosis::Event> older_node(const rejoin::Reconciler& reconciler, NodeId node,
+                                           const rejoin::Query& query) {
+    const rejoin::Standing& own = reconciler.standing();
+    const rejoin::Standing theirs = query.standing.value_or(rejoin::Standing{});
+    diagnosis::Event event = stale_config(
+        {node, query.version}, {reconciler.setup().self, own.file.version}, !own.lists(node));
+    if (!own.lists(node) && own.quorum != rejoin::Quorum::kNone &&
+        theirs.quorum == rejoin::Quorum::kMajority) {
         event.text = "majority";
+        return event;
     }
-    return event;
+    const bool rival =
+        rejoin::is_forked_from(own, theirs) && (own.lists(node) || theirs.outvotes(own.members));
+    return own.is_edited() || rival ? std::nullopt : std::optional(event);
 }
 
 link::PathStatus with_knet_state(link::PathStatus path, bool connected, link::Fault down) {
@@ -234,22 +245,35 @@ void DiagnosisAgent::on_config_problem(const rejoin::Reconciler& reconciler) {
     const rejoin::Notice problem = reconciler.problem().value_or(rejoin::Notice{});
     const bool differs =
         problem.kind == Kind::kDiffers && (setup.managed || problem.version != setup.version);
-    // on_rejoin() reports that, with both ways on.
-    const bool removed = problem.remedy.action == rejoin::Remedy::Action::kLeave &&
-                         problem.remedy.on == setup.self && problem.version > setup.version &&
-                         reconciler.standing().quorum == rejoin::Quorum::kMajority;
-    if ((problem.kind != Kind::kRival && !differs) || removed) {
-        recorder_.end_conditions(diagnosis::Kind::kStaleConfig, "rival");
+    const bool rival = problem.kind == Kind::kRival || differs;
+    const std::string_view what = problem.both_quorate ? "two_clusters" : "rival";
+    for (const std::string_view ended : {"two_clusters", "rival"}) {
+        if (!rival || ended != what) {
+            recorder_.end_conditions(diagnosis::Kind::kStaleConfig, ended);
+        }
+    }
+    if (!rival) {
         return;
     }
     const NodeVersion own{setup.self, setup.version};
     const NodeVersion other{problem.node, problem.version};
     const bool keeps_own = problem.remedy.from == own.node;
     diagnosis::Event event = stale_config(keeps_own ? other : own, keeps_own ? own : other, false);
-    event.what = "rival";
+    event.what = what;
     using Action = rejoin::Remedy::Action;
     const Action action = problem.remedy.action;
     event.text = action == Action::kApply ? "apply" : action == Action::kCopy ? "copy" : "leave";
+    recorder().on_condition(std::move(event));
+}
+
+void DiagnosisAgent::on_replaced_edit(const rejoin::Reconciler& reconciler, bool copy_exists) {
+    if (!copy_exists) {
+        recorder_.end_conditions(diagnosis::Kind::kStaleConfig, "replaced");
+        return;
+    }
+    const NodeVersion own{journal_.self(), reconciler.setup().version};
+    diagnosis::Event event = stale_config({own.node, reconciler.origin().replaced}, own, false);
+    event.what = "replaced";
     recorder().on_condition(std::move(event));
 }
 
@@ -267,10 +291,10 @@ void DiagnosisAgent::on_rejoin(const rejoin::Reconciler& reconciler, const rejoi
         const bool elsewhere =
             entry != nullptr && listed != message.sender &&
             std::ranges::count(entry->endpoints, from.link, &rejoin::Endpoint::link) != 0;
-        if (query->version < own.version && !member && !reconciler.standing().is_edited()) {
-            recorder().on_condition(in_doubt_if_majority(
-                stale_config({message.sender, query->version}, own, entry == nullptr),
-                query->standing ? query->standing->quorum : rejoin::Quorum::kNone));
+        if (query->version < own.version && !member) {
+            if (auto event = older_node(reconciler, message.sender, *query)) {
+                recorder().on_condition(std::move(*event));
+            }
         } else if (elsewhere && query->version == own.version) {
             on_claim(message.sender, from.address.to_string());
         }
@@ -279,11 +303,9 @@ void DiagnosisAgent::on_rejoin(const rejoin::Reconciler& reconciler, const rejoi
     if (status == nullptr || listed == kNoNode) {
         return;
     }
-    const bool edited = status->standing && status->standing->is_edited();
-    if (status->version > own.version && !member && !edited) {
+    if (status->version > own.version && !member && reconciler.is_outdated()) {
         const bool removed = status->listing != rejoin::Listing::kListed;
-        recorder().on_condition(in_doubt_if_majority(
-            stale_config(own, {listed, status->version}, removed), reconciler.standing().quorum));
+        recorder().on_condition(stale_config(own, {listed, status->version}, removed));
     } else if (status->version == own.version &&
                status->listing == rejoin::Listing::kOtherAddress) {
         recorder().on_condition(

@@ -53,6 +53,8 @@ class DiagnosisAgent {
                    const rejoin::Message& message);
     // After each step of the reconciler.
     void on_config_problem(const rejoin::Reconciler& reconciler);
+    // A fetched file has replaced an edit by hand. That is a problem while its copy exists.
+    void on_replaced_edit(const rejoin::Reconciler& reconciler, bool copy_exists);
     void on_ring_id_write(bool under_way);
 
     // For the log: an exclusion on another member's word becomes kSilent if this node agrees.

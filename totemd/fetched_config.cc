@@ -1,7 +1,9 @@
 #include "totemd/fetched_config.h"
 
+#include <unistd.h>
 #include <utility>
 
+#include "reconfig/rejoin/executor.h"
 #include "totem/config/load.h"
 #include "totem/config/reload.h"
 #include "totem/host/config_file.h"
@@ -34,13 +36,12 @@ std::uint64_t version_in(const std::string& text) {
     return loaded.draft ? loaded.draft->totem.config_version : 0;
 }
 
-// A rival gets a name that the next change does not reuse.
 void store(const std::string& path, const std::string& present, const rejoin::Fetched& file,
-           Installed& installed) {
+           rejoin::Installation how, Installed& installed) {
     const std::uint64_t version = version_in(present);
     installed.backup = host::backup_path(path, "totemd");
-    if (file.replaces_rival || version >= file.version) {
-        installed.backup = path + ".rival-" + std::to_string(version);
+    if (how == rejoin::Installation::kSaveAndReplace) {
+        installed.backup = rival_path(path, version);
         installed.store_error = host::save_config_copy(path, installed.backup, present);
     }
     if (installed.store_error.empty()) {
@@ -54,15 +55,24 @@ void store(const std::string& path, const std::string& present, const rejoin::Fe
 
 }  // namespace
 
+// After `quorate-move to-pmxcfs` the database is still there, but the package's unit runs pmxcfs.
+bool uses_cfsd(const CommandLine& line) {
+    if (::access(line.cfsd_database().c_str(), F_OK) != 0) {
+        return false;
+    }
+    const auto unit = process::read_file(line.root + "/etc/systemd/system/pve-cluster.service");
+    return !unit || unit->find("quorate-move to-cfsd removes it") == std::string::npos;
+}
+
 Result<Installed, std::string> install_fetched(const CommandLine& line,
                                                const Configuration& running,
                                                const rejoin::Fetched& file) {
     const ConfigurationSource source = source_of(line);
     const auto read = process::read_file(source.path);
     const std::string present = read ? *read : std::string();
-    // The administrator or cfsd may have replaced the file since it was read.
     const bool replaced = present != (running.unstored ? running.unstored->on_disk : running.text);
-    const bool keep = replaced && version_in(present) >= file.version;
+    const auto how = rejoin::plan_installation({present, version_in(present), replaced}, file);
+    const bool keep = how == rejoin::Installation::kKeep;
     const std::string subject = keep ? "the local file is as new, but " : "";
     const auto wanted = load_configuration(source, keep ? present : file.text);
     if (!wanted) {
@@ -73,7 +83,7 @@ Result<Installed, std::string> install_fetched(const CommandLine& line,
     }
     Installed installed{.backup = {}, .ends_override = file.ends_override};
     if (!keep) {
-        store(source.path, present, file, installed);
+        store(source.path, present, file, how, installed);
     }
     // A member of a quorate ring reloads, as the other members did.
     const config::ReloadPlan plan = config::plan_reload(

@@ -22,6 +22,14 @@ struct Installed {
     std::string store_error{};
 };
 
+// Whether cfsd installs corosync.conf on this host.
+[[nodiscard]] bool uses_cfsd(const CommandLine& line);
+
+// Where a replaced edit is saved. The next change does not reuse that name.
+[[nodiscard]] inline std::string rival_path(const std::string& path, std::uint64_t version) {
+    return path + ".rival-" + std::to_string(version);
+}
+
 // After an error, which is one line for the log, the host's file is unchanged.
 [[nodiscard]] Result<Installed, std::string> install_fetched(const CommandLine& line,
                                                              const Configuration& running,

@@ -10,7 +10,6 @@
 #include <boost/asio/post.hpp>
 #include <fmt/format.h>
 
-#include "reconfig/rejoin/confirmation.h"
 #include "reconfig/rejoin/ring_state.h"
 #include "totem/config/quorum_check.h"
 #include "totem/process/process.h"
@@ -23,8 +22,6 @@
 namespace totem::daemon {
 
 namespace {
-
-constexpr std::chrono::seconds kStoreAgain{2};
 
 std::uint64_t random_seed() {
     std::uint64_t seed = 0;
@@ -41,10 +38,6 @@ rejoin::ListedNode listed_node(const config::ResolvedConfig& resolved,
         }
     }
     return listed;
-}
-
-bool uses_cfsd(const CommandLine& line) {
-    return ::access(line.cfsd_database().c_str(), F_OK) == 0;
 }
 
 rejoin::Setup setup_of(const Configuration& configuration, const CommandLine& line) {
@@ -75,20 +68,33 @@ rejoin::Setup setup_of(const Configuration& configuration, const CommandLine& li
 RejoinAgent::RejoinAgent(const Parts& parts, OnInstalled on_installed)
     : parts_(parts),
       on_installed_(std::move(on_installed)),
-      record_path_(state_directory(parts.command_line, parts.configuration) + "/totemd_confirmed"),
-      core_(setup_of(parts.configuration, parts.command_line), read_record(), random_seed()),
+      core_(setup_of(parts.configuration, parts.command_line), read_origin(), random_seed()),
       timer_(parts.io) {}
 
-std::optional<rejoin::Confirmed> RejoinAgent::read_record() const {
-    const auto text = process::read_file(record_path_);
-    auto record = text ? rejoin::decode_confirmed(*text) : std::nullopt;
-    if (!record && (text || (text.error() != ENOENT && text.error() != ENOTDIR))) {
-        parts_.log.write(process::Severity::kWarning, "CFG",
-                         record_path_ +
-                             " cannot be read. It is written again once the ring has "
-                             "confirmed corosync.conf");
-    }
-    return record;
+std::string RejoinAgent::path_of(Record record) const {
+    return state_directory(parts_.command_line, parts_.configuration) +
+           (record == Record::kConfirmed ? "/totemd_confirmed" : "/totemd_origin");
+}
+
+rejoin::Origin RejoinAgent::read_origin() const {
+    const auto read = [this](Record record, const auto& decode) {
+        const auto text = process::read_file(path_of(record));
+        auto decoded = text ? decode(*text) : std::nullopt;
+        if (!decoded && (text || (text.error() != ENOENT && text.error() != ENOTDIR))) {
+            parts_.log.write(process::Severity::kWarning, "CFG",
+                             path_of(record) +
+                                 " cannot be read. It is written again once the ring has "
+                                 "confirmed corosync.conf");
+        }
+        return decoded;
+    };
+    const auto confirmed = read(Record::kConfirmed, rejoin::decode_confirmed);
+    const auto rest = [&](std::string_view text) { return rejoin::decode_origin(text, confirmed); };
+    return read(Record::kOrigin, rest).value_or(rejoin::Origin{confirmed});
+}
+
+void RejoinAgent::write(Record record, std::string text) {
+    records_.try_emplace(record, path_of(record), false).first->second.write(std::move(text));
 }
 
 RejoinAgent::~RejoinAgent() {
@@ -115,11 +121,6 @@ std::vector<net::LinkConfig> RejoinAgent::links(const config::ResolvedConfig& re
 void RejoinAgent::configure() {
     running_ = true;
     core_.reconfigure(setup_of(parts_.configuration, parts_.command_line));
-    if (!parts_.configuration.unstored) {
-        unstored_.reset();
-    } else if (!unstored_) {
-        unstored_ = {{}, core_.setup().version, parts_.configuration.text};
-    }
     step({});
 }
 
@@ -194,42 +195,20 @@ void RejoinAgent::step(rejoin::Effects effects) {
     if (!running_) {
         return;
     }
-    // cfsd may start for the first time after totemd.
-    if (!core_.setup().managed && uses_cfsd(parts_.command_line)) {
+    // cfsd may start for the first time after totemd, or give way to pmxcfs.
+    if (core_.setup().managed != uses_cfsd(parts_.command_line)) {
         rejoin::Setup setup = core_.setup();
-        setup.managed = true;
+        setup.managed = !setup.managed;
         core_.reconfigure(std::move(setup));
     }
     const auto ring = rejoin::ring_state_of(core_.setup(), parts_.services.ring_services());
-    const Instant next = core_.step(now(), ring, effects);
-    for (const rejoin::Outgoing& outgoing : effects.send) {
-        send(outgoing);
-    }
-    for (const rejoin::Notice& notice : effects.notices) {
-        report(notice);
-    }
+    const Instant next = executor_.step(now(), ring, std::move(effects));
     parts_.diagnosis.on_config_problem(core_);
+    if (const std::uint64_t version = core_.origin().replaced; version != 0) {
+        const std::string copy = rival_path(parts_.command_line.config_path(), version);
+        parts_.diagnosis.on_replaced_edit(core_, ::access(copy.c_str(), F_OK) == 0);
+    }
     show_stored_versions();
-    if (effects.confirmed) {
-        if (!record_) {
-            record_.emplace(record_path_, false);
-        }
-        record_->write(rejoin::encode(*effects.confirmed));
-    }
-    if (effects.resets_expected) {
-        parts_.services.reset_expected();
-    }
-    if (effects.former_votes_changed) {
-        parts_.services.set_former_votes(core_.former_votes());
-    }
-    if (effects.fetched) {
-        waiting_ = std::move(effects.fetched);
-    } else if (!waiting_ && unstored_ && now() >= store_again_at_ && !installer_.joinable()) {
-        waiting_ = unstored_;
-    }
-    if (waiting_ && !installer_.joinable()) {
-        install(*std::exchange(waiting_, std::nullopt));
-    }
     timer_.expires_at(std::chrono::steady_clock::time_point(next.time_since_epoch()));
     timer_.async_wait([this](const boost::system::error_code& error) {
         if (!error) {
@@ -294,12 +273,12 @@ void RejoinAgent::finish(const rejoin::Fetched& file,
     const std::string what = fmt::format("corosync.conf version {}", file.version);
     const std::string from = what + " from " + file.from.address.to_string();
     const bool again = parts_.configuration.unstored && parts_.configuration.text == file.text;
-    store_again_at_ = now() + kStoreAgain;
-    if (again && (!outcome || outcome->unstored)) {
+    using Outcome = rejoin::Executor::Outcome;
+    const Outcome usable = outcome && outcome->unstored ? Outcome::kInMemory : Outcome::kStored;
+    if (!executor_.on_installed(now(), file, outcome ? usable : Outcome::kRefused)) {
         return;
     }
     if (!outcome) {
-        core_.on_refused();
         parts_.log.write(
             process::Severity::kError, "CFG",
             fmt::format("Cannot use {}: {}. {} is unchanged. This node tries again every {} s",
@@ -307,9 +286,7 @@ void RejoinAgent::finish(const rejoin::Fetched& file,
                         rejoin::Fetcher::kFetchAgain / std::chrono::seconds(1)));
         return;
     }
-    unstored_.reset();
     if (outcome->unstored) {
-        unstored_ = {file.from, file.version, file.text, file.replaces_rival};
         parts_.log.write(process::Severity::kError, "CFG",
                          fmt::format("Cannot store {}: {}. This node runs it from memory, and "
                                      "stores it as soon as it can",

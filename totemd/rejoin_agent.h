@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <functional>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -13,7 +14,7 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
 
-#include "reconfig/rejoin/reconciler.h"
+#include "reconfig/rejoin/executor.h"
 #include "totem/ipc/line_limit.h"
 #include "totem/net/datagram_seal.h"
 #include "totem/net/frame_transport.h"
@@ -26,7 +27,7 @@
 
 namespace totem::daemon {
 
-class RejoinAgent {
+class RejoinAgent final : private rejoin::Executor::Host {
   public:
     // All must outlive the agent.
     struct Parts {
@@ -42,9 +43,9 @@ class RejoinAgent {
     // Called from the loop when a fetched file is to be used.
     using OnInstalled = std::function<void(const Installed& installed)>;
 
-    // Reads the record of the last confirmed file.
+    // Reads the stored origin of the running file.
     RejoinAgent(const Parts& parts, OnInstalled on_installed);
-    ~RejoinAgent();  // waits for an installation that is under way
+    ~RejoinAgent() override;  // waits for an installation that is under way
     RejoinAgent(const RejoinAgent&) = delete;
     RejoinAgent& operator=(const RejoinAgent&) = delete;
     RejoinAgent(RejoinAgent&&) = delete;
@@ -73,13 +74,21 @@ class RejoinAgent {
                                  std::span<const std::byte> datagram);
 
   private:
-    [[nodiscard]] std::optional<rejoin::Confirmed> read_record() const;
+    using Record = rejoin::Executor::Record;
+
+    [[nodiscard]] std::string path_of(Record record) const;
+    [[nodiscard]] rejoin::Origin read_origin() const;
     [[nodiscard]] NodeId sender_at(const rejoin::Endpoint& from) const;
     void step(rejoin::Effects effects);
-    void send(const rejoin::Outgoing& outgoing);
-    void report(const rejoin::Notice& notice);
     void show_stored_versions();
-    void install(rejoin::Fetched file);
+    void send(const rejoin::Outgoing& outgoing) override;
+    void report(const rejoin::Notice& notice) override;
+    void write(Record record, std::string text) override;
+    void reset_expected() override { parts_.services.reset_expected(); }
+    void set_former_votes(const std::optional<votequorum::FormerVotes::Table>& votes) override {
+        parts_.services.set_former_votes(votes);
+    }
+    void install(rejoin::Fetched file) override;
     void finish(const rejoin::Fetched& file, const Result<Installed, std::string>& outcome);
 
     [[nodiscard]] static bool whole_stack_installed();
@@ -87,17 +96,14 @@ class RejoinAgent {
     Parts parts_;
     const bool has_pvecm_ = whole_stack_installed();
     const OnInstalled on_installed_;
-    const std::string record_path_;
     rejoin::Reconciler core_;
-    std::optional<RecordsStore> record_;  // from the first record on
+    rejoin::Executor executor_{core_, *this};
+    std::map<Record, RecordsStore> records_;  // each from its first write on
     std::optional<net::DatagramSeal> seal_;
     boost::asio::steady_timer timer_;
     ipc::LineLimit line_limit_;
-    std::thread installer_;                    // joinable until its result has been handled
-    std::optional<rejoin::Fetched> waiting_;   // for the installer
-    std::optional<rejoin::Fetched> unstored_;  // to be stored when the disk has room
-    Instant store_again_at_{};
-    bool running_ = false;  // from configure() to stop()
+    std::thread installer_;  // joinable until its result has been handled
+    bool running_ = false;   // from configure() to stop()
 };
 
 }  // namespace totem::daemon

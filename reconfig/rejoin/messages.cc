@@ -15,12 +15,16 @@ constexpr std::size_t kHeadBytes = 14;
 constexpr std::size_t kStatusBytes = 24;
 constexpr std::size_t kStandingBytes = 52;
 constexpr std::size_t kListedBytes = 5;
-constexpr std::size_t kMessageMax =
-    kHeadBytes + kStatusBytes + kStandingBytes + (4 + kListedBytes) * kProcessorsMax;
+constexpr std::size_t kForkBytes = 16;
+constexpr std::size_t kMessageMax = kHeadBytes + kStatusBytes + kStandingBytes +
+                                    (4 + kListedBytes) * kProcessorsMax + 1 +
+                                    kForkBytes * kForksMax + kProcessorsMax;
 
 constexpr std::uint8_t kFlagManaged = 1;
 constexpr std::uint8_t kFlagStored = 2;
-constexpr unsigned kRefusalShift = 2;  // two bits
+constexpr unsigned kRefusalShift = 2;    // two bits
+constexpr std::uint8_t kFlagForks = 16;  // forks and outvoted nodes follow the listed nodes
+constexpr std::uint8_t kFlagForced = 32;
 
 // The ring's magic, version 3, type hold cancel.
 constexpr std::array<std::byte, 4> kPlainStart{std::byte{0x70}, std::byte{0xC0}, std::byte{3},
@@ -59,13 +63,44 @@ void write(ByteWriter& out, const std::optional<Standing>& standing) {
     out.u64(standing->stored_version);
     out.u8(static_cast<std::uint8_t>(standing->quorum));
     out.u8(static_cast<std::uint8_t>((standing->managed ? kFlagManaged : 0) |
-                                     (standing->stored ? kFlagStored : 0) |
+                                     (standing->stored ? kFlagStored : 0) | kFlagForks |
+                                     (standing->forced ? kFlagForced : 0) |
                                      (static_cast<int>(standing->refusal) << kRefusalShift)));
     out.u16(static_cast<std::uint16_t>(standing->listed.size()));
     for (const NodeId node : standing->listed) {
         out.node(node);
         out.u8(standing->has_member(node) ? 1 : 0);
     }
+    out.u8(static_cast<std::uint8_t>(standing->forks.size()));
+    for (const Fork& fork : standing->forks) {
+        out.u64(fork.base);
+        out.u64(fork.digest);
+    }
+    for (const NodeId node : standing->listed) {
+        out.u8(is_among(standing->outvoted, node) ? 1 : 0);
+    }
+}
+
+// Release 78ee305 sends none of this. It knows no drafts, so each of its edits counts as forced.
+bool read_forks(ByteReader& in, std::uint8_t flags, Standing& standing) {
+    if ((flags & kFlagForks) == 0) {
+        standing.forced = !standing.is_confirmed();
+        return true;
+    }
+    standing.forced = (flags & kFlagForced) != 0;
+    const std::size_t count = in.left() == 0 ? kForksMax + 1 : in.u8();
+    if (count > kForksMax || kForkBytes * count + standing.listed.size() > in.left()) {
+        return false;
+    }
+    while (standing.forks.size() < count) {
+        standing.forks.push_back({in.u64(), in.u64()});
+    }
+    for (const NodeId node : standing.listed) {
+        if (in.u8() != 0) {
+            standing.outvoted.push_back(node);
+        }
+    }
+    return true;
 }
 
 // A message of release 94bb336 ends before the standing.
@@ -100,7 +135,8 @@ bool read(ByteReader& in, std::optional<Standing>& found) {
         }
     }
     return std::ranges::adjacent_find(standing.listed, std::greater_equal()) ==
-           standing.listed.end();
+               standing.listed.end() &&
+           read_forks(in, flags, standing);
 }
 
 void write(ByteWriter& out, const Query& query) {

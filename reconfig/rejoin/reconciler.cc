@@ -6,68 +6,36 @@
 
 #include "reconfig/rejoin/confirmation.h"
 #include "reconfig/rejoin/rules.h"
-#include "totem/core/hash.h"
 
 namespace totem::rejoin {
 
 namespace {
 
-std::uint64_t votes_digest(const Confirmed& file) {
-    Hasher hasher;
-    for (const auto& [node, votes] : file.votes) {
-        hasher.add(node);
-        hasher.add(std::uint64_t{votes});
-    }
-    hasher.add(std::uint64_t{file.device_votes});
-    return hasher.value() | 1U;
-}
-
 // What a member needs to know of another.
 auto file_part(const Standing& standing) {
     return std::tie(standing.file, standing.confirmed, standing.stored, standing.stored_version,
-                    standing.managed);
+                    standing.managed, standing.forced, standing.forks, standing.outvoted);
 }
 
 }  // namespace
 
-Reconciler::Reconciler(Setup setup, std::optional<Confirmed> record, std::uint64_t seed)
-    : seed_(seed), record_(std::move(record)) {
+Reconciler::Reconciler(Setup setup, Origin stored, std::uint64_t seed)
+    : seed_(seed), file_(setup, std::move(stored)) {
     reconfigure(std::move(setup));
 }
 
 void Reconciler::reconfigure(Setup setup) {
-    const FileId file{setup.version, digest_of(setup.text)};
-    if (file != own_.file) {
-        const bool succeeds = own_.is_edited() && own_.file.version < file.version;
-        predecessor_ = succeeds ? std::optional(record_of(setup_, own_.file)) : std::nullopt;
-        loaded_under_override_ =
-            own_.quorum == Quorum::kOverride || (loaded_under_override_ && succeeds);
-    }
-    setup_ = std::move(setup);
-    const Confirmed described = record_of(setup_, file);
-    // An administrator has put an older file here, or the node is in another cluster now.
-    if (record_ &&
-        (record_->cluster != described.cluster || record_->file.version > file.version)) {
-        record_.reset();
-    }
-    if (file != own_.file) {
-        loaded_in_majority_ = own_.quorum == Quorum::kMajority;
+    if (setup.text != setup_.text) {
         fetcher_ = {};
     }
-    own_.file = file;
-    own_.confirmed = record_ ? record_->file : FileId{};
-    own_.votes_digest = votes_digest(described);
-    own_.stored = !setup_.version_on_disk;
-    own_.stored_version = setup_.version_on_disk.value_or(setup_.version);
-    own_.managed = setup_.managed;
-    own_.listed.clear();
-    for (const auto& [node, votes] : described.votes) {
-        own_.listed.push_back(node);
+    setup_ = std::move(setup);
+    file_.load(setup_);
+    for (const NodeId node : standing().listed) {
         if (node != setup_.self) {
             peers_.try_emplace(node);
         }
     }
-    std::erase_if(peers_, [this](const auto& entry) { return !own_.lists(entry.first); });
+    std::erase_if(peers_, [this](const auto& entry) { return !standing().lists(entry.first); });
 }
 
 // The time is part of the nonce, so an answer shows its own age and no question is stored.
@@ -84,7 +52,7 @@ std::optional<Instant> Reconciler::asked_at(Instant now, std::uint64_t echo) con
 }
 
 Standing Reconciler::standing_for(NodeId node) const {
-    Standing standing = own_;
+    Standing standing = file_.standing();
     if (const auto peer = peers_.find(node); peer != peers_.end()) {
         standing.refusal = peer->second.refusal;
     }
@@ -131,7 +99,7 @@ Reconciler::Verdict Reconciler::on_frame(Instant now, NodeId node) {
         start_at_ = earlier(start_at_, now + kGrace);
     }
     if (found == peers_.end()) {
-        verdict.passes = verdict.passes || own_.members.size() > 1;
+        verdict.passes = verdict.passes || standing().members.size() > 1;
         verdict.step = verdict.step || (!dropped_.empty() && !std::exchange(hears_dropped_, true));
         return verdict;
     }
@@ -163,7 +131,7 @@ bool Reconciler::withholds(NodeId to) const {
     }
     const auto found = peers_.find(to);
     if (found == peers_.end()) {
-        return (!started_ || closed_) && own_.members.size() <= 1;
+        return (!started_ || closed_) && standing().members.size() <= 1;
     }
     const Peer& peer = found->second;
     return peer.refusal != Refusal::kNone ||
@@ -173,17 +141,16 @@ bool Reconciler::withholds(NodeId to) const {
 
 Instant Reconciler::step(Instant now, const RingState& ring, Effects& out) {
     follow_ring(now, ring);
-    confirm(ring, out);
+    file_.follow(now, setup_, ring, peers_);
     out.resets_expected = waits_in_vain(ring);
-    auto former = loaded_under_override_ ? std::nullopt
-                                         : rejoin::former_votes({setup_, own_, record_}, peers_);
+    auto former = rejoin::former_votes({setup_, standing(), origin().confirmed}, peers_);
     out.former_votes_changed = former != former_votes_;
     former_votes_ = std::move(former);
     finish_start(now);
-    const Rules rules(now, setup_, own_, peers_);
+    const Rules rules(now, setup_, file_, peers_);
     const std::optional<Notice> newer = fetch(now, rules, out);
     const auto would_stop = met_others_ ? std::nullopt : rules.newer_in_old_release();
-    closed_ = would_stop || stays_out(newer);
+    closed_ = would_stop || rules.stays_out(newer, met_others_);
     decide_admission(rules);
     const std::optional<Notice>& outdated = newer ? newer : would_stop;
     report(now, outdated ? outdated : rules.difference(), out);
@@ -194,18 +161,10 @@ Instant Reconciler::step(Instant now, const RingState& ring, Effects& out) {
 }
 
 void Reconciler::follow_ring(Instant now, const RingState& ring) {
-    own_.quorum = ring.quorum;
-    loaded_in_majority_ = loaded_in_majority_ && ring.quorum == Quorum::kMajority;
     met_others_ = met_others_ || ring.members.size() > 1;
-    own_.members.clear();
-    for (const NodeId node : own_.listed) {
-        if (node == setup_.self || ring.find(node) != nullptr) {
-            own_.members.push_back(node);
-        }
-    }
     dropped_.clear();
     for (const RingMember& member : ring.members) {
-        if (!own_.lists(member.id)) {
+        if (!standing().lists(member.id)) {
             dropped_.push_back(member.id);
         }
     }
@@ -226,34 +185,13 @@ void Reconciler::follow_ring(Instant now, const RingState& ring) {
     }
 }
 
-// The record is stored only beside its file: after a restart an older file would void it.
-void Reconciler::confirm(const RingState& ring, Effects& out) {
-    const auto keep = [this](const Confirmed& record) {
-        record_ = record;
-        own_.confirmed = record.file;
-        record_stored_ = false;
-        predecessor_.reset();
-    };
-    if (predecessor_ && is_vouched_for(predecessor_->file, peers_)) {
-        keep(*predecessor_);
-    }
-    if (own_.file.version != 0 && !own_.is_confirmed() &&
-        is_confirmed({setup_, own_, record_, loaded_in_majority_}, ring, peers_)) {
-        keep(record_of(setup_, own_.file));
-    }
-    if (!record_stored_ && own_.stored) {
-        record_stored_ = true;
-        out.confirmed = record_;
-    }
-}
-
 // Members pass on the expected votes of a file that none of them runs any more. With all listed
 // nodes here on one confirmed file, nobody can bring those votes.
 bool Reconciler::waits_in_vain(const RingState& ring) const {
-    return ring.quorum == Quorum::kNone && ring.expects_more && own_.is_confirmed() &&
+    return ring.quorum == Quorum::kNone && ring.expects_more && standing().is_confirmed() &&
            std::ranges::all_of(peers_, [this](const Peers::value_type& entry) {
                const Peer& peer = entry.second;
-               return peer.current() && peer.standing && peer.standing->file == own_.file;
+               return peer.current() && peer.standing && peer.standing->file == standing().file;
            });
 }
 
@@ -271,7 +209,8 @@ std::optional<Notice> Reconciler::fetch(Instant now, const Rules& rules, Effects
         newer->kind = setup_.sealed ? Notice::Kind::kTooLarge : Notice::Kind::kNotSealed;
         donor = nullptr;
     }
-    Fetcher::Progress progress = fetcher_.step(now, donor);
+    // A starting node first waits for the other answers, which may speak against that file.
+    Fetcher::Progress progress = fetcher_.step(now, started_ ? donor : nullptr);
     if (donor == nullptr || !donor->standing) {
         return newer;
     }
@@ -286,21 +225,14 @@ std::optional<Notice> Reconciler::fetch(Instant now, const Rules& rules, Effects
                             {setup_.self, nonce(now), std::move(*progress.request)}});
     }
     if (progress.fetched) {
-        progress.fetched->replaces_rival = own_.is_edited();
+        progress.fetched->replaces_rival = file_.yield_to(*donor->standing);
         progress.fetched->ends_override =
-            own_.quorum == Quorum::kOverride && donor->standing->quorum == Quorum::kMajority;
+            standing().quorum == Quorum::kOverride && donor->standing->quorum == Quorum::kMajority;
         progress.fetched->may_restart =
-            own_.quorum == Quorum::kNone || progress.fetched->ends_override;
+            standing().quorum == Quorum::kNone || progress.fetched->ends_override;
         out.fetched = std::move(progress.fetched);
     }
     return newer;
-}
-
-// A node with an outdated file admits nobody, so that such nodes form no ring of their own. If it
-// cannot fetch the file, it may still join where cfsd will install it, or where it has been before.
-bool Reconciler::stays_out(const std::optional<Notice>& newer) const {
-    return newer && (newer->kind == Notice::Kind::kFetching ||
-                     newer->kind == Notice::Kind::kRemoved || (!met_others_ && !setup_.managed));
 }
 
 // It would bring that node into the next ring too. The transport drops that node's messages here,
@@ -317,10 +249,8 @@ void Reconciler::decide_admission(const Rules& rules) {
             peer.refusal = Refusal::kNone;
         } else if (peer.membership) {
             peer.refusal = keeps_dropped_member(peer) ? Refusal::kOwn : Refusal::kNone;
-        } else if (closed_ || !rules.may_merge(peer)) {
-            peer.refusal = Refusal::kOwn;
         } else {
-            peer.refusal = rules.is_refused(peer) ? Refusal::kInReturn : Refusal::kNone;
+            peer.refusal = closed_ ? Refusal::kOwn : rules.refusal(peer);
         }
     }
 }
@@ -345,7 +275,7 @@ void Reconciler::report(Instant now, std::optional<Notice> finding, Effects& out
         reported_ = true;
         out.notices.push_back(*finding);
     } else if (!reported_) {
-        const bool with_member = own_.has_member(finding->node);
+        const bool with_member = standing().has_member(finding->node);
         const bool may_pass = finding->kind == Kind::kRival || (setup_.managed && !closed_);
         const Instant due = now + (with_member ? kDiffersAfter : may_pass ? kRivalAfter : kSettle);
         // A difference that only changes its form does not wait anew.

@@ -10,6 +10,7 @@
 #include <optional>
 
 #include "reconfig/rejoin/fetcher.h"
+#include "reconfig/rejoin/own_file.h"
 #include "reconfig/rejoin/peers.h"
 #include "reconfig/rejoin/responder.h"
 #include "reconfig/rejoin/setup.h"
@@ -29,9 +30,9 @@ class Reconciler {
     static constexpr Duration kDiffersAfter = std::chrono::seconds(15);
     static constexpr Duration kRemindEvery = std::chrono::minutes(1);
 
-    // `record` is the last Effects::confirmed that the host has stored. `seed` is random, and makes
+    // `stored` is the last origin() that the host has stored. `seed` is random, and makes
     // the answers to an earlier incarnation useless.
-    Reconciler(Setup setup, std::optional<Confirmed> record, std::uint64_t seed);
+    Reconciler(Setup setup, Origin stored, std::uint64_t seed);
     Reconciler(const Reconciler&) = delete;
     Reconciler& operator=(const Reconciler&) = delete;
     Reconciler(Reconciler&&) = delete;
@@ -54,7 +55,7 @@ class Reconciler {
     // Whether on_frame() may drop any frame. If not, the host need not call it.
     [[nodiscard]] bool filters() const noexcept {
         return setup_.version != 0 &&
-               (own_.members.size() < own_.listed.size() || !dropped_.empty());
+               (standing().members.size() < standing().listed.size() || !dropped_.empty());
     }
     // For each frame of the ring or the link layer. `node` is kNoNode for an unlisted address.
     [[nodiscard]] Verdict on_frame(Instant now, NodeId node);
@@ -62,11 +63,16 @@ class Reconciler {
     [[nodiscard]] bool withholds(NodeId to) const;
 
     [[nodiscard]] const Setup& setup() const noexcept { return setup_; }
-    [[nodiscard]] const Standing& standing() const noexcept { return own_; }
+    [[nodiscard]] const Standing& standing() const noexcept { return file_.standing(); }
+    [[nodiscard]] const Origin& origin() const noexcept { return file_.origin(); }
     [[nodiscard]] const Peers& peers() const noexcept { return peers_; }
     // What has been reported and still holds. It has a remedy.
     [[nodiscard]] std::optional<Notice> problem() const {
         return reported_ ? finding_ : std::nullopt;
+    }
+    // Whether this node is to take another file, or was removed.
+    [[nodiscard]] bool is_outdated() const noexcept {
+        return finding_ && finding_->kind <= Notice::Kind::kRemoved;
     }
     // The votes that quorum takes besides those of the running file.
     [[nodiscard]] const std::optional<votequorum::FormerVotes::Table>& former_votes() const {
@@ -81,11 +87,9 @@ class Reconciler {
     [[nodiscard]] std::optional<Instant> asked_at(Instant now, std::uint64_t echo) const;
     [[nodiscard]] Standing standing_for(NodeId node) const;
     void follow_ring(Instant now, const RingState& ring);
-    void confirm(const RingState& ring, Effects& out);
     [[nodiscard]] bool waits_in_vain(const RingState& ring) const;
     void finish_start(Instant now);
     [[nodiscard]] std::optional<Notice> fetch(Instant now, const Rules& rules, Effects& out);
-    [[nodiscard]] bool stays_out(const std::optional<Notice>& newer) const;
     [[nodiscard]] bool keeps_dropped_member(const Peer& member) const;
     void decide_admission(const Rules& rules);
     void report(Instant now, std::optional<Notice> finding, Effects& out);
@@ -94,11 +98,7 @@ class Reconciler {
 
     Setup setup_;
     const std::uint64_t seed_;
-    std::optional<Confirmed> record_;
-    // The file before the running one, if this node has not seen it confirmed. Others may have.
-    std::optional<Confirmed> predecessor_;
-    bool record_stored_ = true;  // the host has been given `record_`
-    Standing own_;
+    OwnFile file_;
     Peers peers_;                  // all listed nodes but this one
     std::vector<NodeId> dropped_;  // members of the ring that the file does not list
     bool hears_dropped_ = false;   // since then, a frame has come from an unlisted address
@@ -106,8 +106,6 @@ class Reconciler {
     Fetcher fetcher_;
 
     std::optional<votequorum::FormerVotes::Table> former_votes_;
-    bool loaded_in_majority_ = false;
-    bool loaded_under_override_ = false;  // this file, or an earlier one since the confirmed one
     bool answered_ = false;
     bool met_others_ = false;
     bool started_ = false;  // until then no frame passes

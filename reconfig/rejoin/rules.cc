@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "reconfig/rejoin/relation.h"
 #include "totem/core/mutant.h"
 
 namespace totem::rejoin {
@@ -18,15 +19,27 @@ bool other_votes(const Standing& one, const Standing& other) {
            other.votes_digest != 0 && one.file.version != 0 && other.file.version != 0;
 }
 
-// Release 94bb336 tells the digest only to a node with an older file.
-bool same_file(const Standing& one, const Standing& other) {
-    return one.file.version == other.file.version &&
-           (one.file.digest == other.file.digest || one.file.digest == 0 || other.file.digest == 0);
+// Whether the files of two members differ in a way that must end. Without cfsd, hosts may have
+// their own variants of each version, and confirm none.
+bool are_at_odds(const Standing& one, const Standing& other) {
+    return relate(one, other) != Relation::kSame &&
+           (one.file.version != other.file.version || one.managed || other_votes(one, other) ||
+            one.confirmed.version != 0 || other.confirmed.version != 0);
+}
+
+// Whether a ring with at least that quorum runs this node's file.
+bool is_run_with(Quorum quorum, const Standing& own, const Peers& peers, Instant now) {
+    return own.quorum >= quorum || std::ranges::any_of(peers, [&](const Peers::value_type& entry) {
+               const Peer& peer = entry.second;
+               return peer.fresh(now) && peer.standing && peer.listing == Listing::kListed &&
+                      peer.standing->quorum >= quorum &&
+                      relate(own, *peer.standing) == Relation::kSame;
+           });
 }
 
 // Whether the node with `own` replaces its file by the confirmed one of `theirs`.
 bool takes_confirmed(const Standing& own, const Standing& theirs, bool member) {
-    if (!theirs.is_confirmed() || theirs.file.version <= own.floor() || own.file.version == 0) {
+    if (relate(own, theirs) != Relation::kLater) {
         return false;
     }
     // Nothing outside changes a ring with a majority, and only a majority ends an override.
@@ -41,21 +54,16 @@ bool takes_confirmed(const Standing& own, const Standing& theirs, bool member) {
 
 }  // namespace
 
-Rules::Rules(Instant now, const Setup& setup, const Standing& own, const Peers& peers)
+Rules::Rules(Instant now, const Setup& setup, const OwnFile& file, const Peers& peers)
     : now_(now),
       setup_(&setup),
-      own_(&own),
+      own_(&file.standing()),
+      seen_(&file.origin().seen),
       peers_(&peers),
-      in_use_(own.quorum == Quorum::kMajority ||
-              std::ranges::any_of(peers, [&](const Peers::value_type& entry) {
-                  const Peer& peer = entry.second;
-                  return peer.fresh(now) && peer.standing && peer.listing == Listing::kListed &&
-                         peer.standing->quorum == Quorum::kMajority &&
-                         same_file(*peer.standing, own);
-              })) {
+      in_use_(is_run_with(Quorum::kMajority, *own_, peers, now)) {
     std::vector<const Standing*> other_lists;  // of members
     for (const auto& [node, peer] : peers) {
-        if (peer.current() && peer.standing && peer.standing->listed != own.listed) {
+        if (peer.current() && peer.standing && peer.standing->listed != own_->listed) {
             other_lists.push_back(&*peer.standing);
         }
     }
@@ -83,8 +91,8 @@ Rules::Rules(Instant now, const Setup& setup, const Standing& own, const Peers& 
 void Rules::keep_outsiders_apart() {
     std::vector<Outsider> admitted;
     for (const auto& [node, peer] : *peers_) {
-        if (!peer.membership && peer.standing && peer.fresh(now_) && may_merge(peer) &&
-            !is_refused(peer)) {
+        if (!peer.membership && peer.standing && peer.fresh(now_) &&
+            refusal(peer) == Refusal::kNone) {
             admitted.push_back({node, &*peer.standing});
         }
     }
@@ -98,11 +106,12 @@ void Rules::keep_outsiders_apart() {
     }
 }
 
-bool Rules::may_merge(const Peer& peer) const {
-    return !in_ring_of(peer, unfit_) || TOTEM_MUTANT(any_ring_admitted);
+Refusal Rules::refusal(const Peer& peer) const {
+    if (in_ring_of(peer, unfit_) && !TOTEM_MUTANT(any_ring_admitted)) {
+        return Refusal::kOwn;
+    }
+    return in_ring_of(peer, refusing_) ? Refusal::kInReturn : Refusal::kNone;
 }
-
-bool Rules::is_refused(const Peer& peer) const { return in_ring_of(peer, refusing_); }
 
 // The other members count only while they say that they are in that ring.
 bool Rules::in_ring_of(const Peer& peer, const std::vector<Outsider>& some) {
@@ -117,6 +126,13 @@ bool Rules::fits(const Standing& theirs) const {
     if (!lists_members(theirs, *own_) || !lists_members(*own_, theirs)) {
         return false;
     }
+    // A draft can hide forced votes, which the tree behind it still has.
+    const auto hides_fork = [](const Standing& side, const Standing& other) {
+        return side.is_draft() && is_forked_from(side, other) && side.file != other.file;
+    };
+    if (hides_fork(*own_, theirs) || hides_fork(theirs, *own_)) {
+        return theirs.has_member(setup_->self);
+    }
     // A ring in which both kinds of file meet already must answer as one.
     if (!other_votes(*own_, theirs) || has_member_like(*own_, theirs) ||
         has_member_like(theirs, *own_) || theirs.has_member(setup_->self)) {
@@ -129,13 +145,16 @@ bool Rules::fits(const Standing& theirs) const {
         return false;
     }
     // Without cfsd, a new node list is also rolled out by restarting one node after the other.
+    // That node joins a ring which has quorum, or needs it for a majority of the nodes.
     const auto barred = [](const Standing& side, const Standing& other) {
-        const bool rolling =
-            !side.managed && side.quorum == Quorum::kNone && other.quorum != Quorum::kNone;
+        const bool rolling = !side.managed && side.quorum == Quorum::kNone &&
+                             (other.quorum != Quorum::kNone ||
+                              2 * (side.members.size() + other.members.size()) >
+                                  std::max(side.listed.size(), other.listed.size()));
         // A node without a record has an edit of its own if it is not behind a confirmed file.
         const bool own_work = side.managed && !side.is_confirmed() && other.is_confirmed() &&
                               side.file.version >= other.file.version;
-        return (side.is_edited() || own_work) && !rolling;
+        return is_forked_from(side, other) || ((side.is_edited() || own_work) && !rolling);
     };
     return !barred(*own_, theirs) && !barred(theirs, *own_);
 }
@@ -152,15 +171,60 @@ bool Rules::is_mixed(const Standing& ring) const {
     return std::ranges::any_of(ring.members, [&](NodeId member) {
         const auto found = peers_->find(member);
         return found != peers_->end() && found->second.standing &&
-               other_votes(*found->second.standing, ring);
+               are_at_odds(*found->second.standing, ring);
     });
 }
 
-// This holds while the peer is away, so that removed nodes do not form a ring of their own then.
+// Whether this node follows a forced successor of its file.
+bool Rules::yields_to(const Peer& peer, const Standing& theirs) const {
+    if (relate(*own_, theirs) != Relation::kLaterForced || in_use_ ||
+        own_->outvotes(theirs.members)) {
+        return false;
+    }
+    // An edit that leaves nodes and votes alone changes no quorum.
+    if (theirs.votes_digest == own_->votes_digest && peer.listing == Listing::kListed) {
+        return !own_->is_edited() || !own_->forks.empty();
+    }
+    const auto was_seen = [this](NodeId node) { return is_among(*seen_, node); };
+    return !theirs.forks.empty() && theirs.quorum != Quorum::kNone &&
+           (peer.membership || (own_->quorum == Quorum::kNone && peer.fresh(now_) &&
+                                std::ranges::any_of(theirs.members, was_seen)));
+}
+
+// Whether the peer is in a quorate ring across a fork, beside which this node must form no other.
+bool Rules::waits_for(const Peer& peer) const {
+    if (own_->quorum != Quorum::kNone || peer.membership || !peer.fresh(now_) || !peer.standing ||
+        refusal(peer) == Refusal::kNone) {
+        return false;
+    }
+    const Standing& theirs = *peer.standing;
+    if (theirs.quorum == Quorum::kNone || theirs.is_draft() || own_->outvotes(theirs.members)) {
+        return false;
+    }
+    return (!theirs.forks.empty() || !own_->forks.empty()) &&
+           relate(theirs, *own_) != Relation::kLater &&
+           !is_run_with(Quorum::kOverride, *own_, *peers_, now_);
+}
+
+// A node with an outdated file admits nobody, so that such nodes form no ring of their own. If it
+// cannot fetch the file, it may still join where cfsd will install it, or where it has been before.
+bool Rules::stays_out(const std::optional<Notice>& newer, bool met_others) const {
+    return (newer && (newer->kind == Notice::Kind::kFetching ||
+                      newer->kind == Notice::Kind::kRemoved || (!met_others && !own_->managed))) ||
+           std::ranges::any_of(*peers_,
+                               [this](const auto& entry) { return waits_for(entry.second); });
+}
+
+// A confirmed removal holds while the peer is away, so that removed nodes form no ring of their own
+// then. Release 78ee305 also calls a file confirmed that lists only the nodes which forced it.
 bool Rules::removes_us(const Peer& peer) const {
-    return peer.answered && peer.standing && peer.listing != Listing::kListed &&
-           (peer.standing->is_confirmed() || peer.standing->quorum == Quorum::kMajority) &&
-           peer.standing->file.version > own_->file.version && !in_use_;
+    if (!peer.answered || !peer.standing || peer.listing == Listing::kListed) {
+        return false;
+    }
+    const Standing& theirs = *peer.standing;
+    return yields_to(peer, theirs) ||
+           (relate(*own_, theirs) == Relation::kLater && theirs.file.version > own_->file.version &&
+            !in_use_ && !own_->outvotes(theirs.listed));
 }
 
 bool Rules::offers_file(const Peer& peer) const {
@@ -169,8 +233,7 @@ bool Rules::offers_file(const Peer& peer) const {
         return false;
     }
     const Standing& theirs = *peer.standing;
-    if (same_file(theirs, *own_) || theirs.file.digest == 0 ||
-        (peer.membership && TOTEM_MUTANT(members_leave_file_to_cfsd))) {
+    if (theirs.file.digest == 0 || (peer.membership && TOTEM_MUTANT(members_leave_file_to_cfsd))) {
         return false;
     }
     // A higher version that another member has too is a change under way, and no rival.
@@ -182,10 +245,11 @@ bool Rules::offers_file(const Peer& peer) const {
         std::ranges::any_of(*peers_, runs_ours)) {
         return false;
     }
-    // An edit that leaves nodes and votes alone needs no confirmation, unless it has a rival.
-    const bool harmless = theirs.file.version > own_->file.version && !own_->is_edited() &&
-                          theirs.votes_digest == own_->votes_digest && !in_use_;
-    return harmless || takes_confirmed(*own_, theirs, peer.membership.has_value());
+    // A forced majority keeps its file too, when one of its nodes restarts.
+    if (!peer.membership && in_use_ && is_forked_from(*own_, theirs)) {
+        return false;
+    }
+    return yields_to(peer, theirs) || takes_confirmed(*own_, theirs, peer.membership.has_value());
 }
 
 std::optional<Notice> Rules::newer_file(const std::optional<Endpoint>& avoid) const {
@@ -194,12 +258,13 @@ std::optional<Notice> Rules::newer_file(const std::optional<Endpoint>& avoid) co
     Rank best_rank;
     for (const auto& [node, peer] : *peers_) {
         const bool offers = offers_file(peer);
-        if (own_->file.version == 0 || !peer.standing || (!offers && !removes_us(peer))) {
+        if (!peer.standing || (!offers && !removes_us(peer))) {
             continue;
         }
         const Standing& theirs = *peer.standing;
-        const Rank rank{theirs.is_confirmed(), theirs.quorum == Quorum::kMajority,
-                        theirs.file.version, offers, peer.endpoint != avoid};
+        const Rank rank{relate(*own_, theirs) == Relation::kLater,
+                        theirs.quorum == Quorum::kMajority, theirs.file.version, offers,
+                        peer.endpoint != avoid};
         if (!best || rank > best_rank) {
             best_rank = rank;
             best = Notice{
@@ -232,13 +297,18 @@ std::optional<Notice> Rules::newer_in_old_release() const {
 // confirmed file.
 Remedy Rules::remedy(NodeId node, const Standing& theirs, bool member) const {
     const bool votes_differ = other_votes(*own_, theirs);
-    const auto rank = [=](const Standing& side, NodeId id) {
-        const bool first =
-            member ? votes_differ && side.is_confirmed() : side.quorum == Quorum::kMajority;
-        return std::tuple(first, first && side.is_confirmed(), member ? 0 : side.confirmed.version,
-                          side.file.version, side.is_confirmed(), side.file.digest, id);
+    const auto rank = [=](const Standing& side, const Standing& rival, NodeId id) {
+        const bool serves =
+            side.quorum == Quorum::kMajority ||
+            (side.outvotes(rival.members) && relate(side, rival) != Relation::kLater &&
+             side.is_confirmed() && !is_forked_from(side, rival));
+        const bool first = member ? votes_differ && side.is_confirmed() : serves;
+        return std::tuple(member && takes_confirmed(rival, side, true), first,
+                          first && side.is_confirmed() && !is_forked_from(side, rival),
+                          member ? 0 : side.confirmed.version, side.file.version,
+                          side.is_confirmed(), side.file.digest, id);
     };
-    const bool keep_own = rank(*own_, setup_->self) > rank(theirs, node);
+    const bool keep_own = rank(*own_, theirs, setup_->self) > rank(theirs, *own_, node);
     const Standing& kept = keep_own ? *own_ : theirs;
     const Standing& other = keep_own ? theirs : *own_;
     const NodeId keeper = keep_own ? setup_->self : node;
@@ -253,7 +323,8 @@ Remedy Rules::remedy(NodeId node, const Standing& theirs, bool member) const {
     const bool follows = member ? !votes_differ
                                 : setup_->sealed && kept.is_confirmed() && asks_keepers &&
                                       other.quorum != Quorum::kMajority &&
-                                      other.floor() <= kept.file.version;
+                                      other.floor() <= kept.file.version &&
+                                      !is_forked_from(kept, other);
     if (kept.managed && other.managed && kept.quorum == Quorum::kMajority && follows) {
         return {Remedy::Action::kApply, keeper, keeper};
     }
@@ -267,19 +338,18 @@ bool Rules::differs(const Peer& peer) const {
     }
     const Standing& theirs = *peer.standing;
     // The other node reports what it can fetch and does not.
-    if (same_file(theirs, *own_) ||
+    if (relate(*own_, theirs) == Relation::kSame ||
         (theirs.lists(setup_->self) && theirs.file.version < own_->file.version &&
          takes_confirmed(theirs, *own_, member))) {
         return false;
     }
-    // Without cfsd, hosts may have their own variants of each version, and confirm none.
     if (member) {
-        return theirs.file.version != own_->file.version || own_->managed ||
-               other_votes(*own_, theirs) || own_->confirmed.version != 0 ||
-               theirs.confirmed.version != 0;
+        return are_at_odds(*own_, theirs);
     }
     // A ring with two kinds of file has to settle that first.
-    return (!may_merge(peer) || theirs.refusal != Refusal::kNone) && !is_mixed(theirs) &&
+    return (refusal(peer) == Refusal::kOwn || theirs.refusal != Refusal::kNone) &&
+           (!is_mixed(theirs) ||
+            (peer.listing != Listing::kListed && theirs.lists(setup_->self))) &&
            !is_mixed(*own_);
 }
 
@@ -293,14 +363,20 @@ std::optional<Notice> Rules::difference() const {
         }
         Remedy way = remedy(node, *peer.standing, member);
         if (peer.listing != Listing::kListed && way.from == node) {
-            way.action = Remedy::Action::kLeave;
+            // A draft removes no node from a cluster that runs the node's file.
+            way = in_use_ && peer.standing->is_draft()
+                      ? Remedy{Remedy::Action::kCopy, node, setup_->self}
+                      : Remedy{Remedy::Action::kLeave, setup_->self, node};
         }
-        found = Notice{member ? Notice::Kind::kDiffers : Notice::Kind::kRival,
-                       node,
-                       peer.endpoint,
-                       peer.standing->file.version,
-                       peer.listing,
-                       way};
+        found = Notice{
+            member ? Notice::Kind::kDiffers : Notice::Kind::kRival,
+            node,
+            peer.endpoint,
+            peer.standing->file.version,
+            peer.listing,
+            way,
+            !member && own_->quorum != Quorum::kNone && peer.standing->quorum != Quorum::kNone,
+            waits_for(peer)};
     }
     return found;
 }

@@ -1,12 +1,13 @@
 // The rules by which a node compares its corosync.conf with the others': whose file it takes, whose
 // ring it may merge with, and which differences need an administrator.
 //
-// They depend only on the standings, so both nodes of a pair come to the same result.
+// docs/internals/config-sync.md states them, and tests/reconfig/explorer searches them.
 #pragma once
 
 #include <optional>
 #include <vector>
 
+#include "reconfig/rejoin/own_file.h"
 #include "reconfig/rejoin/peers.h"
 #include "reconfig/rejoin/setup.h"
 
@@ -15,15 +16,16 @@ namespace totem::rejoin {
 class Rules {
   public:
     // All must outlive this.
-    Rules(Instant now, const Setup& setup, const Standing& own, const Peers& peers);
+    Rules(Instant now, const Setup& setup, const OwnFile& file, const Peers& peers);
 
     // Whether the rings of this node and of `peer` may merge. Each must list the other's members,
     // or they would never agree on a membership. Other nodes or votes must not come in by an
     // unconfirmed edit, which cfsd would then spread, nor from a second ring with a majority.
-    [[nodiscard]] bool may_merge(const Peer& peer) const;
-    // Whether some member of the peer's ring refuses this node. Then it must refuse all of them: a
-    // ring that only some of its members keep apart from another would never stop gathering.
-    [[nodiscard]] bool is_refused(const Peer& peer) const;
+    // If one member of the peer's ring refuses this node, it refuses all of them in return: a ring
+    // that only some of its members keep apart from another would never stop gathering.
+    [[nodiscard]] Refusal refusal(const Peer& peer) const;
+    // Whether this node admits no new member at all. `newer` is what has come of newer_file().
+    [[nodiscard]] bool stays_out(const std::optional<Notice>& newer, bool met_others) const;
 
     // The file that this node is to take (kFetching), or word that it was removed (kRemoved).
     // `avoid` is a donor that has failed.
@@ -47,6 +49,8 @@ class Rules {
     [[nodiscard]] bool has_member_like(const Standing& ring, const Standing& other) const;
     // Whether its members have files with different nodes or votes.
     [[nodiscard]] bool is_mixed(const Standing& ring) const;
+    [[nodiscard]] bool yields_to(const Peer& peer, const Standing& theirs) const;
+    [[nodiscard]] bool waits_for(const Peer& peer) const;
     [[nodiscard]] bool removes_us(const Peer& peer) const;
     [[nodiscard]] bool differs(const Peer& peer) const;
     [[nodiscard]] bool offers_file(const Peer& peer) const;
@@ -55,6 +59,7 @@ class Rules {
     Instant now_;
     const Setup* setup_;
     const Standing* own_;
+    const std::vector<NodeId>* seen_;
     const Peers* peers_;
     bool in_use_;  // a ring with a majority runs this node's file
     std::vector<Outsider> unfit_;

@@ -121,6 +121,9 @@ struct Notice {
     std::uint64_t version = 0;  // of `node`; unused with kSent
     Listing listing = Listing::kListed;
     Remedy remedy{};
+    // With kRival.
+    bool both_quorate = false;
+    bool waits = false;  // this node admits no new member while it hears the other ring
 
     friend bool operator==(const Notice&, const Notice&) = default;
 };
@@ -152,10 +155,9 @@ struct Confirmed {
 struct Effects {
     std::vector<Outgoing> send;
     std::vector<Notice> notices;
-    std::optional<Fetched> fetched;      // to be checked and installed
-    std::optional<Confirmed> confirmed;  // to be stored; nothing waits for that
-    bool resets_expected = false;        // the expected votes are to be those of the file again
-    bool former_votes_changed = false;   // votequorum is to be told Reconciler::former_votes()
+    std::optional<Fetched> fetched;     // to be checked and installed
+    bool resets_expected = false;       // the expected votes are to be those of the file again
+    bool former_votes_changed = false;  // votequorum is to be told Reconciler::former_votes()
 };
 
 }  // namespace totem::rejoin

@@ -19,6 +19,20 @@ struct FileId {
     friend constexpr auto operator<=>(const FileId&, const FileId&) noexcept = default;
 };
 
+// A forced change that the votes before it have not confirmed. Its successors carry it.
+struct Fork {
+    std::uint64_t base = 0;    // the last confirmed version before it
+    std::uint64_t digest = 0;  // of the first forced file
+
+    friend constexpr auto operator<=>(const Fork&, const Fork&) noexcept = default;
+};
+// A further one takes the place of the last.
+inline constexpr std::size_t kForksMax = 8;
+
+[[nodiscard]] inline bool is_among(const std::vector<NodeId>& ascending, NodeId node) {
+    return std::ranges::binary_search(ascending, node);
+}
+
 enum class Quorum : std::uint8_t {
     kNone,
     kOverride,  // only by lowered expected votes, raised votes, or two_node
@@ -43,7 +57,12 @@ struct Standing {
     Refusal refusal = Refusal::kNone;  // of the node that gets this
     std::vector<NodeId> listed{};      // ascending; empty: unknown
     std::vector<NodeId> members{};     // of its ring, as far as they are listed; ascending
+    bool forced = false;               // `file` is neither confirmed nor a draft
+    std::vector<Fork> forks{};         // behind `file`, oldest first
+    // Listed nodes that its majority has gone on without, and whose forced files it ignores.
+    std::vector<NodeId> outvoted{};
 
+    [[nodiscard]] bool is_draft() const { return !forced && !is_confirmed(); }
     [[nodiscard]] bool is_confirmed() const { return file.version != 0 && file == confirmed; }
     // The file has changed since the node last had a confirmed one.
     [[nodiscard]] bool is_edited() const { return confirmed.version != 0 && file != confirmed; }
@@ -51,11 +70,12 @@ struct Standing {
     [[nodiscard]] std::uint64_t floor() const {
         return confirmed.version != 0 ? confirmed.version : file.version;
     }
-    [[nodiscard]] bool has_member(NodeId node) const {
-        return std::ranges::binary_search(members, node);
-    }
-    [[nodiscard]] bool lists(NodeId node) const {
-        return listed.empty() || std::ranges::binary_search(listed, node);
+    [[nodiscard]] bool has_member(NodeId node) const { return is_among(members, node); }
+    [[nodiscard]] bool lists(NodeId node) const { return listed.empty() || is_among(listed, node); }
+    [[nodiscard]] bool outvotes(const std::vector<NodeId>& side) const {
+        const auto is_out = [this](NodeId node) { return is_among(outvoted, node); };
+        return std::ranges::any_of(side, is_out) &&
+               std::ranges::all_of(side, [&](NodeId node) { return is_out(node) || !lists(node); });
     }
 
     friend bool operator==(const Standing&, const Standing&) = default;

@@ -7,7 +7,7 @@
 namespace sim {
 
 void ConfigConvergence::on(const Failed& event) {
-    nodes_[event.where.node] = {};
+    nodes_[event.where.node] = {.last_file = nodes_[event.where.node].last_file};
     on_cause(event.where);
 }
 
@@ -22,23 +22,48 @@ void ConfigConvergence::on(const ContactChanged& event) {
 
 void ConfigConvergence::on(const ConfigLoaded& event) {
     nodes_[event.where.node].version = event.config.version;
-    nodes_[event.where.node].file = event.config.identity();
+    nodes_[event.where.node].file = nodes_[event.where.node].last_file = event.config.identity();
     if (std::exchange(nodes_[event.where.node].listed, event.config.listed) !=
         event.config.listed) {
         on_cause(event.where);
     }
 }
 
+// Without cfsd, a host that has missed an edit may make another one of the same version.
+bool ConfigConvergence::runs_unconfirmed() const {
+    return std::ranges::any_of(nodes_, [this](const Node& node) {
+        return node.version > confirmed_ || (node.version != 0 && node.version == confirmed_ &&
+                                             !confirmed_files_.contains(node.file));
+    });
+}
+
+const char* ConfigConvergence::excuse() const {
+    if (!sends_config_) {
+        return "a ring without secauth";
+    }
+    if (rival_ != 0) {
+        return "an edit without a majority";
+    }
+    return repairs_draft_ || runs_unconfirmed() ? "an unconfirmed file" : nullptr;
+}
+
+void ConfigConvergence::on_confirmed(const QuorumInput& event) {
+    const std::uint64_t file = nodes_[event.where.node].file;
+    confirmed_ = std::max(confirmed_, event.value);
+    confirmed_files_.insert(file);
+    const auto has_it = [file](const Node& node) {
+        return node.last_file == 0 || node.last_file == file;
+    };
+    if (event.value >= rival_ && commands_ == 0 && std::ranges::all_of(nodes_, has_it)) {
+        rival_ = 0;
+    }
+}
+
 void ConfigConvergence::on_remedy(const QuorumInput& event) {
     constexpr std::uint32_t kLeave = 3;
     looks_in_vain_ = 0;
-    // Without cfsd, a host that has missed an edit may make another one of the same version.
-    const auto unconfirmed = [this](const Node& node) {
-        return node.version > confirmed_ || (node.version != 0 && node.version == confirmed_ &&
-                                             !confirmed_files_.contains(node.file));
-    };
-    needs_commands_ = needs_commands_ || std::ranges::any_of(nodes_, unconfirmed);
-    if (!needs_commands_ && event.value != kLeave) {
+    repairs_draft_ = repairs_draft_ || runs_unconfirmed();
+    if (excuse() == nullptr && event.value != kLeave) {
         violate(event.where, "K3", "a command is needed although every edit had a majority");
     }
     // Among three or more rivals, a node may first be given a file that loses later.
@@ -51,12 +76,12 @@ void ConfigConvergence::on(const QuorumInput& event) {
     using Kind = QuorumInput::Kind;
     if (event.kind == Kind::kFaultsEnd) {
         healed_ = true;
+        applies("K3", excuse());
         on_cause(event.where);
     } else if (event.kind == Kind::kRivalEdit) {
-        needs_commands_ = true;
+        rival_ = std::max(rival_, event.value);
     } else if (event.kind == Kind::kConfirmed) {
-        confirmed_ = std::max(confirmed_, event.value);
-        confirmed_files_.insert(nodes_[event.where.node].file);
+        on_confirmed(event);
     } else if (event.kind == Kind::kRemedy) {
         on_remedy(event);
     } else if (event.kind == Kind::kNoRemedy && ++looks_in_vain_ > 1) {

@@ -18,7 +18,7 @@ class ConfigConvergence : public Checker {
         : Checker("config", findings),
           nodes_(options.nodes),
           bound_(2 * formation_bound(options)),
-          needs_commands_(!options.sends_config) {}
+          sends_config_(options.sends_config) {}
 
     using Checker::on;
     void on(const Started& event) override { on_cause(event.where); }
@@ -37,16 +37,24 @@ class ConfigConvergence : public Checker {
         std::uint32_t version = 0;
         std::uint64_t file = 0;  // ClusterConfig::identity()
         bool withdrawn = false;
+        std::uint64_t last_file = 0;  // `file`, also while it is off
     };
 
     // Something has happened that may change rings for a while.
     void on_cause(const Where& where) { last_cause_ = where.at; }
+    // Why a command may be needed now; null if none may.
+    [[nodiscard]] const char* excuse() const;
+    [[nodiscard]] bool runs_unconfirmed() const;
+    void on_confirmed(const QuorumInput& event);
     void on_remedy(const QuorumInput& event);
 
     std::vector<Node> nodes_;
     // A node that starts may first try to join two rings that do not fit together.
     Duration bound_;
-    bool needs_commands_;          // files are not sent, or an edit had no majority
+    bool sends_config_;
+    // The highest version that was written without a majority; 0 once every node has moved on.
+    std::uint32_t rival_ = 0;
+    bool repairs_draft_ = false;   // a command has been run beside an unconfirmed file
     std::uint32_t confirmed_ = 0;  // the highest version
     std::set<std::uint64_t> confirmed_files_;
     bool healed_ = false;

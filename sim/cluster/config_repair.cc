@@ -47,8 +47,8 @@ std::optional<std::uint32_t> ConfigRepair::reference() const {
     const auto rank = [this](std::uint32_t index) {
         const auto& standing = node(index).config_host()->core()->standing();
         const bool majority = standing.quorum == totem::rejoin::Quorum::kMajority;
-        return std::tuple(majority, majority && standing.is_confirmed(), standing.confirmed.version,
-                          standing.file.version);
+        return std::tuple(majority, majority && standing.is_confirmed() && standing.forks.empty(),
+                          standing.confirmed.version, standing.file.version);
     };
     std::optional<std::uint32_t> best;
     for (std::uint32_t index = 0; index < nodes_->size(); ++index) {

@@ -4,7 +4,6 @@
 #include <chrono>
 #include <utility>
 
-#include "reconfig/rejoin/confirmation.h"
 #include "sim/model/quorum_rules.h"
 #include "sim/model/random.h"
 #include "sim/node/config_text.h"
@@ -15,9 +14,8 @@ namespace {
 
 namespace rejoin = totem::rejoin;
 
-// Both as in totemd.
+// As in totemd.
 constexpr std::chrono::milliseconds kRingReadEvery{1500};
-constexpr std::chrono::seconds kStoreAgain{2};
 
 rejoin::Endpoint endpoint_of(std::uint32_t node, totem::LinkId link) {
     return {link, totem::config::IpAddress::v4(0x0A000001U + node)};
@@ -43,6 +41,7 @@ bool ConfigHost::store(const std::string& text) {
 }
 
 void ConfigHost::load() {
+    on_disk_at_load_ = on_disk_;
     running_ = in_memory_.value_or(on_disk_);
     files_->config = config_in(running_, world_.options);
 }
@@ -72,18 +71,21 @@ rejoin::Setup ConfigHost::setup() const {
 void ConfigHost::start(const Where& where, const StackMachine& machine) {
     life_ = where.life;
     machine_ = &machine;
+    const auto record = rejoin::decode_confirmed(records_[Record::kConfirmed]);
     core_ = std::make_unique<rejoin::Reconciler>(
-        setup(), record_ ? rejoin::decode_confirmed(*record_) : std::nullopt,
+        setup(),
+        rejoin::decode_origin(records_[Record::kOrigin], record).value_or(rejoin::Origin{record}),
         draw(world_.options.seed, Purpose::kConfig, node_, ++draws_));
+    executor_ = std::make_unique<rejoin::Executor>(*core_, static_cast<Host&>(*this));
     step(where.at, {});
 }
 
 void ConfigHost::stop() {
+    executor_.reset();
     core_.reset();
     machine_ = nullptr;
     in_memory_.reset();
-    record_to_store_.reset();
-    fetched_.reset();
+    unwritten_.clear();
     step_at_.reset();
 }
 
@@ -128,35 +130,47 @@ void ConfigHost::request(Instant now, HostCommand command) {
          Due::kCommand, static_cast<std::uint32_t>(command));
 }
 
-void ConfigHost::step(Instant now, rejoin::Effects effects) {
-    const Instant local = clock_->local(now);
-    const Instant next = core_->step(
-        local, rejoin::ring_state_of(core_->setup(), machine_->ring_services()), effects);
-    for (const rejoin::Outgoing& outgoing : effects.send) {
-        const auto frame = rejoin::wrap_plain(id_of(node_), rejoin::encode(outgoing.message));
-        world_.wire.transmit(now, node_, totem::FrameType::kHoldCancel,
-                             {.link = outgoing.to.link,
-                              .to = totem::NodeId{outgoing.to.address.bytes.at(3)},
-                              .body = pool_.copy(frame)});
-    }
-    if (effects.confirmed) {
-        record_to_store_ = rejoin::encode(*effects.confirmed);
+void ConfigHost::send(const rejoin::Outgoing& outgoing) {
+    const auto frame = rejoin::wrap_plain(id_of(node_), rejoin::encode(outgoing.message));
+    world_.wire.transmit(now_, node_, totem::FrameType::kHoldCancel,
+                         {.link = outgoing.to.link,
+                          .to = totem::NodeId{outgoing.to.address.bytes.at(3)},
+                          .body = pool_.copy(frame)});
+}
+
+void ConfigHost::write(Record record, std::string text) {
+    unwritten_[record] = std::move(text);
+    if (record == Record::kConfirmed && core_->standing().is_confirmed()) {
         world_.recorder.publish(QuorumInput{
-            {now, node_, life_}, QuorumInput::Kind::kConfirmed, files_->config.version});
-    } else if (record_to_store_ && !full_) {
-        record_ = std::exchange(record_to_store_, std::nullopt);
+            {now_, node_, life_}, QuorumInput::Kind::kConfirmed, files_->config.version});
     }
-    if (effects.resets_expected) {
-        plan(now, Due::kCommand, static_cast<std::uint32_t>(HostCommand::kResetExpected));
+}
+
+void ConfigHost::reset_expected() {
+    plan(now_, Due::kCommand, static_cast<std::uint32_t>(HostCommand::kResetExpected));
+}
+
+void ConfigHost::set_former_votes(const std::optional<votequorum::FormerVotes::Table>& votes) {
+    files_->former_votes = votes;
+    plan(now_, Due::kCommand, static_cast<std::uint32_t>(HostCommand::kSetFormerVotes));
+}
+
+void ConfigHost::install(rejoin::Fetched file) {
+    fetched_ = std::move(file);
+    plan(now_ + std::chrono::milliseconds{5}, Due::kInstall);
+}
+
+// One record reaches the disk with each later step, so a crash can fall between two.
+void ConfigHost::step(Instant now, rejoin::Effects effects) {
+    now_ = now;
+    if (!unwritten_.empty() && !full_) {
+        auto written = unwritten_.extract(unwritten_.begin());
+        records_[written.key()] = std::move(written.mapped());
     }
-    if (effects.former_votes_changed) {
-        files_->former_votes = core_->former_votes();
-        plan(now, Due::kCommand, static_cast<std::uint32_t>(HostCommand::kSetFormerVotes));
-    }
-    if (effects.fetched) {
-        fetched_ = std::move(effects.fetched);
-        plan(now + std::chrono::milliseconds{5}, Due::kInstall);
-    }
+    const Instant local = clock_->local(now);
+    const Instant next =
+        executor_->step(local, rejoin::ring_state_of(core_->setup(), machine_->ring_services()),
+                        std::move(effects));
     const Instant at = std::max(clock_->world(std::min(next, local + kRingReadEvery)),
                                 now + std::chrono::microseconds{1});
     if (!step_at_ || at < *step_at_) {
@@ -165,36 +179,29 @@ void ConfigHost::step(Instant now, rejoin::Effects effects) {
     }
 }
 
-std::optional<HostCommand> ConfigHost::install(Instant now) {
-    if (!fetched_) {
-        return std::nullopt;
-    }
-    const bool again = in_memory_ == fetched_->text;
-    const bool replaced = !in_memory_ && on_disk_ != running_;
-    const bool keep = (replaced || (!in_memory_ && running_ == fetched_->text)) &&
-                      config_in(on_disk_, world_.options).version >= fetched_->version;
-    const bool ends_override = std::exchange(fetched_->ends_override, false);
-    if (!keep && !again) {
+std::optional<HostCommand> ConfigHost::finish_install(Instant now) {
+    using Outcome = rejoin::Executor::Outcome;
+    const rejoin::HostFile present{on_disk_, config_in(on_disk_, world_.options).version,
+                                   on_disk_ != on_disk_at_load_};
+    const bool keep = rejoin::plan_installation(present, fetched_) == rejoin::Installation::kKeep;
+    if (!keep && fetched_.text != running_) {
         world_.recorder.publish(QuorumInput{{now, node_, life_},
                                             QuorumInput::Kind::kFetched,
-                                            static_cast<std::uint32_t>(fetched_->version)});
+                                            static_cast<std::uint32_t>(fetched_.version)});
     }
-    if (keep || store(fetched_->text)) {
-        fetched_.reset();
-    } else {
-        in_memory_ = fetched_->text;
-        plan(now + kStoreAgain, Due::kInstall);
-        if (again) {
-            return std::nullopt;
-        }
+    const bool stored = keep || store(fetched_.text);
+    if (!executor_->on_installed(clock_->local(now), fetched_,
+                                 stored ? Outcome::kStored : Outcome::kInMemory)) {
+        return std::nullopt;
     }
-    return ends_override ? HostCommand::kReloadAndEndOverride : HostCommand::kReload;
+    in_memory_ = stored ? std::nullopt : std::optional(fetched_.text);
+    return fetched_.ends_override ? HostCommand::kReloadAndEndOverride : HostCommand::kReload;
 }
 
 std::optional<HostCommand> ConfigHost::on_event(const Event& event) {
     switch (static_cast<Due>(event.a)) {
         case Due::kInstall:
-            return install(event.at);
+            return finish_install(event.at);
         case Due::kCommand:
             return static_cast<HostCommand>(event.b);
         case Due::kStep:

@@ -3,18 +3,19 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 
-#include "reconfig/rejoin/reconciler.h"
+#include "reconfig/rejoin/executor.h"
 #include "sim/node/node_clock.h"
 #include "sim/node/stack_machine.h"
 #include "sim/node/surroundings.h"
 
 namespace sim {
 
-class ConfigHost {
+class ConfigHost final : private totem::rejoin::Executor::Host {
   public:
     // `clock` and `files` must outlive it.
     ConfigHost(const Surroundings& world, std::uint32_t node, const NodeClock& clock,
@@ -26,7 +27,7 @@ class ConfigHost {
     [[nodiscard]] bool store(const std::string& text);
     void set_full(bool full) noexcept { full_ = full; }
     // `pvecm leave`.
-    void forget_record() { record_.reset(); }
+    void forget_record() { records_.clear(); }
 
     // ---- the daemon
     // Reads the file into HostFiles::config: before each start and each reload.
@@ -48,12 +49,21 @@ class ConfigHost {
     [[nodiscard]] const totem::rejoin::Reconciler* core() const noexcept { return core_.get(); }
 
   private:
+    using Record = totem::rejoin::Executor::Record;
     enum class Due : std::uint8_t { kStep, kInstall, kCommand };
 
     [[nodiscard]] totem::rejoin::Setup setup() const;
     void plan(Instant at, Due what, std::uint32_t value = 0);
     void step(Instant now, totem::rejoin::Effects effects);
-    [[nodiscard]] std::optional<HostCommand> install(Instant now);
+    [[nodiscard]] std::optional<HostCommand> finish_install(Instant now);
+
+    void send(const totem::rejoin::Outgoing& outgoing) override;
+    // The simulated administrator reads Reconciler::problem() instead of a log.
+    void report(const totem::rejoin::Notice& /*notice*/) override {}
+    void write(Record record, std::string text) override;
+    void reset_expected() override;
+    void set_former_votes(const std::optional<votequorum::FormerVotes::Table>& votes) override;
+    void install(totem::rejoin::Fetched file) override;
 
     Surroundings world_;
     std::uint32_t node_;
@@ -62,16 +72,19 @@ class ConfigHost {
     totem::FramePool pool_;
 
     std::string on_disk_;
-    std::optional<std::string> record_;
+    std::map<Record, std::string> records_;
     bool full_ = false;
 
     std::uint32_t life_ = 0;
     const StackMachine* machine_ = nullptr;
     std::unique_ptr<totem::rejoin::Reconciler> core_;
+    std::unique_ptr<totem::rejoin::Executor> executor_;
+    Instant now_{};  // of the present step
     std::string running_;
+    std::string on_disk_at_load_;
     std::optional<std::string> in_memory_;  // stands in for `on_disk_` until that changes
-    std::optional<std::string> record_to_store_;
-    std::optional<totem::rejoin::Fetched> fetched_;  // until it is stored
+    std::map<Record, std::string> unwritten_;
+    totem::rejoin::Fetched fetched_;  // the last one to be installed
     std::optional<Instant> step_at_;
     std::uint64_t draws_ = 0;
 };

@@ -404,9 +404,10 @@ class RemovedMajority(Convergence):
         lab.shell(3, "echo alone >/etc/pve/alone")
         lab.shell(1, "echo majority >/etc/pve/majority")
         for node in (1, 3):
-            wait_for("both ways on", lambda: "is a mistake" in lab.attempt(node, "pvecm", "explain")[1], 30)
+            wait_for("the report", lambda: "two clusters" in " ".join(lab.attempt(node, "pvecm", "explain")[1].split()),
+                     30)
         wait_for("the log line", lambda: "corosync.conf differs" in lab.log(1), 30)
-        self.assertNotIn("To keep the file", lab.attempt(1, "pvecm", "explain")[1])
+        self.assertNotIn("pvecm leave", lab.attempt(1, "pvecm", "explain")[1])
         lab.stop_daemons(3, ["totemd"])
         lab.write(3, CONF, text)
         lab.start_daemons(3, ["totemd"])

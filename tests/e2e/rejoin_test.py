@@ -154,6 +154,7 @@ class Rejoin(harness.LabTest):
     @harness.long_only
     def test_an_edit_of_the_nodes_under_an_override_is_copied_by_hand(self):
         self.edit_under_an_override((1, 2, 3, 4))
+        self.lab.wait_members([1], 15, quorate=False)  # a quorate ring's file would be fetched
         self.lab.start(2)
         for node in (1, 2):
             self.lab.wait_log(node, "run on node 2: scp root@10.99.0.1:%s %s && systemctl restart" % (CONF, CONF), 30)

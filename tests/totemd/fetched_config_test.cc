@@ -108,5 +108,18 @@ TEST_F(FetchedConfig, KeepsAFileAsNewThatWasPutThereMeanwhile) {
     EXPECT_EQ(file(), conf_text(5));
 }
 
+TEST_F(FetchedConfig, CfsdIsNotInUseAfterTheMoveBackToPmxcfs) {
+    EXPECT_FALSE(uses_cfsd(line));
+    std::filesystem::create_directories(line.root + "/var/lib/pve-cluster");
+    std::filesystem::create_directories(line.root + "/etc/systemd/system");
+    std::ofstream(line.cfsd_database()) << "database";
+    EXPECT_TRUE(uses_cfsd(line));
+    const std::string functions = process::read_file("packaging/debian/functions").value();
+    const std::string mark = functions.substr(functions.find("pmxcfs_mark="));
+    std::ofstream(line.root + "/etc/systemd/system/pve-cluster.service")
+        << mark.substr(0, mark.find('\n'));
+    EXPECT_FALSE(uses_cfsd(line));
+}
+
 }  // namespace
 }  // namespace totem::daemon

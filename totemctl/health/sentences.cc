@@ -335,6 +335,10 @@ std::string Sentences::misconfiguration(const Event& event) const {
     const std::string node = name(event.node);
     const std::string peer = name(event.peer);
     const std::string when = "At " + clock_text(event.time) + ' ';
+    if (event.kind == Kind::kStaleConfig && event.what == "replaced") {
+        return "It had version " + number_text(event.version) + ", and the cluster's has " +
+               number_text(event.newer) + '.';
+    }
     if (event.kind == Kind::kStaleConfig) {
         return when + peer + " ran corosync.conf version " + number_text(event.version) + ", and " +
                name(event.via) + " version " + number_text(event.newer) + '.';

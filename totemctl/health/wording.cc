@@ -87,7 +87,16 @@ constexpr auto kWordings = std::to_array<Wording>({
     {Cause::kRivalConfig, "",
      "corosync.conf on %n [differs|differed] from that on %o, and neither [replaces|replaced] "
      "the other.",
-     "Do not lower the expected votes.",
+     "Do not lower the expected votes. "
+     "To keep the file of %n instead, run 'systemctl stop corosync' on each node of the other "
+     "ring, copy that file to those that it lists, and start them again.",
+     "To keep the file of %o"},
+    {Cause::kRivalConfig, "quorate",
+     "%n and %o [are|were] in two clusters that both [have|had] quorum, with different "
+     "corosync.conf.",
+     "Keep the side that runs the guests. "
+     "To keep the file of %n instead, run 'systemctl stop corosync' on each node of the other "
+     "ring, copy that file to those that it lists, and start them again.",
      "To keep the file of %o"},
     {Cause::kRivalConfig, "apart",
      "totemd runs on %n, but a different corosync.conf keeps it apart from %o. The network works.",
@@ -147,6 +156,11 @@ constexpr auto kWordings = std::to_array<Wording>({
      "'journalctl -u cfsd' on %n says why.",
      "To go back to the installed file",
      "The host's file has version %v, and the cluster's has %l."},
+    {Cause::kConfigUnused, "replaced",
+     "The cluster's corosync.conf has replaced a file that was put on %n by hand.",
+     "To use that file, give its copy a higher config_version than the cluster's, and install it "
+     "on all nodes.",
+     "To discard the copy"},
     {Cause::kConfigUnused, "damaged",
      "/etc/corosync/corosync.conf on %n has an error, so totemd would not start again.", "",
      "To replace it with the cluster's file", "%x"},

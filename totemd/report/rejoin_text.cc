@@ -48,6 +48,14 @@ std::string copy_command(const std::string& host, const std::string& path) {
 
 namespace {
 
+std::string rival_text(const rejoin::Notice& notice) {
+    const std::string text = "The files have other nodes or votes, so the two rings stay apart";
+    if (notice.both_quorate) {
+        return text + ". Both have quorum";
+    }
+    return notice.waits ? text + ". This node forms no second cluster beside that ring" : text;
+}
+
 std::string remedy_text(const rejoin::Notice& notice, const rejoin::Setup& setup,
                         const std::string& path, bool has_pvecm) {
     const rejoin::Remedy& remedy = notice.remedy;
@@ -101,8 +109,7 @@ LogLine rejoin_line(const rejoin::Notice& notice, const rejoin::Setup& setup,
             return {Severity::kError, "CFG",
                     outdated + ". This host cannot use that file; an earlier line says why"};
         case Kind::kRival:
-            return differs(Severity::kError,
-                           "The files have other nodes or votes, so the two rings stay apart");
+            return differs(Severity::kError, rival_text(notice));
         case Kind::kDiffers:
             return differs(Severity::kWarning, "Both stay in the ring");
         case Kind::kRemoved:

@@ -38,7 +38,9 @@ void run(fuzz::Bytes input) {
     const Buffers parts = split(input);
     const auto record = parts.empty() ? std::nullopt : decode_confirmed(as_text(parts.front()));
     TOTEM_CHECK(!record || decode_confirmed(encode(*record)) == record);
-    Reconciler node(setup_of(2), record, 0);
+    const auto origin = parts.empty() ? std::nullopt : decode_origin(as_text(parts.front()), {});
+    TOTEM_CHECK(!origin || decode_origin(encode(*origin), {}) == origin);
+    Reconciler node(setup_of(2), origin.value_or(Origin{record}), 0);
     RingState ring{.members = {{NodeId{1}, 2}}};
     Instant now{};
     Effects out;
@@ -85,7 +87,8 @@ Buffers seeds() {
             wrap_plain(peer, query),
             encode({peer, 0, Status{3, true, Listing::kListed, size, file.digest, {peer}}}),
             encode({peer, 0, PieceRequest{file_of(own).digest, 0, "node2"}}),
-            data_file("released/totemd_confirmed")};
+            data_file("released/totemd_confirmed"),
+            data_file("released/totemd_origin")};
 }
 
 }  // namespace

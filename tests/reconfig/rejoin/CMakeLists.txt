@@ -1,1 +1,2 @@
-quorate_test(reconfig_rejoin_test confirmation_test.cc messages_test.cc reconciler_test.cc DEPENDS reconfig_rejoin)
+quorate_test(reconfig_rejoin_test confirmation_test.cc messages_test.cc reconciler_test.cc forced_test.cc
+    DEPENDS reconfig_rejoin)

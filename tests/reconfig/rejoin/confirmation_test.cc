@@ -6,6 +6,8 @@
 
 #include <gtest/gtest.h>
 
+#include "reconfig/rejoin/origin.h"
+
 namespace totem::rejoin {
 namespace {
 
@@ -18,6 +20,27 @@ TEST(ConfirmedRecord, Format1IsReadAndAnyPartOfItIsRefused) {
     for (std::size_t size = 0; size < text.size(); ++size) {
         EXPECT_FALSE(decode_confirmed(text.substr(0, size))) << size;
     }
+}
+
+TEST(OriginRecord, Format1IsReadAndGivesWayToALaterConfirmedFile) {
+    std::ifstream in("tests/data/released/totemd_origin");
+    const std::string text{std::istreambuf_iterator<char>(in), {}};
+    Confirmed base{5, {7, 99}, {{NodeId{1}, 1}, {NodeId{4}, 1}}};
+    const Origin origin{Confirmed{5, {8, 11}, {{NodeId{1}, 1}}},
+                        {{7, 11}},
+                        base,
+                        {9, 12},
+                        {NodeId{1}},
+                        {NodeId{4}},
+                        3};
+    EXPECT_EQ(decode_origin(text, base), origin);
+    EXPECT_EQ(encode(origin), text);
+    for (std::size_t size = 0; size < text.size(); ++size) {
+        EXPECT_FALSE(decode_origin(text.substr(0, size), base)) << size;
+    }
+    base.file.version = 9;
+    EXPECT_EQ(decode_origin(text, base),
+              (Origin{base, {}, {}, {}, origin.seen, origin.ignored, 3}));
 }
 
 TEST(Confirmation, HalfOfTheVotesSufficeOnlyInARingThatKeptItsMajority) {

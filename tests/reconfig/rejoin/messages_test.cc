@@ -22,6 +22,9 @@ std::vector<Message> with_standings() {
         standing.listed.push_back(NodeId{id});
     }
     standing.members = {NodeId{2}, NodeId{9}};
+    standing.forced = true;
+    standing.forks.assign(kForksMax, {4, 8});
+    standing.outvoted = {NodeId{3}};
     std::vector<Message> messages = samples();
     std::get<Query>(messages[0].body).standing = standing;
     std::get<Status>(messages[1].body).standing = standing;

@@ -108,7 +108,7 @@ TEST_F(Rejoin, OtherVotesUnderAnOverrideStayOutUntilTheNamedCommand) {
     EXPECT_EQ(core(3).setup().text, file(2).text);
 }
 
-TEST_F(Rejoin, AnEditOfOptionsReachesNodesWithoutAMajorityOnly) {
+TEST_F(Rejoin, AnEditOfOptionsDoesNotReachAMajorityThatWentOnWithoutIt) {
     cut_3(Quorum::kOverride);
     load({3}, file(2));
     cut = 0;
@@ -118,8 +118,8 @@ TEST_F(Rejoin, AnEditOfOptionsReachesNodesWithoutAMajorityOnly) {
     start(1, file(1));
     start(2, file(1));
     run(1s);
-    EXPECT_EQ(version(1), 2U);
-    EXPECT_EQ(version(2), 2U);
+    EXPECT_EQ(version(1), 1U);
+    EXPECT_TRUE(merge(1, 3));
 }
 
 TEST_F(Rejoin, TwoEditsWithoutAMajorityDoNotReplaceEachOther) {

@@ -36,6 +36,7 @@ inline Setup file(std::uint64_t version, const Ids& ids = {1, 2, 3}, const std::
 struct Host {
     std::unique_ptr<Reconciler> core;  // null: off
     std::optional<Confirmed> record;
+    std::string origin;
     Ids ring;
     Quorum quorum = Quorum::kNone;
     bool installs = true;
@@ -60,7 +61,9 @@ class Rejoin : public ::testing::Test {
         Host& host = hosts[id];
         setup.self = NodeId{id};
         files[setup.text] = setup;
-        host.core = std::make_unique<Reconciler>(setup, host.record, ++seeds << 40U);
+        host.core = std::make_unique<Reconciler>(
+            setup, decode_origin(host.origin, host.record).value_or(Origin{host.record}),
+            ++seeds << 40U);
         host.ring = {id};
         host.quorum = Quorum::kNone;
     }
@@ -128,7 +131,9 @@ class Rejoin : public ::testing::Test {
             wire.emplace_back(id, outgoing);
         }
         std::ranges::transform(out.notices, std::back_inserter(host.notices), &Notice::kind);
-        host.record = out.confirmed ? out.confirmed : host.record;
+        const Origin& origin = host.core->origin();
+        host.record = origin.confirmed && origin.forks.empty() ? origin.confirmed : host.record;
+        host.origin = encode(origin);
         if (out.fetched) {
             host.fetched.push_back(*out.fetched);
             host.installs ? load({id}, files.at(out.fetched->text)) : host.core->on_refused();

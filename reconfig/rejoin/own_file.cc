@@ -1,0 +1,221 @@
+#include "reconfig/rejoin/own_file.h"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "reconfig/rejoin/confirmation.h"
+#include "reconfig/rejoin/relation.h"
+#include "totem/core/check.h"
+#include "totem/core/hash.h"
+
+namespace totem::rejoin {
+
+namespace {
+
+std::uint64_t votes_digest(const Confirmed& file) {
+    Hasher hasher;
+    for (const auto& [node, votes] : file.votes) {
+        hasher.add(node);
+        hasher.add(std::uint64_t{votes});
+    }
+    hasher.add(std::uint64_t{file.device_votes});
+    return hasher.value() | 1U;
+}
+
+std::vector<Fork> forks_behind(const FileId& file, std::vector<Fork> forks) {
+    std::erase_if(forks, [&file](const Fork& fork) { return fork.base >= file.version; });
+    return forks;
+}
+
+template <typename Predicate>
+std::vector<NodeId> listed_if(const Standing& own, Predicate wanted) {
+    std::vector<NodeId> nodes;
+    std::ranges::copy_if(own.listed, std::back_inserter(nodes), wanted);
+    return nodes;
+}
+
+}  // namespace
+
+OwnFile::OwnFile(const Setup& setup, Origin stored) : origin_(std::move(stored)) { load(setup); }
+
+void OwnFile::load(const Setup& setup) {
+    const FileId file{setup.version, digest_of(setup.text)};
+    const Confirmed before = std::exchange(running_, record_of(setup, file));
+    if (origin_.confirmed && origin_.confirmed->cluster != running_.cluster) {
+        origin_ = {};
+    }
+    if (file != own_.file) {
+        rolled_back_ = origin_.confirmed && origin_.confirmed->file.version > file.version;
+        if (rolled_back_) {
+            origin_.confirmed.reset();
+        }
+        take_forks(forks_behind(file, origin_.forks));
+        const bool succeeds = own_.file.version < file.version;
+        predecessor_ = succeeds && own_.is_edited() ? std::optional(before) : std::nullopt;
+        // Votes that an unconfirmed file has given are no majority.
+        const Confirmed base = origin_.confirmed.value_or(before);
+        loaded_in_majority_ = own_.quorum == Quorum::kMajority && !own_.forced &&
+                              (loaded_in_majority_ || votes_digest(base) == own_.votes_digest);
+        if (succeeds && own_.quorum != Quorum::kNone &&
+            (own_.quorum == Quorum::kOverride || own_.forced)) {
+            force(base);
+        }
+    }
+    own_.file = file;
+    own_.votes_digest = votes_digest(running_);
+    own_.stored = !setup.version_on_disk;
+    own_.stored_version = setup.version_on_disk.value_or(setup.version);
+    own_.managed = setup.managed;
+    own_.listed.clear();
+    for (const auto& [node, votes] : running_.votes) {
+        own_.listed.push_back(node);
+    }
+    std::erase_if(own_.members, [this](NodeId node) { return !own_.lists(node); });
+    update_standing();
+}
+
+// Forced edits belong to one fork until a file is confirmed.
+void OwnFile::force(const Confirmed& base) {
+    std::vector<Fork>& forks = origin_.forks;
+    origin_.forced = running_.file;
+    if (forks.empty() || forks.back().base < base.file.version) {
+        forks.resize(std::min(forks.size(), kForksMax - 1));
+        forks.push_back({base.file.version, running_.file.digest});
+        origin_.base = base;
+    }
+}
+
+void OwnFile::keep(const Confirmed& record) {
+    TOTEM_CHECK(record.file.version <= own_.file.version);
+    origin_.confirmed = record;
+    predecessor_.reset();
+}
+
+void OwnFile::take_forks(std::vector<Fork> forks) {
+    const auto is_base = [&forks](const std::optional<Confirmed>& record) {
+        return record && !forks.empty() && record->file.version == forks.back().base;
+    };
+    if (!is_base(origin_.base)) {
+        origin_.base = is_base(origin_.confirmed) ? origin_.confirmed : std::nullopt;
+    }
+    origin_.forks = std::move(forks);
+}
+
+void OwnFile::follow(Instant now, const Setup& setup, const RingState& ring, const Peers& peers) {
+    follow_members(setup, ring);
+    if (own_.file.version == 0) {
+        return;
+    }
+    for (const auto& [node, peer] : peers) {
+        if (peer.answered && peer.standing) {
+            learn(*peer.standing);
+        }
+    }
+    confirm(setup, ring, peers);
+    ignore_outvoted(now, peers);
+}
+
+void OwnFile::follow_members(const Setup& setup, const RingState& ring) {
+    const bool majority = ring.quorum == Quorum::kMajority;
+    own_.quorum = ring.quorum;
+    loaded_in_majority_ = loaded_in_majority_ && majority;
+    had_majority_ = had_majority_ || majority;
+    own_.members = listed_if(
+        own_, [&](NodeId node) { return node == setup.self || ring.find(node) != nullptr; });
+    origin_.seen = listed_if(own_, [&](NodeId node) {
+        return own_.has_member(node) || (!majority && is_among(origin_.seen, node));
+    });
+    std::erase_if(origin_.ignored,
+                  [this](NodeId node) { return own_.has_member(node) || !own_.lists(node); });
+}
+
+// Nodes with one file come to one view of it: that of the node which knows most.
+void OwnFile::learn(const Standing& theirs) {
+    const auto rank = [](const std::vector<Fork>& forks) {
+        return std::tuple(forks.size(), forks);
+    };
+    if (theirs.confirmed == own_.file) {
+        auto forks = forks_behind(own_.file, theirs.forks);
+        if (own_.is_confirmed() && rank(origin_.forks) <= rank(forks)) {
+            return;
+        }
+        take_forks(std::move(forks));
+        keep(running_);
+    } else if (predecessor_ && theirs.confirmed == predecessor_->file) {
+        const Confirmed record = *predecessor_;
+        take_forks(forks_behind(record.file, theirs.forks));
+        keep(record);
+        if (own_.forced) {
+            force(record);
+        }
+    } else if (theirs.file == own_.file && theirs.forced && !theirs.forks.empty() &&
+               (own_.is_draft() || (own_.forced && origin_.forks < theirs.forks))) {
+        take_forks(theirs.forks);
+        origin_.forced = own_.file;
+    }
+    update_standing();
+}
+
+void OwnFile::confirm(const Setup& setup, const RingState& ring, const Peers& peers) {
+    const Candidate file{setup, own_, origin_.confirmed, loaded_in_majority_};
+    if (!own_.is_confirmed()) {
+        if (origin_.confirmed && is_forced(file, ring, peers)) {
+            force(*origin_.confirmed);
+            update_standing();
+        }
+        if (is_confirmed(file, ring, peers)) {
+            keep(running_);
+            update_standing();
+        }
+    }
+    if (own_.is_confirmed() && origin_.base && has_majority_of(*origin_.base, file, ring, peers)) {
+        TOTEM_CHECK(!origin_.forks.empty());
+        origin_.forks.pop_back();
+        origin_.base.reset();
+    }
+    update_standing();
+}
+
+// The decision is stored, so that it outlasts a restart of the whole majority.
+void OwnFile::ignore_outvoted(Instant now, const Peers& peers) {
+    for (const auto& [node, peer] : peers) {
+        if (peer.membership || !peer.fresh(now) || !peer.standing || peer.standing->is_draft() ||
+            (peer.standing->forks == own_.forks && peer.listing == Listing::kListed)) {
+            continue;
+        }
+        const std::vector<NodeId>& side = peer.standing->members;
+        const auto has_decided = [&](const Peers::value_type& entry) {
+            const Peer& other = entry.second;
+            return (other.fresh(now) || other.current()) && other.standing &&
+                   other.standing->file == own_.file && other.standing->outvotes(side);
+        };
+        if (own_.outvotes(side) || std::ranges::any_of(peers, has_decided)) {
+            origin_.ignored = listed_if(own_, [&](NodeId id) {
+                return is_among(origin_.ignored, id) ||
+                       (is_among(side, id) && !own_.has_member(id));
+            });
+            update_standing();
+        }
+    }
+}
+
+// A draft with a lower version may be a change that the cluster has confirmed without this node.
+bool OwnFile::yield_to(const Standing& donor) {
+    if (rolled_back_ || (own_.is_draft() && own_.file.version >= donor.file.version)) {
+        origin_.replaced = own_.file.version;
+    }
+    return rolled_back_ || own_.is_edited() || is_forked_from(own_, donor);
+}
+
+void OwnFile::update_standing() {
+    own_.confirmed = origin_.confirmed ? origin_.confirmed->file : FileId{};
+    own_.forced = origin_.forced == own_.file && !own_.is_confirmed();
+    origin_.forced = own_.forced ? own_.file : FileId{};
+    own_.forks = origin_.forks;
+    own_.outvoted = listed_if(own_, [this](NodeId node) {
+        return is_among(origin_.ignored, node) || (had_majority_ && !is_among(origin_.seen, node));
+    });
+}
+
+}  // namespace totem::rejoin

@@ -1,0 +1,48 @@
+// OwnFile: whether this node's running corosync.conf is confirmed, forced or a draft, and which
+// nodes its majority has gone on without. It yields the standing that the rules compare.
+#pragma once
+
+#include <optional>
+
+#include "reconfig/rejoin/origin.h"
+#include "reconfig/rejoin/peers.h"
+
+namespace totem::rejoin {
+
+class OwnFile {
+  public:
+    OwnFile(const Setup& setup, Origin stored);
+
+    void load(const Setup& setup);
+    // Whenever the ring or a peer's standing may have changed.
+    void follow(Instant now, const Setup& setup, const RingState& ring, const Peers& peers);
+    // The file of `donor` is about to replace the running one. Returns whether that discards an
+    // edit.
+    [[nodiscard]] bool yield_to(const Standing& donor);
+
+    [[nodiscard]] const Standing& standing() const noexcept { return own_; }
+    [[nodiscard]] const Origin& origin() const noexcept { return origin_; }
+
+    friend bool operator==(const OwnFile&, const OwnFile&) = default;
+
+  private:
+    void force(const Confirmed& base);
+    void keep(const Confirmed& record);
+    void take_forks(std::vector<Fork> forks);
+    void learn(const Standing& theirs);
+    void confirm(const Setup& setup, const RingState& ring, const Peers& peers);
+    void follow_members(const Setup& setup, const RingState& ring);
+    void ignore_outvoted(Instant now, const Peers& peers);
+    void update_standing();
+
+    Origin origin_;
+    Standing own_;
+    Confirmed running_;  // the record that the running file would get
+    // The file before the running one, if this node has not seen it confirmed. Others may have.
+    std::optional<Confirmed> predecessor_;
+    bool loaded_in_majority_ = false;  // see Candidate
+    bool had_majority_ = false;        // since the start
+    bool rolled_back_ = false;         // the running file is older than one that was confirmed
+};
+
+}  // namespace totem::rejoin

@@ -1,0 +1,58 @@
+#include "reconfig/rejoin/relation.h"
+
+#include <algorithm>
+
+#include "totem/core/check.h"
+
+namespace totem::rejoin {
+
+namespace {
+
+// The last version of `one` that the votes of `other` have confirmed.
+std::uint64_t confirmed_for(const Standing& one, const Standing& other) {
+    const auto fork = std::ranges::mismatch(one.forks, other.forks).in1;
+    return fork != one.forks.end() ? fork->base : one.floor();
+}
+
+bool is_confirmed_after(const Standing& one, const Standing& other) {
+    return one.is_confirmed() && !is_forked_from(one, other) &&
+           one.file.version > confirmed_for(other, one);
+}
+
+bool is_forced_after(const Standing& one, const Standing& other) {
+    return !one.is_draft() && !is_forked_from(other, one) &&
+           one.file.version > other.file.version &&
+           confirmed_for(one, other) >= other.confirmed.version &&
+           !(other.is_edited() && other.is_draft());
+}
+
+}  // namespace
+
+bool is_forked_from(const Standing& one, const Standing& other) {
+    return std::ranges::mismatch(one.forks, other.forks).in1 != one.forks.end();
+}
+
+// The checks hold for any two standings, so no message can fail them.
+Relation relate(const Standing& own, const Standing& theirs) {
+    // Release 94bb336 tells the digest only to a node with an older file.
+    if (own.file.version == theirs.file.version &&
+        (own.file.digest == theirs.file.digest || own.file.digest == 0 ||
+         theirs.file.digest == 0)) {
+        return Relation::kSame;
+    }
+    if (own.file.version == 0 || theirs.file.version == 0) {
+        return Relation::kUnordered;
+    }
+    const bool confirmed = is_confirmed_after(theirs, own) || is_confirmed_after(own, theirs);
+    const auto is_after = confirmed ? is_confirmed_after : is_forced_after;
+    const bool later = is_after(theirs, own);
+    const bool earlier = is_after(own, theirs);
+    TOTEM_CHECK(!(later && earlier));
+    TOTEM_CHECK(!(later && theirs.is_draft()));
+    if (later) {
+        return confirmed ? Relation::kLater : Relation::kLaterForced;
+    }
+    return earlier ? Relation::kEarlier : Relation::kUnordered;
+}
+
+}  // namespace totem::rejoin

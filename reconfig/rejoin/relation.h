@@ -1,0 +1,24 @@
+// The order of two nodes' corosync.conf. Every rule that asks which file is later asks relate().
+#pragma once
+
+#include <cstdint>
+
+#include "reconfig/rejoin/standing.h"
+
+namespace totem::rejoin {
+
+// What the other node's file is to this node's.
+enum class Relation : std::uint8_t {
+    kSame,
+    kLater,        // confirmed since this node's last confirmed file, by votes that it accepts
+    kLaterForced,  // a successor that those votes have not confirmed
+    kEarlier,      // this node's file is one of these two to the other node
+    kUnordered,    // a draft, or two edits that know nothing of each other
+};
+
+[[nodiscard]] Relation relate(const Standing& own, const Standing& theirs);
+
+// Whether a forced change lies behind the file of `one` that the file of `other` does not build on.
+[[nodiscard]] bool is_forked_from(const Standing& one, const Standing& other);
+
+}  // namespace totem::rejoin

@@ -1,0 +1,150 @@
+// Forced files and drafts: who takes them, who waits, and who ignores them.
+#include "tests/reconfig/rejoin/rejoin_fixture.h"
+
+namespace totem::rejoin::testing {
+namespace {
+
+class Forced : public Rejoin {
+  public:
+    void only_3_survives() {
+        hosts[1].core.reset();
+        hosts[2].core.reset();
+        cut = 0;
+        ring({3}, Quorum::kOverride);
+        run(5s);
+    }
+    void start_the_others() {
+        start(1, file(1));
+        start(2, file(1));
+        run(5s);
+    }
+};
+
+TEST_F(Forced, NodesThatWereOffTakeTheFileAndConfirmIt) {
+    only_3_survives();
+    load({3}, file(2, {1, 2, 3, 4}));
+    start_the_others();
+    EXPECT_EQ(version(1), 2U);
+    EXPECT_EQ(core(1).standing().forks.size(), 1U);
+    ring({1, 2, 3}, Quorum::kMajority);
+    run(1s);
+    EXPECT_TRUE(core(3).standing().forks.empty());
+    EXPECT_EQ(hosts[3].record.value_or(Confirmed{}).file.version, 2U);
+}
+
+TEST_F(Forced, AnEditOfOptionsTravelsAlsoAfterARestartWithoutQuorum) {
+    cut_3();
+    only_3_survives();
+    load({3}, file(2));
+    run(1s);
+    start(3, file(2));
+    start_the_others();
+    EXPECT_EQ(version(1), 2U);
+    EXPECT_EQ(version(2), 2U);
+}
+
+TEST_F(Forced, AFormerMajorityWaitsAsLongAsItHearsThatRing) {
+    cut_3();
+    only_3_survives();
+    load({3}, file(2, {1, 2, 3, 4}));
+    start_the_others();
+    EXPECT_FALSE(merge(1, 2));
+    EXPECT_TRUE(problem(1).waits);
+    EXPECT_EQ(problem(1).remedy, (Remedy{Action::kCopy, NodeId{1}, NodeId{3}}));
+    hosts[3].core.reset();
+    run(5s);
+    EXPECT_TRUE(merge(1, 2));
+}
+
+TEST_F(Forced, ARemovalEndsWithTheContact) {
+    only_3_survives();
+    load({3}, file(2, {3}));
+    start_the_others();
+    EXPECT_EQ(problem(1).kind, Kind::kRemoved);
+    EXPECT_FALSE(merge(1, 2));
+    hosts[3].core.reset();
+    run(5s);
+    EXPECT_TRUE(merge(1, 2));
+}
+
+TEST_F(Forced, AMajorityInServiceIgnoresItsRemovalForGood) {
+    cut_3(Quorum::kOverride);
+    load({3}, file(2, {3}));
+    ring({3}, Quorum::kMajority);
+    cut = 0;
+    run(5s);
+    EXPECT_TRUE(problem(1).both_quorate);
+    start_the_others();
+    EXPECT_TRUE(merge(1, 2));
+    EXPECT_EQ(problem(1).remedy, (Remedy{Action::kCopy, NodeId{3}, NodeId{1}}));
+}
+
+TEST_F(Forced, ADraftStaysOnItsHostAndRemovesNobody) {
+    rejoin::Setup typo = file(2, {1, 2, 3}, "typo");
+    typo.nodes[1].endpoints = {at(9)};
+    for (const rejoin::Setup& draft : {file(2), file(2, {3}), typo}) {
+        start(3, draft);
+        ring({3}, Quorum::kMajority);
+        start_the_others();
+        EXPECT_EQ(version(1), 1U);
+        EXPECT_FALSE(core(2).is_outdated());
+        EXPECT_TRUE(merge(1, 2));
+    }
+}
+
+TEST_F(Forced, WithoutCfsdARollingRestartRemovesADeadNode) {
+    cut_3();
+    rejoin::Setup two = file(2, {1, 2});
+    two.managed = false;
+    ring({2}, Quorum::kNone);
+    start(1, two);
+    run(1s);
+    EXPECT_TRUE(merge(1, 2));
+}
+
+TEST_F(Forced, AnOlderFileThatWasPutThereIsSaved) {
+    load({1, 2, 3}, file(5));
+    run(1s);
+    ring({1, 2}, Quorum::kMajority);
+    start(3, file(4));
+    run(1s);
+    EXPECT_TRUE(hosts[3].fetched.at(0).replaces_rival);
+    EXPECT_EQ(core(3).origin().replaced, 4U);
+}
+
+TEST_F(Forced, VotesThatANodeGaveItselfConfirmNothing) {
+    hosts[1].core.reset();
+    ring({2, 3}, Quorum::kMajority);
+    load({2, 3}, file(2, {2, 3}));
+    run(1s);
+    cut = 3;
+    ring({2}, Quorum::kMajority);
+    ring({3}, Quorum::kOverride);
+    run(1s);
+    for (const std::uint64_t next : {3U, 4U}) {
+        rejoin::Setup own = file(next, {2, 3});
+        own.nodes.back().votes = 2;
+        load({3}, own);
+        ring({3}, Quorum::kMajority);
+        run(1s);
+        EXPECT_FALSE(core(3).standing().is_confirmed());
+    }
+}
+
+TEST_F(Forced, TheVotesOfARemovedNodeConfirmNothing) {
+    change_without_3(file(2, {1, 2}));
+    cut = 1;
+    ring({1}, Quorum::kNone);
+    ring({2}, Quorum::kOverride);
+    run(1s);
+    load({2}, file(3));
+    start(3, file(3));
+    run(1s);
+    ring({2, 3}, Quorum::kMajority);
+    run(1s);
+    EXPECT_FALSE(core(2).standing().is_confirmed());
+    EXPECT_FALSE(core(3).standing().is_confirmed());
+}
+
+}  // namespace
+}  // namespace totem::rejoin::testing
