@@ -1,0 +1,2 @@
+quorate_test(reconfig_explorer_test cluster.cc cores.cc explorer_test.cc search.cc DEPENDS reconfig_rejoin)
+target_compile_options(reconfig_explorer_test PRIVATE -O2)

@@ -1,0 +1,162 @@
+#include "tests/reconfig/explorer/cores.h"
+
+#include <bit>
+
+#include "reconfig/rejoin/executor.h"
+#include "totem/core/check.h"
+
+namespace totem::rejoin::explorer {
+
+const std::vector<unsigned>& each(unsigned nodes) {
+    static const auto lists = [] {
+        std::array<std::vector<unsigned>, 1U << kNodesMax> all;
+        for (unsigned mask = 1; mask < all.size(); ++mask) {
+            all[mask] = all[mask - std::bit_floor(mask)];
+            all[mask].push_back(static_cast<unsigned>(std::countr_zero(std::bit_floor(mask))));
+        }
+        return all;
+    }();
+    return lists[nodes];
+}
+
+Mask File::listed() const {
+    Mask nodes = 0;
+    for (unsigned node = 0; node < kNodesMax; ++node) {
+        nodes |= votes[node] != 0 ? bit(node) : Mask{0};
+    }
+    return nodes;
+}
+
+unsigned File::votes_of(Mask nodes) const {
+    unsigned sum = 0;
+    for (const unsigned node : each(nodes)) {
+        sum += votes[node];
+    }
+    return sum;
+}
+
+FileNo Cores::number(const File& file) {
+    const auto [entry, added] = file_numbers_.try_emplace(file, static_cast<FileNo>(files_.size()));
+    if (added) {
+        TOTEM_CHECK(entry->second != 0);
+        files_.push_back(file);
+    }
+    return entry->second;
+}
+
+bool Cores::descends(FileNo file, FileNo ancestor) const {
+    return file == ancestor || (file != 0 && descends(files_[file].parent, ancestor));
+}
+
+const Setup& Cores::setup(unsigned node, FileNo number) {
+    Setup& found = setups_[{node, number}];
+    if (found.nodes.empty()) {
+        found = {NodeId{node + 1},
+                 "lab",
+                 file(number).version,
+                 site_.sealed,
+                 std::to_string(number),
+                 {},
+                 0,
+                 site_.installer == Installer::kCfsd};
+        for (const unsigned listed : each(file(number).listed())) {
+            found.nodes.push_back({NodeId{listed + 1}, {}, {}, file(number).votes[listed]});
+        }
+    }
+    return found;
+}
+
+CoreNo Cores::number(Core wanted) {
+    auto& alike =
+        by_standing_[encode({NodeId{wanted.node}, 0, Query{0, 0, {}, wanted.own.standing()}})];
+    for (const CoreNo known : alike) {
+        if (core(known).own == wanted.own) {
+            return known;
+        }
+    }
+    alike.push_back(static_cast<CoreNo>(cores_.size() + 1));
+    wanted.standing = alike.front();
+    cores_.push_back(std::move(wanted));
+    return alike.back();
+}
+
+CoreNo Cores::start(unsigned node, FileNo file, CoreNo before) {
+    CoreNo& after = loads_[{before, file, node}];
+    if (after == 0) {
+        after = number(
+            {{setup(node, file), before != 0 ? core(before).own.origin() : Origin{}}, node, file});
+    }
+    return after;
+}
+
+CoreNo Cores::reload(CoreNo before, FileNo file) {
+    CoreNo& after = loads_[{before, file, kNodesMax}];
+    if (after == 0) {
+        Core next = core(before);
+        next.file = file;
+        next.own.load(setup(next.node, file));
+        after = number(std::move(next));
+    }
+    return after;
+}
+
+Peers Cores::peers(const View& view) const {
+    const Core& self = core(view.core);
+    Peers all;
+    for (const unsigned node : each(without(file(self.file).listed(), bit(self.node)))) {
+        Peer& peer = all[NodeId{node + 1}];
+        if (view.standings[node] == 0) {
+            continue;
+        }
+        Standing& theirs = peer.standing.emplace(core(view.standings[node]).own.standing());
+        theirs.refusal = view.refused[node];
+        peer.answered = Instant{};
+        peer.listing = theirs.lists(NodeId{self.node + 1}) ? Listing::kListed : Listing::kAbsent;
+        if (has(view.ring, node)) {
+            peer.membership = RingMember{NodeId{node + 1}, theirs.file.version};
+        }
+    }
+    return all;
+}
+
+// As Reconciler::step(), once all answers are there.
+Decision Cores::decide(const View& view) {
+    Core next = core(view.core);
+    const Setup& own = setup(next.node, next.file);
+    const Peers heard = peers(view);
+    RingState ring{view.quorum, false, {}};
+    for (const unsigned node : each(view.ring)) {
+        const FileNo runs = node == next.node ? next.file : core(view.standings[node]).file;
+        ring.members.push_back({NodeId{node + 1}, file(runs).version});
+    }
+    next.own.follow({}, own, ring, heard);
+    const Rules rules({}, own, next.own, heard);
+    Decision decision{next.own == core(view.core).own ? view.core : number(next)};
+    std::optional<Notice> newer = rules.newer_file({});
+    if (newer && newer->kind == Notice::Kind::kFetching) {
+        newer->kind = site_.sealed ? newer->kind : Notice::Kind::kNotSealed;
+        const Standing& donor = core(view.standings[raw(newer->node) - 1]).own.standing();
+        const Fetched fetched{{}, newer->version, {}, OwnFile(next.own).yield_to(donor)};
+        decision.saves =
+            plan_installation({own.text, own.version}, fetched) == Installation::kSaveAndReplace;
+    }
+    const bool closed = rules.stays_out(newer, view.met_others != 0);
+    for (const auto& [node, peer] : heard) {
+        if (!peer.membership) {
+            decision.refuses[raw(node) - 1] = closed ? Refusal::kOwn : rules.refusal(peer);
+        }
+    }
+    if (const auto finding = newer ? newer : rules.difference()) {
+        decision.finding = finding->kind;
+        decision.about = raw(finding->node) - 1;
+        decision.remedy = finding->remedy;
+    }
+    return decision;
+}
+
+const Decision& Cores::step(const View& view) {
+    const auto known = steps_.find(view);
+    return known != steps_.end() ? known->second : steps_.emplace(view, decide(view)).first->second;
+}
+
+}  // namespace totem::rejoin::explorer

@@ -1,0 +1,123 @@
+// Cores: the real OwnFile and Rules of each node, for the explorer. Files and node states are
+// numbered and each step is computed once, so a whole cluster is a few small integers.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <string_view>
+#include <type_traits>
+#include <unordered_map>
+
+#include "reconfig/rejoin/rules.h"
+
+namespace totem::rejoin::explorer {
+
+inline constexpr unsigned kNodesMax = 4;
+using Mask = std::uint8_t;     // bit 0 is node 1
+using FileNo = std::uint16_t;  // 0: none
+using CoreNo = std::uint32_t;
+
+[[nodiscard]] constexpr Mask bit(unsigned node) { return static_cast<Mask>(1U << node); }
+[[nodiscard]] constexpr bool has(unsigned nodes, unsigned node) { return (nodes & bit(node)) != 0; }
+[[nodiscard]] constexpr Mask without(unsigned nodes, unsigned others) {
+    return static_cast<Mask>(nodes & ~others);
+}
+[[nodiscard]] const std::vector<unsigned>& each(unsigned nodes);
+
+struct ByteHash {
+    template <typename T>
+    std::size_t operator()(const T& value) const {
+        static_assert(std::has_unique_object_representations_v<T>);
+        return std::hash<std::string_view>()(
+            {static_cast<const char*>(static_cast<const void*>(&value)), sizeof value});
+    }
+};
+
+// What copies the file of the shared tree to the hosts.
+enum class Installer : std::uint8_t { kCfsd, kOther, kNone };
+
+struct Site {
+    unsigned nodes = 3;
+    bool spare = false;  // the last node is not listed at first
+    bool sealed = true;
+    Installer installer = Installer::kCfsd;
+};
+
+struct File {
+    unsigned version = 1;
+    std::array<unsigned, kNodesMax> votes{};  // 0: not listed
+    FileNo parent = 0;
+    unsigned edit = 0;  // counts the edits of a story from 1
+
+    [[nodiscard]] Mask listed() const;
+    [[nodiscard]] unsigned votes_of(Mask nodes) const;
+    [[nodiscard]] bool is_majority(Mask nodes) const {
+        return 2 * votes_of(nodes) > votes_of(listed());
+    }
+
+    friend auto operator<=>(const File&, const File&) = default;
+};
+
+// All that one step of a node depends on.
+struct View {
+    CoreNo core = 0;
+    std::array<std::uint32_t, kNodesMax> standings{};  // of the nodes that it hears; 0: silent
+    std::array<Refusal, kNodesMax> refused{};
+    Mask ring = 0;
+    Quorum quorum = Quorum::kNone;
+    std::uint16_t met_others = 0;
+
+    friend bool operator==(const View&, const View&) = default;
+};
+
+struct Decision {
+    CoreNo core = 0;
+    std::array<Refusal, kNodesMax> refuses{};
+    std::optional<Notice::Kind> finding{};
+    unsigned about = 0;  // the other node of the finding
+    Remedy remedy{};
+    bool saves = false;  // a fetch keeps a lasting copy of the running file
+};
+
+class Cores {
+  public:
+    explicit Cores(const Site& site) : site_(site) {}
+
+    [[nodiscard]] const Site& site() const { return site_; }
+    [[nodiscard]] FileNo number(const File& file);
+    [[nodiscard]] const File& file(FileNo number) const { return files_[number]; }
+    [[nodiscard]] bool descends(FileNo file, FileNo ancestor) const;
+
+    // With what the state `before` has stored; 0: nothing.
+    [[nodiscard]] CoreNo start(unsigned node, FileNo file, CoreNo before);
+    [[nodiscard]] CoreNo reload(CoreNo before, FileNo file);
+    [[nodiscard]] const Decision& step(const View& view);
+    [[nodiscard]] std::uint32_t standing(CoreNo number) const { return core(number).standing; }
+
+  private:
+    struct Core {
+        OwnFile own;
+        unsigned node = 0;
+        FileNo file = 0;
+        std::uint32_t standing = 0;  // the first core with the same one
+    };
+
+    [[nodiscard]] const Core& core(CoreNo number) const { return cores_[number - 1]; }
+    [[nodiscard]] const Setup& setup(unsigned node, FileNo number);
+    [[nodiscard]] CoreNo number(Core wanted);
+    [[nodiscard]] Peers peers(const View& view) const;
+    [[nodiscard]] Decision decide(const View& view);
+
+    Site site_;
+    std::deque<File> files_{File{}};
+    std::map<File, FileNo> file_numbers_;
+    std::map<std::pair<unsigned, FileNo>, Setup> setups_;
+    std::deque<Core> cores_;
+    std::map<std::vector<std::byte>, std::vector<CoreNo>> by_standing_;
+    std::unordered_map<std::array<unsigned, 3>, CoreNo, ByteHash> loads_;
+    std::unordered_map<View, Decision, ByteHash> steps_;
+};
+
+}  // namespace totem::rejoin::explorer

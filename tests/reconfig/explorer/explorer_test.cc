@@ -1,0 +1,43 @@
+// No story within the bounds of docs/internals/config-sync.md breaks a property of corosync.conf.
+#include <cstdlib>
+#include <iostream>
+
+#include <gtest/gtest.h>
+
+#include "tests/reconfig/explorer/search.h"
+
+namespace totem::rejoin::explorer {
+namespace {
+
+constexpr unsigned kAnyLength = 100;
+
+// NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread
+bool full() { return std::getenv("QUORATE_FULL") != nullptr; }
+
+// Sealed or not, with each installer.
+void expect_no_story(Site site, const Bounds& bounds) {
+    std::size_t states = 0;
+    for (unsigned variant = 0; variant < 6; ++variant) {
+        site.sealed = variant < 3;
+        site.installer = static_cast<Installer>(variant % 3);
+        const Result result = explore(site, bounds);
+        states += result.states;
+        EXPECT_TRUE(result.complete || bounds.moves != kAnyLength);
+        for (const auto& [property, story] : result.stories) {
+            ADD_FAILURE() << "sealed " << site.sealed << ", installer " << variant % 3 << ": "
+                          << property << ": " << story;
+        }
+    }
+    std::cout << states << " states\n";
+}
+
+TEST(ConfigExplorer, TwoNodes) { expect_no_story({2}, {2, kAnyLength}); }
+TEST(ConfigExplorer, TwoNodesAndASpare) { expect_no_story({3, true}, {2, 6}); }
+TEST(ConfigExplorer, ThreeNodesAndOneEdit) { expect_no_story({3}, {1, kAnyLength}); }
+TEST(ConfigExplorer, ThreeNodesAndTwoEdits) { expect_no_story({3}, {2, full() ? 7U : 6U}); }
+TEST(ConfigExplorer, ThreeNodesAndASpare) { expect_no_story({4, true}, {1, full() ? 7U : 4U}); }
+TEST(ConfigExplorer, FourNodesAndOneEdit) { expect_no_story({4}, {1, full() ? 6U : 3U}); }
+TEST(ConfigExplorer, FourNodesAndTwoEdits) { expect_no_story({4}, {2, full() ? 5U : 3U}); }
+
+}  // namespace
+}  // namespace totem::rejoin::explorer

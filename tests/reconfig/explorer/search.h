@@ -1,0 +1,25 @@
+// A breadth-first search of every story of faults and edits of corosync.conf, within bounds.
+#pragma once
+
+#include <cstddef>
+#include <map>
+#include <string>
+
+#include "tests/reconfig/explorer/cores.h"
+
+namespace totem::rejoin::explorer {
+
+struct Bounds {
+    unsigned edits = 0;
+    unsigned moves = 0;  // not counting the commands that end a story
+};
+
+struct Result {
+    std::size_t states = 0;
+    bool complete = false;                       // more moves would reach no further state
+    std::map<std::string, std::string> stories;  // the shortest one for each broken property
+};
+
+[[nodiscard]] Result explore(const Site& site, const Bounds& bounds);
+
+}  // namespace totem::rejoin::explorer
