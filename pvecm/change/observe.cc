@@ -101,7 +101,12 @@ totem::Result<change::Observation, std::string> observe(Context& context,
         .writable = files.is_object() ? files.value("writable", false) : view->quorate,
         .sealed = running.totem.secauth,
         .device_voting = (view->sums.flags & totemctl::kDeviceCastsVote) != 0,
-        .lowered_to = lowered ? view->sums.highest_expected : 0};
+        .lowered_to = lowered ? view->sums.highest_expected : 0,
+        .auto_tie_breaker = (view->sums.flags & totemctl::kAutoTieBreaker) != 0};
+    const bool waits = (view->sums.flags & totemctl::kWaitForAll) != 0;
+    if (running.quorum.wait_for_all.has_value() || waits != running.quorum.two_node) {
+        seen.wait_for_all = waits;
+    }
     for (const Member& member : view->members) {
         const std::string prefix = "runtime.members." + std::to_string(raw(member.id));
         seen.members[member.id] = {

@@ -24,6 +24,17 @@ std::string lost_quorum_text(const Obstacle& obstacle, const std::string& who) {
                 : ". Missing: " + who + ". First start or remove them; pvecm add joins a new node");
 }
 
+std::string absent_nodes_text(const Obstacle& obstacle, const std::string& who) {
+    return (obstacle.kind == Obstacle::Kind::kWaitsForAll
+                ? "the change would interrupt quorum, and wait_for_all or auto_tie_breaker would "
+                  "then wait for the missing nodes"
+                : "the files would be read-only after the change, because the nodes online have " +
+                      share_text(obstacle)) +
+           ". Missing: " + who +
+           ". Start them. If they are off, first lower the expected votes: pvecm expected N, with "
+           "N the total votes of pvecm status";
+}
+
 }  // namespace
 
 std::string names_text(const totem::change::Nodes& nodes, const NodeNames& names) {
@@ -51,6 +62,9 @@ std::string obstacle_text(const Context& context, const Obstacle& obstacle,
                    ". pvecm status shows what to do";
         case Kind::kLosesQuorum:
             return lost_quorum_text(obstacle, who);
+        case Kind::kWaitsForAll:
+        case Kind::kNoOldMajority:
+            return absent_nodes_text(obstacle, who);
         case Kind::kNeedsDevice:
             return "there is no quorum without the QDevice, and it does not vote. Repair it" +
                    (who.empty() ? "" : ", start " + who) + ", or first run: pvecm qdevice remove";

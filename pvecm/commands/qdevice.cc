@@ -11,6 +11,7 @@
 #include "pvecm/commands/all.h"
 #include "pvecm/membership/local_state.h"
 #include "pvecm/system/wait_until.h"
+#include "reconfig/change/forecast.h"
 #include "totem/config/quorum_check.h"
 
 namespace pvecm {
@@ -208,6 +209,13 @@ std::string drop_device_locally(Context& context, const ConfigChange& draft) {
     return error ? error->text : std::string{};
 }
 
+// In a cluster of one, cfsd may bring that file into /etc/pve before pvecm does.
+bool cfsd_took_local_file(Context& context) {
+    const auto file = ConfigChange::begin(context);
+    return file && file->config().nodes.size() == 1 && file->config().quorum.device.model.empty() &&
+           file->text() == running_text(context);
+}
+
 // The daemons vote until no node counts on them. Only then are they stopped.
 std::string unlist_device(Context& context, const Values& values, const std::string& offline,
                           ConfigChange& draft, StagedChange& change) {
@@ -237,7 +245,8 @@ std::string unlist_device(Context& context, const Values& values, const std::str
         options.base = running_text(context);
     }
     error = error.empty() ? change.plan(draft, std::move(options)).value_or("") : error;
-    return error.empty() ? change.run().value_or("") : error;
+    error = error.empty() ? change.run().value_or("") : error;
+    return error.empty() || cfsd_took_local_file(context) ? std::string{} : error;
 }
 
 // Takes the offline nodes out of `cluster`, and returns their names.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "reconfig/change/forecast.h"
 #include "totem/core/check.h"
 
 namespace totem::change {
@@ -25,8 +26,7 @@ Layout with_spare(Layout layout, const Layout& target, LinkId link) {
 
 // votequorum always expects the device's votes, so no override outweighs a silent device.
 bool outvoted_by_device(const Layout& layout, const Observation& seen, NodeId joining) {
-    return layout.device_votes != 0 && !seen.device_voting &&
-           votes_present(layout, seen, joining) <= layout.device_votes;
+    return layout.device_votes != 0 && !seen.device_voting && !can_override(layout, seen, joining);
 }
 
 SetExpected expect_only_members(const Layout& layout, const Observation& seen) {
@@ -134,7 +134,7 @@ std::optional<Action> Change::admit(const Observation& seen) {
     excused_.reset();
     // After an override, cfsd does not count a node with a new database.
     const NodeId counted = seen.lowered_to == 0 ? request_.joining : kNoNode;
-    if (!same_votes(from, to) && !has_quorum(to, seen, counted)) {
+    if (!same_votes(from, to) && forecast(from, to, seen, counted) != Forecast::kQuorate) {
         excused_ = missing_in(to, seen);
     }
     Check check;
@@ -173,17 +173,23 @@ Check Change::check_result(const Observation& seen) const {
     }
     const NodeId joining = request_.joining;
     const std::uint64_t votes = votes_present(to, seen, joining);
-    if (!has_quorum(to, seen, joining)) {
+    const Forecast result = forecast(from, to, seen, joining);
+    if (result != Forecast::kQuorate) {
         const Nodes missing = without(missing_in(to, seen), {joining});
         if (outvoted_by_device(to, seen, joining)) {
             return Obstacle{Kind::kNeedsDevice, missing};
         }
         const bool overridden = seen.lowered_to != 0 && 2 * votes > seen.lowered_to;
         if (!overridden && (votes == 0 || !only_off_nodes_missing(to, seen))) {
-            return Obstacle{Kind::kLosesQuorum, missing, votes, to.expected()};
+            const Kind kind =
+                result == Forecast::kWaitsForAll ? Kind::kWaitsForAll : Kind::kLosesQuorum;
+            return Obstacle{kind, missing, votes, to.expected()};
         }
     }
-    const Check check = check_old_majority(from, to, seen);
+    Check check = check_old_majority(from, to, seen);
+    if (!check && result == Forecast::kQuorate) {
+        check = check_old_replicas(from, to, seen);
+    }
     return check ? check : check_replicas(to, seen, joining);
 }
 
@@ -212,7 +218,7 @@ std::optional<Action> Change::keep_override(const Observation& seen) {
     if (request_.written && only_off_nodes_missing(layout, seen)) {
         excused_ = request_.off;
     }
-    if (!excused_ || has_quorum(layout, seen)) {
+    if (!excused_ || forecast(request_.from, layout, seen) == Forecast::kQuorate) {
         return std::nullopt;
     }
     const Nodes missing = missing_in(layout, seen);

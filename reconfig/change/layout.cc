@@ -44,6 +44,10 @@ std::set<LinkId> Layout::links() const {
     return all;
 }
 
+NodeId Layout::tie_break_node() const {
+    return tie_break != kNoNode || nodes.empty() ? tie_break : nodes.begin()->first;
+}
+
 Nodes staying(const Layout& from, const Layout& to) {
     Nodes nodes = from.ids();
     std::erase_if(nodes, [&](NodeId id) { return !to.nodes.contains(id); });

@@ -34,6 +34,7 @@ struct Layout {
     // The votes that are expected without an override, the device's included.
     [[nodiscard]] std::uint64_t expected() const;
     [[nodiscard]] std::set<LinkId> links() const;
+    [[nodiscard]] NodeId tie_break_node() const;
 
     friend bool operator==(const Layout&, const Layout&) = default;
 };

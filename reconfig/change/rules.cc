@@ -20,6 +20,14 @@ Nodes replicas_among(const Nodes& nodes, const Observation& seen) {
     return members_where(nodes, seen, [](NodeId, const Member& one) { return one.replica; });
 }
 
+// Whether `replicas` and a new node are a replica quorum by the votes of `layout`.
+bool can_write(const Layout& layout, const Nodes& replicas, NodeId joining = kNoNode) {
+    const std::uint64_t votes = layout.votes_of(replicas) + layout.votes_of({joining});
+    const bool wins_tie =
+        layout.device_votes == 0 && std::ranges::count(replicas, layout.tie_break_node()) != 0;
+    return 2 * votes > layout.node_votes() || (2 * votes == layout.node_votes() && wins_tie);
+}
+
 Check check_members_follow(const Nodes& nodes, std::uint64_t version, const Observation& seen) {
     const auto stuck = [&](NodeId id, const Member&) { return !seen.follows(id); };
     if (Check check = blocked_by(Kind::kCannotFollow, members_where(nodes, seen, stuck))) {
@@ -68,12 +76,6 @@ std::uint64_t votes_present(const Layout& layout, const Observation& seen, NodeI
            layout.votes_of({joining}) + (seen.device_voting ? layout.device_votes : 0);
 }
 
-bool has_quorum(const Layout& layout, const Observation& seen, NodeId joining) {
-    const std::uint64_t votes = votes_present(layout, seen, joining);
-    return 2 * votes > layout.expected() ||
-           (layout.two_node && layout.expected() <= 2 && votes != 0);
-}
-
 Check check_old_majority(const Layout& from, const Layout& to, const Observation& seen) {
     const Nodes stay = staying(from, to);
     const std::uint64_t rest = from.votes_of(replicas_among(stay, seen));
@@ -93,13 +95,18 @@ Check check_old_majority(const Layout& from, const Layout& to, const Observation
                     from.node_votes()};
 }
 
+Check check_old_replicas(const Layout& from, const Layout& to, const Observation& seen) {
+    const Nodes online = seen.online(from.ids());
+    if (seen.lowered_to != 0 || to.nodes.size() == 1 || can_write(from, online)) {
+        return std::nullopt;
+    }
+    return Obstacle{Kind::kNoOldMajority, without(from.ids(), online), from.votes_of(online),
+                    from.node_votes()};
+}
+
 Check check_replicas(const Layout& to, const Observation& seen, NodeId joining) {
     const Nodes replicas = replicas_among(without(to.ids(), {joining}), seen);
-    const std::uint64_t votes = to.votes_of(replicas) + to.votes_of({joining});
-    const NodeId tie_break =
-        to.tie_break != kNoNode || to.nodes.empty() ? to.tie_break : to.nodes.begin()->first;
-    const bool wins_tie = to.device_votes == 0 && std::ranges::count(replicas, tie_break) != 0;
-    if (2 * votes > to.node_votes() || (2 * votes == to.node_votes() && wins_tie)) {
+    if (can_write(to, replicas, joining)) {
         return std::nullopt;
     }
     // If all members are synced, the ring's quorum decides.

@@ -29,6 +29,9 @@ struct Observation {
     bool sealed = true;            // only then can members fetch a file
     bool device_voting = false;    // the quorum device votes for this ring
     std::uint32_t lowered_to = 0;  // the expected votes of an override; 0 if there is none
+    // The options with which votequorum was started, since a reload does not change them.
+    std::optional<bool> wait_for_all = {};  // absent: it follows two_node
+    bool auto_tie_breaker = false;
 
     // Those of `nodes` that are members.
     [[nodiscard]] Nodes online(Nodes nodes) const;
@@ -52,6 +55,8 @@ struct Obstacle {
         kNotStored,       // `nodes` have not stored it
         kNoOtherLink,     // none of the links that stay reaches `nodes`
         kUnreached,       // the new addresses do not reach `nodes`
+        kWaitsForAll,     // the change would cost quorum until the missing `nodes` return
+        kNoOldMajority,   // the members have `votes` of the old `total`; `nodes` are missing
     };
     Kind kind = Kind::kNoQuorum;
     Nodes nodes = {};
@@ -68,13 +73,14 @@ using Check = std::optional<Obstacle>;
 // The votes that the members, `joining` and a voting device have in `layout`.
 [[nodiscard]] std::uint64_t votes_present(const Layout& layout, const Observation& seen,
                                           NodeId joining = kNoNode);
-// Whether those votes are a quorum without an override.
-[[nodiscard]] bool has_quorum(const Layout& layout, const Observation& seen,
-                              NodeId joining = kNoNode);
 
 // After the node list changes, cfsd needs a majority of the old list too, unless one node is left.
 // Even then, running nodes with a majority of their own are not removed.
 [[nodiscard]] Check check_old_majority(const Layout& from, const Layout& to,
+                                       const Observation& seen);
+// The same for a change that removes no running node, where a half with the tie-break node is
+// enough. An override before or after the change waives it.
+[[nodiscard]] Check check_old_replicas(const Layout& from, const Layout& to,
                                        const Observation& seen);
 // The synced replicas and `joining` must be able to write by the votes of `to`.
 [[nodiscard]] Check check_replicas(const Layout& to, const Observation& seen, NodeId joining);

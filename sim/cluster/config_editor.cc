@@ -93,7 +93,9 @@ change::Observation ConfigEditor::observe(std::uint32_t index) const {
         .writable = can_write(index),
         .sealed = world_.options.sends_config,
         .device_voting = ring.device_votes,
-        .lowered_to = expected < ballot.options().expected_votes ? expected : 0};
+        .lowered_to = expected < ballot.options().expected_votes ? expected : 0,
+        .wait_for_all = ballot.options().wait_for_all,
+        .auto_tie_breaker = ballot.options().tie_breaker.on()};
     const cfs::Replica* replica = found.files() != nullptr ? found.files()->replica() : nullptr;
     for (const totem::rejoin::RingMember& member : ring.members) {
         change::Member& entry = seen.members[member.id];

@@ -35,7 +35,7 @@ const std::vector<Room>& rooms() {
     static const std::vector<Room> kRooms{
         {"totem/core", {}, true},
         {"totem/config", {"totem/core"}, true},
-        {"reconfig/change", {"totem/core"}, true},
+        {"reconfig/change", {"totem/core", "votequorum/core"}, true},
         {"totem/link", {"totem/core"}, true},
         {"reconfig/rejoin", {"totem/core", "totem/config", "totem/group", "votequorum/core"}, true},
         {"totem/group", {"totem/core", "totem/link"}, true},

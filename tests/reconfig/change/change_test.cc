@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include "reconfig/change/forecast.h"
+
 namespace totem::change {
 namespace {
 
@@ -113,6 +115,46 @@ TEST_F(PlannedChange, AJoiningNodeCounts) {
     start({.from = layout_of(1), .to = layout_of(2)});
     EXPECT_EQ(run(), Log{"refuse"});
     EXPECT_EQ(obstacle, (Obstacle{Kind::kLosesQuorum, ids({2}), 1, 2}));
+}
+
+TEST_F(PlannedChange, AJoinMustNotArmWaitForAllBesideADeadNode) {
+    seen.wait_for_all = true;
+    online({1});
+    EXPECT_EQ(forecast(layout_of(1), layout_of(2), seen, NodeId{2}), Forecast::kQuorate);
+    online({1, 2, 3});
+    EXPECT_EQ(forecast(layout_of(4), layout_of(5), seen, NodeId{5}), Forecast::kQuorate);
+    online({1, 2});
+    start({.from = layout_of(3), .to = layout_of(4), .joining = NodeId{4}});
+    EXPECT_EQ(run(), Log{"refuse"});
+    EXPECT_EQ(obstacle, (Obstacle{Kind::kWaitsForAll, ids({3}), 3, 4}));
+    seen.lowered_to = 2;
+    EXPECT_EQ(run(), (Log{"target", "expect 2", "done"}));
+}
+
+TEST_F(PlannedChange, AJoinToOneOfTwoNeedsTheTieBreakNodeOrAnOverride) {
+    Layout two = layout_of(2);
+    two.two_node = true;
+    online({1});
+    start({.from = two, .to = layout_of(3), .joining = NodeId{3}});
+    EXPECT_TRUE(std::holds_alternative<Write>(change->next(seen)));
+    online({2});
+    seen.self = NodeId{2};
+    EXPECT_EQ(run(), Log{"refuse"});
+    EXPECT_EQ(obstacle, (Obstacle{Kind::kNoOldMajority, ids({1}), 1, 2}));
+    seen.lowered_to = 1;
+    EXPECT_EQ(run(), (Log{"target", "expect 1", "done"}));
+}
+
+TEST_F(PlannedChange, ATieBreakerOutranksTwoNode) {
+    Layout two = layout_of(2);
+    two.two_node = true;
+    online({2});
+    EXPECT_TRUE(has_quorum(two, seen));
+    seen.auto_tie_breaker = true;
+    EXPECT_FALSE(has_quorum(two, seen));
+    online({1});
+    EXPECT_TRUE(has_quorum(two, seen));
+    EXPECT_EQ(forecast(two, layout_of(3), seen), Forecast::kTooFewVotes);
 }
 
 TEST_F(PlannedChange, AJoinNeedsEveryMemberToGetTheFile) {
