@@ -22,6 +22,7 @@ quorate_shell(pvecm_commands
     commands/report.cc report/archive.cc report/node_report.cc report/redaction.cc
     commands/history.cc history/file_history.cc history/undo.cc
     commands/explain.cc diagnosis/sources.cc diagnosis/watch.cc
+    offline/journal.cc offline/node_check.cc offline/node_steps.cc offline/offline_change.cc
     DEPENDS cfs_backup cfs_control reconfig_change totem_config totem_core health_core totem_host totem_net totem_process totem_seal totemctl_engine totemctl_health)
 # It waits for ssh and the cluster, not for the processor, and compiles in half the time so.
 target_compile_options(pvecm_commands PRIVATE -Og)

@@ -9,6 +9,8 @@
 #include <unistd.h>
 #include <utime.h>
 
+#include "pvecm/new_file.h"
+
 namespace pvecm {
 
 namespace {
@@ -17,24 +19,62 @@ using Clock = std::chrono::steady_clock;
 
 int make_directory(const std::string& path) { return ::mkdir(path.c_str(), 0700) == 0 ? 0 : errno; }
 
+std::string lock_directory(const ClusterLock::Place& place) {
+    return place.mount + "/priv/lock/" + place.name;
+}
+
+// Local files that exist while this node may own a lock. The one on disk outlasts a power cut, and
+// the one beside the local lock can be written when the disk is full.
+class LockMarker {
+  public:
+    explicit LockMarker(const ClusterLock::Place& place)
+        : in_memory_(place.local_path + ".held"),
+          on_disk_(place.var_lib.empty() ? ""
+                                         : place.var_lib + "/pve-cluster/.held-" + place.name) {}
+
+    [[nodiscard]] bool exists() const {
+        return ::access(in_memory_.c_str(), F_OK) == 0 || ::access(on_disk_.c_str(), F_OK) == 0;
+    }
+
+    // 0, or the errno.
+    [[nodiscard]] int set() const {
+        if (!on_disk_.empty()) {
+            static_cast<void>(create_file(on_disk_, 0600, {}));  // without it, the lock expires
+        }
+        const totem::net::FileDescriptor file{
+            ::open(in_memory_.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600)};
+        return file.valid() ? 0 : errno;
+    }
+
+    void clear() const {
+        if (!on_disk_.empty()) {
+            remove_file(on_disk_);
+        }
+        ::unlink(in_memory_.c_str());
+    }
+
+  private:
+    std::string in_memory_;
+    std::string on_disk_;
+};
+
 // 0, or the errno. The marker comes first, so that no kill leaves a lock without one.
-int try_lock(const std::string& directory, const std::string& marker) {
+int try_lock(const std::string& directory, const LockMarker& marker) {
     // A lock that this node has left behind. cfsd refuses if another node has taken it since.
-    const bool abandoned = ::access(marker.c_str(), F_OK) == 0;
+    const bool abandoned = marker.exists();
     if (abandoned) {
         ::rmdir(directory.c_str());
     }
     if (::access(directory.c_str(), F_OK) == 0) {
         return EEXIST;
     }
-    if (!totem::net::FileDescriptor{::open(marker.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600)}
-             .valid()) {
-        return errno;
+    if (const int failure = marker.set(); failure != 0) {
+        return failure;
     }
     const int error = make_directory(directory);
     // The request of a killed pvecm may have been carried out only now.
     if (error == EEXIST && !abandoned) {
-        ::unlink(marker.c_str());
+        marker.clear();
     }
     return error;
 }
@@ -62,8 +102,8 @@ totem::Result<ClusterLock, std::string> ClusterLock::take(const Place& place,
     if (!local) {
         return totem::Unexpected{local.error()};
     }
-    const std::string directory = place.mount + "/priv/lock/" + place.name;
-    const std::string marker = place.local_path + ".held";
+    const std::string directory = lock_directory(place);
+    const LockMarker marker{place};
     int error = make_directory(place.mount + "/priv");
     error = error == 0 || error == EEXIST ? make_directory(place.mount + "/priv/lock") : error;
     const auto deadline = Clock::now() + timeout;
@@ -71,7 +111,7 @@ totem::Result<ClusterLock, std::string> ClusterLock::take(const Place& place,
     for (error = error == 0 ? EEXIST : error; error == EEXIST;) {
         error = try_lock(directory, marker);
         // Another node's change may bring the quorum back. One that this node has abandoned cannot.
-        const bool abandoned = ::access(marker.c_str(), F_OK) == 0;
+        const bool abandoned = marker.exists();
         if (error != EEXIST || Clock::now() >= deadline || (abandoned && read_only(directory))) {
             break;
         }
@@ -89,31 +129,35 @@ totem::Result<ClusterLock, std::string> ClusterLock::take(const Place& place,
     if (error != 0) {
         return totem::Unexpected{"error with cfs lock '" + place.name + "': " + reason(error)};
     }
-    return ClusterLock{std::move(*local), directory, marker};
+    return ClusterLock{std::move(*local), place};
+}
+
+bool ClusterLock::is_taken(const Place& place) {
+    free_abandoned(place);
+    return ::access(lock_directory(place).c_str(), F_OK) == 0;
 }
 
 void ClusterLock::free_abandoned(const Place& place) {
-    const std::string marker = place.local_path + ".held";
-    if (::access(marker.c_str(), F_OK) != 0) {
+    if (!LockMarker{place}.exists()) {
         return;
     }
     if (auto local = LocalLock::take(place.local_path, std::chrono::milliseconds{0})) {
-        ClusterLock{std::move(*local), place.mount + "/priv/lock/" + place.name, marker}.release();
+        ClusterLock{std::move(*local), place}.release();
     }
 }
 
 ClusterLock::ClusterLock(ClusterLock&& other) noexcept
     : local_(std::move(other.local_)),
-      directory_(std::exchange(other.directory_, {})),
-      marker_(std::move(other.marker_)) {}
+      place_(std::move(other.place_)),
+      held_(std::exchange(other.held_, false)) {}
 
-bool ClusterLock::renew() { return ::utime(directory_.c_str(), nullptr) == 0; }
+bool ClusterLock::renew() { return held_ && ::utime(lock_directory(place_).c_str(), nullptr) == 0; }
 
 void ClusterLock::release() noexcept {
-    if (!directory_.empty() && (::rmdir(directory_.c_str()) == 0 || errno == ENOENT)) {
-        ::unlink(marker_.c_str());
+    if (std::exchange(held_, false) &&
+        (::rmdir(lock_directory(place_).c_str()) == 0 || errno == ENOENT)) {
+        LockMarker{place_}.clear();
     }
-    directory_.clear();
     const LocalLock released = std::move(local_);
 }
 

@@ -12,19 +12,24 @@
 namespace pvecm {
 
 // Held until it is released or destroyed. The lock of a pvecm that was killed is free at once for
-// the same node, and after 120 s for the others.
+// the same node, also after a power cut, and after 120 s for the others.
 class ClusterLock {
   public:
     struct Place {
         std::string mount;       // "/etc/pve"
         std::string name;        // "file-corosync_conf"
         std::string local_path;  // a lock file of this host that serves only this lock
+        std::string var_lib =
+            {};  // if given, the lock is also recorded below it, for the next boot
     };
 
     // Writes a line to `progress` for each second of waiting. The error is a line for stderr.
     [[nodiscard]] static totem::Result<ClusterLock, std::string> take(
         const Place& place, std::ostream& progress,
         std::chrono::milliseconds timeout = LocalLock::kPatience);
+
+    // Whether take() would have to wait now.
+    [[nodiscard]] static bool is_taken(const Place& place);
 
     // Frees the lock if a pvecm of this node has left it behind.
     static void free_abandoned(const Place& place);
@@ -40,12 +45,12 @@ class ClusterLock {
     void release() noexcept;
 
   private:
-    ClusterLock(LocalLock local, std::string directory, std::string marker)
-        : local_(std::move(local)), directory_(std::move(directory)), marker_(std::move(marker)) {}
+    ClusterLock(LocalLock local, Place place)
+        : local_(std::move(local)), place_(std::move(place)) {}
 
     LocalLock local_;
-    std::string directory_;  // empty once it is released
-    std::string marker_;     // a local file that exists while this node may own the directory
+    Place place_;
+    bool held_ = true;
 };
 
 }  // namespace pvecm

@@ -77,9 +77,10 @@ config::Verdict examine_successor(Context& context, const std::string& present,
     const std::string name = totem_of(present).cluster_name;
     if (const auto& draft = file.loaded.draft;
         draft && !name.empty() && draft->totem.cluster_name != name) {
-        verdict.problems.push_back(
-            {config::Stage::kTotem, file_name, draft->line_of("totem.cluster_name"),
-             "totem.cluster_name must stay '" + name + "': a cluster cannot be renamed"});
+        verdict.problems.push_back({config::Stage::kTotem, file_name,
+                                    draft->line_of("totem.cluster_name"),
+                                    "totem.cluster_name must stay '" + name +
+                                        "': only pvecm config apply -offline renames a cluster"});
     }
     return verdict;
 }
@@ -108,7 +109,17 @@ std::optional<std::string> check_mounted(const Context& context) {
 
 ClusterLock::Place config_lock(const Context& context) {
     return {std::filesystem::path{context.shared_config_path}.parent_path(), "file-corosync_conf",
-            context.lock_path + ".config"};
+            context.lock_path + ".config", context.var_lib};
+}
+
+std::optional<std::string> write_shared_config(Context& context, const std::string& text) {
+    if (const auto now = read_text(context.shared_config_path); now && *now == text) {
+        return std::nullopt;
+    }
+    const auto lock = ClusterLock::take(config_lock(context), context.err);
+    const std::string wrong =
+        lock ? replace_by_rename(context.shared_config_path, text) : lock.error();
+    return wrong.empty() ? std::nullopt : std::optional{wrong};
 }
 
 Result<ConfigChange, std::string> ConfigChange::open(Context& context) {

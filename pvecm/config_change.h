@@ -34,6 +34,9 @@ namespace pvecm {
 [[nodiscard]] std::optional<std::string> check_mounted(const Context& context);
 // The lock that Proxmox VE takes for corosync.conf too.
 [[nodiscard]] ClusterLock::Place config_lock(const Context& context);
+// Makes `text` the cluster's file as it is, because all nodes run it already. Returns the error.
+[[nodiscard]] std::optional<std::string> write_shared_config(Context& context,
+                                                             const std::string& text);
 
 struct WrittenConfig {
     std::string text;

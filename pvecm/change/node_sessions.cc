@@ -96,6 +96,27 @@ std::string node_name_of(Context& context, const std::string& target) {
     return target;
 }
 
+Result<RemoteHost, std::string> log_in_anywhere(Context& context,
+                                                const config::ResolvedNode& node) {
+    std::vector<std::string> targets{ssh_target(context.host, node, {}).value()};
+    const auto tried =
+        targets.front() == node.name ? context.host.look_up(node.name) : std::vector{node.address};
+    for (const config::IpAddress& address : node.addresses) {
+        if (!address.is_unspecified() && std::ranges::count(tried, address) == 0) {
+            targets.push_back(address.to_string());
+        }
+    }
+    std::string errors;
+    for (const std::string& target : targets) {
+        auto host = log_in(context, node, target);
+        if (host) {
+            return host;
+        }
+        errors += (errors.empty() ? "" : "\n") + host.error();
+    }
+    return Unexpected{errors};
+}
+
 Result<ClusterNodes, std::string> ClusterNodes::read(Context& context) {
     auto installed = installed_config(context);
     if (!installed) {

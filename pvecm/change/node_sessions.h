@@ -29,6 +29,10 @@ struct ClusterNodes {
 // The name of the listed node that a host name or address stands for; otherwise `target` itself.
 [[nodiscard]] std::string node_name_of(Context& context, const std::string& target);
 
+// Tries the node's name and then each of its addresses, since the name may stand for an old one.
+[[nodiscard]] totem::Result<RemoteHost, std::string> log_in_anywhere(
+    Context& context, const totem::config::ResolvedNode& node);
+
 class NodeSessions {
   public:
     // Logs in with the caller's ssh: to a node's address in `network` (a CIDR) if that is given,

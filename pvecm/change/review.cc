@@ -77,6 +77,26 @@ ConfigReview review_config(Context& context, const std::string& text,
     return review;
 }
 
+ConfigReview review_for_restart(Context& context, const std::string& text,
+                                const std::string& file_name) {
+    const config::Verdict verdict = examine_successor(context, {}, text, file_name);
+    ConfigReview review{verdict.problems, verdict.warnings, false, {}};
+    const std::string path = context.config.path();
+    const config::Verdict installed =
+        examine_for_cluster(candidate_of(context, text_or_empty(path), path), resolve_options());
+    review.compared = verdict.config && installed.config;
+    if (review.compared) {
+        review.comparison =
+            compare_configs({*installed.config, *installed.resolved}, *verdict.config,
+                            context.host.facts_for(*verdict.config), resolve_options(), {});
+    }
+    review.comparison.refusals.clear();
+    for (config::Difference& one : review.comparison.differences) {
+        one.effect = config::Difference::Effect::kRestart;
+    }
+    return review;
+}
+
 std::vector<config::ResolvedNode> nodes_of(Context& context, const std::string& text) {
     const auto verdict =
         examine_for_cluster(candidate_of(context, text, "corosync.conf"), resolve_options());

@@ -26,6 +26,9 @@ struct ConfigReview {
 // Compares `text` with the file that this node runs with.
 [[nodiscard]] ConfigReview review_config(Context& context, const std::string& text,
                                          const std::string& file_name);
+// Compares it with this host's file, for a restart of all nodes. It asks no daemon.
+[[nodiscard]] ConfigReview review_for_restart(Context& context, const std::string& text,
+                                              const std::string& file_name);
 
 struct NodeUptake {
     enum class State : std::uint8_t { kApplied, kNotApplied, kOffline };

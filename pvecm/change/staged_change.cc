@@ -23,14 +23,14 @@ namespace {
 // Longer than a join takes.
 constexpr std::chrono::seconds kChangeLockTimeout{40};
 
-// The name is the one by which release 94bb336 keeps joins apart.
-ClusterLock::Place change_lock(const Context& context) {
-    return {Cfsd(context).mount(), "nodelist", context.lock_path + ".nodelist"};
-}
-
 std::string subject_path(const Context& context) { return context.lock_path + ".change"; }
 
 }  // namespace
+
+// The name is the one by which release 94bb336 keeps joins apart.
+ClusterLock::Place change_lock(const Context& context) {
+    return {Cfsd(context).mount(), "nodelist", context.lock_path + ".nodelist", context.var_lib};
+}
 
 StagedChange::StagedChange(Context& context, std::string subject)
     : context_(context), subject_(std::move(subject)) {
@@ -138,7 +138,7 @@ StagedChange::Error StagedChange::run() {
     return *error + "\nThe change was undone.";
 }
 
-// No node fetches other nodes or votes that only an override stands behind.
+// A node that has been in a majority meanwhile does not fetch a change made under an override.
 void StagedChange::name_nodes_left_behind() const {
     const change::Request& request = options_.request;
     const auto seen = observe(context_, running_);
@@ -149,7 +149,7 @@ void StagedChange::name_nodes_left_behind() const {
     const change::Nodes listed = staying(request.from, request.to);
     if (const change::Nodes away = change::without(listed, seen->online(listed)); !away.empty()) {
         context_.err << "no majority made this change, so " << names_text(away, names_)
-                     << " will not fetch it. Once back, pvecm explain there names the command "
+                     << " may not fetch it. Once back, pvecm explain there names the command "
                         "that copies it\n";
     }
 }

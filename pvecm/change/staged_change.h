@@ -23,6 +23,9 @@
 
 namespace pvecm {
 
+// The lock that lets one change run at a time.
+[[nodiscard]] ClusterLock::Place change_lock(const Context& context);
+
 class StagedChange {
   public:
     using Error = std::optional<std::string>;

@@ -1,12 +1,14 @@
 // `pvecm config check FILE` and `pvecm config apply FILE`.
 //
 // Exit status: 0; 1 if a member has not applied a file that was written; 255 for a problem.
+#include <algorithm>
 #include <ostream>
 
 #include "pvecm/change/observe.h"
 #include "pvecm/change/report.h"
 #include "pvecm/change/staged_change.h"
 #include "pvecm/commands/all.h"
+#include "pvecm/offline/offline_change.h"
 
 namespace pvecm {
 
@@ -17,7 +19,8 @@ const char* check_verdict(const ConfigReview& review) {
         return "This node has no usable configuration to compare the file with.";
     }
     if (!review.comparison.refusals.empty()) {
-        return "The file is valid, but pvecm config apply needs -force, and every node a restart.";
+        return "The file is valid, but pvecm config apply needs -offline, which restarts all "
+               "nodes' daemons.";
     }
     return review.warnings.empty() ? "The file has no problems."
                                    : "The file is valid, but see the warnings above.";
@@ -48,12 +51,12 @@ bool changes_key(Context& context, const std::string& running, const ConfigChang
 }
 
 // Once the file is written, the report says which nodes have applied it.
-totem::Result<WrittenConfig, std::string> write_config(Context& context, const std::string& text,
-                                                       const std::string& path, bool force,
-                                                       bool live) {
+totem::Result<WrittenConfig, std::string> write_config(Context& context, StagedChange& change,
+                                                       const Values& values,
+                                                       const std::string& text, bool live) {
     constexpr std::chrono::seconds kReloadTimeout{15};
-    StagedChange change{context, "config apply"};
-    auto draft = ConfigChange::replace(context, text, path);
+    const bool force = values.flag("force");
+    auto draft = ConfigChange::replace(context, text, values.text("file"));
     if (!draft) {
         return totem::Unexpected{draft.error()};
     }
@@ -73,13 +76,64 @@ totem::Result<WrittenConfig, std::string> write_config(Context& context, const s
     return *change.written();
 }
 
+int apply_offline(Context& context, const Values& values, const std::string& text) {
+    if (values.flag("force")) {
+        return refuse_change(context, "-force skips no check of -offline: leave one of them out");
+    }
+    const bool json = values.flag("json");
+    ConfigReport report{review_for_restart(context, text, values.text("file"))};
+    if (!json || !report.review.problems.empty()) {
+        context.out << report_text(report, json);
+    }
+    if (!report.review.problems.empty()) {
+        return refuse_change(context, "Nothing was changed.");
+    }
+    offline::OfflineChange change{context, json ? context.err : context.out};
+    if (const auto error = change.plan(text, values.text("file"), values.flag("yes"))) {
+        return refuse_change(context, *error + "\nNothing was changed.");
+    }
+    if (const auto error = change.run()) {
+        return refuse_change(context, *error);
+    }
+    report = {json ? report.review : ConfigReview{}, change.file().version,
+              uptake_of(context, change.file())};
+    context.out << report_text(report, json);
+    return all_members_applied(report.nodes) ? kDone : kRefused;
+}
+
+std::uint64_t config_version_in(const std::string& text) {
+    const auto file = totem::config::parse(text, "corosync.conf").draft;
+    return file ? file->totem.config_version : 0;
+}
+
+std::uint64_t shared_version(const Context& context) {
+    const auto text = read_text(context.shared_config_path);
+    return text ? config_version_in(*text) : 0;
+}
+
 int run_config_apply(Context& context, const Values& values) {
     const std::string& path = values.text("file");
     const auto text = read_text(path);
     if (!text) {
         return refuse_change(context, text.error());
     }
+    if (values.flag("offline")) {
+        return apply_offline(context, values, *text);
+    }
+    // The newest version that the file's author can have seen. A change that holds the lock may
+    // have written already.
+    std::uint64_t known = shared_version(context);
+    if (ClusterLock::is_taken(change_lock(context))) {
+        known = std::min(known, config_version_in(*text));
+    }
+    StagedChange change{context, "config apply"};
     ConfigReport report{review_config(context, *text, path)};
+    if (report.review.problems.empty() && !change.lock_error() && shared_version(context) > known) {
+        context.out << report_text(report, values.flag("json"));
+        return refuse_change(context, "Nothing was changed: another change ran meanwhile, and " +
+                                          path + " may undo it. Edit a new copy of " +
+                                          context.shared_config_path);
+    }
     const bool live = report.review.comparison.refusals.empty();
     if (!report.review.problems.empty() || (!live && !values.flag("force"))) {
         context.out << report_text(report, values.flag("json"));
@@ -87,9 +141,10 @@ int run_config_apply(Context& context, const Values& values) {
             context,
             live ? "Nothing was changed."
                  : "Nothing was changed. pvecm link move changes addresses without a restart. "
-                   "To install the file and then restart every node, give -force");
+                   "To install the file and restart the daemons on all nodes, give -offline; to "
+                   "only install it, -force");
     }
-    const auto written = write_config(context, *text, path, values.flag("force"), live);
+    const auto written = write_config(context, change, values, *text, live);
     if (!written) {
         return refuse_change(context, written.error());
     }
@@ -98,7 +153,9 @@ int run_config_apply(Context& context, const Values& values) {
     context.out << report_text(report, values.flag("json"));
     if (report.review.needs_restart() && !values.flag("json")) {
         context.out
-            << "Some changes need a restart. On each node in turn: systemctl restart totemd\n";
+            << "Some changes need a restart. On each node in turn: systemctl restart totemd\n"
+               "For a new port or transport, restart all at once: repeat the command with "
+               "-offline\n";
     }
     return !live || all_members_applied(report.nodes) ? kDone : kRefused;
 }
@@ -122,7 +179,11 @@ Command config_apply_command() {
         {.arguments = {kConfigFile},
          .options = {{"force", Format::kFlag,
                       "Install a file that running nodes would refuse, or that may cost quorum."},
-                     kConfigJson}},
+                     kConfigJson,
+                     {"offline", Format::kFlag,
+                      "Install it over ssh and restart the daemons on all nodes. Needs no quorum."},
+                     {"yes", Format::kFlag,
+                      "With -offline: the nodes that the file leaves out are off for good."}}},
         run_config_apply};
 }
 

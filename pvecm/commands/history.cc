@@ -328,7 +328,7 @@ ClusterLock::Place lock_of(const Run& run, const std::string& path) {
     std::string name = ("file-" + path.substr(path.empty() ? 0 : 1)).substr(0, kNameBytesMax);
     std::ranges::replace(name, '/', '_');
     std::ranges::replace(name, '.', '_');
-    return {run.cfsd.mount(), name, run.context.lock_path + '.' + name};
+    return {run.cfsd.mount(), name, run.context.lock_path + '.' + name, run.context.var_lib};
 }
 
 std::string revert_text(const Run& run, const Reverted& done) {

@@ -9,6 +9,7 @@
 #include "pvecm/change/node_sessions.h"
 #include "pvecm/commands/all.h"
 #include "pvecm/membership/sponsor.h"
+#include "pvecm/offline/node_steps.h"
 #include "pvecm/preflight/agent.h"
 #include "pvecm/report/node_report.h"
 
@@ -36,6 +37,7 @@ Reply dispatch_request(Context& context, const Message& request, Channel& caller
         {"report", report::answer_report},
         {"key", answer_key_step},
         {"node-identity", answer_node_identity},
+        {"offline", offline::answer_step},
         {"qdevice", answer_qdevice_step},
     };
     const auto found = handlers.find(request.text("request"));

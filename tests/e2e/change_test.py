@@ -88,7 +88,7 @@ class Change(changes.ChangeTest):
         lab = self.start(2, networks=3, token=1000)
         self.edit("s/10.99.0/10.99.2/", 2)  # a separate network: refused by a reload, taken at a restart
         self.wait_installed("10.99.2.2")
-        self.assertRegex(lab.pvecm(1, "config", "check", CONF), r"Running nodes would refuse.*\n.*needs -force")
+        self.assertRegex(lab.pvecm(1, "config", "check", CONF), r"Running nodes would refuse.*\n.*needs -offline")
         for node in self.nodes:
             lab.stop_daemons(node, ["totemd"])
             lab.start_daemons(node, ["totemd"])

@@ -71,14 +71,14 @@ def killed_at(lab: Machines, node: int, calls: str, count: int, *words: str) -> 
 
 class ChangeTest(machines.MachinesTest):
     def start(self, count: int, networks: int = 1, spare: int = 0, token: int = 3000,
-              transport: str = "udpu") -> Machines:
+              transport: str = "udpu", quorum: str = "") -> Machines:
         """A sealed cluster of `count` nodes on network 0, and `spare` further machines."""
         self.lab = lab = self.machines(count + spare, networks)
         self.nodes = list(range(1, count + 1))
         for node in lab.nodes():
             give_small_disk(lab, node)
         for node in self.nodes:
-            lab.write(node, CONF, config_text(count, transport, token))
+            lab.write(node, CONF, config_text(count, transport, token).replace("quorum {\n", "quorum {\n" + quorum))
             lab.write(node, KEY, "quorate test key " * 16, "400")
             lab.start_daemons(node)
         lab.wait_writable(self.nodes)

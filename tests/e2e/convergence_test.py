@@ -222,7 +222,7 @@ class RivalEdit(Convergence):
     def remove_node_1(self):
         status, said, _ = self.lab.attempt(3, "sh", "-c", "pvecm delnode node1 -yes 2>&1")
         self.assertEqual(status, 0, said)
-        self.assertIn("node2 will not fetch it", said)
+        self.assertIn("node2 may not fetch it", said)
         wait_for("the file without node1", lambda: "node1" not in self.file(3), 15)
         return self.file(3)
 

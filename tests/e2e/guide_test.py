@@ -79,6 +79,14 @@ class Guide(booted_machines.BootedTest):
     def after_undo_an_edit(self):
         self.assertEqual(self.lab.shell(1, "cat /etc/pve/hello"), "together again\n")
 
+    def before_all_addresses_have_changed(self):
+        for node in self.lab.nodes():
+            self.lab.shell(node, "systemctl stop totemd")
+
+    def after_all_addresses_have_changed(self):
+        self.wait_whole([1, 2, 3])
+        self.assertIn("10.99.1.3", self.lab.shell(2, "cat " + machines.SHARED_CONF))
+
     def before_quorum_is_lost(self):
         self.lab.shell(3, "echo 'name: guest' >/etc/pve/qemu-server/100.conf")
         self.lab.lab("partition", "1", "2", "3")
@@ -161,6 +169,16 @@ class Guide(booted_machines.BootedTest):
         lab.shell(1, "pvecm qdevice setup 10.99.0.3 -force")
         self.wait_whole([1, 2])
         self.assertRegex(lab.pvecm(2, "status"), r"Total votes: +3")
+
+    def before_rebuild_from_one_survivor(self):
+        self.reinstall(2)
+        self.wait_alone(1)
+        text = re.sub(r" *node {[^}]*node2[^}]*}\n", "", self.lab.shell(1, "cat " + machines.CONF))
+        self.lab.succeed(1, "tee", "/root/one.conf", typed=text)
+
+    def after_rebuild_from_one_survivor(self):
+        self.wait_whole([1, 2])
+        self.assertEqual(self.lab.shell(2, "cat /etc/pve/hello"), "node1\n")
 
     def after_separate_a_node_without_reinstalling(self):
         self.wait_whole([1])

@@ -250,7 +250,7 @@ class Failures(Membership):
         lab = self.machines(2)
         lab.form()
         # Before the second lock, the new file, the release of each lock, and within the directory.
-        for calls, count in (("mkdir", 6), ("rename", 1), ("rmdir", 1), ("unlinkat", 2), ("unlink", 2)):
+        for calls, count in (("mkdir", 6), ("rename", 1), ("rmdir", 1), ("unlinkat", 2), ("unlink", 6)):
             self.assertTrue(killed_at(lab, 1, calls, count, "delnode", "node2", "-purge"), calls)
             lab.pvecm(1, "delnode", "node2", "-purge")
             self.assert_cluster(lab, [1])

@@ -221,8 +221,9 @@ class Device(changes.ChangeTest):
         status, _, err = lab.attempt(1, "pvecm", "expected", "1", "-yes")
         self.assertEqual(status, 1)
         self.assertIn("pvecm qdevice remove", err)
-        self.assertTrue(killed_at(lab, 1, "rename", 2, "qdevice", "remove"))
-        lab.pvecm(1, "qdevice", "remove")
+        # There is no second rename if cfsd brings the host's file into /etc/pve first.
+        if killed_at(lab, 1, "rename", 2, "qdevice", "remove"):
+            lab.pvecm(1, "qdevice", "remove")
         self.assert_no_device([1])
 
     def test_setup_and_removal_are_killed_after_each_step(self):
@@ -289,6 +290,55 @@ class Killed(changes.ChangeTest):
             keys |= now
             count += 1
         self.assertGreater(count, 12)
+
+
+@harness.long_only
+class JoinBesideADeadNode(changes.ChangeTest):
+    def refused_until_an_override(self, count, option, reason):
+        lab = self.start(count, spare=1, quorum="  %s: 1\n" % option)
+        rest = self.nodes[1:]
+        lab.stop_daemons(1, signal="KILL")
+        self.assert_one_cluster(rest)
+        self.assertRegex(self.refused(count + 1, "add", "node2"), reason + ".*Missing: node1.*pvecm expected")
+        self.assertEqual(version_of(lab.run(2, "cat", SHARED_CONF)), 1)
+        self.assert_one_cluster(rest)
+        lab.pvecm(2, "expected", str(len(rest)), "-yes")
+        lab.pvecm(count + 1, "add", "node2")
+        self.assert_one_cluster(rest + [count + 1])
+
+    def test_two_node(self):
+        self.refused_until_an_override(2, "two_node", "would be read-only")
+
+    def test_wait_for_all(self):
+        self.refused_until_an_override(3, "wait_for_all", "wait_for_all")
+
+
+class ApplyAndLocks(changes.ChangeTest):
+    def test_a_file_from_before_the_change_that_it_waited_for_is_refused(self):
+        lab = self.start(2, spare=1)
+        lab.shell(2, "sed 's/token:.*/token: 4000/' %s >/run/new" % CONF)
+        # Behind a shell, since nsenter stops when its child does.
+        joining = lab.background(3, "sh", "-c", "sh -c 'echo $$; exec pvecm add node1'; exit $?")
+        pid = joining.stdout.readline().strip()
+        self.assertTrue(any("Request addition" in line for line in joining.stdout))
+        lab.run(3, "kill", "-STOP", pid)
+        applying = lab.background(2, "pvecm", "config", "apply", "/run/new")
+        self.assertIn("trying to acquire", applying.stdout.readline())
+        lab.run(3, "kill", "-CONT", pid)
+        self.assertRegex(applying.communicate(timeout=90)[0], "(?s)node3: removed.*another change ran meanwhile")
+        self.assertEqual((applying.returncode, joining.wait(60)), (255, 0))
+        self.assert_one_cluster([1, 2, 3])
+
+    def test_a_node_does_not_wait_for_its_own_locks_after_a_power_cut(self):
+        lab = self.start(1)
+        self.assertTrue(killed_at(lab, 1, "/^rename", 1, "config", "apply", CONF))
+        lab.stop_daemons(1, signal="KILL")
+        lab.shell(1, "rm /run/pvecm.lock*")
+        lab.start_daemons(1)
+        lab.wait_writable([1])
+        self.assertEqual(lab.shell(1, "ls /etc/pve/priv/lock"), "file-corosync_conf\nnodelist\n")
+        self.assertNotIn("trying to acquire", lab.shell(1, "pvecm config apply %s 2>&1" % CONF))
+        self.assertEqual(lab.shell(1, "ls /etc/pve/priv/lock; find /var/lib/pve-cluster -name '.held*'"), "")
 
 
 if __name__ == "__main__":

@@ -42,7 +42,8 @@ struct PvecmConfigChange : testing::Test {
                            .config = program.config,
                            .daemons = program.daemons,
                            .lock_path = program.directory / "lock",
-                           .shared_config_path = shared};
+                           .shared_config_path = shared,
+                           .var_lib = program.directory / "var"};
 };
 
 TEST_F(PvecmConfigChange, WritesUnderTheLockWithAHigherVersion) {

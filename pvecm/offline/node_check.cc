@@ -1,0 +1,150 @@
+#include "pvecm/offline/node_check.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <fstream>
+#include <set>
+#include <sstream>
+#include <system_error>
+
+#include "pvecm/change/review.h"
+#include "pvecm/membership/node_directory.h"
+#include "pvecm/membership/sponsor.h"
+#include "pvecm/offline/journal.h"
+
+namespace pvecm::offline {
+
+namespace config = totem::config;
+using totem::Unexpected;
+
+namespace {
+
+// Those of containers use another ring daemon, since its sockets belong to a network namespace.
+std::set<std::string> running_programs() {
+    namespace fs = std::filesystem;
+    std::set<std::string> names;
+    std::error_code error;
+    const fs::path network = fs::read_symlink("/proc/self/ns/net", error);
+    for (fs::directory_iterator at("/proc", error), end; at != end; at.increment(error)) {
+        std::string name;
+        if (fs::read_symlink(at->path() / "ns/net", error) == network &&
+            std::getline(std::ifstream{at->path() / "comm"}, name)) {
+            names.insert(name);
+        }
+    }
+    return names;
+}
+
+bool may_have_ha_resources(const Context& context) {
+    std::istringstream lines{tree_file(context, "ha/resources.cfg").value_or("")};
+    for (std::string line; std::getline(lines >> std::ws, line);) {
+        if (!line.starts_with('#')) {
+            return true;
+        }
+    }
+    return !tree_file(context, ".members");
+}
+
+Error check_nothing_fences(const Context& context) {
+    const std::set<std::string> programs = running_programs();
+    for (const char* name : {"pacemakerd", "sbd", "dlm_controld"}) {
+        if (programs.contains(name)) {
+            return std::string{name} + " runs, and would fence the nodes. Stop it on all of them";
+        }
+    }
+    if ((programs.contains("pve-ha-lrm") || programs.contains("pve-ha-crm")) &&
+        may_have_ha_resources(context)) {
+        return "HA runs, and would reboot the nodes. Run systemctl stop pve-ha-lrm on all nodes, "
+               "then systemctl stop pve-ha-crm on all";
+    }
+    return std::nullopt;
+}
+
+Error check_own_entry(Context& context, const config::ResolvedConfig& file, std::uint64_t id) {
+    if (raw(file.self) != id) {
+        return "ssh reaches a machine that is node " + std::to_string(raw(file.self)) +
+               " of the file, not node " + std::to_string(id) + ". Check /etc/hosts";
+    }
+    const auto interfaces = context.host.facts_for({}).interfaces;
+    for (const config::ResolvedLink& link : file.links) {
+        const auto has_it = [&](const config::HostInterface& one) {
+            return one.address.without_scope() == link.local.without_scope();
+        };
+        if (std::ranges::none_of(interfaces, has_it)) {
+            return "no interface has the address " + link.local.to_string() +
+                   ". Configure it, or correct the file";
+        }
+    }
+    return std::nullopt;
+}
+
+// By lines, since the file that is being repaired may have a syntax error.
+std::uint64_t highest_version_in(const std::string& text) {
+    std::uint64_t highest = 0;
+    std::istringstream lines{text};
+    for (std::string line; std::getline(lines, line);) {
+        const auto alone = line.find("config_version") == std::string::npos
+                               ? std::nullopt
+                               : config::parse("totem {\n" + line + "\n}\n", "").draft;
+        highest = std::max<std::uint64_t>(highest, alone ? alone->totem.config_version : 0);
+    }
+    return highest;
+}
+
+std::string unlisted_members(Context& context, const config::ResolvedConfig& file) {
+    std::string names;
+    const auto view = context.cluster.look();
+    for (const ListedNode& node : view ? view->listed : std::vector<ListedNode>{}) {
+        if (is_member(*view, node.id) &&
+            std::ranges::count(file.nodes, node.id, &config::ResolvedNode::id) == 0) {
+            names += (names.empty() ? "" : ", ") + (node.name.empty() ? node.address : node.name);
+        }
+    }
+    return names;
+}
+
+}  // namespace
+
+std::optional<std::string> tree_file(const Context& context, const std::string& name) {
+    const auto text =
+        run_to_end({"cat", membership::mount_of(context) / name}, std::chrono::seconds{10});
+    return text ? std::optional{*text} : std::nullopt;
+}
+
+std::string host_file(const Context& context) {
+    const auto text = read_text(context.config.path());
+    return text ? *text : std::string{};
+}
+
+Reply check_node(Context& context, const Message& request) {
+    const std::string text = request.text("text");
+    const std::string tree = tree_file(context, "corosync.conf").value_or("");
+    if (!context.config.exists() && tree.empty()) {
+        return Unexpected<std::string>{"it is in no cluster. pvecm add joins a new node"};
+    }
+    const auto verdict = examine_successor(context, {}, text, request.text("file_name"));
+    const auto file = verdict.config ? membership::resolve_here(context, text)
+                                     : Unexpected{to_string(verdict.problems.front())};
+    const auto journal = file ? Journal::load(context) : Unexpected{file.error()};
+    Error error = journal ? check_own_entry(context, *file, request.number("id").value_or(0))
+                          : journal.error();
+    error = error ? error : check_nothing_fences(context);
+    if (error) {
+        return Unexpected{*error};
+    }
+    const std::string key_path = membership::key_path_of(context, *verdict.config);
+    const auto key = key_path.empty() ? std::string{} : read_text(key_path);
+    if (!key) {
+        return Unexpected{key.error()};
+    }
+    const std::string host = host_file(context);
+    const bool resumed = *journal && (*journal)->is_unfinished(host, tree);
+    const std::string& original = resumed ? (*journal)->original : host;
+    return Message{{"host", host},
+                   {"former", config::parse(tree, "").config ? tree : original},
+                   {"version", std::to_string(highest_version_in(host + '\n' + tree))},
+                   {"key", *key},
+                   {"unlisted", unlisted_members(context, *file)}};
+}
+
+}  // namespace pvecm::offline

@@ -1,0 +1,150 @@
+#include "pvecm/offline/node_steps.h"
+
+#include <ostream>
+
+#include "pvecm/cfsd.h"
+#include "pvecm/change/node_sessions.h"
+#include "pvecm/change/staged_change.h"
+#include "pvecm/lowered_votes.h"
+#include "pvecm/new_file.h"
+#include "pvecm/offline/journal.h"
+#include "pvecm/offline/node_check.h"
+#include "totem/host/config_file.h"
+
+namespace pvecm::offline {
+
+namespace {
+
+Error unless_empty(const std::string& problem) { return problem.empty() ? Error{} : problem; }
+
+// A full or read-only disk is found before the daemons stop.
+Error check_can_store(const Context& context, const std::string& text) {
+    const std::string trial = context.config.path() + ".pvecm-new";
+    const std::string problem = totem::host::save_config_copy(context.config.path(), trial, text);
+    remove_file(trial);
+    return unless_empty(problem);
+}
+
+Error prepare_node(Context& context, const Message& request, std::optional<Journal> journal) {
+    const std::string host = host_file(context);
+    if (host != request.text("host")) {
+        return context.config.path() + " was changed meanwhile";
+    }
+    const std::string tree = tree_file(context, "corosync.conf").value_or("");
+    Error error = check_can_store(context, request.text("text"));
+    if (!journal || !journal->is_unfinished(host, tree)) {
+        const auto file = totem::config::parse(request.text("text"), "").draft;
+        const std::string state = file ? file->system.state_dir : "";
+        journal = Journal{.original = host.empty() ? tree : host,
+                          .uses_cfsd = Cfsd(context).status().reason != kCfsdUnused,
+                          .state_directory = state.empty() ? context.var_lib + "/corosync" : state};
+        error = error ? error : journal->read_records();
+    }
+    journal->run = request.text("run");
+    journal->found = host;
+    journal->wanted = request.text("text");
+    return error ? error : journal->save(context);
+}
+
+Error stop_node(Context& context, const Journal& journal) {
+    Error error = journal.uses_cfsd ? context.daemons.stop(Daemon::kFiles) : std::nullopt;
+    error = error ? error : context.daemons.stop(Daemon::kQdevice);
+    return error ? error : context.daemons.stop(Daemon::kRing);
+}
+
+Error put_host_file(Context& context, const std::string& text) {
+    context.host.log("corosync.conf replaced by pvecm config apply -offline");
+    return unless_empty(totem::host::replace_config_file(context.config.path(), text, "pvecm"));
+}
+
+Error install_wanted(Context& context, const Journal& journal) {
+    return put_host_file(context, journal.wanted);
+}
+
+Error restore_original(Context& context, const Journal& journal) {
+    if (!journal.is_unfinished(host_file(context), {})) {
+        return std::nullopt;
+    }
+    const Error error = journal.restore_records();
+    return error ? error : put_host_file(context, journal.original);
+}
+
+Error start_ring(Context& context, const Journal& /*journal*/) {
+    if (Error error = context.daemons.start(Daemon::kRing)) {
+        return error;
+    }
+    const auto file = installed_config(context);
+    const bool device = file && !file->quorum.device.model.empty();
+    // All nodes together have quorum without the device.
+    if (const Error error = device ? context.daemons.start(Daemon::kQdevice) : std::nullopt) {
+        context.err << "warning: " << context.host.host_name() << ": " << *error << '\n';
+    }
+    return std::nullopt;
+}
+
+Error start_files(Context& context, const Journal& journal) {
+    Journal::remove(context);
+    return journal.uses_cfsd ? context.daemons.start(Daemon::kFiles) : std::nullopt;
+}
+
+Error check_ring(Context& context, const Message& request) {
+    const auto view = context.cluster.look();
+    if (!view) {
+        return view.error().text;
+    }
+    if (view->members.size() != request.number("nodes")) {
+        return "its ring lacks " + to_string(missing_nodes(*view));
+    }
+    return view->quorate ? Error{} : "its ring has no quorum";
+}
+
+Error check_files(Context& context, const Message& request) {
+    const FilesStatus status = Cfsd(context).status();
+    if (!status.writable && status.reason != kCfsdUnused) {
+        return "the files are read-only: " + status.reason_text;
+    }
+    if (request.has("text") && !check_mounted(context) &&
+        tree_file(context, "corosync.conf") != request.text("text")) {
+        return context.shared_config_path + " is not the new file";
+    }
+    return std::nullopt;
+}
+
+Error change_node(Context& context, const std::string& step, const Message& request) {
+    static const std::map<std::string, Error (*)(Context&, const Journal&)> steps{
+        {"stop", stop_node},        {"install", install_wanted},  {"restore", restore_original},
+        {"start-ring", start_ring}, {"start-files", start_files},
+    };
+    // The cluster's lock needs quorum. But each change also holds this one, on its own node.
+    const auto lock = LocalLock::take(change_lock(context).local_path);
+    if (!lock) {
+        return "another pvecm is changing the cluster: " + lock.error();
+    }
+    const auto journal = Journal::load(context);
+    if (!journal) {
+        return journal.error();
+    }
+    if (step == "prepare") {
+        return prepare_node(context, request, *journal);
+    }
+    if (!*journal || (*journal)->run != request.text("run")) {
+        return "another pvecm config apply -offline has taken over";
+    }
+    return steps.contains(step) ? steps.at(step)(context, **journal)
+                                : "unknown step '" + step + "'. Install the same release there";
+}
+
+}  // namespace
+
+Reply answer_step(Context& context, const Message& request, Channel& /*caller*/) {
+    const std::string step = request.text("step");
+    if (step == "check") {
+        return check_node(context, request);
+    }
+    const Error error = step == "ring"    ? check_ring(context, request)
+                        : step == "files" ? check_files(context, request)
+                                          : change_node(context, step, request);
+    return error ? Reply{totem::Unexpected{*error}} : Message{};
+}
+
+}  // namespace pvecm::offline

@@ -1,0 +1,287 @@
+#include "pvecm/offline/offline_change.h"
+
+#include <algorithm>
+#include <ostream>
+#include <utility>
+
+#include "pvecm/change/node_sessions.h"
+#include "pvecm/change/observe.h"
+#include "pvecm/change/review.h"
+#include "pvecm/membership/node_directory.h"
+#include "pvecm/membership/node_entry.h"
+#include "pvecm/membership/sponsor.h"
+#include "pvecm/system/wait_until.h"
+#include "reconfig/change/forecast.h"
+#include "totem/host/config_file.h"
+
+namespace pvecm::offline {
+
+namespace change = totem::change;
+namespace config = totem::config;
+
+namespace {
+
+// Longer than three daemons take to stop or start.
+constexpr std::chrono::minutes kStepTimeout{10};
+constexpr std::chrono::seconds kRingTimeout{30};
+constexpr std::chrono::seconds kFilesTimeout{60};
+
+void add_line(Error& lines, const Error& line) {
+    if (line) {
+        lines = lines ? *lines + '\n' + *line : *line;
+    }
+}
+
+config::ClusterConfig values_of(const std::string& text) {
+    return config::parse(text, "corosync.conf").draft.value_or(config::ClusterConfig{});
+}
+
+// Unlike layout_of(), it works for a file with which no node could start.
+change::Layout votes_in(Host& host, const config::ClusterConfig& file) {
+    change::Layout layout;
+    for (const config::NodeConfig& node : file.nodes) {
+        layout.nodes[totem::NodeId{membership::id_of(host, file, node)}].votes = node.quorum_votes;
+    }
+    return layout;
+}
+
+change::Observation all_online(const change::Layout& layout) {
+    change::Observation seen{.device_voting = true};
+    for (const totem::NodeId id : layout.ids()) {
+        seen.members[id] = {};
+    }
+    return seen;
+}
+
+Error check_renaming(const config::ClusterConfig& former, const config::ClusterConfig& wanted) {
+    const std::string& name = former.totem.cluster_name;
+    if (name.empty() || name == wanted.totem.cluster_name) {
+        return std::nullopt;
+    }
+    if (!wanted.quorum.device.model.empty()) {
+        return "the QDevice's certificates are for the name '" + name +
+               "'. First run: pvecm qdevice remove";
+    }
+    // cfsd would take its database for that of another cluster.
+    const auto same = [](const config::NodeConfig& one, const config::NodeConfig& other) {
+        return one.nodeid == other.nodeid && one.name == other.name;
+    };
+    return std::ranges::is_permutation(former.nodes, wanted.nodes, same)
+               ? Error{}
+               : "the file changes both the cluster's name and its nodes. Change one at a time";
+}
+
+}  // namespace
+
+void OfflineChange::say(const std::string& line) { progress_ << line << '\n' << std::flush; }
+
+Error OfflineChange::plan(const std::string& text, const std::string& file_name, bool others_off) {
+    const change::Layout layout = layout_of(context_, text);
+    if (layout.nodes.empty()) {
+        return file_name + " needs a nodelist, which tells -offline where to install it";
+    }
+    if (!has_quorum(layout, all_online(layout))) {
+        return "all nodes of " + file_name +
+               " together would have no quorum. Check quorum.expected_votes and quorum_votes";
+    }
+    const config::ClusterConfig wanted = values_of(text);
+    Error error = check_nodes(text, file_name);
+    error = error ? error : check_one_cluster(wanted);
+    error = error ? error : check_node_list(wanted, others_off);
+    return error ? error : prepare(text, file_name);
+}
+
+Error OfflineChange::check_nodes(const std::string& text, const std::string& file_name) {
+    auto file = membership::resolve_here(context_, text);
+    if (!file) {
+        return file_name + " does not list this host. Run the command on one of its nodes";
+    }
+    ring_timeout_ = kRingTimeout + std::chrono::milliseconds{file->timers.token};
+    std::stable_partition(file->nodes.begin(), file->nodes.end(),
+                          [&](const auto& node) { return node.id == file->self; });
+    for (const config::ResolvedNode& node : file->nodes) {
+        say("Checking " + label_of(node));
+        auto host =
+            nodes_.empty() ? RemoteHost::local(label_of(node)) : log_in_anywhere(context_, node);
+        const Message request{{"step", "check"},
+                              {"text", text},
+                              {"file_name", file_name},
+                              {"id", std::to_string(raw(node.id))}};
+        const Reply facts = host ? host->call("offline", request) : totem::Unexpected{host.error()};
+        if (!facts) {
+            return facts.error();
+        }
+        nodes_.push_back({std::move(*host), *facts});
+    }
+    return std::nullopt;
+}
+
+Error OfflineChange::check_one_cluster(const config::ClusterConfig& wanted) const {
+    const Node& self = nodes_.front();
+    const std::string ours = values_of(self.facts.text("former")).totem.cluster_name;
+    for (const Node& node : nodes_) {
+        const std::string theirs = values_of(node.facts.text("former")).totem.cluster_name;
+        if (!theirs.empty() && theirs != ours && theirs != wanted.totem.cluster_name) {
+            return node.host.name() + " is in another cluster, '" + theirs + '\'';
+        }
+        if (node.facts.text("key") != self.facts.text("key")) {
+            return node.host.name() + " has another key than " + self.host.name() + ". Copy " +
+                   membership::key_path_of(context_, wanted) + " there";
+        }
+        if (const std::string running = node.facts.text("unlisted"); !running.empty()) {
+            return "the file leaves out nodes that are running: " + running +
+                   ". Keep their node ids, or remove them with pvecm delnode";
+        }
+    }
+    return std::nullopt;
+}
+
+Error OfflineChange::check_node_list(const config::ClusterConfig& wanted, bool others_off) {
+    const auto newest = std::ranges::max_element(nodes_, {}, [](const Node& node) {
+        return values_of(node.facts.text("former")).totem.config_version;
+    });
+    const config::ClusterConfig former = values_of(newest->facts.text("former"));
+    const change::Layout from = votes_in(context_.host, former);
+    const change::Layout to = votes_in(context_.host, wanted);
+    std::string dropped;
+    for (const config::NodeConfig& node : former.nodes) {
+        if (!to.nodes.contains(totem::NodeId{membership::id_of(context_.host, former, node)})) {
+            dropped += (dropped.empty() ? "" : ", ") + node_label(node);
+        }
+    }
+    if (Error error = check_renaming(former, wanted); error || dropped.empty()) {
+        return error;
+    }
+    const std::string fact = "the file leaves out " + dropped;
+    if (to.nodes.size() > 1 && 2 * from.votes_of(to.ids()) <= from.node_votes()) {
+        return fact +
+               ", and the rest is no majority, so it could not write. Keep the node ids of "
+               "a majority, or keep one node and add the others again";
+    }
+    const bool agreed =
+        others_off ||
+        membership::user_agrees(context_, "Nodes that are left out can form a second cluster: " +
+                                              dropped + ".\nAre they off for good?");
+    return agreed ? Error{} : fact + ". If they are off for good, give -yes";
+}
+
+Error OfflineChange::prepare(const std::string& text, const std::string& file_name) {
+    std::uint64_t highest = 0;
+    for (const Node& node : nodes_) {
+        highest = std::max(highest, node.facts.number("version").value_or(0));
+    }
+    config::ConfigEditor editor{text, file_name};
+    file_.version = editor.raise_version(highest);
+    const auto raised = editor.text();
+    if (!raised) {
+        return raised.error();
+    }
+    file_.text = *raised;
+    run_ = context_.host.host_name() + ' ' + std::to_string(membership::clock_milliseconds());
+    for (Node& node : nodes_) {
+        const Message request{{"step", "prepare"},
+                              {"run", run_},
+                              {"text", file_.text},
+                              {"host", node.facts.text("host")}};
+        if (const Reply reply = node.host.call("offline", request); !reply) {
+            return reply.error();
+        }
+    }
+    return std::nullopt;
+}
+
+Error OfflineChange::on_all(const std::string& step, Message request) {
+    request.set("step", step);
+    request.set("run", run_);
+    Error errors;
+    std::vector<RemoteHost*> busy;
+    for (Node& node : nodes_) {
+        const Error error = node.host.send("offline", request);
+        add_line(errors, error);
+        if (!error) {
+            busy.push_back(&node.host);
+        }
+    }
+    for (RemoteHost* host : busy) {
+        const Reply reply = host->receive(kStepTimeout);
+        add_line(errors, reply ? Error{} : reply.error());
+    }
+    return errors;
+}
+
+Error OfflineChange::await(const std::string& step, const Message& request,
+                           std::chrono::milliseconds timeout) {
+    Error error;
+    const auto succeeds = [&] {
+        error = on_all(step, request);
+        return !error;
+    };
+    return wait_until(succeeds, timeout) ? Error{} : error;
+}
+
+Error OfflineChange::run() {
+    context_.host.log("corosync.conf version " + std::to_string(file_.version) +
+                      " is applied offline by " + context_.host.operator_name());
+    if (const Error error = form_ring()) {
+        return *error + '\n' + roll_back();
+    }
+    if (const Error error = publish()) {
+        return *error + "\nThe ring runs the new file, but /etc/pve is not ready. pvecm explain " +
+               "names the remedy; then repeat the command. The previous file is " +
+               totem::host::backup_path(context_.config.path(), "pvecm");
+    }
+    return std::nullopt;
+}
+
+Error OfflineChange::form_ring() {
+    say("Stopping the daemons. If the command is interrupted from here on, repeat it");
+    if (Error error = on_all("stop")) {
+        return error;
+    }
+    say("Installing version " + std::to_string(file_.version));
+    if (Error error = on_all("install")) {
+        return error;
+    }
+    say("Starting the ring");
+    if (Error error = on_all("start-ring")) {
+        return error;
+    }
+    const Error error = await("ring", {{"nodes", std::to_string(nodes_.size())}}, ring_timeout_);
+    return error ? *error + "\nNo cluster formed. pvecm preflight tests the network" : error;
+}
+
+Error OfflineChange::publish() {
+    say("Starting the filesystem");
+    Error error = on_all("start-files");
+    error = error ? error : await("files", {}, kFilesTimeout);
+    if (error || check_mounted(context_)) {
+        return error;
+    }
+    // pmxcfs does not report when it has reconnected.
+    const auto written = [&] {
+        error = write_shared_config(context_, file_.text);
+        return !error;
+    };
+    return wait_until(written, kFilesTimeout)
+               ? await("files", {{"text", file_.text}}, kFilesTimeout)
+               : error;
+}
+
+std::string OfflineChange::roll_back() {
+    say("Putting the old files back");
+    // A node that has failed must not keep the others down.
+    Error lost = on_all("stop");
+    const Error not_restored = on_all("restore");
+    lost = lost ? lost : not_restored;
+    Error not_started = on_all("start-ring");
+    add_line(not_started, on_all("start-files"));
+    if (lost) {
+        return "The old file is back, except on:\n" + *lost +
+               "\nRepair that, and repeat the command";
+    }
+    return not_started
+               ? "The old files are back, but not all daemons start with them:\n" + *not_started
+               : "The old files are back, and the daemons run with them.";
+}
+
+}  // namespace pvecm::offline

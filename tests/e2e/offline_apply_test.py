@@ -1,0 +1,214 @@
+#!/usr/bin/env python3
+"""pvecm config apply -offline: changes that a running ring cannot make."""
+
+import json
+import os
+import re
+import unittest
+
+import changes
+import harness
+from harness import wait_for
+from machines import CONF, KEY, SHARED_CONF, TOOLS
+
+APPLY = ("config", "apply", "-offline", "/run/new")
+JOURNAL = "/var/lib/corosync/unfinished-apply"
+RENUMBER = r"s/10\.99\.0\./10.99.1./"
+NEW_PORT = r"s/ringnumber: 0/&\n    mcastport: 5505/"
+
+
+class OfflineTest(changes.ChangeTest):
+    def begin(self, count, script="", **options):
+        """A cluster with a file in it, and on node 1 an edited copy of corosync.conf."""
+        lab = self.start(count, **options)
+        lab.shell(1, "echo kept >/etc/pve/guest")
+        self.edit(script)
+        return lab
+
+    def edit(self, script):
+        self.lab.write(1, "/run/new", self.lab.run(1, "sed", script, CONF))
+
+    def leave_out(self, nodes):
+        text = self.lab.run(1, "cat", "/run/new")
+        self.lab.write(1, "/run/new", re.sub(r"  node {\n    name: node[%s][^}]*}\n" % nodes, "", text))
+
+    def assert_runs(self, line, nodes=None):
+        """At once, since the command waits for all of it."""
+        for node in nodes or self.nodes:
+            self.lab.shell(node, "cmp %s %s; test ! -e %s; echo x >/etc/pve/mark" % (CONF, SHARED_CONF, JOURNAL))
+            self.assertIn(line, self.lab.run(node, "cat", CONF))
+            self.assertEqual(self.lab.run(node, "cat", "/etc/pve/guest"), "kept\n")
+
+    def assert_outlasts_a_power_cut(self, line):
+        for node in self.nodes:
+            self.lab.stop_daemons(node, signal="KILL")
+        for node in self.nodes:
+            self.lab.start_daemons(node)
+        self.assert_one_cluster(self.nodes)
+        self.assert_runs(line)
+
+    def assert_refused(self, pattern, *options):
+        def state():
+            return [self.lab.shell(node, "cat %s; pgrep -x 'totemd|cfsd' || true" % CONF) for node in self.nodes]
+        before = state()
+        self.assertRegex(self.refused(1, *APPLY, *options), "(?s)%s.*Nothing was changed" % pattern)
+        self.assertEqual(state(), before)
+
+    def run_until(self, line):
+        child = self.lab.background(1, "sh", "-c", 'echo $$; exec pvecm "$@"', "sh", *APPLY)
+        pid = child.stdout.readline().strip()
+        self.assertTrue(any(line in printed for printed in child.stdout), line)
+        return child, pid
+
+    def interrupt_at(self, line):
+        child, pid = self.run_until(line)
+        self.lab.run(1, "kill", "-KILL", pid)
+        child.communicate(timeout=90)
+        self.assertNotEqual(child.returncode, 0)
+
+
+class Applied(OfflineTest):
+    def renumber(self, transport):
+        lab = self.begin(3, RENUMBER, networks=2, transport=transport)
+        for node in self.nodes:  # the host names still stand for the old addresses
+            lab.shell(node, "ip address flush dev eth0")
+        self.assertIn("Wrote version 2.\nnode1: applied\nnode2: applied\nnode3: applied\n", lab.pvecm(1, *APPLY))
+        self.assert_runs("10.99.1.3")
+        self.assert_outlasts_a_power_cut("10.99.1.3")
+
+    def test_all_addresses_have_changed(self):
+        self.renumber("udpu")
+
+    @harness.long_only
+    def test_all_addresses_have_changed_on_knet(self):
+        self.renumber("knet")
+
+    @harness.long_only
+    def test_port_and_transport(self):
+        lab = self.begin(2, NEW_PORT)
+        report = json.loads(lab.pvecm(1, *APPLY, "-json"))
+        self.assertEqual([node["state"] for node in report["nodes"]], ["applied"] * 2)
+        self.assertEqual([change["after"] for change in report["changes"]], ["5505"])
+        self.assertIn(":5505", lab.shell(2, "ss -Huan"))
+        self.edit("s/udpu/knet/; /interface {/,/}/d")
+        lab.pvecm(1, *APPLY)
+        self.assert_runs("transport: knet")
+        self.assertIn("= knet", lab.shell(2, "totemctl cmap -g totem.transport"))
+
+    @harness.long_only
+    def test_name(self):
+        lab = self.begin(2, "s/name: lab/name: other/")
+        self.assertIn("-offline renames", self.refused(1, "config", "apply", "/run/new"))
+        lab.pvecm(1, *APPLY)
+        self.assert_runs("name: other")
+        self.assert_outlasts_a_power_cut("name: other")
+
+    @harness.long_only
+    def test_no_daemon_starts(self):
+        lab = self.begin(2)
+        for node in self.nodes:
+            lab.stop_daemons(node)
+            lab.shell(node, "sed -i 's/config_version: 1/config_version: %d/; $d' %s" % (4 * node, CONF))
+        lab.pvecm(1, *APPLY)
+        self.assert_runs("config_version: 9")
+
+    @harness.long_only
+    def test_one_survivor(self):
+        lab = self.begin(4, spare=1, quorum="  auto_tie_breaker: 1\n")
+        for node in 2, 3, 4:
+            lab.stop_daemons(node, signal="KILL")
+        wait_for("node1 alone", lambda: re.search(r"Nodes: +1\n", lab.attempt(1, "pvecm", "status")[1]), 60)
+        self.leave_out("34")
+        self.assert_refused("the rest is no majority", "-yes")
+        self.leave_out("2")
+        self.assert_refused("leaves out node2, node3, node4.*-yes")
+        lab.pvecm(1, *APPLY, "-yes")
+        lab.pvecm(5, "add", "node1", "-nodeid", "5")
+        self.nodes = [1, 5]
+        self.assert_outlasts_a_power_cut("node5")
+
+    @harness.long_only
+    def test_interrupted_and_repeated(self):
+        lab = self.begin(2)
+        for token, line in enumerate(("Stopping", "Installing", "Starting the ring", "Starting the files"), 3001):
+            self.edit("s/token:.*/token: %d/" % token)
+            self.interrupt_at(line)
+            lab.pvecm(1, *APPLY)
+            self.assert_runs("token: %d" % token)
+
+
+class Refused(OfflineTest):
+    def test_before_anything_changes(self):
+        lab = self.begin(2, spare=1)
+        for script, pattern in (
+                ("s/token:.*/token: soon/", "/run/new:8: .*soon"),
+                ("s/10.99.0.2/10.99.0.22/", "node2: .*10.99.0.22"),
+                (r"s/provider.*/&\n  expected_votes: 5/", "would have no quorum"),
+                ("s/nodeid: 2/nodeid: 7/", "leaves out nodes that are running: node2"),
+                ("s/node2/node3/; s/10.99.0.2/10.99.0.3/", "node3: it is in no cluster"),
+                ("s/name: lab/name: other/; s/node2/10.99.0.2/", "both the cluster's name and its nodes")):
+            self.edit(script)
+            self.assert_refused(pattern)
+        self.edit(NEW_PORT)
+        lab.shell(2, "mkdir /etc/pve/ha; echo 'vm: 100' >/etc/pve/ha/resources.cfg")
+        for program, pattern in ("pve-ha-lrm", "node2: HA runs"), ("pacemakerd", "node2: pacemakerd runs"):
+            pid = lab.shell(2, "ln -s /bin/sleep %s/%s; %s 600 >/dev/null 2>&1 & echo $!" % (TOOLS, program, program))
+            self.assert_refused(pattern)
+            lab.run(2, "kill", pid.strip())
+        changes.fill_disk(lab, 2)
+        self.assert_refused("node2: .*No space left")
+        changes.free_disk(lab, 2)
+        lab.write(2, KEY, "another key " * 16, "400")
+        self.assert_refused("node2 has another key")
+        lab.shell(1, "ip route add unreachable 10.99.0.2")
+        self.assert_refused("cannot run pvecm on 'node2'")
+
+
+@harness.long_only
+class RolledBack(OfflineTest):
+    def test_a_firewall_blocks_the_new_port_on_one_node(self):
+        """The other two confirm the new file meanwhile. The files from before an interrupted run come back."""
+        lab = self.begin(3, NEW_PORT)
+        old = lab.run(1, "cat", CONF)
+        lab.shell(3, "nft 'add table inet t; add chain inet t c { type filter hook input priority 0; };"
+                     "add rule inet t c udp dport 5505 drop'")
+        self.interrupt_at("Starting the ring")
+        self.assertRegex(self.refused(1, *APPLY), "(?s)node1: its ring lacks node3.*old files are back, and")
+        self.assert_one_cluster(self.nodes)
+        self.assert_runs(old)
+        self.edit("s/token:.*/token: 4000/")
+        lab.pvecm(1, "config", "apply", "/run/new")
+        self.assert_outlasts_a_power_cut("token: 4000")
+
+    def test_a_node_is_lost_halfway(self):
+        lab = self.begin(3, NEW_PORT)
+        old = lab.run(1, "cat", CONF)
+        child, _ = self.run_until("Stopping")
+        lab.lab("partition", "1,2", "3")
+        self.assertRegex(child.communicate(timeout=180)[0], "old file is back, except on:\nnode3")
+        self.assert_one_cluster([1, 2])
+        self.assert_runs(old, [1, 2])
+        lab.lab("heal")
+        lab.pvecm(1, *APPLY)
+        self.assert_runs("5505")
+
+    def test_a_journal_of_format_1(self):
+        lab = self.begin(1, NEW_PORT)
+        old, new = lab.run(1, "cat", CONF), lab.run(1, "cat", "/run/new")
+        lab.stop_daemons(1)
+        lab.write(1, CONF, new)
+        lab.write(1, JOURNAL, "damaged")
+        self.assert_refused("unfinished-apply'. Remove that file")
+        with open(os.path.join(harness.SOURCE, "tests", "data", "unfinished-apply-1")) as stored:
+            lab.write(1, JOURNAL, stored.read())
+        lab.background(1, "python3", "-c", "import socket, time; s = socket.socket(type=socket.SOCK_DGRAM);"
+                       "s.bind(('10.99.0.1', 5505)); time.sleep(600)")
+        wait_for("the port to be taken", lambda: ":5505" in lab.shell(1, "ss -Huan"), 30)
+        self.assertRegex(self.refused(1, *APPLY), "(?s)starting totemd failed.*old files are back, and")
+        self.assert_one_cluster([1])
+        self.assert_runs(old)
+        self.assertEqual(lab.run(1, "cat", "/var/lib/corosync/totemd_example"), "a record\n")
+
+
+if __name__ == "__main__":
+    unittest.main()
