@@ -40,9 +40,16 @@ struct VoteFacts {
     std::int64_t device = 0;
     std::string device_host{};
     bool two_node = false;
-    bool tracking = false;       // expected votes may stay above the configured ones
-    bool tie_breaker = false;    // exactly half has quorum if it includes `tie_break`
-    NodeId tie_break = kNoNode;  // cfsd uses it also without `tie_breaker`
+    bool tracking = false;         // expected votes may stay above the configured ones
+    bool tie_breaker = false;      // exactly half has quorum if it includes `tie_break`
+    NodeId tie_break = kNoNode;    // cfsd uses it also without `tie_breaker`
+    bool waiting_for_all = false;  // wait_for_all, or the earlier votes of a change, hold it back
+    bool suspended = false;        // the members' leases have run out
+
+    // Without quorum: no further node or vote is needed.
+    [[nodiscard]] bool returns_by_itself() const {
+        return counted && (suspended || (present >= needed && !waiting_for_all));
+    }
 };
 
 // The nodes that run pmxcfs, as one cfsd knows them.

@@ -89,7 +89,9 @@ void check_quorum(const Facts& facts, Findings& found) {
     if (!facts.votes.quorate) {
         Finding finding{
             .cause = Cause::kNoQuorum, .nodes = {facts.self}, .others = facts.missing()};
-        if (missing_may_be_off(facts, found)) {
+        if (facts.votes.returns_by_itself()) {
+            finding.variant = facts.votes.suspended ? "suspended" : "forming";
+        } else if (missing_may_be_off(facts, found)) {
             finding.variant = "missing";
             finding.remedy = override_steps(facts);
         }

@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "health/daemon_report.h"
 #include "reconfig/rejoin/relation.h"
 #include "totem/host/boot.h"
 #include "totem/process/read_file.h"
@@ -52,6 +53,13 @@ std::optional<diagnosis::Event> older_node(const rejoin::Reconciler& reconciler,
     const bool rival =
         rejoin::is_forked_from(own, theirs) && (own.lists(node) || theirs.outvotes(own.members));
     return own.is_edited() || rival ? std::nullopt : std::optional(event);
+}
+
+std::string_view quorum_wait(const votequorum::Ballot* ballot) {
+    if (ballot != nullptr && ballot->suspended()) {
+        return diagnosis::kSuspended;
+    }
+    return ballot != nullptr && ballot->waiting_for_all() ? diagnosis::kWaitsForAll : "none";
 }
 
 link::PathStatus with_knet_state(link::PathStatus path, bool connected, link::Fault down) {
@@ -350,6 +358,8 @@ void DiagnosisAgent::fill(group::CmapStore& stats, std::string_view about) {
             present.push_back(std::move(event));
         }
         stats.set_internal(diagnosis::kPresentKey, group::CmapValue::text(encode(present)));
+        stats.set_internal(diagnosis::kQuorumWaitKey,
+                           group::CmapValue::text(quorum_wait(parts_.services.ballot())));
         stats.set_internal(diagnosis::kTimersKey, group::CmapValue::text(timers_));
         stats.set_internal(diagnosis::kRecordsKey, group::CmapValue::text(journal_.text()));
     } else if (diagnosis::kKeyPrefix.starts_with(about)) {

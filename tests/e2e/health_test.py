@@ -615,6 +615,33 @@ for each in ROWS:
 
 
 @harness.long_only
+class QuorumReturnsByItself(health_lab.HealthTest):
+    def assert_waits(self, kind, reason):
+        said = self.until(kind, 1, lambda: [said for said in [self.explain(1)]
+                                            if any(is_kind(each, kind) for each in said["problems"])])[0]
+        self.assertIn(reason, said["text"])
+        self.assertNotRegex(json.dumps(said), "pvecm expected|wait_for_all")
+
+    def test_after_a_stall(self):
+        lab = self.start(daemons=("totemd",), edit="s/token: 1000/token: 6000/; s/provider: .*/&\\n wait_for_all: 1/")
+        self.systemctl(3, "stop", "totemd")
+        lab.wait_members([1, 2], 20)
+        lab.lab("blackout")
+        self.assert_waits("no_quorum/suspended", "suspended until contact")
+        lab.lab("heal")
+        lab.wait_members([1, 2], 30)
+
+    def test_after_a_start_while_a_node_is_off(self):
+        lab = self.start(daemons=("totemd",), edit="s/token: 1000/token: 10000/")
+        for node in 3, 2:
+            self.systemctl(node, "stop", "totemd")
+        lab.wait_members([1], 20, quorate=False)
+        self.systemctl(2, "start", "totemd")
+        self.assert_waits("no_quorum/forming", "old leases")
+        lab.wait_members([1, 2], 30)
+
+
+@harness.long_only
 class NoCluster(health_lab.HealthTest):
     def test_only_the_files_count(self):
         lab = self.start(0, spare=1, daemons=())

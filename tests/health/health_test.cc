@@ -107,6 +107,19 @@ TEST(Health, AnOverrideIsOfferedOnlyIfEachMissingNodeMayBeOff) {
     EXPECT_EQ(problems_of(facts), "removed/majority 1!: 1 pvecm leave");
 }
 
+TEST(Health, NoOverrideIsOfferedWhileQuorumReturnsByItself) {
+    Facts facts = without_last(cluster_of(3));
+    facts.replicas.clear();
+    facts.votes.quorate = false;
+    EXPECT_EQ(problems_of(facts), "no_quorum/forming 1!; silent 3");
+    facts.votes.waiting_for_all = true;
+    EXPECT_EQ(problems_of(facts), "no_quorum/missing 1!: 1 pvecm expected 2; silent 3");
+    facts = without_last(without_last(cluster_of(4)));  // it had won the tie
+    facts.replicas.clear();
+    facts.votes.suspended = true;
+    EXPECT_EQ(problems_of(facts), "no_quorum/suspended 1!; silent 34");
+}
+
 TEST(Health, ASilentMemberIsNotTakenForHungDaemons) {
     Facts facts = cluster_of(3);
     facts.replicas[1].presence = facts.replicas[2].presence = Presence::kNoAnswer;

@@ -4,6 +4,7 @@
 #include <cerrno>
 #include <charconv>
 
+#include "health/daemon_report.h"
 #include "totem/config/load.h"
 #include "totem/config/misplaced.h"
 #include "totem/config/quorum_check.h"
@@ -188,6 +189,11 @@ class FactsReader {
                                      key_number(keys(), "quorum.expected_votes_tracking") != 0,
                          .tie_breaker = (flags & kAutoTieBreaker) != 0,
                          .tie_break = tie_break()};
+        const std::string wait = key_text(keys(), std::string(diagnosis::kQuorumWaitKey));
+        facts_->votes.suspended = wait == diagnosis::kSuspended;
+        facts_->votes.waiting_for_all =
+            wait == diagnosis::kWaitsForAll ||
+            key_number(keys(), "runtime.votequorum.wait_for_all_status") != 0;
         if (keys().contains("quorum.device.model")) {
             facts_->votes.device = keys().contains("quorum.device.votes")
                                        ? key_number(keys(), "quorum.device.votes")

@@ -81,15 +81,18 @@ std::string disk_text(const Event& disk) {
            seconds_text(disk.duration.value_or(0)) + ", at " + clock_text(disk.time) + '.';
 }
 
-std::string missing_votes_reason(const View& view) {
-    if ((view.sums.flags & totemctl::kWaitForAll) != 0) {
+std::string missing_votes_reason(const diagnosis::VoteFacts& votes) {
+    if (votes.suspended) {
+        return " Quorum is suspended until contact with the members returns.";
+    }
+    if (votes.waiting_for_all) {
         return " With wait_for_all, which two_node implies, all nodes must be seen once after a "
                "start. With auto_tie_breaker, a change of nodes or votes must reach a majority "
                "of the earlier ones.";
     }
-    if (view.sums.total >= view.sums.threshold) {
-        return " It has enough votes, but the ring is changing or contact with its members is "
-               "lost.";
+    if (votes.returns_by_itself()) {
+        return " It has enough votes, and waits for the ring to form, or for the old leases of a "
+               "member that has just started.";
     }
     return {};
 }
@@ -175,7 +178,7 @@ std::string Sentences::quorum() const {
     if (!snapshot.facts.missing().empty()) {
         text += " Missing: " + names(snapshot.facts.missing()) + '.';
     }
-    return text + (view.quorate ? "" : missing_votes_reason(view));
+    return text + (view.quorate ? "" : missing_votes_reason(snapshot.facts.votes));
 }
 
 std::string Sentences::change(const diagnosis::Change& change) const {

@@ -43,7 +43,8 @@ RingAnswer ask_daemon(const Sources& sources, std::atomic<bool>& answered) {
     }
     answered = true;
     RingAnswer answer{std::move(*view), {}, ask_for_records(sources)};
-    for (const char* prefix : {"stats.srp.", "runtime.members.", "quorum."}) {
+    for (const char* prefix :
+         {"stats.srp.", "runtime.members.", "runtime.votequorum.", "quorum."}) {
         answered = true;
         answer.keys.merge(sources.keys(prefix));
     }

@@ -138,6 +138,12 @@ constexpr auto kWordings = std::to_array<Wording>({
      "Mend what keeps the nodes apart, and quorum returns by itself."},
     {Cause::kNoQuorum, "missing", "", "Bring %o back, and quorum returns by itself.",
      "Only if you are sure that each missing node is off"},
+    {Cause::kNoQuorum, "suspended",
+     "%n has suspended its quorum: contact with members has stalled.",
+     "Wait. Quorum returns by itself when they answer again. If they do not, a new ring forms."},
+    {Cause::kNoQuorum, "forming", "%n has enough votes, but no quorum yet.",
+     "Wait. Quorum comes by itself when the ring has formed, and when the leases have run out that "
+     "a member may have granted before its start."},
     {Cause::kDeviceDown, "",
      "corosync-qdevice is stopped or frozen on %n, so the quorum device does not vote there."},
     {Cause::kDeviceNoVote, "", "The quorum device gives %n no vote.",
