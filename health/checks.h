@@ -3,6 +3,7 @@
 #pragma once
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -13,11 +14,13 @@ namespace totem::diagnosis {
 
 using Findings = std::vector<Finding>;
 
+void check_settings(const Facts& facts, Findings& found);
 void check_config(const Facts& facts, Findings& found);
 // Needs a running ring daemon.
 void check_quorum(const Facts& facts, Findings& found);
 void check_pmxcfs(const Facts& facts, Findings& found);
 void check_files(const Facts& facts, Findings& found);
+void check_host(const Facts& facts, Findings& found, Findings& warnings);
 void list_alerts(const Facts& facts, Findings& found, Findings& warnings);
 void warn_of_unknown_requests(const Facts& facts, Findings& warnings);
 
@@ -37,12 +40,20 @@ void warn_of_unknown_requests(const Facts& facts, Findings& warnings);
     });
 }
 
+// Warnings: why this node would not come back after a reboot.
+[[nodiscard]] Findings reboot_obstacles(const Facts& facts);
+// For kRingDown or kFilesDown on this node; empty if nothing is known to keep that daemon down. The
+// remedy has only what must precede its start.
+[[nodiscard]] std::optional<Finding> why_not_started(const Facts& facts, Cause cause);
+// Leaves out what cannot be mended without quorum.
+[[nodiscard]] bool passes_own_checks(const Facts& facts, const Findings& found);
+
 // Sets the expected votes of this node's ring.
 [[nodiscard]] Step expect_votes(const Facts& facts, NodeId node, std::int64_t votes);
 // Takes a node that the cluster no longer lists out of it.
 [[nodiscard]] Step leave_cluster(const Facts& facts, NodeId node);
-// Whether the missing nodes may be off. If one is known to run, an override would split the
-// cluster.
+// Whether the missing nodes may be off. If one is known to run, or the fault may be this node's
+// own, an override would split the cluster.
 [[nodiscard]] bool missing_may_be_off(const Facts& facts, const Findings& found);
 
 }  // namespace totem::diagnosis

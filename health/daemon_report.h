@@ -2,7 +2,10 @@
 // journal.h; release 0.2.0 has none of them.
 #pragma once
 
+#include <string>
 #include <string_view>
+
+#include "totem/core/types.h"
 
 namespace totem::diagnosis {
 
@@ -10,5 +13,16 @@ namespace totem::diagnosis {
 inline constexpr std::string_view kQuorumWaitKey = "stats.diagnosis.quorum_wait";
 inline constexpr std::string_view kWaitsForAll = "all";
 inline constexpr std::string_view kSuspended = "suspended";
+
+// What must match for nodes to form a ring, as lines of NAME=VALUE. The names are shown to people,
+// and must stay the same in later releases.
+inline constexpr std::string_view kSettingsKey = "stats.diagnosis.settings";
+// In the state directory: the settings with which this node was last in a ring with others.
+inline constexpr std::string_view kSettingsFile = "totemd_settings";
+
+// The name of a setting, up to the number of the network.
+[[nodiscard]] inline std::string address_setting(NodeId node) {
+    return "address of node " + std::to_string(raw(node)) + " on network ";
+}
 
 }  // namespace totem::diagnosis

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "health/alert.h"
+#include "health/host_facts.h"
 #include "health/journal.h"
 #include "health/write_watch.h"
 
@@ -45,6 +46,7 @@ struct VoteFacts {
     NodeId tie_break = kNoNode;    // cfsd uses it also without `tie_breaker`
     bool waiting_for_all = false;  // wait_for_all, or the earlier votes of a change, hold it back
     bool suspended = false;        // the members' leases have run out
+    std::int64_t listed = 0;       // of the node list; 0: unknown
 
     // Without quorum: no further node or vote is needed.
     [[nodiscard]] bool returns_by_itself() const {
@@ -81,7 +83,8 @@ struct ReplicaFacts {
 
 struct ConfigFacts {
     enum class Provider : std::uint8_t { kFine, kMissing, kNeedsRestart };
-    bool exists = true;
+    bool exists = true;         // this host is in a cluster
+    bool lost = false;          // it is, but its file is gone
     bool removes_self = false;  // the host's file has a node list without this node
     Provider provider = Provider::kFine;
     std::string path{};  // the host's file
@@ -99,6 +102,7 @@ struct DiskFacts {
     std::string name;
     std::int64_t free = 0;  // bytes
     std::int64_t size = 0;
+    bool has_database = true;
 };
 
 // A cluster-wide lock that a change of the configuration holds.
@@ -131,6 +135,7 @@ struct Facts {
     std::vector<DiskFacts> disks{};
     std::vector<LockFacts> locks{};
     bool pmxcfs_denied = false;  // by this node's totemd
+    HostFacts host{};
 
     [[nodiscard]] Nodes where(bool member) const {
         Nodes found;

@@ -115,7 +115,7 @@ class FileCheck {
             if (remote && contains(own().members, replica.node)) {
                 add_other_release(replica.node);
             } else if (!runs_pmxcfs(*found_, replica.node)) {
-                add(Cause::kFilesDown, replica.node, kStartCfsd);
+                add_down(replica.node);
             }
         } else if (const Findings silent = silent_members(); remote && !silent.empty()) {
             merge(*found_, silent.front());
@@ -133,6 +133,14 @@ class FileCheck {
         }
     }
 
+    void add_down(NodeId node) {
+        const auto known =
+            node == facts_->self ? why_not_started(*facts_, Cause::kFilesDown) : std::nullopt;
+        Finding finding = known.value_or(Finding{Cause::kFilesDown, {node}});
+        finding.remedy.push_back({node, kStartCfsd});
+        merge(*found_, finding);
+    }
+
     void add_other_release(NodeId node) {
         merge(*found_, {.cause = Cause::kMixedReleases, .nodes = {node}, .variant = "cfsd"});
     }
@@ -145,10 +153,11 @@ class FileCheck {
             add_other_release(replica.node);
             return;
         }
-        found_->push_back({.cause = Cause::kMixedReleases,
-                           .nodes = {replica.node},
-                           .variant = "restart",
-                           .remedy = {{replica.node, "systemctl restart cfsd"}}});
+        found_->push_back(
+            {.cause = facts_->host.lacks_socket ? Cause::kUnchecked : Cause::kMixedReleases,
+             .nodes = {replica.node},
+             .variant = facts_->host.lacks_socket ? "socket" : "restart",
+             .remedy = {{replica.node, "systemctl restart cfsd"}}});
     }
 
     void check_writes(const ReplicaFacts& replica) {

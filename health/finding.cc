@@ -9,62 +9,19 @@ namespace totem::diagnosis {
 namespace {
 
 // In the order of Cause.
-constexpr auto kCauseNames = std::to_array<std::string_view>({"clean_stop",
-                                                              "crash",
-                                                              "power_off",
-                                                              "pause",
-                                                              "slow_disk",
-                                                              "interface_down",
-                                                              "network_cut",
-                                                              "one_way",
-                                                              "loss",
-                                                              "mtu",
-                                                              "latency",
-                                                              "no_multicast",
-                                                              "network_missing",
-                                                              "flapping",
-                                                              "wrong_key",
-                                                              "duplicate_id",
-                                                              "stale_config",
-                                                              "removed",
-                                                              "rival_config",
-                                                              "no_quorum_provider",
-                                                              "silent",
-                                                              "isolated",
-                                                              "not_receiving",
-                                                              "unresponsive",
-                                                              "no_cluster",
-                                                              "totemd_down",
-                                                              "totemd_hung",
-                                                              "no_quorum",
-                                                              "qdevice_down",
-                                                              "qdevice_no_vote",
-                                                              "override",
-                                                              "votes_raised",
-                                                              "config_not_in_use",
-                                                              "stale_lock",
-                                                              "cfsd_down",
-                                                              "cfsd_hung",
-                                                              "read_only",
-                                                              "catching_up",
-                                                              "lagging",
-                                                              "local_mode",
-                                                              "writes_fail",
-                                                              "writes_slow",
-                                                              "saved_changes",
-                                                              "disk_space",
-                                                              "mixed_releases",
-                                                              "unchecked",
-                                                              "pmxcfs",
-                                                              "alert",
-                                                              "low_redundancy",
-                                                              "last_network",
-                                                              "unknown_request",
-                                                              "token_lost",
-                                                              "started",
-                                                              "reconnected",
-                                                              "requested",
-                                                              "votes_changed"});
+// clang-format off
+constexpr auto kCauseNames = std::to_array<std::string_view>({
+    "clean_stop", "crash", "power_off", "pause", "slow_disk", "interface_down", "network_cut",
+    "one_way", "loss", "mtu", "latency", "no_multicast", "network_missing", "flapping", "wrong_key",
+    "duplicate_id", "stale_config", "removed", "rival_config", "no_quorum_provider", "silent",
+    "isolated", "not_receiving", "unresponsive", "no_cluster", "totemd_down", "totemd_hung",
+    "no_quorum", "qdevice_down", "qdevice_no_vote", "override", "votes_raised", "config_not_in_use",
+    "stale_lock", "cfsd_down", "cfsd_hung", "read_only", "catching_up", "lagging", "local_mode",
+    "writes_fail", "writes_slow", "saved_changes", "disk_space", "mixed_releases", "unchecked",
+    "pmxcfs", "alert", "mount", "files_full", "file_missing", "renamed", "path_unusable",
+    "settings_changed", "low_redundancy", "last_network", "unknown_request", "would_not_return",
+    "token_lost", "started", "reconnected", "requested", "votes_changed"});
+// clang-format on
 static_assert(kCauseNames.size() == static_cast<std::size_t>(Cause::kVotesChanged) + 1);
 
 // Four of the last 64 heartbeats. One short outage loses up to three.
@@ -165,7 +122,12 @@ Finding finding_of(const Event& event) {
         case Kind::kDisk:
             return about(Cause::kSlowDisk, event.node);
         case Kind::kInterface:
-            return about(Cause::kInterfaceDown, event.node);
+            return {Cause::kInterfaceDown,
+                    {event.node},
+                    {},
+                    {event},
+                    event.text.empty() ? "" : "address",
+                    event.text};
         case Kind::kWithdrawn:
             return about(event.what == "flapping" ? Cause::kFlapping : Cause::kLoss, event.peer);
         case Kind::kStopped:

@@ -63,10 +63,17 @@ enum class Cause : std::uint8_t {
     kUnchecked,
     kPmxcfs,  // runs on nodes, and cfsd elsewhere
     kAlert,   // a daemon has named and worded it
+    kMount,
+    kFilesFull,
+    kFileMissing,
+    kRenamed,
+    kPathUnusable,
+    kSettingsChanged,  // since this node was last in a ring with others
     // The following are warnings.
     kLowRedundancy,
     kLastNetwork,
     kUnknownRequest,
+    kWouldNotReturn,  // after a reboot
     // The following only explain membership changes.
     kTokenLost,
     kStarted,

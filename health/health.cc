@@ -19,6 +19,7 @@ constexpr std::array kCriticalCauses{
     Cause::kRingHung,   Cause::kNoCluster, Cause::kRemoved,    Cause::kNoQuorumProvider,
     Cause::kNoQuorum,   Cause::kFilesDown, Cause::kFilesHung,  Cause::kReadOnly,
     Cause::kCatchingUp, Cause::kLocalMode, Cause::kWritesFail, Cause::kPmxcfs,
+    Cause::kMount,      Cause::kFilesFull,
 };
 
 // Two filesystems then take writes, which endangers the guests of every node.
@@ -44,6 +45,9 @@ Finding why_ring_is_down(const Facts& facts) {
                 .nodes = {facts.self},
                 .variant = "invalid-config",
                 .readings = {{.text = facts.config.objection}}};
+    }
+    if (auto finding = why_not_started(facts, Cause::kRingDown)) {
+        return std::move(*finding);
     }
     const Findings ended = explain_downtime(facts.records, facts.boot_id);
     return ended.empty() ? Finding{Cause::kRingDown, {facts.self}} : ended.front();
@@ -80,7 +84,11 @@ Findings check_ring(const Facts& facts) {
         return found;
     }
     if (facts.ring == Presence::kNoAnswer) {
-        return {{Cause::kRingHung, {facts.self}}};
+        const std::string& error = facts.host.connect_error;
+        return {{.cause = Cause::kRingHung,
+                 .nodes = {facts.self},
+                 .variant = error.empty() ? "" : "refuses",
+                 .readings = {{.text = error}}}};
     }
     // The file of an earlier totemd says nothing about the present of another daemon.
     const Records none{facts.self, {}};
@@ -130,7 +138,7 @@ std::vector<Step> config_remedy(const Facts& facts, const Finding& finding) {
 }
 
 std::vector<Step> ring_remedy(const Facts& facts, const Finding& finding) {
-    std::vector<Step> steps;
+    std::vector<Step> steps = finding.remedy;
     for (const NodeId node : finding.nodes) {
         switch (finding.cause) {
             case Cause::kCleanStop:
@@ -175,12 +183,13 @@ int Health::level() const {
     return problems.empty() && warnings.empty() ? 0 : 1;
 }
 
-// Without a provider a node has always counted as quorate, and failed writes lie behind.
+// Without a provider a node has always counted as quorate, failed writes lie behind, and full files
+// can still be read and deleted.
 const Finding* Health::blocker() const {
     const auto found = std::ranges::find_if(problems, [](const Finding& finding) {
         return finding.severity == Severity::kCritical &&
                finding.cause != Cause::kNoQuorumProvider && finding.cause != Cause::kWritesFail &&
-               !is_split_brain(finding);
+               finding.cause != Cause::kFilesFull && !is_split_brain(finding);
     });
     return found == problems.end() ? nullptr : &*found;
 }
@@ -191,6 +200,7 @@ Health assess(const Facts& facts) {
         finding.remedy = ring_remedy(facts, finding);
     }
     if (facts.ring == Presence::kRunning) {
+        check_settings(facts, found);
         check_config(facts, found);
         check_quorum(facts, found);
     }
@@ -198,6 +208,11 @@ Health assess(const Facts& facts) {
     check_files(facts, found);
     check_disks(facts, found);
     Findings warnings = is_removed(facts, found) ? Findings{} : lost_redundancy(facts);
+    if (!is_removed(facts, found)) {
+        check_host(facts, found, warnings);
+        const Findings obstacles = reboot_obstacles(facts);
+        warnings.insert(warnings.end(), obstacles.begin(), obstacles.end());
+    }
     warn_of_unknown_requests(facts, warnings);
     list_alerts(facts, found, warnings);
     for (Finding& finding : found) {

@@ -12,7 +12,7 @@ struct Health {
     // Critical ones first and past ones last. A check that could not run is among them, unless
     // another problem says why.
     std::vector<Finding> problems;
-    std::vector<Finding> warnings;  // lost redundancy
+    std::vector<Finding> warnings;  // lost redundancy, and trouble to come
 
     // As monitoring plugins exit: 0 if both lists are empty, 2 with a critical problem, else 1.
     [[nodiscard]] int level() const;

@@ -193,6 +193,14 @@ class Problems {
         }
     }
 
+    // This node's waiting writes are in its present state. Another node reports the end only of a
+    // write of its ring id, and not if it was restarted meanwhile.
+    [[nodiscard]] bool still_waits(const Event& write) const {
+        const Event* start = past_.last({Kind::kStarted, write.node});
+        return write.text == "waiting" && write.what == "ring_id" && write.node != self() &&
+               (start == nullptr || start->id < write.id);
+    }
+
     // The last pause and the last slow write of each node.
     void add_recent() {
         for (const Kind kind : {Kind::kPaused, Kind::kDisk}) {
@@ -205,7 +213,7 @@ class Problems {
             }
             for (const auto& [node, event] : latest) {
                 Finding finding = finding_of(*event);
-                finding.past = event->text != "waiting";
+                finding.past = !still_waits(*event);
                 merge(findings_, finding);
             }
         }

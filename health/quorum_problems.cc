@@ -45,13 +45,21 @@ std::vector<Step> override_steps(const Facts& facts) {
 void check_votes(const Facts& facts, Findings& found) {
     const VoteFacts& votes = facts.votes;
     const Reading reading{facts.self, votes.expected, votes.configured};
+    if (votes.listed != 0 && votes.configured > votes.listed) {
+        found.push_back({.cause = Cause::kVotesRaised,
+                         .nodes = {facts.self},
+                         .variant = "configured",
+                         .readings = {{facts.self, votes.configured, votes.listed}}});
+    }
+    // Members raise a lower number by joining.
+    const std::int64_t usual = std::max(votes.configured, votes.listed);
     if (votes.expected < votes.configured && !facts.missing().empty()) {
         found.push_back({.cause = Cause::kOverride,
                          .nodes = {facts.self},
                          .others = facts.missing(),
                          .readings = {reading}});
-    } else if (votes.configured != 0 && votes.expected > votes.configured && !votes.tracking) {
-        const std::int64_t lowest = std::max(votes.configured, votes.present);
+    } else if (votes.configured != 0 && votes.expected > usual && !votes.tracking) {
+        const std::int64_t lowest = std::max(usual, votes.present);
         Finding finding{.cause = Cause::kVotesRaised, .nodes = {facts.self}, .readings = {reading}};
         if (lowest < votes.expected) {
             finding.remedy = {expect_votes(facts, facts.self, lowest)};
@@ -74,12 +82,13 @@ Step leave_cluster(const Facts& facts, NodeId node) {
 bool missing_may_be_off(const Facts& facts, const Findings& found) {
     constexpr std::array kUnheard{Cause::kSilent, Cause::kIsolated, Cause::kCleanStop};
     const Nodes missing = facts.missing();
-    return !missing.empty() && std::ranges::all_of(missing, [&](NodeId node) {
-        return std::ranges::any_of(found, [&](const Finding& finding) {
-            return std::ranges::count(kUnheard, finding.cause) != 0 &&
-                   (contains(finding.nodes, node) || contains(finding.others, node));
-        });
-    });
+    return !missing.empty() && passes_own_checks(facts, found) &&
+           std::ranges::all_of(missing, [&](NodeId node) {
+               return std::ranges::any_of(found, [&](const Finding& finding) {
+                   return std::ranges::count(kUnheard, finding.cause) != 0 &&
+                          (contains(finding.nodes, node) || contains(finding.others, node));
+               });
+           });
 }
 
 void check_quorum(const Facts& facts, Findings& found) {
@@ -94,6 +103,11 @@ void check_quorum(const Facts& facts, Findings& found) {
         } else if (missing_may_be_off(facts, found)) {
             finding.variant = "missing";
             finding.remedy = override_steps(facts);
+        } else if (facts.missing().empty() && facts.votes.listed != 0 &&
+                   facts.votes.expected > facts.votes.listed) {
+            finding.variant = "votes";
+        } else if (!passes_own_checks(facts, found)) {
+            finding.variant = "own";
         }
         found.push_back(finding);
     }

@@ -32,8 +32,8 @@ class Survivors {
             all.members_.push_back({node.id, node.votes, Device::kVotes, true});
         }
         if (facts.votes.configured != 0) {
-            all.votes_.expected = facts.votes.configured;
-            all.votes_.needed = facts.votes.two_node ? 1 : facts.votes.configured / 2 + 1;
+            all.votes_.expected = std::max(facts.votes.configured, facts.votes.listed);
+            all.votes_.needed = facts.votes.two_node ? 1 : all.votes_.expected / 2 + 1;
         }
         return all;
     }
@@ -109,7 +109,7 @@ class Survivors {
         // cfsd notices a full disk only at its next write.
         constexpr std::int64_t kRoomForAWrite = std::int64_t{2} << 20U;
         const bool full = std::ranges::any_of(facts.disks, [node](const DiskFacts& disk) {
-            return disk.node == node && disk.free < kRoomForAWrite;
+            return disk.node == node && disk.has_database && disk.free < kRoomForAWrite;
         });
         return !full && ((found->reason == "none" && !found->local) || too_old_to_answer) &&
                !contains(own.lagging, node);

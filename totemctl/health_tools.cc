@@ -31,7 +31,7 @@ totem::Result<View, health::RingError> look_at_ring() {
     return std::move(*view);
 }
 
-health::Snapshot take_snapshot() {
+health::Snapshot take_snapshot(bool ask_members = true) {
     std::error_code error;
     const auto self = std::filesystem::read_symlink("/proc/self/exe", error);
     return health::SnapshotSource(
@@ -43,7 +43,8 @@ health::Snapshot take_snapshot() {
                     },
                 .ring_runs =
                     [] { return totem::host::lock_holder("/run/corosync.pid").has_value(); },
-                .whole_stack = std::filesystem::exists(self.parent_path() / "cfsd", error)})
+                .whole_stack = std::filesystem::exists(self.parent_path() / "cfsd", error)},
+               {.ask_members = ask_members})
         .take();
 }
 
@@ -56,6 +57,7 @@ struct HealthOptions {
     std::optional<std::string> last;
     std::optional<std::string> without;
     std::optional<std::string> output;
+    bool start_check = false;
     std::optional<int> exit_status;  // set: there is nothing more to do
 };
 
@@ -78,6 +80,7 @@ HealthOptions read_options(Arguments& arguments, std::vector<option> longs, cons
             options.exit_status = misused("--without may be given only once");
             return options;
         }
+        options.start_check = options.start_check || found == 's';
         options.last = found == 'l' ? Arguments::value() : options.last;
         options.without = found == 'w' ? Arguments::value() : options.without;
         options.output = found == 'o' ? Arguments::value() : options.output;
@@ -93,11 +96,13 @@ HealthOptions read_options(Arguments& arguments, std::vector<option> longs, cons
 }  // namespace
 
 int run_explain(Arguments& arguments) {
-    const HealthOptions options = read_options(arguments,
-                                               {{"json", no_argument, nullptr, kJson},
-                                                {"last", required_argument, nullptr, 'l'},
-                                                {"without", required_argument, nullptr, 'w'}},
-                                               " [--json] [--last COUNT] [--without NODE]");
+    const HealthOptions options =
+        read_options(arguments,
+                     {{"json", no_argument, nullptr, kJson},
+                      {"last", required_argument, nullptr, 'l'},
+                      {"start-check", no_argument, nullptr, 's'},
+                      {"without", required_argument, nullptr, 'w'}},
+                     " [--json] [--last COUNT] [--without NODE] [--start-check]");
     if (options.exit_status) {
         return *options.exit_status;
     }
@@ -105,13 +110,19 @@ int run_explain(Arguments& arguments) {
     if (!count) {
         return misused("--last '" + options.last.value_or("") + "': must be a number from 0 on");
     }
-    const health::Snapshot snapshot = take_snapshot();
+    const health::Snapshot snapshot = take_snapshot(!options.start_check);
+    if (options.start_check) {
+        const health::Verdict verdict = start_verdict(snapshot);
+        std::cout << verdict.text;
+        return verdict.exit_status;
+    }
     if (options.without) {
         const auto verdict = reboot_verdict(snapshot, *options.without, arguments.json());
         if (!verdict) {
             return misused(verdict.error());
         }
         std::cout << verdict->text;
+        std::cerr << verdict->note;
         return verdict->exit_status;
     }
     std::cout << (arguments.json() ? explanation_json(snapshot, *count)

@@ -14,6 +14,7 @@
 #include "totem/process/read_file.h"
 #include "totemd/driver.h"
 #include "totemd/report/timers_text.h"
+#include "totemd/start_check.h"
 
 namespace totem::daemon {
 
@@ -62,16 +63,6 @@ std::string_view quorum_wait(const votequorum::Ballot* ballot) {
     return ballot != nullptr && ballot->waiting_for_all() ? diagnosis::kWaitsForAll : "none";
 }
 
-link::PathStatus with_knet_state(link::PathStatus path, bool connected, link::Fault down) {
-    if (!connected) {
-        path.state = link::PathState::kDown;
-        path.in.fault = path.out.fault = down;
-    } else if (path.state == link::PathState::kUnknown) {
-        path.state = link::PathState::kUp;
-    }
-    return path;
-}
-
 }  // namespace
 
 DiagnosisAgent::DiagnosisAgent(const Parts& parts)
@@ -81,6 +72,10 @@ DiagnosisAgent::DiagnosisAgent(const Parts& parts)
 
 void DiagnosisAgent::open(const std::string& state_directory) {
     path_ = state_directory + '/' + std::string(diagnosis::kRecordsFile);
+    settings_path_ = state_directory + '/' + std::string(diagnosis::kSettingsFile);
+    if (const auto saved = process::read_file(settings_path_)) {
+        saved_settings_ = *saved;
+    }
     boot_id_ = host::boot_id();
     const auto text = process::read_file(path_);
     auto records = text ? diagnosis::decode_records(*text) : std::nullopt;
@@ -127,7 +122,7 @@ diagnosis::Recorder& DiagnosisAgent::recorder() {
 diagnosis::Observation DiagnosisAgent::observe() const {
     const votequorum::Ballot* ballot = parts_.services.ballot();
     return {parts_.stack.paths(), parts_.stack.contacts(), ballot == nullptr || ballot->quorate(),
-            !parts_.networks.uses_knet()};
+            !parts_.configuration.knet()};
 }
 
 void DiagnosisAgent::tick() {
@@ -154,6 +149,10 @@ void DiagnosisAgent::tick() {
                                      path_, std::generic_category().message(status.error)));
     }
     save();
+    save_settings();
+    if (parts_.knet.is_open() && parts_.configuration.resolved.links.size() > 1) {
+        knet_paths_.sample(now(), parts_.knet.links());
+    }
     timer_.expires_after(recorder_.tick_interval());
     timer_.async_wait([this](const boost::system::error_code& error) {
         if (!error && store_) {
@@ -326,30 +325,33 @@ void DiagnosisAgent::on_ring_id_write(bool under_way) {
     recorder().on_write("ring_id", ring_id_since_);
 }
 
-// libknet knows only whether a link works in both directions.
-void DiagnosisAgent::add_knet_links(diagnosis::Observation& seen) const {
-    const std::vector<link::PathStatus> own = std::exchange(seen.paths, {});
-    for (const config::ResolvedNode& node : parts_.configuration.resolved.nodes) {
-        const auto status = parts_.networks.knet_status(node.id);
-        if (node.id == journal_.self() || !status) {
-            continue;
+// During a change of the key, the one that this node sends with is known to all members.
+std::string DiagnosisAgent::settings() const {
+    const std::string_view ids =
+        parts_.services.map().find_text("runtime.seal.key_ids").value_or("");
+    return settings_text(parts_.configuration, ids.substr(0, ids.find(' ')));
+}
+
+void DiagnosisAgent::save_settings() {
+    if (parts_.services.members().size() < 2 ||
+        now() - settings_compared_ < std::chrono::seconds(2)) {
+        return;
+    }
+    settings_compared_ = now();
+    if (std::string text = settings(); text != saved_settings_) {
+        if (!settings_store_) {
+            settings_store_.emplace(settings_path_, false);
         }
-        const auto measured = std::ranges::find(own, node.id, &link::PathStatus::peer);
-        const link::Fault down = status->reachable ? link::Fault::kDead : link::Fault::kPeerSilent;
-        for (const ipc::KnetNodeStatus::Link& knet : status->links) {
-            link::PathStatus path = measured == own.end() ? link::PathStatus{} : *measured;
-            path.peer = node.id;
-            path.link = knet.link;
-            seen.paths.push_back(with_knet_state(path, knet.connected, down));
-        }
+        saved_settings_ = std::move(text);
+        settings_store_->write(saved_settings_);
     }
 }
 
 void DiagnosisAgent::fill(group::CmapStore& stats, std::string_view about) {
     if (about == diagnosis::kKeyPrefix) {
         diagnosis::Observation seen = observe();
-        if (parts_.networks.uses_knet()) {
-            add_knet_links(seen);
+        if (parts_.knet.is_open()) {
+            seen.paths = knet_paths_.paths(parts_.knet.links(), seen.paths);
         }
         std::vector<diagnosis::Event> present = recorder().present(seen);
         for (diagnosis::Event event : apart_) {
@@ -360,6 +362,7 @@ void DiagnosisAgent::fill(group::CmapStore& stats, std::string_view about) {
         stats.set_internal(diagnosis::kPresentKey, group::CmapValue::text(encode(present)));
         stats.set_internal(diagnosis::kQuorumWaitKey,
                            group::CmapValue::text(quorum_wait(parts_.services.ballot())));
+        stats.set_internal(diagnosis::kSettingsKey, group::CmapValue::text(settings()));
         stats.set_internal(diagnosis::kTimersKey, group::CmapValue::text(timers_));
         stats.set_internal(diagnosis::kRecordsKey, group::CmapValue::text(journal_.text()));
     } else if (diagnosis::kKeyPrefix.starts_with(about)) {

@@ -13,8 +13,10 @@
 #include "health/exchange.h"
 #include "health/recorder.h"
 #include "reconfig/rejoin/reconciler.h"
+#include "totem/net/knet_transport.h"
 #include "totem/net/packet_seal.h"
 #include "totem/process/log.h"
+#include "totemd/report/knet_paths.h"
 #include "totemd/services.h"
 #include "totemd/state/records_store.h"
 
@@ -27,7 +29,7 @@ class DiagnosisAgent {
         boost::asio::io_context& io;
         group::Stack& stack;
         Services& services;
-        const ipc::NetworkSource& networks;
+        const net::KnetTransport& knet;      // open only with that transport
         const Configuration& configuration;  // the running one
         process::Log& log;
     };
@@ -67,7 +69,8 @@ class DiagnosisAgent {
     [[nodiscard]] diagnosis::Observation observe() const;
     void note_outdated(const group::Notice& membership);
     void note_apart(const rejoin::Reconciler& reconciler);
-    void add_knet_links(diagnosis::Observation& seen) const;
+    [[nodiscard]] std::string settings() const;
+    void save_settings();
     void tick();
     void save();
 
@@ -82,6 +85,11 @@ class DiagnosisAgent {
     bool keep_old_ = false;              // the file that is there is not ours to overwrite
     std::optional<RecordsStore> store_;  // between start() and stop()
     std::uint64_t saved_ = 0;            // a revision of the journal
+    std::string settings_path_;
+    std::string saved_settings_;
+    std::optional<RecordsStore> settings_store_;  // once they have changed
+    Instant settings_compared_{};
+    KnetPaths knet_paths_{journal_.self()};
     int logged_error_ = 0;
     std::string timers_;  // as last logged
     std::optional<Instant> ring_id_since_;

@@ -17,7 +17,9 @@
 
 #include "totem/config/misplaced.h"
 #include "totem/core/check.h"
+#include "totem/host/boot.h"
 #include "totem/host/history.h"
+#include "totem/process/fatal_error.h"
 #include "totem/process/last_words.h"
 #include "totem/process/log.h"
 #include "totem/process/process.h"
@@ -27,6 +29,7 @@
 #include "totemd/link_config.h"
 #include "totemd/options.h"
 #include "totemd/preflight.h"
+#include "totemd/start_check.h"
 
 namespace totem::daemon {
 namespace {
@@ -60,6 +63,7 @@ int say_goodbye(Log& log, int status, int line) {
     if (status == 0) {
         log.write(Severity::kNotice, "MAIN", "Corosync Cluster Engine exiting normally");
     } else {
+        process::leave_fatal_errors();
         constexpr int kKilled = 255;  // -1 for whoever knows the line
         log.write(Severity::kError, "MAIN",
                   fmt::format("Corosync Cluster Engine exiting with status {} at main.cc:{}.",
@@ -223,6 +227,12 @@ int run(int argc, char** argv) {
     if (line.version) {
         std::fputs(version_text().c_str(), stdout);
         return 0;
+    }
+    if (line.start_check) {
+        return run_start_check(line);
+    }
+    if (!line.test && !host::lock_holder(line.pid_path())) {
+        process::keep_fatal_errors(line.pid_path());
     }
     std::signal(SIGPIPE, SIG_IGN);
     Log log("corosync");

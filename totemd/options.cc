@@ -17,7 +17,8 @@ constexpr const char* kUsage =
     "        --root DIR : Look for configuration, state and pid file below DIR. Clients do not "
     "find\n"
     "                     such a daemon: its IPC socket names end in @DIR, with : for /.\n"
-    "        --node ID  : This host is node ID of the node list, whatever its addresses.\n";
+    "        --node ID  : This host is node ID of the node list, whatever its addresses.\n"
+    "        --start-check : Print the errors of a start, or else its settings, and exit.\n";
 
 }  // namespace
 
@@ -29,6 +30,7 @@ std::variant<CommandLine, CommandLineExit> parse_command_line(int argc, char** a
     app.add_option("-c", line.config_file);
     app.add_flag("-f", line.foreground);
     app.add_flag("-t", line.test);
+    app.add_flag("--start-check", line.start_check);
     app.add_flag("-v,--version", line.version);
     app.add_flag("-h,--help", help);
     app.add_option("--root", line.root);

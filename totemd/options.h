@@ -17,6 +17,7 @@ struct CommandLine {
     std::string config_file;  // empty: the default below `root`
     bool foreground = false;
     bool test = false;
+    bool start_check = false;
     bool version = false;
     std::string root;        // every default path lies below it; empty: the real ones
     std::uint32_t node = 0;  // this host is that node of the list; 0: found out

@@ -31,14 +31,15 @@ std::vector<Failure> start_problems(const CommandLine& line, const Configuration
     for (const std::string& problem : process::Log::problems(configuration.cluster.logging)) {
         problems.push_back({"parse error in config: " + problem, kExitLogging});
     }
-    if (configuration.knet()) {
+    // Every `pvecm status` runs the start check, and trying libknet takes half a second.
+    if (configuration.knet() && !line.start_check) {
         const auto crypto = knet_crypto(configuration.cluster, line.key_path());
         if (!crypto) {
             problems.push_back({crypto.error(), kExitConfiguration});
         } else if (const std::string why = net::knet_crypto_problem(*crypto); !why.empty()) {
             problems.push_back({why, kExitTotem});
         }
-    } else if (configuration.sealed()) {
+    } else if (configuration.resolved.secauth) {
         const auto key = cluster_key(configuration.cluster, line.key_path());
         if (!key) {
             problems.push_back({key.error(), kExitConfiguration});

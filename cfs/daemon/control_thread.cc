@@ -8,6 +8,7 @@
 
 #include "cfs/control/history.h"
 #include "cfs/control/snapshot.h"
+#include "cfs/control/start_check.h"
 #include "cfs/core/replica/obstacle_word.h"
 #include "cfs/daemon/file_pages.h"
 #include "cfs/daemon/instants.h"
@@ -216,6 +217,9 @@ control::Reply ControlThread::perform(Instant now, const control::Request& reque
     }
     if (request.command == ConfigReissue::kCommand) {
         return reissue_.answer();
+    }
+    if (request.command == control::kStartCheck) {
+        return start_check_.answer(request);
     }
     if (request.command == control::kRead) {
         return saved_.read(request);

@@ -20,6 +20,7 @@
 #include "cfs/daemon/published.h"
 #include "cfs/daemon/saved_changes.h"
 #include "cfs/daemon/snapshot_pages.h"
+#include "cfs/daemon/start_check.h"
 #include "totem/process/log.h"
 
 namespace cfs {
@@ -88,6 +89,7 @@ class ControlThread {
     SavedChanges saved_;
     std::atomic<bool> saved_is_stale_{true};
     SnapshotPages snapshots_;
+    NodeStartCheck start_check_;
     ControlSocket socket_;
     ControlPeers peers_;
     std::map<std::uint64_t, Forwarded> forwarded_;  // by ticket

@@ -10,7 +10,10 @@
 #include "cfs/daemon/asides.h"
 #include "cfs/daemon/daemon.h"
 #include "cfs/daemon/exit_codes.h"
+#include "cfs/daemon/start_check.h"
 #include "cfs/daemon/takeover.h"
+#include "totem/host/boot.h"
+#include "totem/process/fatal_error.h"
 #include "totem/process/last_words.h"
 #include "totem/process/process.h"
 
@@ -55,6 +58,9 @@ int start(const CommandLine& line, totem::process::Log& log) {
     });
     log.write(Severity::kNotice, "MAIN", "Quorate cfsd " QUORATE_VERSION " starts");
     const int status = serve(line, log, background);
+    if (status != 0) {
+        totem::process::leave_fatal_errors();
+    }
     log.flush();
     background.tell(status);
     return status;
@@ -71,11 +77,17 @@ int run(int argc, char** argv) {
         std::puts("Quorate cfsd " QUORATE_VERSION);
         return 0;
     }
+    if (line.start_check) {
+        return run_start_check(line, std::cout);
+    }
     if (line.about_asides()) {
         return run_asides(line, std::cout, std::cerr);
     }
     if (line.about_pmxcfs()) {
         return run_pmxcfs_option(line, std::cout, std::cerr);
+    }
+    if (!totem::host::lock_holder(line.pid_path())) {
+        totem::process::keep_fatal_errors(line.pid_path());
     }
     std::signal(SIGPIPE, SIG_IGN);
     totem::process::Log log("cfsd");

@@ -25,6 +25,7 @@ constexpr const char* kUsage =
     "  --root DIR        prefix for all default paths; connect to totemd --root DIR\n"
     "  --history-days N  keep old versions of files for N days (90)\n"
     "  --history-mib N   and in at most N MiB (64); 0 keeps none\n"
+    "  --start-check     print what a start would fail with, and exit\n"
     "  -v, --version\n"
     "saved divergent changes (stop cfsd first, or use pvecm conflict):\n"
     "  --asides          list them\n"
@@ -100,6 +101,7 @@ std::variant<CommandLine, CommandLineExit> parse_command_line(int argc, char** a
     app.add_flag("-l,--local", line.local);
     app.add_flag("-d,--debug", line.debug);
     app.add_flag("-v,--version", line.version);
+    app.add_flag("--start-check", line.start_check);
     app.add_flag("-h,--help", help);
     app.add_option("--mount", line.mount)->check(named);
     app.add_option("--database", line.database)->check(named);

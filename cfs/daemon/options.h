@@ -16,6 +16,7 @@ struct CommandLine {
     bool local = false;
     bool debug = false;
     bool version = false;
+    bool start_check = false;
     std::string mount;     // empty: the default below `root`
     std::string database;  // likewise
     std::string root;      // every default path lies below it; empty: the real ones

@@ -111,6 +111,11 @@ void Published::publish(Status status) {
     // know of quorum see them as they were before. With a full disk the replica is asked all the
     // same: it answers ENOSPC, not EACCES.
     const bool exchange = status.obstacle == Obstacle::kExchange;
+    if (status.obstacle == Obstacle::kNone && !writable_) {
+        // The refusals are over, as a write that succeeds would show. No write has ticket 0.
+        const std::lock_guard watching(writes_mutex_);
+        writes_.on_answer(clock_now(), 0, false);
+    }
     if (!exchange) {
         writable_ = status.obstacle == Obstacle::kNone || status.obstacle == Obstacle::kDiskFull;
     }

@@ -37,7 +37,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The cluster has lost redundancy: {{ $labels.cause }}, {{ $labels.node }}"
+          summary: "The cluster is at risk: {{ $labels.cause }}, {{ $labels.node }}"
           description: "Run 'totemctl explain' on {{ $labels.instance }}."
 
       # The collector goes on serving the last file, which may say that all is well.

@@ -32,7 +32,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: pve1, cause: low_redundancy, node: pve3}
             exp_annotations:
-              summary: "The cluster has lost redundancy: low_redundancy, pve3"
+              summary: "The cluster is at risk: low_redundancy, pve3"
               description: Run 'totemctl explain' on pve1.
 
   - name: writes fail once on pve1, and every other minute on pve2

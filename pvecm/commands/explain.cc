@@ -18,10 +18,13 @@ health::Snapshot take_snapshot(Context& context) {
 
 int run_explain(Context& context, const Values& values) {
     constexpr std::uint32_t kChangesShown = 10;
-    if (!require_cluster(context)) {
+    const health::Snapshot snapshot = take_snapshot(context);
+    // A host without corosync.conf may have lost it, or have trouble with its own files.
+    const bool troubled = snapshot.facts.config.lost ||
+                          (!snapshot.facts.replicas.empty() && snapshot.health.level() != 0);
+    if (!troubled && !require_cluster(context)) {
         return kFailed;
     }
-    const health::Snapshot snapshot = take_snapshot(context);
     if (const std::string* node = values.find("without")) {
         const auto verdict = reboot_verdict(snapshot, *node, values.flag("json"));
         if (!verdict) {
@@ -29,6 +32,7 @@ int run_explain(Context& context, const Values& values) {
             return kFailed;
         }
         context.out << verdict->text;
+        context.err << verdict->note;
         return verdict->exit_status;
     }
     const auto write = values.flag("json") ? health::explanation_json : health::explanation_text;

@@ -29,7 +29,8 @@ int run_wait_quorum(Context& context, const Values& values) {
     const std::chrono::seconds timeout{values.number("timeout")};
     const auto deadline =
         values.find("timeout") != nullptr ? Clock::now() + timeout : Clock::time_point::max();
-    health::SnapshotSource source(sources_of(context), {.ask_members = false});
+    health::SnapshotSource source(sources_of(context),
+                                  {.ask_members = false, .check_starts = false});
     for (std::string shown;; std::this_thread::sleep_for(kPause)) {
         const std::string missing = missing_for_quorum(source.take());
         if (missing.empty()) {

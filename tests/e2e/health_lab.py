@@ -74,7 +74,7 @@ class HealthTest(machines.MachinesTest):
             lab.run(node, "sed", "-i", edit, CONF)
             lab.write(node, KEY, "quorate test key " * 16, "400")
             self.systemctl(node, "start", *daemons)
-        if self.nodes and "provider" not in edit:
+        if daemons and "provider" not in edit:
             lab.wait_members(self.nodes, 30)
         if "cfsd" in daemons:
             lab.wait_writable(self.nodes)

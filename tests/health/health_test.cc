@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "health/ping_loss.h"
 #include "health/redundancy.h"
 
 namespace totem::diagnosis::health_test {
@@ -38,7 +39,7 @@ std::string listed(const std::vector<Finding>& findings) {
     std::string text;
     for (const Finding& finding : findings) {
         text.append(text.empty() ? "" : "; ").append(finding.past ? "past " : "");
-        text.append(to_string(finding.cause)).append(finding.variant.empty() ? "" : "/");
+        text.append(cause_name(finding)).append(finding.variant.empty() ? "" : "/");
         text += finding.variant + ' ';
         for (const NodeId node : finding.nodes) {
             text += std::to_string(raw(node));
@@ -159,6 +160,68 @@ TEST(Health, OtherReleasesAreNamedAndStillCountAsReplicas) {
     facts.replicas[2] = {NodeId{3}, Presence::kDown};
     EXPECT_EQ(problems_of(facts), "mixed_releases/cfsd 23");
     EXPECT_EQ(without(facts, 2), Result::kSafe);
+}
+
+TEST(Health, AlertsAreListedUnderTheirOwnNames) {
+    Facts facts = cluster_of(3);
+    facts.replicas[0].alerts = {{"broken", "critical", "a", "", "", "mend"}};
+    facts.replicas[1].alerts = facts.replicas[2].alerts = {{"worn", "warning", "b"}};
+    EXPECT_EQ(problems_of(facts), "broken 1!: 1 mend");
+    EXPECT_EQ(warnings_of(facts), "worn 23");
+}
+
+TEST(Health, NoOverrideIsOfferedWhileThisNodeFailsItsOwnChecks) {
+    Facts facts = without_last(without_last(cluster_of(3)));
+    facts.replicas.clear();
+    facts.host.daemons = {{.program = "totemd", .objection = "no key"}};
+    EXPECT_EQ(problems_of(facts), "no_quorum/own 1!; silent 23");
+    facts.host = {.running = {{"port", "2"}}, .joined = {{"port", "1"}}};
+    EXPECT_EQ(problems_of(facts), "no_quorum/own 1!; settings_changed 1; silent 23");
+}
+
+TEST(Health, AFailedStartHidesAnEarlierStopButNotItsOwn) {
+    Facts facts{.self = NodeId{1}};
+    facts.records = {facts.self, decode("stopped 1 1 1000 what=duplicate_id\n")};
+    facts.host.daemons = {{.program = "totemd", .fatal_error = "error", .failed_at = 1500}};
+    EXPECT_TRUE(problems_of(facts).ends_with("duplicate_id/stopped 1")) << problems_of(facts);
+    facts.host.daemons[0].failed_at = 60'000;
+    EXPECT_EQ(problems_of(facts),
+              "totemd_down/failed 1!: 1 systemctl reset-failed totemd; systemctl start totemd");
+}
+
+TEST(Health, TheNumberOfFilesFillsTheTreeToo) {
+    Facts facts = cluster_of(3);
+    facts.host.mount = {.bytes_max = 100'000'000, .files = 900, .files_max = 1000};
+    EXPECT_EQ(problems_of(facts) + warnings_of(facts), "files_full/nearly 1");
+    facts.host.mount.files = 1000;
+    EXPECT_EQ(problems_of(facts), "files_full 1!");
+}
+
+TEST(Health, AStalledWriteIsPastOnceItsNodeHasRestarted) {
+    const std::string stall = "disk 3 1 1000 what=ring_id text=waiting\n";
+    Facts facts = cluster_of(3);
+    facts.records = {facts.self, decode(stall)};
+    EXPECT_EQ(problems_of(facts), "slow_disk 3");
+    facts.records.events = decode(stall + "started 3 2 2000\n");
+    EXPECT_EQ(problems_of(facts), "past slow_disk 3");
+    facts.records.events = decode(
+        "disk 1 1 1000 what=ring_id text=waiting\ndisk 2 1 1000 what=records text=waiting\n");
+    EXPECT_EQ(problems_of(facts), "past slow_disk 12");
+}
+
+TEST(PingLoss, CountsLostPingsButNeitherLateAnswersNorAWholeOutage) {
+    PingLoss loss;
+    for (std::uint64_t pings = 10; pings <= 200; pings += 5) {
+        loss.on_sample({pings, pings - pings % 2, true});
+    }
+    EXPECT_EQ(loss.percent(), 0U);
+    loss.on_sample({300, 200, false});
+    loss.on_sample({305, 205, true});
+    EXPECT_EQ(loss.percent(), 4U);
+    for (std::uint64_t i = 0; i <= 20; ++i) {  // after the counters were cleared
+        loss.on_sample({4 * i, 3 * i, true});
+    }
+    EXPECT_EQ(loss.percent(), 25U);
 }
 
 TEST(Redundancy, AWarningComparesWithEverythingUp) {

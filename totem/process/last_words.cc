@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 
 #include "totem/core/check.h"
+#include "totem/process/fatal_error.h"
 #include "totem/process/process.h"
 
 namespace totem::process {
@@ -31,6 +32,7 @@ void say_last(int signal, Reason reason) {
     constexpr int kOfShell = 128;  // as a shell would show it
     end_within(kLastWords, kOfShell + signal);
     log_of_last_words->write(Severity::kEmerg, "MAIN", "internal error: " + reason());
+    leave_fatal_errors();
     log_of_last_words->flush();
     if (evidence_in_use) {
         for (const std::string& line : evidence_in_use()) {

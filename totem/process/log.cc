@@ -25,6 +25,7 @@
 #include <spdlog/sinks/base_sink.h>
 #include <spdlog/spdlog.h>
 
+#include "totem/process/fatal_error.h"
 #include "totem/process/log_routes.h"
 
 namespace totem::process {
@@ -421,6 +422,9 @@ bool Log::wants(Severity severity, std::string_view subsystem) const {
 }
 
 void Log::write(Severity severity, std::string_view subsystem, std::string_view text) {
+    if (severity <= Severity::kError) {
+        note_error(text);
+    }
     if (!wants(severity, subsystem)) {
         return;
     }

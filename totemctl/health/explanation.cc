@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "health/checks.h"
 #include "totemctl/health/files_text.h"
 #include "totemctl/health/sentences.h"
 #include "totemctl/health/status_blocks.h"
@@ -164,8 +165,11 @@ std::string files_sentence(const FilesStatus& files) {
 std::string explanation_text(const Snapshot& snapshot, std::size_t count) {
     const Sentences say(snapshot);
     std::string text;
-    for (const std::string& line : {say.quorum(), files_sentence(snapshot.files),
-                                    timers_note(snapshot), records_note(snapshot)}) {
+    const bool full =
+        snapshot.files.writable && has(snapshot.health.problems, diagnosis::Cause::kFilesFull);
+    const std::string files = full ? "/etc/pve is full." : files_sentence(snapshot.files);
+    for (const std::string& line :
+         {say.quorum(), files, timers_note(snapshot), records_note(snapshot)}) {
         text += line.empty() ? "" : line + '\n';
     }
     text += snapshot.health.problems.empty() ? "No problem is known now.\n" : "";

@@ -11,8 +11,13 @@
 #include "totem/host/boot.h"
 #include "totem/host/config_file.h"
 #include "totem/host/example_config.h"
+#include "totem/host/facts.h"
 #include "totem/host/history.h"
+#include "totem/process/fatal_error.h"
 #include "totem/process/read_file.h"
+#include "totemctl/health/mount_probe.h"
+#include "totemctl/health/own_addresses.h"
+#include "totemctl/health/start_probe.h"
 
 namespace totemctl::health {
 
@@ -22,11 +27,6 @@ namespace fs = std::filesystem;
 using diagnosis::Presence;
 using totem::NodeId;
 using totem::config::ClusterConfig;
-
-std::string text_or_empty(const std::string& path) {
-    const auto text = totem::process::read_file(path);
-    return text ? *text : std::string{};
-}
 
 std::int64_t bounded(std::uint64_t number) {
     return static_cast<std::int64_t>(std::min<std::uint64_t>(number, diagnosis::kNumberMax));
@@ -42,13 +42,6 @@ std::int64_t key_number(const Keys& keys, const std::string& key) {
     std::uint64_t number = 0;
     std::from_chars(text.data(), text.data() + text.size(), number);
     return bounded(number);
-}
-
-// Negative if there is no such file.
-diagnosis::Millis age_of(const std::string& path) {
-    std::error_code error;
-    const auto written = fs::last_write_time(path, error);
-    return error ? -1 : (fs::file_time_type::clock::now() - written) / std::chrono::milliseconds(1);
 }
 
 diagnosis::Nodes node_ids(const cfs::control::Nodes& numbers) {
@@ -73,16 +66,24 @@ class FactsReader {
         : sources_(&sources),
           snapshot_(&snapshot),
           facts_(&snapshot.facts),
-          text_(text_or_empty(sources.config_path)),
-          loaded_(totem::host::parse_on_host(text_, sources.config_path, {})),
-          file_(loaded_.draft.value_or(ClusterConfig{})) {}
+          config_path_(probe_path(config_directory())),
+          text_(config_path_.hung ? "" : text_or_empty(sources.config_path)),
+          loaded_(totem::config::parse(text_, sources.config_path)),
+          file_(loaded_.draft.value_or(ClusterConfig{})),
+          state_path_(probe_path(state_directory())) {
+        if (!state_path_.hung) {  // it has the host's defaults for missing lines
+            loaded_ = totem::host::parse_on_host(text_, sources.config_path, {});
+            file_ = loaded_.draft.value_or(ClusterConfig{});
+        }
+    }
 
     void read() {
         facts_->release = QUORATE_RELEASE;
         facts_->has_pvecm = sources_->whole_stack;
         facts_->boot_id = totem::host::boot_id();
         read_records();
-        if (const std::optional<View>& view = snapshot_->ring.view) {
+        if (std::optional<View>& view = snapshot_->ring.view) {
+            complete(*view);
             facts_->ring = Presence::kRunning;
             facts_->self = facts_->present.self = view->self;
             read_nodes(*view);
@@ -91,16 +92,25 @@ class FactsReader {
             facts_->ring = sources_->ring_runs() ? Presence::kNoAnswer : Presence::kDown;
             facts_->self = facts_->records.self;
         }
-        read_host_config();
+        if (!config_path_.hung) {
+            read_host_config();
+        }
         read_replicas();
-        if (is_answer(snapshot_->files) && !snapshot_->files.local) {
+        if (is_answer(snapshot_->files)) {
             read_mount();
         }
-        read_own_disks();
+        read_paths();
+        read_settings();
+        if (is_this_host(*sources_)) {
+            read_host();
+        }
     }
 
   private:
     [[nodiscard]] const Keys& keys() const { return snapshot_->ring.keys; }
+    [[nodiscard]] std::string config_directory() const {
+        return fs::path(sources_->config_path).parent_path();
+    }
     [[nodiscard]] std::string state_directory() const {
         return file_.system.state_dir.empty() ? sources_->var_lib + "/corosync"
                                               : file_.system.state_dir;
@@ -122,6 +132,10 @@ class FactsReader {
             }
         }
         const std::string path = state_directory() + '/' + std::string(diagnosis::kRecordsFile);
+        if (state_path_.hung) {
+            snapshot_->records_problem = path + ": its disk does not answer";
+            return;
+        }
         const auto content = totem::process::read_file(path);
         if (!content) {
             const bool absent = content.error() == ENOENT;
@@ -131,6 +145,27 @@ class FactsReader {
             facts_->records = std::move(*stored);
         } else {
             snapshot_->records_problem = path + ": not a records file that this version can read";
+        }
+    }
+
+    // Without a quorum provider, the quorum service names neither this node nor the members.
+    void complete(View& view) const {
+        if (view.votequorum) {
+            return;
+        }
+        const auto position =
+            static_cast<std::size_t>(key_number(keys(), "nodelist.local_node_pos"));
+        if (view.self == totem::kNoNode) {
+            view.self = facts_->recording || position >= view.listed.size()
+                            ? facts_->records.self
+                            : view.listed[position].id;
+        }
+        for (const ListedNode& node : view.listed) {
+            const std::string key = "runtime.members." + std::to_string(raw(node.id)) + ".status";
+            if (key_text(keys(), key) == "joined" &&
+                std::ranges::count(view.members, node.id, &Member::id) == 0) {
+                view.members.push_back({node.id});
+            }
         }
     }
 
@@ -199,6 +234,27 @@ class FactsReader {
                                        ? key_number(keys(), "quorum.device.votes")
                                        : std::ssize(view.listed) - 1;
         }
+        if (!view.listed.empty() && view.listed.size() >= file_.nodes.size()) {
+            facts_->votes.listed = facts_->votes.device;
+            for (const ListedNode& node : view.listed) {
+                facts_->votes.listed += node.votes;
+            }
+        }
+    }
+
+    // Whether a host without corosync.conf has signs of a cluster.
+    [[nodiscard]] bool belongs_to_cluster() const {
+        if (!is_this_host(*sources_)) {
+            return false;
+        }
+        if (facts_->ring != Presence::kDown) {
+            return true;
+        }
+        if (is_answer(snapshot_->files)) {
+            return !snapshot_->files.local;
+        }
+        return facts_->records.self != totem::kNoNode &&
+               age_of(totem::process::fatal_error_path("/run/corosync.pid")) >= 0;
     }
 
     // A provider that was added to the file takes effect only at a restart.
@@ -208,7 +264,9 @@ class FactsReader {
         config.path = sources_->config_path;
         config.backup_path = totem::host::backup_path(config.path, "cfsd");
         std::error_code error;
-        config.exists = fs::exists(config.path, error) && !totem::host::is_example_config(text_);
+        const bool has_file = fs::exists(config.path, error);
+        config.lost = !has_file && belongs_to_cluster();
+        config.exists = config.lost || (has_file && !totem::host::is_example_config(text_));
         config.installed = bounded(file_.totem.config_version);
         config.unchanged_for = age_of(config.path);
         const auto is_other = [this](const totem::config::NodeConfig& node) {
@@ -217,7 +275,7 @@ class FactsReader {
         config.removes_self = facts_->self != totem::kNoNode && !file_.nodes.empty() &&
                               loaded_.problems.empty() &&
                               std::ranges::all_of(file_.nodes, is_other);
-        if (facts_->ring == Presence::kDown && !loaded_.problems.empty()) {
+        if (facts_->ring == Presence::kDown && !config.lost && !loaded_.problems.empty()) {
             config.objection = to_string(loaded_.problems.front());
         }
         if (facts_->ring == Presence::kRunning && !facts_->votes.counted) {
@@ -272,11 +330,20 @@ class FactsReader {
     }
 
     void read_mount() {
-        for (const char* name : {"nodelist", "file-corosync_conf"}) {
-            const std::string path = sources_->mount() + "/priv/lock/" + name;
-            facts_->locks.push_back({path, age_of(path)});
+        const MountContent content = probe_mount(*sources_);
+        // cfsd mounts nothing while its database is damaged, and reports that itself.
+        const FilesStatus& files = snapshot_->files;
+        if (content.facts.fault == "detached" &&
+            (files.reason == "damaged" ||
+             std::ranges::count(files.alerts, "store_damaged", &diagnosis::Alert::cause) != 0)) {
+            return;
         }
-        const std::string shared = text_or_empty(sources_->shared_config_path);
+        facts_->host.mount = content.facts;
+        if (snapshot_->files.local || facts_->config.lost || config_path_.hung) {
+            return;
+        }
+        facts_->locks = content.locks;
+        const std::string& shared = content.config;
         diagnosis::ConfigFacts& config = facts_->config;
         config.differs = facts_->ring == Presence::kRunning && !shared.empty() && shared != text_;
         if (!config.differs) {
@@ -289,32 +356,87 @@ class FactsReader {
         }
         const auto draft = totem::config::parse(shared, sources_->shared_config_path).draft;
         config.shared = draft ? bounded(draft->totem.config_version) : 0;
-        config.unchanged_for = std::min(config.unchanged_for, age_of(sources_->shared_config_path));
-        config.objection = sources_->objections ? sources_->objections(text_, shared) : "";
+        config.unchanged_for = std::min(config.unchanged_for, content.config_age);
+        config.objection =
+            sources_->objections && !state_path_.hung ? sources_->objections(text_, shared) : "";
     }
 
-    // A disk that cfsd or an earlier directory has reported is known by its size.
-    void read_own_disks() {
-        for (const std::string& directory :
-             {state_directory(), fs::path(sources_->config_path).parent_path().string()}) {
-            std::error_code error;
-            const fs::space_info space = fs::space(directory, error);
-            const auto same = [&](const diagnosis::DiskFacts& disk) {
-                return disk.node == facts_->self && disk.size == bounded(space.capacity);
-            };
-            if (!error && std::ranges::none_of(facts_->disks, same)) {
-                facts_->disks.push_back({facts_->self, "the disk of " + directory,
-                                         bounded(space.available), bounded(space.capacity)});
-            }
+    // A disk that cfsd or an earlier path has reported is known by its numbers.
+    void add_path(const std::string& path, const PathState& state, bool written) {
+        constexpr std::int64_t kDrift = std::int64_t{16} << 20U;
+        if (state.hung || (written && state.write_error != 0 && state.write_error != ENOENT)) {
+            facts_->host.bad_paths.push_back(
+                {path, state.hung ? "" : std::generic_category().message(state.write_error)});
+        }
+        const std::int64_t free = state.lacks_inodes ? 0 : state.free;
+        const auto same = [&](const diagnosis::DiskFacts& disk) {
+            return disk.node == facts_->self && disk.size == state.size &&
+                   std::abs(disk.free - free) <= std::min(kDrift, state.size / 100);
+        };
+        if (state.size != 0 && std::ranges::none_of(facts_->disks, same)) {
+            facts_->disks.push_back(
+                {facts_->self,
+                 "the disk of " + path + (state.lacks_inodes ? ", which has no inode left" : ""),
+                 free, state.size, false});
+        }
+    }
+
+    void read_paths() {
+        const auto add = [this](const std::string& path, bool written) {
+            add_path(path, probe_path(path), written);
+        };
+        const bool has_cfsd = !facts_->replicas.empty();
+        add_path(state_directory(), state_path_, true);
+        add_path(config_directory(), config_path_, has_cfsd);
+        if (!is_this_host(*sources_)) {
+            return;
+        }
+        if (has_cfsd) {
+            add(sources_->var_lib + "/pve-cluster", true);
+        }
+        if (has_cfsd && !config_path_.hung && config_path_.write_error == 0) {
+            add(sources_->config_path, true);
+        }
+        add("/dev/shm", true);  // for the buffers of each client
+        add("/run", true);
+        if (const auto& log = file_.logging.target; log.logfile && log.to_logfile.value_or(false)) {
+            add(*log.logfile, false);
+        }
+    }
+
+    void read_host() {
+        diagnosis::HostFacts& host = facts_->host;
+        const std::string name = totem::host::host_name();
+        host.name = name.substr(0, name.find('.'));
+        if (const auto listed = snapshot_->names.find(facts_->self);
+            listed != snapshot_->names.end()) {
+            host.listed_name = listed->second.substr(0, listed->second.find('.'));
+        }
+        if (snapshot_->ring.error.starts_with("Cannot initiali")) {
+            host.connect_error = snapshot_->ring.error;
+        }
+        std::error_code error;
+        host.lacks_socket = !fs::is_socket(sources_->cfsd_socket, error);
+        check_own_addresses(*facts_);
+    }
+
+    void read_settings() {
+        facts_->host.running =
+            parse_settings(key_text(keys(), std::string(diagnosis::kSettingsKey)));
+        if (!state_path_.hung) {
+            facts_->host.joined = parse_settings(
+                text_or_empty(state_directory() + '/' + std::string(diagnosis::kSettingsFile)));
         }
     }
 
     const Sources* sources_;
     Snapshot* snapshot_;
     diagnosis::Facts* facts_;
-    std::string text_;  // of the host's corosync.conf, as are the next two
+    PathState config_path_;  // of its directory
+    std::string text_;       // of the host's corosync.conf, as are the next two
     totem::config::LoadResult loaded_;
     ClusterConfig file_;
+    PathState state_path_;
 };
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "cfs/control/client.h"
+#include "totem/process/probe.h"
 
 namespace totemctl::health {
 
@@ -60,6 +61,18 @@ FilesStatus status_from_mount(const Sources& sources) {
     }
 }
 
+// Whatever is mounted there may hang.
+FilesStatus probe_status(const Sources& sources) {
+    totem::process::Probe probe([&sources] {
+        return control::encode(control::Reply{.state = status_from_mount(sources)});
+    });
+    const auto outcome = probe.wait(kCfsdTimeout);
+    auto reply = control::decode_reply(outcome ? outcome->output : std::string());
+    return reply
+               ? std::move(reply->state)
+               : unavailable(kCfsdNoAnswer, "the mount at " + sources.mount() + " does not answer");
+}
+
 // cfsd refuses at once to pass a request to a node whose cfsd it does not see.
 FilesStatus status_of_member(const Sources& sources, std::uint32_t node) {
     auto reply = ask_cfsd(sources, node);
@@ -81,7 +94,7 @@ FilesStatus read_files_status(const Sources& sources) {
         return std::move(reply->state);
     }
     return reply.error().kind == control::CallError::Kind::kNoServer
-               ? status_from_mount(sources)
+               ? probe_status(sources)
                : unavailable(kCfsdNoAnswer, reply.error().text);
 }
 

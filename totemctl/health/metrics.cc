@@ -167,7 +167,7 @@ void add_problem_metrics(const Snapshot& snapshot, Exposition& out) {
         {"health", "0 if all is well, 1 with a warning or minor problem, 2 with a critical one."},
         health.level());
     out.add({"problems", "Problems that 'pvecm explain' lists now."}, health.problems.size());
-    out.add({"warnings", "Warnings of lost redundancy."}, health.warnings.size());
+    out.add({"warnings", "Warnings that 'pvecm explain' lists now."}, health.warnings.size());
     for (const diagnosis::Finding& finding : health.problems) {
         add_finding(snapshot,
                     {"problem", "1 for each cause and node that 'pvecm explain' lists now."},
@@ -178,8 +178,7 @@ void add_problem_metrics(const Snapshot& snapshot, Exposition& out) {
         }
     }
     for (const diagnosis::Finding& finding : health.warnings) {
-        add_finding(snapshot, {"warning", "1 for each cause and node of lost redundancy."}, finding,
-                    out);
+        add_finding(snapshot, {"warning", "1 for each cause and node of a warning."}, finding, out);
     }
     const diagnosis::Timeline timeline(snapshot.facts.records);
     const auto* change = timeline.last({diagnosis::Kind::kMembership, timeline.self()});
@@ -202,6 +201,13 @@ void add_files_metrics(const FilesStatus& files, Exposition& out) {
     }
 }
 
+void add_room_metrics(const diagnosis::MountFacts& mount, Exposition& out) {
+    out.add({"files_used_bytes", "Size of all files in /etc/pve."}, mount.bytes);
+    out.add({"files_limit_bytes", "Limit of that size."}, mount.bytes_max);
+    out.add({"files_used_inodes", "Files and directories in /etc/pve."}, mount.files);
+    out.add({"files_limit_inodes", "Limit of their number."}, mount.files_max);
+}
+
 }  // namespace
 
 std::string metrics_text(const Snapshot& snapshot) {
@@ -219,6 +225,9 @@ std::string metrics_text(const Snapshot& snapshot) {
     add_problem_metrics(snapshot, out);
     if (snapshot.files.reason != kCfsdUnused) {
         add_files_metrics(snapshot.files, out);
+    }
+    if (snapshot.facts.host.mount.bytes_max != 0) {
+        add_room_metrics(snapshot.facts.host.mount, out);
     }
     return out.text();
 }

@@ -378,6 +378,10 @@ std::string Sentences::event(const Event& event) const {
             return "On " + node + ", a write of the " +
                    (event.what == "records" ? "records" : "ring id") + " file" + disk_text(event);
         case Kind::kInterface:
+            if (!event.text.empty()) {
+                return "totemd uses " + event.text + " on network " + number_text(event.network) +
+                       '.';
+            }
             return "The interface of " + node + " on network " + number_text(event.network) +
                    " was " + event.what + at + '.';
         case Kind::kPath:

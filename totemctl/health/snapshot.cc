@@ -11,7 +11,9 @@
 
 #include "health/timeline.h"
 #include "totemctl/health/facts_reader.h"
+#include "totemctl/health/mount_probe.h"
 #include "totemctl/health/ring_query.h"
+#include "totemctl/health/start_probe.h"
 
 namespace totemctl::health {
 
@@ -43,8 +45,8 @@ RingAnswer ask_daemon(const Sources& sources, std::atomic<bool>& answered) {
     }
     answered = true;
     RingAnswer answer{std::move(*view), {}, ask_for_records(sources)};
-    for (const char* prefix :
-         {"stats.srp.", "runtime.members.", "runtime.votequorum.", "quorum."}) {
+    for (const char* prefix : {"stats.srp.", "runtime.members.", "runtime.votequorum.", "quorum.",
+                               "nodelist.local_node_pos"}) {
         answered = true;
         answer.keys.merge(sources.keys(prefix));
     }
@@ -116,6 +118,7 @@ void SnapshotSource::ask_members(Snapshot& snapshot) const {
 Snapshot SnapshotSource::take() {
     Snapshot snapshot;
     snapshot.mount = sources_.mount();
+    snapshot.cfsd_socket = sources_.cfsd_socket;
     snapshot.ring = ask_ring();
     snapshot.files = read_files_status(sources_);
     ask_members(snapshot);
@@ -129,9 +132,17 @@ Snapshot SnapshotSource::take() {
         }
     }
     read_facts(sources_, snapshot);
+    if (options_.check_starts && is_this_host(sources_)) {
+        probe_starts(sources_, snapshot.facts);
+    }
     snapshot.health = assess(snapshot.facts);
-    // cfsd knows only that it has no ring, and cannot tell a frozen daemon from an idle one.
     FilesStatus& files = snapshot.files;
+    if (const std::string& fault = snapshot.facts.host.mount.fault; !fault.empty()) {
+        files.writable = false;
+        files.reason = "mount";
+        files.reason_text = "its mount is " + fault;
+    }
+    // cfsd knows only that it has no ring, and cannot tell a frozen daemon from an idle one.
     if (snapshot.facts.ring == diagnosis::Presence::kNoAnswer && files.writable) {
         files.writable = false;
         files.reason = kRingNoAnswer;

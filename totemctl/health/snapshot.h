@@ -30,6 +30,7 @@ struct Snapshot {
     FilesStatus files;
     std::map<std::uint32_t, FilesStatus> member_files;  // of the others that could be asked
     std::string mount;
+    std::string cfsd_socket;
     NodeNames names;
     std::string records_problem;  // why their file cannot be read; empty if it can, or is absent
     diagnosis::Facts facts;
@@ -47,7 +48,8 @@ class SnapshotSource {
   public:
     struct Options {
         std::chrono::seconds ring_timeout{3};
-        bool ask_members = true;  // false: the list has only what this node knows by itself
+        bool ask_members = true;   // false: the list has only what this node knows by itself
+        bool check_starts = true;  // false: no program is run
     };
 
     SnapshotSource(Sources sources, Options options)

@@ -74,6 +74,8 @@ std::string read_only_block(const Snapshot& snapshot) {
         text += row("Disk", {files.disk});
     }
     if (const Finding* own = own_files_problem(snapshot)) {
+        text +=
+            own->cause == Cause::kFilesDown ? row("Error", Sentences(snapshot).readings(*own)) : "";
         return text + row("What to do", Sentences(snapshot).what_to_do(*own));
     }
     const bool follows = snapshot.health.blocker() != nullptr;

@@ -3,12 +3,17 @@
 #include <algorithm>
 #include <array>
 #include <nlohmann/json.hpp>
+#include <thread>
 
+#include "cfs/control/client.h"
+#include "cfs/control/start_check.h"
+#include "health/checks.h"
 #include "health/redundancy.h"
 #include "totemctl/engine/quorum_text.h"
 #include "totemctl/health/explanation.h"
 #include "totemctl/health/files_text.h"
 #include "totemctl/health/sentences.h"
+#include "totemctl/health/status_blocks.h"
 
 namespace totemctl::health {
 
@@ -71,7 +76,61 @@ const diagnosis::NodeFacts* node_called(const Snapshot& snapshot, const std::str
     return found == nodes.end() ? nullptr : &*found;
 }
 
+// As start_verdict(), through the cfsd of both nodes; 1 if the answer does not come.
+Verdict member_start_verdict(const Snapshot& snapshot, totem::NodeId node) {
+    namespace control = cfs::control;
+    const Sentences say(snapshot);
+    const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(30);
+    control::Request request{std::string(control::kStartCheck), raw(node)};
+    const std::string ask_there = "Run '" + say.tool() + " explain' on " + say.name(node) + '.';
+    while (std::chrono::steady_clock::now() < deadline) {
+        const auto reply = control::call(snapshot.cfsd_socket, request, std::chrono::seconds(5));
+        if (!reply && request.offset == 0) {
+            return {.note =
+                        "Not checked: whether it would start again. That needs a current cfsd on "
+                        "both nodes. " +
+                        ask_there + '\n'};
+        }
+        if (!reply) {
+            break;
+        }
+        if (reply->next == 0) {
+            return {reply->data, reply->data.empty() ? 0 : 2};
+        }
+        request.offset = reply->next;
+        std::this_thread::sleep_for(std::chrono::milliseconds(50));
+    }
+    return {"The check whether it would start again did not finish. " + ask_there, 1};
+}
+
+// The text is only the reason.
+Verdict judge_reboot(const Snapshot& snapshot, totem::NodeId node) {
+    const diagnosis::Outlook outlook = outlook_without(snapshot.facts, node);
+    Verdict verdict;
+    if (outlook.result == Result::kSafe) {
+        verdict = node == snapshot.facts.self ? start_verdict(snapshot)
+                                              : member_start_verdict(snapshot, node);
+    } else if (outlook.result != Result::kAway) {
+        verdict.exit_status = outlook.result == Result::kUnknown ? 1 : 2;
+    }
+    verdict.text = verdict.text.empty()
+                       ? outlook_text(snapshot, outlook)
+                       : printable_path(verdict.text.substr(0, verdict.text.find('\n')));
+    return verdict;
+}
+
 }  // namespace
+
+Verdict start_verdict(const Snapshot& snapshot) {
+    const Sentences say(snapshot);
+    Lines lines;
+    for (const diagnosis::Finding& finding : reboot_obstacles(snapshot.facts)) {
+        lines.push_back(say.problem(finding));
+        const Lines readings = say.readings(finding);
+        lines.insert(lines.end(), readings.begin(), readings.end());
+    }
+    return lines.empty() ? Verdict{} : Verdict{one_line(lines) + '\n', 2};
+}
 
 Verdict health_verdict(const Snapshot& snapshot) {
     constexpr std::array kLevels{"OK: ", "WARNING: ", "CRITICAL: "};
@@ -108,17 +167,12 @@ totem::Result<Verdict, std::string> reboot_verdict(const Snapshot& snapshot,
         return totem::Unexpected{"--without '" + printable_path(node) +
                                  "': no such node. The cluster has " + say.names(all)};
     }
-    const diagnosis::Outlook outlook =
-        outlook_without(snapshot.facts, found == nullptr ? totem::kNoNode : found->id);
     const std::string name = found == nullptr ? printable_path(node) : say.name(found->id);
-    const bool safe = outlook.result == Result::kSafe || outlook.result == Result::kAway;
-    Verdict verdict{name + " cannot be rebooted now. ", 2};
-    if (safe) {
-        verdict = {name + " can be rebooted now. ", 0};
-    } else if (outlook.result == Result::kUnknown) {
-        verdict = {"It is not known whether " + name + " can be rebooted now. ", 1};
-    }
-    verdict.text += outlook_text(snapshot, outlook);
+    Verdict verdict = judge_reboot(snapshot, found == nullptr ? totem::kNoNode : found->id);
+    const bool safe = verdict.exit_status == 0;
+    verdict.text = (verdict.exit_status == 1 ? "It is not known whether " : "") + name +
+                   (verdict.exit_status == 2 ? " cannot" : " can") + " be rebooted now. " +
+                   verdict.text;
     verdict.text = json
                        ? json_output({{"node", name}, {"can_reboot", safe}, {"text", verdict.text}})
                        : verdict.text + '\n';

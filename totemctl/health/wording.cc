@@ -12,6 +12,9 @@ using totem::diagnosis::Cause;
 constexpr std::string_view kIfOff = "Only if you are sure that each missing node is off";
 constexpr std::string_view kMoveNode =
     "Unless you are moving the cluster back to pmxcfs, install the package quorate on %n.";
+constexpr std::string_view kCorrected = "When that is corrected";
+constexpr std::string_view kFreeFiles =
+    "Delete what does not belong there: 'du -a --apparent-size /etc/pve' shows the sizes.";
 constexpr std::string_view kSpare = "Nodes that may still fail: %v, and %l with everything up.";
 
 // clang-format off
@@ -36,6 +39,9 @@ constexpr auto kWordings = std::to_array<Wording>({
      "On %n, a commit has not finished after %V."},
     {Cause::kInterfaceDown, "", "A network interface of %n [is|went] down.",
      "On %n, look at 'ip link', the cable and the switch port."},
+    {Cause::kInterfaceDown, "address", "%n has lost its address %d: no interface has it.",
+     "On %n, look at 'ip address', and give it that address again. A new address must first be "
+     "entered in corosync.conf."},
     {Cause::kNetworkCut, "",
      "The network between %n and %e [is|was] cut: totemd [runs|ran] on both sides, but no frames "
      "[pass|passed].",
@@ -130,6 +136,15 @@ constexpr auto kWordings = std::to_array<Wording>({
      "totemd is not running on %n, and cannot start with its corosync.conf.",
      "'totemd -t' lists all errors of the file.",
      "When they are corrected", "%x"},
+    {Cause::kRingDown, "failed", "totemd is not running on %n: it has failed with an error.", "",
+     kCorrected, "%x"},
+    {Cause::kRingDown, "cannot-start", "totemd is not running on %n, and cannot start.", "",
+     kCorrected, "%x"},
+    {Cause::kRingDown, "unit", "totemd is not running on %n, and its unit is %d."},
+    {Cause::kRingHung, "refuses", "totemd runs on %n, but new clients cannot connect to it.",
+     "It may be starting, or lack file descriptors or room in /dev/shm. Look at 'journalctl -u "
+     "corosync -u totemd'.",
+     "If it lasts for a minute", "%x"},
     {Cause::kRingHung, "",
      "totemd on %n does not answer: it is frozen, or waits for its disk or the quorum device.",
      "Look at 'journalctl -u corosync -u totemd'.",
@@ -138,6 +153,12 @@ constexpr auto kWordings = std::to_array<Wording>({
      "Mend what keeps the nodes apart, and quorum returns by itself."},
     {Cause::kNoQuorum, "missing", "", "Bring %o back, and quorum returns by itself.",
      "Only if you are sure that each missing node is off"},
+    {Cause::kNoQuorum, "own", "",
+     "The fault may be this node's own, so do not lower the expected votes. First mend its other "
+     "problems and warnings."},
+    {Cause::kNoQuorum, "votes",
+     "%n has no quorum, although all nodes are present: too many votes are expected.",
+     "Correct the expected votes."},
     {Cause::kNoQuorum, "suspended",
      "%n has suspended its quorum: contact with members has stalled.",
      "Wait. Quorum returns by itself when they answer again. If they do not, a new ring forms."},
@@ -158,6 +179,9 @@ constexpr auto kWordings = std::to_array<Wording>({
      "%n expects more votes than corosync.conf gives, so it needs more for quorum.",
      "A node with an outdated file, or an administrator, has raised them.", "",
      "Expected votes: %v in force, %l configured."},
+    {Cause::kVotesRaised, "configured",
+     "expected_votes in corosync.conf on %n is higher than the votes of all nodes together.",
+     "Remove that line, or correct it.", "", "Votes: %v expected, %l listed."},
     {Cause::kConfigUnused, "", "%n has not installed the cluster's corosync.conf.",
      "'journalctl -u cfsd' on %n says why.",
      "To go back to the installed file",
@@ -196,6 +220,12 @@ constexpr auto kWordings = std::to_array<Wording>({
      "two minutes old.", "", "%x was last renewed %V ago."},
     {Cause::kFilesDown, "", "cfsd is not running on %n, so /etc/pve is not available there.",
      "If it does not start, 'systemctl status cfsd' and '%t explain' on %n say why."},
+    {Cause::kFilesDown, "failed",
+     "cfsd is not running on %n: it has failed with an error, so /etc/pve is not available there.",
+     "", kCorrected, "%x"},
+    {Cause::kFilesDown, "cannot-start", "cfsd is not running on %n, and cannot start.", "",
+     kCorrected, "%x"},
+    {Cause::kFilesDown, "unit", "cfsd is not running on %n, and its unit is %d."},
     {Cause::kFilesHung, "",
      "cfsd on %n does not answer: it is frozen, or its disk or network is too slow.",
      "Look at 'journalctl -u cfsd' on %n.",
@@ -269,6 +299,9 @@ constexpr auto kWordings = std::to_array<Wording>({
     {Cause::kUnchecked, "cfsd",
      "cfsd on %n was not checked: its answer may wait behind a transfer of files.",
      "Run '%t explain' on %n."},
+    {Cause::kUnchecked, "socket",
+     "cfsd runs on %n, but pvecm cannot ask it: /run/cfsd.sock was removed, or that cfsd is too "
+     "old to have it."},
     {Cause::kUnchecked, "line",
      "cfsd on %n was not checked: no answer has come in time over this node's network.",
      "Run '%t explain' on %n."},
@@ -285,6 +318,49 @@ constexpr auto kWordings = std::to_array<Wording>({
      "At once, run 'systemctl stop pve-ha-lrm pve-ha-crm' on %n, and start no guest there. "
      "Install the package quorate on %n.", "Then"},
     {Cause::kAlert, "", "", "", "", "On %n: %x"},
+    {Cause::kMount, "", "cfsd runs on %n, but %d is not mounted there."},
+    {Cause::kMount, "covered", "Another mount at %d hides the cluster's files on %n.",
+     "'findmnt -R /etc/pve' shows it. Save what was written to it, and unmount it."},
+    {Cause::kMount, "read-only", "%d is mounted read-only on %n."},
+    {Cause::kMount, "hung", "cfsd runs on %n, but its mount at %d does not answer.", "",
+     "If it lasts"},
+    {Cause::kFilesFull, "", "/etc/pve is full, so writes fail on all nodes.", kFreeFiles, "",
+     "%v of %l %x are used."},
+    {Cause::kFilesFull, "nearly", "/etc/pve is nearly full.", kFreeFiles, "",
+     "%v of %l %x are used."},
+    {Cause::kFileMissing, "", "%d is missing on %n, which belongs to a cluster.",
+     "totemd cannot start without it. Every other node has a copy."},
+    {Cause::kFileMissing, "shared-config",
+     "/etc/pve/corosync.conf is missing or empty, so the cluster cannot be changed."},
+    {Cause::kFileMissing, "directory",
+     "/etc/pve/nodes/%d is missing, so %n has no place for its guests.",
+     "If it was deleted, 'pvecm log' lists its files, and 'pvecm revert' restores them.",
+     "To make an empty one"},
+    {Cause::kRenamed, "", "The host name of %n has changed, but its files belong to the name %d.",
+     "Change it back to %d. To rename a node: 'pvecm leave', rename the host, 'pvecm add'.", "",
+     "The host name is now %x."},
+    {Cause::kRenamed, "cfsd", "cfsd on %n still uses the host name %d for /etc/pve/local."},
+    {Cause::kPathUnusable, "", "%d cannot be written on %n.",
+     "On %n, look at 'journalctl -k', and at 'findmnt -T' and 'lsattr -d' of that path.", "", "%x"},
+    {Cause::kPathUnusable, "hung", "%d does not answer on %n: its disk or mount hangs.",
+     "On %n, look at 'journalctl -k' and /proc/mounts."},
+    {Cause::kSettingsChanged, "",
+     "totemd on %n runs with other settings than when it last reached the other nodes.",
+     "Undo the change in corosync.conf, authkey or /etc/hosts and restart totemd, or make it on "
+     "all nodes.", "", "Changed %x."},
+    {Cause::kWouldNotReturn, "", "%d on %n would fail at its next start.",
+     "Correct that before a restart or reboot.", "", "%x"},
+    {Cause::kWouldNotReturn, "hung", "%d on %n may hang at its next start: its check does.",
+     "On %n, look at the name servers, the disks and 'systemctl status'."},
+    {Cause::kWouldNotReturn, "unit", "%n would not come back after a reboot: the unit %d."},
+    {Cause::kWouldNotReturn, "settings",
+     "After a restart, totemd on %n would use other settings than the running cluster, and may "
+     "not rejoin it.",
+     "Undo the change in corosync.conf, authkey or /etc/hosts, or finish it on all nodes.", "",
+     "Changed %x."},
+    {Cause::kWouldNotReturn, "name",
+     "After a reboot, %n would have the host name %d, and would not find its files.",
+     "Correct /etc/hostname."},
     {Cause::kUnknownRequest, "", "cfsd on %n does not know the %d, which a client has used.",
      "If Proxmox VE was upgraded, upgrade Quorate too. This warning ends an hour after the last "
      "use."},

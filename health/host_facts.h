@@ -1,0 +1,63 @@
+// HostFacts: the outcome of trying things on this host. The defaults mean that all is well, or
+// that it was not tried.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "health/event.h"
+
+namespace totem::diagnosis {
+
+// A daemon that is meant to run on this host.
+struct DaemonFacts {
+    std::string program{};
+    std::string unit{};        // as systemctl wants it
+    std::string unit_state{};  // "masked", "disabled", or a LoadState such as "not-found"
+    std::string objection{};   // the errors of its start check, a line each
+    bool check_hung = false;
+    std::string fatal_error{};  // with which it has ended, a line each
+    Millis failed_at = 0;
+};
+
+// By name; see kSettingsKey.
+using Settings = std::map<std::string, std::string>;
+
+// What a program finds at /etc/pve while cfsd answers.
+struct MountFacts {
+    std::string fault{};  // "detached", "covered", "read-only" or "hung"
+    std::string path{};   // of the mount with that fault
+    std::int64_t bytes = 0;
+    std::int64_t bytes_max = 0;  // 0: this and all that follows is unknown
+    std::int64_t files = 0;
+    std::int64_t files_max = 0;
+    bool lacks_config = false;
+    std::string served_name{};  // where the link `local` points
+    bool has_nodes = false;     // the directory `nodes` exists, with these entries:
+    std::vector<std::string> node_directories{};
+};
+
+// A file or directory of the daemons that cannot be used.
+struct PathFacts {
+    std::string path{};
+    std::string error{};  // why it cannot be written; empty: it does not answer
+};
+
+struct HostFacts {
+    // The first two are host names up to the first dot.
+    std::string name{};
+    std::string name_at_boot{};
+    std::string listed_name{};    // in the node list
+    std::string connect_error{};  // of a ring daemon that runs, but refuses clients
+    bool lacks_socket = false;    // a cfsd runs without its control socket
+    std::vector<DaemonFacts> daemons{};
+    Settings running{};
+    Settings next{};    // that a start would use
+    Settings joined{};  // when this node was last in a ring with others
+    MountFacts mount{};
+    std::vector<PathFacts> bad_paths{};
+};
+
+}  // namespace totem::diagnosis

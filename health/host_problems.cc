@@ -1,0 +1,119 @@
+// Whether /etc/pve and the daemons' directories work now, as a program on this host finds them.
+#include "health/checks.h"
+
+namespace totem::diagnosis {
+
+namespace {
+
+void check_mount(const Facts& facts, Findings& found) {
+    const MountFacts& mount = facts.host.mount;
+    if (mount.fault.empty()) {
+        return;
+    }
+    Finding finding{.cause = Cause::kMount,
+                    .nodes = {facts.self},
+                    .variant = mount.fault,
+                    .detail = mount.path};
+    if (mount.fault == "read-only") {
+        finding.remedy = {{facts.self, "mount -i -o remount,rw /etc/pve"}};
+    } else if (mount.fault != "covered") {
+        finding.remedy = {{facts.self, "systemctl restart cfsd"}};
+    }
+    found.push_back(finding);
+}
+
+void check_room(const Facts& facts, Findings& found, Findings& warnings) {
+    constexpr std::int64_t kLargestFile = std::int64_t{1} << 20U;
+    constexpr std::int64_t kFilesOfAChange = 8;  // with its locks and temporary files
+    const MountFacts& mount = facts.host.mount;
+    Finding finding{
+        .cause = Cause::kFilesFull,
+        .nodes = {facts.self},
+        .readings = {{facts.self, mount.bytes / 1024, mount.bytes_max / 1024, "KiB"},
+                     {facts.self, mount.files, mount.files_max, "files and directories"}}};
+    if (mount.bytes_max - mount.bytes < kLargestFile ||
+        mount.files_max - mount.files < kFilesOfAChange) {
+        found.push_back(finding);
+    } else if (mount.bytes * 10 >= mount.bytes_max * 9 || mount.files * 10 >= mount.files_max * 9) {
+        finding.variant = "nearly";
+        finding.severity = Severity::kWarning;
+        warnings.push_back(finding);
+    }
+}
+
+bool has_directory(const MountFacts& mount, const std::string& name) {
+    return std::ranges::count(mount.node_directories, name) != 0;
+}
+
+// Proxmox VE makes a directory for a new host name by itself, and the guests stay in the old one.
+void check_name(const Facts& facts, Findings& found) {
+    const HostFacts& host = facts.host;
+    const std::string& served = host.mount.served_name;
+    const bool listed =
+        has_directory(host.mount, host.listed_name) || host.name == host.listed_name;
+    const std::string& known = listed ? host.listed_name : served;
+    if (host.name != known) {
+        found.push_back({.cause = Cause::kRenamed,
+                         .nodes = {facts.self},
+                         .detail = known,
+                         .readings = {{.text = host.name}}});
+    } else if (served != known) {
+        found.push_back({.cause = Cause::kRenamed,
+                         .nodes = {facts.self},
+                         .variant = "cfsd",
+                         .detail = served,
+                         .remedy = {{facts.self, "systemctl restart cfsd"}}});
+    }
+}
+
+// A cluster that was made without pvecm need not have the directory `nodes`.
+void check_content(const Facts& facts, Findings& found) {
+    const MountFacts& mount = facts.host.mount;
+    if (mount.has_nodes && !has_directory(mount, mount.served_name) &&
+        !has(found, Cause::kRenamed)) {
+        found.push_back({.cause = Cause::kFileMissing,
+                         .nodes = {facts.self},
+                         .variant = "directory",
+                         .detail = mount.served_name,
+                         .remedy = {{facts.self, "pvecm updatecerts"}}});
+    }
+    if (mount.lacks_config && !facts.replicas.front().local && facts.config.exists) {
+        found.push_back(
+            {.cause = Cause::kFileMissing,
+             .nodes = {facts.self},
+             .variant = "shared-config",
+             .remedy = {{facts.self, "cp " + facts.config.path + " /etc/pve/corosync.conf"}}});
+    }
+}
+
+}  // namespace
+
+void check_host(const Facts& facts, Findings& found, Findings& warnings) {
+    const MountFacts& mount = facts.host.mount;
+    check_mount(facts, found);
+    if (facts.config.lost) {
+        Finding finding{
+            .cause = Cause::kFileMissing, .nodes = {facts.self}, .detail = facts.config.path};
+        if (mount.bytes_max != 0 && !mount.lacks_config) {
+            finding.remedy = {{facts.self, "cp /etc/pve/corosync.conf " + facts.config.path}};
+        }
+        found.push_back(finding);
+    }
+    if (mount.bytes_max != 0) {
+        check_room(facts, found, warnings);
+        check_name(facts, found);
+    }
+    // The files of a read-only replica may be out of date.
+    if (!facts.replicas.empty() && facts.replicas.front().reason == "none") {
+        check_content(facts, found);
+    }
+    for (const PathFacts& path : facts.host.bad_paths) {
+        found.push_back({.cause = Cause::kPathUnusable,
+                         .nodes = {facts.self},
+                         .variant = path.error.empty() ? "hung" : "",
+                         .detail = path.path,
+                         .readings = {{.text = path.error}}});
+    }
+}
+
+}  // namespace totem::diagnosis

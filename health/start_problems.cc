@@ -1,0 +1,119 @@
+// Whether this node would come back after a reboot, and why it has not.
+#include "health/checks.h"
+#include "health/timeline.h"
+
+namespace totem::diagnosis {
+
+namespace {
+
+// Nodes and networks may come and go, so only what both have counts.
+std::vector<Reading> differences(const Settings& before, const Settings& after) {
+    std::vector<Reading> readings;
+    for (const auto& [name, value] : before) {
+        if (const auto other = after.find(name); other != after.end() && other->second != value) {
+            readings.push_back({.text = name});
+            readings.back().text.append(": from ").append(value).append(" to ").append(
+                other->second);
+        }
+    }
+    return readings;
+}
+
+std::vector<Step> enable_unit(NodeId node, const DaemonFacts& daemon) {
+    const std::string enable = "systemctl enable " + daemon.unit;
+    if (daemon.unit_state == "masked") {
+        return {{node, "systemctl unmask " + daemon.unit + " && " + enable}};
+    }
+    return daemon.unit_state == "disabled" ? std::vector<Step>{{node, enable}}
+                                           : std::vector<Step>{};
+}
+
+// Some stops end with an error, and the records explain them better.
+bool is_recorded_stop(const Facts& facts, const DaemonFacts& daemon) {
+    constexpr Millis kEndsWithin = 5000;
+    const Event* stop = Timeline(facts.records).last({Kind::kStopped, facts.self});
+    return daemon.program == "totemd" && stop != nullptr &&
+           daemon.failed_at - stop->time < kEndsWithin &&
+           (stop->what == "killed" || stop->what == "stale_config" || stop->what == "duplicate_id");
+}
+
+}  // namespace
+
+std::optional<Finding> why_not_started(const Facts& facts, Cause cause) {
+    const std::string program = cause == Cause::kRingDown ? "totemd" : "cfsd";
+    const auto daemon = std::ranges::find(facts.host.daemons, program, &DaemonFacts::program);
+    if (daemon == facts.host.daemons.end()) {
+        return std::nullopt;
+    }
+    Finding finding{cause, {facts.self}};
+    if (!daemon->fatal_error.empty() && !is_recorded_stop(facts, *daemon)) {
+        finding.variant = "failed";
+        finding.readings = {{.text = daemon->fatal_error}};
+    } else if (!daemon->objection.empty()) {
+        finding.variant = "cannot-start";
+        finding.readings = {{.text = daemon->objection}};
+    } else if (const Event* start = Timeline(facts.records).last({Kind::kStarted, facts.self});
+               daemon->unit_state == "masked" ||
+               (!daemon->unit_state.empty() &&
+                (cause != Cause::kRingDown || start == nullptr || start->text != facts.boot_id))) {
+        finding.variant = "unit";
+        finding.detail = daemon->unit_state;
+    } else {
+        return std::nullopt;
+    }
+    finding.remedy = enable_unit(facts.self, *daemon);
+    return finding;
+}
+
+Findings reboot_obstacles(const Facts& facts) {
+    const HostFacts& host = facts.host;
+    Findings found;
+    const auto add = [&](const char* variant, const std::string& detail,
+                         const std::vector<Reading>& readings) {
+        found.push_back({.cause = Cause::kWouldNotReturn,
+                         .nodes = {facts.self},
+                         .variant = variant,
+                         .detail = detail,
+                         .readings = readings,
+                         .severity = Severity::kWarning});
+    };
+    for (const DaemonFacts& daemon : host.daemons) {
+        if (!daemon.objection.empty() || daemon.check_hung) {
+            add(daemon.check_hung ? "hung" : "start", daemon.program, {{.text = daemon.objection}});
+        }
+        if (!daemon.unit_state.empty()) {
+            add("unit", daemon.unit + " is " + daemon.unit_state, {});
+            found.back().remedy = enable_unit(facts.self, daemon);
+        }
+    }
+    // On a node that is alone, the change may be the repair.
+    if (const auto changed = differences(host.running, host.next);
+        !changed.empty() && facts.members().size() > 1) {
+        add("settings", "", changed);
+    }
+    if (!host.name_at_boot.empty() && host.name_at_boot != host.mount.served_name &&
+        host.name_at_boot != host.listed_name && host.mount.has_nodes) {
+        add("name", host.name_at_boot, {});
+    }
+    return found;
+}
+
+void check_settings(const Facts& facts, Findings& found) {
+    const auto changed = differences(facts.host.joined, facts.host.running);
+    if (!changed.empty() && facts.members().size() == 1 &&
+        (has(found, Cause::kSilent) || has(found, Cause::kIsolated))) {
+        found.insert(
+            found.begin(),
+            Finding{.cause = Cause::kSettingsChanged, .nodes = {facts.self}, .readings = changed});
+    }
+}
+
+bool passes_own_checks(const Facts& facts, const Findings& found) {
+    return reboot_obstacles(facts).empty() && facts.host.mount.fault.empty() &&
+           facts.host.bad_paths.empty() && std::ranges::none_of(found, [](const Finding& finding) {
+               return finding.cause == Cause::kSettingsChanged ||
+                      (finding.cause == Cause::kInterfaceDown && finding.variant == "address");
+           });
+}
+
+}  // namespace totem::diagnosis

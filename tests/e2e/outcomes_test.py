@@ -1,0 +1,219 @@
+#!/usr/bin/env python3
+"""Health tries things: does it work now, would it come back after a reboot, and why did it not start?
+
+health_test.py has the troubles that fit its table.
+"""
+
+import re
+import unittest
+
+import booted_machines
+import health_lab
+from harness import long_only
+from health_lab import is_kind, kind_of, ongoing
+from machines import CONF, KEY, SHARED_CONF
+
+KNET = "s/udpu/knet/"
+# A FUSE filesystem that takes requests and never answers, so that its callers cannot even be killed.
+HUNG_MOUNT = """
+import ctypes, os, struct, sys
+fd = os.open("/dev/fuse", os.O_RDWR)
+assert ctypes.CDLL(None).mount(b"hung", sys.argv[1].encode(), b"fuse", 0,
+                               b"fd=%d,rootmode=40000,user_id=0,group_id=0" % fd) == 0
+unique = struct.unpack_from("IIQ", os.read(fd, 1 << 20))[2]
+os.write(fd, struct.pack("IiQIIIIHHI", 40, 0, unique, 7, 22, 0, 0, 0, 0, 4096))
+print("mounted", flush=True)
+while True:
+    os.read(fd, 1 << 20)
+"""
+
+
+class Outcomes(health_lab.HealthTest):
+    def listed(self, node, kind):
+        return self.until(kind, node, lambda: [each for each in ongoing(self.explain(node)) if is_kind(each, kind)])[0]
+
+    def kinds(self, node):
+        return {kind_of(each) for each in ongoing(self.explain(node)) if each["cause"] not in health_lab.OF_THE_MACHINE}
+
+    def assert_reboot(self, status, reason):
+        for asked in 1, 3:
+            answer = self.lab.attempt(asked, "pvecm", "explain", "-without", "node3")
+            self.assertEqual((answer[0], answer[2]), (status, ""), answer)
+            self.assertRegex(answer[1], reason)
+
+
+class NextStart(Outcomes):
+    def check_failure(self, damage, repair, error, daemon="totemd"):
+        self.wait_healthy([3])
+        self.lab.shell(3, damage)
+        self.assertRegex(str(self.listed(3, "would_not_return/start")["readings"]), error)
+        self.assert_reboot(2, error)
+        self.systemctl(3, "restart", daemon)
+        finding = self.listed(3, daemon + "_down/failed")
+        self.assertRegex(str(finding["readings"]), error)
+        self.assertNotIn("cleanly", self.text(3))
+        self.lab.shell(3, repair)
+        self.run_remedy(3, finding)
+        self.wait_healthy()
+        self.assert_reboot(0, "can be rebooted")
+
+    def test_a_deleted_key(self):
+        self.start()
+        self.check_failure("mv %s /run/key" % KEY, "mv /run/key " + KEY, "authkey")
+
+    @long_only
+    def test_other_files(self):
+        lab = self.start(daemons=(), edit=r"$a logging {\n to_logfile: yes\n logfile: /run/logs/ring\n}")
+        for node in self.nodes:
+            lab.run(node, "mkdir", "/run/logs")
+            self.systemctl(node, "start", "totemd", "cfsd")
+        self.check_failure("rm -r /run/logs", "mkdir /run/logs", "/run/logs/ring")
+        self.check_failure(r"cd /etc/corosync; mkdir -p uidgid.d; printf 'uidgid {\nuid: nosuch\n}\n' >uidgid.d/a",
+                           "rm /etc/corosync/uidgid.d/a", "nosuch")
+        self.check_failure("mount --bind /dev/null /dev/fuse", "umount /dev/fuse", "/dev/fuse", "cfsd")
+
+    @long_only
+    def test_a_replaced_key_and_a_changed_port(self):
+        lab = self.start(edit=KNET)
+        self.wait_healthy()
+        lab.shell(3, "mv {0} /run/key; head -c 256 /dev/urandom >{0}".format(KEY))
+        self.assert_reboot(2, "authkey")
+        lab.shell(3, "mv /run/key " + KEY)
+        lab.shell(1, r"sed 's/config_version: 1/config_version: 2\n interface {\n linknumber: 0\n mcastport: 5999\n}/'"
+                  " %s >/etc/pve/new; mv /etc/pve/new %s" % (CONF, SHARED_CONF))
+        self.listed(3, "would_not_return/settings")
+        self.assert_reboot(2, "port of network 0: from 5405 to 5999")
+        self.systemctl(3, "restart", "totemd")
+        self.assertIn("5999", str(self.listed(3, "settings_changed")["readings"]))
+        self.assertNotIn("pvecm expected", self.text(3))
+
+    @long_only
+    def test_without_the_hosts_file(self):
+        lab = self.start()
+        self.wait_healthy([3])
+        lab.run(3, "rm", CONF)
+        self.assertIn(CONF + " is missing", self.listed(3, "file_missing")["text"])
+        self.assert_reboot(2, CONF)
+        self.systemctl(3, "restart", "totemd")
+        down = self.listed(3, "totemd_down/failed")
+        self.assertEqual(lab.attempt(3, "pvecm", "explain")[0], 1)
+        self.run_remedy(3, self.listed(3, "file_missing"))
+        self.run_remedy(3, down)
+        self.wait_healthy()
+
+    @long_only
+    def test_a_second_daemon_leaves_no_error(self):
+        lab = self.start(1)
+        for daemon in "totemd", "cfsd":
+            self.assertNotEqual(lab.attempt(1, daemon, "-f")[0], 0)
+        self.systemctl(1, "stop", "cfsd", "totemd")
+        self.assertEqual(self.kinds(1), {"clean_stop", "cfsd_down"})
+
+
+@long_only
+class Units(unittest.TestCase):
+    def test_disabled_and_masked(self):
+        machine = booted_machines.Machine()
+        self.addCleanup(machine.close)
+        machine.boot()
+        machine.shell("pvecm create example -start -link0 10.99.0.1")
+
+        def explain():
+            return machine.shell("pvecm explain -last 0", check=False)
+        for unit in "totemd", "cfsd":
+            for verb, state in ("disable", "disabled"), ("mask", "masked"):
+                self.assertEqual(machine.shell("totemctl explain --start-check", check=False), "")
+                machine.shell("systemctl %s %s" % (verb, unit))
+                self.assertIn("after a reboot: the unit %s.service is %s" % (unit, state), explain())
+                machine.shell(health_lab.PRINTED.search(explain())["command"])
+        machine.shell("systemctl stop totemd; systemctl mask totemd")
+        self.assertRegex(explain(), "totemd is not running on .*, and its unit is masked")
+        machine.shell("echo other >/etc/hostname")
+        self.assertIn("would have the host name other", explain())
+
+
+@long_only
+class Now(Outcomes):
+    def test_a_full_tree(self):
+        lab = self.start(1, daemons=("totemd",))
+        lab.run(1, "umount", "/var/lib/pve-cluster")
+        self.systemctl(1, "start", "cfsd")
+        self.wait_healthy()
+        lab.shell(1, "for i in $(seq 120); do truncate -s 1M /etc/pve/a$i; done")
+        self.assertEqual(self.expect(1, "files_full/nearly")["severity"], "warning")
+        self.assertRegex(lab.pvecm(1, "metrics"), r"(?s)limit_bytes 134217728\n.*files_used_bytes 1258\d{5}\n")
+        lab.shell(1, "while truncate -s 1M /etc/pve/b$((++i)); do :; done")
+        self.assertEqual(self.expect(1, "files_full")["severity"], "critical")
+        self.assertNotIn("is writable", self.text(1))
+        lab.shell(1, "pvecm wait-quorum -timeout 10; rm /etc/pve/a*")
+        self.wait_healthy()
+
+    def test_hung_mounts_do_not_hang_health(self):
+        lab = self.start(1)
+
+        def hang(path):
+            self.assertEqual(lab.background(1, "python3", "-c", HUNG_MOUNT, path).stdout.readline(), "mounted\n")
+        lab.shell(1, "cd /etc/pve; setsid --fork sleep 600 &>/dev/null; umount -l /etc/pve")
+        hang("/etc/pve")
+        self.listed(1, "mount/hung")
+        lab.stop_daemons(1, ["cfsd"], "KILL")
+        self.assertIn("the mount at /etc/pve does not answer", self.text(1))
+        hang("/var/lib/corosync")
+        self.assertLessEqual({"path_unusable/hung", "would_not_return/hung"}, self.kinds(1))
+
+    def test_no_room_for_a_client(self):
+        lab = self.start(1)
+        lab.shell(1, "mount -t tmpfs -o size=1m tmpfs /dev/shm; fallocate -l 1M /dev/shm/filler")
+        self.listed(1, "totemd_hung/refuses")
+        self.assertIn("/dev/shm", str(self.listed(1, "disk_space")["readings"]))
+
+    def test_loss_on_one_knet_link(self):
+        lab = self.start(networks=2, edit=KNET, daemons=("totemd",))
+
+        def lossy():
+            return {event["network"] for each in self.explain(1)["problems"] if each["cause"] == "loss"
+                    for event in each["evidence"] if event["kind"] == "path"}
+        for network in 0, 1:
+            lab.lab("network", str(network), "loss", "3", "20")
+            self.until("loss on link %d alone" % network, 1, lambda: lossy() == {network}, 90)
+            for _ in range(10):
+                self.assertNotIn(1 - network, lossy())
+            lab.lab("heal")
+            self.until("no loss", 1, lambda: not re.search(r"loss_ratio.* 0\.", lab.pvecm(1, "metrics")), 120)
+
+
+@long_only
+class FalseAlarms(Outcomes):
+    def test_a_write_that_was_refused_at_boot(self):
+        lab = self.start(1)
+        self.systemctl(1, "stop", "cfsd", "totemd")
+        self.systemctl(1, "start", "cfsd")
+        self.until("the mount", 1, lambda: lab.files_status(1))
+        self.assertNotEqual(lab.attempt(1, "touch", "/etc/pve/file")[0], 0)
+        self.systemctl(1, "start", "totemd")
+        lab.wait_writable([1])
+        self.assertEqual([each["past"] for each in self.explain(1)["problems"] if is_kind(each, "writes_fail")], [True])
+
+    def test_fewer_expected_votes_than_nodes(self):
+        lab = self.start(edit=r"s/provider: .*/&\n expected_votes: 1\n wait_for_all: 1\n last_man_standing: 1\n"
+                         " auto_tie_breaker: 1/", daemons=("totemd",))
+        lab.wait_members(self.nodes, 30)
+        self.assertEqual(self.kinds(1), set())
+
+    def test_more_expected_votes_than_nodes(self):
+        lab = self.start(edit=r"s/provider: .*/&\n expected_votes: 30/", daemons=("totemd",))
+        lab.wait_members(self.nodes, 30, quorate=False)
+        self.assertEqual(self.expect(1, "votes_raised/configured")["readings"], ["Votes: 30 expected, 3 listed."])
+        self.listed(1, "no_quorum/votes")
+
+    def test_an_empty_quorum_section(self):
+        self.start(2, edit=KNET + "; /provider/d", daemons=("totemd",))
+        self.until("both members", 1, lambda: len(self.explain(1)["members"]) == 2)
+        self.assertRegex(self.text(1), "^node1 has quorum.\n")
+        self.assertEqual(self.kinds(1), set())
+        self.systemctl(2, "stop", "totemd")
+        self.assertEqual(self.listed(1, "clean_stop")["nodes"], [{"id": 2, "name": "node2"}])
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,136 @@
+#include "totemctl/health/mount_probe.h"
+
+#include <cerrno>
+#include <fstream>
+#include <nlohmann/json.hpp>
+#include <sstream>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "totem/process/probe.h"
+#include "totem/process/read_file.h"
+
+// NOLINTBEGIN: the library's macros
+namespace totem::diagnosis {
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(MountFacts, fault, path, bytes, bytes_max, files, files_max,
+                                   lacks_config, served_name, has_nodes, node_directories)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(LockFacts, path, age)
+}  // namespace totem::diagnosis
+namespace totemctl::health {
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(MountContent, facts, locks, config, config_age)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(PathState, hung, write_error, free, size, lacks_inodes)
+}  // namespace totemctl::health
+// NOLINTEND
+
+namespace totemctl::health {
+
+namespace {
+
+using totem::diagnosis::MountFacts;
+
+template <typename Value, typename Read>
+Value read_or(Value without_answer, Read read) {
+    totem::process::Probe probe([&read] {
+        std::string bytes;
+        nlohmann::json::to_msgpack(nlohmann::json(read()), bytes);
+        return bytes;
+    });
+    const auto outcome = probe.wait(kProbeTimeout);
+    const nlohmann::json json =
+        nlohmann::json::from_msgpack(outcome ? outcome->output : std::string(), true, false);
+    return json.is_object() ? json.get<Value>() : without_answer;
+}
+
+// cfsd mounts only on a bare directory, so its mount is the first there, and any other hides files.
+MountFacts read_mount_table(const std::string& mount) {
+    std::ifstream table("/proc/self/mounts");
+    bool mounted = false;
+    for (std::string line; std::getline(table, line);) {
+        std::string source;
+        std::string point;
+        std::string type;
+        std::istringstream(line) >> source >> point >> type;
+        if (point == mount && type == "fuse" && !mounted) {
+            mounted = true;
+        } else if (point == mount || point.starts_with(mount + '/')) {
+            return {"covered", point};
+        }
+    }
+    return {mounted ? "" : "detached", mount};
+}
+
+// The kernel never answers statvfs() from its cache.
+MountFacts read_tree(const std::string& mount) {
+    struct statvfs room {};
+    if (::statvfs(mount.c_str(), &room) != 0) {
+        return {"hung", mount};
+    }
+    if (::access((mount + "/.status").c_str(), F_OK) != 0) {
+        return {"covered", mount};
+    }
+    std::error_code error;
+    MountFacts facts{
+        .fault = (room.f_flag & ST_RDONLY) != 0 ? "read-only" : "",
+        .path = mount,
+        .bytes = static_cast<std::int64_t>((room.f_blocks - room.f_bfree) * room.f_frsize),
+        .bytes_max = static_cast<std::int64_t>(room.f_blocks * room.f_frsize),
+        .files = static_cast<std::int64_t>(room.f_files - room.f_ffree),
+        .files_max = static_cast<std::int64_t>(room.f_files),
+        .served_name = std::filesystem::read_symlink(mount + "/local", error).filename().string(),
+        .has_nodes = std::filesystem::exists(mount + "/nodes", error)};
+    for (std::filesystem::directory_iterator at(mount + "/nodes", error), end; at != end;
+         at.increment(error)) {
+        facts.node_directories.push_back(at->path().filename().string());
+    }
+    return facts;
+}
+
+MountContent read_content(const Sources& sources) {
+    MountContent content{.facts = is_this_host(sources) ? read_tree(sources.mount()) : MountFacts{},
+                         .config = text_or_empty(sources.shared_config_path),
+                         .config_age = age_of(sources.shared_config_path)};
+    content.facts.lacks_config = content.facts.bytes_max != 0 && content.config.empty();
+    for (const char* name : {"nodelist", "file-corosync_conf"}) {
+        const std::string path = sources.mount() + "/priv/lock/" + name;
+        content.locks.push_back({path, age_of(path)});
+    }
+    return content;
+}
+
+}  // namespace
+
+MountContent probe_mount(const Sources& sources) {
+    const MountFacts table =
+        is_this_host(sources) ? read_mount_table(sources.mount()) : MountFacts{};
+    if (!table.fault.empty()) {
+        return {table};
+    }
+    return read_or(MountContent{{"hung", sources.mount()}},
+                   [&sources] { return read_content(sources); });
+}
+
+PathState probe_path(const std::string& path) {
+    return read_or(PathState{.hung = true}, [&path] {
+        struct statvfs room {};
+        const bool works = ::statvfs(path.c_str(), &room) == 0 && ::access(path.c_str(), W_OK) == 0;
+        return PathState{.write_error = works ? 0 : errno,
+                         .free = static_cast<std::int64_t>(room.f_bavail * room.f_frsize),
+                         .size = static_cast<std::int64_t>(room.f_blocks * room.f_frsize),
+                         .lacks_inodes = room.f_files != 0 && room.f_ffree == 0};
+    });
+}
+
+totem::diagnosis::Millis age_of(const std::string& path) {
+    std::error_code error;
+    const auto written = std::filesystem::last_write_time(path, error);
+    return error ? -1
+                 : (std::filesystem::file_time_type::clock::now() - written) /
+                       std::chrono::milliseconds(1);
+}
+
+std::string text_or_empty(const std::string& path) {
+    const auto text = totem::process::read_file(path);
+    return text ? *text : std::string{};
+}
+
+}  // namespace totemctl::health

@@ -1,0 +1,45 @@
+// Tries /etc/pve and other paths as any program would, but gives up on one that hangs.
+#pragma once
+
+#include <chrono>
+#include <string>
+#include <vector>
+
+#include "health/facts.h"
+#include "totemctl/health/sources.h"
+
+namespace totemctl::health {
+
+inline constexpr std::chrono::seconds kProbeTimeout{3};
+
+// False for the invented directories of a test, which mounts, units and start checks know nothing
+// of.
+[[nodiscard]] inline bool is_this_host(const Sources& sources) {
+    return sources.config_path == Sources{}.config_path;
+}
+
+struct MountContent {
+    totem::diagnosis::MountFacts facts{};
+    std::vector<totem::diagnosis::LockFacts> locks{};
+    std::string config{};  // the cluster's corosync.conf
+    totem::diagnosis::Millis config_age = 0;
+};
+
+// For a node whose cfsd has answered.
+[[nodiscard]] MountContent probe_mount(const Sources& sources);
+
+struct PathState {
+    bool hung = false;
+    int write_error = 0;    // an errno
+    std::int64_t free = 0;  // bytes of its disk
+    std::int64_t size = 0;
+    bool lacks_inodes = false;
+};
+
+[[nodiscard]] PathState probe_path(const std::string& path);
+
+// Negative if there is no such file.
+[[nodiscard]] totem::diagnosis::Millis age_of(const std::string& path);
+[[nodiscard]] std::string text_or_empty(const std::string& path);
+
+}  // namespace totemctl::health

@@ -1,0 +1,158 @@
+#include "totemctl/health/start_probe.h"
+
+#include <algorithm>
+#include <iterator>
+#include <sstream>
+#include <unistd.h>
+#include <vector>
+
+#include "totem/process/fatal_error.h"
+#include "totem/process/probe.h"
+#include "totemctl/health/mount_probe.h"
+
+namespace totemctl::health {
+
+namespace {
+
+using totem::diagnosis::DaemonFacts;
+using totem::diagnosis::Settings;
+using totem::process::Probe;
+using Words = std::vector<std::string>;
+
+// The resolver asks its second name server after 5 s.
+constexpr std::chrono::seconds kStartCheckTimeout{7};
+
+Words words_of(const std::string& text) {
+    std::istringstream stream(text);
+    return {std::istream_iterator<std::string>(stream), std::istream_iterator<std::string>()};
+}
+
+bool systemd_runs() { return ::access("/run/systemd/system", F_OK) == 0; }
+
+// Under any of its names, and from any target.
+bool is_enabled(const Sources& sources, const Words& names) {
+    std::error_code error;
+    for (std::filesystem::directory_iterator at(sources.units, error), end; at != end;
+         at.increment(error)) {
+        if (std::ranges::any_of(names, [&](const std::string& name) {
+                return std::filesystem::is_symlink(at->path() / name, error);
+            })) {
+            return true;
+        }
+    }
+    return false;
+}
+
+// ExecStart reads "{ path=/usr/sbin/cfsd ; argv[]=...".
+void read_properties(const Sources& sources, Settings unit, DaemonFacts& daemon) {
+    daemon.unit = unit["Id"];
+    if (unit["LoadState"] != "loaded") {
+        daemon.unit_state = unit["LoadState"];
+    } else if (!is_enabled(sources, words_of(unit["Names"] + ' ' + unit["RequiredBy"] + ' ' +
+                                             unit["WantedBy"]))) {
+        daemon.unit_state = "disabled";
+    }
+    for (const std::string& word : words_of(unit["ExecStart"])) {
+        const std::string path = word.substr(word.find('=') + 1);
+        if (word.starts_with("path=/") && ::access(path.c_str(), X_OK) != 0) {
+            daemon.objection = daemon.unit + " starts " + path + ", which cannot be run\n";
+        }
+    }
+    // The records tell more about a signal.
+    if (const std::string& result = unit["Result"];
+        !result.empty() && result != "success" && result != "signal") {
+        daemon.fatal_error = daemon.unit + " failed with result '" + result + "'";
+    }
+}
+
+DaemonFacts probe_unit(const Sources& sources, const std::string& program) {
+    DaemonFacts daemon{program, program + ".service"};
+    if (systemd_runs()) {
+        const auto shown =
+            Probe(Words{"systemctl", "show", "-p",
+                        "Id,Names,LoadState,RequiredBy,WantedBy,ExecStart,Result", daemon.unit})
+                .wait(kProbeTimeout);
+        daemon.check_hung = !shown || shown->status != 0;
+        if (!daemon.check_hung) {
+            read_properties(sources, parse_settings(shown->output), daemon);
+        }
+    }
+    std::error_code error;
+    if (std::filesystem::read_symlink(sources.units + '/' + daemon.unit, error) == "/dev/null") {
+        daemon.unit_state = "masked";
+    }
+    return daemon;
+}
+
+// Returns what a check that passes has printed.
+std::string run_start_check(const std::string& options, DaemonFacts& daemon) {
+    const auto outcome =
+        Probe(words_of(daemon.program + " --start-check " + options)).wait(kStartCheckTimeout);
+    if (!outcome) {
+        daemon.check_hung = true;
+        return {};
+    }
+    if (outcome->status == 0) {
+        return outcome->output;
+    }
+    daemon.objection += outcome->output.empty()
+                            ? "its check ends with status " + std::to_string(outcome->status)
+                            : outcome->output.substr(0, outcome->output.find("\nusage:"));
+    return {};
+}
+
+void read_fatal_error(const std::string& pid_path, DaemonFacts& daemon) {
+    const std::string path = totem::process::fatal_error_path(pid_path);
+    if (std::string text = text_or_empty(path); !text.empty()) {
+        daemon.fatal_error = std::move(text);
+        daemon.failed_at =
+            std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1) -
+            age_of(path);
+    }
+}
+
+// As totemd.service passes them.
+std::string ring_options() {
+    std::string options =
+        parse_settings(text_or_empty("/etc/default/corosync"))["COROSYNC_OPTIONS"];
+    std::erase_if(options, [](char c) { return c == '"' || c == '\''; });
+    return options;
+}
+
+}  // namespace
+
+Settings parse_settings(const std::string& text) {
+    Settings settings;
+    std::istringstream lines(text);
+    for (std::string line; std::getline(lines, line);) {
+        if (const std::size_t equals = line.find('='); equals != std::string::npos) {
+            settings[line.substr(0, equals)] = line.substr(equals + 1);
+        }
+    }
+    return settings;
+}
+
+void probe_starts(const Sources& sources, totem::diagnosis::Facts& facts) {
+    totem::diagnosis::HostFacts& host = facts.host;
+    const bool may_be_corosync =
+        facts.ring == totem::diagnosis::Presence::kRunning && !facts.recording;
+    if (facts.config.exists && !may_be_corosync) {
+        DaemonFacts& ring = host.daemons.emplace_back(probe_unit(sources, "totemd"));
+        host.next = parse_settings(run_start_check(ring_options(), ring));
+        read_fatal_error("/run/corosync.pid", ring);
+    }
+    if (!facts.replicas.empty()) {
+        DaemonFacts& files = host.daemons.emplace_back(probe_unit(sources, "cfsd"));
+        run_start_check("", files);
+        read_fatal_error("/run/cfsd.pid", files);
+    }
+    if (facts.votes.device != 0) {
+        host.daemons.push_back(probe_unit(sources, "corosync-qdevice"));
+    }
+    if (const Words name = words_of(text_or_empty("/etc/hostname"));
+        name.size() == 1 && systemd_runs()) {
+        host.name_at_boot = name.front().substr(0, name.front().find('.'));
+    }
+}
+
+}  // namespace totemctl::health

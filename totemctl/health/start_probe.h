@@ -1,0 +1,17 @@
+// Asks the installed daemons whether they would start, and systemd whether it would start them.
+#pragma once
+
+#include <string>
+
+#include "health/facts.h"
+#include "totemctl/health/sources.h"
+
+namespace totemctl::health {
+
+// Fills `daemons`, `next` and `name_at_boot` of facts.host, after the rest of `facts` is known.
+void probe_starts(const Sources& sources, totem::diagnosis::Facts& facts);
+
+// Lines of NAME=VALUE.
+[[nodiscard]] totem::diagnosis::Settings parse_settings(const std::string& text);
+
+}  // namespace totemctl::health
