@@ -153,7 +153,10 @@ void ControlThread::on_request(Instant now, const ControlSocket::Received& recei
         return;
     }
     if (request->command == control::kSnapshot) {
-        socket_.reply(received.ticket, control::encode(snapshots_.answer(now, *request, files_)));
+        const control::Reply lost{"this node's database was damaged, and it has no files yet"};
+        socket_.reply(received.ticket,
+                      control::encode(
+                          options_.files_lost() ? lost : snapshots_.answer(now, *request, files_)));
         return;
     }
     if (node == 0 || node == peers_.self()) {

@@ -38,6 +38,7 @@ class ControlThread {
         std::function<void(NodeId, Files::Completion)> keep;
         // Answers the requests of cfs/control/history.h.
         std::function<control::Reply(const control::Request&)> history;
+        std::function<bool()> files_lost;  // the tree is empty only because of damage
     };
     // `files` and `log` outlive it.
     ControlThread(Options options, std::unique_ptr<Store> store, Published& files,

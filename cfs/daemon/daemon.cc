@@ -23,7 +23,7 @@
 #include "cfs/daemon/mount_guard.h"
 #include "cfs/daemon/shared_store.h"
 #include "cfs/fuse/view_text.h"
-#include "cfs/store/sqlite_store.h"
+#include "cfs/store/repairing_store.h"
 #include "totem/host/example_config.h"
 #include "totem/process/read_file.h"
 
@@ -40,6 +40,7 @@ constexpr std::chrono::milliseconds kLeaveAtMost{1200};  // then what is left is
 constexpr std::chrono::milliseconds kStoreAtLeast{300};
 constexpr std::chrono::milliseconds kExportLonger{550};
 constexpr std::chrono::seconds kEndAtMost{2};  // whatever hangs then, even the log
+constexpr std::chrono::seconds kFetchAtMost{5};
 constexpr std::chrono::milliseconds kLook{250};
 constexpr std::chrono::milliseconds kGlance{10};  // while everything is opened
 
@@ -48,19 +49,6 @@ std::string host_name() {
     ::gethostname(name.data(), name.size() - 1);
     const std::string_view whole = name.data();
     return std::string(whole.substr(0, whole.find('.')));
-}
-
-std::string with_advice(const StoreError& error, const std::string& path) {
-    switch (error.kind) {
-        case StoreErrorKind::kNotOurs:  // as when its header is overwritten
-        case StoreErrorKind::kDamaged:
-            return error.text + ". If other nodes run, move " + path +
-                   "* away and start cfsd again: it fetches everything from them";
-        case StoreErrorKind::kInUse:
-            return error.text + ", by another cfsd";
-        default:
-            return error.text;
-    }
 }
 
 Life random_life() {
@@ -151,6 +139,7 @@ std::optional<Failure> Daemon::open_all() {
     warn_of_dangling_links();
     published_ = std::make_unique<Published>(host_name(), loaded_->state.snapshot(),
                                              [this](bool on) { set_debug(on); });
+    store_alerts_.attach(published_->alerts());
     MountOptions options;
     options.path = line_.mount_path();
     options.started = static_cast<std::uint64_t>(std::time(nullptr));
@@ -175,7 +164,7 @@ std::optional<Failure> Daemon::open_all() {
     make_history();
     make_control();
     make_group();
-    if (auto problem = mount_->start()) {
+    if (auto problem = files_lost_ ? std::nullopt : mount_->start()) {
         return Failure{*problem, kExitStart};
     }
     start_host_files();
@@ -183,10 +172,36 @@ std::optional<Failure> Daemon::open_all() {
     loaded_.reset();
     history_->start();
     control_->start();
+    wait_for_files();
+    serve_files();
+    return std::nullopt;
+}
+
+// For a while only: the ring daemon may be ordered after this start.
+void Daemon::wait_for_files() {
+    const auto deadline = steady_clock::now() + kFetchAtMost;
+    while (files_lost_ && !published_->status().in_sync && !stopping_ && !failed_) {
+        if (steady_clock::now() >= deadline) {
+            store_alerts_.files_missing(line_);
+            return;
+        }
+        std::this_thread::sleep_for(kGlance);
+    }
+}
+
+// Starts all that shows the files, once they are there.
+void Daemon::serve_files() {
+    if (api_ || (files_lost_ && !published_->status().in_sync)) {
+        return;
+    }
+    if (auto problem = files_lost_.exchange(false) ? mount_->start() : std::nullopt) {
+        fail(*problem);
+        return;
+    }
+    store_alerts_.files_fetched();
     api_ =
         std::make_unique<ApiThread>(ApiThread::Around{line_, *published_, *mount_, log_}, local_);
     say(Severity::kNotice, fmt::format("{} is mounted", line_.mount_path()));
-    return std::nullopt;
 }
 
 std::optional<Failure> Daemon::lock() {
@@ -223,17 +238,22 @@ std::optional<Failure> Daemon::open_store() {
         std::filesystem::permissions(path.parent_path(), std::filesystem::perms{0750}, error);
     }
     Loaded& loaded = loaded_.emplace();
-    auto store =
-        SqliteStore::open({path.string(), line_.backup_directory()}, loaded.state, loaded.promise);
-    if (!store) {
-        return Failure{with_advice(store.error(), path), kExitStart};
+    const auto host = totem::process::read_file(line_.corosync_conf());
+    const bool in_cluster = !line_.local && host && !totem::host::is_example_config(*host);
+    auto store = std::make_unique<RepairingStore>(
+        SqliteOptions{path.string(), line_.backup_directory()},
+        [this](const StoreEvent& event) { store_alerts_.report(event); });
+    if (const auto failed = store->open(in_cluster, loaded.state, loaded.promise)) {
+        return Failure{with_advice(*failed, line_), kExitStart};
     }
-    disk_full_ = (*store)->disk_full();
+    files_lost_ = lost_position(loaded.promise).has_value();
+    disk_full_ = store->disk_full();
+    store->start();
     if (disk_full_) {
         say(Severity::kError, fmt::format("the disk of {} ({}) is full: starting read-only",
                                           path.string(), disk_name(path)));
     }
-    opened_ = std::move(*store);
+    opened_ = std::move(store);
     ::malloc_trim(0);  // loading has freed several megabytes between the files
     const Summary& summary = loaded_->state.tree().summary();
     say(Severity::kNotice,
@@ -287,6 +307,7 @@ void Daemon::make_control() {
     options.keep = [this](NodeId node, Files::Completion completion) {
         group_->keep(node, std::move(completion));
     };
+    options.files_lost = [this] { return files_lost_.load(); };
     options.history = [this](const control::Request& request) { return history_->answer(request); };
     auto store = std::make_unique<SharedStore>(std::move(opened_));
     opened_ = std::make_unique<SharedStore>(*store, [this] { control_->changes_were_saved(); });
@@ -338,6 +359,9 @@ void Daemon::start_host_files() {
         line_, loaded_->state.tree(), published_->alerts(),
         [this](Severity severity, const std::string& text) { say(severity, text); });
     host_files_.start("cfsd-host", [this, config_db](bool last) {
+        if (files_lost_) {
+            return;
+        }
         const auto tree = published_->snapshot();
         if (local_) {
             local_config_->poll(*tree, last);
@@ -360,6 +384,7 @@ int Daemon::run() {
             on_signal(signal);
         }
         feed_watchdog();
+        serve_files();
     }
     return stop();
 }
@@ -411,7 +436,9 @@ int Daemon::stop() {
     begin_to_stop();
     std::vector<std::string> stuck;
     control_->begin_to_stop();
-    api_->begin_to_stop();
+    if (api_) {
+        api_->begin_to_stop();
+    }
     if (!group_->stop(leave_at_)) {
         stuck.emplace_back("leaving the group (the ring daemon does not answer)");
     }
@@ -419,7 +446,7 @@ int Daemon::stop() {
     if (!control_->stop(leave_at_)) {
         stuck.emplace_back("answering pvecm (the disk does not answer)");
     }
-    if (!api_->stop(leave_at_)) {
+    if (api_ && !api_->stop(leave_at_)) {
         stuck.emplace_back("disconnecting the clients of pve2");
     }
     if (!store_->stop(std::max(leave_at_, steady_clock::now() + kStoreAtLeast))) {

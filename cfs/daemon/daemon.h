@@ -22,6 +22,7 @@
 #include "cfs/daemon/options.h"
 #include "cfs/daemon/polling_thread.h"
 #include "cfs/daemon/published.h"
+#include "cfs/daemon/store_alerts.h"
 #include "cfs/daemon/store_thread.h"
 #include "cfs/daemon/takeover.h"
 #include "cfs/fuse/mount.h"
@@ -54,6 +55,8 @@ class Daemon {
     [[nodiscard]] std::optional<totem::process::Failure> lock();
     [[nodiscard]] std::optional<totem::process::Failure> meet_pmxcfs();
     [[nodiscard]] std::optional<totem::process::Failure> open_store();
+    void wait_for_files();
+    void serve_files();
     void decide_mode();
     void warn_of_dangling_links();
     [[nodiscard]] std::optional<totem::process::Failure> refuse_strange_files() const;
@@ -74,12 +77,14 @@ class Daemon {
     totem::process::Log& log_;
     std::unique_ptr<totem::process::PidFile> pid_file_;
     Takeover takeover_;
+    StoreAlerts store_alerts_{log_};
     std::unique_ptr<Store> opened_;  // until its thread has it
     std::optional<Loaded> loaded_;
     bool local_ = false;
     bool disk_full_ = false;  // at the start
     std::unique_ptr<Published> published_;
     std::unique_ptr<Mount> mount_;
+    std::atomic<bool> files_lost_{false};  // with the database; nothing shows the empty tree
     std::unique_ptr<ApiThread> api_;
     std::unique_ptr<HistoryThread> history_;
     std::unique_ptr<ControlThread> control_;  // the next two threads call it, so it outlives them

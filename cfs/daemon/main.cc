@@ -83,6 +83,9 @@ int run(int argc, char** argv) {
     if (line.about_asides()) {
         return run_asides(line, std::cout, std::cerr);
     }
+    if (line.accept_older) {
+        return run_accept_older(line, std::cout, std::cerr);
+    }
     if (line.about_pmxcfs()) {
         return run_pmxcfs_option(line, std::cout, std::cerr);
     }

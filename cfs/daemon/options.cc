@@ -31,6 +31,8 @@ constexpr const char* kUsage =
     "  --asides          list them\n"
     "  --restore ID DIR  copy the files of entry ID into the new directory DIR\n"
     "  --drop ID         delete entry ID\n"
+    "a damaged or restored database (stop cfsd first):\n"
+    "  --accept-older    go on with what can be read, although changes may be missing\n"
     "pmxcfs's config.db, which the first start imports (stop cfsd first):\n"
     "  --import-pmxcfs   import it now; cfsd's database moves to the backup directory\n"
     "  --ignore-pmxcfs   let cfsd start with its own files, although config.db has changed\n"
@@ -113,6 +115,7 @@ std::variant<CommandLine, CommandLineExit> parse_command_line(int argc, char** a
                                       app.add_option("--drop", drop)};
     for (CLI::Option* action :
          {app.add_flag("--import-pmxcfs", line.import_pmxcfs),
+          app.add_flag("--accept-older", line.accept_older),
           app.add_flag("--ignore-pmxcfs", line.ignore_pmxcfs),
           app.add_option("--export-pmxcfs", line.export_pmxcfs)->check(named)}) {
         std::ranges::for_each(actions, [&](CLI::Option* other) { action->excludes(other); });

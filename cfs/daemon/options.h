@@ -32,6 +32,8 @@ struct CommandLine {
         return list_asides || restore_aside != 0 || drop_aside != 0;
     }
 
+    bool accept_older = false;  // instead of serving: see store_alerts.h
+
     // Instead of serving: pmxcfs's database (takeover.h).
     bool import_pmxcfs = false;
     bool ignore_pmxcfs = false;

@@ -10,6 +10,7 @@
 #include "cfs/core/config/config_file.h"
 #include "cfs/daemon/store_thread.h"
 #include "cfs/daemon/takeover_files.h"
+#include "cfs/store/mark_file.h"
 #include "cfs/store/sqlite_store.h"
 #include "totem/process/read_file.h"
 
@@ -249,6 +250,11 @@ Problem export_to(const TakeoverFiles& files, const CommandLine& line, Takeover&
     const auto loaded = load_whole(**store);
     if (!loaded) {
         return loaded.error().text;
+    }
+    if (MarkFile(files.database()).shows_loss(loaded->promise, loaded->state.position())) {
+        return files.database() +
+               " has lost changes: let cfsd fetch them from the other nodes, "
+               "or run cfsd --accept-older";
     }
     result.warnings = pmxcfs_objections(loaded->state.tree());
     if (const auto saved = (*store)->asides(); saved && !saved->empty()) {

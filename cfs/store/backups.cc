@@ -41,18 +41,8 @@ bool is_stamp(std::string_view text) {
                             std::all_of(text.begin() + 1, text.end(), is_digit));
 }
 
-}  // namespace
-
-std::string new_backup_path(const std::string& directory, const std::string& name) {
-    const std::string base = directory + "/" + name + "." + utc_stamp();
-    std::string path = base;
-    for (int again = 1; ::access(path.c_str(), F_OK) == 0; ++again) {
-        path = base + "." + std::to_string(again);
-    }
-    return path;
-}
-
-void make_room_for_backup(const std::string& directory, const std::string& name) {
+// Oldest first.
+auto list_backups(const std::string& directory, const std::string& name) {
     const std::string prefix = name + ".";
     std::vector<std::pair<fs::file_time_type, fs::path>> backups;
     std::error_code error;
@@ -67,9 +57,32 @@ void make_room_for_backup(const std::string& directory, const std::string& name)
         }
     }
     std::sort(backups.begin(), backups.end());
+    return backups;
+}
+
+}  // namespace
+
+std::string new_backup_path(const std::string& directory, const std::string& name) {
+    const std::string base = directory + "/" + name + "." + utc_stamp();
+    std::string path = base;
+    for (int again = 1; ::access(path.c_str(), F_OK) == 0; ++again) {
+        path = base + "." + std::to_string(again);
+    }
+    return path;
+}
+
+void make_room_for_backup(const std::string& directory, const std::string& name) {
+    const auto backups = list_backups(directory, name);
+    std::error_code error;
     for (std::size_t i = 0; i + kBackupsKept <= backups.size(); ++i) {
+        fs::remove(backups[i].second.string() + "-wal", error);
         fs::remove(backups[i].second, error);  // what stays is tried again before the next one
     }
+}
+
+std::string newest_backup(const std::string& directory, const std::string& name) {
+    const auto backups = list_backups(directory, name);
+    return backups.empty() ? std::string() : backups.back().second.string();
 }
 
 }  // namespace cfs

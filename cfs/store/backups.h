@@ -17,4 +17,7 @@ inline constexpr std::size_t kBackupsKept = 10;
 // Removes the oldest, so that with one more there are kBackupsKept; only what has such a name.
 void make_room_for_backup(const std::string& directory, const std::string& name);
 
+// Empty if there is none.
+[[nodiscard]] std::string newest_backup(const std::string& directory, const std::string& name);
+
 }  // namespace cfs

@@ -64,9 +64,9 @@ bool read_content(Database& database, std::uint64_t file, std::vector<BlockRef>&
 
 }  // namespace
 
-bool write_aside(Database& database, const Aside& aside) {
-    Statement head(database, "INSERT INTO aside VALUES (NULL, ?, ?)");
-    if (!head.bind(aside.time).bind(aside.reason).run()) {
+bool write_aside(Database& database, const Aside& aside, std::uint64_t number) {
+    Statement head(database, "INSERT INTO aside VALUES (nullif(?, 0), ?, ?)");
+    if (!head.bind(number).bind(aside.time).bind(aside.reason).run()) {
         return false;
     }
     const auto id = static_cast<std::uint64_t>(sqlite3_last_insert_rowid(database.get()));

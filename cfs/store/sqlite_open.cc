@@ -10,6 +10,8 @@
 #include <optional>
 #include <unistd.h>
 
+#include "cfs/store/file.h"
+#include "cfs/store/log_check.h"
 #include "cfs/store/sqlite_rows.h"
 #include "cfs/store/sqlite_store.h"
 #include "totem/core/mutant.h"
@@ -21,35 +23,14 @@ namespace {
 using totem::Unexpected;
 namespace fs = std::filesystem;
 
-constexpr mode_t kFileMode = 0600;
-
 // Of the header of a sqlite database: where our words stand, big-endian.
 constexpr std::size_t kHeaderBytes = 100;
+using Header = std::array<unsigned char, kHeaderBytes>;
+constexpr std::size_t kWriteVersionAt = 18;
 constexpr std::size_t kUserVersionAt = 60;
 constexpr std::size_t kApplicationIdAt = 68;
 // NOLINTNEXTLINE(bugprone-string-constructor): its zero at the end belongs to it
 constexpr std::string_view kMagic{"SQLite format 3", 16};
-
-class File {
-  public:
-    File(const std::string& path, int flags) noexcept
-        : fd_(::open(path.c_str(), flags | O_CLOEXEC, kFileMode)) {}
-    File(const File&) = delete;
-    File& operator=(const File&) = delete;
-    File(File&&) = delete;
-    File& operator=(File&&) = delete;
-    ~File() {
-        if (fd_ >= 0) {
-            ::close(fd_);
-        }
-    }
-    [[nodiscard]] int fd() const noexcept { return fd_; }
-    [[nodiscard]] bool is_open() const noexcept { return fd_ >= 0; }
-    [[nodiscard]] bool sync() const noexcept { return ::fsync(fd_) == 0; }
-
-  private:
-    int fd_;
-};
 
 std::string directory_of(const std::string& path) {
     const std::string parent = fs::path(path).parent_path().string();
@@ -66,12 +47,29 @@ bool no_room_for(const std::string& path) {
     return full;
 }
 
-std::uint32_t word_at(const std::array<unsigned char, kHeaderBytes>& header, std::size_t at) {
+std::uint32_t word_at(const Header& header, std::size_t at) {
     std::uint32_t word = 0;
     for (std::size_t i = 0; i < sizeof word; ++i) {
         word = word << 8U | header[at + i];
     }
     return word;
+}
+
+std::optional<StoreError> check_header(const Header& header, const std::string& path) {
+    const bool sqlite = std::memcmp(header.data(), kMagic.data(), kMagic.size()) == 0;
+    if (!sqlite || word_at(header, kApplicationIdAt) != kApplicationId) {
+        return StoreError{StoreErrorKind::kNotOurs,
+                          path + ": not made by this program, left as it is"};
+    }
+    const std::uint32_t format = word_at(header, kUserVersionAt);
+    if (format > kJournalFormat) {
+        return StoreError{StoreErrorKind::kNewer, path + ": made by a later version (format " +
+                                                      std::to_string(format) + "), left as it is"};
+    }
+    if (header[kWriteVersionAt] > 2) {  // sqlite would open it for reading only
+        return StoreError{StoreErrorKind::kDamaged, path + ": damaged: its header is invalid"};
+    }
+    return std::nullopt;
 }
 
 // Read without sqlite, which might write to what is not ours (recovery, rollback).
@@ -80,28 +78,24 @@ std::optional<StoreError> check_ours(const std::string& path) {
     if (!file.is_open()) {
         return system_error(path, "cannot be read");
     }
-    std::array<unsigned char, kHeaderBytes> header{};
+    // What another process is writing would look damaged.
+    struct flock lock {};
+    lock.l_type = F_WRLCK;
+    if (::fcntl(file.fd(), F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK) {
+        return StoreError{StoreErrorKind::kInUse, path + ": cannot be opened: database is locked"};
+    }
+    Header header{};
     const ssize_t got = ::pread(file.fd(), header.data(), header.size(), 0);
     if (got < 0) {
-        return system_error(path, "cannot be read");
+        const auto kind = errno == EIO ? StoreErrorKind::kDamaged : StoreErrorKind::kFailed;
+        return StoreError{kind, system_error(path, "cannot be read").text};
     }
-    const bool sqlite = got == static_cast<ssize_t>(kHeaderBytes) &&
-                        std::memcmp(header.data(), kMagic.data(), kMagic.size()) == 0;
-    if (!sqlite || word_at(header, kApplicationIdAt) != kApplicationId) {
-        return StoreError{StoreErrorKind::kNotOurs,
-                          path + ": not made by this program, left as it is"};
-    }
-    const std::uint32_t format = word_at(header, kUserVersionAt);
-    if (format > kStoreFormat) {
-        return StoreError{StoreErrorKind::kNewer, path + ": made by a later version (format " +
-                                                      std::to_string(format) + "), left as it is"};
-    }
-    return std::nullopt;
+    return check_header(got == std::ssize(header) ? header : Header{}, path);
 }
 
 // sqlite reports a full disk as "unable to open" or as an I/O error, unless a write found it full.
 StoreError open_error(const Database& database, const std::string& path, std::string_view what) {
-    StoreError error = error_of(database, path, what);
+    StoreError error = store_error(database, path, what);
     if (database && error.kind == StoreErrorKind::kFailed) {
         // Where it cannot create a file, sqlite tries to read it, and then reports that failure.
         const bool full =
@@ -133,6 +127,7 @@ constexpr const char* kOpened =
     "PRAGMA secure_delete = FAST;"
     "PRAGMA trusted_schema = OFF;"
     "BEGIN IMMEDIATE; COMMIT;";
+static_assert(kCheckpointFrames == 4096 && kLogBytesKept == 8388608);
 
 // Beside its place, then renamed: a crash leaves no half-made database there.
 std::optional<StoreError> create(const std::string& path) {
@@ -190,9 +185,28 @@ int write_log_again(sqlite3* database) {
     return size == 0 || code != SQLITE_OK ? code : file.xSync(log, SQLITE_SYNC_FULL);
 }
 
+}  // namespace
+
 bool exists(const std::string& path) { return ::access(path.c_str(), F_OK) == 0; }
 
-}  // namespace
+StoreError store_error(const Database& database, const std::string& path, std::string_view what) {
+    StoreError error = error_of(database, path, what);
+    const int code = database ? sqlite3_extended_errcode(database.get()) : SQLITE_NOMEM;
+    if (code == SQLITE_ERROR || (code & 0xFF) == SQLITE_CONSTRAINT || code == SQLITE_IOERR_READ ||
+        code == SQLITE_IOERR_SHORT_READ || code == SQLITE_IOERR_CORRUPTFS) {
+        error.kind = StoreErrorKind::kDamaged;
+    }
+    return error;
+}
+
+bool has_our_header(const Database& database) {
+    sqlite3_file* file = nullptr;
+    sqlite3_file_control(database.get(), "main", SQLITE_FCNTL_FILE_POINTER, &file);
+    Header header{};
+    return file != nullptr && file->pMethods != nullptr &&
+           file->pMethods->xRead(file, header.data(), kHeaderBytes, 0) == SQLITE_OK &&
+           !check_header(header, {});
+}
 
 Database open_handle(const std::string& path, int flags) {
     sqlite3* handle = nullptr;
@@ -232,7 +246,7 @@ bool create_private_file(const std::string& path) {
     return File(path, O_RDWR | O_CREAT | O_EXCL).is_open();
 }
 
-totem::Result<Database, StoreError> open_for_writing(const std::string& path) {
+totem::Result<Database, StoreError> open_for_writing(const std::string& path, bool accept_cut_log) {
     if (!exists(path)) {
         if (errno != ENOENT) {
             return Unexpected{system_error(path, "cannot be accessed")};
@@ -243,6 +257,12 @@ totem::Result<Database, StoreError> open_for_writing(const std::string& path) {
     }
     if (const auto refused = check_ours(path)) {
         return Unexpected{*refused};
+    }
+    if (const LogCheck log = check_log(path + "-wal"); log.damaged && !accept_cut_log) {
+        return Unexpected{StoreError{StoreErrorKind::kDamaged,
+                                     path + "-wal: damaged: frame " +
+                                         std::to_string(log.frames + 1) +
+                                         " is invalid, and later transactions follow it"}};
     }
     Database database = open_handle(path, SQLITE_OPEN_READWRITE);
     if (!database || !execute(database, kOpened)) {

@@ -8,9 +8,14 @@
 
 namespace cfs::sqlite {
 
+// A checkpoint comes after so many frames, and then a longer log is cut to this size.
+inline constexpr int kCheckpointFrames = 4096;
+inline constexpr std::int64_t kLogBytesKept = 8388608;
+
 // Creates the database if there is none, locks it, and makes what it holds durable. A file that is
 // not ours, or of a later format, is refused untouched. kNoSpace: the disk is too full for this.
-[[nodiscard]] totem::Result<Database, StoreError> open_for_writing(const std::string& path);
+[[nodiscard]] totem::Result<Database, StoreError> open_for_writing(const std::string& path,
+                                                                   bool accept_cut_log);
 
 // Only after open_for_writing() gave kNoSpace. It needs no room, and what it reads may not be
 // durable. If the database could not be created, the result is an empty one in memory.
@@ -21,6 +26,13 @@ namespace cfs::sqlite {
 [[nodiscard]] Database open_handle(const std::string& path, int flags);
 [[nodiscard]] Database open_read_only(const std::string& path, const char* parameters);
 
+// Whether open_for_writing() would take the header that is in the file now.
+[[nodiscard]] bool has_our_header(const Database& database);
+// As error_of(). The store's statements fit its tables, so one that is rejected shows damage too.
+[[nodiscard]] StoreError store_error(const Database& database, const std::string& path,
+                                     std::string_view what);
+
+[[nodiscard]] bool exists(const std::string& path);
 // An empty file with mode 0600. False, with errno set, if it exists or cannot be created.
 [[nodiscard]] bool create_private_file(const std::string& path);
 // Syncs the directory of `path`, so that a new or renamed file is there after a crash.

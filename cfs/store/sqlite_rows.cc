@@ -5,9 +5,35 @@
 #include <optional>
 #include <utility>
 
+#include "cfs/core/tree/fields.h"
+#include "cfs/store/checksum.h"
+
 namespace cfs::sqlite {
 
 namespace {
+
+constexpr const char* kTables = R"(
+CREATE TABLE entry (inode INTEGER PRIMARY KEY, parent, version, writer, mtime, type, size, name);
+CREATE TABLE block (id INTEGER PRIMARY KEY, data);
+CREATE TABLE record (idx INTEGER PRIMARY KEY, epoch, node, life, number, kind, time, error, inode,
+                     version, state, subject, root_version, root_writer, root_mtime);
+CREATE TABLE floor (node, life, number, idx);
+CREATE TABLE part (id INTEGER PRIMARY KEY, node, life, write, sequence, ranges);
+CREATE TABLE limits (id INTEGER PRIMARY KEY, file_bytes, total_bytes, inodes, name_bytes);
+CREATE TABLE promise (id INTEGER PRIMARY KEY, epoch, record);
+CREATE TABLE aside (id INTEGER PRIMARY KEY AUTOINCREMENT, time, reason);
+CREATE TABLE aside_record (aside, idx, epoch, node, life, number, kind, time, error, inode,
+                           version, state, subject);
+CREATE TABLE aside_entry (id INTEGER PRIMARY KEY, aside, path, inode, parent, version, writer,
+                          mtime, type, size, name);
+CREATE TABLE aside_block (entry, number, data);
+)";
+constexpr std::uint64_t kTableCount = 11;
+
+// Row 2 of `promise` has the checksum of row 1. Older releases write only row 1.
+constexpr const char* kPromiseTrigger =
+    "CREATE TRIGGER IF NOT EXISTS new_promise AFTER INSERT ON promise WHEN new.id = 1 "
+    "BEGIN DELETE FROM promise WHERE id = 2; END";
 
 // Key of a block: its file's inode and its number in the file. kInodeCeiling leaves room for it.
 constexpr std::uint64_t kBlocksPerInode = 4096;
@@ -18,11 +44,13 @@ std::uint64_t block_key(Inode inode, std::size_t number) {
     return raw(inode) * kBlocksPerInode + number;
 }
 
-std::array<std::byte, kDigestBytes> bytes_of(const Digest& digest) {
-    std::array<std::byte, kDigestBytes> bytes{};
-    for (std::size_t i = 0; i < bytes.size(); ++i) {
-        bytes[i] = static_cast<std::byte>((digest.words[i / 8] >> (8 * (i % 8))) & 0xFFU);
-    }
+// The state's digest covers neither of these fields, so their checksum follows. Older releases
+// write none, and ignore it.
+std::vector<std::byte> state_column(const Record& record) {
+    std::vector<std::byte> bytes;
+    FieldWriter out(bytes);
+    out.digest(record.state);
+    out.u64(checksum(std::as_bytes(std::span(record.subject)), checksum(bytes)));
     return bytes;
 }
 
@@ -110,7 +138,8 @@ class BlockRows {
     std::optional<std::uint64_t> key_;
 };
 
-bool read_entries(Database& database, std::vector<EntryRef>& entries, std::string& problem) {
+bool read_entries(Database& database, const Image& shared, std::vector<EntryRef>& entries,
+                  std::string& problem) {
     BlockRows block_rows(database);
     Statement row(database,
                   "SELECT inode, parent, version, writer, mtime, type, size, name FROM entry "
@@ -128,7 +157,9 @@ bool read_entries(Database& database, std::vector<EntryRef>& entries, std::strin
             return false;
         }
         entry.content = Content(size, std::move(blocks));
-        entries.push_back(sealed(std::move(entry)));
+        const EntryRef read = sealed(std::move(entry));
+        const EntryRef same = find_entry(shared, read->inode);
+        entries.push_back(same && same->digest == read->digest ? same : read);
     }
     if (const auto orphan = block_rows.next_inode(); orphan && !row.failed()) {
         problem = "inode " + std::to_string(raw(*orphan)) + " has data blocks but no entry";
@@ -169,34 +200,28 @@ bool read_rest(Database& database, Store::Loaded& loaded, std::string& problem) 
         problem = "the stored limits are invalid";
         return false;
     }
-    Statement promise(database, "SELECT epoch, record FROM promise WHERE id = 1");
+    Statement promise(database, "SELECT epoch, record FROM promise ORDER BY id");
     if (promise.step()) {
         loaded.promise.epoch = promise.number();
         loaded.promise.record = promise.blob();
+        if (promise.step() &&
+            promise.number() != checksum(loaded.promise.record, loaded.promise.epoch)) {
+            problem = "the promise does not match its checksum";
+            return false;
+        }
     }
     return !floor.failed() && !part.failed() && !limits.failed() && !promise.failed();
 }
 
+bool has_other_tables(Database& database) {
+    const std::string schema = kTables;
+    Statement tables(database, "SELECT count(*) FROM sqlite_master WHERE instr(?, sql || ';')");
+    return tables.bind_text(schema).step() && tables.number() != kTableCount;
+}
+
 }  // namespace
 
-bool create_tables(Database& database) {
-    return execute(database, R"(
-CREATE TABLE entry (inode INTEGER PRIMARY KEY, parent, version, writer, mtime, type, size, name);
-CREATE TABLE block (id INTEGER PRIMARY KEY, data);
-CREATE TABLE record (idx INTEGER PRIMARY KEY, epoch, node, life, number, kind, time, error, inode,
-                     version, state, subject, root_version, root_writer, root_mtime);
-CREATE TABLE floor (node, life, number, idx);
-CREATE TABLE part (id INTEGER PRIMARY KEY, node, life, write, sequence, ranges);
-CREATE TABLE limits (id INTEGER PRIMARY KEY, file_bytes, total_bytes, inodes, name_bytes);
-CREATE TABLE promise (id INTEGER PRIMARY KEY, epoch, record);
-CREATE TABLE aside (id INTEGER PRIMARY KEY AUTOINCREMENT, time, reason);
-CREATE TABLE aside_record (aside, idx, epoch, node, life, number, kind, time, error, inode,
-                           version, state, subject);
-CREATE TABLE aside_entry (id INTEGER PRIMARY KEY, aside, path, inode, parent, version, writer,
-                          mtime, type, size, name);
-CREATE TABLE aside_block (entry, number, data);
-)");
-}
+bool create_tables(Database& database) { return execute(database, kTables); }
 
 void bind_record(Statement& statement, const Record& record) {
     statement.bind(record.position.index).bind(record.position.epoch);
@@ -204,7 +229,7 @@ void bind_record(Statement& statement, const Record& record) {
     statement.bind(record.kind).bind(record.time);
     statement.bind(static_cast<std::uint8_t>(record.outcome.error));
     statement.bind(raw(record.outcome.inode)).bind(record.outcome.version);
-    statement.bind_copy(bytes_of(record.state)).bind(record.subject);
+    statement.bind_copy(state_column(record)).bind(record.subject);
 }
 
 Record read_record(Statement& row) {
@@ -321,8 +346,11 @@ bool write_limits(Database& database, const Limits& limits) {
 }
 
 bool write_promise(Database& database, const Promise& promise) {
-    Statement put(database, "INSERT OR REPLACE INTO promise VALUES (1, ?, ?)");
-    return put.bind(promise.epoch).bind(promise.record).run();
+    Statement put(database, "INSERT OR REPLACE INTO promise VALUES (1, ?, ?), (2, ?, NULL)");
+    return execute(database, kPromiseTrigger) && put.bind(promise.epoch)
+                                                     .bind(promise.record)
+                                                     .bind(checksum(promise.record, promise.epoch))
+                                                     .run();
 }
 
 bool read_root(Database& database, EntryRef& root) {
@@ -335,7 +363,17 @@ bool read_root(Database& database, EntryRef& root) {
     return !row.failed();
 }
 
-bool read_all(Database& database, Store::Loaded& loaded, std::string& problem) {
+EntryRef find_entry(const Image& image, Inode inode) {
+    const auto found = std::ranges::lower_bound(image.entries, inode, {},
+                                                [](const EntryRef& each) { return each->inode; });
+    return found != image.entries.end() && (*found)->inode == inode ? *found : nullptr;
+}
+
+bool read_all(Database& database, const Image& known, Store::Loaded& loaded, std::string& problem) {
+    if (has_other_tables(database)) {
+        problem = "the definition of a table has changed";
+        return false;
+    }
     EntryRef root;
     if (!read_root(database, root)) {
         return false;
@@ -345,11 +383,16 @@ bool read_all(Database& database, Store::Loaded& loaded, std::string& problem) {
     }
     Statement record(database,
                      "SELECT idx, epoch, node, life, number, kind, time, error, inode, version, "
-                     "state, subject FROM record ORDER BY idx");
+                     "state, subject, state FROM record ORDER BY idx");
     while (record.step()) {
         loaded.image.records.push_back(read_record(record));
+        const auto state = record.blob();
+        if (state.size() != kDigestBytes && state != state_column(loaded.image.records.back())) {
+            problem = "a history record does not match its checksum";
+            return false;
+        }
     }
-    return !record.failed() && read_entries(database, loaded.image.entries, problem) &&
+    return !record.failed() && read_entries(database, known, loaded.image.entries, problem) &&
            read_rest(database, loaded, problem);
 }
 

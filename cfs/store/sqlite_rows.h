@@ -25,13 +25,18 @@ namespace cfs::sqlite {
 [[nodiscard]] bool write_floors(Database& database, const std::vector<Floor>& floors);
 [[nodiscard]] bool write_limits(Database& database, const Limits& limits);
 [[nodiscard]] bool write_promise(Database& database, const Promise& promise);
-[[nodiscard]] bool write_aside(Database& database, const Aside& aside);
+// `number` 0: the next one.
+[[nodiscard]] bool write_aside(Database& database, const Aside& aside, std::uint64_t number = 0);
 [[nodiscard]] bool delete_aside(Database& database, std::uint64_t id);
 
 // ---- reading ------------------------------------------------------------------------------------
 
 // What is not as we write it leaves its reason in `problem`.
-[[nodiscard]] bool read_all(Database& database, Store::Loaded& loaded, std::string& problem);
+// Entries that equal those of `known` are shared with it, and take no memory.
+[[nodiscard]] bool read_all(Database& database, const Image& known, Store::Loaded& loaded,
+                            std::string& problem);
+// In an image whose entries ascend by inode. Null if there is none.
+[[nodiscard]] EntryRef find_entry(const Image& image, Inode inode);
 // Null if no record was ever stored.
 [[nodiscard]] bool read_root(Database& database, EntryRef& root);
 [[nodiscard]] bool read_asides(Database& database, std::vector<AsideHead>& asides);

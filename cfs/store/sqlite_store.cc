@@ -1,5 +1,6 @@
 #include "cfs/store/sqlite_store.h"
 
+#include <algorithm>
 #include <cerrno>
 #include <filesystem>
 #include <optional>
@@ -9,6 +10,7 @@
 
 #include "cfs/core/tree/state.h"
 #include "cfs/store/backups.h"
+#include "cfs/store/log_check.h"
 #include "cfs/store/sqlite_open.h"
 #include "cfs/store/sqlite_rows.h"
 
@@ -26,16 +28,61 @@ namespace fs = std::filesystem;
 
 constexpr mode_t kDirectoryMode = 0700;
 
+StoreError damage_in(const std::string& path, std::string what) {
+    std::ranges::replace(what, '\n', ' ');
+    return {StoreErrorKind::kDamaged, path + ": damaged: " + what};
+}
+
 std::optional<StoreError> check_integrity(Database& database, const std::string& path) {
     sqlite::Statement check(database, "PRAGMA integrity_check(1)");
     if (!check.step()) {
-        return sqlite::error_of(database, path, "cannot be checked");
+        return sqlite::store_error(database, path, "cannot be checked");
     }
     const std::string verdict = check.text();
     if (verdict != "ok") {
-        return StoreError{StoreErrorKind::kDamaged, path + ": damaged: " + verdict};
+        return damage_in(path, verdict);
     }
     return std::nullopt;
+}
+
+bool has_journal(Database& database) {
+    sqlite::Statement table(database, "SELECT 1 FROM sqlite_master WHERE name = 'journal'");
+    return table.step() || table.failed();  // reading it will fail too
+}
+
+bool delete_history(Database& database) {
+    return sqlite::execute(database, "DELETE FROM record; DELETE FROM part") &&
+           (!has_journal(database) || sqlite::execute(database, "DELETE FROM journal"));
+}
+
+Result<Store::Loaded, StoreError> read_database(Database& database, const std::string& path,
+                                                const Image& known, sqlite::Journal& journal) {
+    Store::Loaded loaded;
+    std::string problem;
+    if (!sqlite::read_all(database, known, loaded, problem) ||
+        (has_journal(database) && !journal.read(database, loaded, problem))) {
+        // Resetting the other statements has cleared sqlite's own text.
+        return Unexpected{damage_in(path, problem.empty() ? "a table cannot be read" : problem)};
+    }
+    return loaded;
+}
+
+Result<Store::Loaded, StoreError> read_checked(Database& database, const std::string& path,
+                                               const Image& known, sqlite::Journal& journal,
+                                               State& state) {
+    if (const auto failed = check_integrity(database, path)) {
+        return Unexpected{*failed};
+    }
+    auto loaded = read_database(database, path, known, journal);
+    if (!loaded) {
+        return loaded;
+    }
+    auto checked = load(loaded->image);
+    if (!checked) {
+        return Unexpected{damage_in(path, to_string(checked.error()))};
+    }
+    state = std::move(*checked);
+    return loaded;
 }
 
 // The root as the batch leaves it.
@@ -53,11 +100,7 @@ EntryRef root_after(const Batch& batch, EntryRef root) {
 SqliteStore::SqliteStore(SqliteOptions options) : options_(std::move(options)) {}
 
 StoreError SqliteStore::error(std::string_view what) const {
-    return sqlite::error_of(database_, options_.path, what);
-}
-
-StoreError SqliteStore::damaged(std::string_view what) const {
-    return {StoreErrorKind::kDamaged, options_.path + ": damaged: " + std::string(what)};
+    return sqlite::store_error(database_, options_.path, what);
 }
 
 Result<std::unique_ptr<SqliteStore>, StoreError> SqliteStore::open(SqliteOptions options) {
@@ -70,21 +113,15 @@ Result<std::unique_ptr<SqliteStore>, StoreError> SqliteStore::open(SqliteOptions
                                                                    State& state, Promise& promise) {
     const std::string path = options.path;
     std::unique_ptr<SqliteStore> store(new SqliteStore(std::move(options)));
+    store->broken_ = true;  // until it is read, so that closing changes no table
     if (const auto failed = store->open_database(); failed && !store->disk_full_) {
         return Unexpected{*failed};
     }
-    if (const auto failed = check_integrity(store->database_, path)) {
-        return Unexpected{*failed};
-    }
-    auto loaded = store->load();
+    auto loaded = read_checked(store->database_, path, {}, store->journal_, state);
     if (!loaded) {
         return Unexpected{loaded.error()};
     }
-    auto checked = cfs::load(loaded->image);
-    if (!checked) {
-        return Unexpected{store->damaged(to_string(checked.error()))};
-    }
-    state = std::move(*checked);
+    store->broken_ = false;
     promise = std::move(loaded->promise);
     if (!loaded->image.records.empty()) {
         store->oldest_index_ = loaded->image.records.front().position.index;
@@ -97,7 +134,7 @@ Result<std::unique_ptr<SqliteStore>, StoreError> SqliteStore::open(SqliteOptions
 std::optional<StoreError> SqliteStore::open_database() {
     database_.reset();
     disk_full_ = false;
-    auto writable = sqlite::open_for_writing(options_.path);
+    auto writable = sqlite::open_for_writing(options_.path, options_.accept_cut_log);
     if (writable) {
         database_ = std::move(*writable);
         sqlite::Statement format(database_, "PRAGMA user_version");
@@ -128,7 +165,7 @@ std::optional<StoreError> SqliteStore::reopen_if_full() {
 // The tables are the same in all formats. The new number must reach the file's header, where an
 // older cfsd looks for it, before the first row that this cfsd would misread.
 std::optional<StoreError> SqliteStore::upgrade_format() {
-    if (format_ == kStoreFormat || broken_) {
+    if (format_ >= kStoreFormat || broken_) {
         return std::nullopt;
     }
     const auto copy = backup(".format" + std::to_string(format_));
@@ -146,12 +183,8 @@ std::optional<StoreError> SqliteStore::upgrade_format() {
 }
 
 Result<Store::Loaded, StoreError> SqliteStore::load() {
-    Loaded loaded;
-    std::string problem;
-    if (!sqlite::read_all(database_, loaded, problem)) {
-        return Unexpected{problem.empty() ? error("cannot be read") : damaged(problem)};
-    }
-    return loaded;
+    sqlite::Journal journal;
+    return read_database(database_, options_.path, {}, journal);
 }
 
 template <typename Write>
@@ -174,6 +207,30 @@ Result<Store::Committed, StoreError> SqliteStore::transaction(Write&& write) {
     return Unexpected{std::move(failure)};
 }
 
+// If this fails, the database stays valid in the journal's format.
+SqliteStore::~SqliteStore() {
+    static_assert(kStoreFormat == 3);
+    if (writable() && has_journal(database_)) {
+        static_cast<void>(transaction([this] {
+            return journal_.write_to_tables(database_, root_) &&
+                   sqlite::execute(database_, "DROP TABLE journal; PRAGMA user_version = 3");
+        }));
+    }
+}
+
+// An older release would miss the journal's rows, so the number must reach the header first.
+std::optional<StoreError> SqliteStore::begin_journal() {
+    static_assert(kJournalFormat == 4);
+    const auto begun = transaction([this] {
+        return sqlite::execute(database_,
+                               "CREATE TABLE IF NOT EXISTS journal (id INTEGER PRIMARY KEY, data);"
+                               "PRAGMA user_version = 4");
+    });
+    auto failed = begun ? checkpoint() : std::optional(begun.error());
+    journal_begun_ = !failed;
+    return failed;
+}
+
 Result<Store::Committed, StoreError> SqliteStore::commit(const Batch& batch) {
     if (const auto failed = reopen_if_full()) {
         return Unexpected{*failed};
@@ -181,6 +238,24 @@ Result<Store::Committed, StoreError> SqliteStore::commit(const Batch& batch) {
     if (const auto failed = upgrade_format()) {
         return Unexpected{*failed};
     }
+    const auto row = batch.oldest_index <= oldest_index_ && (journal_begun_ || !checkpoints_held_)
+                         ? journal_.row_for(batch)
+                         : std::nullopt;
+    if (!row) {
+        return commit_to_tables(batch);
+    }
+    if (const auto failed = journal_begun_ ? std::nullopt : begin_journal()) {
+        return Unexpected{*failed};
+    }
+    auto result = transaction([&] { return journal_.write_row(database_, *row); });
+    if (result) {
+        journal_.add(batch);
+        root_ = root_after(batch, root_);
+    }
+    return result;
+}
+
+Result<Store::Committed, StoreError> SqliteStore::commit_to_tables(const Batch& batch) {
     Committed committed;
     // The saved changes hold what an adoption loses. Without any files, that is not known.
     if (batch.aside && batch.aside->entries.empty() && root_ && !broken_) {
@@ -193,8 +268,8 @@ Result<Store::Committed, StoreError> SqliteStore::commit(const Batch& batch) {
     const EntryRef root = root_after(batch, root_);
     const bool forget = batch.oldest_index > oldest_index_;
     auto result = transaction([&] {
-        return (!batch.adoption ||
-                sqlite::execute(database_, "DELETE FROM record; DELETE FROM part")) &&
+        return journal_.write_to_tables(database_, root_) &&
+               (!batch.adoption || delete_history(database_)) &&
                sqlite::write_records(database_, batch.records, root) &&
                (!forget || sqlite::delete_records_before(database_, batch.oldest_index)) &&
                sqlite::write_changes(database_, batch.changes) &&
@@ -210,6 +285,7 @@ Result<Store::Committed, StoreError> SqliteStore::commit(const Batch& batch) {
         }
         return result;
     }
+    journal_ = {};
     root_ = root;
     oldest_index_ = forget || batch.adoption ? batch.oldest_index : oldest_index_;
     return committed;
@@ -262,6 +338,82 @@ Result<Store::Committed, StoreError> SqliteStore::drop_aside(std::uint64_t id) {
         return Unexpected{*failed};
     }
     return transaction([&] { return sqlite::delete_aside(database_, id); });
+}
+
+Result<Store::Committed, StoreError> SqliteStore::restore_aside(std::uint64_t id,
+                                                                const Aside& aside) {
+    return transaction([&] { return sqlite::write_aside(database_, aside, id); });
+}
+
+std::optional<StoreError> SqliteStore::checkpoint() {
+    int frames = 0;
+    if (sqlite3_wal_checkpoint_v2(database_.get(), nullptr, SQLITE_CHECKPOINT_FULL, &frames,
+                                  nullptr) != SQLITE_OK) {
+        StoreError failure = error("cannot be written");
+        broken_ = broken_ || failure.kind != StoreErrorKind::kNoSpace;
+        return failure;
+    }
+    const std::string log = options_.path + "-wal";
+    if (const auto good = sqlite::check_log(log).frames; std::cmp_less(good, frames)) {
+        return damage_in(log, "frame " + std::to_string(good + 1) + " is invalid");
+    }
+    return std::nullopt;
+}
+
+void SqliteStore::hold_checkpoints(bool hold) {
+    checkpoints_held_ = hold;
+    sqlite3_wal_autocheckpoint(database_.get(), hold ? 0 : sqlite::kCheckpointFrames);
+}
+
+void SqliteStore::abandon() {
+    broken_ = true;
+    std::error_code error;
+    if (database_ && fs::file_size(options_.path + "-wal", error) != 0) {
+        sqlite3_db_config(database_.get(), SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, nullptr);
+    }
+}
+
+Store::Loaded content_of(const State& state, const Promise& promise) {
+    Store::Loaded content{{}, promise};
+    Image& image = content.image;
+    image.records.assign(state.history().records().begin(), state.history().records().end());
+    if (!image.records.empty()) {
+        state.tree().visit_entries(kRootInode, [&](const EntryRef& entry) {
+            image.entries.push_back(entry);
+            return true;
+        });
+    }
+    image.limits = state.tree().limits();
+    image.floors = state.history().floors();
+    image.parts = state.parts().all();
+    return content;
+}
+
+std::optional<StoreError> verify_database(const std::string& path, const Store::Loaded& expected,
+                                          std::stop_token stop) {
+    constexpr int kStepsBetweenPolls = 1000;
+    Database database = sqlite::open_read_only(path, "immutable=1");
+    if (sqlite3_errcode(database.get()) != SQLITE_OK) {
+        return sqlite::error_of(database, path, "cannot be opened");
+    }
+    if (!sqlite::has_our_header(database)) {
+        return damage_in(path, "its header is invalid");
+    }
+    const auto stopped = [](void* token) {
+        return static_cast<std::stop_token*>(token)->stop_requested() ? 1 : 0;
+    };
+    sqlite3_progress_handler(database.get(), kStepsBetweenPolls, stopped, &stop);
+    sqlite::Journal journal;
+    State state;
+    const auto found = read_checked(database, path, expected.image, journal, state);
+    if (!found) {
+        return found.error();
+    }
+    // The last record has the digest of all the rest.
+    if (found->image.records != expected.image.records || found->promise != expected.promise) {
+        return damage_in(path, "it differs from what was stored");
+    }
+    return std::nullopt;
 }
 
 }  // namespace cfs

@@ -16,11 +16,13 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <vector>
 
 #include "cfs/core/tree/state.h"
 #include "cfs/core/tree/store.h"
+#include "cfs/store/journal.h"
 #include "cfs/store/sqlite.h"
 #include "totem/core/result.h"
 
@@ -31,10 +33,13 @@ namespace cfs {
 // a database, after a backup.
 inline constexpr std::uint32_t kApplicationId = 0x51555254;
 inline constexpr std::uint32_t kStoreFormat = 3;
+// The same with a journal (journal.h). Closing returns to format 3, which older releases open.
+inline constexpr std::uint32_t kJournalFormat = 4;
 
 struct SqliteOptions {
     std::string path;              // the database, 0600; its directory must be there
     std::string backup_directory;  // made if it is not there, 0700
+    bool accept_cut_log = false;   // a damaged log is used up to its first bad frame
 };
 
 class SqliteStore final : public Store {
@@ -47,6 +52,13 @@ class SqliteStore final : public Store {
     [[nodiscard]] static totem::Result<std::unique_ptr<SqliteStore>, StoreError> open(
         SqliteOptions options, State& state, Promise& promise);
 
+    ~SqliteStore() override;
+    SqliteStore(const SqliteStore&) = delete;
+    SqliteStore& operator=(const SqliteStore&) = delete;
+    SqliteStore(SqliteStore&&) = delete;
+    SqliteStore& operator=(SqliteStore&&) = delete;
+
+    [[nodiscard]] bool writable() const noexcept { return !broken_ && !disk_full_; }
     // The disk was too full to open the database for writing. What load() gives may then not be
     // durable. Each commit tries again, and fails with kNoSpace until there is room.
     [[nodiscard]] bool disk_full() const noexcept { return disk_full_; }
@@ -61,25 +73,46 @@ class SqliteStore final : public Store {
     // that ten are there (backups.h). Those of another `kind` are counted apart.
     [[nodiscard]] totem::Result<std::string, StoreError> backup(std::string_view kind = {});
 
+    // Stores saved changes of another database under the number that they had there.
+    [[nodiscard]] totem::Result<Committed, StoreError> restore_aside(std::uint64_t id,
+                                                                     const Aside& aside);
+    // Copies the log into the database file, and checks it.
+    [[nodiscard]] std::optional<StoreError> checkpoint();
+    // While set, commits leave the database file as it is.
+    void hold_checkpoints(bool hold);
+    // Nothing more is written, not even at closing.
+    void abandon();
+
   private:
     explicit SqliteStore(SqliteOptions options);
 
     [[nodiscard]] std::optional<StoreError> open_database();
     [[nodiscard]] std::optional<StoreError> reopen_if_full();
     [[nodiscard]] std::optional<StoreError> upgrade_format();
+    [[nodiscard]] std::optional<StoreError> begin_journal();
+    [[nodiscard]] totem::Result<Committed, StoreError> commit_to_tables(const Batch& batch);
     [[nodiscard]] StoreError error(std::string_view what) const;
-    [[nodiscard]] StoreError damaged(std::string_view what) const;
     // Runs `write()` as one transaction.
     template <typename Write>
     [[nodiscard]] totem::Result<Committed, StoreError> transaction(Write&& write);
 
     SqliteOptions options_;
     sqlite::Database database_;
+    sqlite::Journal journal_;
+    bool journal_begun_ = false;  // the header on the disk names its format
+    bool checkpoints_held_ = false;
     EntryRef root_;                   // as the last record has it; null: there is none yet
     std::uint64_t oldest_index_ = 0;  // records before it are deleted
     bool broken_ = false;             // a commit failed: what is on disk is not known
     bool disk_full_ = false;
     std::uint64_t format_ = 0;  // of the database, once it is open for writing
 };
+
+// What a store holds for this state.
+[[nodiscard]] Store::Loaded content_of(const State& state, const Promise& promise);
+// Reads the database file without its log and its lock. kDamaged: it differs from `expected`.
+[[nodiscard]] std::optional<StoreError> verify_database(const std::string& path,
+                                                        const Store::Loaded& expected,
+                                                        std::stop_token stop);
 
 }  // namespace cfs

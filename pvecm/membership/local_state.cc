@@ -92,7 +92,7 @@ std::vector<LocalState::Item> LocalState::configuration(const fs::path& ring_sta
 
 std::vector<LocalState::Item> LocalState::everything(const fs::path& ring_state) const {
     std::vector<Item> items = configuration(ring_state);
-    for (const char* name : {"cfs.db", "cfs.db-wal"}) {
+    for (const char* name : {"cfs.db", "cfs.db-wal", "cfs.db.mark"}) {
         items.push_back({files_directory_ / name, name});
     }
     return items;
@@ -137,7 +137,7 @@ bool LocalState::has_database() const { return is_present(files_directory_ / "cf
 
 Error LocalState::remove_database() const {
     Error error;
-    for (const char* name : {"cfs.db-wal", "cfs.db-shm", "cfs.db"}) {
+    for (const char* name : {"cfs.db.mark", "cfs.db-wal", "cfs.db-shm", "cfs.db"}) {
         error = error ? error : remove_durably(files_directory_ / name);
     }
     return error;

@@ -117,6 +117,11 @@ struct FaultInjector::NodeEffects {
             node.files()->fail_disk();
         }
     }
+    void begin(const fault::DiskDamage& /*damage*/) const {
+        if (node.files() != nullptr) {
+            node.files()->disk().damage();
+        }
+    }
     void begin(const fault::Idle& /*idle*/) const {
         if (node.files() != nullptr) {
             node.files()->callers().idle_until(now + whole.lasts);

@@ -132,6 +132,21 @@ void add_stranger(const Options& options, Schedule& schedule) {
     }
 }
 
+// One node's database is damaged: under its running cfsd, and again while that is down.
+void add_damage(const Options& options, Schedule& schedule) {
+    Draws draws(options.seed, Purpose::kFiles, 26);
+    if (options.nodes < 3 || options.votes_of_all() != options.nodes || !draws.chance(300)) {
+        return;
+    }
+    const auto half_ms = static_cast<std::uint32_t>(options.heal_at / milliseconds{2});
+    Fault crash = crash_of_a_cfsd(draws, options);
+    crash.at = milliseconds{half_ms + draws.below(half_ms)};
+    const fault::DiskDamage damage{std::get<fault::ClientCrash>(crash.kind).nodes};
+    schedule.push_back({milliseconds{draws.below(half_ms)}, {}, damage});
+    schedule.push_back(crash);
+    schedule.push_back({crash.at + microseconds{1}, {}, damage});
+}
+
 // Large files need a ring that transfers them within the time that a heal may take.
 void draw_variety(Options& options) {
     if (runs_config(options)) {
@@ -213,6 +228,7 @@ void draw_file_faults(const Options& options, Schedule& schedule) {
     schedule.push_back(crash);
     if (options.profile == "files") {
         add_long_gaps(options, schedule);
+        add_damage(options, schedule);
     }
     if (options.files.stores_forget) {
         add_stranger(options, schedule);

@@ -68,6 +68,10 @@ std::uint64_t CfsProgram::next_draw() {
 // ---- lives --------------------------------------------------------------------------------------
 
 void CfsProgram::start(const GroupWhere& at) {
+    if (disk_.replace_if_damaged()) {
+        durable_ = {};
+        recorder_->publish(FilesFailed{at.where, DiskFate::kLost, {}});
+    }
     where_ = at.where;
     const std::uint64_t life = draw(options_->seed, Purpose::kFiles, node_, at.where.life);
     cfs::Member::Options options;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "cfs/core/replica/recovery.h"
 #include "sim/model/random.h"
 #include "totem/core/check.h"
 
@@ -21,6 +22,24 @@ cfs::Store::Loaded StoreDisk::open() {
     due_.reset();
     broken_ = false;
     return fold(log_);
+}
+
+bool StoreDisk::replace_if_damaged() {
+    if (!std::exchange(damaged_, false)) {
+        return false;
+    }
+    log_.resize(durable_);
+    const cfs::StoredState lost(fold(log_));
+    log_.clear();
+    dropped_.clear();
+    if (lost.promise().epoch != 0) {
+        cfs::Batch batch;
+        batch.promise =
+            cfs::promise_after_damage(cfs::mark_of(lost.promise(), lost.position_after({})));
+        log_.push_back(std::make_shared<const cfs::Batch>(std::move(batch)));
+    }
+    durable_ = log_.size();
+    return true;
 }
 
 void StoreDisk::commit(Instant now, cfs::Batch batch, Takes takes) {
@@ -71,6 +90,7 @@ StoreDisk::Answer StoreDisk::end_commit() {
         return failure(cfs::StoreErrorKind::kFailed, "input/output error");
     }
     durable_ = log_.size();
+    damaged_ = false;
     return cfs::Stored{ended.batch->adoption ? "backup" : ""};
 }
 

@@ -117,7 +117,7 @@ TEST(Messages, ThePromiseRecordComesBack) {
     EXPECT_EQ(cfs::decode_promise_record(third)->earlier, votes);
     EXPECT_EQ(cfs::decode_promise_record(third)->origin, EpochName{});
     auto later = encode(plain);
-    later[0] = std::byte{6};
+    later[0] = std::byte{cfs::kRecordFormat + 1};
     EXPECT_EQ(cfs::decode_promise_record(later).error(), DecodeError::kNewerFormat);
 }
 

@@ -45,6 +45,7 @@ quorate_lab_test(e2e_config_files ${CMAKE_CURRENT_SOURCE_DIR}/config_files_test.
 quorate_lab_test(e2e_device ${CMAKE_CURRENT_SOURCE_DIR}/device_test.py)
 quorate_lab_test(e2e_cfsd ${CMAKE_CURRENT_SOURCE_DIR}/cfsd_test.py)
 quorate_lab_test(e2e_cfsd_admin ${CMAKE_CURRENT_SOURCE_DIR}/cfsd_admin_test.py)
+quorate_lab_test(e2e_cfsd_damage ${CMAKE_CURRENT_SOURCE_DIR}/cfsd_damage_test.py)
 quorate_lab_test(e2e_cfsd_api ${CMAKE_CURRENT_SOURCE_DIR}/cfsd_api_test.py)
 quorate_lab_test(e2e_cfsd_writes ${CMAKE_CURRENT_SOURCE_DIR}/cfsd_writes_test.py)
 quorate_lab_test(e2e_riders ${CMAKE_CURRENT_SOURCE_DIR}/riders_test.py)

@@ -84,7 +84,7 @@ class Killed(files.FilesTest):
 
 class Damaged(files.FilesTest):
     def test_a_database(self):
-        """It is refused with what to do, and that helps."""
+        """The node fetches the files, without a command."""
         self.ring([OURS] * 3)
         self.write(1, "f", "Q" * 500)
         wait_for("the content on the disk of node 3", lambda: self.lab.run(
@@ -92,13 +92,8 @@ class Damaged(files.FilesTest):
         self.stop(3)
         self.lab.run(3, "python3", "-c", "import sys; f = open(sys.argv[1], 'r+b'); "
                      "f.seek(f.read().index(b'Q' * 500) + 100); f.write(b'z')", files.DATABASE)
-        code, output = self.refused(3)
-        self.assertEqual(code, 255)
-        self.assertIn("damaged", output)
-        advised = re.search(r"If other nodes run, move (\S+) away and start cfsd again", output)
-        self.assertTrue(advised, output)
-        self.lab.run(3, "sh", "-c", "mkdir /run/damaged && mv %s /run/damaged" % advised.group(1))
         self.start(3)
+        self.assertIn("damaged: the content does not match its digest", self.log(3))
         self.wait_writable([1, 2, 3])
         self.assertEqual(self.read(3, "f"), "Q" * 500)
 

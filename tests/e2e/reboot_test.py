@@ -62,7 +62,7 @@ class OneMachine(unittest.TestCase):
     @harness.long_only
     def test_no_guest_starts_while_cfsd_has_failed(self):
         self.shell("systemctl stop guest")
-        self.shell("systemctl stop cfsd; mv {0} {0}.good; yes | head -c 9999 >{0}".format(DATABASE))
+        self.shell("systemctl stop cfsd; mv {0} {0}.good; rm {0}.mark; yes | head -c 9999 >{0}".format(DATABASE))
         self.shell("chattr -i /etc/pve || true; echo x >/etc/pve/note")
         self.machine.reboot()
         wait_for("cfsd to fail", lambda: self.state("cfsd") == "failed", 30)

@@ -72,6 +72,9 @@ bool Acceptor::may_join(Epoch& epoch) {
         exchange_->want_next_round();
         return false;
     }
+    if (!epoch.is_open() && !storage_->record().allows(proposal.parent.position)) {
+        return false;
+    }
     if (!agrees) {
         epoch.become_learner();
     }
@@ -112,7 +115,8 @@ void Acceptor::follow_up(Epoch& epoch) {
         epoch.promise() == Epoch::PromiseState::kStored || TOTEM_MUTANT(promise_before_stored);
     if (durable && !epoch.is_learner() && context_->due(promised_)) {
         const bool newcomer =
-            storage_->record().newcomer || !related(storage_->report(), parent_of(epoch));
+            (storage_->record().newcomer && !exchange_->restores_loss(epoch.proposal().parent)) ||
+            !related(storage_->report(), parent_of(epoch));
         context_->send(Promised{epoch.name(), newcomer});
     }
     if (!epoch.is_following() && (epoch.is_open() || !epoch.yields())) {

@@ -76,9 +76,37 @@ Hello Exchange::own_hello() const {
             may_use_device()};
 }
 
+// A replica that has lost its database is a newcomer. If the others are too few without it, it
+// counts on the word of a member that has reached its mark by regular epochs, and so also knows the
+// votes that it promised by. Between diverged histories it cannot testify.
+std::optional<Point> Exchange::find_restoring_state() const {
+    const NodeId winner = election().resolution().winner;
+    if (!unheard().empty() || winner == totem::kNoNode ||
+        election().may_open(election().voters())) {
+        return std::nullopt;
+    }
+    const Hello& hello = round_.facts.heard.at(winner);
+    const HistoryReport& best = hello.history;
+    const bool has_all = !best.newcomer && !best.branch &&
+                         storage_->record().allows(best.last.position) &&
+                         best.lineage.regular_epoch() == best.last.position.epoch &&
+                         hello.earlier.opened().epoch >= storage_->promised() &&
+                         !hello.earlier.opened().asked.empty() &&
+                         std::ranges::all_of(round_.facts.heard, [&](const auto& each) {
+                             return supersedes(best, each.second.history);
+                         });
+    return has_all ? std::optional(best.last) : std::nullopt;
+}
+
 void Exchange::send_hello() {
+    if (storage_->record().lost && round_.hello.back && !round_.restoring && !*epoch_) {
+        round_.restoring = find_restoring_state();
+        round_.hello = round_.restoring ? Resend{} : round_.hello;
+    }
     if (group_->joined() && !group_->newer_format() && context_->due(round_.hello)) {
-        context_->send(own_hello());
+        Hello hello = own_hello();
+        hello.history.newcomer = hello.history.newcomer && !round_.restoring;
+        context_->send(hello);
     }
 }
 

@@ -41,6 +41,10 @@ class Exchange {
     // The members whose Hello is missing.
     [[nodiscard]] std::vector<NodeId> unheard() const;
     [[nodiscard]] bool may_use_device() const;
+    // Whether this replica has lost its database, and counts again if it adopts `parent`.
+    [[nodiscard]] bool restores_loss(const Point& parent) const {
+        return round_.restoring == parent;
+    }
     // What Status::established is now.
     [[nodiscard]] bool finds_established() const;
 
@@ -52,9 +56,11 @@ class Exchange {
         RoundFacts facts;
         Resend hello, conflict;
         bool restart_wanted = false;
+        std::optional<Point> restoring;  // a member's state with all that this replica has lost
     };
 
     [[nodiscard]] bool is_established(NodeId node) const;
+    [[nodiscard]] std::optional<Point> find_restoring_state() const;
     [[nodiscard]] Hello own_hello() const;
     [[nodiscard]] bool contradicts(const HistoryReport& other) const;
 

@@ -94,7 +94,7 @@ void PromiseRecord::complete(std::uint64_t promised, const History& history) {
 std::vector<std::byte> encode(const PromiseRecord& record) {
     std::vector<std::byte> bytes;
     FieldWriter out(bytes);
-    out.u8(kRecordFormat);
+    out.u8(record.lost ? kRecordFormat : std::uint8_t{5});
     out.u8(record.override_epoch ? 1 : 0);
     out.u8(record.branch ? 1 : 0);
     wire::write_name(out, record.epoch);
@@ -109,6 +109,9 @@ std::vector<std::byte> encode(const PromiseRecord& record) {
     wire::write(out, record.terms);
     wire::write(out, record.lineage);
     out.u64(record.lineage_index);
+    if (record.lost) {
+        wire::write(out, *record.lost);
+    }
     return bytes;
 }
 
@@ -135,6 +138,9 @@ totem::Result<PromiseRecord, DecodeError> decode_promise_record(Bytes bytes) {
     }
     if (format >= 5) {
         read_fields_of_format_5(in, record);
+    }
+    if (format >= 6) {
+        wire::read(in, record.lost.emplace());
     }
     in.require(in.left() == 0, DecodeError::kTrailingBytes);
     if (in.error()) {

@@ -17,7 +17,8 @@
 
 namespace cfs {
 
-inline constexpr std::uint8_t kRecordFormat = 5;
+// Format 6 adds `lost`. Without that, a record is written in format 5, which 0.2.0 reads.
+inline constexpr std::uint8_t kRecordFormat = 6;
 
 struct PromiseRecord {
     EpochName epoch{};
@@ -32,6 +33,11 @@ struct PromiseRecord {
     // The lineage is not stored with every operation. It covers those up to `lineage_index`.
     Lineage lineage{};
     std::uint64_t lineage_index = 0;
+    // This empty database replaces a damaged one, which had come so far (recovery.h).
+    std::optional<Position> lost{};
+
+    // Whether this replica may help to open an epoch from a state at `parent`.
+    [[nodiscard]] bool allows(const Position& parent) const { return !lost || parent >= *lost; }
 
     // Adds the next operation to the lineage.
     void add(const Record& record);

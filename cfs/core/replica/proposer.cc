@@ -99,6 +99,9 @@ void Proposer::step() {
 }
 
 void Proposer::propose(const std::vector<NodeId>& silent) {
+    if (!storage_->record().allows(storage_->here().position)) {
+        return;
+    }
     const Election& election = exchange_->election();
     std::vector<NodeId> rest = election.voters();
     std::erase_if(rest, [&](NodeId node) { return std::ranges::count(silent, node) != 0; });

@@ -89,6 +89,12 @@ Obstacle StatusTracker::group_obstacle() const {
     if (!group.listed(context_->self())) {
         return Obstacle::kUnlisted;
     }
+    const PromiseRecord& record = from_.storage->record();
+    if (const CurrentEpoch& epoch = *from_.epoch;
+        !record.allows(epoch ? epoch->proposal().parent.position : Position{}) &&
+        !(epoch && epoch->is_open())) {
+        return Obstacle::kDamaged;
+    }
     return *from_.epoch ? epoch_obstacle(**from_.epoch) : exchange_obstacle();
 }
 
@@ -178,6 +184,7 @@ std::vector<NodeId> StatusTracker::waiting_for(Obstacle obstacle) const {
             return members_that_wrote(exchange.election().resolution().sides);
         case Obstacle::kEarlierVotes:
             return exchange.election().earlier().missing(exchange.election().voters());
+        case Obstacle::kDamaged:
         case Obstacle::kFounding:
         case Obstacle::kEmptyReplica:
         case Obstacle::kDeviceHalf:

@@ -129,8 +129,10 @@ void Storage::update_record() {
     }
     const bool newcomer = record_.newcomer && !epoch.is_open();
     if (epoch.is_following() &&
-        (record_.branch || record_.origin != epoch.origin() || record_.newcomer != newcomer)) {
+        (record_.branch || record_.lost || record_.origin != epoch.origin() ||
+         record_.newcomer != newcomer)) {
         record_.branch.reset();
+        record_.lost.reset();
         record_.origin = epoch.origin();
         record_.newcomer = newcomer;
         record_changed_ = true;
@@ -203,6 +205,7 @@ std::optional<std::string_view> Storage::broken_invariant() const {
         {stored_.epoch <= promised_, "the stored promise is above the last one given"},
         {position.epoch <= promised_ || promised_ == 0,
          "the state is of an epoch above the promise"},
+        {!record_.lost || position.index == 0, "the state counts as lost, and has operations"},
         {adopting() || stored_index_ <= position.index, "stored more than the state has"},
         {record_.lineage.last_write().position.index <= position.index,
          "the lineage has a write that the state lacks"},

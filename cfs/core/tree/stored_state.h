@@ -77,6 +77,13 @@ class StoredState {
         return loaded;
     }
 
+    [[nodiscard]] const Promise& promise() const noexcept { return rest_.promise; }
+    [[nodiscard]] Position position_after(const Batch& batch) const {
+        const bool moves = batch.adoption || !batch.records.empty();
+        const auto& records = moves ? batch.records : rest_.image.records;
+        return records.empty() ? Position{} : records.back().position;
+    }
+
   private:
     using PartKey = std::pair<WriteId, std::uint32_t>;
 

@@ -14,75 +14,10 @@
 
 #include "cfs/store/backups.h"
 #include "tests/cfs/replica.h"
-#include "tests/cfs/store/recording_vfs.h"
-#include "tests/cfs/store/store_contract.h"
+#include "tests/cfs/store/sqlite_disk.h"
 
 namespace cfs::testing {
 namespace {
-
-namespace fs = std::filesystem;
-
-// A directory of its own, gone with it.
-class Directory {
-  public:
-    Directory() {
-        // Canonical, since sqlite makes the names that it opens so.
-        std::string name = fs::canonical(::testing::TempDir()) / "cfs_store_XXXXXX";
-        path_ = ::mkdtemp(name.data());
-    }
-    Directory(const Directory&) = delete;
-    Directory& operator=(const Directory&) = delete;
-    Directory(Directory&&) = delete;
-    Directory& operator=(Directory&&) = delete;
-    ~Directory() { fs::remove_all(path_); }
-    [[nodiscard]] const std::string& path() const { return path_; }
-
-  private:
-    std::string path_;
-};
-
-class SqliteDisk final : public Disk {
-  public:
-    SqliteDisk() : recorder_((fs::create_directory(data()), data())) {
-        static_cast<void>(open());  // makes the database
-        recorder_.settle();
-    }
-    explicit SqliteDisk(const Recorder::Contents& contents)
-        : recorder_((lay_out(contents), data())) {}
-    // As the next process finds it when the last one was killed now, while the machine goes on.
-    std::unique_ptr<SqliteDisk> after_kill() const {
-        auto left = std::make_unique<SqliteDisk>(recorder_.found());
-        left->recorder_.settle(recorder_.after_power_cut(moments(), 0));
-        return left;
-    }
-
-    Opened open() override {
-        auto store = SqliteStore::open({data() + "/config.db", directory_.path() + "/backup"});
-        if (!store) {
-            return totem::Unexpected{store.error()};
-        }
-        return Opened(std::move(*store));
-    }
-    std::size_t moments() const override { return recorder_.moments(); }
-    std::unique_ptr<Disk> after_power_cut(std::size_t moment, std::uint64_t chance) const override {
-        return std::make_unique<SqliteDisk>(recorder_.after_power_cut(moment, chance));
-    }
-    Recorder& recorder() { return recorder_; }
-
-  private:
-    std::string data() const { return directory_.path() + "/data"; }
-    void lay_out(const Recorder::Contents& contents) const {
-        fs::create_directory(data());
-        for (const auto& [name, bytes] : contents) {
-            std::ofstream out(data() + "/" + name, std::ios::binary);
-            out.write(reinterpret_cast<const char*>(bytes.data()),
-                      static_cast<std::streamsize>(bytes.size()));
-        }
-    }
-
-    Directory directory_;
-    Recorder recorder_;
-};
 
 std::unique_ptr<Disk> make_sqlite_disk() { return std::make_unique<SqliteDisk>(); }
 
@@ -180,7 +115,7 @@ TEST_F(Opening, AnEmptyFileIsNotTouched) {
 
 TEST_F(Opening, ALaterFormatIsNotTouched) {
     fill();
-    sql("PRAGMA user_version = 4");
+    sql("PRAGMA user_version = 5");
     refused(StoreErrorKind::kNewer);
 }
 
@@ -461,6 +396,46 @@ Cost cost_of_replaces(std::size_t per_batch) {
     const double replaces = kWriters * kRounds;
     return {static_cast<double>(disk.recorder().bytes_written() - bytes) / replaces,
             static_cast<double>(disk.recorder().syncs() - syncs) / replaces};
+}
+
+TEST(SqliteStore, ASmallChangeWritesOnePage) {
+    SqliteDisk disk;
+    auto store = disk.open();
+    Replica replica;
+    replica.mkdirs("nodes/pve1");
+    constexpr std::uint64_t kCommits = 1500;
+    for (std::uint64_t i = 0; i < kCommits; ++i) {
+        const std::string temporary = "nodes/pve1/lrm_status.tmp.1234";
+        i % 3 == 0   ? replica.create(temporary)
+        : i % 3 == 1 ? replica.write(temporary, std::string(85, 'x'))
+                     : replica.rename(temporary, "nodes/pve1/lrm_status");
+        ASSERT_TRUE((*store)->commit(replica.state.take_batch()));
+    }
+    EXPECT_LT(disk.recorder().bytes_written() / kCommits, 1600U);
+}
+
+// From before the journal begins, over its move into the tables, until it is dropped at closing.
+TEST(SqliteStore, TheJournalSurvivesAPowerCutAtAnyMoment) {
+    SqliteDisk disk;
+    auto store = disk.open();
+    Replica replica;
+    std::vector<Digest> states{replica.state.digest()};
+    std::vector<std::size_t> ends;
+    for (std::size_t i = 0; i < 9; ++i) {
+        replica.put("f" + std::to_string(i % 2), std::string(i == 5 ? 2000 : i + 1, 'x'));
+        ASSERT_TRUE((*store)->commit(replica.state.take_batch()));
+        states.push_back(replica.state.digest());
+        ends.push_back(disk.moments());
+    }
+    store->reset();
+    for (std::size_t moment = 0; moment <= disk.moments(); ++moment) {
+        const auto durable =
+            states.begin() + (std::ranges::upper_bound(ends, moment) - ends.begin());
+        for (std::uint64_t chance = 0; chance < 4; ++chance) {
+            const Digest found = digest_on(*disk.after_power_cut(moment, chance));
+            EXPECT_EQ(std::count(durable, states.end(), found), 1) << moment << ' ' << chance;
+        }
+    }
 }
 
 TEST(SqliteStore, AReplaceOf4KiBWritesLessThan24KB) {

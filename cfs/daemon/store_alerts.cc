@@ -1,0 +1,108 @@
+#include "cfs/daemon/store_alerts.h"
+
+#include <chrono>
+#include <ostream>
+
+#include "cfs/daemon/instants.h"
+#include "cfs/store/repairing_store.h"
+#include "cfs/store/replacement.h"
+
+namespace cfs {
+
+using totem::process::Severity;
+
+namespace {
+
+std::string advice_without_files(const CommandLine& line) {
+    return "with cfsd stopped, 'cfsd --accept-older' goes on with what can still be read, or with "
+           "a copy that you put in place of " +
+           line.database_path() + ". Copies are in " + line.backup_directory() +
+           ", and 'pvecm restore' reads a backup or a config.db";
+}
+
+}  // namespace
+
+void StoreAlerts::report(const StoreEvent& event) {
+    const bool remains = event.kind == StoreEvent::Kind::kNotRepaired;
+    log_->write(remains ? Severity::kError : Severity::kWarning, "MAIN", event.text);
+    if (event.kind == StoreEvent::Kind::kWarning) {
+        return;
+    }
+    const std::scoped_lock lock(mutex_);
+    unrepaired_ = remains ? event.text : "";
+    repaired_ = remains ? "" : event.text;
+    repairs_ += remains ? 0 : 1;
+    if (alerts_ != nullptr) {
+        show();
+    }
+}
+
+void StoreAlerts::attach(Alerts& alerts) {
+    const std::scoped_lock lock(mutex_);
+    alerts_ = &alerts;
+    show();
+}
+
+void StoreAlerts::show() {
+    alerts_->set({"store_repairs_total", "Repairs of cfsd's database.", repairs_});
+    if (!repaired_.empty()) {
+        alerts_->clear("store_unrepaired");
+        alerts_->raise({.cause = "store_repaired",
+                        .text = "The database of %n was damaged, and cfsd has replaced it.",
+                        .evidence = repaired_ + '.',
+                        .advice = "Check that disk: it may be failing. This warning ends after a "
+                                  "day, or when cfsd restarts."},
+                       clock_now() + std::chrono::hours(24));
+    }
+    if (!unrepaired_.empty()) {
+        alerts_->raise({.cause = "store_unrepaired",
+                        .severity = "critical",
+                        .text = "The database of %n is damaged, and cfsd cannot write a new one.",
+                        .evidence = unrepaired_ + '.',
+                        .advice = "Free space on that disk, or repair it. Run 'pvecm backup' "
+                                  "before you stop cfsd."});
+    }
+}
+
+void StoreAlerts::files_missing(const CommandLine& line) {
+    const std::string advice =
+        "Start the other nodes. If none has the files, do this on each "
+        "damaged one: " +
+        advice_without_files(line) + '.';
+    log_->write(Severity::kError, "MAIN",
+                line.mount_path() + " is not mounted until the files are fetched. " + advice);
+    alerts_->raise({.cause = "store_damaged",
+                    .severity = "critical",
+                    .text = "/etc/pve is not mounted on %n until the files of the damaged "
+                            "database are fetched from another node.",
+                    .advice = advice});
+}
+
+void StoreAlerts::files_fetched() { alerts_->clear("store_damaged"); }
+
+std::string with_advice(const StoreError& error, const CommandLine& line) {
+    switch (error.kind) {
+        case StoreErrorKind::kNotOurs:  // as when its header is overwritten
+        case StoreErrorKind::kDamaged:
+            return error.text + ". If other nodes run, move " + line.database_path() +
+                   "* away and start cfsd again: it fetches everything from them. Otherwise, " +
+                   advice_without_files(line);
+        case StoreErrorKind::kInUse:
+            return error.text + ", by another cfsd";
+        default:
+            return error.text;
+    }
+}
+
+int run_accept_older(const CommandLine& line, std::ostream& out, std::ostream& err) {
+    const auto done = accept_older_state({line.database_path(), line.backup_directory()});
+    if (done) {
+        out << *done << '\n';
+        return 0;
+    }
+    const bool runs = done.error().kind == StoreErrorKind::kInUse;
+    err << "cfsd: " << done.error().text << (runs ? ": stop cfsd first\n" : "\n");
+    return 1;
+}
+
+}  // namespace cfs

@@ -1,0 +1,321 @@
+#include "cfs/store/repairing_store.h"
+
+#include <algorithm>
+#include <condition_variable>
+#include <pthread.h>
+#include <sys/stat.h>
+#include <utility>
+
+#include "cfs/store/replacement.h"
+#include "cfs/store/sqlite_open.h"
+
+namespace cfs {
+
+namespace {
+
+using std::chrono::steady_clock;
+using totem::Result;
+using totem::Unexpected;
+
+constexpr std::chrono::seconds kCheckEvery{1};
+constexpr std::chrono::seconds kMarkEvery{10};  // a new promise is synced with the next check
+constexpr std::chrono::seconds kRetryEvery{10};
+constexpr std::chrono::hours kScrubEvery{1};
+constexpr std::array<const char*, 2> kSuffixes{"", "-wal"};
+
+std::string mark_text(const StoreMark& mark) {
+    return "operation " + std::to_string(mark.position.index) + " in epoch " +
+           std::to_string(mark.promise);
+}
+
+}  // namespace
+
+RepairingStore::RepairingStore(SqliteOptions options, Report report)
+    : options_(std::move(options)), report_(std::move(report)), mark_file_(options_.path) {}
+
+RepairingStore::~RepairingStore() {
+    thread_ = {};
+    if (!store_) {
+        return;
+    }
+    retry_at_.reset();
+    check(false);
+    const bool whole = damage_.empty() && store_->writable();
+    if (store_ && !damage_.empty()) {
+        store_->abandon();
+    }
+    store_.reset();
+    if (whole) {
+        const bool closed = !sqlite::exists(options_.path + "-wal");
+        note_mark(mark_file_.write({mark_, closed}) && mark_file_.sync());
+    }
+}
+
+// ---- the start ----------------------------------------------------------------------------------
+
+std::optional<StoreError> RepairingStore::open_checked(
+    const std::optional<MarkFile::Content>& marked, bool in_cluster, State& state,
+    Promise& promise) {
+    const auto damaged = [this](const std::string& why) {
+        return StoreError{StoreErrorKind::kDamaged, options_.path + ": damaged: " + why};
+    };
+    // Outside a cluster, deleting the database resets the node.
+    const bool missing = !sqlite::exists(options_.path);
+    if (missing && in_cluster && marked && marked->mark.promise != 0) {
+        return damaged("it is missing");
+    }
+    auto opened = SqliteStore::open(options_, state, promise);
+    if (!opened) {
+        // The mark proves that this version had its database here.
+        const bool header = opened.error().kind == StoreErrorKind::kNotOurs ||
+                            opened.error().kind == StoreErrorKind::kNewer;
+        return header && marked && in_cluster ? damaged("its header is invalid") : opened.error();
+    }
+    store_ = std::move(*opened);
+    if (!in_cluster && lost_position(promise)) {
+        return damaged("the files have not been fetched from the other nodes yet");
+    }
+    const StoreMark found = mark_of(promise, state.position());
+    if (missing || !marked || found >= marked->mark) {
+        return std::nullopt;
+    }
+    const std::string older =
+        "it ends with " + mark_text(found) + ", but had reached " + mark_text(marked->mark);
+    if (in_cluster || !marked->closed) {
+        return damaged(older);
+    }
+    report_({StoreEvent::Kind::kWarning, options_.path + " was replaced by a copy: " + older});
+    return std::nullopt;
+}
+
+std::optional<StoreError> RepairingStore::open(bool in_cluster, State& state, Promise& promise) {
+    const auto marked = mark_file_.read();
+    if (!marked && sqlite::exists(mark_file_.path())) {
+        report_({StoreEvent::Kind::kWarning, mark_file_.path() + " is invalid, and is ignored"});
+    }
+    auto failed = open_checked(marked, in_cluster, state, promise);
+    if (failed && failed->kind == StoreErrorKind::kDamaged && in_cluster) {
+        damage_ = std::exchange(failed, std::nullopt)->text;
+        state = State{};
+        promise = promise_after_damage(marked ? std::optional(marked->mark) : std::nullopt);
+    }
+    stored_ = StoredState(content_of(state, promise));
+    mark_ = mark_of(promise, state.position());
+    if (const auto unrepaired = repair_if_damaged();
+        unrepaired && unrepaired->kind != StoreErrorKind::kNoSpace) {
+        failed = unrepaired;
+    }
+    if (failed && store_) {
+        store_->abandon();
+        store_.reset();
+    }
+    if (!failed && !disk_full()) {
+        note_mark(mark_file_.write({mark_}) && sqlite::sync_file(mark_file_.path()));
+    }
+    take_stamps();
+    return failed;
+}
+
+// ---- the store's contract -----------------------------------------------------------------------
+
+Result<Store::Loaded, StoreError> RepairingStore::load() {
+    const std::scoped_lock lock(mutex_);
+    return stored_.load();
+}
+
+Result<Store::Committed, StoreError> RepairingStore::commit(const Batch& batch) {
+    const std::scoped_lock lock(mutex_);
+    const StoreMark next =
+        mark_of(batch.promise ? *batch.promise : stored_.promise(), stored_.position_after(batch));
+    auto committed = change([&]() -> Result<Committed, StoreError> {
+        // An adopted history can be shorter, and the mark must never be ahead.
+        if (next < mark_ && !(mark_file_.write({next}) && mark_file_.sync())) {
+            return Unexpected{sqlite::system_error(mark_file_.path(), "cannot be written")};
+        }
+        return store_->commit(batch);
+    });
+    if (committed) {
+        stored_.apply(batch);
+        mark_ = next;
+        note_mark(mark_file_.write({mark_}));
+    }
+    return committed;
+}
+
+Result<std::vector<AsideHead>, StoreError> RepairingStore::asides() {
+    const std::scoped_lock lock(mutex_);
+    if (!store_) {
+        return Unexpected{StoreError{StoreErrorKind::kDamaged, damage_}};
+    }
+    return store_->asides();
+}
+
+Result<Aside, StoreError> RepairingStore::read_aside(std::uint64_t id) {
+    const std::scoped_lock lock(mutex_);
+    if (!store_) {
+        return Unexpected{StoreError{StoreErrorKind::kDamaged, damage_}};
+    }
+    return store_->read_aside(id);
+}
+
+Result<Store::Committed, StoreError> RepairingStore::drop_aside(std::uint64_t id) {
+    const std::scoped_lock lock(mutex_);
+    return change([&] { return store_->drop_aside(id); });
+}
+
+// A write counts only if the files were in their place before and after it.
+Result<Store::Committed, StoreError> RepairingStore::change(const Change& write) {
+    constexpr int kAttempts = 3;
+    suspect_ = compare_stamps() || suspect_;
+    for (int attempt = 0; attempt < kAttempts; ++attempt) {
+        if (const auto failed = repair_if_damaged()) {
+            return Unexpected{*failed};
+        }
+        if (store_->disk_full()) {
+            stamps_.back() = {};  // it is opened anew, with a new log
+        }
+        auto result = write();
+        if (!result && result.error().kind == StoreErrorKind::kDamaged) {
+            damage_ = result.error().text;
+        }
+        compare_stamps();
+        if (damage_.empty()) {
+            return result;
+        }
+    }
+    return Unexpected{StoreError{StoreErrorKind::kFailed, damage_ + ", again after each repair"}};
+}
+
+// ---- damage -------------------------------------------------------------------------------------
+
+void RepairingStore::take_stamps() {
+    for (std::size_t i = 0; i < stamps_.size(); ++i) {
+        struct stat info {};
+        ::stat((options_.path + kSuffixes[i]).c_str(), &info);
+        stamps_[i] = {info.st_ino, info.st_size,
+                      std::chrono::seconds(info.st_mtim.tv_sec) +
+                          std::chrono::nanoseconds(info.st_mtim.tv_nsec)};
+    }
+}
+
+// Notes a file that is gone or shorter as damage. Returns whether one was written to.
+bool RepairingStore::compare_stamps() {
+    const auto before = stamps_;
+    take_stamps();
+    bool written = false;
+    for (std::size_t i = 0; i < stamps_.size() && damage_.empty(); ++i) {
+        const bool log_at_limit = i == 1 && stamps_[i].size >= sqlite::kLogBytesKept;
+        if (before[i].inode != 0 && stamps_[i].inode != before[i].inode) {
+            damage_ = options_.path + kSuffixes[i] + " was deleted or replaced";
+        } else if (stamps_[i].size < before[i].size && !log_at_limit) {
+            damage_ = options_.path + kSuffixes[i] + " was truncated";
+        }
+        written = written || stamps_[i].modified != before[i].modified;
+    }
+    return written;
+}
+
+void RepairingStore::check(bool scrub, const std::stop_token& stop) {
+    std::unique_lock lock(mutex_);
+    suspect_ = compare_stamps() || suspect_;
+    if ((scrub || suspect_) && damage_.empty() && store_->writable()) {
+        this->scrub(lock, stop);
+    }
+    if (!retry_at_ || steady_clock::now() >= *retry_at_) {
+        static_cast<void>(repair_if_damaged());  // it reports a failure
+    }
+}
+
+// After a checkpoint, the file alone has everything, and stays as it is until the next one.
+void RepairingStore::scrub(std::unique_lock<std::mutex>& lock, const std::stop_token& stop) {
+    const bool was_suspect = std::exchange(suspect_, false);
+    auto failed = store_->checkpoint();
+    compare_stamps();
+    if (!failed && damage_.empty()) {
+        if (!cached_) {
+            cached_.emplace(options_.path, O_RDONLY);
+        }
+        ::posix_fadvise(cached_->fd(), 0, 0, POSIX_FADV_DONTNEED);  // read the disk
+        const Loaded expected = stored_.load();
+        const std::uint64_t repairs = repairs_;
+        store_->hold_checkpoints(true);
+        lock.unlock();
+        failed = verify_database(options_.path, expected, stop);
+        lock.lock();
+        if (repairs != repairs_ || !store_) {
+            return;
+        }
+        store_->hold_checkpoints(false);
+    }
+    if (stop.stop_requested()) {
+        suspect_ = suspect_ || was_suspect;
+    } else if (failed && failed->kind == StoreErrorKind::kDamaged) {
+        damage_ = failed->text;
+    } else if (failed) {
+        report_({StoreEvent::Kind::kWarning, "the database was not checked: " + failed->text});
+    }
+}
+
+std::optional<StoreError> RepairingStore::repair_if_damaged() {
+    if (damage_.empty()) {
+        return std::nullopt;
+    }
+    const auto replaced = replace_database(options_, stored_.load(), store_);
+    if (!replaced) {
+        if (!std::exchange(retry_at_, steady_clock::now() + kRetryEvery)) {
+            report_({StoreEvent::Kind::kNotRepaired,
+                     damage_ + ". It cannot be repaired: " + replaced.error().text});
+        }
+        return replaced.error();
+    }
+    ++repairs_;
+    retry_at_.reset();
+    cached_.reset();
+    suspect_ = false;
+    take_stamps();
+    note_mark(mark_file_.write({mark_}) && sqlite::sync_file(mark_file_.path()));
+    const char* how = lost_position(stored_.promise())
+                          ? ". A new database gets the files from the other nodes. "
+                          : ". The database was rewritten from memory. ";
+    report_({StoreEvent::Kind::kRepaired, std::exchange(damage_, {}) + how + *replaced});
+    return std::nullopt;
+}
+
+// A mark that lags is safe, so writes go on.
+void RepairingStore::note_mark(bool written) {
+    if (!std::exchange(mark_failed_, !written) && !written) {
+        report_({StoreEvent::Kind::kWarning,
+                 sqlite::system_error(mark_file_.path(), "cannot be written").text});
+    }
+}
+
+// ---- the thread ---------------------------------------------------------------------------------
+
+void RepairingStore::start() {
+    thread_ = std::jthread([this](const std::stop_token& stop) { run(stop); });
+    ::pthread_setname_np(thread_.native_handle(), "cfsd-scrub");
+}
+
+void RepairingStore::run(const std::stop_token& stop) {
+    std::condition_variable_any timer;
+    auto scrub_at = steady_clock::now() + kScrubEvery;
+    auto sync_at = steady_clock::now();
+    StoreMark synced;
+    std::unique_lock lock(mutex_);
+    while (!timer.wait_for(lock, stop, kCheckEvery, [&] { return stop.stop_requested(); })) {
+        const StoreMark mark = mark_;
+        lock.unlock();
+        const auto now = steady_clock::now();
+        if (mark != synced && (mark.promise != synced.promise || now >= sync_at) &&
+            mark_file_.sync()) {
+            synced = mark;
+            sync_at = now + kMarkEvery;
+        }
+        const bool due = now >= scrub_at;
+        scrub_at = due ? now + kScrubEvery : scrub_at;
+        check(due, stop);
+        lock.lock();
+    }
+}
+
+}  // namespace cfs

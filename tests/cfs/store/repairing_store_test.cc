@@ -1,0 +1,222 @@
+// Damage to the database's files, under an open store and between two runs.
+#include "cfs/store/repairing_store.h"
+
+#include <filesystem>
+#include <fstream>
+
+#include <gtest/gtest.h>
+
+#include "cfs/store/replacement.h"
+#include "tests/cfs/random_operation.h"
+
+namespace cfs::testing {
+namespace {
+
+namespace fs = std::filesystem;
+
+class Repairing : public ::testing::Test {
+  protected:
+    void SetUp() override {
+        ASSERT_NE(::mkdtemp(top.data()), nullptr);
+        fs::create_directory(top + "/data");
+        ASSERT_FALSE(open());
+    }
+    void TearDown() override {
+        store.reset();
+        fs::remove_all(top);
+    }
+    std::string path(const char* suffix = "") const { return top + "/data/cfs.db" + suffix; }
+    SqliteOptions options() const { return {path(), top + "/backup"}; }
+    std::optional<StoreError> open(bool in_cluster = true) {
+        store.reset();
+        store.emplace(options(), [this](const StoreEvent& event) {
+            repairs += event.kind == StoreEvent::Kind::kRepaired ? 1 : 0;
+            said = event.text;
+        });
+        return store->open(in_cluster, found, promise);
+    }
+    void commit() {
+        Batch batch = replica.state.take_batch();
+        if (promise.epoch == 0) {
+            batch.promise = promise = promise_after_accepting({1, {}}, 1);
+        }
+        const auto done = store->commit(batch);
+        ASSERT_TRUE(done) << done.error().text;
+    }
+    void write(int count) {
+        for (int i = 0; i < count; ++i) {
+            replica.put("small" + std::to_string(i), "text " + std::to_string(++replica.time));
+            commit();
+        }
+    }
+    // Leaves the files as a killed process does.
+    void kill() {
+        fs::copy(top + "/data", top + "/killed");
+        store.reset();
+        fs::remove_all(top + "/data");
+        fs::rename(top + "/killed", top + "/data");
+    }
+    // Like a disk, it leaves the file's time as it is.
+    static void flip(const std::string& file, std::uint64_t bit) {
+        const auto time = fs::last_write_time(file);
+        std::fstream bytes(file, std::ios::in | std::ios::out | std::ios::binary);
+        const auto at = static_cast<std::streamoff>(bit / 8);
+        const int old = bytes.seekg(at).get();
+        bytes.seekp(at).put(static_cast<char>(old ^ (1 << (bit % 8)))).flush();
+        fs::last_write_time(file, time);
+    }
+    bool whole() const {
+        return found.digest() == replica.state.digest() &&
+               found.history().records() == replica.state.history().records() &&
+               promise == promise_after_accepting({1, {}}, 1);
+    }
+    void open_fixture(const std::string& name) {
+        store.reset();
+        fs::remove_all(top + "/data");
+        fs::copy("tests/data/" + name, top + "/data");
+        ASSERT_FALSE(open());
+    }
+
+    std::string top = "/dev/shm/cfs_repair_XXXXXX";  // syncs cost nothing there
+    Replica replica;
+    State found;
+    Promise promise;
+    int repairs = 0;
+    std::string said;
+    std::optional<RepairingStore> store;
+};
+
+TEST_F(Repairing, AWholeDatabaseIsLeftAlone) {
+    frames::Random random(1);
+    for (int round = 0; round < 12; ++round) {
+        write(round * 40);  // beyond the journal's rows, and in all beyond the history
+        for (int i = 0; i < 30; ++i) {
+            one_operation(replica, random);
+            commit();
+        }
+        write(round);
+        store->check(round % 3 == 0);
+        round % 2 == 0 ? kill() : store.reset();
+        ASSERT_FALSE(open());
+        ASSERT_TRUE(whole());
+    }
+    EXPECT_EQ(said, "");
+}
+
+TEST_F(Repairing, NoCommitEndsInADeletedOrTruncatedFile) {
+    write(5);
+    Batch batch;
+    batch.aside = Aside{1, "diverged", {}, {{"/small0", replica.entry("small0")}}};
+    ASSERT_TRUE(store->commit(batch) && store->commit(batch) && store->drop_aside(1));
+    fs::remove_all(top + "/data");
+    write(1);
+    EXPECT_EQ(store->asides()->at(0).id, 2U);
+    for (const char* suffix : {"", "-wal"}) {
+        fs::remove(path(suffix));
+        write(1);
+        fs::resize_file(path(suffix), 100);
+        write(1);
+    }
+    kill();
+    ASSERT_FALSE(open());
+    EXPECT_TRUE(whole());
+    EXPECT_EQ(repairs, 5);
+}
+
+TEST_F(Repairing, TheScrubFindsEveryFlipThatMatters) {
+    frames::Random random(2);
+    for (int round = 0; round < 300; ++round) {
+        write(2);
+        const std::string file = path(round % 4 == 0 ? "-wal" : "");
+        flip(file, random.below(round % 5 == 0 ? 800 : 8 * fs::file_size(file)));
+        store->check(true);
+        kill();
+        ASSERT_FALSE(open());
+        ASSERT_TRUE(whole()) << round << ": " << said;
+    }
+    EXPECT_GT(repairs, 100);
+}
+
+TEST_F(Repairing, AStartFindsEveryFlipThatMatters) {
+    write(4);
+    ASSERT_FALSE(open());
+    write(3);
+    kill();
+    fs::copy(top + "/data", top + "/good");
+    frames::Random random(3);
+    for (std::uint64_t round = 0; round < 1000; ++round) {
+        store.reset();
+        fs::remove_all(top + "/data");
+        fs::copy(top + "/good", top + "/data");
+        const std::string file = path(round % 4 == 0 ? "-wal" : "");
+        flip(file, random.below(round % 5 == 0 ? 800 : 8 * fs::file_size(file)));
+        const auto failed = open();
+        ASSERT_FALSE(failed) << failed->text;
+        ASSERT_TRUE(whole() || lost_position(promise) == replica.state.position()) << round;
+    }
+    EXPECT_GT(repairs, 200);
+}
+
+TEST_F(Repairing, ABadFrameInTheMiddleIsDamageEvenWithoutAMark) {
+    write(20);
+    kill();
+    fs::remove(path(".mark"));
+    flip(path("-wal"), 4 * fs::file_size(path("-wal")));
+    ASSERT_TRUE(open(false));
+    ASSERT_FALSE(open());
+    EXPECT_NE(said.find("later transactions follow"), std::string::npos) << said;
+    EXPECT_GT(lost_position(promise), replica.state.position());
+    EXPECT_EQ(accept_older_state(options()).error().kind, StoreErrorKind::kInUse);
+    ASSERT_TRUE(open(false)) << "local mode would show an empty tree";
+    ASSERT_TRUE(accept_older_state(options()));
+    ASSERT_FALSE(open());
+    EXPECT_TRUE(found.tree().resolve("small2") && !found.tree().resolve("small19"));
+}
+
+TEST_F(Repairing, OutsideAClusterACopyMayBeRestoredOrTheDatabaseDeleted) {
+    write(1);
+    ASSERT_FALSE(open(false));
+    fs::copy(path(), top + "/copy");
+    write(5);
+    kill();
+    fs::remove(path("-wal"));
+    ASSERT_TRUE(open(false)) << "a lost log is no restore";
+    ASSERT_TRUE(accept_older_state(options()));
+    ASSERT_FALSE(open(false));
+    replica.state = std::move(found);
+    write(5);
+    store.reset();
+    fs::rename(top + "/copy", path());
+    ASSERT_FALSE(open(false));
+    EXPECT_EQ(found.tree().summary().inodes, 2U);
+    store.reset();
+    fs::remove(path());
+    ASSERT_FALSE(open(false));
+    EXPECT_EQ(found.position().index, 0U);
+}
+
+TEST_F(Repairing, AShorterAdoptedHistoryIsNoDamage) {
+    write(1);
+    const Image shorter = image_of(replica.state);
+    write(1);
+    write(1);
+    auto adopted = replica.state.adopt(shorter);
+    replica.state = std::move(*adopted);
+    commit();
+    kill();
+    ASSERT_FALSE(open());
+    EXPECT_TRUE(whole());
+}
+
+TEST_F(Repairing, StoredFormatsStayReadable) {
+    open_fixture("format4/killed");
+    EXPECT_EQ(text_of(found.tree().resolve("f")->content), "in the journal");
+    EXPECT_EQ(said, "");
+    const Position reached = found.position();
+    EXPECT_EQ(MarkFile("tests/data/format4/killed/cfs.db").read().value().mark.position, reached);
+    open_fixture("format4/lost");
+    EXPECT_EQ(lost_position(promise), reached);
+}
+
+}  // namespace
+}  // namespace cfs::testing

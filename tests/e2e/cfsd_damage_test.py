@@ -1,0 +1,176 @@
+#!/usr/bin/env python3
+"""cfs.db and its log are flipped, truncated or deleted, under a running cfsd or a stopped one."""
+
+import collections
+import os
+import random
+import unittest
+
+import files
+import harness
+from files import DATABASE, MOUNT
+from harness import OURS, wait_for
+
+LOG = DATABASE + "-wal"
+STATE = os.path.dirname(DATABASE)
+REWRITTEN = "The database was rewritten from memory"
+FETCHED = "A new database gets the files from the other nodes"
+# FILE HOW PER_MILLE BIT
+DAMAGE = r"""
+at=$(($(stat -c %s $1) * $3 / 1000))
+case $2 in
+delete) rm $1 ;;
+truncate) truncate -s $at $1 ;;
+flip) printf "\\$(printf %o $(($(od -An -tu1 -j$at -N1 $1) + 0 ^ 1 << $4)))" |
+    dd of=$1 bs=1 seek=$at conv=notrunc status=none ;;
+esac
+"""
+
+
+class DamageTest(files.FilesTest):
+    def setUp(self):
+        self.ring([OURS] * 3)
+        self.written = {}
+
+    def shell(self, node, script, *words):
+        return self.lab.run(node, "bash", "-ec", script, "bash", *map(str, words))
+
+    def damage(self, node, file, how, per_mille=500, bit=0):
+        self.shell(node, DAMAGE, file, how, per_mille, bit)
+
+    def keep(self, node, count=1, size=20):
+        names = ["f%d" % (len(self.written) + i) for i in range(count)]
+        self.shell(node, 'cd %s; for f; do echo ${f}%s >$f; done' % (MOUNT, "x" * size), *names)
+        self.written.update({name: name + "x" * size for name in names})
+
+    def has_all(self, node):
+        self.wait_writable([node], 30)
+        lines = self.shell(node, "cd %s; grep -H . f*" % MOUNT).split()
+        self.assertEqual(dict(line.split(":") for line in lines), self.written)
+
+    def tool(self, node, name, *words):
+        return self.lab.run(node, os.path.join(harness.BIN, name), *words, check=False)
+
+    def wait_warning(self, node, text):
+        harness.wait_text("explain", lambda: " ".join(self.tool(node, "totemctl", "explain").split()), text)
+
+
+class Running(DamageTest):
+    def test_all_nodes_rewrite_their_database(self):
+        self.keep(1, 5)
+        self.shell(1, "rm %s*" % DATABASE)
+        self.damage(2, DATABASE, "truncate")
+        self.damage(3, LOG, "flip", 0)
+        for node in 1, 2, 3:
+            self.wait_log(node, REWRITTEN)
+        self.keep(2, 5)
+        self.wait_warning(1, "was damaged, and cfsd has replaced it")
+        self.assertRegex(self.tool(1, "totemctl", "metrics"), r"(?m)^quorate_store_repairs_total\S* 1$")
+        self.assertIn("by another cfsd", self.refused(3, "--mount", "/run/other")[1])
+        for node in 1, 2, 3:
+            self.kill(node)
+        for node in 1, 2, 3:
+            self.start(node)
+        for node in 1, 2, 3:
+            self.has_all(node)
+            self.assertNotIn(FETCHED, self.log(node))
+
+    @harness.long_only
+    def test_a_full_disk_delays_the_repair(self):
+        self.stop(3)
+        self.shell(3, "mount -t tmpfs -o size=3m tmpfs " + STATE)
+        self.start(3)
+        self.keep(1, 3)
+        for running in True, False:
+            self.has_all(3)
+            if not running:
+                self.stop(3)
+            self.shell(3, "head -c 9M /dev/zero >%s/other || true" % STATE)
+            self.damage(3, DATABASE, "delete" if running else "flip", 0)
+            if not running:
+                self.start(3, mounted=False)
+            self.wait_warning(1, "cannot write a new one")
+            self.keep(1)
+            self.shell(3, "rm %s/other" % STATE)
+            self.wait_log(3, REWRITTEN if running else FETCHED)
+        self.has_all(3)
+
+
+class Stopped(DamageTest):
+    def lose_writes_on(self, *damaged):
+        """Only nodes 1 and 2 have the last 20 writes. The damaged nodes and node 3 start."""
+        self.keep(1)
+        self.spread(1, 3)
+        self.stop(3)
+        self.keep(1, 20)
+        for node in 1, 2:
+            self.kill(node)
+        for node in damaged:
+            self.damage(node, LOG, "flip")
+            self.start(node, mounted=False)
+        self.start(3)
+        for node in damaged:
+            self.wait_log(node, "is not mounted until the files are fetched")
+            self.assertEqual(self.status(node), {})
+        self.cannot_write(3)
+
+    def test_a_node_with_a_damaged_log_does_not_count(self):
+        self.lose_writes_on(2)
+        self.start(1)
+        for node in 1, 2, 3:
+            self.has_all(node)
+        self.assertRegex(self.shell(2, "ls %s/backup" % STATE), r"cfs\.db\.damaged\.\w+-wal")
+
+    def test_with_all_current_copies_damaged_the_administrator_decides(self):
+        self.lose_writes_on(1, 2)
+        self.assertIn(STATE + "/backup", self.log(1))
+        self.wait_warning(3, "cfsd --accept-older")
+        self.assertIn("no files yet", self.tool(1, "pvecm", "backup", "/run/backup.db"))
+        self.assertIn("stop cfsd first", self.refused(1, "--accept-older")[1])
+        for node in 1, 2:
+            self.stop(node)
+            self.assertIn("--accept-older", self.refused(node, "--export-pmxcfs", "/run/export.db")[1])
+            self.assertIn("Accepted " + STATE + "/backup/", self.lab.run(node, files.CFSD, "--accept-older"))
+            self.start(node)
+        self.wait_writable([1, 2, 3])
+        self.assertIn("f1", self.listing(3))
+        self.assertNotIn("f20", self.listing(3))
+
+
+class Downgrade(DamageTest):
+    @harness.long_only
+    def test_the_last_release_uses_the_database_in_between(self):
+        for programs in harness.released("78ee305"), harness.BIN:
+            self.keep(3, 5)
+            self.stop(3)
+            self.lab.programs[3] = programs
+            self.start(3)
+            self.has_all(3)
+        self.assertNotIn("damaged", self.log(3))
+
+
+class Seeded(DamageTest):
+    def test_one_node_always_returns_with_every_file(self):
+        draws, done = random.Random(harness.seed()), collections.Counter()
+        for turn in range(200 if harness.FULL else 6):
+            node, when = draws.randint(1, 3), draws.choice(["running", "running", "killed", "stopped"])
+            file = DATABASE if when == "stopped" else draws.choice([DATABASE, LOG])
+            how = draws.choice(["flip", "flip", "truncate", "delete"])
+            print(turn, node, when, file, how, flush=True)
+            self.keep(node, 2, draws.choice([20, 20, 3000]))
+            if when != "running":
+                self.signal(node, 9 if when == "killed" else 15)
+                wait_for("the end of cfsd", lambda n=node: self.pid(n) is None, 10)
+            self.damage(node, file, how, draws.randrange(1000), draws.randrange(8))
+            if when != "running":
+                self.start(node)
+            self.has_all(node)
+            self.keep(node)
+            done[when] += 1
+        logs = "".join(self.log(node) for node in (1, 2, 3))
+        harness.record("damage", "one node", "%s: %d rewritten, %d fetched" %
+                       (dict(done), logs.count(REWRITTEN), logs.count(FETCHED)))
+
+
+if __name__ == "__main__":
+    unittest.main()
