@@ -248,7 +248,7 @@ void Reconciler::decide_admission(const Rules& rules) {
         if (setup_.version == 0) {
             peer.refusal = Refusal::kNone;
         } else if (peer.membership) {
-            peer.refusal = keeps_dropped_member(peer) ? Refusal::kOwn : Refusal::kNone;
+            peer.refusal = keeps_dropped_member(peer) ? Refusal::kOwn : rules.refusal(peer);
         } else {
             peer.refusal = closed_ ? Refusal::kOwn : rules.refusal(peer);
         }

@@ -107,6 +107,17 @@ void Rules::keep_outsiders_apart() {
 }
 
 Refusal Rules::refusal(const Peer& peer) const {
+    // A member that cannot fetch this node's file must not keep it from the nodes that have it.
+    if (peer.membership) {
+        const auto is_left_out = [&](const Outsider& other) {
+            return peer.standing && other.standing->file == own_->file &&
+                   peers_->at(other.node).fresh(now_) &&
+                   !lists_members(*peer.standing, *other.standing) &&
+                   relate(*peer.standing, *own_) == Relation::kLater;
+        };
+        const bool stuck = !setup_->sealed && own_->quorum == Quorum::kNone && peer.current();
+        return stuck && std::ranges::any_of(unfit_, is_left_out) ? Refusal::kOwn : Refusal::kNone;
+    }
     if (in_ring_of(peer, unfit_) && !TOTEM_MUTANT(any_ring_admitted)) {
         return Refusal::kOwn;
     }

@@ -280,7 +280,8 @@ void Cluster::settle() {
         for (const unsigned node : each(running())) {
             account(node);
         }
-        changed = any(&Cluster::fetch) || any(&Cluster::install) || any(&Cluster::merge);
+        changed = any(&Cluster::fetch) || any(&Cluster::install) || any(&Cluster::drop_member) ||
+                  any(&Cluster::merge);
     }
     expect(rounds < kRoundsMax, "the nodes never come to rest");
     check_service();
@@ -344,6 +345,14 @@ bool Cluster::install(unsigned node) {
     }
     load(node, at(node).tree);
     return true;
+}
+
+bool Cluster::drop_member(unsigned node) {
+    const Mask refused = those(at(node).ring, [&](unsigned member) {
+        return decisions_[node].refuses[member] != Refusal::kNone;
+    });
+    split(refused);
+    return refused != 0;
 }
 
 bool Cluster::merge(unsigned node) {

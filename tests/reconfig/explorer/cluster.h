@@ -102,6 +102,7 @@ class Cluster {
     bool exchange(bool members_only);
     [[nodiscard]] bool fetch(unsigned node);
     [[nodiscard]] bool install(unsigned node);
+    [[nodiscard]] bool drop_member(unsigned node);
     [[nodiscard]] bool merge(unsigned node);
 
     void expect(bool holds, const char* otherwise);

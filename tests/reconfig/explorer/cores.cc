@@ -142,9 +142,8 @@ Decision Cores::decide(const View& view) {
     }
     const bool closed = rules.stays_out(newer, view.met_others != 0);
     for (const auto& [node, peer] : heard) {
-        if (!peer.membership) {
-            decision.refuses[raw(node) - 1] = closed ? Refusal::kOwn : rules.refusal(peer);
-        }
+        decision.refuses[raw(node) - 1] =
+            closed && !peer.membership ? Refusal::kOwn : rules.refusal(peer);
     }
     if (const auto finding = newer ? newer : rules.difference()) {
         decision.finding = finding->kind;
