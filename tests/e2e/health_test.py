@@ -692,6 +692,7 @@ class QuorumReturnsByItself(health_lab.HealthTest):
 
     def test_after_a_stall(self):
         lab = self.start(daemons=("totemd",), edit="s/token: 1000/token: 6000/; s/provider: .*/&\\n wait_for_all: 1/")
+        lab.wait_members(self.nodes, 30)
         self.systemctl(3, "stop", "totemd")
         lab.wait_members([1, 2], 20)
         lab.lab("blackout")
