@@ -165,7 +165,7 @@ report::Section recommendation_section(const Plan& plan) {
                 "\nfast_exclusion: yes\n"};
     section.paragraphs = {
         "Why this token: a host may stall for " + duration_text(plan.question.pause) +
-            " (--pause), and an idle ring may have held the token before that.",
+            " (--pause), which must neither exclude it nor let the token time out.",
         "Why fast exclusion: a silent node is then excluded after that token time, whatever the "
         "size "
         "of the cluster. Without the line, a large token_coefficient would switch it off. Leave "
@@ -174,7 +174,8 @@ report::Section recommendation_section(const Plan& plan) {
         "Why this coefficient, which is added for each node beyond two: the token goes round in " +
             duration_text(plan.rotation.time) + ". Two such rotations, with " +
             duration_text(kSchedulingAllowance) +
-            " more for each node, must fit before it is resent.",
+            " more for each node, must fit before it is resent. The whole timeout must also "
+            "outlast the stall.",
         "Why " + retransmits + " retransmits: " +
             (loss == 0 ? "the links lose nothing, so the default is enough."
                        : lossy + ". " +

@@ -64,6 +64,26 @@ std::uint32_t rounded_up(double value, std::uint32_t step) {
     return static_cast<std::uint32_t>(std::ceil(std::min(value, 1e9) / step)) * step;
 }
 
+// The longest pause in which the token does not time out. If the host that pauses holds the idle
+// token, `hold` can pass both before and after the pause.
+Duration token_slack(const totem::config::EffectiveTimers& timers) {
+    return std::chrono::milliseconds{timers.token - 2 * std::int64_t{timers.hold}};
+}
+
+// Raises the token timeout until it outlasts the pause. The coefficient does that without delaying
+// fast exclusion, but has no effect on two nodes.
+void outlast_pause(Cluster& cluster, double pause_ms) {
+    totem::config::TotemTimers& timers = cluster.totem.timers;
+    // `hold` is 0.8 retransmission intervals.
+    const double needed = pause_ms / (1 - 1.6 / (timers.token_retransmits_before_loss + 0.2));
+    if (cluster.nodes.size() <= 2) {
+        timers.token = std::max(timers.token, rounded_up(needed, 100));
+    } else if (needed > timers.token) {
+        const double each = (needed - timers.token) / static_cast<double>(cluster.nodes.size() - 2);
+        timers.token_coefficient = std::max(timers.token_coefficient, rounded_up(each, 25));
+    }
+}
+
 }  // namespace
 
 Rotation rotation_of(const Experiment& experiment) {
@@ -92,11 +112,11 @@ Duration mean_rotation(const totem::config::EffectiveTimers& timers, const Rotat
 }
 
 Duration pause_survived(const totem::config::EffectiveTimers& timers, const Rotation& rotation) {
-    // If the host that pauses holds the idle token, `hold` can pass both before and after the
-    // pause.
-    std::chrono::milliseconds spare{timers.token - 2 * std::int64_t{timers.hold}};
+    using std::chrono::milliseconds;
+    Duration spare = token_slack(timers);
     if (timers.detection != 0) {
-        spare = std::min(spare, std::chrono::milliseconds{timers.detection} * 4 / 5);
+        spare = std::min<Duration>(spare + milliseconds{timers.consensus},
+                                   milliseconds{timers.detection} * 4 / 5);
     }
     return std::max(spare - rotation.time, Duration{});
 }
@@ -121,6 +141,7 @@ totem::config::TotemTimers recommended_timers(const Cluster& cluster, const Rota
     totem::config::TotemTimers& timers = tried.totem.timers;
     timers.token_retransmit = timers.hold = timers.consensus = 0;
     timers.fast_exclusion = true;
+    const double pause_ms = in_milliseconds(pause + rotation.time);
     const double hop_ms =
         in_milliseconds(rotation.time) / static_cast<double>(cluster.nodes.size()) +
         in_milliseconds(kSchedulingAllowance);
@@ -129,9 +150,9 @@ totem::config::TotemTimers recommended_timers(const Cluster& cluster, const Rota
         // Two rotations fit into a retransmission interval, which is token / (retransmits + 0.2).
         timers.token_coefficient = rounded_up(2 * hop_ms * (retransmits + 0.2), 25);
         // The coefficient is not added for the first two nodes, and an interval is at least 30 ms.
-        timers.token = rounded_up(std::max({1.7 * in_milliseconds(pause),
-                                            2.0 * timers.token_coefficient, 50.0 * retransmits}),
-                                  100);
+        timers.token = rounded_up(
+            std::max({1.25 * pause_ms, 2.0 * timers.token_coefficient, 50.0 * retransmits}), 100);
+        outlast_pause(tried, pause_ms);
         if (mixed_failures_a_year(tried.timers(), rotation) < 1) {
             break;
         }

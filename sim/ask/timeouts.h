@@ -20,7 +20,8 @@ struct Rotation {
 [[nodiscard]] Duration mean_rotation(const totem::config::EffectiveTimers& timers,
                                      const Rotation& rotation);
 
-// The longest pause of a host that never breaks the ring.
+// The longest pause of a host that is harmless. With fast exclusion it excludes no node, although
+// the same members may form a new ring; without, the token does not time out.
 [[nodiscard]] Duration pause_survived(const totem::config::EffectiveTimers& timers,
                                       const Rotation& rotation);
 // How often in a year a busy ring breaks because the token is lost too often in one rotation.

@@ -112,6 +112,7 @@ TEST(AskTimeouts, ThePauseThatIsCalledHarmlessIs) {
     Experiment experiment = lossy(3, 1ms, 0);
     experiment.workload = {.messages_per_second = 0, .writes_per_second = 0, .files = false};
     experiment.length = 15s;
+    experiment.cluster.totem.timers.fast_exclusion = false;
     const auto timers = experiment.cluster.timers();
     const auto ring_changes = [&](std::uint32_t node, Duration at, Duration pause) {
         experiment.timeline = {
@@ -122,6 +123,24 @@ TEST(AskTimeouts, ThePauseThatIsCalledHarmlessIs) {
         const Duration at = 1s + step * 40ms;
         EXPECT_EQ(ring_changes(step % 3, at, pause_survived(timers, rotation_of(experiment))), 0U);
         EXPECT_GT(ring_changes(step % 3, at, std::chrono::milliseconds{timers.token} + 1s), 0U);
+    }
+}
+
+TEST(AskTimeouts, WithFastExclusionTheHarmlessPauseCostsNoMemberAndNoQuorum) {
+    for (std::uint32_t step = 0; step < 48; ++step) {
+        const std::uint32_t nodes = 2 + step / 24;
+        Experiment experiment = lossy(nodes, 1ms, 0);
+        experiment.workload = {.messages_per_second = 0, .writes_per_second = 0, .files = false};
+        experiment.length = 15s;
+        const Duration pause = pause_survived(experiment.cluster.timers(), rotation_of(experiment));
+        experiment.timeline = {{.kind = Incident::Kind::kFreeze,
+                                .at = 1s + step * 40ms,
+                                .lasts = pause,
+                                .nodes = {step % nodes}}};
+        const auto whole = [nodes](const NodeState& state) {
+            return state.quorate && state.members.size() == nodes;
+        };
+        EXPECT_EQ(time_without(run_experiment(experiment), {0, 1}, {0s, 15s}, whole), 0s) << step;
     }
 }
 
