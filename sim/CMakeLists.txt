@@ -34,8 +34,8 @@ quorate_shell(sim_model
     model/options.cc model/override_faults.cc model/partitions.cc model/quorum_faults.cc model/quorum_rules.cc
     model/schedule.cc model/config_faults.cc model/promise.cc model/single_faults.cc model/slow_line.cc
     trace/checker.cc trace/coverage.cc trace/file_ledger.cc trace/frame_rules.cc trace/ledger.cc trace/recorder.cc
-    trace/recorder_files.cc trace/trace_line.cc
-    DEPENDS cfs_core cfs_status totem_core totem_link totem_group totem_client votequorum_core)
+    trace/recorder_files.cc trace/trace_line.cc model/timers.cc
+    DEPENDS cfs_core cfs_status totem_config totem_core totem_link totem_group totem_client votequorum_core)
 sim_hide(sim_model ${machine_folders} checkers ${runner_folders})
 
 quorate_shell(sim_machines
@@ -71,6 +71,7 @@ quorate_shell(quorate_sim
     experiment/cluster.cc experiment/cluster_tables.cc experiment/descriptions.cc experiment/expectations.cc
     experiment/experiment_file.cc experiment/limits.cc experiment/narration.cc experiment/omissions.cc experiment/run.cc experiment/setup.cc
     experiment/state_log.cc experiment/steady_load.cc experiment/timeline.cc experiment/timeline_tables.cc
+    scenario/shares.cc world/moment_traps.cc world/settling.cc world/true_problems.cc
     DEPENDS sim_machines sim_checkers health_core Threads::Threads)
 target_compile_definitions(quorate_sim PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 

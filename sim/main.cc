@@ -1,20 +1,20 @@
 // totem-sim: the cluster in a simulated world. See admin/what-if.md and internals/simulation.md.
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <cerrno>
 #include <filesystem>
 #include <fstream>
 #include <limits>
-#include <span>
 #include <sstream>
 #include <string>
 #include <system_error>
 
 #include <CLI/CLI.hpp>
 
+#include "sim/ask/command_line.h"
 #include "sim/ask/commands.h"
 #include "sim/experiment/experiment_file.h"
+#include "sim/model/timers.h"
 #include "sim/scenario/campaign.h"
 #include "sim/scenario/shrink.h"
 #include "sim/scenario/units.h"
@@ -263,6 +263,12 @@ void add_run_options(CLI::App& command, sim::Request& request, std::string& laye
     command
         .add_option("--layer", layer, "ring: the ring alone; stack: everything that totemd runs")
         ->check(CLI::IsMember({"ring", "stack"}));
+    command
+        .add_option_function<std::string>(
+            "--timers",
+            [&request](const std::string& name) { request.timers = sim::timers_named(name); },
+            "default: shipped for odd seeds, short for even ones")
+        ->check(CLI::IsMember({"shipped", "short", "legacy"}));
 #ifdef QUORATE_MUTANTS
     command.add_option_function<std::string>(
         "--mutant",
@@ -287,6 +293,8 @@ CLI::App& add_run(CLI::App& app, Arguments& arguments) {
     run.add_option("--seeds", request.seeds, "how many seeds")
         ->check(CLI::Range(std::uint64_t{1}, std::uint64_t{1} << 32U));
     run.add_flag("--enforce", request.enforce, "fail unless --seeds seeds did enough to count");
+    add_quantity(run, "--floor Q17=60,S3=85", request.floors, sim::parse_floors,
+                 "fail unless these properties are checked at so many percent of their occasions");
     run.add_flag("--keep-going", request.keep_going, "go on after a violation");
     run.add_flag("--log", request.log, "print faults, rings, quorum and the state of the files");
     run.add_flag("--trace", request.trace, "print every event");
@@ -302,36 +310,6 @@ int refuse(const std::string& error) {
         std::fprintf(stderr, "%s\n", sim::report::printable(line).c_str());
     }
     return kBadInput;
-}
-
-std::string shell_word(const std::string& word) {
-    const auto plain = [](char c) {
-        return std::isalnum(static_cast<unsigned char>(c)) != 0 ||
-               std::string_view("%+,-./:=_").find(c) != std::string_view::npos;
-    };
-    if (!word.empty() && std::ranges::all_of(word, plain)) {
-        return word;
-    }
-    std::string quoted = "'";
-    for (const char c : word) {
-        quoted += c == '\'' ? "'\\''" : std::string{c};
-    }
-    return quoted + '\'';
-}
-
-// Without the options that have no influence on the answer.
-std::string command_line(std::span<char*> words) {
-    std::string line = "totem-sim";
-    for (std::size_t i = 1; i < words.size(); ++i) {
-        const std::string word = words[i];
-        if (word == "--jobs" || word == "--report") {
-            ++i;
-        } else if (!word.starts_with("--jobs=") && !word.starts_with("--report=")) {
-            line += ' ';
-            line += shell_word(word);
-        }
-    }
-    return line;
 }
 
 // Found before the runs, which may be long.
@@ -375,7 +353,7 @@ int deliver(const sim::ask::ReplyOrError& reply, const Arguments& arguments,
 
 sim::ask::ReplyOrError run_written_scenario(const CLI::App& run, const sim::Request& request) {
     for (const std::string name : {"--nodes", "--networks", "--seconds", "--faults", "--layer",
-                                   "--enforce", "--hashes", "--trace"}) {
+                                   "--enforce", "--hashes", "--trace", "--timers", "--floor"}) {
         if (run.count(name) > 0) {
             return totem::Unexpected{name + " is for random faults; " + request.scenario +
                                      " describes its own run"};
@@ -490,5 +468,5 @@ int main(int argc, char** argv) {
         return status != 0 && asked ? kBadInput : status;
     }
     return execute(*app.get_subcommands().front(), arguments,
-                   command_line({argv, static_cast<std::size_t>(argc)}));
+                   sim::ask::command_line({argv, static_cast<std::size_t>(argc)}));
 }

@@ -10,6 +10,22 @@
 
 namespace sim::ask {
 
+namespace {
+
+Json tally_json(const Tally& tally) {
+    Json properties = Json::object();
+    for (const auto& [property, occasions] : tally) {
+        Json excused = Json::object();
+        for (const auto& [cause, count] : occasions.excused) {
+            excused[std::string(cause)] = count;
+        }
+        properties[std::string(property)] = {{"checked", occasions.checked}, {"excused", excused}};
+    }
+    return properties;
+}
+
+}  // namespace
+
 ReplyOrError ask_campaign(const Request& request) {
     if (!request.scenario.empty()) {
         if (const auto scenario = load_scenario(request.scenario); !scenario) {
@@ -27,6 +43,7 @@ ReplyOrError ask_campaign(const Request& request) {
         sum.rings_installed += outcome.rings_installed;
         sum.deliveries += outcome.deliveries;
         sum.events += outcome.events;
+        add_tally(sum.tally, outcome.tally);
         if (const auto& violation = outcome.violation) {
             const auto words = property_words(violation->property);
             violations.push_back({{"seed", seed},
@@ -41,7 +58,9 @@ ReplyOrError ask_campaign(const Request& request) {
     answer.grade = passed ? report::Grade::kGood : report::Grade::kBad;
     answer.verdict = {counted(violations.size(), "violation") + " in " + counted(seeds, "seed") +
                       '.'};
-    if (!passed && violations.empty()) {
+    const std::vector<std::string> missed = shortfalls(sum.tally, request.floors);
+    answer.verdict.insert(answer.verdict.end(), missed.begin(), missed.end());
+    if (!passed && violations.empty() && missed.empty()) {
         answer.verdict.emplace_back("The seeds did too little to count.");
     }
     return make_reply(std::move(answer), {{"command", "run"},
@@ -50,6 +69,7 @@ ReplyOrError ask_campaign(const Request& request) {
                                           {"rings", sum.rings_installed},
                                           {"deliveries", sum.deliveries},
                                           {"events", sum.events},
+                                          {"properties", tally_json(sum.tally)},
                                           {"violations", std::move(violations)}});
 }
 

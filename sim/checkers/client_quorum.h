@@ -27,6 +27,7 @@ class ClientQuorum : public Checker {
         clients_[name(event.at)].quorum.at = event.at;
     }
     void on(const GroupFailed& event) override { clients_.erase(name(event.at)); }
+    void on(const GroupView& event) override { clients_[name(event.at)].joining = false; }
     void on(const GroupRing& event) override { clients_[name(event.at)].ring = event.ring; }
     void on(const GroupQuorum& event) override {
         clients_[name(event.at)].quorum = event;
@@ -37,8 +38,10 @@ class ClientQuorum : public Checker {
         for (auto& [name, client] : clients_) {
             const QuorumView& daemon = daemons_[name.first];
             const GroupQuorum& knows = client.quorum;
-            const bool agrees = knows.quorate == daemon.quorate && knows.told == daemon.quorate &&
-                                knows.ring == daemon.ring;
+            // A client acts on quorum once it is a member. E8.4 judges how long that may take.
+            const bool waits = client.joining && !event.quiet && !knows.quorate;
+            const bool agrees = (waits || knows.quorate == daemon.quorate) &&
+                                knows.told == daemon.quorate && knows.ring == daemon.ring;
             if ((event.members & mask_of(name.first)) != 0 && !agrees) {
                 client.quorum.at.where.at = event.where.at;
                 violate(knows.at, "Q5",
@@ -55,6 +58,7 @@ class ClientQuorum : public Checker {
     struct Client {
         GroupQuorum quorum;  // as it knows it
         RingId ring;         // that orders what it hears
+        bool joining = true;
     };
     static Name name(const GroupWhere& at) { return {at.where.node, at.client}; }
     void check_ring(const GroupWhere& at) {

@@ -144,22 +144,34 @@ void Components::advance(Instant now) {
 }
 
 void Components::check_settled(Instant now) {
+    // With wait_for_all, a part that loses quorum keeps its members until Totem's timers run out.
+    const auto majority = [this](NodeMask nodes) {
+        return options_.two_node || 2 * options_.votes.of_all(nodes) > options_.votes_of_all();
+    };
+    const bool fast = since_ == Since::kSplit && !deaf_;
+    bool pending = false;
     for (std::uint32_t index = 0; index < nodes_.size(); ++index) {
         const Node& node = nodes_[index];
         const NodeMask component = components_[index];
         if (!running(index)) {
             continue;
         }
+        const bool waits =
+            fast && options_.wait_for_all && majority(settled_[index]) && !majority(component);
+        if (!applies(fast ? "L10" : "L7", waits ? "a quorum that might not return" : nullptr)) {
+            pending = true;
+            continue;
+        }
         const std::uint32_t lowest = count_of(~component & (component - 1));
         if (!node.operational || node.members != component || !(node.ring == nodes_[lowest].ring)) {
             const char* const slow = (withdrawn_ & component) != 0 ? "L12" : "L7";
-            violate(Where{now, index, 0}, since_ == Since::kSplit && !deaf_ ? "L10" : slow,
+            violate(Where{now, index, 0}, fast ? "L10" : slow,
                     "not in one operational ring of " + members_text(component) + ", " +
                         text(now - disturbed_at_) + " after these were left connected");
         }
     }
     settled_ = components_;
-    since_ = Since::kNothing;
+    since_ = pending ? Since::kAnything : Since::kNothing;
 }
 
 }  // namespace sim

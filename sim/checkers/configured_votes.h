@@ -19,7 +19,8 @@ class ConfiguredVotes {
         : configs_(options.nodes, first_config(options)),
           most_(options.votes),
           least_(options.votes),
-          highest_total_(first_config(options).total()) {}
+          highest_total_(first_config(options).total()),
+          two_node_(options.two_node) {}
 
     void on(const ConfigLoaded& event) {
         ClusterConfig& loaded = configs_[event.where.node];
@@ -45,6 +46,11 @@ class ConfiguredVotes {
     }
     [[nodiscard]] std::uint32_t highest_total() const noexcept { return highest_total_; }
     [[nodiscard]] bool edited() const noexcept { return edited_; }
+    // Whether the node needs less than a majority of the votes in its own file or in `other`'s.
+    [[nodiscard]] bool lowered(const QuorumView& view, std::uint32_t other) const {
+        const std::uint32_t total = std::max(of(view.where.node).total(), of(other).total());
+        return view.expected < total || (two_node_ && view.expected <= 2);
+    }
     // Whether the files of two nodes may each give a side quorum (properties.md, "What the lease
     // does not cover").
     [[nodiscard]] bool allow_two_sides(std::uint32_t a, std::uint32_t b) const {
@@ -73,6 +79,7 @@ class ConfiguredVotes {
     Votes most_;
     Votes least_;
     std::uint32_t highest_total_;
+    bool two_node_;
     bool edited_ = false;
     std::set<std::uint32_t> large_edits_;  // the versions that moved more than one vote
 };

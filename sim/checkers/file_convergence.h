@@ -4,6 +4,7 @@
 
 #include <map>
 
+#include "sim/checkers/lost_majority.h"
 #include "sim/trace/checker.h"
 #include "sim/trace/file_ledger.h"
 
@@ -46,12 +47,14 @@ class FileConvergence : public Checker {
     };
     void agree(const Where& where, const FilePlace& place, const cfs::OperationId& operation) {
         if (!ledger_->trusted()) {
+            applies("S1", kLostMajority);
             steps_.clear();  // the history that remains may come to the positions of another
             return;
         }
         // An override's epoch may have the same number as one on another side.
         const auto ref = ledger_->find(place);
-        if (ledger_->strange(place) || (ref && ledger_->step(*ref).overridden)) {
+        const bool overridden = ref && ledger_->step(*ref).overridden;
+        if (ledger_->strange(place) || !applies("S1", overridden ? "an override" : nullptr)) {
             return;
         }
         const auto& [there, added] = steps_.emplace(place.position, Step{place.digest, operation});

@@ -2,6 +2,8 @@
 
 #include <string>
 
+#include "sim/checkers/lost_majority.h"
+
 namespace sim {
 
 // What a node does under an override is judged when the sides meet (file_sides.h).
@@ -24,9 +26,12 @@ void FileHistory::on(const FileAnswered& event) {
         violate(event.where, "S6", "an answer to a wish that nobody had");
         return;
     }
+    applies("S6");
     const std::string ticket = "wish " + std::to_string(event.ticket);
     if (event.refusal == cfs::Refusal::kNone) {
         const auto ref = ledger_->turn(*wish, event.where.node);
+        const char* const excuse = ref && !ledger_->step(*ref).committed ? "an override" : nullptr;
+        applies("S3", ledger_->trusted() ? excuse : kLostMajority);
         if (!ref) {
             violate(event.where, "S4", ticket + " acknowledged and not applied here");
         } else if (!ledger_->related(*ref, ledger_->acknowledged())) {

@@ -4,6 +4,8 @@
 #include <chrono>
 #include <string>
 
+#include "sim/checkers/lost_majority.h"
+
 namespace sim {
 
 namespace {
@@ -71,7 +73,7 @@ void FileLiveness::on(const FilesDue& event) {
     check_waits(event.where);
     if (event.status == nullptr) {
         violate(event.where, "L9", "no cfsd long after the heal");
-    } else if (event.enough && ledger_->trusted()) {
+    } else if (event.enough && applies("L9", lost_majority(*ledger_))) {
         check_writable(event);
     }
 }

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "sim/checkers/lost_majority.h"
 #include "sim/trace/checker.h"
 #include "sim/trace/file_ledger.h"
 
@@ -33,7 +34,7 @@ class FileOrder : public Checker {
             ledger_->fresh() ? ledger_->wish(ticket_of(event.record->kind, event.record->time))
                              : nullptr;
         const cfs::Position& at = event.record->position;
-        if (wish == nullptr || !ledger_->trusted()) {
+        if (wish == nullptr || !applies("S4", lost_majority(*ledger_))) {
             return;
         }
         const FileLedger::Ref ref = ledger_->replica(event.where.node).applied;

@@ -4,6 +4,8 @@
 #include <chrono>
 #include <string>
 
+#include "sim/checkers/lost_majority.h"
+
 namespace sim {
 
 namespace {
@@ -194,7 +196,8 @@ void FileReplies::check_shown(const FileAnswered& event) {
 void FileReplies::on(const FileRead& event) {
     check_deadlines(event.where);
     const cfs::Status& status = replicas_[event.where.node].status;
-    if (status.obstacle != Obstacle::kNone || status.epoch == 0 || !ledger_->trusted()) {
+    if (status.obstacle != Obstacle::kNone || status.epoch == 0 ||
+        !applies("S25", lost_majority(*ledger_))) {
         return;
     }
     const auto shown = ledger_->find(event.place);

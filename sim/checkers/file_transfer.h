@@ -4,6 +4,7 @@
 
 #include <string>
 
+#include "sim/checkers/lost_majority.h"
 #include "sim/trace/checker.h"
 #include "sim/trace/file_ledger.h"
 
@@ -32,7 +33,7 @@ class FileTransfer : public Checker {
             violate(event.where, "S19", text(event.after) + " adopted, where no replica ever was");
             return;
         }
-        if (!ledger_->trusted()) {
+        if (!applies("S7", lost_majority(*ledger_))) {
             return;
         }
         if (!ledger_->may_suffice(event.where.node, event.members)) {

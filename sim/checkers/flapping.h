@@ -2,6 +2,7 @@
 // last, withdraws. For runs with fast exclusion in which one fault follows the other.
 #pragma once
 
+#include <utility>
 #include <vector>
 
 #include "sim/trace/checker.h"
@@ -34,13 +35,17 @@ class Flapping : public Checker {
         if (!event.regular) {
             return;
         }
-        if (event.members == cut_off_ && count_of(node.members) > 1 && !node.withdrawn) {
+        const std::uint32_t before = count_of(std::exchange(node.members, event.members));
+        if (event.members == cut_off_ && before > 1 && !node.withdrawn) {
+            // Neither of two nodes can tell which of them is cut off.
+            if (!applies("L17", before == 2 ? "a ring of two" : nullptr)) {
+                return;
+            }
             // Clocks may be a tenth fast.
             const bool again = event.where.at - node.isolated_at < 9 * detection_;
             node.isolations = again ? node.isolations + 1 : 1;
             node.isolated_at = event.where.at;
         }
-        node.members = event.members;
     }
     void on(const ContactChanged& event) override {
         if (const auto withdraws = event.withdraws()) {

@@ -1,6 +1,7 @@
 #include "sim/checkers/groups.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "sim/model/random.h"
@@ -61,13 +62,17 @@ void FollowTable::grow() {
 }
 
 void Groups::on(const GroupStarted& event) {
+    queues_[event.at.where.node].changed_at = event.at.where.at;
     Client& client = clients_[{event.at.where.node, event.at.client}];
     client = {};
     client.alive = true;
     client.self = {id_of(event.at.where.node), event.at.pid};
 }
 
-void Groups::on(const GroupFailed& event) { clients_[{event.at.where.node, event.at.client}] = {}; }
+void Groups::on(const GroupFailed& event) {
+    queues_[event.at.where.node].changed_at = event.at.where.at;
+    clients_[{event.at.where.node, event.at.client}] = {};
+}
 
 void Groups::on(const GroupExpelled& event) {
     Client& client = clients_[{event.at.where.node, event.at.client}];
@@ -80,10 +85,10 @@ void Groups::on(const GroupExpelled& event) {
 }
 
 void Groups::on(const GroupSaid& event) {
-    std::vector<std::uint64_t>& contents =
-        said_[{id_of(event.at.where.node), event.at.pid}].contents;
-    contents.resize(event.number);
-    contents.back() = event.content;
+    Said& said = said_[{id_of(event.at.where.node), event.at.pid}];
+    said.contents.resize(event.number);
+    said.contents.back() = event.content;
+    said.times.resize(event.number, event.at.where.at);
 }
 
 void Groups::on(const GroupRefused& event) {
@@ -164,6 +169,9 @@ void Groups::on(const GroupHeard& event) {
     if (event.own != (event.sender == client.self)) {
         violate(event.at, "E8.2", "own and foreign messages mixed up: " + message());
     }
+    SendQueue& queue = queues_[totem::raw(event.sender.node) - 1];
+    queue.said_at = std::max(queue.said_at, said->second.times[event.number - 1]);
+    queue.heard_at = event.at.where.at;
     check_number(event, said->second, client.heard[event.sender]);
     const std::uint64_t item =
         combine(combine(totem::raw(event.sender.node), event.sender.pid), event.number);
@@ -217,15 +225,31 @@ void Groups::on(const Settled& event) {
     }
 }
 
+NodeMask Groups::backlogged(Instant now) const {
+    NodeMask nodes = 0;
+    for (const auto& [node, queue] : queues_) {
+        const bool moves = now - queue.heard_at < std::chrono::seconds{1};
+        nodes |= moves && queue.said_at < queue.changed_at ? mask_of(node) : 0;
+    }
+    return nodes;
+}
+
 void Groups::check_settled(const Settled& event, std::uint32_t group) {
+    const NodeMask late = event.quiet ? 0 : backlogged(event.where.at) & event.members;
+    const auto is_late = [late](const GroupMember& member) {
+        return (mask_of_ids({&member.node, 1}) & late) != 0;
+    };
     std::vector<GroupMember> expected;
     for (const auto& [name, client] : clients_) {
-        if (client.alive && name.client % 2 == group && (event.members & mask_of(name.node)) != 0) {
+        if (client.alive && name.client % 2 == group && (event.members & mask_of(name.node)) != 0 &&
+            applies("E8.4", is_late(client.self) ? "a backlog of messages" : nullptr)) {
             expected.push_back(client.self);
         }
     }
     for (const auto& [name, client] : clients_) {
-        if (!client.alive || !contains(expected, client.self) || client.view == expected) {
+        std::vector<GroupMember> view = client.view;
+        std::erase_if(view, is_late);
+        if (!client.alive || !contains(expected, client.self) || view == expected) {
             continue;
         }
         std::string members;

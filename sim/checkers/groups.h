@@ -72,7 +72,16 @@ class Groups : public Checker {
     struct Said {
         std::vector<std::uint64_t> contents;  // of each message, from number 1 on
         std::set<std::uint64_t> refused;      // by its own client
+        std::vector<Instant> times;           // of each message
     };
+    // A node's joins and leaves wait in one queue with its messages.
+    struct SendQueue {
+        Instant changed_at{};  // a client started or failed
+        Instant said_at{};     // of the message that came through last
+        Instant heard_at{};
+    };
+    // The nodes whose queue moves, but has not come to their last join or leave.
+    [[nodiscard]] NodeMask backlogged(Instant now) const;
     void check_number(const GroupHeard& event, const Said& said, std::uint64_t& last);
     void follow(const GroupWhere& at, Client& client, std::uint64_t item, bool message);
     void check_settled(const Settled& event, std::uint32_t group);
@@ -81,6 +90,7 @@ class Groups : public Checker {
 
     std::map<Name, Client> clients_;
     std::map<GroupMember, Said> said_;
+    std::map<std::uint32_t, SendQueue> queues_;
     FollowTable next_;   // after the same place in the same ring everybody hears the same
     FollowTable views_;  // the group at a place in a ring
 };

@@ -37,7 +37,21 @@ void Lease::on(const QuorumInput& event) {
     }
 }
 
-bool Lease::covers(const QuorumView& ring, std::uint32_t node) const {
+const char* Lease::excuse_by_votes(const QuorumView& view, std::uint32_t other) const {
+    if (!votes_.lowered(view, other)) {
+        return nullptr;
+    }
+    if (needs_fencing_) {
+        return "an option that needs fencing";
+    }
+    return overridden_.any_of(view.members) ? "an override" : nullptr;
+}
+
+const char* Lease::excuse(const QuorumView& ring, std::uint32_t node) const {
+    const NodeMask both = ring.members | nodes_[node].view.members;
+    if (options_.networks.detection.count() == 0 || (both & ~options_.networks.link_layer) != 0) {
+        return "a ring without fast exclusion";
+    }
     const auto rate = [this](std::uint32_t of) {
         return std::int64_t{1'000'000} + options_.clock_ppm.at(of);
     };
@@ -47,7 +61,7 @@ bool Lease::covers(const QuorumView& ring, std::uint32_t node) const {
         const bool faulty_clock = rate(member) * 10 >= rate(node) * 11 ||
                                   ring.where.at < nodes_[member].jump_matters_until;
         if ((ring.members & mask_of(member)) != 0 && faulty_clock) {
-            return false;
+            return "a faulty clock";
         }
     }
     const NodeMask rest = nodes_[node].view.members & ~ring.members;
@@ -55,10 +69,26 @@ bool Lease::covers(const QuorumView& ring, std::uint32_t node) const {
                             2 * votes_.at_least(reporter, ring.members) <= ring.highest_expected) ||
                            (nodes_[node].had_device_vote && 2 * own.votes_of(rest) <= own.total() &&
                             2 * (own.votes_of(rest) + own.device_votes) > own.total());
-    const NodeMask both = ring.members | nodes_[node].view.members;
-    return options_.networks.detection.count() != 0 &&
-           (both & ~options_.networks.link_layer) == 0 && !by_device && !needs_fencing_ &&
-           !overridden_.any_of(both) && !votes_.allow_two_sides(reporter, node);
+    if (by_device) {
+        return "a quorum device";
+    }
+    return votes_.allow_two_sides(reporter, node) ? "files with other votes"
+                                                  : excuse_by_votes(ring, node);
+}
+
+// Each running node counts once for each ring that leaves it out.
+void Lease::leave_out(const QuorumView& ring, std::uint32_t index) {
+    Node& node = nodes_[index];
+    const char* const why = excuse(ring, index);
+    if (node.view.members != 0 && node.counted_ring < ring.node_ring.seq) {
+        node.counted_ring = ring.node_ring.seq;
+        applies("Q17", why != nullptr ? why : excuse_by_votes(node.view, ring.where.node));
+    }
+    if (why == nullptr &&
+        (!node.left_out_by || node.left_out_by->node_ring.seq < ring.node_ring.seq)) {
+        node.left_out_by = ring;
+        check(index, ring.where.at);
+    }
 }
 
 bool Lease::has_ended(const QuorumView& ring) const {
@@ -83,11 +113,8 @@ void Lease::on(const QuorumView& event) {
         return;
     }
     for (std::uint32_t node = 0; node < options_.nodes; ++node) {
-        std::optional<QuorumView>& newest = nodes_[node].left_out_by;
-        const bool newer = !newest || newest->node_ring.seq < event.node_ring.seq;
-        if ((event.members & mask_of(node)) == 0 && newer && covers(event, node)) {
-            newest = event;
-            check(node, event.where.at);
+        if ((event.members & mask_of(node)) == 0) {
+            leave_out(event, node);
         }
     }
 }
@@ -106,7 +133,9 @@ void Lease::check(std::uint32_t index, Instant now) {
     const Node& node = nodes_[index];
     if (!node.view.quorate || !node.left_out_by ||
         node.view.node_ring.seq > node.left_out_by->node_ring.seq ||
-        (!node.runs && now >= node.writable_until) || overridden_.any_of(node.view.members)) {
+        (!node.runs && now >= node.writable_until) ||
+        votes_.allow_two_sides(index, node.left_out_by->where.node) ||
+        excuse_by_votes(node.view, node.left_out_by->where.node) != nullptr) {
         return;
     }
     violate(Where{now, index, node.view.where.life}, "Q17",

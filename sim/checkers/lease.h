@@ -31,14 +31,18 @@ class Lease : public Checker {
     struct Node {
         QuorumView view;
         std::optional<QuorumView> left_out_by;  // the newest quorate ring without it
+        std::uint64_t counted_ring = 0;
         bool runs = true;
         bool had_device_vote = false;  // since its start
         Instant writable_until{};
         Instant jump_matters_until{};  // grants from before its clock jumped may last until then
     };
 
-    // Whether the lease promises that `node` has lost quorum when `ring` is quorate.
-    [[nodiscard]] bool covers(const QuorumView& ring, std::uint32_t node) const;
+    // Null if the lease promises that `node` has lost quorum when `ring` is quorate.
+    [[nodiscard]] const char* excuse(const QuorumView& ring, std::uint32_t node) const;
+    // Null unless the view may be quorate with less than a majority, for a documented reason.
+    [[nodiscard]] const char* excuse_by_votes(const QuorumView& view, std::uint32_t other) const;
+    void leave_out(const QuorumView& ring, std::uint32_t index);
     // None of its members is quorate, in a run that changes the votes.
     [[nodiscard]] bool has_ended(const QuorumView& ring) const;
     void check(std::uint32_t index, Instant now);

@@ -19,6 +19,9 @@ void Quorum::on(const QuorumInput& event) {
         cancelled_in_.insert(nodes_[event.where.node].node_ring);
     } else if (event.kind == QuorumInput::Kind::kDeviceVote) {
         device_votes_for_ = event.value != 0 ? device_votes_for_ | self : device_votes_for_ & ~self;
+    } else if (event.kind == QuorumInput::Kind::kOverride &&
+               (options_.quorum.tracks_votes || options_.quorum.downscale_to != 0)) {
+        tracked_ = std::max(tracked_, event.value);
     }
 }
 
@@ -126,9 +129,9 @@ void Quorum::check_settled(const Settled& event, std::uint32_t node) {
     const QuorumView& view = nodes_[node];
     const ClusterConfig& config = votes_.of(node);
     const std::uint32_t votes = config.votes_of(event.members);
-    // No node may want more votes than there ever were.
-    const std::uint32_t expected =
-        std::min(std::max(view.expected, view.highest_expected), votes_.highest_total());
+    // No node may want more votes than there ever were, or than an administrator made it track.
+    const std::uint32_t expected = std::min(std::max(view.expected, view.highest_expected),
+                                            std::max(votes_.highest_total(), tracked_));
     const bool waited_enough = !waits_for_all(options_) ||
                                votes + config.device_votes >= expected ||
                                (fixed_votes() && quorate_in_.contains(view.node_ring));
@@ -138,7 +141,7 @@ void Quorum::check_settled(const Settled& event, std::uint32_t node) {
                         share(other, votes, nodes_[other].expected) == Share::kEnough);
     }
     const bool may = share(node, votes, view.expected) != Share::kTooFew;
-    if (view.quorate ? !may : must) {
+    if (applies("Q1") && (view.quorate ? !may : must)) {
         violate(event.where, "Q1",
                 "node " + std::to_string(node + 1) + (view.quorate ? " is" : " is not") +
                     " quorate in a ring of " + members_text(event.members) +

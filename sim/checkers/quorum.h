@@ -50,6 +50,7 @@ class Quorum : public Checker {
     NodeMask cancelled_ = 0;         // nodes that may have stopped waiting by a cancellation
     NodeMask in_majority_ = 0;  // were quorate, and in no settled ring with too few votes since
     NodeMask device_votes_for_ = 0;
+    std::uint32_t tracked_ = 0;  // the highest override, with expected_votes_tracking
 };
 
 }  // namespace sim

@@ -60,7 +60,16 @@ Duration Service::note_return(Node& node, Instant at) const {
     return node.isolations.size() < 3 ? Duration{} : readmission_bound(options_);
 }
 
+bool Service::exceeds(Duration took, Duration limit) {
+    late_ = late_ || (lossy_ && took > limit);
+    return took > (lossy_ ? limit * 3 / 2 : limit);
+}
+
 void Service::follow_change(Instant at) {
+    if (lossy_) {
+        applies("L19", std::exchange(late_, false) ? "chance" : nullptr);
+    }
+    lossy_ = std::ranges::any_of(faults_, &Fault::is<fault::Loss>);
     Promise next = promise_for(options_, faults_);
     if (options_.quorum.device_votes != 0 && promise_.served == 0 && !faults_.empty()) {
         next.served = 0;  // either half may have got the device's vote
@@ -124,7 +133,7 @@ void Service::check_waits(const Where& where) {
         const Duration took = where.at - std::max(asked, since_);
         const Duration limit = kSlowestWrite * promise_.slowdown * usual_ + kReportWait +
                                (asked < steady_at_ ? pause : Duration{});
-        if (took > limit && (served_at(asked) & mask_of(where.node)) != 0) {
+        if ((served_at(asked) & mask_of(where.node)) != 0 && exceeds(took, limit)) {
             violate(where, "L13",
                     "a write has waited for " + text(took) + "; the limit is " + text(limit) +
                         circumstances());
@@ -148,7 +157,8 @@ void Service::on(const FileAnswered& event) {
     Node& node = nodes_[event.where.node];
     const auto request = node.asked.extract(event.ticket);
     const NodeMask served = request ? served_at(request.mapped()) : 0;
-    if ((served & mask_of(event.where.node)) == 0) {
+    const bool promised = (served & mask_of(event.where.node)) != 0;
+    if (!applies("L13", promised ? nullptr : "a node or time without a promise")) {
         return;
     }
     if (event.refusal != cfs::Refusal::kNone) {
@@ -172,7 +182,7 @@ void Service::check_median(const Where& where, Duration took) {
     std::ranges::sort(sorted);
     const Duration median = sorted[kWritesInMedian / 2];
     times_.pop_front();
-    if (median > promise_.slowdown * usual_) {
+    if (applies("L14") && exceeds(median, promise_.slowdown * usual_)) {
         violate(where, "L14",
                 "most writes take " + text(median) + " or more; the limit is " +
                     text(promise_.slowdown * usual_) + circumstances());

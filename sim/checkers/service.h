@@ -1,6 +1,7 @@
-// L13 to L16: while a fault lasts for which the manual promises something (sim/model/promise.h),
-// writers get what was promised. It judges only what users see: the result and the time of each
-// write, the modes of the files, the members of the ring, and /etc/pve/.status.
+// L13 to L16 and L19: while a fault lasts for which the manual promises something
+// (sim/model/promise.h), writers get what was promised. It judges only what users see: the result
+// and the time of each write, the modes of the files, the members of the ring, and
+// /etc/pve/.status.
 #pragma once
 
 #include <deque>
@@ -44,6 +45,8 @@ class Service : public Checker {
     // How much longer `node` may stay away, as it may have withdrawn.
     [[nodiscard]] Duration note_return(Node& node, Instant at) const;
     [[nodiscard]] NodeMask served_at(Instant at) const;
+    // Under random loss, a small excess is only noted, for the campaign to judge.
+    [[nodiscard]] bool exceeds(Duration took, Duration limit);
     void check_waits(const Where& where);
     void check_median(const Where& where, Duration took);
     [[nodiscard]] std::string circumstances() const;
@@ -57,6 +60,8 @@ class Service : public Checker {
     bool ended_ = false;
     std::string last_change_ = "the start";
     Promise promise_;
+    bool lossy_ = false;   // the promise is for a time of random loss
+    bool late_ = false;    // a write has exceeded a limit in that time
     bool masked_ = false;  // the last fault hit a steady cluster, and keeps its ring
     Instant since_{};      // of promise_
     Transition transition_;

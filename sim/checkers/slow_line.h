@@ -25,6 +25,9 @@ class SlowLineService : public Checker {
             const std::chrono::milliseconds needed(written_bytes_ / line->bytes_per_ms);
             writable_by_ = event.where.at + 3 * needed + kSlack;
             writable_ = behind_ = false;
+            if (event.begins) {
+                applies("L18");
+            }
         }
     }
     void on(const FileStatus& event) override {

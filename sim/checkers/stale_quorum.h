@@ -60,7 +60,8 @@ class StaleQuorum : public Checker {
     }
     void on(const QuorumView& event) override {
         Node& node = nodes_[event.where.node];
-        if (stable_ && node.left_since &&
+        if (node.left_since &&
+            applies("Q4", stable_ ? nullptr : "a network that carries no ring") &&
             event.where.at - *node.left_since > bound_ * (lists_differ(node.view) ? 2 : 1)) {
             violate(event.where, "Q4",
                     "was quorate in ring " + text(node.view.node_ring) + " of " +

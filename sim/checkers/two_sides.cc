@@ -31,20 +31,36 @@ bool TwoSides::counts(std::uint32_t node) const {
             return false;
         }
     }
-    return view.quorate && !view.synchronising && !overridden_.any_of(view.members) &&
-           (vote_expired_ & mask_of(node)) == 0;
+    return view.members != 0 && !view.synchronising;
+}
+
+const char* TwoSides::excuse(std::uint32_t node, std::uint32_t other) const {
+    const bool lowered = votes_.lowered(nodes_[node], other) || votes_.lowered(nodes_[other], node);
+    // A half keeps a quorum that it once had, if it wins the tie.
+    if (lowered || options_.quorum.tie_breaker.on()) {
+        if (needs_fencing_) {
+            return "an option that needs fencing";
+        }
+        if (overridden_.any_of(nodes_[node].members | nodes_[other].members)) {
+            return "an override";
+        }
+    }
+    if ((vote_expired_ & (mask_of(node) | mask_of(other))) != 0) {
+        return "a pause beyond the arbiter's timeout";
+    }
+    return votes_.allow_two_sides(node, other) ? "files with other votes" : nullptr;
 }
 
 void TwoSides::on(const QuorumView& event) {
     const std::uint32_t node = event.where.node;
     nodes_[node] = event;
     overridden_.on(event, votes_.of(node).listed);
-    if (needs_fencing_ || !counts(node)) {
+    if (!event.quorate || !counts(node)) {
         return;
     }
     for (std::uint32_t other = 0; other < nodes_.size(); ++other) {
         if (nodes_[other].node_ring != event.node_ring && counts(other) &&
-            !votes_.allow_two_sides(node, other)) {
+            applies("Q15", excuse(node, other)) && nodes_[other].quorate) {
             violate(event.where, "Q15",
                     "the rings of " + members_text(event.members) + " and of " +
                         members_text(nodes_[other].members) + " are both quorate");

@@ -2,8 +2,8 @@
 // options need fencing.
 //
 // A ring counts while all its members are still in it; StaleQuorum judges one that some have left.
-// Exempt are nodes that an administrator's command may have reached, until they restart or all
-// listed nodes meet, a ring whose file differs by an edit under an override, and a node that was
+// Exempt are nodes whose votes are lowered by such an option or by an administrator's
+// command, a ring whose file differs by an edit under an override, and a node that was
 // paused for so long that the arbiter gave its vote away.
 #pragma once
 
@@ -33,8 +33,10 @@ class TwoSides : public Checker {
     void on(const QuorumView& event) override;
 
   private:
-    // Quorate without an exemption, in a synchronised ring that no member has left.
+    // It is in a synchronised ring that no member has left.
     [[nodiscard]] bool counts(std::uint32_t node) const;
+    // Why both may be quorate in different rings, or null.
+    [[nodiscard]] const char* excuse(std::uint32_t node, std::uint32_t other) const;
 
     Options options_;
     ConfiguredVotes votes_;

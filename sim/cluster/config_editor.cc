@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "cfs/core/config/config_file.h"
+#include "sim/cluster/plan_check.h"
 #include "sim/model/quorum_rules.h"
 #include "sim/model/random.h"
 #include "sim/node/config_text.h"
@@ -26,6 +27,25 @@ change::Layout layout_of(const Options& options, const ClusterConfig& config) {
         }
     }
     return layout;
+}
+
+// `on` runs the planner.
+void add_hosts(const SimNodes& nodes, const SimNode& on, const Options& options, PlanTruth& truth) {
+    truth.members = mask_of_ids(on.stack()->ring_services().members);
+    truth.quorate = on.stack()->votes().ballot().quorate();
+    truth.overridden = on.stack()->highest_expected() < on.stack()->config().total();
+    truth.half_suffices = options.two_node || options.quorum.tie_breaker.on();
+    for (std::uint32_t index = 0; index < nodes.size(); ++index) {
+        const SimNode& host = *nodes[index];
+        if (config_in(host.config_host()->on_disk(), options).version >= truth.from.version) {
+            truth.stored |= mask_of(index);
+        }
+        if (host.alive() && host.configuration() && on.configuration() &&
+            host.configuration()->ring == on.configuration()->ring &&
+            host.stack()->config().version < truth.to.version) {
+            truth.outdated |= mask_of(index) & truth.members & truth.to.listed;
+        }
+    }
 }
 
 }  // namespace
@@ -210,10 +230,21 @@ bool ConfigEditor::start(Instant now, const Edit& edit) {
         if (removes) {
             node(edit.node).switch_off(now);
         }
-        run_.emplace(Run{change::Change(std::move(request)), on, node(on).life(), to});
+        run_.emplace(Run{change::Change(std::move(request)), on, node(on).life(), from, to});
         break;
     }
     return false;
+}
+
+void ConfigEditor::judge(Instant now, const Run& run, const change::Action& action) const {
+    if (std::holds_alternative<change::Wait>(action) || !world_.recorder.findings().applies("K5")) {
+        return;
+    }
+    PlanTruth truth{.from = run.origin, .to = run.target};
+    add_hosts(*nodes_, node(run.on), world_.options, truth);
+    if (const char* const wrong = wrong_decision(action, truth)) {
+        world_.recorder.report({"planner", "K5", wrong, {now, run.on, run.life}});
+    }
 }
 
 bool ConfigEditor::proceed(Instant now, const Edit& edit, Run& run) {
@@ -229,6 +260,7 @@ bool ConfigEditor::proceed(Instant now, const Edit& edit, Run& run) {
         run.change.written(run.target.version);
     }
     const change::Action action = run.change.next(observe(run.on));
+    judge(now, run, action);
     if (std::holds_alternative<change::Write>(action)) {
         write(now, run.on, run.target);
         run.writing = true;

@@ -48,6 +48,7 @@ class ConfigEditor {
         totem::change::Change change;
         std::uint32_t on = 0;
         std::uint32_t life = 0;
+        ClusterConfig origin;
         ClusterConfig target;
         bool writing = false;
     };
@@ -60,6 +61,7 @@ class ConfigEditor {
     // Gives `config` the next version.
     void write(Instant now, std::uint32_t index, ClusterConfig& config);
     void edit_by_hand(Instant now, const fault::EditByHand& edit, std::uint32_t index);
+    void judge(Instant now, const Run& run, const totem::change::Action& action) const;
     // Both return true when the edit is over.
     [[nodiscard]] bool start(Instant now, const Edit& edit);
     [[nodiscard]] bool proceed(Instant now, const Edit& edit, Run& run);

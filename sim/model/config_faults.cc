@@ -6,6 +6,7 @@
 
 #include "sim/model/quorum_rules.h"
 #include "sim/model/random.h"
+#include "sim/model/timers.h"
 
 namespace sim {
 
@@ -18,7 +19,7 @@ class ConfigFaults {
           schedule_(&schedule),
           draws_(options.seed, Purpose::kConfig, 1),
           listed_(first_config(options).listed),
-          pace_(options.ring.token + options.ring.consensus + std::chrono::milliseconds{600}),
+          pace_(failover_time(options) + std::chrono::milliseconds{600}),
           edit_takes_(std::chrono::milliseconds{options.files.on ? 3000 : 500}) {}
 
     void draw() {

@@ -12,6 +12,7 @@
 #include "sim/model/random.h"
 #include "sim/model/single_faults.h"
 #include "sim/model/slow_line.h"
+#include "sim/model/timers.h"
 #include "totem/core/codec.h"
 #include "totem/core/trace.h"
 
@@ -207,6 +208,34 @@ void draw_reloads(const Options& options, Schedule& schedule) {
     }
 }
 
+void draw_traps(const Options& options, const Span& span, Schedule& schedule) {
+    using Moment = fault::Trap::Moment;
+    Draws draws(options.seed, Purpose::kSchedule, kPlace<fault::Trap>);
+    for (const Moment moment :
+         {Moment::kConfigStored, Moment::kConfigConfirmed, Moment::kDonating}) {
+        const bool occurs = moment == Moment::kDonating ? options.files.on : runs_config(options);
+        if (!occurs || options.timers != Timers::kShipped || !draws.chance(400)) {
+            continue;
+        }
+        fault::Trap trap{all_nodes(options.nodes), moment};
+        if (moment != Moment::kDonating && draws.chance(700)) {
+            trap.nodes = draw_group(draws, options.nodes);
+        }
+        trap.effect = static_cast<fault::Trap::Effect>(draws.below(3));
+        trap.down = failover_time(options) * draws.between(1, 20) / 10;
+        const Duration at = milliseconds{draws.below(span.chaos_ms / 2)};
+        schedule.push_back({at, milliseconds{span.chaos_ms / 2}, trap});
+    }
+}
+
+// The times of faults are multiples of the timeout that excludes a node.
+Span span_of(const Options& options) {
+    const bool shipped = options.timers == Timers::kShipped;
+    return {
+        static_cast<std::uint32_t>((shipped ? shipped_detection() : options.ring.token).count()),
+        static_cast<std::uint32_t>(options.heal_at / milliseconds{1})};
+}
+
 // Swarm: each kind is in with three chances of five; none left means all.
 std::vector<FaultKind> draw_kinds(Draws& draws, KindMask possible) {
     KindMask enabled = 0;
@@ -235,8 +264,7 @@ Schedule draw_schedule(const Options& options) {
         draw_slow_line(options, schedule);
         return schedule;
     }
-    const Span span{static_cast<std::uint32_t>(options.ring.token.count()),
-                    static_cast<std::uint32_t>(options.heal_at / milliseconds{1})};
+    const Span span = span_of(options);
     const std::uint32_t count = draws.between(profile.faults_least, profile.faults_most);
     for (std::uint32_t i = 0; i < count; ++i) {
         const FaultKind& kind = kinds.at(draws.below(static_cast<std::uint32_t>(kinds.size())));
@@ -280,6 +308,7 @@ Schedule draw_schedule(const Options& options) {
     draw_host_pauses(options, schedule);
     draw_clocks(options, schedule);
     draw_unnamed_kinds(options, span, schedule);
+    draw_traps(options, span, schedule);
     std::ranges::stable_sort(schedule, {}, &Fault::at);
     return schedule;
 }

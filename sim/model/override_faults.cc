@@ -4,6 +4,7 @@
 
 #include "sim/model/draw_group.h"
 #include "sim/model/random.h"
+#include "sim/model/timers.h"
 
 namespace sim {
 
@@ -19,7 +20,7 @@ class Episodes {
           schedule_(&schedule),
           draws_(options.seed, Purpose::kFiles, 3),
           everybody_(all_nodes(options.nodes)),
-          forming_(options.ring.token + options.ring.consensus + milliseconds{500}) {}
+          forming_(failover_time(options) + milliseconds{500}) {}
 
     void draw() {
         // Some clusters are parted before they have been founded.

@@ -10,6 +10,7 @@
 #include "sim/model/graph.h"
 #include "sim/model/profile.h"
 #include "sim/model/random.h"
+#include "sim/model/timers.h"
 
 namespace sim {
 
@@ -196,9 +197,12 @@ void draw_contact_options(Options& options) {
     }
     if (is_healthy_cluster(options.profile)) {
         options.networks.detection = draws.chance(850) ? options.ring.token : milliseconds{0};
-        return;
     }
-    const bool undisturbed = options.profile == "calm" || only_network_faults(options.profile);
+    if (options.timers == Timers::kShipped) {
+        options.networks.detection = shipped_detection();
+    }
+    const bool undisturbed = options.profile == "calm" || is_healthy_cluster(options.profile) ||
+                             only_network_faults(options.profile);
     if (undisturbed || runs_config(options) ||
         !(draws.chance(500) || only_partitions(options.profile))) {
         return;

@@ -6,6 +6,7 @@
 
 #include "sim/model/quorum_rules.h"
 #include "sim/model/random.h"
+#include "sim/model/timers.h"
 #include "totem/client/messages.h"
 
 namespace sim {
@@ -103,7 +104,7 @@ class QuorumFaults {
           draws_(options.seed, Purpose::kQuorum, 1),
           config_(first_config(options)),
           size_(count_of(config_.listed)),
-          pace_(options.ring.token + options.ring.consensus + options.quorum.last_man_standing +
+          pace_(failover_time(options) + options.quorum.last_man_standing +
                 (config_.device_votes != 0 ? options_->quorum.arbiter_timeout() : milliseconds{0}) +
                 milliseconds{600}) {}
 

@@ -16,6 +16,12 @@ using std::chrono::microseconds;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
+// The detection time, or else the token timeout.
+milliseconds contact_time(const Options& options) {
+    const milliseconds detection = options.networks.detection;
+    return detection.count() != 0 ? detection : options.ring.token;
+}
+
 class SingleFaults {
   public:
     explicit SingleFaults(const Options& options)
@@ -36,13 +42,14 @@ class SingleFaults {
         const std::uint32_t turn = std::exchange(first_, false) && pair ? kIsolation : turn_++;
         if (!redundant && turn % kKinds >= kLastingKinds) {
             const std::uint32_t per_mille = draws_.chance(500) ? 790 : draws_.between(50, 790);
-            return {at, microseconds{options_->ring.token} * per_mille / 1000, stall()};
+            return {at, microseconds{contact_time(*options_)} * per_mille / 1000, stall()};
         }
         Fault fault{at, options_->duration,
                     redundant && draws_.chance(850) ? of_a_network(turn) : lasting(turn)};
         const Transition begin = promise_for(*options_, {fault}).begin;
         const Duration adapts = begin.lasts == fault.lasts ? Duration{} : begin.lasts;
-        fault.lasts = std::chrono::ceil<milliseconds>(adapts) + milliseconds{1500};
+        fault.lasts = std::chrono::ceil<milliseconds>(adapts) +
+                      milliseconds{options_->timers == Timers::kShipped ? 4500 : 1500};
         return fault;
     }
 
@@ -97,7 +104,7 @@ class SingleFaults {
             device ? FaultKind{fault::ArbiterCrash{}} : fault::HostPause{node_},
             options_->networks.multicast && either ? FaultKind{fault::NoMulticast{paths}}
                                                    : fault::Cut{{node_, peer_}, true},
-            fault::Latency{paths, options_->ring.token / 5}};
+            fault::Latency{paths, contact_time(*options_) / 5}};
         return kinds.at(turn % kKinds % kLastingKinds);
     }
 
@@ -138,7 +145,7 @@ void add_second(const Options& options, Fault second, Schedule& episode) {
     const Promise promise = promise_for(options, {first, second});
     const bool promised = (promise.served | promise.refusing) != 0 ||
                           (options.quorum.device_votes != 0 && first.is<fault::Cut>());
-    if (promised && episode.front().lasts > options.ring.token) {
+    if (promised && episode.front().lasts > contact_time(options)) {
         second.lasts = std::chrono::ceil<milliseconds>(promise.begin.lasts) + seconds{2};
         const Duration recovery =
             promise.end.pause ? promise.end.lasts + seconds{1} : milliseconds{1};

@@ -12,6 +12,7 @@
 #include "sim/model/network_faults.h"
 #include "sim/model/partitions.h"
 #include "sim/model/profile.h"
+#include "sim/model/timers.h"
 #include "sim/scenario/workers.h"
 #include "totem/core/check.h"
 
@@ -83,6 +84,7 @@ struct Totals {
     std::array<std::uint64_t, 9> heals{};
     decltype(Outcome::formed) formed{};
     Coverage coverage;
+    Tally tally;
     FilesDone files;
 };
 
@@ -122,6 +124,7 @@ void add(Totals& totals, const Outcome& outcome, const Request& request) {
         totals.formed.at(tenths) += outcome.formed.at(tenths);
     }
     totals.coverage.add(outcome.coverage);
+    add_tally(totals.tally, outcome.tally);
     totals.files.add(outcome.files);
     totals.counted += counts(outcome, request) ? 1 : 0;
 }
@@ -219,6 +222,16 @@ void note_late_faults(const Scenario& scenario) {
     }
 }
 
+// Prints the share of each property. Returns whether all are high enough.
+bool judge_shares(const Request& request, const Tally& tally) {
+    const std::vector<std::string> missed = shortfalls(tally, request.floors);
+    if (!request.on_seed) {
+        std::ranges::for_each(share_lines(tally), print);
+        std::ranges::for_each(missed, print);
+    }
+    return missed.empty();
+}
+
 // The file's faults under each seed, from its own on.
 int run_file(Request request) {
     const auto first = load_scenario(request.scenario);
@@ -229,6 +242,7 @@ int run_file(Request request) {
     request.first_seed = request.seed_given ? request.first_seed : first->options.seed;
     print_seed_range(request);
     std::uint64_t violations = 0;
+    Tally tally;
     for (std::uint64_t run = 0; run < request.seeds && (violations == 0 || request.keep_going);
          ++run) {
         const std::uint64_t seed = request.first_seed + run;
@@ -245,8 +259,9 @@ int run_file(Request request) {
         const Outcome outcome = run_scenario(*scenario, request.log, request.trace);
         print_seed(request, seed, outcome);
         violations += outcome.violation ? 1 : 0;
+        add_tally(tally, outcome.tally);
     }
-    return violations != 0 ? 1 : 0;
+    return judge_shares(request, tally) && violations == 0 ? 0 : 1;
 }
 
 Totals run_drawn_seeds(const Request& request) {
@@ -288,6 +303,9 @@ std::optional<std::string> request_error(const Request& request) {
         return "a run of " + std::to_string(request.nodes) + " nodes may last at most " +
                std::to_string(seconds_max(request.nodes)) + " seconds";
     }
+    if (!request.scenario.empty() && request.timers) {
+        return "--timers is for random faults; a seed file has the key timers";
+    }
     Options options;
     options.profile = request.profile;
     options.layer = request.layer;
@@ -298,6 +316,7 @@ Scenario draw_scenario(const Request& request, std::uint64_t seed) {
     Scenario scenario;
     scenario.options =
         draw_options(seed, request.nodes, seconds{request.seconds}, request.profile, request.layer);
+    set_timers(scenario.options, request.timers.value_or(default_timers(scenario.options)));
     draw_networks(scenario.options, request.networks.value_or(default_networks(request.profile)));
     draw_contact_options(scenario.options);
     scenario.schedule = draw_schedule(scenario.options);
@@ -314,6 +333,7 @@ std::string replay_command(const Request& request, std::uint64_t seed) {
     return "totem-sim run --nodes " + std::to_string(request.nodes) + " --seed " +
            std::to_string(seed) + " --seconds " + std::to_string(request.seconds) + " --faults " +
            request.profile + (request.layer == Layer::kRing ? " --layer ring" : "") +
+           (request.timers ? " --timers " + std::string(timers_name(*request.timers)) : "") +
            (request.networks ? " --networks " + std::to_string(*request.networks) : "") + " --log";
 }
 
@@ -347,7 +367,8 @@ int run_campaign(const Request& request) {
         }
     }
     const bool holes = request.enforce && !missing.empty();
-    return totals.violations != 0 || too_little || holes ? 1 : 0;
+    const bool checked_enough = judge_shares(request, totals.tally);
+    return totals.violations != 0 || too_little || holes || !checked_enough ? 1 : 0;
 }
 
 }  // namespace sim

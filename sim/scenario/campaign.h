@@ -7,6 +7,7 @@
 #include <string>
 
 #include "sim/scenario/scenario.h"
+#include "sim/scenario/shares.h"
 #include "sim/world/world.h"
 
 namespace sim {
@@ -32,6 +33,8 @@ struct Request {
     std::int64_t seconds = 60;
     std::string profile = "full";
     Layer layer = Layer::kStack;
+    std::optional<Timers> timers;  // absent: by the seed
+    Floors floors;
     bool enforce = false;     // the campaign fails unless so many seeds count
     bool keep_going = false;  // after a violation
     bool log = false;         // print faults, rings, quorum and the files' status
@@ -54,8 +57,8 @@ struct Request {
 // Makes a failed TOTEM_CHECK end the process with this evidence and exit status 1.
 void name_run_for_checks(std::string replay);
 
-// Prints as it goes; 0 when nothing is wrong, 1 after a violation or when seeds do not count
-// although they must.
+// Prints as it goes; 0 when nothing is wrong, 1 after a violation, below a floor, or when seeds
+// do not count although they must.
 [[nodiscard]] int run_campaign(const Request& request);
 
 }  // namespace sim

@@ -11,6 +11,7 @@
 
 #include "sim/model/network_faults.h"
 #include "sim/model/quorum_rules.h"
+#include "sim/model/timers.h"
 #include "sim/scenario/fault_table.h"
 #include "sim/scenario/toml_table.h"
 #include "sim/trace/record.h"
@@ -262,7 +263,7 @@ Result<Scenario, std::string> load_scenario(const std::string& path,
     }
     table.allow(
         "seed, nodes, seconds, profile, layer, networks, transport, link_layer, fast_exclusion_ms, "
-        "priorities, quorum, lasting_cut, fault");
+        "priorities, quorum, lasting_cut, fault, timers");
     const auto own_seed = table.integer("seed", Limits::min(), Limits::max()).value_or(1);
     const std::uint32_t nodes = table.count("nodes", 1, kNodesMax).value_or(5);
     const seconds length{table.integer("seconds", kSecondsLeast, seconds_max(nodes)).value_or(60)};
@@ -272,6 +273,8 @@ Result<Scenario, std::string> load_scenario(const std::string& path,
     Scenario scenario;
     scenario.options = draw_options(seed.value_or(static_cast<std::uint64_t>(own_seed)), nodes,
                                     length, profile, layer);
+    const auto timers = timers_named(table.choice("timers", "shipped, short, legacy").value_or(""));
+    set_timers(scenario.options, timers.value_or(Timers::kLegacy));
     scenario.options.networks = read_networks(table, scenario.options);
     read_priorities(table, scenario.options.networks);
     scenario.options.lasting_cuts = read_lasting_cuts(table, scenario.options);
@@ -301,10 +304,13 @@ std::optional<std::string> empty_file_error(const std::string& path) {
 std::string format_scenario(const Scenario& scenario) {
     const Options& options = scenario.options;
     std::string out = "seed = " + std::to_string(static_cast<std::int64_t>(options.seed)) +
-                      "\nnodes = " + std::to_string(options.nodes) +
-                      "\nseconds = " + std::to_string(options.duration / seconds{1}) +
+                      "\nnodes = " + std::to_string(options.nodes) + "\nseconds = " +
+                      std::to_string((options.duration - options.overtime) / seconds{1}) +
                       "\nprofile = \"" + options.profile + "\"\nlayer = \"" +
                       (options.layer == Layer::kRing ? "ring" : "stack") + "\"\n";
+    if (options.timers != Timers::kLegacy) {
+        out += "timers = \"" + std::string(timers_name(options.timers)) + "\"\n";
+    }
     if (const Networks& networks = options.networks; networks.link_layer != 0) {
         out += "networks = " + std::to_string(networks.count) + "\ntransport = \"" +
                (networks.multicast ? "udp" : "udpu") +

@@ -10,6 +10,11 @@
 
 namespace sim {
 
+static bool took_override(const FileLedger& ledger, FileLedger::Ref own, FileLedger::Ref other) {
+    return std::ranges::any_of(ledger.side(own, other),
+                               [&](FileLedger::Ref ref) { return ledger.step(ref).overridden; });
+}
+
 FileLedger::FileLedger(std::uint32_t nodes, const Votes& votes)
     : nodes_(nodes), votes_(votes), steps_(1), branches_(1), replicas_(nodes) {
     for (Replica& replica : replicas_) {
@@ -226,21 +231,19 @@ bool FileLedger::begins_with_override(Ref ref) const {
 bool FileLedger::may_go_on_without(std::uint32_t node, Ref state, Ref acknowledged) const {
     const FileQuorum then = votes_at(fork(state, acknowledged), state);
     const FileQuorum& now = replicas_.at(node).quorum;
-    const auto took_override = [&] {
-        return std::ranges::any_of(side(state, acknowledged),
-                                   [this](Ref ref) { return step(ref).overridden; });
-    };
     // The half with the tie-break node has no quorum on its ring, so it may need an override too.
     return overrides(node) || may_lack(state, acknowledged) ||
            (parted_by_override(state, acknowledged) && !then.same_votes(now) &&
-            (!then.majority(voters(now)) || (then.half(voters(now)) && took_override())));
+            (!then.majority(voters(now)) ||
+             (then.half(voters(now)) && took_override(*this, state, acknowledged))));
 }
 
 bool FileLedger::committed(Ref ref, Ref fork) const {
     const FileQuorum then = votes_at(fork, ref);
+    const NodeMask group = step(ref).quorum.group;
     return step(ref).committed &&
            (then.same_votes(step(ref).quorum) || (fork == kRoot && !begins_with_override(ref)) ||
-            then.majority(step(ref).quorum.group));
+            (then.majority(group) && !(then.half(group) && took_override(*this, ref, fork))));
 }
 
 bool FileLedger::rejected(Ref ref) const {

@@ -8,6 +8,8 @@
 #include "cfs/core/replica/obstacle_word.h"
 #include "health/health.h"
 #include "health/recorder.h"
+#include "sim/trace/promise_record.h"
+#include "sim/world/true_problems.h"
 
 namespace sim {
 
@@ -128,6 +130,7 @@ void HealthCheck::check_failing(const Where& where, bool refused) {
         where.at < writer.next_check) {
         return;
     }
+    applies("D1");
     writer.next_check = where.at + kCheckEvery;
     const std::string since = "writes have failed on " + members_text(mask_of(where.node)) +
                               " for " + text(where.at - *writer.failing_since);
@@ -159,10 +162,28 @@ bool HealthCheck::works(std::uint32_t node) const {
            (host.files() == nullptr || (replica != nullptr && replica->writable()));
 }
 
+void HealthCheck::check_entries(Instant now, NodeMask nodes) {
+    for (std::uint32_t node = 0; node < options_->nodes; ++node) {
+        if (options_->layer != Layer::kStack || (nodes & mask_of(node)) == 0 || !applies("D3")) {
+            continue;
+        }
+        if (const auto wrong = wrong_entry(assess(facts_of(node, now)), node, *nodes_, *options_)) {
+            violate(Where{now, node, (*nodes_)[node]->life()}, "D3", *wrong);
+        }
+    }
+}
+
+// A fault has its full effect just before it ends.
+void HealthCheck::on(const FaultChanged& event) {
+    if (!event.begins && event.fault->lasts > Duration{}) {
+        check_entries(event.where.at, all_nodes(options_->nodes));
+    }
+}
+
 void HealthCheck::on(const Settled& event) {
+    check_entries(event.where.at, event.members);
     const StackMachine* machine = (*nodes_)[event.where.node]->stack();
-    if (!event.quiet || machine == nullptr || event.members != machine->config().listed ||
-        !options_->lasting_cuts.empty()) {
+    if (!event.quiet || machine == nullptr || event.members != machine->config().listed) {
         return;
     }
     std::vector<std::uint32_t> members;
@@ -171,7 +192,8 @@ void HealthCheck::on(const Settled& event) {
             members.push_back(node);
         }
     }
-    if (!std::ranges::all_of(members, [this](std::uint32_t node) { return works(node); })) {
+    if (!std::ranges::all_of(members, [this](std::uint32_t node) { return works(node); }) ||
+        !applies("D2", options_->lasting_cuts.empty() ? nullptr : "a recent partial partition")) {
         return;
     }
     const bool recovering = std::ranges::any_of(members, [this](std::uint32_t node) {

@@ -1,5 +1,5 @@
-// D1 and D2: the list of problems is not empty while writes fail, and is empty on a healthy
-// cluster.
+// D1 to D3: the list of problems is not empty while writes fail, is empty on a healthy cluster,
+// and its entries are true.
 //
 // It gathers the facts as `pvecm explain` does, so it reads the nodes and is no part of checkers/.
 // Simulated nodes keep no records, and have no corosync.conf in a file or disk that fills slowly.
@@ -31,6 +31,7 @@ class HealthCheck : public Checker {
     void on(const FileAnswered& event) override;
     void on(const FileRead& event) override;
     void on(const FilesFailed& event) override { writers_[event.where.node] = {}; }
+    void on(const FaultChanged& event) override;
     void on(const Settled& event) override;
 
   private:
@@ -44,6 +45,7 @@ class HealthCheck : public Checker {
 
     // `refused`: the replica has just refused a write as read-only.
     void check_failing(const Where& where, bool refused);
+    void check_entries(Instant now, NodeMask nodes);
     // It has quorum with the configured votes, and can write.
     [[nodiscard]] bool works(std::uint32_t node) const;
     [[nodiscard]] totem::diagnosis::Facts facts_of(std::uint32_t node, Instant now) const;

@@ -7,6 +7,7 @@
 
 #include "sim/checkers/all.h"
 #include "sim/model/random.h"
+#include "sim/world/confirmation_check.h"
 #include "sim/world/health_check.h"
 
 namespace sim {
@@ -24,10 +25,21 @@ World::World(const Options& options, const Schedule& schedule)
       wire_(options_, queue_),
       faults_({options_, queue_, wire_, recorder_}, nodes_, [this] { return &stranger(); }),
       traps_(nodes_),
+      moment_traps_(&recorder_.add_checker<MomentTraps>(nodes_)),
+      settling_(options_, nodes_),
       core_(all_nodes(options.nodes)),
       submits_(options.nodes) {
     add_all_checkers(recorder_, options_);
     recorder_.add_checker<HealthCheck>(options_, nodes_);
+    if (runs_config(options_)) {
+        recorder_.add_checker<ConfirmationCheck>(
+            options_.nodes,
+            [this](std::uint32_t node) { return nodes_[node]->config_host()->on_disk(); },
+            [this](std::uint32_t node) {
+                const auto& core = *nodes_[node]->config_host()->core();
+                return core.standing().is_confirmed() ? core.setup().text : "";
+            });
+    }
     for (std::uint32_t node = 0; node < options_.nodes; ++node) {
         nodes_.push_back(
             std::make_unique<SimNode>(Surroundings{options_, queue_, wire_, recorder_}, node));
@@ -57,6 +69,9 @@ World::World(const Options& options, const Schedule& schedule)
             phase(end - options_.files.settle / 2, Phase::kProbe);
         }
     }
+    if (ends_phases_early()) {
+        phase(quiet_at(), Phase::kQuiet);
+    }
     std::ranges::sort(phases_);
     plan_next_phase();
 }
@@ -72,6 +87,10 @@ void World::plan_fault(std::uint32_t index) {
 void World::spring_traps(std::uint32_t node) {
     for (const Fault& fault : traps_.after_event(now_, node)) {
         recorder_.cover(Feature::kCutAtRecord);
+        schedule_.push_back(fault);
+        plan_fault(static_cast<std::uint32_t>(schedule_.size() - 1));
+    }
+    for (const Fault& fault : moment_traps_->sprung(now_)) {
         schedule_.push_back(fault);
         plan_fault(static_cast<std::uint32_t>(schedule_.size() - 1));
     }
@@ -98,6 +117,7 @@ Outcome World::run() {
     outcome.rings_after_heal = rings_after_heal_;
     outcome.formed = formed_;
     outcome.coverage = recorder_.coverage();
+    outcome.tally = recorder_.findings().tally();
     outcome.files = told_of_files();
     outcome.violation = recorder_.findings().first();
     if (outcome.violation) {
@@ -145,6 +165,7 @@ void World::arrive(std::uint32_t node, Packet packet) {
     packet.sealed_only = packet.replayed && healed_;
     if (packet.sent_at < healed_at_ && !packet.sealed_only && !packet.ignorable) {
         stragglers_.push_back({now_, node, nodes_[node]->life()});
+        settling_.disturb(now_);
     }
     if (packet.link_frame && options_.networks.count > 1) {
         recorder_.tell_checkers(
@@ -173,9 +194,7 @@ void World::submit(std::uint32_t node) {
     const Load& load = options_.load;
     const std::uint64_t h = draw(options_.seed, Purpose::kLoad, node, ++submits_[node]);
     const Duration since_start = now_.time_since_epoch() - postponed_;
-    // The last third of the settling is quiet, so that everything sent has arrived at the end.
-    const bool ending =
-        since_start > options_.duration - (options_.duration - options_.whole_at) / 3;
+    const bool ending = since_start > quiet_at();
     if (!ending && (since_start < load.quiet_from || since_start >= load.quiet_until)) {
         nodes_[node]->submit(now_, 1 + below(mix(h), load.burst_max));
     }

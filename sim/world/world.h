@@ -22,6 +22,8 @@
 #include "sim/network/wire.h"
 #include "sim/node/sim_node.h"
 #include "sim/trace/recorder.h"
+#include "sim/world/moment_traps.h"
+#include "sim/world/settling.h"
 
 namespace sim {
 
@@ -44,6 +46,7 @@ struct Outcome {
     // may take; the last: or more.
     std::array<std::uint64_t, 11> formed{};
     Coverage coverage;
+    Tally tally;
     FilesDone files;
     std::optional<Violation> violation;
     std::vector<std::string> evidence;  // the last events before a violation
@@ -65,7 +68,7 @@ class World {
     [[nodiscard]] Instant now() const noexcept { return now_; }
 
   private:
-    enum class Phase : std::uint8_t { kHeal, kWhole, kEnd, kCut, kProbe };
+    enum class Phase : std::uint8_t { kHeal, kWhole, kEnd, kCut, kProbe, kQuiet };
 
     // Queues the beginning and the end of a fault of the schedule.
     void plan_fault(std::uint32_t index);
@@ -74,7 +77,12 @@ class World {
     void arrive(std::uint32_t node, Packet packet);
     void plan_next_phase();
     // Enters the next phase, or moves it and all later ones by the time that nodes stayed away.
+    // They move forward if the cluster has settled.
     void on_phase();
+    [[nodiscard]] bool ends_phases_early() const;
+    [[nodiscard]] bool has_settled();
+    // From then on there is no load, so that everything sent has arrived at the end.
+    [[nodiscard]] Duration quiet_at() const;
     void enter(Phase phase);
     // When the last of the connected nodes ended its withdrawal, or now if one has not (L12).
     [[nodiscard]] Instant readmitted();
@@ -107,11 +115,13 @@ class World {
     SimNodes nodes_;
     FaultInjector faults_;
     RecordTraps traps_;
+    MomentTraps* moment_traps_;
+    Settling settling_;
     Instant now_{};
     NodeMask core_;
     NodeMask dead_ = 0;                              // for good
     std::deque<std::pair<Duration, Phase>> phases_;  // still to come, as planned
-    Duration postponed_{};                           // all of them, by withdrawals
+    Duration postponed_{};                           // all of them; negative if earlier
     Instant waited_until_{};                         // for withdrawals since the last heal
     std::uint64_t power_cuts_ = 0;
     std::uint64_t ended_by_cuts_ = 0;  // cfsds

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "sim/model/profile.h"
 #include "sim/world/world.h"
 
 namespace sim {
@@ -18,9 +19,33 @@ constexpr std::uint64_t kRingsAfterHeal = 5;
 }  // namespace
 
 void World::plan_next_phase() {
-    if (!phases_.empty()) {
-        queue_.push({.at = after(phases_.front().first + postponed_), .kind = EventKind::kPhase});
+    constexpr std::chrono::milliseconds kPollEvery{100};
+    if (phases_.empty()) {
+        return;
     }
+    const Instant due = after(phases_.front().first + postponed_);
+    const bool polls = healed_ && ends_phases_early();
+    queue_.push({.at = polls ? std::min(due, now_ + kPollEvery) : due, .kind = EventKind::kPhase});
+}
+
+// The checkers of paths have deadlines after the heal.
+bool World::ends_phases_early() const {
+    return options_.timers != Timers::kLegacy && !only_network_faults(options_.profile);
+}
+
+Duration World::quiet_at() const {
+    return options_.duration - (options_.duration - options_.whole_at) / 3;
+}
+
+bool World::has_settled() {
+    Settling::Goal goal{.running = all_nodes(options_.nodes) & ~dead_,
+                        .connected = core_,
+                        .healthy_paths = phases_.front().first >= quiet_at()};
+    for (std::uint32_t node = 0; options_.files.on && node < options_.nodes; ++node) {
+        const NodeMask members = (core_ & mask_of(node)) != 0 ? core_ : mask_of(node);
+        goal.writers |= should_write(node, members) ? mask_of(node) : 0;
+    }
+    return settling_.poll(now_, goal);
 }
 
 void World::on_phase() {
@@ -30,7 +55,8 @@ void World::on_phase() {
         note_heal(core_, agreed);
     } else if (const Instant back = healed_ ? readmitted() : waited_until_; back > waited_until_) {
         postponed_ += back - std::exchange(waited_until_, back);
-    } else {
+    } else if (now_ >= after(phases_.front().first + postponed_) || has_settled()) {
+        postponed_ = now_.time_since_epoch() - phases_.front().first;
         const Phase phase = phases_.front().second;
         phases_.pop_front();
         enter(phase);
@@ -79,6 +105,9 @@ void World::enter(Phase phase) {
         case Phase::kProbe:
             probe_files();
             return;
+        case Phase::kQuiet:
+            settling_.disturb(now_);
+            return;
         case Phase::kCut:
             check_formed(false);
             cut_power_of_all();
@@ -117,6 +146,7 @@ void World::note_heal(NodeMask core, Instant at) {
     dead_ |= all_nodes(options_.nodes) & ~faults_.listed();
     core_ = core & ~dead_;
     healed_at_ = waited_until_ = at;
+    settling_.disturb(now_);
     stragglers_.clear();
     installs_.clear();
     for (const auto& node : nodes_) {
@@ -142,7 +172,7 @@ void World::check_churn() {
     for (std::uint32_t node = 0; node < options_.nodes; ++node) {
         const std::uint64_t rings = nodes_[node]->installs() - installs_[node];
         rings_after_heal_ = std::max(rings_after_heal_, rings);
-        if (rings > kRingsAfterHeal) {
+        if (recorder_.findings().applies("L6") && rings > kRingsAfterHeal) {
             recorder_.report({"liveness",
                               "L6",
                               std::to_string(rings) + " rings installed after one heal",
@@ -173,7 +203,7 @@ void World::check_speed(std::uint32_t node, NodeMask members) {
     const Duration bound = formation_bound(options_);
     const auto tenths = static_cast<std::size_t>(10 * took / bound);
     ++formed_.at(std::min(tenths, formed_.size() - 1));
-    if (took > bound) {
+    if (recorder_.findings().applies("L1") && took > bound) {
         using std::chrono::milliseconds;
         recorder_.report({"liveness",
                           "L1",

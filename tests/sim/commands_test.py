@@ -254,6 +254,18 @@ class Plan(SimulatorTest):
         self.assertEqual((answer["grade"], answer["present"]["fits_watchdog"]), ("good", True))
         self.assertAlmostEqual(answer["rotation_ms"], 1.5, delta=0.1)
 
+    def test_the_recommendation_is_never_worse_on_both_counts(self):
+        for options in ("3", "5", "3 --token 2550ms", "3 --pause 2300ms", "3 --pause 5s", "4 --loss 2%"):
+            answer = self.json("plan --latency 1ms --nodes " + options)
+            now, new = answer["present"], answer["recommended"]
+            self.assertTrue(new["fast_exclusion_ms"] <= now["fast_exclusion_ms"] or
+                            new["pause_survived_s"] > now["pause_survived_s"], options)
+
+    def test_the_harmless_pause_is_that_of_the_manual(self):
+        for nodes, status in (2, 1), (3, 0):
+            present = self.json("plan --latency 1ms --nodes %d" % nodes, status)["present"]
+            self.assertAlmostEqual(present["pause_survived_s"], 2.4, delta=0.01)
+
     def test_the_recommendation_mends_what_the_plan_finds(self):
         self.write("corosync.conf", conf(self.NAMES, totem="token: 30000\n  consensus: 36000"))
         self.write("links.json", json.dumps(preflight(self.NAMES, 10, 2.0), indent=2).replace("\n", "\r\n"), "utf-16")
@@ -340,6 +352,11 @@ class Output(SimulatorTest):
         answer = self.json(command)
         self.assertEqual((answer["passed"], answer["seeds"], answer["violations"]), (True, 2, []))
         self.assertIn("deliveries %d\n" % answer["deliveries"], self.text(command))
+
+    def test_a_campaign_fails_below_a_floor(self):
+        command = "run --nodes 3 --seconds 30 --seeds 4 --faults override-files --floor S3="
+        self.assertGreater(self.json(command + "1")["properties"]["S3"]["excused"]["an override"], 0)
+        self.assertRegex(self.text(command + "100", 1), r"S3 \(no lost write\): checked .* below its floor of 100 %")
 
     def test_a_terminal_gets_a_progress_line(self):
         ours, theirs = pty.openpty()

@@ -25,9 +25,9 @@ class LeftOut {
     explicit LeftOut(const Options& options = with_leases()) : checker(findings_, options) {
         third_is_quorate(true);
     }
-    void third_is_quorate(bool quorate) {
+    void third_is_quorate(bool quorate, std::uint32_t expected = 3) {
         const RingId ring{totem::NodeId{1}, 8};
-        checker.on(QuorumView{at(2, 1), quorate, false, ring, ring, 0b111, 3, 3});
+        checker.on(QuorumView{at(2, 1), quorate, false, ring, ring, 0b111, expected, expected});
     }
     // At 10 s. True if that is a violation.
     bool others_go_on(bool synchronising = false) {
@@ -35,6 +35,7 @@ class LeftOut {
         checker.on(QuorumView{at(0, 10), true, synchronising, ring, ring, 0b011, 3, 3});
         return violated();
     }
+    [[nodiscard]] const Occasions& occasions() const { return findings_.tally().at("Q17"); }
     [[nodiscard]] bool violated() const { return findings_.first().has_value(); }
 
   private:
@@ -82,7 +83,11 @@ TEST(LeaseChecker, ExcusesOnlyClocksThatAreWrongEnoughAndJumpsThatAreRecent) {
 TEST(LeaseChecker, ExcusesAnOverrideAndAMemberWithoutLeases) {
     LeftOut overridden;
     overridden.checker.on(QuorumInput{LeftOut::at(2, 2), QuorumInput::Kind::kOverride, 1});
+    overridden.third_is_quorate(true, 1);
     EXPECT_FALSE(overridden.others_go_on());
+    EXPECT_EQ(overridden.occasions().excused.at("an override"), 1U);
+    overridden.third_is_quorate(true, 3);  // the override has ended, and its excuse with it
+    EXPECT_TRUE(overridden.violated());
     Options mixed = LeftOut::with_leases();
     mixed.networks.link_layer = 0b101;
     EXPECT_FALSE(LeftOut(mixed).others_go_on());

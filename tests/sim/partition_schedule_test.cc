@@ -99,6 +99,7 @@ struct CutOf {
 Scenario scenario_of(std::uint64_t seed, std::uint32_t nodes, const std::vector<Partition>& all) {
     Request request;
     request.profile = "one-fault-files";
+    request.timers = Timers::kShort;  // for which the times of the partitions are drawn
     request.nodes = nodes;
     request.seconds = 15 + 8 * static_cast<std::uint32_t>(all.size());
     Scenario scenario = draw_scenario(request, seed);

@@ -128,6 +128,12 @@ TEST(Service, AWriteWaitsNoLongerThanTheFaultAllows) {
     EXPECT_EQ(write_after(kSecondNetworkDead, 200ms), "L13");
 }
 
+TEST(Service, UnderLossOneSeedFailsOnlyFarBeyondTheLimit) {
+    const fault::Loss loss{{0b100, 0b011}, 100};
+    EXPECT_EQ(write_after(loss, 550ms), "");
+    EXPECT_EQ(write_after(loss, 750ms), "L13");
+}
+
 // The third node returns behind 2 Mbit/s, and `later` the first one writes.
 std::string write_beside_slow_line(Obstacle third, Duration later, Duration takes,
                                    Refusal refusal = Refusal::kNone) {
@@ -290,6 +296,18 @@ TEST(Flapping, ANodeWithdrawsAtItsThirdIsolation) {
         }
         EXPECT_EQ(cluster.verdict(), isolations == 2 ? "" : "L17");
     }
+}
+
+TEST(Flapping, NeitherOfTwoMembersWithdraws) {
+    Cluster cluster;
+    cluster.check<Flapping>(Cluster::options());
+    for (int left = 3; left > 0; --left) {
+        cluster.tell(Configured{cluster.at(2), true, {}, 0b110});
+        cluster.begin(kThirdCutOff);
+        cluster.tell(Configured{cluster.at(2), true, {}, 0b100});
+        cluster.end();
+    }
+    EXPECT_EQ(cluster.verdict(), "");
 }
 
 // Network 1 is dead from node 1 to node 2, and both report that as `reported`.

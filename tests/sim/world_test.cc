@@ -57,7 +57,9 @@ TEST(World, EveryBuildDrawsTheRecordedWorlds) {
     const std::string path = std::string(QUORATE_SOURCE_DIR) + "/tests/sim/drawn_worlds.txt";
     std::string now;
     for (std::uint64_t seed = 1; seed <= 8; ++seed) {
-        const auto scenario = sim::draw_scenario(request("full", 5, sim::Layer::kStack), seed);
+        auto drawn = request("full", 5, sim::Layer::kStack);
+        drawn.timers = sim::Timers::kLegacy;  // as released seed files have them
+        const auto scenario = sim::draw_scenario(drawn, seed);
         sim::PacketNetwork network(scenario.options);
         std::uint64_t hash = seed;
         for (const sim::Fault& fault : scenario.schedule) {
@@ -138,6 +140,7 @@ TEST(World, WhatTheWorldDoesIsNotTheCoresFault) {
     for (const Run& run : kRuns) {
         auto drawn = request(run.profile, 5, sim::Layer::kStack);
         drawn.seconds = 60;
+        drawn.timers = sim::Timers::kLegacy;
         const auto outcome = sim::run_scenario(sim::draw_scenario(drawn, run.seed), false);
         EXPECT_FALSE(outcome.violation) << outcome.violation->evidence;
     }

@@ -1,0 +1,94 @@
+#include "sim/scenario/shares.h"
+
+#include <charconv>
+#include <sstream>
+
+#include "sim/checkers/property_names.h"
+
+namespace sim {
+
+namespace {
+
+std::uint64_t total_of(const Occasions& occasions) {
+    std::uint64_t total = occasions.checked;
+    for (const auto& [cause, count] : occasions.excused) {
+        total += count;
+    }
+    return total;
+}
+
+std::string share_text(std::string_view property, const Occasions& occasions) {
+    const auto words = property_words(std::string(property));
+    const std::uint64_t total = total_of(occasions);
+    return std::string(property) + (words ? " (" + words->name + ")" : "") + ": checked " +
+           std::to_string(occasions.checked) + " of " + std::to_string(total) + " times (" +
+           std::to_string(100 * occasions.checked / total) + " %)";
+}
+
+}  // namespace
+
+totem::Result<Floors, std::string> parse_floors(std::string_view text) {
+    Floors floors;
+    std::istringstream list(std::string(text) + ',');
+    for (std::string item; std::getline(list, item, ',');) {
+        const std::size_t sign = item.find('=');
+        const std::string property = item.substr(0, sign);
+        const char* const end = item.data() + item.size();
+        const auto read = std::from_chars(sign == std::string::npos ? end : item.data() + sign + 1,
+                                          end, floors[property]);
+        if (read.ec != std::errc{} || read.ptr != end || floors[property] > 100) {
+            return totem::Unexpected<std::string>{
+                "must be properties with a percentage from 0 to 100, as in Q17=60,S3=85"};
+        }
+        if (!property_words(property)) {
+            return totem::Unexpected<std::string>{"there is no property " + property};
+        }
+    }
+    return floors;
+}
+
+void add_tally(Tally& sum, const Tally& more) {
+    for (const auto& [property, occasions] : more) {
+        sum[property].checked += occasions.checked;
+        for (const auto& [cause, count] : occasions.excused) {
+            sum[property].excused[cause] += count;
+        }
+    }
+}
+
+std::vector<std::string> share_lines(const Tally& tally) {
+    std::vector<std::string> lines;
+    for (const auto& [property, occasions] : tally) {
+        std::string& line = lines.emplace_back(share_text(property, occasions));
+        const char* separator = "; excused: ";
+        for (const auto& [cause, count] : occasions.excused) {
+            line.append(separator).append(std::to_string(count)).append(" by ").append(cause);
+            separator = ", ";
+        }
+    }
+    return lines;
+}
+
+std::vector<std::string> shortfalls(const Tally& tally, const Floors& floors) {
+    std::vector<std::string> found;
+    for (const auto& [property, percent] : floors) {
+        const auto row = tally.find(property);
+        if (row == tally.end()) {
+            found.push_back(property + " has a floor, but no check of it was counted");
+        } else if (100 * row->second.checked < percent * total_of(row->second)) {
+            found.push_back(share_text(property, row->second) + ", below its floor of " +
+                            std::to_string(percent) + " %");
+        }
+    }
+    if (const auto row = tally.find("L19"); row != tally.end()) {
+        const std::uint64_t total = total_of(row->second);
+        const std::uint64_t late = total - row->second.checked;
+        if (late > 1 + total / 20) {
+            found.push_back("L19: writes were late in " + std::to_string(late) + " of " +
+                            std::to_string(total) + " periods of random loss");
+        }
+    }
+    return found;
+}
+
+}  // namespace sim

@@ -1,0 +1,27 @@
+// At which share of its occasions a campaign checked each property, and whether that is enough.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "sim/trace/tally.h"
+#include "totem/core/result.h"
+
+namespace sim {
+
+// The least share of each property, in percent.
+using Floors = std::map<std::string, std::uint32_t>;
+
+// Reads "Q17=60,S3=85".
+[[nodiscard]] totem::Result<Floors, std::string> parse_floors(std::string_view text);
+
+void add_tally(Tally& sum, const Tally& more);
+// One for each property.
+[[nodiscard]] std::vector<std::string> share_lines(const Tally& tally);
+// One sentence for each floor that was missed, and one if writes were late under loss too often.
+[[nodiscard]] std::vector<std::string> shortfalls(const Tally& tally, const Floors& floors);
+
+}  // namespace sim
