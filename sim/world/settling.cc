@@ -46,7 +46,8 @@ bool Settling::has_reached(std::uint32_t index, const Goal& goal) const {
     const auto faulty = [&](const totem::link::PathStatus& path) {
         const NodeMask peer = mask_of_ids({&path.peer, 1});
         return (peer & members & options_->networks.link_layer) != 0 &&
-               path.state != totem::link::PathState::kUp;
+               (path.state != totem::link::PathState::kUp || path.in.loss_percent != 0 ||
+                path.out.loss_percent != 0);
     };
     const auto& stack = node.stack()->stack();
     if (stack.synchronising() || !stack.ready() ||
