@@ -53,6 +53,15 @@ void DirectoryRequests::read(fuse_req_t request, const fuse_file_info& info, std
         const ViewRef view = inodes_.view();
         const EntryRef directory = view->find(found->second.inode);
         entries = directory ? list_directory(*view, *directory) : std::vector<DirectoryEntry>{};
+        std::size_t bytes = entries.capacity() * sizeof(DirectoryEntry);
+        for (const DirectoryEntry& entry : entries) {
+            bytes += entry.name.size();
+        }
+        if (!budget_.charge(info.fh, fuse_req_ctx(request)->uid, bytes)) {
+            entries = std::vector<DirectoryEntry>{};
+            fuse_reply_err(request, EMFILE);
+            return;
+        }
     }
     std::vector<char> reply(size);
     std::size_t used = 0;

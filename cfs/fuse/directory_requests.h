@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "cfs/fuse/attributes.h"
+#include "cfs/fuse/handle_budget.h"
 #include "cfs/fuse/inode_table.h"
 #include "cfs/fuse/low_level.h"
 
@@ -31,7 +32,10 @@ class DirectoryRequests {
     void open(fuse_req_t request, Inode inode, fuse_file_info info);
     void read(fuse_req_t request, const fuse_file_info& info, std::size_t size,
               std::uint64_t offset);
-    void release(const fuse_file_info& info) { open_.erase(info.fh); }
+    void release(const fuse_file_info& info) {
+        open_.erase(info.fh);
+        budget_.release(info.fh);
+    }
 
   private:
     // The listing is made when it is read from its start, and stays: offsets are places in it.
@@ -42,6 +46,7 @@ class DirectoryRequests {
 
     const InodeTable& inodes_;
     std::map<std::uint64_t, OpenDirectory> open_;  // by handle
+    HandleBudget budget_;
     std::uint64_t last_handle_ = 0;
 };
 

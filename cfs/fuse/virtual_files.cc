@@ -114,7 +114,12 @@ void VirtualFiles::open(fuse_req_t request, const ViewEntry& file, fuse_file_inf
     }
     info.fh = ++last_handle_;
     info.direct_io = 1;
-    open_[info.fh] = text(file.kind);
+    std::string content = text(file.kind);
+    if (!budget_.charge(info.fh, fuse_req_ctx(request)->uid, content.capacity())) {
+        fuse_reply_err(request, EMFILE);
+        return;
+    }
+    open_[info.fh] = std::move(content);
     if (fuse_reply_open(request, &info) == -ENOENT) {
         release(info);  // the kernel did not take it
     }

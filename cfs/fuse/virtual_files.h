@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "cfs/fuse/attribute_requests.h"
+#include "cfs/fuse/handle_budget.h"
 #include "cfs/fuse/path_versions.h"
 #include "cfs/fuse/request_context.h"
 #include "cfs/fuse/views.h"
@@ -33,7 +34,10 @@ class VirtualFiles {
               std::uint64_t offset);
     void write(fuse_req_t request, const ViewEntry& file, std::string_view text,
                std::uint64_t offset);
-    void release(const fuse_file_info& info) { open_.erase(info.fh); }
+    void release(const fuse_file_info& info) {
+        open_.erase(info.fh);
+        budget_.release(info.fh);
+    }
 
     // In any thread.
     void publish(ViewRef view, const std::vector<Changed>& changed);
@@ -47,6 +51,7 @@ class VirtualFiles {
     RequestContext context_;
     const std::uint64_t started_;
     std::map<std::uint64_t, std::string> open_;  // by handle: the text at the time of the open
+    HandleBudget budget_;
     std::uint64_t last_handle_ = 0;
 
     std::mutex mutex_;

@@ -92,6 +92,17 @@ std::optional<std::uint64_t> number_from(sqlite::Database& database, const char*
     return row.step() ? std::optional(row.number()) : std::nullopt;
 }
 
+// Pages can be half empty, so the versions share out the space that is really in use.
+void scale_to(std::vector<Kept>& versions, std::uint64_t used) {
+    std::uint64_t sum = 0;
+    for (const Kept& each : versions) {
+        sum += each.bytes;
+    }
+    for (Kept& each : versions) {
+        each.bytes = each.bytes * used / std::max<std::uint64_t>(sum, 1) + 1;
+    }
+}
+
 }  // namespace
 
 FileState as_stored(const std::string& path, FileState state) {
@@ -174,12 +185,18 @@ std::optional<StoreError> Database::prepare() {
 
 // ---- writing ------------------------------------------------------------------------------------
 
+// Many changes take several transactions, so that neither file grows far before a pruning.
 std::optional<StoreError> Database::store(const std::vector<FileChange>& changes,
                                           std::uint64_t now) {
-    const bool done =
-        sqlite::execute(*handle_, "BEGIN") &&
-        std::ranges::all_of(changes, [&](const FileChange& each) { return put(each, now); }) &&
-        prune_if_due(now) && sqlite::execute(*handle_, "COMMIT");
+    auto next = changes.begin();
+    bool done = true;
+    do {
+        done = sqlite::execute(*handle_, "BEGIN");
+        for (bytes_ = 0; done && next != changes.end() && bytes_ <= retention_.bytes / 64; ++next) {
+            done = put(*next, now);
+        }
+        done = done && prune_if_due(now) && sqlite::execute(*handle_, "COMMIT");
+    } while (done && next != changes.end());
     return done ? std::nullopt : std::optional(error("cannot be written"));
 }
 
@@ -237,7 +254,14 @@ bool Database::keep_content(const Version& version, const FileChange& replaced_b
 
 // It reads all rows, so it waits until their number has grown by an eighth.
 bool Database::prune_if_due(std::uint64_t now) {
-    if (bytes_ <= retention_.bytes && rows_added_ < std::max(kPruneEveryRows, rows_ / 8) &&
+    const auto pages = number_from(*handle_, "PRAGMA page_count");
+    const auto free_pages = number_from(*handle_, "PRAGMA freelist_count");
+    const auto page_bytes = number_from(*handle_, "PRAGMA page_size");
+    if (!pages || !free_pages || !page_bytes) {
+        return false;
+    }
+    const std::uint64_t used = (*pages - *free_pages) * *page_bytes;
+    if (used <= retention_.bytes && rows_added_ < std::max(kPruneEveryRows, rows_ / 8) &&
         now >= pruned_at_ && now < pruned_at_ + kPruneEverySeconds) {
         return true;
     }
@@ -255,12 +279,9 @@ bool Database::prune_if_due(std::uint64_t now) {
     if (row.failed()) {
         return false;
     }
+    scale_to(all, used);
     std::vector<std::uint64_t> expired = select_expired(all, retention_, now);
     std::ranges::sort(expired);
-    bytes_ = 0;
-    for (const Kept& each : all) {
-        bytes_ += std::ranges::binary_search(expired, each.id) ? 0 : each.bytes;
-    }
     rows_ = all.size() - expired.size();
     rows_added_ = 0;
     pruned_at_ = now;

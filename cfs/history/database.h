@@ -51,7 +51,7 @@ class Database {
     Database& operator=(Database&&) = delete;
 
     [[nodiscard]] std::uint64_t last_id_at_open() const noexcept { return last_id_; }
-    // One transaction, which also deletes what has expired. After an error, open it again.
+    // Also deletes what has expired. After an error, open it again.
     [[nodiscard]] std::optional<StoreError> store(const std::vector<FileChange>& changes,
                                                   std::uint64_t now);
 
@@ -82,7 +82,7 @@ class Database {
     Retention retention_;
     std::unique_ptr<sqlite::Database> handle_;
     std::uint64_t last_id_ = 0;
-    std::uint64_t bytes_ = 0;       // at the last pruning, plus what was added since
+    std::uint64_t bytes_ = 0;       // added by the open transaction
     std::uint64_t rows_ = 0;        // at the last pruning
     std::uint64_t rows_added_ = 0;  // since
     std::uint64_t pruned_at_ = 0;   // s

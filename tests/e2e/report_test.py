@@ -51,6 +51,11 @@ class Report(machines.MachinesTest):
         self.assertEqual({path.split("/")[0] for path in files}, {"node1", "node2", "summary.txt"})
         self.assertEqual({path.split("/")[0] for path in self.report(lab, 1, "-local")[1]}, {"node1", "summary.txt"})
 
+    def test_backslash_in_a_name(self):
+        lab = self.machines(1)
+        lab.run(1, "python3", "-c", r"import socket; socket.sethostname(r'new\node')")
+        self.assertIn("new\\node/status.txt", self.report(lab, 1)[1])
+
     def test_no_cluster_and_bad_input(self):
         lab = self.machines(1)
         self.assertRegex(lab.shell(1, "cd /run; pvecm report; ls"), r"(?s)none is known.*\nquorate-report-\d+.tar.gz\n")

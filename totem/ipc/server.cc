@@ -7,6 +7,7 @@
 
 #include "totem/ipc/channel.h"
 #include "totem/ipc/clients_thread.h"
+#include "totem/ipc/stale_buffers.h"
 
 namespace totem::ipc {
 
@@ -27,6 +28,9 @@ Server::~Server() {
 }
 
 Result<Server::Started, std::string> Server::start() {
+    for (const ServiceEntry& service : options_.services) {
+        remove_stale_buffers(service.name + options_.name_suffix);
+    }
     std::promise<std::string> opened;
     std::future<std::string> outcome = opened.get_future();
     thread_ = std::thread([this, &opened] {
