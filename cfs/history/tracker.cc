@@ -9,6 +9,7 @@
 
 #include "cfs/core/replica/replica_changes.h"
 #include "cfs/core/tree/access.h"
+#include "cfs/core/tree/ha_status.h"
 
 namespace cfs::file_history {
 
@@ -37,13 +38,13 @@ bool has_part(std::string_view text, std::string_view part) {
     return text.find(part) != std::string_view::npos;
 }
 
-// Locks, and the backup and swap files of editors.
+// Locks, HA's status files, and the backup and swap files of editors.
 bool is_ignored(std::string_view path) {
     const std::string_view name = name_in(path);
     const bool swap = name.starts_with('.') && (name.ends_with(".swp") || name.ends_with(".swo") ||
                                                 name.ends_with(".swx") || name.ends_with(".swpx"));
     return path.empty() || path.size() > kPathBytesMax || path.starts_with("/priv/lock/") ||
-           name.ends_with('~') || swap;
+           is_ha_status(path) || name.ends_with('~') || swap;
 }
 
 // Whether a new file that is renamed so was made for that purpose. One that becomes "NAME.old", or

@@ -167,6 +167,20 @@ TEST_F(FileHistory, RemovalsAndRenamesKeepTheContent) {
     EXPECT_EQ(log("/a"), (Lines{"moved-away /a/g", "created /a/g guest"}));
 }
 
+TEST_F(FileHistory, HaStatusFilesAreNotRecorded) {
+    fs.mkdirs("nodes/a.tmp.b");
+    fs.mkdirs("ha");
+    restart();
+    for (const std::string path : {"nodes/a.tmp.b/lrm_status", "ha/manager_status"}) {
+        save(path + ".tmp.7", "{}");
+        EXPECT_EQ(log(), Lines{});
+        rename(path + ".tmp.7", path);
+    }
+    save("nodes/lrm_status", "x");
+    save("ha/resources.cfg", "y");
+    EXPECT_EQ(log(), (Lines{"created /ha/resources.cfg y", "created /nodes/lrm_status x"}));
+}
+
 TEST_F(FileHistory, PrivKeepsNoContent) {
     save("priv/key", "secret 1");
     save("priv/key", "secret 2");
