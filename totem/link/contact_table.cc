@@ -220,7 +220,7 @@ void ContactTable::record_lateness(Instant now, std::size_t units, Contact& cont
     contact.late <<= units;
     for (std::size_t ago = 0; ago < std::min(units, Contact::kHistory); ++ago) {
         const Instant then = now - timing.unit * static_cast<Duration::rep>(ago);
-        contact.late[ago] = contact.lossy || !echoed_within(timing.unit * 7 / 2, then, contact);
+        contact.late[ago] = contact.lossy || !echoed_within(timing.recent * 7 / 9, then, contact);
     }
     if (was_repaired(contact.late, static_cast<std::size_t>(timing.contact / timing.unit))) {
         contact.late.reset();

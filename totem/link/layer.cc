@@ -1,6 +1,7 @@
 #include "totem/link/layer.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "totem/core/check.h"
@@ -14,6 +15,17 @@ namespace {
 Bytes first_bytes(const Datagram& datagram) {
     return datagram.head_size != 0 ? std::span(datagram.head).first(datagram.head_size)
                                    : datagram.body.bytes();
+}
+
+// Beside a corosync, neither fast exclusion nor leases are in force. knet, where heartbeats are
+// expensive, then gets by with half of them. The unit of ages stays, since peers read ages in it.
+Timing timing_of(const Config& config, bool beside_corosync) {
+    Timing timing = Timing::of(config);
+    if (beside_corosync && !config.probes_mtu && config.detection.count() != 0) {
+        timing.interval = std::min<Duration>(2 * timing.unit, std::chrono::seconds{1});
+        timing.recent = timing.interval * 9 / 2;
+    }
+    return timing;
 }
 
 }  // namespace
@@ -334,6 +346,9 @@ bool Layer::on_heartbeat(Instant now, Peer& peer, std::size_t network, const Hea
     if (!heartbeat.contact) {
         return false;
     }
+    if (heartbeat.origin.round != 0 && heartbeat.contact->fingerprint == table_.fingerprint()) {
+        prober_.on_round_of(now, peer.node());
+    }
     const bool news = table_.on_heartbeat(now, heartbeat);
     // An answer at once makes contact in one round trip, after a start or a stall.
     const bool answers =
@@ -413,6 +428,7 @@ void Layer::replan(Instant now, Effects& out, std::size_t first) {
             const Contact* contact = table_.find(node);
             return node == settings_.config.self || (contact != nullptr && contact->capable);
         });
+    settings_.timing = timing_of(settings_.config, !all_capable_ && !leases_.in_force());
     carrier_.plan(members_, all_capable_);
     for (PathChange& change : std::span(out.changes).subspan(first)) {
         PathStatus& status = change.status;
@@ -433,6 +449,7 @@ void Layer::schedule(Instant now) {
             std::max(skew, peer.silent() || TOTEM_MUTANT(skew_ignored) ? Duration{} : peer.skew());
         peers_at_ = earlier(peers_at_, peer.deadline());
     }
+    prober_.choose_pacer(peers_);
     // A round that is overdue stays so: wake() tells a pause of this node by it.
     const Instant earliest = std::min(now, round_at_.value_or(now));
     round_at_ =

@@ -18,9 +18,27 @@ void Prober::suspect(bool ask_peers) {
     ask_peers_ = ask_peers_ || ask_peers;
 }
 
+// A heartbeat that comes alone wakes libknet's thread and ours. Paced ones arrive in one batch.
+// Nodes follow only a lower one, so they cannot keep triggering each other.
+void Prober::choose_pacer(std::span<const Peer> peers) {
+    const Config& config = settings_->config;
+    const auto lowest = std::ranges::find(peers, false, &Peer::silent);
+    const bool paces = !config.probes_mtu && lowest != peers.end();
+    pacer_ = paces ? std::min(config.self, lowest->node()) : kNoNode;
+}
+
+void Prober::on_round_of(Instant now, NodeId peer) {
+    if (peer == pacer_ && last_round_ && now - *last_round_ >= settings_->timing.interval / 2) {
+        paced_ = true;
+    }
+}
+
+// No round is ever put off. Instead the pacer runs a little fast, and so overtakes the others.
 Instant Prober::next_round(bool fast) const {
     const Timing& timing = settings_->timing;
-    return last_round_ ? *last_round_ + (fast || suspected_ ? timing.fast : timing.interval)
+    const bool leads = pacer_ == settings_->config.self;
+    const Duration interval = leads ? timing.interval * 63 / 64 : timing.interval;
+    return last_round_ ? *last_round_ + (fast || suspected_ || paced_ ? timing.fast : interval)
                        : Instant{};
 }
 
@@ -35,6 +53,7 @@ void Prober::begin_round(Instant now, std::vector<Datagram>& out) {
     with_probes_ = !last_probes_ || now - *last_probes_ >= between_probes;
     last_probes_ = with_probes_ ? now : last_probes_;
     urgent_ = std::exchange(ask_peers_, false);
+    paced_ = false;
     last_round_ = now;
     ++round_;
     const Config& config = settings_->config;

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "totem/core/effects.h"
@@ -24,6 +25,9 @@ class Prober {
     // The ring has lost a frame: send a round with probes as soon as the rate limit allows.
     // `ask_peers` makes the peers do the same, which tests the other direction.
     void suspect(bool ask_peers);
+    // On knet, all nodes send their rounds with those of the pacer: the lowest node that they hear.
+    void choose_pacer(std::span<const Peer> peers);
+    void on_round_of(Instant now, NodeId peer);
     [[nodiscard]] Instant next_round(bool fast) const;
 
     // Sends the beacons of a new round; send_round() follows for each monitored peer.
@@ -48,6 +52,8 @@ class Prober {
     std::uint64_t sequence_ = 0;
     std::optional<Instant> last_round_;
     std::optional<Instant> last_probes_;
+    NodeId pacer_ = kNoNode;
+    bool paced_ = false;      // the pacer's round has made the next one due
     bool suspected_ = false;  // for the next round
     bool ask_peers_ = false;
     bool urgent_ = false;  // of the present round
