@@ -109,7 +109,10 @@ void check_settings(const Facts& facts, Findings& found) {
 }
 
 bool passes_own_checks(const Facts& facts, const Findings& found) {
-    return reboot_obstacles(facts).empty() && facts.host.mount.fault.empty() &&
+    const bool alerted =
+        !facts.replicas.empty() &&
+        std::ranges::count(facts.replicas.front().alerts, "critical", &Alert::severity) != 0;
+    return !alerted && reboot_obstacles(facts).empty() && facts.host.mount.fault.empty() &&
            facts.host.bad_paths.empty() && std::ranges::none_of(found, [](const Finding& finding) {
                return finding.cause == Cause::kSettingsChanged ||
                       (finding.cause == Cause::kInterfaceDown && finding.variant == "address");

@@ -5,8 +5,10 @@
 #include <filesystem>
 #include <utility>
 
+#include "cfs/backup/pmxcfs_reader.h"
 #include "cfs/backup/pmxcfs_writer.h"
 #include "cfs/backup/tree_stream.h"
+#include "cfs/core/config/config_file.h"
 
 namespace cfs {
 
@@ -28,6 +30,11 @@ std::chrono::seconds pause_after_export(const TreeView& tree) {
         std::min<std::uint64_t>(4 + export_bytes(tree) / kExportBytesPerSecond, 50));
 }
 
+std::string cluster_file_of(const TreeView& tree) {
+    const EntryRef file = tree.child(kRootInode, "corosync.conf");
+    return file && !file->is_directory() ? text_of(*file) : std::string();
+}
+
 }  // namespace
 
 LiveExport::LiveExport(CommandLine line, const TreeView& tree, Alerts& alerts, Log log)
@@ -35,12 +42,13 @@ LiveExport::LiveExport(CommandLine line, const TreeView& tree, Alerts& alerts, L
       files_(line_),
       alerts_(&alerts),
       log_(std::move(log)),
+      first_version_(tree.version()),
       started_empty_(is_untouched(tree) && files_.has_config_db()) {}
 
 void LiveExport::poll(totem::Instant now, const TreeView& tree, bool last) {
     const bool intact = files_.stamp() == stamp_;
     const bool due = last || now >= next_at_ || (!intact && !reported_);
-    if (!due || !files_.wants_export() ||
+    if (!due || (fingerprint_.empty() && !files_.wants_export()) ||
         (started_empty_ && is_untouched(tree) && files_.has_config_db())) {
         return;
     }
@@ -77,8 +85,8 @@ LiveExport::Problem LiveExport::refresh(totem::Instant now, const TreeView& tree
     Problem problem = exclusive.lock();
     auto record = files_.read_record();
     const Found found = files_.identify(record);
-    if (found != Found::kKnown || record->event != "exported" || started_empty_) {
-        problem = problem ? problem : save_previous(now, found);
+    if (found != Found::kKnown || record->event != "exported" || export_is_newer()) {
+        problem = problem ? problem : save_previous(now, found, tree);
         record = {"exported", {}, {}, {}};
     }
     record->exported = hex_of(draft.digest());
@@ -99,7 +107,33 @@ LiveExport::Problem LiveExport::refresh(totem::Instant now, const TreeView& tree
     return problem;
 }
 
-LiveExport::Problem LiveExport::save_previous(totem::Instant now, TakeoverFiles::Found found) {
+// If cfs.db was lost or set back, the export of the last run may be the only copy of some files.
+bool LiveExport::export_is_newer() const {
+    if (!fingerprint_.empty()) {
+        return false;
+    }
+    const auto read = read_pmxcfs_database(files_.config_db());
+    return !read || read->state.tree().version() > first_version_;
+}
+
+// A node that has fetched its files again, or has joined another cluster, has lost nothing.
+void LiveExport::warn_of_lost_files(totem::Instant now, const std::string& saved,
+                                    const TreeView& tree) {
+    const auto read = read_pmxcfs_database(saved);
+    if (!read || read->state.tree().version() <= tree.version() ||
+        cluster_file_of(read->state.tree()) != cluster_file_of(tree)) {
+        return;
+    }
+    alerts_->raise({.cause = "files_reset",
+                    .text = "/etc/pve has started empty on %n, because cfs.db was deleted.",
+                    .evidence = "The previous files are in " + saved + ".",
+                    .advice = "To bring them back, run pvecm restore FILE on one node. This "
+                              "warning ends after a day, or when cfsd restarts."},
+                   now + std::chrono::hours(24));
+}
+
+LiveExport::Problem LiveExport::save_previous(totem::Instant now, TakeoverFiles::Found found,
+                                              const TreeView& tree) {
     using Found = TakeoverFiles::Found;
     std::string saved;
     Problem problem = files_.move_away(files_.config_db(), saved);
@@ -108,6 +142,9 @@ LiveExport::Problem LiveExport::save_previous(totem::Instant now, TakeoverFiles:
     }
     if (found != Found::kDamaged && found != Found::kForeign) {
         log_(Severity::kNotice, "the previous config.db is now " + saved);
+        if (started_empty_) {
+            warn_of_lost_files(now, saved, tree);
+        }
         return std::nullopt;
     }
     const std::string what = found == Found::kDamaged ? "damaged" : "replaced while cfsd ran";

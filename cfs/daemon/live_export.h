@@ -29,15 +29,19 @@ class LiveExport {
     using Problem = TakeoverFiles::Problem;
 
     [[nodiscard]] Problem refresh(totem::Instant now, const TreeView& tree);
-    [[nodiscard]] Problem save_previous(totem::Instant now, TakeoverFiles::Found found);
+    [[nodiscard]] Problem save_previous(totem::Instant now, TakeoverFiles::Found found,
+                                        const TreeView& tree);
+    [[nodiscard]] bool export_is_newer() const;
+    void warn_of_lost_files(totem::Instant now, const std::string& saved, const TreeView& tree);
     void report(const Problem& problem);
 
     CommandLine line_;
     TakeoverFiles files_;
     Alerts* alerts_;
     Log log_;
-    bool started_empty_;  // and config.db may be the only copy of the files
-    std::string stamp_;   // of the last export, like the next two; empty: there has been none
+    std::uint64_t first_version_;  // of the tree at the start
+    bool started_empty_;           // and config.db may be the only copy of the files
+    std::string stamp_;  // of the last export, like the next two; empty: there has been none
     std::string fingerprint_;
     Digest compared_;  // the last tree that was found to need no export
     totem::Instant next_at_{};

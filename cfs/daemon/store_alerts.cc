@@ -3,7 +3,10 @@
 #include <chrono>
 #include <ostream>
 
+#include "cfs/backup/pmxcfs_reader.h"
 #include "cfs/daemon/instants.h"
+#include "cfs/daemon/takeover.h"
+#include "cfs/daemon/takeover_files.h"
 #include "cfs/store/repairing_store.h"
 #include "cfs/store/replacement.h"
 
@@ -14,10 +17,42 @@ using totem::process::Severity;
 namespace {
 
 std::string advice_without_files(const CommandLine& line) {
-    return "with cfsd stopped, 'cfsd --accept-older' goes on with what can still be read, or with "
+    return "with cfsd stopped, 'cfsd --accept-older' goes on with what can still be read of the "
+           "database or of config.db, or with "
            "a copy that you put in place of " +
            line.database_path() + ". Copies are in " + line.backup_directory() +
            ", and 'pvecm restore' reads a backup or a config.db";
+}
+
+// config.db replaces an empty database. An older one may have been restored on purpose, and stays.
+int compare_with_export(CommandLine line, std::ostream& out, std::ostream& err) {
+    State accepted;
+    Promise promise;
+    if (const auto store =
+            SqliteStore::open({line.database_path(), line.backup_directory()}, accepted, promise);
+        !store) {
+        err << "cfsd: " << store.error().text << '\n';
+        return 1;
+    }
+    const TakeoverFiles files(line);
+    const auto exported = read_pmxcfs_database(files.config_db());
+    const bool newer = exported && files.wants_export() &&
+                       files.read_record().value_or(TakeoverRecord{}).event != "ignored" &&
+                       exported->state.tree().version() > accepted.tree().version();
+    const bool empty = is_untouched(accepted.tree());
+    if (newer && empty) {
+        line.import_pmxcfs = true;
+        return run_pmxcfs_option(line, out, err);
+    }
+    if (newer) {
+        out << files.config_db() << " is newer, with version " << exported->state.tree().version()
+            << ". To take its files instead, run cfsd --import-pmxcfs on all nodes. Otherwise the "
+               "next start moves it to "
+            << line.backup_directory() << '\n';
+    } else if (empty) {
+        out << "This node starts empty. Unless another node has the files, use pvecm restore\n";
+    }
+    return 0;
 }
 
 }  // namespace
@@ -98,7 +133,7 @@ int run_accept_older(const CommandLine& line, std::ostream& out, std::ostream& e
     const auto done = accept_older_state({line.database_path(), line.backup_directory()});
     if (done) {
         out << *done << '\n';
-        return 0;
+        return compare_with_export(line, out, err);
     }
     const bool runs = done.error().kind == StoreErrorKind::kInUse;
     err << "cfsd: " << done.error().text << (runs ? ": stop cfsd first\n" : "\n");

@@ -172,8 +172,7 @@ Sentence accept_older_state(SqliteOptions options) {
     }
     const TreeView& tree = remains.state.tree();
     return content.image.records.empty()
-               ? "No files could be read, so this node starts empty. Unless another node has them, "
-                 "use pvecm restore"
+               ? "No files could be read from " + options.path
                : "Accepted " + source.path + ": " + std::to_string(tree.summary().inodes - 1) +
                      " files and directories, version " + std::to_string(tree.version());
 }

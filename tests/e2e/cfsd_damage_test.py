@@ -137,6 +137,79 @@ class Stopped(DamageTest):
         self.assertNotIn("f20", self.listing(3))
 
 
+class BesideConfigDb(DamageTest):
+    def setUp(self):
+        super().setUp()
+        self.keep(1, 3)
+        for node in 1, 2, 3:
+            self.shell(node, "touch %s/config.db" % STATE)
+        for node in 1, 2, 3:
+            self.wait_copy(node, "config.db")
+
+    def wait_copy(self, node, pattern):
+        wait_for("the last file in " + pattern,
+                 lambda: self.shell(node, "grep -ls f2xxx %s/%s || true" % (STATE, pattern)), 30)
+
+    def restart_all(self, script):
+        for node in 1, 2, 3:
+            self.kill(node)
+            self.shell(node, script, DATABASE, files.CFSD)
+        for node in 1, 2, 3:
+            self.start(node, mounted=False)
+
+    def test_the_export_replaces_databases_that_are_all_lost(self):
+        self.restart_all("rm $1 $1-wal; $2 --accept-older")
+        for node in 1, 2, 3:
+            self.has_all(node)
+
+    def test_an_older_database_does_not_overwrite_the_export(self):
+        self.stop(1)
+        self.shell(1, "cp %s /run/older" % DATABASE)
+        self.start(1)
+        self.wait_writable([1])
+        self.write(1, "later", "only in the export")
+        for node in 1, 2, 3:
+            self.stop(node)
+        printed = self.shell(1, "rm -r %s/backup; cp /run/older $1; $2 --accept-older" % STATE, DATABASE, files.CFSD)
+        self.start(1)
+        self.wait_copy(1, "backup/config.db.*")
+        self.shell(1, "grep -q 'only in the export' %s/backup/config.db.*" % STATE)
+        self.assertIn("config.db is newer", printed)
+        self.assertNotIn("later", self.listing(1))
+
+    @harness.long_only
+    def test_a_reset_is_reported_unless_the_files_return(self):
+        self.stop(1)
+        self.shell(1, "rm %s*" % DATABASE)
+        self.start(1)
+        self.wait_copy(1, "backup/config.db.*")
+        self.wait_copy(1, "config.db")
+        self.assertNotIn("started empty", self.tool(1, "totemctl", "explain"))
+        self.restart_all("rm $1*")
+        self.wait_warning(1, "The previous files are in %s/backup/config.db" % STATE)
+
+    @harness.long_only
+    def test_the_whole_directory_is_deleted(self):
+        self.shell(1, "mv {0} {0}.gone".format(STATE))
+        self.wait_copy(1, "config.db")
+
+    @harness.long_only
+    def test_a_damaged_node_that_is_cut_off(self):
+        self.lab.lab("partition", "1,2", "3")
+        self.kill(3)
+        self.shell(3, "rm $1 $1-wal", DATABASE)
+        self.start(3, mounted=False)
+        self.wait_warning(3, "cfsd --accept-older")
+        self.assertNotRegex(self.tool(3, "pvecm", "explain"), "pvecm expected|does not answer")
+        self.stop(3)
+        self.lab.run(3, files.CFSD, "--accept-older")
+        self.start(3)
+        self.cannot_write(3)
+        self.keep(1)
+        self.lab.lab("heal")
+        self.has_all(3)
+
+
 class Downgrade(DamageTest):
     @harness.long_only
     def test_the_last_release_uses_the_database_in_between(self):

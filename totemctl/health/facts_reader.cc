@@ -331,9 +331,10 @@ class FactsReader {
 
     void read_mount() {
         const MountContent content = probe_mount(*sources_);
-        // cfsd mounts nothing while its database is damaged, and reports that itself.
+        // cfsd mounts nothing while its database is damaged, and reports that itself. The mount of
+        // a killed cfsd stays until then.
         const FilesStatus& files = snapshot_->files;
-        if (content.facts.fault == "detached" &&
+        if ((content.facts.fault == "detached" || content.facts.fault == "hung") &&
             (files.reason == "damaged" ||
              std::ranges::count(files.alerts, "store_damaged", &diagnosis::Alert::cause) != 0)) {
             return;
