@@ -70,6 +70,32 @@ void check_ring_releases(const Facts& facts, Findings& found) {
     }
 }
 
+Finding why_ring_gives_no_answer(const Facts& facts) {
+    constexpr std::int64_t kClientBytes = std::int64_t{4} << 20U;  // the buffers of one connection
+    const std::string& error = facts.host.connect_error;
+    const bool full = std::ranges::any_of(facts.disks, [](const DiskFacts& disk) {
+        return disk.name.find("/dev/shm") != std::string::npos && disk.free < kClientBytes;
+    });
+    const char* refusal = full ? "no-room" : "refuses";
+    return {.cause = Cause::kRingHung,
+            .nodes = {facts.self},
+            .variant = error.empty() ? "" : refusal,
+            .readings = {{.text = error}}};
+}
+
+// While all nodes can write, either file can be applied without a stop.
+void mark_rivals_among_members(const Facts& facts, Findings& found) {
+    const bool all_write = std::ranges::count(facts.replicas, "none", &ReplicaFacts::reason) ==
+                           std::ssize(facts.nodes);
+    for (Finding& finding : found) {
+        if (all_write && finding.cause == Cause::kRivalConfig && finding.variant.empty() &&
+            std::ranges::includes(facts.members(), finding.nodes) &&
+            std::ranges::includes(facts.members(), finding.others)) {
+            finding.variant = "members";
+        }
+    }
+}
+
 Findings check_ring(const Facts& facts) {
     if (!facts.config.exists && facts.ring == Presence::kDown) {
         return facts.replicas.empty() ? Findings{{Cause::kNoCluster, {facts.self}}} : Findings{};
@@ -84,16 +110,13 @@ Findings check_ring(const Facts& facts) {
         return found;
     }
     if (facts.ring == Presence::kNoAnswer) {
-        const std::string& error = facts.host.connect_error;
-        return {{.cause = Cause::kRingHung,
-                 .nodes = {facts.self},
-                 .variant = error.empty() ? "" : "refuses",
-                 .readings = {{.text = error}}}};
+        return {why_ring_gives_no_answer(facts)};
     }
     // The file of an earlier totemd says nothing about the present of another daemon.
     const Records none{facts.self, {}};
     Findings found = explain_problems(facts.recording ? facts.records : none,
                                       {facts.members(), facts.missing(), facts.present});
+    mark_rivals_among_members(facts, found);
     if (!facts.recording) {
         found.push_back({Cause::kUnchecked, {facts.self}});
     } else if (ring_is_settled(facts)) {
@@ -139,6 +162,9 @@ std::vector<Step> config_remedy(const Facts& facts, const Finding& finding) {
 
 std::vector<Step> ring_remedy(const Facts& facts, const Finding& finding) {
     std::vector<Step> steps = finding.remedy;
+    if (finding.variant == "no-room") {
+        return steps;  // a restart would disconnect the clients that still work
+    }
     for (const NodeId node : finding.nodes) {
         switch (finding.cause) {
             case Cause::kCleanStop:

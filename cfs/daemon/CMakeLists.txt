@@ -8,7 +8,7 @@ quorate_shell(cfs_daemon_lib
     mount_guard.cc snapshot_pages.cc takeover.cc takeover_files.cc
     history_requests.cc history_thread.cc pmxcfs_watch.cc
     live_export.cc local_config.cc start_check.cc
-    store_alerts.cc
+    store_alerts.cc node_directories.cc
     DEPENDS cfs_backup totem_net cfs_api cfs_config cfs_control cfs_core cfs_fuse cfs_history cfs_pmxcfs_guard cfs_store totem_client totem_config health_core totem_host totem_ipc totem_process Threads::Threads)
 target_link_libraries(cfs_daemon_lib PRIVATE CLI11::CLI11 fmt::fmt ${CMAKE_DL_LIBS})
 target_compile_definitions(cfs_daemon_lib PRIVATE QUORATE_RELEASE="${PROJECT_VERSION}")

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "cfs/control/clock.h"
 #include "cfs/control/history.h"
 #include "cfs/control/snapshot.h"
 #include "cfs/control/start_check.h"
@@ -261,6 +262,8 @@ control::State ControlThread::state(const Status& status) const {
                          .storing_ms = files_.storing() / std::chrono::milliseconds(1)};
     state.alerts = files_.alerts().raised(clock_now());
     state.measures = files_.alerts().measures();
+    state.measures.push_back({control::kClockMeasure, "The clock that dates this node's writes.",
+                              control::wall_seconds()});
     state.pmxcfs = pmxcfs_nodes(status, files_.pmxcfs());
     state.unknown_requests = files_.shared_status().use(
         [](const StatusStore& store) { return store.unknown.recent(clock_now()); });

@@ -21,6 +21,7 @@
 #include "cfs/daemon/instants.h"
 #include "cfs/daemon/live_export.h"
 #include "cfs/daemon/mount_guard.h"
+#include "cfs/daemon/node_directories.h"
 #include "cfs/daemon/shared_store.h"
 #include "cfs/fuse/view_text.h"
 #include "cfs/store/repairing_store.h"
@@ -358,7 +359,8 @@ void Daemon::start_host_files() {
     const auto config_db = std::make_shared<LiveExport>(
         line_, loaded_->state.tree(), published_->alerts(),
         [this](Severity severity, const std::string& text) { say(severity, text); });
-    host_files_.start("cfsd-host", [this, config_db](bool last) {
+    const auto directories = std::make_shared<NodeDirectories>();
+    host_files_.start("cfsd-host", [this, config_db, directories](bool last) {
         if (files_lost_) {
             return;
         }
@@ -366,6 +368,7 @@ void Daemon::start_host_files() {
         if (local_) {
             local_config_->poll(*tree, last);
         }
+        directories->check(*published_);
         config_db->poll(clock_now(), *tree, last);
     });
 }

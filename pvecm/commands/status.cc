@@ -13,6 +13,7 @@
 #include "pvecm/diagnosis/watch.h"
 #include "pvecm/lowered_votes.h"
 #include "totem/host/history.h"
+#include "totem/process/probe.h"
 #include "totemctl/engine/quorum_json.h"
 #include "totemctl/engine/quorum_text.h"
 #include "totemctl/health/explanation.h"
@@ -35,6 +36,17 @@ std::string cluster_information(const Context& context) {
            "\nConfig Version:   " + std::to_string(totem.config_version) +
            "\nTransport:        " + to_string(totem.transport) +
            "\nSecure auth:      " + (totem.secauth ? "on" : "off") + "\n\n";
+}
+
+// The defaults of missing lines come from the state directory, whose disk may hang.
+void print_cluster_information(Context& context) {
+    totem::process::Probe probe([&context] { return cluster_information(context); });
+    if (const auto outcome = probe.wait(std::chrono::seconds(5)); outcome && outcome->status == 0) {
+        context.out << outcome->output << std::flush;
+    } else {
+        context.err
+            << "no cluster information: corosync.conf or the state directory does not answer\n";
+    }
 }
 
 int run_watch(Context& context, const Values& values) {
@@ -75,7 +87,7 @@ int run_status(Context& context, const Values& values) {
         return look(context).exit_code;
     }
     if (!values.flag("json")) {
-        context.out << cluster_information(context) << std::flush;
+        print_cluster_information(context);
     }
     health::Snapshot snapshot;
     const Looked looked = look_with_problems(context, snapshot);

@@ -600,6 +600,14 @@ def the_nodes_directory_is_deleted(t):
     t.lab.shell(1, "pvecm updatecerts; rm -r /etc/pve/nodes/node1")
 
 
+@row({1: "file_missing"}, count=1)
+def all_node_directories_are_deleted(t):
+    t.lab.pvecm(1, "updatecerts")
+    t.systemctl(1, "restart", "cfsd")
+    t.wait_healthy()
+    t.lab.run(1, "rm", "-r", "/etc/pve/nodes")
+
+
 @row({3: "file_missing/shared-config", 1: "file_missing/shared-config"})
 def the_clusters_file_is_deleted(t):
     t.lab.run(2, "rm", SHARED_CONF)
@@ -670,9 +678,16 @@ class Table(health_lab.HealthTest):
     def test_every_cause_has_a_row(self):
         with open(os.path.join(harness.SOURCE, "health/finding.cc")) as file:
             names = re.findall(r'"(\w+)"', re.search(r"kCauseNames = .*?;", file.read(), re.S).group())
-        # The later ones only explain membership changes. Those named here have tests of their own.
-        causes = set(names[:names.index("token_lost")]) - {
-            "no_cluster", "alert", "files_full", "pmxcfs", "unknown_request"}
+        # The later ones only explain membership changes. NoCluster has a test of its own.
+        causes = set(names[:names.index("token_lost")]) - {"no_cluster"}
+        # So have these, which need stand-ins for Proxmox's programs or a large disk. An alert goes by its own name.
+        for cause, script, assertion in (("pmxcfs", "cfsd_pmxcfs_test.py", r'\["cause"\].*"pmxcfs"'),
+                                         ("unknown_request", "cfsd_api_test.py", r'\["cause"\].*"unknown_request"'),
+                                         ("files_full", "outcomes_test.py", r'expect\(1, "files_full"\)'),
+                                         ("alert", "outcomes_test.py", r'expect\(1, "orphaned_guests"\)')):
+            with open(os.path.join(harness.SOURCE, "tests/e2e", script)) as file:
+                self.assertRegex(file.read(), assertion)
+            causes.remove(cause)
         self.assertEqual(causes, {re.match(r"\w+", kind).group() for row in ROWS for kind in row.seen.values()})
 
 

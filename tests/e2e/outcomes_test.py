@@ -8,12 +8,21 @@ import re
 import unittest
 
 import booted_machines
+import harness
 import health_lab
 from harness import long_only
 from health_lab import is_kind, kind_of, ongoing
 from machines import CONF, KEY, SHARED_CONF
 
 KNET = "s/udpu/knet/"
+SETTINGS = """transport=udpu
+node id=1
+cluster_name=lab
+fingerprint of authkey and cipher=1660010699
+port of network 0=5999
+address of node 1 on network 0=10.99.0.1
+address of node 2 on network 0=10.99.0.2
+"""
 # A FUSE filesystem that takes requests and never answers, so that its callers cannot even be killed.
 HUNG_MOUNT = """
 import ctypes, os, struct, sys
@@ -110,6 +119,23 @@ class NextStart(Outcomes):
         self.assertEqual(self.kinds(1), {"clean_stop", "cfsd_down"})
 
 
+class StoredFiles(Outcomes):
+    def test_those_of_release_0_3_keep_their_meaning(self):
+        lab = self.start(2, daemons=())
+        lab.write(1, "/run/corosync.error", "first error\nsecond error\n")
+        lab.write(1, "/run/cfsd.error", "third error\n")
+        lab.run(1, "mkdir", "-p", "/etc/pve")
+        self.assertEqual(self.listed(1, "totemd_down/failed")["readings"], ["first error", "second error"])
+        self.assertEqual(self.listed(1, "cfsd_down/failed")["readings"], ["third error"])
+        lab.write(1, "/var/lib/corosync/totemd_settings", SETTINGS)
+        self.systemctl(1, "start", "totemd")
+        self.assertEqual(self.listed(1, "settings_changed")["readings"],
+                         ["Changed port of network 0: from 5999 to 5405."])
+        self.systemctl(2, "start", "totemd")
+        self.until("the same format", 1, lambda: set(SETTINGS.replace("5999", "5405").splitlines()) <= set(
+            lab.run(1, "cat", "/var/lib/corosync/totemd_settings").splitlines()))
+
+
 @long_only
 class Units(unittest.TestCase):
     def test_disabled_and_masked(self):
@@ -160,12 +186,42 @@ class Now(Outcomes):
         self.assertIn("the mount at /etc/pve does not answer", self.text(1))
         hang("/var/lib/corosync")
         self.assertLessEqual({"path_unusable/hung", "would_not_return/hung"}, self.kinds(1))
+        self.assertRegex(lab.attempt(1, "pvecm", "status", timeout=60)[1],
+                         "(?s)Quorate: +Yes.*/var/lib/corosync does not answer")
 
     def test_no_room_for_a_client(self):
         lab = self.start(1)
         lab.shell(1, "mount -t tmpfs -o size=1m tmpfs /dev/shm; fallocate -l 1M /dev/shm/filler")
-        self.listed(1, "totemd_hung/refuses")
+        self.assertIsNone(self.listed(1, "totemd_hung/no-room")["remedy"])
+        self.assertIn("/etc/pve is writable", self.text(1))
+        lab.run(1, "touch", "/etc/pve/file")
         self.assertIn("/dev/shm", str(self.listed(1, "disk_space")["readings"]))
+
+    def test_a_wrong_clock(self):
+        lab = self.start(2)
+        lab.write(2, "/run/cfsd.env", "LD_PRELOAD=" + harness.library("fast_clock"))
+        self.systemctl(2, "restart", "cfsd")
+        self.assertRegex(self.expect(1, "clock")["readings"][0], r"On node2: it is (59\d|600) s ahead")
+        lab.run(2, "rm", "/run/cfsd.env")
+        self.systemctl(2, "restart", "cfsd")
+        self.wait_healthy()
+
+    def test_guests_of_a_removed_node(self):
+        lab = self.start(1)
+        lab.shell(1, "pvecm updatecerts; cd /etc/pve/nodes; mkdir -p gone/lxc; touch gone/lxc/{100.conf,notes}")
+        self.assertIn("/etc/pve/nodes/gone/lxc/100.conf", self.expect(1, "orphaned_guests")["text"])
+        lab.shell(1, "cd /etc/pve/nodes; mv gone/lxc/100.conf node1/lxc")
+        self.wait_healthy()
+
+    def test_an_edit_without_a_higher_version_on_one_member(self):
+        lab = self.start()
+        self.wait_healthy()
+        lab.run(3, "sed", "-i", "s/token: 1000/token: 1100/", CONF)
+        lab.succeed(3, "corosync-cfgtool", "-R")
+        finding = self.listed(1, "rival_config/members")
+        self.assertIn("config_version", finding["advice"])
+        lab.succeed(finding["nodes"][0]["id"], *finding["advice"].split("'")[1].split(), typed="yes\n")
+        self.wait_healthy()
 
     def test_loss_on_one_knet_link(self):
         lab = self.start(networks=2, edit=KNET, daemons=("totemd",))

@@ -1,11 +1,14 @@
 #include "totemctl/health/files_status.h"
 
+#include <algorithm>
 #include <cerrno>
+#include <cstdlib>
 #include <fstream>
 #include <future>
 #include <nlohmann/json.hpp>
 
 #include "cfs/control/client.h"
+#include "cfs/control/clock.h"
 #include "totem/process/probe.h"
 
 namespace totemctl::health {
@@ -73,10 +76,32 @@ FilesStatus probe_status(const Sources& sources) {
                : unavailable(kCfsdNoAnswer, "the mount at " + sources.mount() + " does not answer");
 }
 
+// The member has read its clock between `asked` and now.
+void compare_clocks(std::int64_t asked, FilesStatus& member) {
+    constexpr std::int64_t kSecondsMax = 10;  // as for a join
+    const auto clock = std::ranges::find(member.measures, control::kClockMeasure,
+                                         &totem::diagnosis::Measure::name);
+    if (clock == member.measures.end() || clock->value < 0) {
+        return;
+    }
+    const std::int64_t ahead =
+        clock->value - std::clamp(clock->value, asked, std::max(asked, control::wall_seconds()));
+    if (std::abs(ahead) > kSecondsMax) {
+        member.alerts.push_back({.cause = "clock",
+                                 .text = "The clock of %n differs from this node's.",
+                                 .evidence = "it is " + std::to_string(std::abs(ahead)) +
+                                             (ahead > 0 ? " s ahead." : " s behind."),
+                                 .advice = "Look at 'timedatectl' here and on %n. Logins, "
+                                           "scheduled jobs and the times of files depend on it."});
+    }
+}
+
 // cfsd refuses at once to pass a request to a node whose cfsd it does not see.
 FilesStatus status_of_member(const Sources& sources, std::uint32_t node) {
+    const std::int64_t asked = control::wall_seconds();
     auto reply = ask_cfsd(sources, node);
     if (reply) {
+        compare_clocks(asked, reply->state);
         return std::move(reply->state);
     }
     const bool absent = reply.error().kind == control::CallError::Kind::kRefused;

@@ -142,8 +142,11 @@ Snapshot SnapshotSource::take() {
         files.reason = "mount";
         files.reason_text = "its mount is " + fault;
     }
+    // A full /dev/shm keeps out only new clients.
+    const bool serves_cfsd =
+        std::ranges::count(snapshot.health.problems, "no-room", &diagnosis::Finding::variant) != 0;
     // cfsd knows only that it has no ring, and cannot tell a frozen daemon from an idle one.
-    if (snapshot.facts.ring == diagnosis::Presence::kNoAnswer && files.writable) {
+    if (snapshot.facts.ring == diagnosis::Presence::kNoAnswer && files.writable && !serves_cfsd) {
         files.writable = false;
         files.reason = kRingNoAnswer;
     }

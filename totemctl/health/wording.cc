@@ -52,7 +52,7 @@ constexpr auto kWordings = std::to_array<Wording>({
      "Frames from %n [do|did] not reach %o, while the other direction [works|worked]: a one-way "
      "fault.",
      "Look for a firewall that drops totemd's UDP port (5405 by default) on the way into %o or "
-     "out of %n."},
+     "out of %n, and for another machine with the address of %o."},
     {Cause::kLoss, "", "Frames between %n and %e [are|were] lost or late.",
      "Look at the error counters of %n ('ip -s link'), its cable, its load, and other traffic on "
      "that network."},
@@ -104,6 +104,10 @@ constexpr auto kWordings = std::to_array<Wording>({
      "To keep the file of %n instead, run 'systemctl stop corosync' on each node of the other "
      "ring, copy that file to those that it lists, and start them again.",
      "To keep the file of %o"},
+    {Cause::kRivalConfig, "members", "",
+     "One of them may have been edited without a higher config_version. To keep the file of %n, "
+     "run 'pvecm config apply /etc/corosync/corosync.conf' there.",
+     "To keep the file of %o"},
     {Cause::kRivalConfig, "apart",
      "totemd runs on %n, but a different corosync.conf keeps it apart from %o. The network works.",
      "Do not lower the expected votes. If no command is named here within half a minute, '%t "
@@ -145,6 +149,8 @@ constexpr auto kWordings = std::to_array<Wording>({
      "It may be starting, or lack file descriptors or room in /dev/shm. Look at 'journalctl -u "
      "corosync -u totemd'.",
      "If it lasts for a minute", "%x"},
+    {Cause::kRingHung, "no-room", "/dev/shm is full on %n, so totemd takes no new clients.",
+     "Free space there, but keep the files qb-*. Until then, restart neither totemd nor cfsd."},
     {Cause::kRingHung, "",
      "totemd on %n does not answer: it is frozen, or waits for its disk or the quorum device.",
      "Look at 'journalctl -u corosync -u totemd'.",
