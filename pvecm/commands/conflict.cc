@@ -114,7 +114,8 @@ std::string show_set(const Run& run, const control::SavedSet& set,
         std::string current(saved.current);
         current.resize(SavedFile::kDiffers.size(), ' ');
         text += "    " + current + "  " + run.shown(saved.file.path) +
-                " (saved: " + describe(saved.file) + ")\n";
+                " (saved: " + describe(saved.file) +
+                (saved.moved_to.empty() ? "" : "; now " + run.shown(saved.moved_to)) + ")\n";
         Json file{{"path", saved.file.path}, {"current", std::string(saved.current)}};
         file.update(file_json(saved.file));
         listed.push_back(file);
@@ -387,8 +388,8 @@ bool may_replace(const Run& run, const std::vector<SavedFile>& files) {
     std::string list;
     for (const SavedFile& saved : files) {
         if (saved.current == SavedFile::kDiffers || saved.current == SavedFile::kPresent) {
-            list +=
-                "    " + run.shown(saved.file.path) + " (saved: " + describe(saved.file) + ")\n";
+            list += "    " + run.shown(saved.current_path()) + " (saved: " + describe(saved.file) +
+                    ")\n";
         }
     }
     if (list.empty() || run.values.flag("force")) {
@@ -400,10 +401,20 @@ bool may_replace(const Run& run, const std::vector<SavedFile>& files) {
 
 // Oldest first, so that the later of two changes to a file stays.
 int restore_all(Run& run) {
+    std::string text;
+    for (const auto& set : run.status.saved) {
+        if (set.foreign && set.files > 0) {
+            text +=
+                "-all leaves out files from outside the cluster. For those: pvecm conflict restore "
+                "-set " +
+                set.id + '\n';
+        }
+    }
     std::erase_if(run.status.saved,
                   [](const auto& set) { return set.files == 0 || set.outdated || set.foreign; });
-    std::string text =
-        run.status.saved.empty() ? "No reachable node has changes to bring back.\n" : "";
+    text += text.empty() && run.status.saved.empty()
+                ? "No reachable node has changes to bring back.\n"
+                : "";
     Json json{{"sets", Json::array()}};
     int exit_code = kDone;
     for (const auto& set : run.status.saved) {

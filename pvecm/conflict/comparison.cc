@@ -1,6 +1,9 @@
 #include "pvecm/conflict/comparison.h"
 
 #include <algorithm>
+#include <filesystem>
+
+#include "cfs/core/tree/name.h"
 
 namespace pvecm {
 
@@ -23,6 +26,30 @@ std::string_view relation(const ListedFile& saved, const std::optional<ListedFil
         return SavedFile::kMissing;
     }
     return same_content(saved, current) ? SavedFile::kSame : SavedFile::kDiffers;
+}
+
+// "lxc/100.conf" for "/nodes/NODE/lxc/100.conf"; empty if the file is no guest's.
+std::string guest_name(const ListedFile& file) {
+    const std::filesystem::path path = file.path;
+    const std::string name = path.filename();
+    const std::string type = path.parent_path().filename();
+    const bool guest = file.type == cfs::control::kRegular && cfs::guest_id(name) &&
+                       cfs::guest_type(type) &&
+                       path.parent_path().parent_path().parent_path() == "/nodes";
+    return guest ? type + '/' + name : "";
+}
+
+// By guest_name(), the paths of the current guests that the saved set does not mention.
+std::map<std::string, std::string> other_guests(const std::vector<ListedFile>& current,
+                                                const std::vector<ListedFile>& saved) {
+    std::map<std::string, std::string> paths;
+    for (const ListedFile& file : current) {
+        const std::string name = guest_name(file);
+        if (!name.empty() && std::ranges::count(saved, file.path, &ListedFile::path) == 0) {
+            paths[name] = file.path;
+        }
+    }
+    return paths;
 }
 
 }  // namespace
@@ -66,9 +93,11 @@ Cfsd::Result<std::vector<SavedFile>> compare_saved(const Cfsd& cfsd, const Files
     for (const ListedFile& file : *current) {
         by_path[file.path] = file;
     }
+    auto guests = other_guests(*current, *saved);
     std::vector<SavedFile> files;
     for (const ListedFile& file : *saved) {
-        files.push_back({file, relation(file, by_path[file.path]), file.owner_only});
+        files.push_back({file, {}, file.owner_only, guests[guest_name(file)]});
+        files.back().current = relation(file, by_path[files.back().current_path()]);
     }
     return files;
 }

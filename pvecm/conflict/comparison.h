@@ -25,6 +25,12 @@ struct SavedFile {
     cfs::control::File file;
     std::string_view current;
     bool owner_only = false;  // it is restored without the group's right to read
+    // The current file of a guest that has moved to another node since. The guest stays there.
+    std::string moved_to{};
+
+    [[nodiscard]] const std::string& current_path() const {
+        return moved_to.empty() ? file.path : moved_to;
+    }
 };
 
 // The node to ask for a set: this one, if it holds it.

@@ -28,15 +28,27 @@ std::string put_saved_file(const std::filesystem::path& path, const std::string&
     if (stream && ::renameat2(AT_FDCWD, fresh.c_str(), AT_FDCWD, path.c_str(), flags) == 0) {
         return {};
     }
-    std::string problem = std::generic_category().message(errno);
+    std::string problem = errno == EEXIST
+                              ? "the file, or another configuration of this guest, exists"
+                              : std::generic_category().message(errno);
     ::unlink(fresh.c_str());
     return problem;
 }
 
-std::string write_saved(const SavedFile& saved, const RestoreOptions& options) {
-    const std::filesystem::path path = options.directory + saved.file.path;
+std::string write_saved(const std::filesystem::path& path, const SavedFile& saved,
+                        const RestoreOptions& options) {
     const bool directory = saved.file.type == cfs::control::kDirectory;
+    const auto content =
+        directory ? Cfsd::Result<std::string>{std::string{}} : options.read(saved.file);
+    if (!content) {
+        return content.error().text;
+    }
     std::error_code error;
+    // A rename replaces no file by a directory, or the reverse.
+    if (!options.copy && saved.current == SavedFile::kDiffers &&
+        std::filesystem::is_directory(path, error) != directory && std::remove(path.c_str()) != 0) {
+        return std::generic_category().message(errno);
+    }
     std::filesystem::create_directories(directory ? path : path.parent_path(), error);
     if (!error && directory && (saved.owner_only || saved.current == SavedFile::kDiffers)) {
         std::filesystem::permissions(path, std::filesystem::perms{saved.owner_only ? 0700U : 0755U},
@@ -45,8 +57,7 @@ std::string write_saved(const SavedFile& saved, const RestoreOptions& options) {
     if (error || directory) {
         return error ? error.message() : "";
     }
-    const auto content = options.read(saved.file);
-    return content ? put_saved_file(path, *content, saved) : content.error().text;
+    return put_saved_file(path, *content, saved);
 }
 
 // Names come from another node. None may lead out of the directory.
@@ -55,7 +66,7 @@ bool stays_inside(const std::string& path) {
 }
 
 RestoreResult restore_one(const SavedFile& saved, const RestoreOptions& options) {
-    const std::string& path = saved.file.path;
+    const std::string& path = options.copy ? saved.file.path : saved.current_path();
     const bool removal = saved.file.type == cfs::control::kRemoved;
     const bool replaces = !options.copy && saved.current != SavedFile::kMissing;
     if (!stays_inside(path)) {
@@ -77,7 +88,7 @@ RestoreResult restore_one(const SavedFile& saved, const RestoreOptions& options)
                    ? RestoreResult{path, "removed"}
                    : RestoreResult{path, "failed", std::generic_category().message(errno)};
     }
-    const std::string problem = write_saved(saved, options);
+    const std::string problem = write_saved(options.directory + path, saved, options);
     if (!problem.empty()) {
         return {path, "failed", problem};
     }

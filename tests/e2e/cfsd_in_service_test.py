@@ -95,11 +95,67 @@ class RepairedNode(ServiceTest):
     @harness.long_only
     def test_beside_an_older_cfsd_the_majority_is_kept(self):
         self.outage()
+        self.start(1)
+        self.stop(1)  # the older release opens the database only after a clean stop
         self.lab.programs[1] = harness.released("78ee305")
         self.boot(1)
         self.wait_synced([1, 3])
         self.assertEqual(self.read(3, "both"), "of the outage")
         self.assertEqual(self.saved_files(3)["both"], "live")
+
+
+class Restore(ServiceTest):
+    def part(self, count, before, lost, kept):
+        """The first nodes run `lost` under an override, and the majority `kept`. Each is a script."""
+        self.ring([OURS] * count, token=1000)
+        nodes = self.lab.nodes()
+        self.shell(1, before)
+        self.spread(1, *nodes)
+        self.lab.lab("partition", *conflict.lab_groups(nodes[:count // 2], nodes[count // 2:]))
+        self.override(nodes[:count // 2])
+        self.shell(1, lost)
+        self.wait_synced(nodes[count // 2:])
+        self.shell(count, kept)
+        self.heal()
+        self.wait_synced(nodes)
+        wait_for("the set", lambda: [len(each["nodes"]) for each in self.files_status(count)["saved"]]
+                 == [count // 2], 20)
+
+    def test_a_guest_that_has_moved_gets_its_change_where_it_is(self):
+        self.part(3, "mkdir -p nodes/a/lxc nodes/b/lxc nodes/c/lxc d; touch f d/1;"
+                     "for i in 0 1 2; do printf a >nodes/a/lxc/10$i.conf; done",
+                  "rm -r f d; mkdir f; printf x >f/1; printf y >d;"
+                  "cd nodes/a/lxc; printf b >>100.conf; mv 101.conf 102.conf ../../b/lxc",
+                  "mv nodes/a/lxc/10[01].conf nodes/c/lxc")
+        self.assertRegex(self.pvecm(3, "conflict", "show"),
+                         "differs  /etc/pve/nodes/a/lxc/100.conf .*now /etc/pve/nodes/c/lxc/100.conf")
+        self.assertIn("nodes/c/lxc/100.conf", self.pvecm(3, "conflict", "restore", "-all", code=255))
+        self.assertEqual(self.saved_files(3)["nodes/a/lxc/100.conf"], "ab")
+        self.pvecm(3, "conflict", "restore", "-all", "-force")
+        self.assertEqual(sorted(self.lab.run(3, "env", "-C", MOUNT, "grep", "-r", ".", "d", "f", "nodes").split()), [
+            "d:y", "f/1:x", "nodes/b/lxc/102.conf:a", "nodes/c/lxc/100.conf:ab", "nodes/c/lxc/101.conf:a"])
+
+    @harness.long_only
+    def test_files_from_outside_the_cluster_come_back_only_on_request(self):
+        self.ring([OURS] * 3, token=1000)
+        self.write(1, "both", "of the cluster")
+        self.stop(3)
+        self.lab.run(3, "rm", "-r", conflict.STATE)
+        self.lab.run(3, "mv", conflict.HOST_CONF, "/run/conf")
+        self.start(3)
+        self.wait_writable([3])
+        self.shell(3, "printf foreign | tee both >own")
+        self.stop(3)
+        self.lab.run(3, "mv", "/run/conf", conflict.HOST_CONF)
+        self.start(3)
+        self.wait_synced([1, 2, 3])
+        self.assertEqual(self.remedies(1), ["pvecm conflict dismiss"])
+        self.assertIn("made apart from the cluster", self.attempt(1, "explain")[1])
+        said = self.pvecm(1, "conflict", "restore", "-all", "-force")
+        self.assertNotIn("own", self.listing(1))
+        self.assertIn("from outside the cluster", said)
+        self.pvecm(1, *said.split("pvecm ")[-1].split(), code=1)  # it skips the file that differs
+        self.assertEqual((self.read(1, "both"), self.read(1, "own")), ("of the cluster", "foreign"))
 
 
 @harness.long_only
@@ -120,6 +176,7 @@ class Unattended(ServiceTest):
     def test_the_half_that_auto_tie_breaker_keeps_writes(self):
         self.ring([OURS] * 4, token=1000, quorum="auto_tie_breaker: 1")
         self.power_off(1)
+        self.lab.wait_members([2, 3, 4], 20)  # only this ring makes node 2 the tie-break node
         self.wait_synced([2, 3, 4])
         self.power_off(4)
         self.wait_synced([2, 3], override=True)
