@@ -2,6 +2,7 @@
 //
 // Exit status: 0; 1 if a member has not applied a file that was written; 255 for a problem.
 #include <algorithm>
+#include <csignal>
 #include <ostream>
 
 #include "pvecm/change/observe.h"
@@ -88,6 +89,9 @@ int apply_offline(Context& context, const Values& values, const std::string& tex
     if (!report.review.problems.empty()) {
         return refuse_change(context, "Nothing was changed.");
     }
+    // A lost terminal must not leave all daemons stopped. ssh inherits the ignored SIGHUP.
+    std::signal(SIGHUP, SIG_IGN);
+    std::signal(SIGPIPE, SIG_IGN);
     offline::OfflineChange change{context, json ? context.err : context.out};
     if (const auto error = change.plan(text, values.text("file"), values.flag("yes"))) {
         return refuse_change(context, *error + "\nNothing was changed.");

@@ -7,6 +7,7 @@
 #include <sstream>
 #include <system_error>
 
+#include "pvecm/cfsd.h"
 #include "pvecm/change/review.h"
 #include "pvecm/membership/node_directory.h"
 #include "pvecm/membership/sponsor.h"
@@ -58,6 +59,17 @@ Error check_nothing_fences(const Context& context) {
                "then systemctl stop pve-ha-crm on all";
     }
     return std::nullopt;
+}
+
+// One that hangs would not stop, while those of the other nodes have.
+Error check_cfsd_answers(const Context& context) {
+    const Cfsd cfsd{context};
+    const FilesStatus status = cfsd.status();
+    // A call waits longer, which suffices for a cfsd that is only slow.
+    if (status.reason != kCfsdNoAnswer || cfsd.call({std::string{cfs::control::kState}})) {
+        return std::nullopt;
+    }
+    return status.reason_text + ". First restart it there";
 }
 
 Error check_own_entry(Context& context, const config::ResolvedConfig& file, std::uint64_t id) {
@@ -117,6 +129,9 @@ std::string host_file(const Context& context) {
 }
 
 Reply check_node(Context& context, const Message& request) {
+    if (const Error error = check_cfsd_answers(context)) {
+        return Unexpected{*error};
+    }
     const std::string text = request.text("text");
     const std::string tree = tree_file(context, "corosync.conf").value_or("");
     if (!context.config.exists() && tree.empty()) {
@@ -143,6 +158,7 @@ Reply check_node(Context& context, const Message& request) {
     return Message{{"host", host},
                    {"former", config::parse(tree, "").config ? tree : original},
                    {"version", std::to_string(highest_version_in(host + '\n' + tree))},
+                   {"pending", *journal ? (*journal)->wanted : std::string{}},
                    {"key", *key},
                    {"unlisted", unlisted_members(context, *file)}};
 }

@@ -4,6 +4,7 @@
 
 #include "pvecm/cfsd.h"
 #include "pvecm/change/node_sessions.h"
+#include "pvecm/change/qdevice_tools.h"
 #include "pvecm/change/staged_change.h"
 #include "pvecm/lowered_votes.h"
 #include "pvecm/new_file.h"
@@ -69,13 +70,17 @@ Error restore_original(Context& context, const Journal& journal) {
     return error ? error : put_host_file(context, journal.original);
 }
 
+bool lists_device(Context& context) {
+    const auto file = installed_config(context);
+    return file && !file->quorum.device.model.empty();
+}
+
 Error start_ring(Context& context, const Journal& /*journal*/) {
     if (Error error = context.daemons.start(Daemon::kRing)) {
         return error;
     }
-    const auto file = installed_config(context);
-    const bool device = file && !file->quorum.device.model.empty();
-    // All nodes together have quorum without the device.
+    const bool device = lists_device(context);
+    // The nodes may have quorum without the device.
     if (const Error error = device ? context.daemons.start(Daemon::kQdevice) : std::nullopt) {
         context.err << "warning: " << context.host.host_name() << ": " << *error << '\n';
     }
@@ -87,6 +92,29 @@ Error start_files(Context& context, const Journal& journal) {
     return journal.uses_cfsd ? context.daemons.start(Daemon::kFiles) : std::nullopt;
 }
 
+Error check_device_votes(Context& context) {
+    const auto view = context.cluster.look();
+    if (!view) {
+        return view.error().text;
+    }
+    return (view->sums.flags & totemctl::kDeviceCastsVote) != 0
+               ? Error{}
+               : "the QDevice does not vote. Check its host's address in the file. If it is lost, "
+                 "delete the section quorum.device";
+}
+
+// The daemon of a device that has left the file would fail at each boot.
+Error settle_device(Context& context, Channel& caller) {
+    if (lists_device(context)) {
+        return check_device_votes(context);
+    }
+    if (!has_device_store()) {
+        return std::nullopt;
+    }
+    const Reply removed = answer_qdevice_step(context, {{"step", "remove"}}, caller);
+    return removed ? Error{} : removed.error();
+}
+
 Error check_ring(Context& context, const Message& request) {
     const auto view = context.cluster.look();
     if (!view) {
@@ -95,7 +123,11 @@ Error check_ring(Context& context, const Message& request) {
     if (view->members.size() != request.number("nodes")) {
         return "its ring lacks " + to_string(missing_nodes(*view));
     }
-    return view->quorate ? Error{} : "its ring has no quorum";
+    if (view->quorate) {
+        return std::nullopt;
+    }
+    const Error device = lists_device(context) ? check_device_votes(context) : std::nullopt;
+    return "its ring has no quorum" + (device ? ": " + *device : "");
 }
 
 Error check_files(Context& context, const Message& request) {
@@ -136,14 +168,15 @@ Error change_node(Context& context, const std::string& step, const Message& requ
 
 }  // namespace
 
-Reply answer_step(Context& context, const Message& request, Channel& /*caller*/) {
+Reply answer_step(Context& context, const Message& request, Channel& caller) {
     const std::string step = request.text("step");
     if (step == "check") {
         return check_node(context, request);
     }
-    const Error error = step == "ring"    ? check_ring(context, request)
-                        : step == "files" ? check_files(context, request)
-                                          : change_node(context, step, request);
+    const Error error = step == "ring"     ? check_ring(context, request)
+                        : step == "files"  ? check_files(context, request)
+                        : step == "device" ? settle_device(context, caller)
+                                           : change_node(context, step, request);
     return error ? Reply{totem::Unexpected{*error}} : Message{};
 }
 

@@ -25,6 +25,7 @@ namespace {
 constexpr std::chrono::minutes kStepTimeout{10};
 constexpr std::chrono::seconds kRingTimeout{30};
 constexpr std::chrono::seconds kFilesTimeout{60};
+constexpr std::chrono::seconds kDeviceTimeout{20};
 
 void add_line(Error& lines, const Error& line) {
     if (line) {
@@ -80,11 +81,14 @@ Error OfflineChange::plan(const std::string& text, const std::string& file_name,
     if (layout.nodes.empty()) {
         return file_name + " needs a nodelist, which tells -offline where to install it";
     }
+    const config::ClusterConfig wanted = values_of(text);
+    if (wanted.quorum.provider.empty()) {
+        return file_name + " needs quorum.provider: corosync_votequorum";
+    }
     if (!has_quorum(layout, all_online(layout))) {
         return "all nodes of " + file_name +
                " together would have no quorum. Check quorum.expected_votes and quorum_votes";
     }
-    const config::ClusterConfig wanted = values_of(text);
     Error error = check_nodes(text, file_name);
     error = error ? error : check_one_cluster(wanted);
     error = error ? error : check_node_list(wanted, others_off);
@@ -103,11 +107,16 @@ Error OfflineChange::check_nodes(const std::string& text, const std::string& fil
         say("Checking " + label_of(node));
         auto host =
             nodes_.empty() ? RemoteHost::local(label_of(node)) : log_in_anywhere(context_, node);
+        if (!host) {
+            return host.error() + "\nIf " + label_of(node) +
+                   " is dead, leave it out of the file, and add it again later. If root's ssh keys "
+                   "are in /etc/pve, cfsd must run there";
+        }
         const Message request{{"step", "check"},
                               {"text", text},
                               {"file_name", file_name},
                               {"id", std::to_string(raw(node.id))}};
-        const Reply facts = host ? host->call("offline", request) : totem::Unexpected{host.error()};
+        const Reply facts = host->call("offline", request);
         if (!facts) {
             return facts.error();
         }
@@ -121,7 +130,10 @@ Error OfflineChange::check_one_cluster(const config::ClusterConfig& wanted) cons
     const std::string ours = values_of(self.facts.text("former")).totem.cluster_name;
     for (const Node& node : nodes_) {
         const std::string theirs = values_of(node.facts.text("former")).totem.cluster_name;
-        if (!theirs.empty() && theirs != ours && theirs != wanted.totem.cluster_name) {
+        // An interrupted run may have renamed only some nodes.
+        const std::string pending = values_of(node.facts.text("pending")).totem.cluster_name;
+        if (!theirs.empty() && theirs != ours && theirs != wanted.totem.cluster_name &&
+            (pending.empty() || pending != ours)) {
             return node.host.name() + " is in another cluster, '" + theirs + '\'';
         }
         if (node.facts.text("key") != self.facts.text("key")) {
@@ -229,6 +241,9 @@ Error OfflineChange::run() {
         return *error + "\nThe ring runs the new file, but /etc/pve is not ready. pvecm explain " +
                "names the remedy; then repeat the command. The previous file is " +
                totem::host::backup_path(context_.config.path(), "pvecm");
+    }
+    if (const Error error = await("device", {}, kDeviceTimeout)) {
+        context_.err << "warning: " << *error << '\n';
     }
     return std::nullopt;
 }

@@ -93,6 +93,10 @@ class Move(booted_machines.BootedTest):
         self.assertNotEqual(lab.unit(2, "pveproxy", "MainPID"), proxy)
         lab.reboot(2)
         lab.wait_writable(lab.nodes())
+        self.start_service(2, "pveproxy")
+        # Root's keys are in /etc/pve, which this unmounts on all nodes.
+        self.assertIn("node3: applied", lab.pvecm(1, "config", "apply", "-offline", machines.CONF))
+        self.assertEqual(lab.unit(2, "pveproxy"), "active")
 
         self.assertIn("First run: quorate-move to-pmxcfs", self.refused("apt-get install -y corosync"))
         self.assertEqual([lab.unit(1, unit) for unit in ("corosync", "cfsd")], ["active"] * 2)

@@ -55,7 +55,7 @@ class OfflineTest(changes.ChangeTest):
         self.assertEqual(state(), before)
 
     def run_until(self, line):
-        child = self.lab.background(1, "sh", "-c", 'echo $$; exec pvecm "$@"', "sh", *APPLY)
+        child = self.lab.background(1, "setsid", "sh", "-c", 'echo $$; exec pvecm "$@"', "sh", *APPLY)
         pid = child.stdout.readline().strip()
         self.assertTrue(any(line in printed for printed in child.stdout), line)
         return child, pid
@@ -136,6 +136,54 @@ class Applied(OfflineTest):
             lab.pvecm(1, *APPLY)
             self.assert_runs("token: %d" % token)
 
+    def test_the_terminal_hangs_up(self):
+        lab = self.begin(2, NEW_PORT)
+        child, pid = self.run_until("Stopping")
+        child.stdout.close()
+        lab.run(1, "kill", "-HUP", "--", "-" + pid)
+        child.wait(90)
+        self.assert_runs("5505")
+
+    @harness.long_only
+    def test_a_new_name_reaches_only_a_majority_before_a_power_cut(self):
+        lab = self.begin(3, "s/name: lab/name: other/")
+        old = lab.run(3, "cat", CONF)
+        self.interrupt_at("Installing")
+        for node in self.nodes:
+            wait_for("the end of the step", lambda: not lab.runs(node, "pvecm"), 60)
+            lab.stop_daemons(node)
+            lab.write(node, CONF, old if node == 3 else
+                      old.replace("name: lab", "name: other").replace("config_version: 1", "config_version: 2"))
+            lab.start_daemons(node)
+        self.assert_one_cluster([1, 2])
+        lab.pvecm(1, *APPLY)
+        self.assert_runs("name: other")
+
+    @harness.long_only
+    def test_a_quorum_device_is_renumbered_and_then_lost(self):
+        lab = self.begin(2, spare=1, networks=2)
+        changes.install_device_programs(lab)
+        changes.start_arbiter(lab, 3)
+        lab.pvecm(1, "qdevice", "setup", "10.99.0.3")
+        for node in lab.nodes():
+            lab.shell(node, "ip address flush dev eth0")
+        apply = "pvecm %s 2>&1" % " ".join(APPLY)
+        self.edit("/host:/!" + RENUMBER)
+        self.assertIn("warning: node1: the QDevice does not vote", lab.shell(1, apply))
+        self.edit(RENUMBER)
+        self.assertNotIn("warning", lab.shell(1, apply))
+        self.assertRegex(lab.pvecm(2, "status"), "Total votes: +3")
+
+        lab.stop_daemons(3, ["corosync-qnetd"])
+        lab.stop_daemons(2)
+        lab.wait_members([1], 60, quorate=False)
+        self.leave_out("2")
+        self.assertIn("delete the section quorum.device", self.refused(1, *APPLY, "-yes"))
+        lab.run(1, "sed", "-i", "/^  device {/,/^  }/d", "/run/new")
+        lab.pvecm(1, *APPLY, "-yes")
+        self.assert_runs("10.99.1.1", [1])
+        self.assertNotIn("qdevice", lab.run(1, "ls", "/etc/corosync"))
+
 
 class Refused(OfflineTest):
     def test_before_anything_changes(self):
@@ -144,6 +192,7 @@ class Refused(OfflineTest):
                 ("s/token:.*/token: soon/", "/run/new:8: .*soon"),
                 ("s/10.99.0.2/10.99.0.22/", "node2: .*10.99.0.22"),
                 (r"s/provider.*/&\n  expected_votes: 5/", "would have no quorum"),
+                ("/provider/d", "needs quorum.provider"),
                 ("s/nodeid: 2/nodeid: 7/", "leaves out nodes that are running: node2"),
                 ("s/node2/node3/; s/10.99.0.2/10.99.0.3/", "node3: it is in no cluster"),
                 ("s/name: lab/name: other/; s/node2/10.99.0.2/", "both the cluster's name and its nodes")):
@@ -161,7 +210,13 @@ class Refused(OfflineTest):
         lab.write(2, KEY, "another key " * 16, "400")
         self.assert_refused("node2 has another key")
         lab.shell(1, "ip route add unreachable 10.99.0.2")
-        self.assert_refused("cannot run pvecm on 'node2'")
+        self.assert_refused("cannot run pvecm on 'node2'.*If node2 is dead, leave it out")
+
+    @harness.long_only
+    def test_a_frozen_cfsd(self):
+        lab = self.begin(2, NEW_PORT)
+        lab.run(2, "kill", "-STOP", lab.run(2, "pgrep", "-x", "cfsd").strip())
+        self.assert_refused("node2: cfsd did not answer")
 
 
 @harness.long_only
