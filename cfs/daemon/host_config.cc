@@ -49,7 +49,7 @@ void HostConfig::Shared::run() {
         target.repair_only = repair_only;
         lock.unlock();
         const Written written = copy_config(target, wanted);
-        if (written.replaced || (written.problem.empty() && !target.repair_only)) {
+        if (written.replaced || written.found) {
             target.last_copy = wanted;
         }
         lock.lock();

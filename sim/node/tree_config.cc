@@ -43,6 +43,7 @@ void TreeConfig::see(Instant now, const cfs::TreeView& tree, const cfs::Status& 
             std::max(life_.highest_seen, cfs::config_version_of(life_.text).value_or(0));
     }
     if (!std::exchange(life_.started, true) && life_.text == host_->on_disk()) {
+        life_.last_copy = life_.text;
         life_.timer.on_found(now, cfs::config_version_of(life_.text).value_or(0));
     }
     const bool writable = status.obstacle == cfs::Obstacle::kNone;

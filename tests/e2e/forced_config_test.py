@@ -52,6 +52,20 @@ class ForcedFile(Cluster):
         self.converge([1, 2, 3], text)
 
     @long_only
+    def test_nodes_that_were_off_join_the_survivor_and_its_new_node(self):
+        lab = self.start(3, spare=1)
+        for node in (1, 2):
+            lab.stop_daemons(node)
+        lab.wait_members([3], 20, quorate=False)
+        self.override(3)
+        lab.pvecm(4, "add", "node3")
+        text = self.file(3)
+        for node in (1, 2):
+            lab.start_daemons(node)
+            self.wait_file(node, text)
+        self.converge([1, 2, 3, 4], text)
+
+    @long_only
     def test_a_former_majority_waits_for_the_command(self):
         lab = self.start(3)
         self.cut_node_3([1, 2])
@@ -124,6 +138,21 @@ class EditByHand(Cluster):
     def test_a_draft_stays_on_its_host(self):
         self.cold_start_with(OTHER_TOKEN)
         self.lab.wait_members([1, 2, 3], 20)
+
+    def test_the_expected_votes_of_a_draft_give_no_other_node_quorum(self):
+        self.cold_start_with(r"s/provider.*/&\n  expected_votes: 1/")
+        self.lab.lab("partition", "1", "2", "3")
+        for node in (1, 2):
+            self.lab.wait_members([node], 20, quorate=False)
+
+    def test_an_edit_with_the_same_version_reaches_a_node_that_was_off(self):
+        lab = self.start(3)
+        lab.stop_daemons(3)
+        text = self.file(1).replace("token: 1000", "token: 1500")
+        self.edit(1, OTHER_TOKEN, 1)
+        self.wait_file(2, text)
+        lab.start_daemons(3)
+        self.converge([1, 2, 3], text)
 
     def test_a_mistyped_address_removes_no_node(self):
         self.cold_start_with("s/10.99.0.2/10.99.0.22/")
