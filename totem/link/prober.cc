@@ -20,10 +20,22 @@ void Prober::suspect(bool ask_peers) {
 
 // A heartbeat that comes alone wakes libknet's thread and ours. Paced ones arrive in one batch.
 // Nodes follow only a lower one, so they cannot keep triggering each other.
+//
+// Paced heartbeats cross on the wire, so their echoes are as old as they can be. At the first late
+// echo, a node therefore moves to a phase of its own.
 void Prober::choose_pacer(std::span<const Peer> peers) {
     const Config& config = settings_->config;
+    if (config.probes_mtu) {
+        return;
+    }
+    const bool late = std::ranges::any_of(
+        table_->contacts(), [](const Contact& contact) { return contact.late.any(); });
+    if (late && pacer_ != kNoNode && last_round_) {
+        // Steps of the golden ratio spread any number of nodes evenly.
+        *last_round_ -= settings_->timing.interval * (raw(config.self) * 55 % 89) / 89;
+    }
     const auto lowest = std::ranges::find(peers, false, &Peer::silent);
-    const bool paces = !config.probes_mtu && lowest != peers.end();
+    const bool paces = !late && lowest != peers.end();
     pacer_ = paces ? std::min(config.self, lowest->node()) : kNoNode;
 }
 

@@ -50,7 +50,7 @@ class KnetRounds : public testing::Test {
             fabric.at(node).running = true;
             fabric.run(9ms);
         }
-        fabric.run(5s);
+        fabric.run(25s);  // until late echoes are forgotten
     }
     void replace_last_by_corosync() {
         const NodeId last{kNodes};
@@ -94,10 +94,22 @@ TEST_F(KnetRounds, AllHeartbeatsOfAnIntervalArriveInOneBatch) {
 }
 
 TEST_F(KnetRounds, NoLatencyMakesNodesTriggerEachOther) {
-    for (const auto delay : {18ms, 40ms, 120ms}) {
+    for (const auto delay : {18ms, 80ms}) {
         start(3000ms, delay);
         scatter();
         EXPECT_NEAR(heartbeats_per_second(), 101, 2) << delay.count();
+    }
+}
+
+TEST_F(KnetRounds, PacingEndsBeforeItMakesPeersLookLate) {
+    start(3000ms);
+    fabric.delay_of = [](const Packet&) { return 160ms; };
+    fabric.run(10s);
+    for (unsigned node = 1; node <= kNodes; ++node) {
+        const auto contacts = fabric.at(node).layer->contacts();
+        const auto poor = [](const auto& peer) { return peer.late_percent > 25; };
+        EXPECT_LE(std::ranges::count_if(contacts.peers, poor), 4) << node;
+        EXPECT_TRUE(fabric.at(node).inputs.empty());
     }
 }
 
