@@ -151,7 +151,7 @@ void DiagnosisAgent::tick() {
     save();
     save_settings();
     if (parts_.knet.is_open() && parts_.configuration.resolved.links.size() > 1) {
-        knet_paths_.sample(now(), parts_.knet.links());
+        knet_paths_.sample(now(), parts_.knet);
     }
     timer_.expires_after(recorder_.tick_interval());
     timer_.async_wait([this](const boost::system::error_code& error) {

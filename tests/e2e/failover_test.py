@@ -246,6 +246,16 @@ class Stalls(FailoverTest):
         time.sleep(KNET_SETTLES)
         self.each_stall()
 
+    def test_a_node_whose_send_queue_is_stuck_on_knet_gives_up_quorum(self):
+        """libknet retries for ever, with the link locked."""
+        self.begin(FIVE[:3], token=None, transport="knet", networks=2)
+        time.sleep(KNET_SETTLES)
+        self.lab.run(3, "tc", "qdisc", "replace", "dev", "eth0", "root", "pfifo", "limit", "0")
+        self.lab.wait_members([1, 2], 20)
+        self.lab.wait_members([3], 20, quorate=False)
+        self.lab.run(3, "tc", "qdisc", "del", "dev", "eth0", "root")
+        self.lab.wait_members([1, 2, 3], 40)
+
     def test_full_load_on_knet_is_no_stall(self):
         self.begin(FIVE[:3], transport="knet", secauth=True)
         self.assert_no_change(lambda: self.assert_delivers(40000, (24, 1000)), self.base_token())

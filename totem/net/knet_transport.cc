@@ -9,6 +9,7 @@
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
+#include <system_error>
 #include <thread>
 #include <utility>
 
@@ -104,6 +105,7 @@ std::string KnetTransport::open_channel() {
 }
 
 std::string KnetTransport::configure(const KnetConfig& config) {
+    sampling_ = {};
     std::string error = apply(config);
     if (error.empty()) {
         set_compression(config);
@@ -166,6 +168,7 @@ void KnetTransport::close() {
     if (!knet_) {
         return;
     }
+    sampling_ = {};
     if (channel_ >= 0) {
         ready_->remove(std::exchange(channel_, -1));
         ::knet_handle_setfwd(knet_->get(), 0);
@@ -178,6 +181,31 @@ void KnetTransport::close() {
     links_.reset();
     keys_.reset();
     knet_.reset();
+}
+
+std::optional<KnetSample> KnetTransport::sample() const {
+    std::optional<KnetSample> previous;
+    if (sampling_.valid()) {
+        if (sampling_.wait_for(Duration::zero()) != std::future_status::ready) {
+            return previous;
+        }
+        previous = sampling_.get();
+    }
+    try {
+        sampling_ = std::async(std::launch::async, [this] {
+            setup_.on_thread_start();
+            KnetSample hosts;
+            for (const NodeId node : links_->hosts()) {
+                hosts[node] = links_->status(node).value_or(KnetHostStatus{});
+            }
+            return hosts;
+        });
+    } catch (const std::system_error& error) {
+        setup_.log(
+            {KnetLogLine::Level::kWarning, true,
+             "Cannot start a thread to read the links' counters: " + error.code().message()});
+    }
+    return previous;
 }
 
 void KnetTransport::clear_counters() {

@@ -9,6 +9,8 @@
 #include <array>
 #include <cstdint>
 #include <functional>
+#include <future>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -34,6 +36,8 @@ struct KnetConfig {
     std::uint32_t compression_threshold = 0;
     std::int32_t compression_level = 0;
 };
+
+using KnetSample = std::map<NodeId, KnetHostStatus>;
 
 // Errors are one line for the log; empty means success.
 class KnetTransport final : public FrameTransport, private Readable {
@@ -71,6 +75,9 @@ class KnetTransport final : public FrameTransport, private Readable {
     // As KnetCryptoSlots::use(). Frames that are queued still leave with the old key.
     [[nodiscard]] std::string use_keys(const KnetCrypto& sends, const KnetCrypto* also);
     [[nodiscard]] const KnetLinks& links() const { return *links_; }
+    // The state of all hosts at the previous call, if a helper thread has read it by now. Unlike
+    // links().status() it never blocks: libknet keeps a link locked while its send queue is full.
+    [[nodiscard]] std::optional<KnetSample> sample() const;
     void set_debug(bool debug) { knet_->set_debug(debug); }
     void clear_counters();
 
@@ -112,6 +119,7 @@ class KnetTransport final : public FrameTransport, private Readable {
     std::unique_ptr<KnetHandle> knet_;
     std::optional<KnetCryptoSlots> keys_;
     std::optional<KnetLinks> links_;
+    mutable std::future<KnetSample> sampling_;  // reads links_; resetting it waits for its end
     LogReader log_reader_{*this};
     int channel_ = -1;  // our end of the socket pair; libknet owns it
 

@@ -45,18 +45,21 @@ link::PathStatus with_knet_state(link::PathStatus path, bool connected, link::Fa
 
 }  // namespace
 
-void KnetPaths::sample(Instant at, const net::KnetLinks& links) {
+void KnetPaths::sample(Instant at, const net::KnetTransport& transport) {
     if (at - sampled_ < std::chrono::seconds(1)) {
         return;
     }
     sampled_ = at;
+    const auto hosts = transport.sample();
+    if (!hosts) {
+        return;
+    }
     auto before = std::exchange(losses_, {});
-    for (const NodeId peer : links.hosts()) {
-        const auto status = links.status(peer);
-        if (peer == self_ || !status || !status->reachable) {
+    for (const auto& [peer, status] : *hosts) {
+        if (peer == self_ || !status.reachable) {
             continue;
         }
-        for (const net::KnetLinkStatus& knet : status->links) {
+        for (const net::KnetLinkStatus& knet : status.links) {
             diagnosis::PingLoss& pings = losses_[{peer, knet.link}] = before[{peer, knet.link}];
             pings.on_sample({knet_count(knet, "tx_ping_packets"),
                              knet_count(knet, "rx_pong_packets"), knet.connected});

@@ -6,7 +6,7 @@
 
 #include "health/ping_loss.h"
 #include "totem/group/stack.h"
-#include "totem/net/knet_links.h"
+#include "totem/net/knet_transport.h"
 
 namespace totem::daemon {
 
@@ -15,7 +15,7 @@ class KnetPaths {
     explicit KnetPaths(NodeId self) : self_(self) {}
 
     // Reads the counters of pings, at most once a second.
-    void sample(Instant at, const net::KnetLinks& links);
+    void sample(Instant at, const net::KnetTransport& transport);
     // `measured` has one path for each peer: what the heartbeats find over all links together.
     [[nodiscard]] std::vector<link::PathStatus> paths(
         const net::KnetLinks& links, const std::vector<link::PathStatus>& measured) const;
