@@ -20,12 +20,18 @@ std::vector<Reading> differences(const Settings& before, const Settings& after) 
 }
 
 std::vector<Step> enable_unit(NodeId node, const DaemonFacts& daemon) {
-    const std::string enable = "systemctl enable " + daemon.unit;
-    if (daemon.unit_state == "masked") {
-        return {{node, "systemctl unmask " + daemon.unit + " && " + enable}};
+    const bool masked = daemon.unit_state == "masked";
+    if (!masked && daemon.unit_state != "disabled") {
+        return {};
     }
-    return daemon.unit_state == "disabled" ? std::vector<Step>{{node, enable}}
-                                           : std::vector<Step>{};
+    const std::string unmask = masked ? "systemctl unmask " + daemon.unit + " && " : "";
+    // Without the package, enabling this unit adds the alias corosync.service. If the unit runs
+    // then, systemd may give it the alias's state, inactive, and can no longer stop it.
+    if (daemon.unit == "totemd.service") {
+        return {{node, "systemctl stop totemd.service && " + unmask +
+                           "systemctl enable --now totemd.service"}};
+    }
+    return {{node, unmask + "systemctl enable " + daemon.unit}};
 }
 
 // Some stops end with an error, and the records explain them better.
