@@ -94,7 +94,9 @@ void ConfigReissue::write(const Entry& file, const TreeUpdate& update) {
     text->resize(std::max(text->size(), facts_.tree.size()), '\n');
     const auto time = static_cast<std::uint64_t>(std::time(nullptr));
     const Truncate cut{file.inode, update.text.size()};
-    const auto then = [this, time, cut, padded = text->size() > cut.size](const Done& done) {
+    const auto ignore = [](const Done&) {};
+    const auto then = [this, time, cut, ignore,
+                       padded = text->size() > cut.size](const Done& done) {
         if (done.refusal != Refusal::kNone || done.outcome.error == Errno::kStale) {
             return;
         }
@@ -103,7 +105,7 @@ void ConfigReissue::write(const Entry& file, const TreeUpdate& update) {
                         fmt::format("corosync.conf cannot be written (error {})",
                                     static_cast<int>(done.outcome.error)));
         } else if (padded) {
-            files_->submit({time, cut, nullptr}, [](const Done&) {});
+            files_->submit({time, cut, nullptr}, ignore);
         }
     };
     const Ranges all{{0, std::as_bytes(std::span(*text))}};

@@ -190,11 +190,11 @@ void OwnFile::ignore_outvoted(Instant now, const Peers& peers) {
             return (other.fresh(now) || other.current()) && other.standing &&
                    other.standing->file == own_.file && other.standing->outvotes(side);
         };
+        const auto is_ignored = [&](NodeId id) {
+            return is_among(origin_.ignored, id) || (is_among(side, id) && !own_.has_member(id));
+        };
         if (own_.outvotes(side) || std::ranges::any_of(peers, has_decided)) {
-            origin_.ignored = listed_if(own_, [&](NodeId id) {
-                return is_among(origin_.ignored, id) ||
-                       (is_among(side, id) && !own_.has_member(id));
-            });
+            origin_.ignored = listed_if(own_, is_ignored);
             update_standing();
         }
     }

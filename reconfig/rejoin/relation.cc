@@ -14,16 +14,16 @@ std::uint64_t confirmed_for(const Standing& one, const Standing& other) {
     return fork != one.forks.end() ? fork->base : one.floor();
 }
 
-bool is_confirmed_after(const Standing& one, const Standing& other) {
-    return one.is_confirmed() && !is_forked_from(one, other) &&
-           one.file.version > confirmed_for(other, one);
+bool is_confirmed_after(const Standing& later, const Standing& earlier) {
+    return later.is_confirmed() && !is_forked_from(later, earlier) &&
+           later.file.version > confirmed_for(earlier, later);
 }
 
-bool is_forced_after(const Standing& one, const Standing& other) {
-    return !one.is_draft() && !is_forked_from(other, one) &&
-           one.file.version > other.file.version &&
-           confirmed_for(one, other) >= other.confirmed.version &&
-           !(other.is_edited() && other.is_draft());
+bool is_forced_after(const Standing& later, const Standing& earlier) {
+    return !later.is_draft() && !is_forked_from(earlier, later) &&
+           later.file.version > earlier.file.version &&
+           confirmed_for(later, earlier) >= earlier.confirmed.version &&
+           !(earlier.is_edited() && earlier.is_draft());
 }
 
 }  // namespace
