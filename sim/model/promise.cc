@@ -167,11 +167,7 @@ class Promises {
             !is_majority(promise.served & before.served)) {
             // A node stays withdrawn only while the others have quorum without it, which a device
             // may give them.
-            // On so slow a ring its donor may seem silent, until the wait has doubled twice.
-            const Duration retries =
-                kSilentDonorWait * (4 * slow->delay > kSilentDonorWait ? 7 : 0);
-            const Transition again{std::nullopt,
-                                   recovery_bound(*options_) + 10 * slow->delay + retries};
+            const Transition again{std::nullopt, recovery_bound(*options_) + 10 * slow->delay};
             return {
                 .served = has_device() ? promise.served & before.served : promise.served,
                 .slowdown = static_cast<int>(8 * slow->delay / usual_write(*options_)),

@@ -36,6 +36,30 @@ TEST(ReplicaCatchUp, DonorsThatAreOnlySlowGetMoreTime) {
     cluster.check_final();
 }
 
+TEST(ReplicaCatchUp, ASlowDonorThatIsNeededIsNotInterrupted) {
+    RunningCluster cluster;
+    cluster.power_cut(3);
+    cluster.run(20ms);
+    cluster.make(1, "a");
+    cluster.run(50ms);
+    const std::uint64_t epoch = cluster.status(1).epoch;
+    cluster.power_cut(2);
+    cluster.power_on(3);
+    cluster.heal();
+    // Each reply takes 3 s.
+    for (int round = 0; round < 12 && !cluster.replica(3).writable(); ++round) {
+        cluster.node(1).paused = true;
+        cluster.run(3s);
+        cluster.node(1).paused = false;
+        cluster.node(3).paused = true;
+        cluster.run(5ms);
+        cluster.node(3).paused = false;
+    }
+    EXPECT_TRUE(cluster.has(3, "a"));
+    EXPECT_EQ(cluster.status(3).epoch, epoch + 1);
+    EXPECT_FALSE(cluster.told(3, cfs::Notice::Kind::kMemberSilent));
+}
+
 TEST(ReplicaCatchUp, ProgressAndTheSummaryCountWhatEveryDonorHasSent) {
     RunningCluster cluster;
     cluster.power_cut(3);

@@ -67,7 +67,7 @@ std::optional<NodeId> CatchUp::next_donor(const Epoch& epoch) const {
 
 void CatchUp::step(Epoch& epoch) {
     const ReplicaOptions& options = context_->options();
-    if (transfer_ && !transfer_->receiver().done() && context_->now() >= donor_deadline()) {
+    if (transfer_ && !transfer_->receiver().done() && context_->now() >= donor_deadline(epoch)) {
         ++timeouts_;
         give_up_donor("no reply");
     }
@@ -81,7 +81,7 @@ void CatchUp::step(Epoch& epoch) {
     if (context_->now() >= asked_at_ + options.repeat) {
         send(transfer_->ask_again());
     }
-    context_->waits_until(donor_deadline());
+    context_->waits_until(donor_deadline(epoch));
     context_->wake_at(asked_at_ + options.repeat);
 }
 
@@ -105,17 +105,19 @@ bool CatchUp::begin_transfer(const Epoch& epoch) {
     return true;
 }
 
-// The line may only be slow, so the wait doubles with each donor that has seemed silent.
-Instant CatchUp::donor_deadline() const {
+// The line may only be slow, so the wait doubles with each donor that has seemed silent. Before
+// the epoch is open there is no other donor to ask.
+Instant CatchUp::donor_deadline(const Epoch& epoch) const {
     constexpr std::uint32_t kDoublingsMax = 2;
     const totem::Duration least = context_->options().donor_wait;
     if (TOTEM_MUTANT(transfer_ignores_line)) {
         return donor_heard_ + least;
     }
-    return donor_heard_ +
-           std::clamp<totem::Duration>(2 * transfer_->last_round_trip(),
-                                       least * (1U << std::min(timeouts_, kDoublingsMax)),
-                                       least * (1U << kDoublingsMax));
+    const std::uint32_t doublings =
+        epoch.is_open() ? std::min(timeouts_, kDoublingsMax) : kDoublingsMax;
+    return donor_heard_ + std::clamp<totem::Duration>(2 * transfer_->last_round_trip(),
+                                                      least * (1U << doublings),
+                                                      least * (1U << kDoublingsMax));
 }
 
 void CatchUp::send(const TransferPacer::Messages& requests) {

@@ -42,7 +42,7 @@ class CatchUp {
     [[nodiscard]] std::string summary() const;
     [[nodiscard]] std::optional<NodeId> next_donor(const Epoch& epoch) const;
     [[nodiscard]] bool begin_transfer(const Epoch& epoch);
-    [[nodiscard]] Instant donor_deadline() const;
+    [[nodiscard]] Instant donor_deadline(const Epoch& epoch) const;
     void send(const TransferPacer::Messages& requests);
     void give_up_donor(const std::string& why);
     void adopt(Epoch& epoch);

@@ -9,6 +9,17 @@ namespace {
 
 // An epoch that does not open is given up after donor_wait, doubled in each round up to so often.
 constexpr std::uint32_t kRoundDoublingsMax = 4;
+// A new round helps by leaving a silent member out. Where it cannot, it only interrupts a slow one.
+constexpr std::uint32_t kDoublingsIfAllAreNeeded = 2;
+
+bool needs_every_member(const Group& group) {
+    return std::ranges::none_of(group.nodes(), [&group](NodeId silent) {
+        std::vector<NodeId> rest(group.nodes().begin(), group.nodes().end());
+        std::erase(rest, silent);
+        return group.voting().sufficient(rest) ||
+               (group.may_act_as_half() && group.voting().is_half(rest));
+    });
+}
 
 }  // namespace
 
@@ -188,8 +199,9 @@ void Exchange::ask_for_next_round() {
     const ReplicaOptions& options = context_->options();
     const CurrentEpoch& epoch = *epoch_;
     if (epoch && !epoch->is_open() && epoch->proposal().voting == group_->voting()) {
+        const std::uint32_t least = needs_every_member(*group_) ? kDoublingsIfAllAreNeeded : 0;
         const auto timeout =
-            options.donor_wait * (1U << std::min(round_.number, kRoundDoublingsMax));
+            options.donor_wait * (1U << std::clamp(round_.number, least, kRoundDoublingsMax));
         if (!context_->waits_until(epoch->last_activity() + timeout)) {
             want_next_round();
         }
