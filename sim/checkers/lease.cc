@@ -17,7 +17,8 @@ void Lease::on(const Started& event) {
     overridden_.on(event);
     Node& node = nodes_[event.where.node];
     node.view = {};
-    node.left_out_by.reset();
+    node.left_out_by = {};
+    node.started_at = event.where.at;
     node.had_device_vote = false;
 }
 
@@ -32,12 +33,14 @@ void Lease::on(const QuorumInput& event) {
     if (event.kind == QuorumInput::Kind::kDeviceVote && event.value == 1) {
         node.had_device_vote = true;
     } else if (event.kind == QuorumInput::Kind::kClockJump) {
-        // The holder's clock may be a tenth slow.
-        node.jump_matters_until = event.where.at + Duration{options_.networks.detection} * 10 / 9;
+        node.jump_matters_until = event.where.at + longest_grant();
     }
 }
 
-const char* Lease::excuse_by_votes(const QuorumView& view, std::uint32_t other) const {
+const char* Lease::cause_of_two_sides(const QuorumView& view, std::uint32_t other) const {
+    if (votes_.allow_two_sides(view.where.node, other)) {
+        return "files with other votes";
+    }
     if (!votes_.lowered(view, other)) {
         return nullptr;
     }
@@ -69,24 +72,37 @@ const char* Lease::excuse(const QuorumView& ring, std::uint32_t node) const {
                             2 * votes_.at_least(reporter, ring.members) <= ring.highest_expected) ||
                            (nodes_[node].had_device_vote && 2 * own.votes_of(rest) <= own.total() &&
                             2 * (own.votes_of(rest) + own.device_votes) > own.total());
-    if (by_device) {
-        return "a quorum device";
+    return by_device ? "a quorum device" : nullptr;
+}
+
+// A ring of one may not have waited, and a member that has just started has forgotten its grants.
+const char* Lease::excuse_by_votes(const Exclusion& by, std::uint32_t index, Instant now) const {
+    const QuorumView& view = nodes_[index].view;
+    NodeMask grantors = view.members & ~by.ring.members;
+    for (std::uint32_t member = 0; member < options_.nodes; ++member) {
+        const bool alone = by.ring.members == mask_of(member);
+        if (now < (alone ? by.ring.where.at : nodes_[member].started_at) + longest_grant()) {
+            grantors |= view.members & mask_of(member);
+        }
     }
-    return votes_.allow_two_sides(reporter, node) ? "files with other votes"
-                                                  : excuse_by_votes(ring, node);
+    if (2 * (votes_.at_most(index, grantors) + votes_.of(index).device_votes) < view.expected) {
+        return nullptr;
+    }
+    return by.cause != nullptr ? by.cause : cause_of_two_sides(view, by.ring.where.node);
 }
 
 // Each running node counts once for each ring that leaves it out.
 void Lease::leave_out(const QuorumView& ring, std::uint32_t index) {
     Node& node = nodes_[index];
     const char* const why = excuse(ring, index);
+    const Exclusion by{ring, cause_of_two_sides(ring, index)};
     if (node.view.members != 0 && node.counted_ring < ring.node_ring.seq) {
         node.counted_ring = ring.node_ring.seq;
-        applies("Q17", why != nullptr ? why : excuse_by_votes(node.view, ring.where.node));
+        applies("Q17", why != nullptr ? why : excuse_by_votes(by, index, ring.where.at));
     }
-    if (why == nullptr &&
-        (!node.left_out_by || node.left_out_by->node_ring.seq < ring.node_ring.seq)) {
-        node.left_out_by = ring;
+    auto& newest = node.left_out_by.at(by.cause == nullptr ? 0 : 1);
+    if (why == nullptr && (!newest || newest->ring.node_ring.seq < ring.node_ring.seq)) {
+        newest = by;
         check(index, ring.where.at);
     }
 }
@@ -104,8 +120,10 @@ void Lease::on(const QuorumView& event) {
     overridden_.on(event, votes_.of(event.where.node).listed);
     Node& self = nodes_[event.where.node];
     // An older ring may gain quorum by new votes, once the newer one has ended its own.
-    if (event.quorate && !self.view.quorate && self.left_out_by && has_ended(*self.left_out_by)) {
-        self.left_out_by.reset();
+    for (auto& by : self.left_out_by) {
+        if (event.quorate && !self.view.quorate && by && has_ended(by->ring)) {
+            by.reset();
+        }
     }
     self.view = event;
     check(event.where.node, event.where.at);
@@ -131,18 +149,19 @@ void Lease::on(const FilesWritable& event) {
 
 void Lease::check(std::uint32_t index, Instant now) {
     const Node& node = nodes_[index];
-    if (!node.view.quorate || !node.left_out_by ||
-        node.view.node_ring.seq > node.left_out_by->node_ring.seq ||
-        (!node.runs && now >= node.writable_until) ||
-        votes_.allow_two_sides(index, node.left_out_by->where.node) ||
-        excuse_by_votes(node.view, node.left_out_by->where.node) != nullptr) {
+    if (!node.view.quorate || (!node.runs && now >= node.writable_until)) {
         return;
     }
-    violate(Where{now, index, node.view.where.life}, "Q17",
-            std::string(node.runs ? "quorate" : "totemd is paused, and cfsd is writable") +
-                " in the ring of " + members_text(node.view.members) + ", although " +
-                members_text(node.left_out_by->members) + " have formed the quorate ring " +
-                text(node.left_out_by->node_ring));
+    for (const auto& by : node.left_out_by) {
+        if (by && node.view.node_ring.seq <= by->ring.node_ring.seq &&
+            excuse_by_votes(*by, index, now) == nullptr) {
+            violate(Where{now, index, node.view.where.life}, "Q17",
+                    std::string(node.runs ? "quorate" : "totemd is paused, and cfsd is writable") +
+                        " in the ring of " + members_text(node.view.members) + ", although " +
+                        members_text(by->ring.members) + " have formed the quorate ring " +
+                        text(by->ring.node_ring));
+        }
+    }
 }
 
 }  // namespace sim

@@ -4,6 +4,7 @@
 // It assumes nothing about the network. docs/internals/properties.md lists the exceptions.
 #pragma once
 
+#include <array>
 #include <optional>
 #include <vector>
 
@@ -28,12 +29,18 @@ class Lease : public Checker {
     void on(const FilesWritable& event) override;
 
   private:
+    struct Exclusion {
+        QuorumView ring;
+        const char* cause = nullptr;  // why its quorum need not overlap that of the node
+    };
     struct Node {
         QuorumView view;
-        std::optional<QuorumView> left_out_by;  // the newest quorate ring without it
+        // The newest quorate ring without it: of those without a cause, and of those with one.
+        std::array<std::optional<Exclusion>, 2> left_out_by;
         std::uint64_t counted_ring = 0;
         bool runs = true;
         bool had_device_vote = false;  // since its start
+        Instant started_at{};
         Instant writable_until{};
         Instant jump_matters_until{};  // grants from before its clock jumped may last until then
     };
@@ -41,7 +48,14 @@ class Lease : public Checker {
     // Null if the lease promises that `node` has lost quorum when `ring` is quorate.
     [[nodiscard]] const char* excuse(const QuorumView& ring, std::uint32_t node) const;
     // Null unless the view may be quorate with less than a majority, for a documented reason.
-    [[nodiscard]] const char* excuse_by_votes(const QuorumView& view, std::uint32_t other) const;
+    [[nodiscard]] const char* cause_of_two_sides(const QuorumView& view, std::uint32_t other) const;
+    // Such a cause excuses a node only while it needs no grant that the newer ring has waited out.
+    [[nodiscard]] const char* excuse_by_votes(const Exclusion& by, std::uint32_t index,
+                                              Instant now) const;
+    // The holder's clock may be a tenth slow.
+    [[nodiscard]] Duration longest_grant() const {
+        return Duration{options_.networks.detection} * 10 / 9;
+    }
     void leave_out(const QuorumView& ring, std::uint32_t index);
     // None of its members is quorate, in a run that changes the votes.
     [[nodiscard]] bool has_ended(const QuorumView& ring) const;

@@ -60,9 +60,13 @@ Duration Service::note_return(Node& node, Instant at) const {
     return node.isolations.size() < 3 ? Duration{} : readmission_bound(options_);
 }
 
+// Only the part of a limit that is there for the loss may be exceeded, not another fault's pause.
 bool Service::exceeds(Duration took, Duration limit) {
     late_ = late_ || (lossy_ && took > limit);
-    return took > (lossy_ ? limit * 3 / 2 : limit);
+    const milliseconds detection = options_.networks.detection;
+    const Duration for_loss = kSlowestWrite * promise_.slowdown * usual_ + kReportWait +
+                              (detection.count() != 0 ? detection : options_.ring.token) / 3;
+    return took > limit + (lossy_ ? std::min(limit, for_loss) / 2 : Duration{});
 }
 
 void Service::follow_change(Instant at) {

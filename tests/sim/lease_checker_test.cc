@@ -93,6 +93,18 @@ TEST(LeaseChecker, ExcusesAnOverrideAndAMemberWithoutLeases) {
     EXPECT_FALSE(LeftOut(mixed).others_go_on());
 }
 
+TEST(LeaseChecker, ARivalFileExcusesOnlyANodeThatNeedsNoGrantOfTheNewRing) {
+    for (const std::uint32_t votes : {1U, 3U}) {
+        LeftOut run;
+        ClusterConfig rival{2, 0b101, {}, 0, true};
+        rival.votes.give(0, 2);
+        rival.votes.give(2, votes);
+        run.checker.on(ConfigLoaded{LeftOut::at(2, 1), rival});
+        run.third_is_quorate(true, rival.total());
+        EXPECT_EQ(run.others_go_on(), votes == 1);
+    }
+}
+
 TEST(LeaseChecker, ExcusesADeviceOnlyWhereItsVotesDecide) {
     for (const std::uint32_t votes : {1U, 2U}) {
         Options options = LeftOut::with_leases();
