@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <limits>
@@ -253,7 +254,13 @@ void add_run_options(CLI::App& command, sim::Request& request, std::string& laye
         ->check(CLI::Range(1U, sim::kNodesMax));
     command.add_option("--networks", request.networks, "networks between the nodes, 1 to 8")
         ->check(CLI::Range(1U, sim::kNetworksMax));
-    command.add_option("--seed", request.first_seed, "the (first) seed");
+    command.add_option("--seed", request.first_seed, "the (first) seed")
+        ->check([](const std::string& text) {
+            errno = 0;
+            const bool too_large = std::strtoull(text.c_str(), nullptr, 0) != 0 && errno == ERANGE;
+            return std::string(too_large || text.starts_with('-') ? "must be from 0 to 2^64 - 1"
+                                                                  : "");
+        });
     command.add_option("--seconds", request.seconds, "simulated seconds of a run")
         ->check(CLI::Range(10, 36000));
     command.add_option("--faults", request.profile, "profile: " + sim::profile_names())
@@ -267,7 +274,8 @@ void add_run_options(CLI::App& command, sim::Request& request, std::string& laye
         .add_option_function<std::string>(
             "--timers",
             [&request](const std::string& name) { request.timers = sim::timers_named(name); },
-            "default: shipped for odd seeds, short for even ones")
+            "shipped: totemd's defaults (odd seeds); short: a token of mostly 300 ms or 1 s (even "
+            "seeds); legacy: short, and no phase ends early")
         ->check(CLI::IsMember({"shipped", "short", "legacy"}));
 #ifdef QUORATE_MUTANTS
     command.add_option_function<std::string>(

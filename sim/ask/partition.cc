@@ -140,6 +140,12 @@ void judge_partition(const Partition& partition, report::Answer& answer) {
     if (partition.all_writable) {
         answer.verdict.push_back("All nodes are one ring and can write " +
                                  duration_text(*partition.all_writable) + " after the cut ends.");
+        const auto wrote = [](const Side& side) { return side.quorate && side.writable; };
+        if (std::ranges::count_if(partition.sides, wrote) > 1) {
+            answer.verdict.emplace_back(
+                "Only one side's files are kept. The other's acknowledged writes are undone and "
+                "saved; see pvecm conflict.");
+        }
     } else {
         answer.grade = report::Grade::kBad;
         answer.verdict.emplace_back("The cluster has not healed when the run ends.");

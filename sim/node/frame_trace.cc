@@ -24,6 +24,10 @@ void FrameTrace::received(const Where& where, const Input& input, const totem::N
 std::vector<totem::link::Rider> FrameTrace::new_riders(const totem::FrameRef& frame,
                                                        totem::FramePool& pool) const {
     std::vector<totem::link::Rider> riders;
+    static const std::size_t kSmallest = totem::link::bare_size({});
+    if (frame.size() <= kSmallest) {
+        return riders;
+    }
     const auto token = totem::decode_orf_token(frame.bytes());
     if (token && token_.followed_by(*token)) {
         totem::link::decode_riders(pool, frame, *token, riders);

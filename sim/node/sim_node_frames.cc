@@ -30,7 +30,8 @@ totem::Bytes bare(totem::Bytes frame) {
 DatagramSent describe(const Where& where, totem::FrameType kind, const totem::Datagram& datagram,
                       totem::FramePool& pool) {
     DatagramSent event{where, static_cast<std::uint32_t>(datagram.link), datagram.to, kind};
-    if (kind != totem::FrameType::kOrfToken) {
+    static const std::size_t kSmallest = totem::link::bare_size({});
+    if (kind != totem::FrameType::kOrfToken || datagram.body.size() <= kSmallest) {
         return event;
     }
     std::vector<totem::link::Rider> riders;

@@ -226,6 +226,7 @@ void note_late_faults(const Scenario& scenario) {
 bool judge_shares(const Request& request, const Tally& tally) {
     const std::vector<std::string> missed = shortfalls(tally, request.floors);
     if (!request.on_seed) {
+        print("counted checks (those of each frame and delivery are made, but not counted):");
         std::ranges::for_each(share_lines(tally), print);
         std::ranges::for_each(missed, print);
     }
@@ -306,6 +307,9 @@ std::optional<std::string> request_error(const Request& request) {
     if (!request.scenario.empty() && request.timers) {
         return "--timers is for random faults; a seed file has the key timers";
     }
+    if (request.layer == Layer::kRing && request.profile.ends_with("files")) {
+        return "--faults " + request.profile + " needs --layer stack: the ring alone has no files";
+    }
     Options options;
     options.profile = request.profile;
     options.layer = request.layer;
@@ -368,7 +372,11 @@ int run_campaign(const Request& request) {
     }
     const bool holes = request.enforce && !missing.empty();
     const bool checked_enough = judge_shares(request, totals.tally);
-    return totals.violations != 0 || too_little || holes || !checked_enough ? 1 : 0;
+    const bool failed = totals.violations != 0 || too_little || holes || !checked_enough;
+    if (!request.on_seed) {
+        print(failed ? "failed" : "passed: no property was violated");
+    }
+    return failed ? 1 : 0;
 }
 
 }  // namespace sim

@@ -33,6 +33,9 @@ totem::Result<Floors, std::string> parse_floors(std::string_view text) {
     for (std::string item; std::getline(list, item, ',');) {
         const std::size_t sign = item.find('=');
         const std::string property = item.substr(0, sign);
+        if (floors.contains(property)) {
+            return totem::Unexpected<std::string>{property + " may have only one floor"};
+        }
         const char* const end = item.data() + item.size();
         const auto read = std::from_chars(sign == std::string::npos ? end : item.data() + sign + 1,
                                           end, floors[property]);

@@ -194,11 +194,10 @@ class Files(SimulatorTest):
         for command in (self.SPLIT + " --for 1s", "plan --config corosync.conf"):
             self.assertIn("expects more votes than its nodes have", self.json(command, 1)["verdict"][0])
 
-    def test_two_nodes_that_both_wrote_need_a_choice(self):
+    def test_two_nodes_that_both_wrote_keep_one_side(self):
         self.write("corosync.conf", conf(["a", "b"], totem="transport: udpu", quorum="two_node: 1"))
         verdict = " ".join(self.json(self.SPLIT + " --for 15s", 1)["verdict"])
-        self.assertIn("until you choose", verdict)
-        self.assertNotIn("later pauses", verdict)
+        self.assertIn("acknowledged writes are undone and saved", verdict)
 
     def test_a_plan_names_the_device_when_that_is_too_slow(self):
         self.write("corosync.conf", with_device())
@@ -357,6 +356,13 @@ class Output(SimulatorTest):
         command = "run --nodes 3 --seconds 30 --seeds 4 --faults override-files --floor S3="
         self.assertGreater(self.json(command + "1")["properties"]["S3"]["excused"]["an override"], 0)
         self.assertRegex(self.text(command + "100", 1), r"S3 \(no lost write\): checked .* below its floor of 100 %")
+
+    def test_a_campaign_refuses_what_it_would_ignore(self):
+        for options, error in (("--layer ring --faults files", "needs --layer stack"), ("--seed -1", "from 0 to"),
+                               ("--seed " + "9" * 23, "from 0 to"), ("--floor Q4=90,Q4=1", "only one floor")):
+            done = subprocess.run([PROGRAM, "run", *options.split()], capture_output=True, text=True)
+            self.assertNotEqual(done.returncode, 0)
+            self.assertIn(error, done.stderr)
 
     def test_a_terminal_gets_a_progress_line(self):
         ours, theirs = pty.openpty()

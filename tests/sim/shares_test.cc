@@ -33,7 +33,7 @@ TEST(Shares, LateWritesUnderLossAreJudgedOverTheCampaign) {
 
 TEST(Shares, AWrongFloorIsRefused) {
     EXPECT_EQ(*parse_floors("Q17=60,S3=85"), (Floors{{"Q17", 60}, {"S3", 85}}));
-    for (const char* text : {"", "S3", "S3=", "S3=101", "S3=-1", "S3=5%", "S3=5,", "S99=5"}) {
+    for (const char* text : {"", "S3", "S3=", "S3=101", "S3=-1", "S3=5%", "S3=5,", "Z9=5"}) {
         EXPECT_FALSE(parse_floors(text)) << text;
     }
 }
