@@ -54,7 +54,11 @@ void ConfigConvergence::on_confirmed(const QuorumInput& event) {
     const auto has_it = [file](const Node& node) {
         return node.last_file == 0 || node.last_file == file;
     };
-    if (event.value >= rival_ && commands_ == 0 && std::ranges::all_of(nodes_, has_it)) {
+    if (event.value >= rival_) {
+        rival_writers_ &= event.value == rival_ ? ~mask_of(event.where.node) : 0;
+    }
+    if (event.value >= rival_ && rival_writers_ == 0 && commands_ == 0 &&
+        std::ranges::all_of(nodes_, has_it)) {
         rival_ = 0;
     }
 }
@@ -80,6 +84,7 @@ void ConfigConvergence::on(const QuorumInput& event) {
         on_cause(event.where);
     } else if (event.kind == Kind::kRivalEdit) {
         rival_ = std::max(rival_, event.value);
+        rival_writers_ |= mask_of(event.where.node);
     } else if (event.kind == Kind::kConfirmed) {
         on_confirmed(event);
     } else if (event.kind == Kind::kRemedy) {

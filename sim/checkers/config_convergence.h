@@ -54,6 +54,8 @@ class ConfigConvergence : public Checker {
     bool sends_config_;
     // The highest version that was written without a majority; 0 once every node has moved on.
     std::uint32_t rival_ = 0;
+    // Its writers that have not confirmed it. Their files may differ from others only in options.
+    NodeMask rival_writers_ = 0;
     bool repairs_draft_ = false;   // a command has been run beside an unconfirmed file
     std::uint32_t confirmed_ = 0;  // the highest version
     std::set<std::uint64_t> confirmed_files_;

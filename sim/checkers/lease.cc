@@ -42,7 +42,10 @@ const char* Lease::cause_of_two_sides(const QuorumView& view, std::uint32_t othe
         return "files with other votes";
     }
     if (!votes_.lowered(view, other)) {
-        return nullptr;
+        // The tie-breaker lets a half keep the quorum that an override gave it.
+        const std::uint32_t votes = votes_.of(view.where.node).votes_of(view.members);
+        const bool by_tie = options_.quorum.tie_breaker.on() && votes == view.expected / 2;
+        return by_tie && overridden_.any_of(view.members) ? "an override" : nullptr;
     }
     if (needs_fencing_) {
         return "an option that needs fencing";
@@ -85,7 +88,9 @@ const char* Lease::excuse_by_votes(const Exclusion& by, std::uint32_t index, Ins
             grantors |= view.members & mask_of(member);
         }
     }
-    if (2 * (votes_.at_most(index, grantors) + votes_.of(index).device_votes) < view.expected) {
+    // A tie-breaker's half is rounded down.
+    const std::uint32_t half = (view.expected + (options_.quorum.tie_breaker.on() ? 0 : 1)) / 2;
+    if (votes_.at_most(index, grantors) + votes_.of(index).device_votes < half) {
         return nullptr;
     }
     return by.cause != nullptr ? by.cause : cause_of_two_sides(view, by.ring.where.node);
