@@ -8,6 +8,7 @@
 #include "cfs/core/replica/obstacle_word.h"
 #include "health/health.h"
 #include "health/recorder.h"
+#include "health/redundancy.h"
 #include "sim/trace/promise_record.h"
 #include "sim/world/true_problems.h"
 
@@ -95,7 +96,55 @@ std::string ongoing(const std::vector<diagnosis::Finding>& findings) {
     return text;
 }
 
+// A node whose reboot is called safe, although the writable replicas would be too few without it.
+std::optional<NodeId> unsafe_reboot(const diagnosis::Facts& facts, const SimNodes& nodes) {
+    const SimNode& host = *nodes[totem::raw(facts.self) - 1];
+    if (facts.ring != diagnosis::Presence::kRunning || host.files() == nullptr) {
+        return std::nullopt;
+    }
+    const ClusterConfig& config = host.stack()->config();
+    if (facts.votes.two_node || config.version != 1 || config.device_votes != 0 ||
+        host.stack()->highest_expected() != config.total()) {
+        return std::nullopt;
+    }
+    // A cfsd that has died counts until its leave is delivered.
+    NodeMask working = 0;
+    for (const NodeId id : facts.members()) {
+        const cfs::Replica* const replica = nodes[totem::raw(id) - 1]->files()->replica();
+        const bool in_group = diagnosis::contains(facts.replicas.front().members, id);
+        working |=
+            (replica == nullptr ? in_group : replica->writable()) ? mask_of_ids({&id, 1}) : 0;
+    }
+    for (const NodeId id : facts.members()) {
+        const NodeMask rest = working & ~mask_of_ids({&id, 1});
+        const std::uint32_t tie = count_of(rest & mask_of(host.stack()->tie_break()));
+        if (2 * config.votes_of(rest) + tie <= config.total() &&
+            outlook_without(facts, id).result == diagnosis::Outlook::Result::kSafe) {
+            return id;
+        }
+    }
+    return std::nullopt;
+}
+
 }  // namespace
+
+void HealthCheck::on(const Started& event) {
+    records_.push_back({.kind = diagnosis::Kind::kStarted});
+    records_.back().node = id_of(event.where.node);
+}
+
+void HealthCheck::on(const ContactChanged& event) {
+    if (event.kind != totem::TraceKind::kRelayed) {
+        return;
+    }
+    diagnosis::Event relay{.kind = diagnosis::Kind::kRelay, .peer = event.peer};
+    relay.node = id_of(event.where.node);
+    relay.via = NodeId{static_cast<std::uint32_t>(event.value)};
+    std::erase_if(records_, [&relay](const diagnosis::Event& old) {
+        return old.node == relay.node && old.peer == relay.peer;
+    });
+    records_.push_back(relay);
+}
 
 void HealthCheck::on(const FileAsked& event) {
     Writer& writer = writers_[event.where.node];
@@ -167,8 +216,14 @@ void HealthCheck::check_entries(Instant now, NodeMask nodes) {
         if (options_->layer != Layer::kStack || (nodes & mask_of(node)) == 0 || !applies("D3")) {
             continue;
         }
-        if (const auto wrong = wrong_entry(assess(facts_of(node, now)), node, *nodes_, *options_)) {
-            violate(Where{now, node, (*nodes_)[node]->life()}, "D3", *wrong);
+        const diagnosis::Facts facts = facts_of(node, now);
+        const Where where{now, node, (*nodes_)[node]->life()};
+        if (const auto wrong = wrong_entry(assess(facts), node, *nodes_, *options_)) {
+            violate(where, "D3", *wrong);
+        } else if (const auto needed = unsafe_reboot(facts, *nodes_)) {
+            violate(where, "D3",
+                    "it calls a reboot safe that ends all writing, of node " +
+                        std::to_string(totem::raw(*needed)));
         }
     }
 }
@@ -203,7 +258,11 @@ void HealthCheck::on(const Settled& event) {
     // A node without the link layer is one of an older release.
     const bool mixed = (event.members & ~options_->networks.link_layer) != 0;
     for (const std::uint32_t node : members) {
-        diagnosis::Health health = assess(facts_of(node, event.where.at));
+        diagnosis::Facts facts = facts_of(node, event.where.at);
+        facts.records = {facts.self, records_};
+        std::erase_if(facts.records.events,
+                      [node](const auto& each) { return each.node == id_of(node); });
+        diagnosis::Health health = assess(facts);
         health.problems.insert(health.problems.end(), health.warnings.begin(),
                                health.warnings.end());
         std::erase_if(health.problems, [&](const diagnosis::Finding& finding) {

@@ -2,7 +2,8 @@
 // and its entries are true.
 //
 // It gathers the facts as `pvecm explain` does, so it reads the nodes and is no part of checkers/.
-// Simulated nodes keep no records, and have no corosync.conf in a file or disk that fills slowly.
+// The only records are other nodes' starts and relays. Simulated nodes have no corosync.conf in a
+// file or disk that fills slowly.
 #pragma once
 
 #include <cstdint>
@@ -27,6 +28,8 @@ class HealthCheck : public Checker {
           writers_(options.nodes) {}
 
     using Checker::on;
+    void on(const Started& event) override;
+    void on(const ContactChanged& event) override;
     void on(const FileAsked& event) override;
     void on(const FileAnswered& event) override;
     void on(const FileRead& event) override;
@@ -54,6 +57,7 @@ class HealthCheck : public Checker {
     const Options* options_;
     const SimNodes* nodes_;
     std::vector<Writer> writers_;
+    std::vector<totem::diagnosis::Event> records_;
 };
 
 }  // namespace sim

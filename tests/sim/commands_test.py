@@ -199,6 +199,16 @@ class Files(SimulatorTest):
         verdict = " ".join(self.json(self.SPLIT + " --for 15s", 1)["verdict"])
         self.assertIn("acknowledged writes are undone and saved", verdict)
 
+    def test_two_overrides_that_both_wrote_need_a_choice(self):
+        self.write("both.toml", """
+nodes = 3
+length = '20s'
+fault = [{kind = 'partition', at = '1s', for = '12s', sides = [1, 2, 3]},
+         {kind = 'expected-votes', at = '8s', nodes = [1, 2], votes = 1}]
+expect = {that = 'writable', after = '13s', within = '5s'}
+""")
+        self.assertRegex(self.text("run both.toml", 1), r"read-only\s\([^)]*histories\)")
+
     def test_a_plan_names_the_device_when_that_is_too_slow(self):
         self.write("corosync.conf", with_device())
         present = self.json("plan --config corosync.conf")["present"]

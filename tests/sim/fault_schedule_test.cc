@@ -132,6 +132,7 @@ TEST(FaultSchedules, ShrinkToWhatMatters) {
 TEST(SequenceWrap, ChangesNothing) {
     sim::Request request;
     request.seconds = 30;
+    request.timers = sim::Timers::kShort;
     for (std::uint64_t seed = 1; seed <= 8; ++seed) {
         auto scenario = sim::draw_scenario(request, seed);
         scenario.options.ring.first_seq = 0;

@@ -221,6 +221,7 @@ TEST_F(CpgDoorTest, ClosedConnectionLeavesWithProcdownEvenWithoutRoom) {
     join_completely(kB, 78);
     out.room = false;
     door.on_close(kA, out);
+    service.on_wake(out);  // the first retry is refused too
     EXPECT_TRUE(out.sent.empty());
     EXPECT_FALSE(service.leaves_sent());
     ASSERT_TRUE(out.wake);
