@@ -73,7 +73,8 @@ Result<Installed, std::string> install_fetched(const CommandLine& line,
     const bool replaced = present != (running.unstored ? running.unstored->on_disk : running.text);
     const auto how = rejoin::plan_installation({present, version_in(present), replaced}, file);
     const bool keep = how == rejoin::Installation::kKeep;
-    const std::string subject = keep && present != file.text ? "the local file is as new, but " : "";
+    const std::string subject =
+        keep && present != file.text ? "the local file is as new, but " : "";
     const auto wanted = load_configuration(source, keep ? present : file.text);
     if (!wanted) {
         return Unexpected{subject + wanted.error().lines.front()};

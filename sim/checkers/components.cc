@@ -149,6 +149,7 @@ void Components::check_settled(Instant now) {
         return options_.two_node || 2 * options_.votes.of_all(nodes) > options_.votes_of_all();
     };
     const bool fast = since_ == Since::kSplit && !deaf_;
+    const char* const property = fast ? "L10" : "L7";
     bool pending = false;
     for (std::uint32_t index = 0; index < nodes_.size(); ++index) {
         const Node& node = nodes_[index];
@@ -158,14 +159,14 @@ void Components::check_settled(Instant now) {
         }
         const bool waits =
             fast && options_.wait_for_all && majority(settled_[index]) && !majority(component);
-        if (!applies(fast ? "L10" : "L7", waits ? "a quorum that might not return" : nullptr)) {
+        if (!applies(property, waits ? "a quorum that might not return" : nullptr)) {
             pending = true;
             continue;
         }
         const std::uint32_t lowest = count_of(~component & (component - 1));
         if (!node.operational || node.members != component || !(node.ring == nodes_[lowest].ring)) {
-            const char* const slow = (withdrawn_ & component) != 0 ? "L12" : "L7";
-            violate(Where{now, index, 0}, fast ? "L10" : slow,
+            const bool withdrew = !fast && (withdrawn_ & component) != 0;
+            violate(Where{now, index, 0}, withdrew ? "L12" : property,
                     "not in one operational ring of " + members_text(component) + ", " +
                         text(now - disturbed_at_) + " after these were left connected");
         }

@@ -90,20 +90,24 @@ void Service::follow_change(Instant at) {
         }
     }
     steady_at_ = std::max(ends ? at : steady_at_, at + transition_.lasts + withdrawal);
-    for (std::uint32_t index = 0; index < nodes_.size(); ++index) {
-        Node& node = nodes_[index];
-        if ((next.served & mask_of(index)) == 0) {
-            node.served_from.reset();
-        } else if (!node.served_from || !transition_.pause) {
-            node.served_from = steady_at_;
-        }
-    }
+    expect_service(next.served);
     promise_ = next;
     promise_.refusing = transition_.pause ? next.refusing : 0;
     masked_ = begins && transition_.keeps_ring;
     began_ = ended_ = false;
     since_ = at;
     times_.clear();
+}
+
+void Service::expect_service(NodeMask served) {
+    for (std::uint32_t index = 0; index < nodes_.size(); ++index) {
+        Node& node = nodes_[index];
+        if ((served & mask_of(index)) == 0) {
+            node.served_from.reset();
+        } else if (!node.served_from || !transition_.pause) {
+            node.served_from = steady_at_;
+        }
+    }
 }
 
 void Service::advance(Instant now) {

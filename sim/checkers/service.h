@@ -42,6 +42,7 @@ class Service : public Checker {
     // Takes in the faults that changed before `now`, and checks the deadlines.
     void advance(Instant now);
     void follow_change(Instant at);
+    void expect_service(NodeMask served);
     // How much longer `node` may stay away, as it may have withdrawn.
     [[nodiscard]] Duration note_return(Node& node, Instant at) const;
     [[nodiscard]] NodeMask served_at(Instant at) const;

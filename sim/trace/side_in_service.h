@@ -25,9 +25,9 @@ inline std::vector<const FileLedger::Replica*> replicas_of(const FileLedger& led
     return replicas;
 }
 
-// How many the history of `own` has made since it parted from that of `other`.
-inline std::ptrdiff_t changes(const FileLedger& ledger, Ref own, Ref other) {
-    return std::ranges::count_if(ledger.side(own, other),
+// How many the history of `side` has made since it parted from that of `rest`.
+inline std::ptrdiff_t changes(const FileLedger& ledger, Ref side, Ref rest) {
+    return std::ranges::count_if(ledger.side(side, rest),
                                  [&](Ref ref) { return ledger.step(ref).write; });
 }
 
