@@ -42,9 +42,11 @@ const char* Lease::cause_of_two_sides(const QuorumView& view, std::uint32_t othe
         return "files with other votes";
     }
     if (!votes_.lowered(view, other)) {
-        // The tie-breaker lets a half keep the quorum that an override gave it.
+        // The tie-breaker lets a half keep the quorum that an override gave it. Of an odd number of
+        // votes, the smaller half relies on wait_for_all, which an override of the larger one ends.
         const std::uint32_t votes = votes_.of(view.where.node).votes_of(view.members);
-        const bool by_tie = options_.quorum.tie_breaker.on() && votes == view.expected / 2;
+        const bool by_tie = options_.quorum.tie_breaker.on() &&
+                            (votes == view.expected / 2 || votes == (view.expected + 1) / 2);
         return by_tie && overridden_.any_of(view.members) ? "an override" : nullptr;
     }
     if (needs_fencing_) {

@@ -236,15 +236,16 @@ TEST(Experiment, WritableAgreesWithTheWrites) {
 }
 
 TEST(Experiment, SaysWhyAnExpectationIsNotMet) {
-    const sim::Observation seen = sim::run_experiment(
-        load("nodes = 2\nlength = '20s'\nquorum.two_node = true\n"
-             "fault = [{kind = 'partition', at = '1s', for = '15s', sides = [1, 2]},\n"
-             "{kind = 'disk-full', at = '16s', nodes = 1}]\n"
-             "expect = [{that = 'writable', nodes = 1, within = '1s'},\n"
-             "{that = 'read-only', nodes = 2, within = '1s'}, {that = 'no-split-brain'},\n"
-             "{that = 'no-membership-change'}, {that = 'write-p99', at_most = '1h'},\n"
-             "{that = 'delivery-p99', at_most = '10ms'}, {that = 'not-quorate', within = '9s'},\n"
-             "{that = 'writable'}, {that = 'one-ring', within = '9s'}]"));
+    const sim::Observation seen = sim::run_experiment(load(
+        "nodes = 2\nlength = '20s'\nquorum.two_node = true\n"
+        "fault = [{kind = 'partition', at = '1s', for = '15s', sides = [1, 2]},\n"
+        "{kind = 'disk-full', at = '16s', nodes = 1}]\n"
+        "expect = [{that = 'writable', nodes = 1, after = '1s', within = '1s'},\n"
+        "{that = 'read-only', nodes = 2, after = '1s', within = '1s'}, {that = 'no-split-brain'},\n"
+        "{that = 'no-membership-change'}, {that = 'write-p99', at_most = '1h'},\n"
+        "{that = 'delivery-p99', at_most = '10ms'}, {that = 'not-quorate', after = '1s', within = "
+        "'9s'},\n"
+        "{that = 'writable'}, {that = 'one-ring', after = '1s', within = '9s'}]"));
     const std::vector<std::string> details = {"only after 3.",
                                               "node2 took writes at 16 s",
                                               "both had quorum",
