@@ -84,13 +84,13 @@ class Comparison {
     // but for those that were behind before the fork: keeping them would drop what a majority did.
     [[nodiscard]] std::vector<Side> sides() const {
         std::map<NodeId, Nodes> by_writer;
-        for (const NodeId node : members_where(*reports_, has_operations)) {
+        for (const NodeId owner : members_where(*reports_, has_operations)) {
             Nodes covering = writers_;
-            std::erase_if(covering, [&](NodeId writer) { return !has_writes_of(writer, node); });
-            const bool writer = std::ranges::count(writers_, node) != 0;
+            std::erase_if(covering, [&](NodeId writer) { return !has_writes_of(writer, owner); });
+            const bool writer = std::ranges::count(writers_, owner) != 0;
             const NodeId only = covering.size() == 1 ? covering.front() : totem::kNoNode;
-            if (writer || only != totem::kNoNode || !is_behind_all_writers(node)) {
-                by_writer[writer ? node : only].push_back(node);
+            if (writer || only != totem::kNoNode || !is_behind_all_writers(owner)) {
+                by_writer[writer ? owner : only].push_back(owner);
             }
         }
         std::vector<Side> sides;

@@ -26,7 +26,7 @@ class Repairing : public ::testing::Test {
         fs::remove_all(top);
     }
     std::string path(const char* suffix = "") const { return top + "/data/cfs.db" + suffix; }
-    SqliteOptions options() const { return {path(), top + "/backup"}; }
+    [[nodiscard]] SqliteOptions options() const { return {path(), top + "/backup"}; }
     std::optional<StoreError> open(bool in_cluster = true) {
         store.reset();
         store.emplace(options(), [this](const StoreEvent& event) {
@@ -65,7 +65,7 @@ class Repairing : public ::testing::Test {
         bytes.seekp(at).put(static_cast<char>(old ^ (1 << (bit % 8)))).flush();
         fs::last_write_time(file, time);
     }
-    bool whole() const {
+    [[nodiscard]] bool whole() const {
         return found.digest() == replica.state.digest() &&
                found.history().records() == replica.state.history().records() &&
                promise == promise_after_accepting({1, {}}, 1);
