@@ -298,10 +298,9 @@ void DiagnosisAgent::on_rejoin(const rejoin::Reconciler& reconciler, const rejoi
         const bool elsewhere =
             entry != nullptr && listed != message.sender &&
             std::ranges::count(entry->endpoints, from.link, &rejoin::Endpoint::link) != 0;
-        if (query->version < own.version && !member) {
-            if (auto event = older_node(reconciler, message.sender, *query)) {
-                recorder().on_condition(std::move(*event));
-            }
+        const bool older = query->version < own.version && !member;
+        if (auto event = older ? older_node(reconciler, message.sender, *query) : std::nullopt) {
+            recorder().on_condition(std::move(*event));
         } else if (elsewhere && query->version == own.version) {
             on_claim(message.sender, from.address.to_string());
         }

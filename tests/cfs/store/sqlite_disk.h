@@ -43,7 +43,7 @@ class SqliteDisk final : public Disk {
     explicit SqliteDisk(const Recorder::Contents& contents)
         : recorder_((lay_out(contents), data())) {}
     // As the next process finds it when the last one was killed now, while the machine goes on.
-    std::unique_ptr<SqliteDisk> after_kill() const {
+    [[nodiscard]] std::unique_ptr<SqliteDisk> after_kill() const {
         auto left = std::make_unique<SqliteDisk>(recorder_.found());
         left->recorder_.settle(recorder_.after_power_cut(moments(), 0));
         return left;
@@ -54,21 +54,22 @@ class SqliteDisk final : public Disk {
         if (!store) {
             return totem::Unexpected{store.error()};
         }
-        return Opened(std::move(*store));
+        return {std::move(*store)};
     }
-    std::size_t moments() const override { return recorder_.moments(); }
-    std::unique_ptr<Disk> after_power_cut(std::size_t moment, std::uint64_t chance) const override {
+    [[nodiscard]] std::size_t moments() const override { return recorder_.moments(); }
+    [[nodiscard]] std::unique_ptr<Disk> after_power_cut(std::size_t moment,
+                                                        std::uint64_t chance) const override {
         return std::make_unique<SqliteDisk>(recorder_.after_power_cut(moment, chance));
     }
     Recorder& recorder() { return recorder_; }
 
   private:
-    std::string data() const { return directory_.path() + "/data"; }
+    [[nodiscard]] std::string data() const { return directory_.path() + "/data"; }
     void lay_out(const Recorder::Contents& contents) const {
         fs::create_directory(data());
         for (const auto& [name, bytes] : contents) {
             std::ofstream out(data() + "/" + name, std::ios::binary);
-            out.write(reinterpret_cast<const char*>(bytes.data()),
+            out.write(static_cast<const char*>(static_cast<const void*>(bytes.data())),
                       static_cast<std::streamsize>(bytes.size()));
         }
     }

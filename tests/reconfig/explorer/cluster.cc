@@ -356,13 +356,15 @@ bool Cluster::drop_member(unsigned node) {
 }
 
 bool Cluster::merge(unsigned node) {
+    const auto admitted_by = [this](unsigned member) {
+        return those(heard_by(member), [&](unsigned peer) {
+            return decisions_[member].refuses[peer] == Refusal::kNone;
+        });
+    };
     for (const unsigned other : each(without(heard_by(node), at(node).ring))) {
         const Mask ring = at(node).ring | at(other).ring;
         const auto admits_all = [&](unsigned member) {
-            const auto admits = [&](unsigned peer) {
-                return decisions_[member].refuses[peer] == Refusal::kNone;
-            };
-            return without(ring, those(heard_by(member), admits)) == bit(member);
+            return without(ring, admitted_by(member)) == bit(member);
         };
         if (those(ring, admits_all) != ring) {
             continue;

@@ -88,9 +88,9 @@ TEST_F(KnetRounds, AllHeartbeatsOfAnIntervalArriveInOneBatch) {
     start(3000ms);
     scatter();
     EXPECT_NEAR(heartbeats_per_second(), 101, 2);
-    const auto followers =
-        std::ranges::unique(sent_at, [](Instant a, Instant b) { return abs(b - a) < 1ms; });
-    EXPECT_LE(sent_at.size() - followers.size(), 41U);
+    const auto end = std::unique(sent_at.begin(), sent_at.end(),
+                                 [](Instant a, Instant b) { return abs(b - a) < 1ms; });
+    EXPECT_LE(end - sent_at.begin(), 41);
 }
 
 TEST_F(KnetRounds, NoLatencyMakesNodesTriggerEachOther) {
