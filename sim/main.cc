@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <limits>
@@ -254,13 +253,7 @@ void add_run_options(CLI::App& command, sim::Request& request, std::string& laye
         ->check(CLI::Range(1U, sim::kNodesMax));
     command.add_option("--networks", request.networks, "networks between the nodes, 1 to 8")
         ->check(CLI::Range(1U, sim::kNetworksMax));
-    command.add_option("--seed", request.first_seed, "the (first) seed")
-        ->check([](const std::string& text) {
-            errno = 0;
-            const bool too_large = std::strtoull(text.c_str(), nullptr, 0) != 0 && errno == ERANGE;
-            return std::string(too_large || text.starts_with('-') ? "must be from 0 to 2^64 - 1"
-                                                                  : "");
-        });
+    command.add_option("--seed", request.first_seed, "the (first) seed");
     command.add_option("--seconds", request.seconds, "simulated seconds of a run")
         ->check(CLI::Range(10, 36000));
     command.add_option("--faults", request.profile, "profile: " + sim::profile_names())

@@ -229,6 +229,9 @@ bool judge_shares(const Request& request, const Tally& tally) {
         print("counted checks (those of each frame and delivery are made, but not counted):");
         std::ranges::for_each(share_lines(tally), print);
         std::ranges::for_each(missed, print);
+        if (request.layer == Layer::kRing && request.profile.ends_with("files")) {
+            print("no files were tested: that needs --layer stack");
+        }
     }
     return missed.empty();
 }
@@ -306,9 +309,6 @@ std::optional<std::string> request_error(const Request& request) {
     }
     if (!request.scenario.empty() && request.timers) {
         return "--timers is for random faults; a seed file has the key timers";
-    }
-    if (request.layer == Layer::kRing && request.profile.ends_with("files")) {
-        return "--faults " + request.profile + " needs --layer stack: the ring alone has no files";
     }
     Options options;
     options.profile = request.profile;

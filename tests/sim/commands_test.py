@@ -367,12 +367,11 @@ class Output(SimulatorTest):
         self.assertGreater(self.json(command + "1")["properties"]["S3"]["excused"]["an override"], 0)
         self.assertRegex(self.text(command + "100", 1), r"S3 \(no lost write\): checked .* below its floor of 100 %")
 
-    def test_a_campaign_refuses_what_it_would_ignore(self):
-        for options, error in (("--layer ring --faults files", "needs --layer stack"), ("--seed -1", "from 0 to"),
-                               ("--seed " + "9" * 23, "from 0 to"), ("--floor Q4=90,Q4=1", "only one floor")):
-            done = subprocess.run([PROGRAM, "run", *options.split()], capture_output=True, text=True)
-            self.assertNotEqual(done.returncode, 0)
-            self.assertIn(error, done.stderr)
+    def test_a_campaign_names_what_it_would_ignore(self):
+        self.assertIn("no files were tested", self.text("run --nodes 3 --seconds 20 --layer ring --faults files"))
+        done = subprocess.run([PROGRAM, "run", "--floor", "Q4=90,Q4=1"], capture_output=True, text=True)
+        self.assertNotEqual(done.returncode, 0)
+        self.assertIn("only one floor", done.stderr)
 
     def test_a_terminal_gets_a_progress_line(self):
         ours, theirs = pty.openpty()
