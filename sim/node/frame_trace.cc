@@ -24,8 +24,8 @@ void FrameTrace::received(const Where& where, const Input& input, const totem::N
 std::vector<totem::link::Rider> FrameTrace::new_riders(const totem::FrameRef& frame,
                                                        totem::FramePool& pool) const {
     std::vector<totem::link::Rider> riders;
-    static const std::size_t kSmallest = totem::link::bare_size({});
-    if (frame.size() <= kSmallest) {
+    static const std::size_t smallest = totem::link::bare_size({});
+    if (frame.size() <= smallest) {
         return riders;
     }
     const auto token = totem::decode_orf_token(frame.bytes());

@@ -53,13 +53,17 @@ void check_removal(std::uint32_t all, std::uint32_t members, std::uint32_t off) 
         << "nodes " << all << ", members " << members << ", off " << off;
 }
 
+void check_removals(std::uint32_t all) {
+    for (std::uint32_t members = 1; members <= all; members += 2) {
+        for (std::uint32_t off = 2; off < all; off += 2) {
+            check_removal(all, members, off);
+        }
+    }
+}
+
 TEST(PlannerExplorer, LowersVotesOnlyIfNoOtherSideCanRun) {
     for (const std::uint32_t all : {3U, 7U, 15U, 31U, 63U}) {
-        for (std::uint32_t members = 1; members <= all; members += 2) {
-            for (std::uint32_t off = 2; off < all; off += 2) {
-                check_removal(all, members, off);
-            }
-        }
+        check_removals(all);
     }
 }
 
