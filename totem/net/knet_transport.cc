@@ -191,15 +191,16 @@ std::optional<KnetSample> KnetTransport::sample() const {
         }
         previous = sampling_.get();
     }
+    const auto read_hosts = [this] {
+        setup_.on_thread_start();
+        KnetSample hosts;
+        for (const NodeId node : links_->hosts()) {
+            hosts[node] = links_->status(node).value_or(KnetHostStatus{});
+        }
+        return hosts;
+    };
     try {
-        sampling_ = std::async(std::launch::async, [this] {
-            setup_.on_thread_start();
-            KnetSample hosts;
-            for (const NodeId node : links_->hosts()) {
-                hosts[node] = links_->status(node).value_or(KnetHostStatus{});
-            }
-            return hosts;
-        });
+        sampling_ = std::async(std::launch::async, read_hosts);
     } catch (const std::system_error& error) {
         setup_.log(
             {KnetLogLine::Level::kWarning, true,
