@@ -28,6 +28,15 @@ std::string mark_text(const StoreMark& mark) {
            std::to_string(mark.promise);
 }
 
+// Syncing a file that has grown also commits the filesystem's journal, so the log grows in steps.
+// sqlite ignores the zeros. Returns whether any were added; on a full disk, commits report that.
+bool extend_log(const std::string& path, std::int64_t size) {
+    constexpr std::int64_t kStepBytesMax = 65536;
+    const std::string zeros(static_cast<std::size_t>(std::min(size / 8, kStepBytesMax)), '\0');
+    const sqlite::File log(path, O_WRONLY | O_APPEND);
+    return ::write(log.fd(), zeros.data(), zeros.size()) > 0;
+}
+
 }  // namespace
 
 RepairingStore::RepairingStore(SqliteOptions options, Report report)
@@ -178,7 +187,12 @@ Result<Store::Committed, StoreError> RepairingStore::change(const Change& write)
         if (!result && result.error().kind == StoreErrorKind::kDamaged) {
             damage_ = result.error().text;
         }
+        const std::int64_t log_bytes = stamps_.back().size;
         compare_stamps();
+        if (result && damage_.empty() && stamps_.back().size > log_bytes &&
+            extend_log(options_.path + "-wal", stamps_.back().size)) {
+            compare_stamps();
+        }
         if (damage_.empty()) {
             return result;
         }

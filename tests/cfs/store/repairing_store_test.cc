@@ -103,6 +103,21 @@ TEST_F(Repairing, AWholeDatabaseIsLeftAlone) {
     EXPECT_EQ(said, "");
 }
 
+// Syncing a file that has grown also commits the filesystem's journal.
+TEST_F(Repairing, FewCommitsGrowTheLog) {
+    int grown = 0;
+    for (int i = 0; i < 500; ++i) {
+        const auto before = fs::file_size(path("-wal"));
+        write(1);
+        grown += fs::file_size(path("-wal")) != before ? 1 : 0;
+    }
+    EXPECT_LT(grown, 50);
+    kill();
+    ASSERT_FALSE(open());
+    EXPECT_TRUE(whole());
+    EXPECT_EQ(said, "");
+}
+
 TEST_F(Repairing, NoCommitEndsInADeletedOrTruncatedFile) {
     write(5);
     Batch batch;
