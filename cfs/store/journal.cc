@@ -112,6 +112,7 @@ std::optional<Journal::Row> Journal::row_for(const Batch& batch) const {
         return std::nullopt;
     }
     Row row;
+    row.reserve(kJournalRowBytes + sizeof(std::uint64_t));
     FieldWriter out(row);
     out.list(batch.records, put_record);
     out.u32(static_cast<std::uint32_t>(batch.changes.size()));

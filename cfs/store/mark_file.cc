@@ -5,7 +5,6 @@
 
 #include "cfs/core/tree/fields.h"
 #include "cfs/store/checksum.h"
-#include "cfs/store/file.h"
 #include "cfs/store/sqlite_store.h"
 
 namespace cfs {
@@ -37,15 +36,17 @@ bool MarkFile::shows_loss(const Promise& promise, const Position& position) cons
     return lost_position(promise) || (content && mark_of(promise, position) < content->mark);
 }
 
-bool MarkFile::write(const Content& content) const {
+bool MarkFile::write(const Content& content) {
     std::vector<std::byte> bytes;
+    bytes.reserve(kMarkFieldBytes + sizeof(std::uint64_t));
     FieldWriter out(bytes);
     out.u32(kJournalFormat);
     out.u8(content.closed ? 1 : 0);
     out.u64(content.mark.promise);
     out.position(content.mark.position);
     out.u64(checksum(bytes));
-    const sqlite::File file(path_, O_WRONLY | O_CREAT);
+    const sqlite::File& file =
+        written_ && written_->is_open() ? *written_ : written_.emplace(path_, O_WRONLY | O_CREAT);
     return file.is_open() &&
            ::pwrite(file.fd(), bytes.data(), bytes.size(), 0) == std::ssize(bytes);
 }

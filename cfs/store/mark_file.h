@@ -5,6 +5,7 @@
 #include <string>
 
 #include "cfs/core/replica/recovery.h"
+#include "cfs/store/file.h"
 
 namespace cfs {
 
@@ -23,11 +24,14 @@ class MarkFile {
     // Whether a database with this content is older than the mark, or only replaces a lost one.
     [[nodiscard]] bool shows_loss(const Promise& promise, const Position& position) const;
     // Both return false, with errno set, on failure. Only sync() waits for the disk.
-    [[nodiscard]] bool write(const Content& content) const;
+    [[nodiscard]] bool write(const Content& content);
     [[nodiscard]] bool sync() const;
+    // write() keeps the file open. After this it opens the path again, which may have been deleted.
+    void close() { written_.reset(); }
 
   private:
     std::string path_;
+    std::optional<sqlite::File> written_;
 };
 
 }  // namespace cfs

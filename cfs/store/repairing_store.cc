@@ -136,6 +136,9 @@ Result<Store::Committed, StoreError> RepairingStore::commit(const Batch& batch) 
     const std::scoped_lock lock(mutex_);
     const StoreMark next =
         mark_of(batch.promise ? *batch.promise : stored_.promise(), stored_.position_after(batch));
+    if (next < mark_) {
+        mark_file_.close();
+    }
     auto committed = change([&]() -> Result<Committed, StoreError> {
         // An adopted history can be shorter, and the mark must never be ahead.
         if (next < mark_ && !(mark_file_.write({next}) && mark_file_.sync())) {
@@ -231,6 +234,7 @@ bool RepairingStore::compare_stamps() {
 
 void RepairingStore::check(bool scrub, const std::stop_token& stop) {
     std::unique_lock lock(mutex_);
+    mark_file_.close();
     suspect_ = compare_stamps() || suspect_;
     if ((scrub || suspect_) && damage_.empty() && store_->writable()) {
         this->scrub(lock, stop);
@@ -285,6 +289,7 @@ std::optional<StoreError> RepairingStore::repair_if_damaged() {
     ++repairs_;
     retry_at_.reset();
     cached_.reset();
+    mark_file_.close();
     suspect_ = false;
     take_stamps();
     note_mark(mark_file_.write({mark_}) && sqlite::sync_file(mark_file_.path()));

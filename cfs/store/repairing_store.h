@@ -81,7 +81,7 @@ class RepairingStore final : public Store {
 
     const SqliteOptions options_;
     const Report report_;
-    const MarkFile mark_file_;
+    MarkFile mark_file_;  // writing and closing it need the mutex
     std::mutex mutex_;
     // The database, for advice to the page cache. Closing it would drop sqlite's lock.
     std::optional<sqlite::File> cached_;

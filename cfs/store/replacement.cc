@@ -138,7 +138,7 @@ Sentence replace_database(const SqliteOptions& options, const Store::Loaded& con
 }
 
 Sentence accept_older_state(SqliteOptions options) {
-    const MarkFile file(options.path);
+    MarkFile file(options.path);
     const auto marked = file.read();
     if (!marked && !sqlite::exists(options.path)) {
         return Unexpected{

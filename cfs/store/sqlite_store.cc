@@ -189,14 +189,20 @@ Result<Store::Loaded, StoreError> SqliteStore::load() {
 
 template <typename Write>
 Result<Store::Committed, StoreError> SqliteStore::transaction(Write&& write) {
+    return attempt([&] {
+        return sqlite::Statement(database_, "BEGIN IMMEDIATE").run() && write() &&
+               sqlite::Statement(database_, "COMMIT").run();
+    });
+}
+
+template <typename Write>
+Result<Store::Committed, StoreError> SqliteStore::attempt(Write&& write) {
     if (broken_) {
         return Unexpected{
             StoreError{StoreErrorKind::kFailed,
                        options_.path + ": writes are disabled after an earlier failure"}};
     }
-    const bool done = sqlite::Statement(database_, "BEGIN IMMEDIATE").run() && write() &&
-                      sqlite::Statement(database_, "COMMIT").run();
-    if (done) {
+    if (write()) {
         return Committed{};
     }
     StoreError failure = error("cannot be written");
@@ -247,7 +253,7 @@ Result<Store::Committed, StoreError> SqliteStore::commit(const Batch& batch) {
     if (const auto failed = journal_begun_ ? std::nullopt : begin_journal()) {
         return Unexpected{*failed};
     }
-    auto result = transaction([&] { return journal_.write_row(database_, *row); });
+    auto result = attempt([&] { return journal_.write_row(database_, *row); });
     if (result) {
         journal_.add(batch);
         root_ = root_after(batch, root_);

@@ -95,6 +95,9 @@ class SqliteStore final : public Store {
     // Runs `write()` as one transaction.
     template <typename Write>
     [[nodiscard]] totem::Result<Committed, StoreError> transaction(Write&& write);
+    // The same for a `write()` that commits by itself, as a single statement does.
+    template <typename Write>
+    [[nodiscard]] totem::Result<Committed, StoreError> attempt(Write&& write);
 
     SqliteOptions options_;
     sqlite::Database database_;
