@@ -349,8 +349,8 @@ void DiagnosisAgent::save_settings() {
 void DiagnosisAgent::fill(group::CmapStore& stats, std::string_view about) {
     if (about == diagnosis::kKeyPrefix) {
         diagnosis::Observation seen = observe();
-        if (parts_.knet.is_open()) {
-            seen.paths = knet_paths_.paths(parts_.knet.links(), seen.paths);
+        if (const auto* hosts = parts_.knet.is_open() ? parts_.knet.sampler().current() : nullptr) {
+            seen.paths = knet_paths_.paths(*hosts, seen.paths);
         }
         std::vector<diagnosis::Event> present = recorder().present(seen);
         for (diagnosis::Event event : apart_) {

@@ -98,6 +98,9 @@ std::string KnetAgent::reconfigure(const Reloaded& fresh) {
     if (!transport_.is_open()) {
         return "totemd is stopping";
     }
+    if (transport_.sampler().current() == nullptr) {
+        return "libknet does not answer. Check the send queues of the interfaces: tc -s qdisc";
+    }
     std::string error = transport_.check_key(fresh.knet_crypto);
     error = error.empty() ? configure(settings_of(fresh.configuration), pings_) : error;
     if (error.empty()) {
@@ -138,7 +141,8 @@ void KnetAgent::follow_fast_exclusion(const group::Stack& stack) {
         return;
     }
     const Pings wanted = stack.contacts().fast_exclusion ? Pings::kFast : Pings::kUsual;
-    if (wanted == pings_) {
+    // Configuring a stuck libknet would block.
+    if (wanted == pings_ || transport_.sampler().current() == nullptr) {
         return;
     }
     const Pings next = pings_ == Pings::kFastInterval ? wanted : Pings::kFastInterval;

@@ -252,9 +252,13 @@ class Stalls(FailoverTest):
         time.sleep(KNET_SETTLES)
         self.lab.run(3, "tc", "qdisc", "replace", "dev", "eth0", "root", "pfifo", "limit", "0")
         self.lab.wait_members([1, 2], 20)
+        totemctl = self.lab.program(3, "totemctl")
+        for query in "explain", "cfg -s", "cmap -m stats":
+            self.lab.run(3, totemctl, *query.split(), check=False, timeout=15)
         self.lab.wait_members([3], 20, quorate=False)
         self.lab.run(3, "tc", "qdisc", "del", "dev", "eth0", "root")
         self.lab.wait_members([1, 2, 3], 40)
+        self.assertIn("node1.link0.connected", self.lab.run(3, totemctl, "cmap", "-m", "stats"))
 
     def test_full_load_on_knet_is_no_stall(self):
         self.begin(FIVE[:3], transport="knet", secauth=True)

@@ -10,5 +10,5 @@ quorate_shell(totem_net
     DEPENDS totem_seal totem_core Boost::headers Threads::Threads)
 # Transport knet. A target of its own, so that only totemd links libknet.
 quorate_shell(totem_knet
-    knet_crypto.cc knet_handle.cc knet_links.cc knet_transport.cc
+    knet_crypto.cc knet_handle.cc knet_links.cc knet_transport.cc knet_sampler.cc
     DEPENDS totem_net PkgConfig::KNET)

@@ -9,7 +9,6 @@
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
-#include <system_error>
 #include <thread>
 #include <utility>
 
@@ -72,7 +71,7 @@ std::string KnetTransport::open(Setup setup, const KnetCrypto& crypto) {
         knet_->set_dscp(setup_.dscp);
     }
     ready_->add(knet_->log_descriptor(), log_reader_);
-    links_.emplace(*knet_, setup_.self);
+    sampler_.emplace(links_.emplace(*knet_, setup_.self), setup_.on_thread_start, setup_.log);
     error = keys_.emplace(*knet_).use(crypto, nullptr);
     error = error.empty() ? open_channel() : error;
     pass_log();
@@ -105,7 +104,7 @@ std::string KnetTransport::open_channel() {
 }
 
 std::string KnetTransport::configure(const KnetConfig& config) {
-    sampling_ = {};
+    sampler_->reset();
     std::string error = apply(config);
     if (error.empty()) {
         set_compression(config);
@@ -168,7 +167,7 @@ void KnetTransport::close() {
     if (!knet_) {
         return;
     }
-    sampling_ = {};
+    sampler_ = std::nullopt;
     if (channel_ >= 0) {
         ready_->remove(std::exchange(channel_, -1));
         ::knet_handle_setfwd(knet_->get(), 0);
@@ -183,33 +182,8 @@ void KnetTransport::close() {
     knet_.reset();
 }
 
-std::optional<KnetSample> KnetTransport::sample() const {
-    std::optional<KnetSample> previous;
-    if (sampling_.valid()) {
-        if (sampling_.wait_for(Duration::zero()) != std::future_status::ready) {
-            return previous;
-        }
-        previous = sampling_.get();
-    }
-    const auto read_hosts = [this] {
-        setup_.on_thread_start();
-        KnetSample hosts;
-        for (const NodeId node : links_->hosts()) {
-            hosts[node] = links_->status(node).value_or(KnetHostStatus{});
-        }
-        return hosts;
-    };
-    try {
-        sampling_ = std::async(std::launch::async, read_hosts);
-    } catch (const std::system_error& error) {
-        setup_.log(
-            {KnetLogLine::Level::kWarning, true,
-             "Cannot start a thread to read the links' counters: " + error.code().message()});
-    }
-    return previous;
-}
-
 void KnetTransport::clear_counters() {
+    sampler_->reset();
     ::knet_handle_clear_stats(knet_->get(), KNET_CLEARSTATS_HANDLE_AND_LINK);
 }
 

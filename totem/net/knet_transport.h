@@ -9,8 +9,6 @@
 #include <array>
 #include <cstdint>
 #include <functional>
-#include <future>
-#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -22,6 +20,7 @@
 #include "totem/net/frame_transport.h"
 #include "totem/net/knet_crypto.h"
 #include "totem/net/knet_links.h"
+#include "totem/net/knet_sampler.h"
 
 namespace totem::net {
 
@@ -36,8 +35,6 @@ struct KnetConfig {
     std::uint32_t compression_threshold = 0;
     std::int32_t compression_level = 0;
 };
-
-using KnetSample = std::map<NodeId, KnetHostStatus>;
 
 // Errors are one line for the log; empty means success.
 class KnetTransport final : public FrameTransport, private Readable {
@@ -74,10 +71,8 @@ class KnetTransport final : public FrameTransport, private Readable {
     [[nodiscard]] std::string check_key(const KnetCrypto& crypto) { return keys_->check(crypto); }
     // As KnetCryptoSlots::use(). Frames that are queued still leave with the old key.
     [[nodiscard]] std::string use_keys(const KnetCrypto& sends, const KnetCrypto* also);
-    [[nodiscard]] const KnetLinks& links() const { return *links_; }
-    // The state of all hosts at the previous call, if a helper thread has read it by now. Unlike
-    // links().status() it never blocks: libknet keeps a link locked while its send queue is full.
-    [[nodiscard]] std::optional<KnetSample> sample() const;
+    [[nodiscard]] KnetSampler& sampler() const { return *sampler_; }
+    [[nodiscard]] std::vector<KnetCounter> counters() const { return links_->handle_counters(); }
     void set_debug(bool debug) { knet_->set_debug(debug); }
     void clear_counters();
 
@@ -119,7 +114,7 @@ class KnetTransport final : public FrameTransport, private Readable {
     std::unique_ptr<KnetHandle> knet_;
     std::optional<KnetCryptoSlots> keys_;
     std::optional<KnetLinks> links_;
-    mutable std::future<KnetSample> sampling_;  // reads links_; resetting it waits for its end
+    mutable std::optional<KnetSampler> sampler_;
     LogReader log_reader_{*this};
     int channel_ = -1;  // our end of the socket pair; libknet owns it
 

@@ -50,8 +50,8 @@ void KnetPaths::sample(Instant at, const net::KnetTransport& transport) {
         return;
     }
     sampled_ = at;
-    const auto hosts = transport.sample();
-    if (!hosts) {
+    const net::KnetSample* hosts = transport.sampler().previous();
+    if (hosts == nullptr) {
         return;
     }
     auto before = std::exchange(losses_, {});
@@ -73,23 +73,22 @@ std::size_t KnetPaths::loss(NodeId peer, const net::KnetLinkStatus& knet) const 
 }
 
 std::vector<link::PathStatus> KnetPaths::paths(
-    const net::KnetLinks& links, const std::vector<link::PathStatus>& measured) const {
+    const net::KnetSample& hosts, const std::vector<link::PathStatus>& measured) const {
     std::vector<link::PathStatus> all;
-    for (const NodeId peer : links.hosts()) {
-        const auto status = links.status(peer);
-        if (peer == self_ || !status) {
+    for (const auto& [peer, status] : hosts) {
+        if (peer == self_) {
             continue;
         }
         std::size_t worst = 0;
-        for (const net::KnetLinkStatus& knet : status->links) {
+        for (const net::KnetLinkStatus& knet : status.links) {
             worst = std::max<std::size_t>(
-                worst, knet.connected || !status->reachable ? loss(peer, knet) : 100);
+                worst, knet.connected || !status.reachable ? loss(peer, knet) : 100);
         }
         const auto found = std::ranges::find(measured, peer, &link::PathStatus::peer);
         link::PathStatus path = found == measured.end() ? link::PathStatus{} : *found;
         path.peer = peer;
-        const link::Fault down = status->reachable ? link::Fault::kDead : link::Fault::kPeerSilent;
-        for (const net::KnetLinkStatus& knet : status->links) {
+        const link::Fault down = status.reachable ? link::Fault::kDead : link::Fault::kPeerSilent;
+        for (const net::KnetLinkStatus& knet : status.links) {
             path.link = knet.link;
             all.push_back(with_knet_state(with_ping_loss(path, loss(peer, knet), worst),
                                           knet.connected, down));

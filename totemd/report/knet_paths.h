@@ -18,7 +18,7 @@ class KnetPaths {
     void sample(Instant at, const net::KnetTransport& transport);
     // `measured` has one path for each peer: what the heartbeats find over all links together.
     [[nodiscard]] std::vector<link::PathStatus> paths(
-        const net::KnetLinks& links, const std::vector<link::PathStatus>& measured) const;
+        const net::KnetSample& hosts, const std::vector<link::PathStatus>& measured) const;
 
   private:
     [[nodiscard]] std::size_t loss(NodeId peer, const net::KnetLinkStatus& knet) const;

@@ -31,18 +31,20 @@ void write_counters(group::CmapStore& stats, const std::string& prefix, std::str
 }  // namespace
 
 void KnetStatistics::fill(group::CmapStore& stats, std::string_view about,
-                          const net::KnetLinks& links) {
+                          const net::KnetTransport& knet) {
     if (const std::string prefix = std::string(kPrefix) + "handle."; ipc::concerns(about, prefix)) {
-        write_counters(stats, prefix, about, links.handle_counters());
+        write_counters(stats, prefix, about, knet.counters());
     }
     std::set<std::string> gone = shown_;
     std::erase_if(gone, [&](const std::string& prefix) { return !ipc::concerns(about, prefix); });
-    for (const NodeId node : links.hosts()) {
+    const net::KnetSample none;
+    const net::KnetSample* hosts = knet.sampler().current();
+    for (const auto& [node, status] : hosts != nullptr ? *hosts : none) {
         const std::string host = std::string(kPrefix) + "node" + std::to_string(raw(node)) + '.';
         if (!ipc::concerns(about, host)) {
             continue;
         }
-        for (const auto& link : links.status(node).value_or(net::KnetHostStatus{}).links) {
+        for (const auto& link : status.links) {
             const std::string prefix =
                 host + "link" + std::to_string(static_cast<unsigned>(link.link)) + '.';
             write_counters(stats, prefix, about, link.counters);

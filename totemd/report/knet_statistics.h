@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "totem/group/cmap_store.h"
-#include "totem/net/knet_links.h"
+#include "totem/net/knet_transport.h"
 
 namespace totem::daemon {
 
@@ -14,8 +14,9 @@ class KnetStatistics {
   public:
     static constexpr std::string_view kPrefix = "stats.knet.";
 
-    // Updates the keys that `about`, a key or a prefix, concerns. Erases those of removed links.
-    void fill(group::CmapStore& stats, std::string_view about, const net::KnetLinks& links);
+    // Updates the keys that `about`, a key or a prefix, concerns. Erases those of removed links,
+    // and of all links while their state is unknown.
+    void fill(group::CmapStore& stats, std::string_view about, const net::KnetTransport& knet);
 
   private:
     std::set<std::string> shown_;  // the key prefix of each link that has keys

@@ -19,12 +19,13 @@ std::optional<group::NodeAddress> NetworkStatus::learnt_address(NodeId node, Lin
 }
 
 std::optional<ipc::KnetNodeStatus> NetworkStatus::knet_status(NodeId node) const {
-    const auto host = knet_->links().status(node);
-    if (!host) {
+    const net::KnetSample* hosts = knet_->sampler().current();
+    if (hosts == nullptr || !hosts->contains(node)) {
         return std::nullopt;
     }
-    ipc::KnetNodeStatus status{host->reachable, {}};
-    for (const net::KnetLinkStatus& link : host->links) {
+    const net::KnetHostStatus& host = hosts->at(node);
+    ipc::KnetNodeStatus status{host.reachable, {}};
+    for (const net::KnetLinkStatus& link : host.links) {
         status.links.push_back(
             {link.link, link.enabled, link.connected, link.mtu, link.source, link.destination});
     }

@@ -67,7 +67,7 @@ void Statistics::fill(group::CmapStore& stats, std::string_view about) {
         fill_pauses(stats);
     }
     if (knet_.is_open() && ipc::concerns(about, KnetStatistics::kPrefix)) {
-        knet_keys_.fill(stats, about, knet_.links());
+        knet_keys_.fill(stats, about, knet_);
     }
     if (!knet_.is_open() && ipc::concerns(about, PathStatistics::kPrefix)) {
         paths_.fill(stats, about, stack_.paths(), {now(), std::chrono::system_clock::now()});
