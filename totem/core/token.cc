@@ -148,7 +148,11 @@ std::uint32_t Machine::retransmit(OrfToken& token, std::uint32_t allowed) {
         ++context_.stats.mcast_retx;
         ++sent;
         context_.trace({.kind = TraceKind::kRetransmitted, .ring = ring_, .a = request.seq.value});
-        token.rtr.erase(i);
+        if (stuck_rule_.all_holders_answer()) {
+            ++i;
+        } else {
+            token.rtr.erase(i);
+        }
     }
     return sent;
 }

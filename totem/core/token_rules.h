@@ -79,6 +79,13 @@ class StuckRule {
         return overdue ? token.aru_addr : kNoNode;
     }
 
+    // The first holder's retransmissions may never reach that member. So now and then a request
+    // stays in the token after it is answered, and the next holders answer too.
+    [[nodiscard]] bool all_holders_answer() const {
+        constexpr std::uint32_t kEveryVisits = 8;
+        return visits_ != 0 && visits_ % kEveryVisits == 0;
+    }
+
     // A stall is known well before it is overdue, so all members know of it when the first acts.
     struct Stall {
         NodeId member = kNoNode;
