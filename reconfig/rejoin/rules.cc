@@ -305,7 +305,7 @@ std::optional<Notice> Rules::newer_in_old_release() const {
 // Between rings the file of a majority is kept, and else the one that builds on the later confirmed
 // file. An edit that gave a side a majority of its own comes after a confirmed one, as its history
 // does in cfsd. Between members it is the higher version, unless that has other votes than a
-// confirmed file.
+// confirmed file. Such a draft loses between rings too, or the commands would undo each other.
 Remedy Rules::remedy(NodeId node, const Standing& theirs, bool member) const {
     const bool votes_differ = other_votes(*own_, theirs);
     const auto rank = [=](const Standing& side, const Standing& rival, NodeId id) {
@@ -316,8 +316,9 @@ Remedy Rules::remedy(NodeId node, const Standing& theirs, bool member) const {
         const bool first = member ? votes_differ && side.is_confirmed() : serves;
         return std::tuple(member && takes_confirmed(rival, side, true), first,
                           first && side.is_confirmed() && !is_forked_from(side, rival),
-                          member ? 0 : side.confirmed.version, side.file.version,
-                          side.is_confirmed(), side.file.digest, id);
+                          member ? 0 : side.confirmed.version,
+                          votes_differ && side.is_confirmed() && rival.is_draft(),
+                          side.file.version, side.is_confirmed(), side.file.digest, id);
     };
     const bool keep_own = rank(*own_, theirs, setup_->self) > rank(theirs, *own_, node);
     const Standing& kept = keep_own ? *own_ : theirs;
