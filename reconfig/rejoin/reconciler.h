@@ -1,8 +1,8 @@
 // Reconciler: brings this node to the cluster's corosync.conf, and keeps rings apart whose files do
 // not fit together. It is the core that totemd and the simulator run; rules.h has its rules.
 //
-// It believes only messages from listed addresses. It never drops a frame of a ring member, so no
-// message can take a ring apart.
+// It believes only messages from listed addresses. It drops a ring member's frames only where the
+// two node lists would otherwise stall the ring or keep it from the cluster.
 #pragma once
 
 #include <chrono>

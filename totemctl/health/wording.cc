@@ -280,7 +280,7 @@ constexpr auto kWordings = std::to_array<Wording>({
      "'journalctl -u cfsd' on %n names the files and the error.", "",
      "Failed writes on %n: %v, the last %L ago."},
     {Cause::kWritesSlow, "", "Writes to /etc/pve [are|were] slow on %n.",
-     "A write waits for the ring and for the disks of a majority. Look at their load.", "",
+     "A write waits for the ring and for the disks of a quorum. Look at their load.", "",
      "A write on %n took at least %V."},
     {Cause::kSavedChanges, "",
      "Changes have left /etc/pve because another side's files were kept. They are saved on %n.",
