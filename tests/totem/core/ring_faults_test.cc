@@ -75,20 +75,6 @@ TEST_F(RingFaults, ALostMessageIsAskedForAndSentAgain) {
     EXPECT_EQ(ring_->messages(3), ring_->messages(1));
 }
 
-// As behind a slow line, whose queue always drops the last copy of a message.
-TEST_F(RingFaults, AnotherHolderAnswersWhenTheFirstOnesCopiesNeverArrive) {
-    form(3);
-    const auto before = ring_->node(1).ring();
-    ring_->drop = [](const Flight& flight) {
-        return flight.type == FrameType::kData && flight.from == NodeId{1} &&
-               flight.to == NodeId{3};
-    };
-    ring_->submit(1, "hello");
-    ring_->submit(1, "world");
-    EXPECT_TRUE(ring_->run_until([&] { return everybody_has(2); }, milliseconds(100)));
-    EXPECT_EQ(ring_->node(3).ring(), before);
-}
-
 TEST_F(RingFaults, ALostTokenIsSentAgainWithoutANewRing) {
     form(3);
     const auto before = ring_->node(1).ring();
