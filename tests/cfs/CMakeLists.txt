@@ -30,7 +30,7 @@ quorate_test(cfs_replica_test
     replica_test.cc replica_catch_up_test.cc replica_disk_test.cc replica_refusal_test.cc
     replica_votes_test.cc other_cluster_test.cc earlier_votes_test.cc messages_test.cc replica_gathering_test.cc
     diverged_test.cc lost_changes_test.cc two_node_test.cc
-    imported_test.cc replica_slow_donor_test.cc lost_database_test.cc
+    imported_test.cc replica_slow_donor_test.cc lost_database_test.cc replica_resend_test.cc
     DEPENDS cfs_test_cluster)
 quorate_test(cfs_side_in_service_test side_in_service_test.cc DEPENDS cfs_test_cluster)
 quorate_test(cfs_replica_random_test

@@ -18,6 +18,8 @@ constexpr std::size_t kFlightBytesMax = std::size_t{4} << 20U;
 constexpr std::size_t kTogetherBytes = std::size_t{64} * 1024;
 // This replica's own operations (unlocks) at a time.
 constexpr std::size_t kOwnMax = 64;
+// What a slow ring carries within ReplicaOptions::repeat.
+constexpr std::size_t kBytesPerRepeat = std::size_t{16} * 1024;
 
 Refusal refusal_for(Obstacle obstacle) {
     return obstacle == Obstacle::kDiskFull ? Refusal::kDiskFull : Refusal::kNotWritable;
@@ -94,6 +96,8 @@ void Callers::delivered(const OperationId& id, std::uint64_t turn) {
     PendingOperation* const pending = find(id);
     if (pending != nullptr && pending->turn == 0) {
         pending->turn = turn;
+        last_delivered_ = id.number;
+        last_delivered_at_ = context_->now();
     }
 }
 
@@ -130,6 +134,20 @@ void Callers::adopted(std::uint64_t turn) {
     }
 }
 
+// On a slow line a copy only lengthens the queue. So the wait for a resend grows with the `bytes`
+// that are on their way up to this operation, and starts again when an earlier one arrives.
+Instant Callers::send_time(const PendingOperation& pending, std::size_t bytes) const {
+    if (!pending.out) {
+        return context_->now();
+    }
+    const ReplicaOptions& options = context_->options();
+    const Instant from = last_delivered_ < pending.id.number
+                             ? std::max(*pending.out, last_delivered_at_)
+                             : *pending.out;
+    const auto repeats = static_cast<int>(1 + bytes / kBytesPerRepeat);
+    return from + std::min(options.repeat * repeats, options.uncertain / 2);
+}
+
 // In the order of asking; none while they gather.
 std::vector<PendingOperation*> Callers::due_to_send() {
     // What is not ordered yet is held by every member, and who cannot hold it gives up following.
@@ -153,8 +171,7 @@ std::vector<PendingOperation*> Callers::due_to_send() {
         if (flying > kFlightMax || bytes > kFlightBytesMax || (much && !alone)) {
             break;
         }
-        if (pending.out && context_->now() < *pending.out + context_->options().repeat) {
-            context_->wake_at(*pending.out + context_->options().repeat);
+        if (context_->before(send_time(pending, bytes))) {
             underway += 1;
         } else {
             due.push_back(&pending);

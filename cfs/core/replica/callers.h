@@ -43,6 +43,7 @@ class Callers {
     [[nodiscard]] PendingOperation make(const Change& change, std::uint64_t time);
     [[nodiscard]] PendingOperation* find(const OperationId& id);
     void apply_local(PendingOperation& pending);
+    [[nodiscard]] Instant send_time(const PendingOperation& pending, std::size_t bytes) const;
     [[nodiscard]] std::vector<PendingOperation*> due_to_send();
     [[nodiscard]] bool is_durable(const PendingOperation& pending) const;
     void answer(const PendingOperation& pending, Refusal refusal, Outcome outcome = {});
@@ -53,8 +54,10 @@ class Callers {
     CurrentEpoch* epoch_;
     PendingOperations pending_;
     Gathering gathering_;
-    std::uint64_t number_ = 0;  // of the last operation
-    Instant timeouts_from_;     // when an epoch last opened or ended
+    std::uint64_t number_ = 0;          // of the last operation
+    Instant timeouts_from_;             // when an epoch last opened or ended
+    std::uint64_t last_delivered_ = 0;  // the number of an operation of this node
+    Instant last_delivered_at_;
     bool parts_discarded_ = false;
     bool renewal_asked_ = false;  // in this epoch
 };
