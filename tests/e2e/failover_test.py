@@ -253,7 +253,7 @@ class Stalls(FailoverTest):
         self.lab.run(3, "tc", "qdisc", "replace", "dev", "eth0", "root", "pfifo", "limit", "0")
         self.lab.wait_members([1, 2], 20)
         totemctl = self.lab.program(3, "totemctl")
-        for query in "explain", "cfg -s", "cmap -m stats":
+        for query in "explain", "cfg -s", "cmap -m stats", "cmap -C knet", "cfg -R":
             self.lab.run(3, totemctl, *query.split(), check=False, timeout=15)
         self.lab.wait_members([3], 20, quorate=False)
         self.lab.run(3, "tc", "qdisc", "del", "dev", "eth0", "root")

@@ -183,6 +183,9 @@ void KnetTransport::close() {
 }
 
 void KnetTransport::clear_counters() {
+    if (sampler_->current() == nullptr) {
+        return;  // libknet would block, and the sampler has logged that
+    }
     sampler_->reset();
     ::knet_handle_clear_stats(knet_->get(), KNET_CLEARSTATS_HANDLE_AND_LINK);
 }
