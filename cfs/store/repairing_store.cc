@@ -32,9 +32,16 @@ std::string mark_text(const StoreMark& mark) {
 // sqlite ignores the zeros. Returns whether any were added; on a full disk, commits report that.
 bool extend_log(const std::string& path, std::int64_t size) {
     constexpr std::int64_t kStepBytesMax = 65536;
-    const std::string zeros(static_cast<std::size_t>(std::min(size / 8, kStepBytesMax)), '\0');
+    // A larger write gets a larger unit of the page cache, which each commit would then dirty.
+    static constexpr std::array<char, 4096> kZeros{};
     const sqlite::File log(path, O_WRONLY | O_APPEND);
-    return ::write(log.fd(), zeros.data(), zeros.size()) > 0;
+    const std::int64_t pages =
+        std::min(size / 8 + std::ssize(kZeros), kStepBytesMax) / std::ssize(kZeros);
+    std::int64_t added = 0;
+    while (added<pages&& ::write(log.fd(), kZeros.data(), kZeros.size())> 0) {
+        ++added;
+    }
+    return added > 0;
 }
 
 }  // namespace
