@@ -121,8 +121,9 @@ void QuorumDevice::poll(Instant now, std::uint32_t index, bool votes) {
     SimNode& node = *(*nodes_)[index];
     Client& client = clients_[index];
     const RingId ring = node.stack()->votes().ring();
+    std::optional<QuorumInput> input;
     if (votes != client.votes || client.expired) {
-        world_.recorder.publish(QuorumInput{
+        input.emplace(QuorumInput{
             {now, index, node.life()}, QuorumInput::Kind::kDeviceVote, votes ? 1U : 0U});
     } else if (ring == client.polled &&
                now - client.polled_at < world_.options.quorum.device_timeout / 4) {
@@ -132,7 +133,7 @@ void QuorumDevice::poll(Instant now, std::uint32_t index, bool votes) {
     client.expired = false;
     client.polled = ring;
     client.polled_at = now;
-    node.ask_votequorum(now, poll_request(ring, votes));
+    node.ask_votequorum(now, poll_request(ring, votes), input);
 }
 
 }  // namespace sim

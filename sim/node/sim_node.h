@@ -80,7 +80,9 @@ class SimNode {
     void force_gather(Instant now);
     // These three do nothing unless the daemon runs.
     void command(Instant now, HostCommand command);
-    void ask_votequorum(Instant now, std::span<const std::byte> request);
+    // `input` is recorded when the daemon gets the request, a step after the client has connected.
+    void ask_votequorum(Instant now, std::span<const std::byte> request,
+                        const std::optional<QuorumInput>& input = {});
     void submit_large(Instant now, std::uint32_t bytes);
     // Tells the link layer of interfaces and reloads, unless the node is paused.
     void follow_networks(Instant now);

@@ -243,12 +243,16 @@ void SimNode::command(Instant now, HostCommand command) {
 }
 
 // A client that connects for one request, and does not read the reply.
-void SimNode::ask_votequorum(Instant now, std::span<const std::byte> request) {
+void SimNode::ask_votequorum(Instant now, std::span<const std::byte> request,
+                             const std::optional<QuorumInput>& input) {
     if (stack_machine_ == nullptr || paused()) {
         return;
     }
     operator_ = totem::group::ConnectionId{++last_connection_};
     step(now, ClientOpened{ServiceId::kVotequorum, operator_, 1});
+    if (input) {
+        world_.recorder.publish(*input);
+    }
     if (alive()) {
         step(now, ClientRequest{operator_, request});
     }
