@@ -36,11 +36,15 @@ class LockExpiry : public Checker {
 
     void on(const FileApplied& event) override {
         const cfs::Record& record = *event.record;
+        const auto* const request = record.kind == kUnlock ? request_of(record.time) : nullptr;
+        // The request was answered, but a lock with files in it cannot be removed.
+        if (request != nullptr && record.outcome.error == cfs::Errno::kNotEmpty) {
+            requests_.erase({request->inode, request->version});
+        }
         if (!ledger_->fresh() || record.outcome.error != cfs::Errno::kOk) {
             return;
         }
         versions_.try_emplace(record.outcome.version, event.where.at);
-        const auto* const request = record.kind == kUnlock ? request_of(record.time) : nullptr;
         if (request != nullptr && age(*request, event.where.at) + jumps_ < kLifetime * 10 / 11) {
             violate(event.where, "S12",
                     record.subject + " expired after " + text(age(*request, event.where.at)));
