@@ -85,7 +85,8 @@ bool Lease::quorate_alone() const {
     Ballot alone = *ballot_;
     alone.keep_only({});
     alone.decide(Ballot::Gain::kAllowed);
-    return alone.quorate();
+    // The votes of a reload count once the ring has delivered them, which the next ring may do.
+    return alone.quorate() || ballot_->options().votes >= majority(ballot_->all_votes());
 }
 
 }  // namespace votequorum
