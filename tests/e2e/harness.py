@@ -80,7 +80,9 @@ def wait_for(what, condition, seconds):
         if time.monotonic() > deadline:
             raise AssertionError("not within %s s: %s" % (seconds, what))
         # A condition that starts programs must leave the processors to what it waits for.
-        time.sleep(min(max(0.02, 2 * (time.monotonic() - began)), 0.15))
+        waited = began - (deadline - seconds)
+        time.sleep(min(max(0.02, 4 * (time.monotonic() - began)), max(0.15, waited / 6), 0.5,
+                       max(0.02, deadline - time.monotonic())))
 
 
 def wait_text(where, read, wanted, seconds=15):
