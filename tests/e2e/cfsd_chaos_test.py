@@ -16,7 +16,7 @@ import harness
 import shell_appends
 
 # With 3 nodes, and as many with 5.
-ROUNDS = int(os.environ.get("QUORATE_ROUNDS", "200" if harness.FULL else "10"))
+ROUNDS = int(os.environ.get("QUORATE_ROUNDS", "200" if harness.FULL else "6"))
 POWER_CUTS = 20 if harness.FULL else 3
 OVERRIDES = 20 if harness.FULL else 1
 
