@@ -1,5 +1,6 @@
 // The checks behind health.h, in the order in which they run. Each adds to the findings so far, and
-// leaves out what is only a consequence of those.
+// leaves out what is only a consequence of those. Severity, words and the usual remedy come from
+// catalogue.h.
 #pragma once
 
 #include <algorithm>
@@ -20,9 +21,9 @@ void check_config(const Facts& facts, Findings& found);
 void check_quorum(const Facts& facts, Findings& found);
 void check_pmxcfs(const Facts& facts, Findings& found);
 void check_files(const Facts& facts, Findings& found);
-void check_host(const Facts& facts, Findings& found, Findings& warnings);
-void list_alerts(const Facts& facts, Findings& found, Findings& warnings);
-void warn_of_unknown_requests(const Facts& facts, Findings& warnings);
+void check_host(const Facts& facts, Findings& found);
+// What each cfsd has found by itself.
+void list_reports(const Facts& facts, Findings& found);
 
 [[nodiscard]] inline bool has(const Findings& found, Cause cause) {
     return std::ranges::count(found, cause, &Finding::cause) != 0;
@@ -45,13 +46,13 @@ void warn_of_unknown_requests(const Facts& facts, Findings& warnings);
 // For kRingDown or kFilesDown on this node; empty if nothing is known to keep that daemon down. The
 // remedy has only what must precede its start.
 [[nodiscard]] std::optional<Finding> why_not_started(const Facts& facts, Cause cause);
-// Leaves out what cannot be mended without quorum.
+// Whether no problem with the trait kOwnFault names this node.
 [[nodiscard]] bool passes_own_checks(const Facts& facts, const Findings& found);
 
 // Sets the expected votes of this node's ring.
 [[nodiscard]] Step expect_votes(const Facts& facts, NodeId node, std::int64_t votes);
-// Takes a node that the cluster no longer lists out of it.
-[[nodiscard]] Step leave_cluster(const Facts& facts, NodeId node);
+// The command of a row of the catalogue.
+[[nodiscard]] Step step_of(const Facts& facts, const Problem& row, NodeId node);
 // Whether the missing nodes may be off. If one is known to run, or the fault may be this node's
 // own, an override would split the cluster.
 [[nodiscard]] bool missing_may_be_off(const Facts& facts, const Findings& found);

@@ -29,8 +29,7 @@ bool check_installed(const Facts& facts, Findings& found) {
         found.push_back({.cause = Cause::kConfigUnused,
                          .nodes = {facts.self},
                          .variant = "damaged",
-                         .readings = {{.text = config.objection}},
-                         .remedy = {{facts.self, "pvecm config apply /etc/pve/corosync.conf"}}});
+                         .readings = {{.text = config.objection}}});
         return true;
     }
     const bool settled = config.unchanged_for >= kUptake && !facts.replicas.empty() &&
@@ -41,8 +40,7 @@ bool check_installed(const Facts& facts, Findings& found) {
     Finding finding{.cause = Cause::kConfigUnused,
                     .nodes = {facts.self},
                     .variant = config.shared > config.installed ? "not-installed" : "edited",
-                    .readings = {{facts.self, config.installed, config.shared, config.objection}},
-                    .remedy = {{facts.self, "pvecm config apply " + config.path}}};
+                    .readings = {{facts.self, config.installed, config.shared, config.objection}}};
     if (!config.objection.empty()) {
         finding.variant = "rejected";
     }

@@ -7,9 +7,9 @@
 #include <string_view>
 #include <vector>
 
-#include "health/alert.h"
 #include "health/host_facts.h"
 #include "health/journal.h"
+#include "health/report.h"
 #include "health/write_watch.h"
 
 namespace totem::diagnosis {
@@ -78,7 +78,7 @@ struct ReplicaFacts {
     Millis storing = 0;  // how long its disk has been busy with the present commit
     PmxcfsFacts pmxcfs{};
     std::vector<std::string> unknown_requests{};  // of its clients, lately
-    std::vector<Alert> alerts{};
+    std::vector<Report> alerts{};
 };
 
 struct ConfigFacts {

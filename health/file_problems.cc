@@ -12,12 +12,6 @@ namespace {
 constexpr Millis kWritesPresent = 10'000;
 constexpr Millis kSlowMillis = std::chrono::milliseconds(WriteWatch::kSlow).count();
 
-// A unit that has failed several times is not started again otherwise.
-constexpr const char* kStartCfsd = "systemctl reset-failed cfsd; systemctl start cfsd";
-// It was started by hand, and the unit can start only when it has ended.
-constexpr std::string_view kEndLocalMode =
-    "p=$(cat /run/cfsd.pid) && kill $p && tail --pid=$p -f /dev/null && systemctl start cfsd";
-
 // Read-only reasons that more replicas, or fewer expected votes, would end.
 constexpr auto kTooFew = std::to_array<std::string_view>(
     {"insufficient", "founding", "empty-replica", "device-half", "earlier-votes"});
@@ -33,7 +27,7 @@ class FileCheck {
         }
         check_release(replica);
         if (replica.local && facts_->config.exists) {
-            add(Cause::kLocalMode, replica.node, std::string(kEndLocalMode));
+            merge(*found_, {Cause::kLocalMode, {replica.node}});
         }
         if (replica.storing >= kSlowMillis) {
             merge(*found_, {.cause = Cause::kSlowDisk,
@@ -64,10 +58,6 @@ class FileCheck {
 
   private:
     [[nodiscard]] const ReplicaFacts& own() const { return facts_->replicas.front(); }
-
-    void add(Cause cause, NodeId node, const std::string& command) {
-        merge(*found_, {.cause = cause, .nodes = {node}, .remedy = {{node, command}}});
-    }
 
     // Members that have fallen silent. The ring delivers nothing until they are excluded.
     [[nodiscard]] Findings silent_members() const {
@@ -120,25 +110,21 @@ class FileCheck {
         } else if (const Findings silent = silent_members(); remote && !silent.empty()) {
             merge(*found_, silent.front());
         } else if (remote && is_unsynced(replica.node)) {
-            merge(*found_, {.cause = Cause::kCatchingUp,
-                            .nodes = {replica.node},
-                            .variant = "silent",
-                            .remedy = {{replica.node, "systemctl restart cfsd"}}});
+            merge(*found_,
+                  {.cause = Cause::kCatchingUp, .nodes = {replica.node}, .variant = "silent"});
         } else if (remote && none_has_answered() && (transfer_runs() || has_poor_line())) {
             merge(*found_, {.cause = Cause::kUnchecked,
                             .nodes = {replica.node},
                             .variant = transfer_runs() ? "cfsd" : "line"});
         } else {
-            add(Cause::kFilesHung, replica.node, "systemctl restart cfsd");
+            merge(*found_, {Cause::kFilesHung, {replica.node}});
         }
     }
 
     void add_down(NodeId node) {
         const auto known =
             node == facts_->self ? why_not_started(*facts_, Cause::kFilesDown) : std::nullopt;
-        Finding finding = known.value_or(Finding{Cause::kFilesDown, {node}});
-        finding.remedy.push_back({node, kStartCfsd});
-        merge(*found_, finding);
+        merge(*found_, known.value_or(Finding{Cause::kFilesDown, {node}}));
     }
 
     void add_other_release(NodeId node) {
@@ -156,8 +142,7 @@ class FileCheck {
         found_->push_back(
             {.cause = facts_->host.lacks_socket ? Cause::kUnchecked : Cause::kMixedReleases,
              .nodes = {replica.node},
-             .variant = facts_->host.lacks_socket ? "socket" : "restart",
-             .remedy = {{replica.node, "systemctl restart cfsd"}}});
+             .variant = facts_->host.lacks_socket ? "socket" : "restart"});
     }
 
     void check_writes(const ReplicaFacts& replica) {
@@ -203,25 +188,13 @@ class FileCheck {
         const bool known = std::ranges::any_of(*found_, [&finding](const Finding& old) {
             return old.cause == finding.cause && old.variant == finding.variant;
         });
-        finding.remedy = own_remedy(replica);
-        if (finding.remedy.empty() && !known) {
+        if (!known) {
             finding.remedy = common_remedy(replica);
         }
         merge(*found_, finding);
     }
 
-    // What each read-only node needs.
-    [[nodiscard]] std::vector<Step> own_remedy(const ReplicaFacts& replica) const {
-        if (replica.reason == "unlisted") {
-            return {leave_cluster(*facts_, replica.node)};
-        }
-        if (replica.reason == "store-failed" || replica.reason == "newer") {
-            return {{replica.node, "systemctl restart cfsd"}};
-        }
-        return {};
-    }
-
-    // What makes all of them writable.
+    // What makes all read-only nodes writable.
     [[nodiscard]] std::vector<Step> common_remedy(const ReplicaFacts& replica) const {
         const auto keep = [this](NodeId node) {
             return std::vector<Step>{
@@ -237,7 +210,7 @@ class FileCheck {
         std::vector<Step> steps;
         for (const ReplicaFacts& other : facts_->replicas) {
             if (other.presence == Presence::kDown && !runs_pmxcfs(*found_, other.node)) {
-                steps.push_back({other.node, kStartCfsd});
+                steps.push_back(step_of(*facts_, problem_of(Cause::kFilesDown), other.node));
             }
         }
         // The votes of a member stay expected, so an override is no way around its cfsd.
@@ -275,17 +248,14 @@ void check_files(const Facts& facts, Findings& found) {
     }
 }
 
-void list_alerts(const Facts& facts, Findings& found, Findings& warnings) {
+void list_reports(const Facts& facts, Findings& found) {
     for (const ReplicaFacts& replica : facts.replicas) {
-        for (const Alert& alert : replica.alerts) {
-            Finding finding{.cause = Cause::kAlert,
-                            .nodes = {replica.node},
-                            .severity = Severity::kWarning,
-                            .alert = alert};
-            finding.readings.assign(alert.evidence.empty() ? 0 : 1,
-                                    Reading{.node = replica.node, .text = alert.evidence});
-            finding.remedy.assign(alert.command.empty() ? 0 : 1, Step{replica.node, alert.command});
-            merge(alert.severity == "warning" ? warnings : found, finding);
+        for (const std::string& what : replica.unknown_requests) {
+            merge(found,
+                  {.cause = Cause::kUnknownRequest, .nodes = {replica.node}, .detail = what});
+        }
+        for (const Report& report : replica.alerts) {
+            merge(found, finding_of(replica.node, report));
         }
     }
 }

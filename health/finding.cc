@@ -1,28 +1,11 @@
 #include "health/finding.h"
 
 #include <algorithm>
-#include <array>
 #include <tuple>
 
 namespace totem::diagnosis {
 
 namespace {
-
-// In the order of Cause.
-// clang-format off
-constexpr auto kCauseNames = std::to_array<std::string_view>({
-    "clean_stop", "crash", "power_off", "pause", "slow_disk", "interface_down", "network_cut",
-    "one_way", "loss", "mtu", "latency", "no_multicast", "network_missing", "flapping", "wrong_key",
-    "duplicate_id", "stale_config", "removed", "rival_config", "no_quorum_provider", "silent",
-    "isolated", "not_receiving", "unresponsive", "no_cluster", "totemd_down", "totemd_hung",
-    "no_quorum", "qdevice_down", "qdevice_no_vote", "override", "votes_raised", "config_not_in_use",
-    "stale_lock", "cfsd_down", "cfsd_hung", "read_only", "catching_up", "lagging", "local_mode",
-    "writes_fail", "writes_slow", "saved_changes", "disk_space", "mixed_releases", "unchecked",
-    "pmxcfs", "alert", "mount", "files_full", "file_missing", "renamed", "path_unusable",
-    "settings_changed", "low_redundancy", "last_network", "unknown_request", "would_not_return",
-    "token_lost", "started", "reconnected", "requested", "votes_changed"});
-// clang-format on
-static_assert(kCauseNames.size() == static_cast<std::size_t>(Cause::kVotesChanged) + 1);
 
 // Four of the last 64 heartbeats. One short outage loses up to three.
 constexpr std::int64_t kLossMin = 6;
@@ -55,23 +38,80 @@ Finding oriented(const std::vector<Finding>& findings, Finding finding) {
     return finding;
 }
 
+// A report may quote any text, in which only %n is a field.
+std::string as_pattern(std::string_view text) {
+    std::string pattern;
+    for (; !text.empty(); text.remove_prefix(1)) {
+        const bool special =
+            text.front() == '[' || (text.front() == '%' && !text.starts_with("%n"));
+        pattern.append(special ? "%" : "").push_back(text.front());
+    }
+    return pattern;
+}
+
 }  // namespace
 
-std::string_view to_string(Cause cause) { return kCauseNames[static_cast<std::size_t>(cause)]; }
-
-std::string_view to_string(Severity severity) {
-    if (severity == Severity::kWarning) {
-        return "warning";
+Problem problem_of(const Finding& finding) {
+    const Report& report = finding.report;
+    const Problem listed = problem_of(finding.cause, finding.variant);
+    if (report.cause.empty()) {
+        return listed;
     }
-    return severity == Severity::kMinor ? "minor" : "critical";
+    const bool critical = report.severity == "critical";
+    const Severity lesser = report.severity == "warning" ? Severity::kWarning : Severity::kMinor;
+    return {.cause = finding.cause,
+            .name = report.cause,
+            .variant = report.variant,
+            .severity = critical ? Severity::kCritical : lesser,
+            .traits = listed.traits | (critical ? kOwnFault : 0U),
+            .text = report.text,
+            .reading = "On %n: %x",
+            .advice = report.advice,
+            .condition = report.condition,
+            .command = report.command};
+}
+
+Report report_of(const Raised& raised) {
+    const Problem row = problem_of(raised.cause, raised.variant);
+    const auto plain = [&raised](std::string_view pattern) {
+        return fill(pattern, true, [&raised](char field) -> std::string {
+            if (field == 'd') {
+                return raised.detail;
+            }
+            return field == 't' ? "pvecm" : "%n";
+        });
+    };
+    return {.cause = std::string(row.name),
+            .severity = std::string(to_string(row.severity)),
+            .text = plain(row.text),
+            .evidence = raised.evidence,
+            .advice = plain(row.advice),
+            .command = plain(row.command),
+            .variant = raised.variant,
+            .condition = plain(row.condition)};
+}
+
+Finding finding_of(NodeId node, const Report& report) {
+    Finding finding{.cause = cause_called(report.cause),
+                    .nodes = {node},
+                    .variant = report.variant,
+                    .report = report};
+    for (const auto words :
+         {&Report::text, &Report::advice, &Report::condition, &Report::command}) {
+        finding.report.*words = as_pattern(report.*words);
+    }
+    if (!report.evidence.empty()) {
+        finding.readings = {{.node = node, .text = report.evidence}};
+    }
+    return finding;
 }
 
 void merge(std::vector<Finding>& findings, const Finding& finding) {
     const Finding added = oriented(findings, finding);
     const auto same = std::ranges::find_if(findings, [&added](const Finding& old) {
-        return std::tie(old.cause, old.variant, old.detail, old.past, old.alert.text) ==
+        return std::tie(old.cause, old.variant, old.detail, old.past, old.report.text) ==
                    std::tie(added.cause, added.variant, added.detail, added.past,
-                            added.alert.text) &&
+                            added.report.text) &&
                (old.nodes == added.nodes || old.others == added.others);
     });
     if (same == findings.end()) {

@@ -1,7 +1,7 @@
 #include "health/health.h"
 
 #include <algorithm>
-#include <array>
+#include <iterator>
 #include <tuple>
 
 #include "health/checks.h"
@@ -12,29 +12,6 @@
 namespace totem::diagnosis {
 
 namespace {
-
-// These are critical on the nodes that they concern.
-constexpr std::array kCriticalCauses{
-    Cause::kCleanStop,  Cause::kCrash,     Cause::kPowerOff,   Cause::kRingDown,
-    Cause::kRingHung,   Cause::kNoCluster, Cause::kRemoved,    Cause::kNoQuorumProvider,
-    Cause::kNoQuorum,   Cause::kFilesDown, Cause::kFilesHung,  Cause::kReadOnly,
-    Cause::kCatchingUp, Cause::kLocalMode, Cause::kWritesFail, Cause::kPmxcfs,
-    Cause::kMount,      Cause::kFilesFull,
-};
-
-// Two filesystems then take writes, which endangers the guests of every node.
-bool is_split_brain(const Finding& finding) {
-    return ((finding.cause == Cause::kPmxcfs || finding.cause == Cause::kRivalConfig) &&
-            finding.variant == "quorate") ||
-           (finding.cause == Cause::kRemoved && finding.variant == "majority");
-}
-
-Severity severity_of(const Facts& facts, const Finding& finding) {
-    const bool critical = (std::ranges::count(kCriticalCauses, finding.cause) != 0 ||
-                           finding.alert.severity == "critical") &&
-                          contains(finding.nodes, facts.self) && !finding.past;
-    return critical || is_split_brain(finding) ? Severity::kCritical : Severity::kMinor;
-}
 
 Finding why_ring_is_down(const Facts& facts) {
     if (facts.config.removes_self) {
@@ -125,16 +102,13 @@ Findings check_ring(const Facts& facts) {
     return found;
 }
 
-// Where only the ring daemon was replaced, other nodes may still run corosync.
-std::string ring_unit(const Facts& facts) { return facts.has_pvecm ? "totemd" : "corosync"; }
-
 Step copy_config(const Facts& facts, const Event& event) {
     const NodeFacts* keeper = facts.find(event.via);
     std::string host = keeper == nullptr ? "" : keeper->address;
     host = host.find(':') == std::string::npos ? host : '[' + host + ']';
     const std::string& path = facts.config.path;
     return {event.peer, "scp root@" + host + ':' + path + ' ' + path + " && systemctl restart " +
-                            ring_unit(facts)};
+                            (facts.has_pvecm ? "totemd" : "corosync")};
 }
 
 // Only the node with the older file knows that the newer one still lists it.
@@ -151,40 +125,13 @@ std::vector<Step> config_remedy(const Facts& facts, const Finding& finding) {
             return {{event.via, "pvecm config apply " + facts.config.path}};
         }
         if (event.text == "leave") {
-            return {leave_cluster(facts, event.peer)};
+            return {step_of(facts, problem_of(Cause::kRemoved), event.peer)};
         }
         if (event.text == "copy" || (event.what.empty() && event.peer == facts.self)) {
             return {copy_config(facts, event)};
         }
     }
     return {};
-}
-
-std::vector<Step> ring_remedy(const Facts& facts, const Finding& finding) {
-    std::vector<Step> steps = finding.remedy;
-    if (finding.variant == "no-room") {
-        return steps;  // a restart would disconnect the clients that still work
-    }
-    for (const NodeId node : finding.nodes) {
-        switch (finding.cause) {
-            case Cause::kCleanStop:
-            case Cause::kCrash:
-            case Cause::kPowerOff:
-            case Cause::kRingDown:
-                steps.push_back({node, "systemctl reset-failed " + ring_unit(facts) +
-                                           "; systemctl start " + ring_unit(facts)});
-                break;
-            case Cause::kRingHung:
-                steps.push_back({node, "systemctl restart " + ring_unit(facts)});
-                break;
-            case Cause::kRemoved:
-                steps.push_back(leave_cluster(facts, node));
-                break;
-            default:
-                return config_remedy(facts, finding);
-        }
-    }
-    return steps;
 }
 
 void check_disks(const Facts& facts, Findings& found) {
@@ -200,7 +147,27 @@ void check_disks(const Facts& facts, Findings& found) {
     }
 }
 
+// Gives the finding what its row says.
+void complete(const Facts& facts, Finding& finding) {
+    const Problem row = problem_of(finding);
+    const bool here = row.is(kEverywhere) || (contains(finding.nodes, facts.self) && !finding.past);
+    finding.severity = here ? row.severity : std::min(row.severity, Severity::kMinor);
+    if (!row.command.empty()) {
+        for (const NodeId node : finding.nodes) {
+            finding.remedy.push_back(step_of(facts, row, node));
+        }
+    } else if (finding.remedy.empty()) {
+        finding.remedy = config_remedy(facts, finding);
+    }
+}
+
 }  // namespace
+
+Step step_of(const Facts& facts, const Problem& row, NodeId node) {
+    return {node, fill(row.command, facts.has_pvecm, [&facts](char field) {
+                return field == 'p' ? facts.config.path : std::string{'%', field};
+            })};
+}
 
 int Health::level() const {
     if (!problems.empty() && problems.front().severity == Severity::kCritical) {
@@ -209,22 +176,16 @@ int Health::level() const {
     return problems.empty() && warnings.empty() ? 0 : 1;
 }
 
-// Without a provider a node has always counted as quorate, failed writes lie behind, and full files
-// can still be read and deleted.
 const Finding* Health::blocker() const {
     const auto found = std::ranges::find_if(problems, [](const Finding& finding) {
         return finding.severity == Severity::kCritical &&
-               finding.cause != Cause::kNoQuorumProvider && finding.cause != Cause::kWritesFail &&
-               finding.cause != Cause::kFilesFull && !is_split_brain(finding);
+               !problem_of(finding).is(kBlocksNoStart | kEverywhere);
     });
     return found == problems.end() ? nullptr : &*found;
 }
 
 Health assess(const Facts& facts) {
     Findings found = check_ring(facts);
-    for (Finding& finding : found) {
-        finding.remedy = ring_remedy(facts, finding);
-    }
     if (facts.ring == Presence::kRunning) {
         check_settings(facts, found);
         check_config(facts, found);
@@ -233,21 +194,22 @@ Health assess(const Facts& facts) {
     check_pmxcfs(facts, found);
     check_files(facts, found);
     check_disks(facts, found);
-    Findings warnings = is_removed(facts, found) ? Findings{} : lost_redundancy(facts);
     if (!is_removed(facts, found)) {
-        check_host(facts, found, warnings);
-        const Findings obstacles = reboot_obstacles(facts);
-        warnings.insert(warnings.end(), obstacles.begin(), obstacles.end());
+        std::ranges::move(lost_redundancy(facts), std::back_inserter(found));
+        check_host(facts, found);
+        std::ranges::move(reboot_obstacles(facts), std::back_inserter(found));
     }
-    warn_of_unknown_requests(facts, warnings);
-    list_alerts(facts, found, warnings);
+    list_reports(facts, found);
+    Health health;
     for (Finding& finding : found) {
-        finding.severity = severity_of(facts, finding);
+        complete(facts, finding);
+        (finding.severity == Severity::kWarning ? health.warnings : health.problems)
+            .push_back(std::move(finding));
     }
-    std::ranges::stable_sort(found, {}, [](const Finding& finding) {
+    std::ranges::stable_sort(health.problems, {}, [](const Finding& finding) {
         return std::tuple(finding.severity != Severity::kCritical, finding.past);
     });
-    return {std::move(found), std::move(warnings)};
+    return health;
 }
 
 }  // namespace totem::diagnosis

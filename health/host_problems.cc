@@ -5,24 +5,7 @@ namespace totem::diagnosis {
 
 namespace {
 
-void check_mount(const Facts& facts, Findings& found) {
-    const MountFacts& mount = facts.host.mount;
-    if (mount.fault.empty()) {
-        return;
-    }
-    Finding finding{.cause = Cause::kMount,
-                    .nodes = {facts.self},
-                    .variant = mount.fault,
-                    .detail = mount.path};
-    if (mount.fault == "read-only") {
-        finding.remedy = {{facts.self, "mount -i -o remount,rw /etc/pve"}};
-    } else if (mount.fault != "covered") {
-        finding.remedy = {{facts.self, "systemctl restart cfsd"}};
-    }
-    found.push_back(finding);
-}
-
-void check_room(const Facts& facts, Findings& found, Findings& warnings) {
+void check_room(const Facts& facts, Findings& found) {
     constexpr std::int64_t kLargestFile = std::int64_t{1} << 20U;
     constexpr std::int64_t kFilesOfAChange = 8;  // with its locks and temporary files
     const MountFacts& mount = facts.host.mount;
@@ -36,8 +19,7 @@ void check_room(const Facts& facts, Findings& found, Findings& warnings) {
         found.push_back(finding);
     } else if (mount.bytes * 10 >= mount.bytes_max * 9 || mount.files * 10 >= mount.files_max * 9) {
         finding.variant = "nearly";
-        finding.severity = Severity::kWarning;
-        warnings.push_back(finding);
+        found.push_back(finding);
     }
 }
 
@@ -58,11 +40,8 @@ void check_name(const Facts& facts, Findings& found) {
                          .detail = known,
                          .readings = {{.text = host.name}}});
     } else if (served != known) {
-        found.push_back({.cause = Cause::kRenamed,
-                         .nodes = {facts.self},
-                         .variant = "cfsd",
-                         .detail = served,
-                         .remedy = {{facts.self, "systemctl restart cfsd"}}});
+        found.push_back(
+            {.cause = Cause::kRenamed, .nodes = {facts.self}, .variant = "cfsd", .detail = served});
     }
 }
 
@@ -74,23 +53,24 @@ void check_content(const Facts& facts, Findings& found) {
         found.push_back({.cause = Cause::kFileMissing,
                          .nodes = {facts.self},
                          .variant = "directory",
-                         .detail = mount.served_name,
-                         .remedy = {{facts.self, "pvecm updatecerts"}}});
+                         .detail = mount.served_name});
     }
     if (mount.lacks_config && !facts.replicas.front().local && facts.config.exists) {
         found.push_back(
-            {.cause = Cause::kFileMissing,
-             .nodes = {facts.self},
-             .variant = "shared-config",
-             .remedy = {{facts.self, "cp " + facts.config.path + " /etc/pve/corosync.conf"}}});
+            {.cause = Cause::kFileMissing, .nodes = {facts.self}, .variant = "shared-config"});
     }
 }
 
 }  // namespace
 
-void check_host(const Facts& facts, Findings& found, Findings& warnings) {
+void check_host(const Facts& facts, Findings& found) {
     const MountFacts& mount = facts.host.mount;
-    check_mount(facts, found);
+    if (!mount.fault.empty()) {
+        found.push_back({.cause = Cause::kMount,
+                         .nodes = {facts.self},
+                         .variant = mount.fault,
+                         .detail = mount.path});
+    }
     if (facts.config.lost) {
         Finding finding{
             .cause = Cause::kFileMissing, .nodes = {facts.self}, .detail = facts.config.path};
@@ -100,7 +80,7 @@ void check_host(const Facts& facts, Findings& found, Findings& warnings) {
         found.push_back(finding);
     }
     if (mount.bytes_max != 0) {
-        check_room(facts, found, warnings);
+        check_room(facts, found);
         check_name(facts, found);
     }
     // The files of a read-only replica may be out of date.

@@ -1,4 +1,4 @@
-// Proxmox VE beside cfsd: nodes that still run pmxcfs, and requests that cfsd does not know.
+// Proxmox VE beside cfsd: nodes that still run pmxcfs.
 #include <map>
 
 #include "health/checks.h"
@@ -36,10 +36,7 @@ void check_pmxcfs(const Facts& facts, Findings& found) {
         return;
     }
     for (const auto& [node, variant] : pmxcfs_variants(facts)) {
-        merge(found, {.cause = Cause::kPmxcfs,
-                      .nodes = {node},
-                      .variant = variant,
-                      .remedy = {{node, "quorate-move to-cfsd --local"}}});
+        merge(found, {.cause = Cause::kPmxcfs, .nodes = {node}, .variant = variant});
     }
     // That explains why they have left, and to start their ring daemon again would not help.
     std::erase_if(found, [all = found](const Finding& finding) {
@@ -47,17 +44,6 @@ void check_pmxcfs(const Facts& facts, Findings& found) {
                std::ranges::all_of(finding.nodes,
                                    [&](NodeId node) { return runs_pmxcfs(all, node); });
     });
-}
-
-void warn_of_unknown_requests(const Facts& facts, Findings& warnings) {
-    for (const ReplicaFacts& replica : facts.replicas) {
-        for (const std::string& what : replica.unknown_requests) {
-            merge(warnings, {.cause = Cause::kUnknownRequest,
-                             .nodes = {replica.node},
-                             .detail = what,
-                             .severity = Severity::kWarning});
-        }
-    }
 }
 
 }  // namespace totem::diagnosis

@@ -11,9 +11,7 @@ namespace {
 void check_device(const Facts& facts, Findings& found) {
     for (const NodeFacts& node : facts.nodes) {
         if (node.device == Device::kDown) {
-            merge(found, {.cause = Cause::kDeviceDown,
-                          .nodes = {node.id},
-                          .remedy = {{node.id, "systemctl restart corosync-qdevice"}}});
+            merge(found, {Cause::kDeviceDown, {node.id}});
         }
     }
     Finding no_vote{.cause = Cause::kDeviceNoVote, .detail = facts.votes.device_host};
@@ -73,10 +71,6 @@ void check_votes(const Facts& facts, Findings& found) {
 Step expect_votes(const Facts& facts, NodeId node, std::int64_t votes) {
     return {node, (facts.has_pvecm ? "pvecm expected " : "corosync-quorumtool -e ") +
                       std::to_string(votes)};
-}
-
-Step leave_cluster(const Facts& facts, NodeId node) {
-    return {node, facts.has_pvecm ? "pvecm leave" : "systemctl disable --now corosync"};
 }
 
 bool missing_may_be_off(const Facts& facts, const Findings& found) {

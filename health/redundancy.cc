@@ -217,9 +217,6 @@ std::vector<Finding> lost_redundancy(const Facts& facts) {
         check_failures(facts, warnings);
     }
     check_networks(facts, warnings);
-    for (Finding& warning : warnings) {
-        warning.severity = Severity::kWarning;
-    }
     return warnings;
 }
 

@@ -80,8 +80,7 @@ Findings reboot_obstacles(const Facts& facts) {
                          .nodes = {facts.self},
                          .variant = variant,
                          .detail = detail,
-                         .readings = readings,
-                         .severity = Severity::kWarning});
+                         .readings = readings});
     };
     for (const DaemonFacts& daemon : host.daemons) {
         if (!daemon.objection.empty() || daemon.check_hung) {
@@ -115,14 +114,14 @@ void check_settings(const Facts& facts, Findings& found) {
 }
 
 bool passes_own_checks(const Facts& facts, const Findings& found) {
-    const bool alerted =
-        !facts.replicas.empty() &&
-        std::ranges::count(facts.replicas.front().alerts, "critical", &Alert::severity) != 0;
-    return !alerted && reboot_obstacles(facts).empty() && facts.host.mount.fault.empty() &&
-           facts.host.bad_paths.empty() && std::ranges::none_of(found, [](const Finding& finding) {
-               return finding.cause == Cause::kSettingsChanged ||
-                      (finding.cause == Cause::kInterfaceDown && finding.variant == "address");
-           });
+    Findings all = reboot_obstacles(facts);
+    check_host(facts, all);
+    list_reports(facts, all);
+    all.insert(all.end(), found.begin(), found.end());
+    return std::ranges::none_of(all, [&facts](const Finding& finding) {
+        return problem_of(finding).is(kOwnFault) && !finding.past &&
+               contains(finding.nodes, facts.self);
+    });
 }
 
 }  // namespace totem::diagnosis

@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "health/alert.h"
+#include "health/report.h"
 #include "health/write_watch.h"
 #include "totem/core/result.h"
 
@@ -79,8 +79,8 @@ struct State {
     std::int64_t storing_ms = 0;  // how long the commit that is under way has taken
     Space space{};
     PmxcfsNodes pmxcfs{};
-    std::vector<std::string> unknown_requests{};  // of the last hour, such as "pve2 call 14"
-    std::vector<totem::diagnosis::Alert> alerts{};
+    std::vector<std::string> unknown_requests{};     // of the last hour, such as "pve2 call 14"
+    std::vector<totem::diagnosis::Report> alerts{};  // the problems that cfsd has raised
     std::vector<totem::diagnosis::Measure> measures{};
 };
 

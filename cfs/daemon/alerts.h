@@ -7,22 +7,24 @@
 #include <utility>
 #include <vector>
 
-#include "health/alert.h"
+#include "health/finding.h"
 #include "totem/core/types.h"
 
 namespace cfs {
 
 class Alerts {
   public:
-    using Alert = totem::diagnosis::Alert;
+    using Cause = totem::diagnosis::Cause;
+    using Report = totem::diagnosis::Report;
     using Measure = totem::diagnosis::Measure;
 
-    // Replaces the alert with the same cause.
-    void raise(const Alert& alert, totem::Instant until = totem::Instant::max()) {
+    // A problem of health/catalogue.h. It replaces the one with the same cause.
+    void raise(const totem::diagnosis::Raised& problem,
+               totem::Instant until = totem::Instant::max()) {
         const std::scoped_lock lock(mutex_);
-        alerts_[alert.cause] = {alert, until};
+        alerts_[problem.cause] = {report_of(problem), until};
     }
-    void clear(const std::string& cause) {
+    void clear(Cause cause) {
         const std::scoped_lock lock(mutex_);
         alerts_.erase(cause);
     }
@@ -31,9 +33,9 @@ class Alerts {
         measures_[measure.name] = measure;
     }
 
-    [[nodiscard]] std::vector<Alert> raised(totem::Instant now) const {
+    [[nodiscard]] std::vector<Report> raised(totem::Instant now) const {
         const std::scoped_lock lock(mutex_);
-        std::vector<Alert> all;
+        std::vector<Report> all;
         for (const auto& [cause, entry] : alerts_) {
             if (now < entry.second) {
                 all.push_back(entry.first);
@@ -53,7 +55,7 @@ class Alerts {
 
   private:
     mutable std::mutex mutex_;
-    std::map<std::string, std::pair<Alert, totem::Instant>> alerts_;  // with their end
+    std::map<Cause, std::pair<Report, totem::Instant>> alerts_;  // with their end
     std::map<std::string, Measure> measures_;
 };
 

@@ -124,11 +124,8 @@ void LiveExport::warn_of_lost_files(totem::Instant now, const std::string& saved
         cluster_file_of(read->state.tree()) != cluster_file_of(tree)) {
         return;
     }
-    alerts_->raise({.cause = "files_reset",
-                    .text = "/etc/pve has started empty on %n, because cfs.db was deleted.",
-                    .evidence = "The previous files are in " + saved + ".",
-                    .advice = "To bring them back, run pvecm restore FILE on one node. This "
-                              "warning ends after a day, or when cfsd restarts."},
+    alerts_->raise({.cause = Alerts::Cause::kFilesReset,
+                    .evidence = "The previous files are in " + saved + "."},
                    now + std::chrono::hours(24));
 }
 
@@ -149,12 +146,10 @@ LiveExport::Problem LiveExport::save_previous(totem::Instant now, TakeoverFiles:
     }
     const std::string what = found == Found::kDamaged ? "damaged" : "replaced while cfsd ran";
     log_(Severity::kWarning, "config.db was " + what + ", and is now " + saved);
-    alerts_->raise(
-        {.cause = "config_db_replaced",
-         .text = "config.db on %n was " + what + ", and has been exported again.",
-         .evidence = "That file is now " + saved + ".",
-         .advice = "/etc/pve is unchanged. To restore a backup, use pvecm restore FILE."},
-        now + std::chrono::hours(1));
+    alerts_->raise({.cause = Alerts::Cause::kConfigDbReplaced,
+                    .detail = what,
+                    .evidence = "That file is now " + saved + "."},
+                   now + std::chrono::hours(1));
     return std::nullopt;
 }
 
@@ -164,14 +159,12 @@ void LiveExport::report(const Problem& problem) {
     }
     if (!problem) {
         log_(Severity::kNotice, files_.config_db() + " is up to date again");
-        alerts_->clear("config_db_stale");
+        alerts_->clear(Alerts::Cause::kConfigDbStale);
         return;
     }
     log_(Severity::kError, files_.config_db() + " is out of date: " + *problem);
-    alerts_->raise({.cause = "config_db_stale",
-                    .text = "config.db on %n is out of date, so backups of it lack changes.",
-                    .evidence = "cfsd cannot replace it: " + *problem + ".",
-                    .advice = "cfsd keeps trying. Meanwhile use pvecm backup FILE."});
+    alerts_->raise({.cause = Alerts::Cause::kConfigDbStale,
+                    .evidence = "cfsd cannot replace it: " + *problem + "."});
 }
 
 }  // namespace cfs

@@ -56,30 +56,21 @@ void NodeDirectories::check(Published& files) {
     const EntryRef nodes = tree->child(kRootInode, "nodes");
     existed_ = existed_ || nodes;
     if (current && existed_ && !nodes) {
-        files.alerts().raise(
-            {.cause = "file_missing",
-             .severity = "minor",
-             .text = "/etc/pve/nodes was deleted, so there is no place for the guests of %n.",
-             .advice = "'pvecm log' lists its files, and 'pvecm revert' restores them. The next "
-                       "command only makes empty directories.",
-             .command = "pvecm updatecerts"});
+        files.alerts().raise({Alerts::Cause::kFileMissing, "nodes"});
     } else {
-        files.alerts().clear("file_missing");
+        files.alerts().clear(Alerts::Cause::kFileMissing);
     }
     const auto guests = current && nodes
                             ? orphaned_guests(*tree, nodes->inode, listed_hosts(files, *tree))
                             : std::vector<Inode>{};
     if (guests.empty()) {
-        files.alerts().clear("orphaned_guests");
+        files.alerts().clear(Alerts::Cause::kOrphanedGuests);
         return;
     }
     const std::string more =
         guests.size() == 1 ? "" : " and " + std::to_string(guests.size() - 1) + " more";
-    files.alerts().raise({.cause = "orphaned_guests",
-                          .text = "Guests belong to a node that was removed or renamed: /etc/pve" +
-                                  tree->path_of(guests.front()) + more + '.',
-                          .advice = "If they run nowhere else, move their files into the directory "
-                                    "of a present node. Otherwise delete those files."});
+    files.alerts().raise({.cause = Alerts::Cause::kOrphanedGuests,
+                          .detail = "/etc/pve" + tree->path_of(guests.front()) + more});
 }
 
 }  // namespace cfs

@@ -81,21 +81,12 @@ void StoreAlerts::attach(Alerts& alerts) {
 void StoreAlerts::show() {
     alerts_->set({"store_repairs_total", "Repairs of cfsd's database.", repairs_});
     if (!repaired_.empty()) {
-        alerts_->clear("store_unrepaired");
-        alerts_->raise({.cause = "store_repaired",
-                        .text = "The database of %n was damaged, and cfsd has replaced it.",
-                        .evidence = repaired_ + '.',
-                        .advice = "Check that disk: it may be failing. This warning ends after a "
-                                  "day, or when cfsd restarts."},
+        alerts_->clear(Alerts::Cause::kStoreUnrepaired);
+        alerts_->raise({.cause = Alerts::Cause::kStoreRepaired, .evidence = repaired_ + '.'},
                        clock_now() + std::chrono::hours(24));
     }
     if (!unrepaired_.empty()) {
-        alerts_->raise({.cause = "store_unrepaired",
-                        .severity = "critical",
-                        .text = "The database of %n is damaged, and cfsd cannot write a new one.",
-                        .evidence = unrepaired_ + '.',
-                        .advice = "Free space on that disk, or repair it. Run 'pvecm backup' "
-                                  "before you stop cfsd."});
+        alerts_->raise({.cause = Alerts::Cause::kStoreUnrepaired, .evidence = unrepaired_ + '.'});
     }
 }
 
@@ -106,14 +97,10 @@ void StoreAlerts::files_missing(const CommandLine& line) {
         advice_without_files(line) + '.';
     log_->write(Severity::kError, "MAIN",
                 line.mount_path() + " is not mounted until the files are fetched. " + advice);
-    alerts_->raise({.cause = "store_damaged",
-                    .severity = "critical",
-                    .text = "/etc/pve is not mounted on %n until the files of the damaged "
-                            "database are fetched from another node.",
-                    .advice = advice});
+    alerts_->raise({.cause = Alerts::Cause::kStoreDamaged, .detail = advice});
 }
 
-void StoreAlerts::files_fetched() { alerts_->clear("store_damaged"); }
+void StoreAlerts::files_fetched() { alerts_->clear(Alerts::Cause::kStoreDamaged); }
 
 std::string with_advice(const StoreError& error, const CommandLine& line) {
     switch (error.kind) {

@@ -6,6 +6,7 @@ import subprocess
 import unittest
 from pathlib import Path
 
+import catalogue
 from references import Repository
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -21,6 +22,9 @@ class Advice(unittest.TestCase):
             found += [(path, command) for command in re.findall(r"journalctl(?: -\w+(?: \w+)?)+", text)
                       if "u totemd" in command and "u corosync" not in command]
         self.assertEqual(found, [], "write: journalctl -u corosync -u totemd")
+
+    def test_the_list_of_problems_is_that_of_the_catalogue(self):
+        self.assertEqual(catalogue.PAGE.read_text(), catalogue.page(), "run tests/docs/catalogue.py")
 
     def test_quorate_move_gets_every_difference_of_the_manual(self):
         section = (ROOT / "docs/admin/migration.md").read_text().split("## What differs\n")[1].split("\n## ")[0]

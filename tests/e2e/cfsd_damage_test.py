@@ -51,7 +51,8 @@ class DamageTest(files.FilesTest):
     def tool(self, node, name, *words):
         return self.lab.run(node, os.path.join(harness.BIN, name), *words, check=False)
 
-    def wait_warning(self, node, text):
+    def wait_warning(self, node, cause, text):
+        harness.wait_text("the metrics", lambda: self.tool(node, "totemctl", "metrics"), '{cause="%s"' % cause)
         harness.wait_text("explain", lambda: " ".join(self.tool(node, "totemctl", "explain").split()), text)
 
 
@@ -64,7 +65,7 @@ class Running(DamageTest):
         for node in 1, 2, 3:
             self.wait_log(node, REWRITTEN)
         self.keep(2, 5)
-        self.wait_warning(1, "was damaged, and cfsd has replaced it")
+        self.wait_warning(1, "store_repaired", "was damaged, and cfsd has replaced it")
         self.assertRegex(self.tool(1, "totemctl", "metrics"), r"(?m)^quorate_store_repairs_total\S* 1$")
         self.assertIn("by another cfsd", self.refused(3, "--mount", "/run/other")[1])
         for node in 1, 2, 3:
@@ -89,7 +90,7 @@ class Running(DamageTest):
             self.damage(3, DATABASE, "delete" if running else "flip", 0)
             if not running:
                 self.start(3, mounted=False)
-            self.wait_warning(1, "cannot write a new one")
+            self.wait_warning(1, "store_unrepaired", "cannot write a new one")
             self.keep(1)
             self.shell(3, "rm %s/other" % STATE)
             self.wait_log(3, REWRITTEN if running else FETCHED)
@@ -111,6 +112,7 @@ class Stopped(DamageTest):
         self.start(3)
         for node in damaged:
             self.wait_log(node, "is not mounted until the files are fetched")
+            self.wait_warning(node, "store_damaged", "cfsd --accept-older")
             self.assertEqual(self.status(node), {})
         self.cannot_write(3)
 
@@ -124,7 +126,7 @@ class Stopped(DamageTest):
     def test_with_all_current_copies_damaged_the_administrator_decides(self):
         self.lose_writes_on(1, 2)
         self.assertIn(STATE + "/backup", self.log(1))
-        self.wait_warning(3, "cfsd --accept-older")
+        self.wait_warning(3, "store_damaged", "cfsd --accept-older")
         self.assertIn("no files yet", self.tool(1, "pvecm", "backup", "/run/backup.db"))
         self.assertIn("stop cfsd first", self.refused(1, "--accept-older")[1])
         for node in 1, 2:
@@ -186,7 +188,7 @@ class BesideConfigDb(DamageTest):
         self.wait_copy(1, "config.db")
         self.assertNotIn("started empty", self.tool(1, "totemctl", "explain"))
         self.restart_all("rm $1*")
-        self.wait_warning(1, "The previous files are in %s/backup/config.db" % STATE)
+        self.wait_warning(1, "files_reset", "The previous files are in %s/backup/config.db" % STATE)
 
     @harness.long_only
     def test_the_whole_directory_is_deleted(self):
@@ -199,7 +201,7 @@ class BesideConfigDb(DamageTest):
         self.kill(3)
         self.shell(3, "rm $1 $1-wal", DATABASE)
         self.start(3, mounted=False)
-        self.wait_warning(3, "cfsd --accept-older")
+        self.wait_warning(3, "store_damaged", "cfsd --accept-older")
         self.assertNotRegex(self.tool(3, "pvecm", "explain"), "pvecm expected|does not answer")
         self.stop(3)
         self.lab.run(3, files.CFSD, "--accept-older")

@@ -8,6 +8,7 @@ With EXPLAIN_SHOW=1 each explanation is printed.
 import dataclasses
 import json
 import os
+import pathlib
 import re
 import subprocess
 import threading
@@ -675,20 +676,17 @@ class Table(health_lab.HealthTest):
         else:
             self.wait_healthy(row.healthy)
 
-    def test_every_cause_has_a_row(self):
-        with open(os.path.join(harness.SOURCE, "health/finding.cc")) as file:
-            names = re.findall(r'"(\w+)"', re.search(r"kCauseNames = .*?;", file.read(), re.S).group())
-        # The later ones only explain membership changes. NoCluster has a test of its own.
-        causes = set(names[:names.index("token_lost")]) - {"no_cluster"}
-        # So have these, which need stand-ins for Proxmox's programs or a large disk. An alert goes by its own name.
-        for cause, script, assertion in (("pmxcfs", "cfsd_pmxcfs_test.py", r'\["cause"\].*"pmxcfs"'),
-                                         ("unknown_request", "cfsd_api_test.py", r'\["cause"\].*"unknown_request"'),
-                                         ("files_full", "outcomes_test.py", r'expect\(1, "files_full"\)'),
-                                         ("alert", "outcomes_test.py", r'expect\(1, "orphaned_guests"\)')):
-            with open(os.path.join(harness.SOURCE, "tests/e2e", script)) as file:
-                self.assertRegex(file.read(), assertion)
-            causes.remove(cause)
-        self.assertEqual(causes, {re.match(r"\w+", kind).group() for row in ROWS for kind in row.seen.values()})
+    def test_every_cause_is_planted(self):
+        """By a row, or by another test that names it: some need stand-ins for Proxmox's programs, or a large disk."""
+        source = pathlib.Path(harness.SOURCE)
+        rows = "".join(path.read_text() for path in source.glob("health/catalogue/*.def"))
+        causes = {found[1] for found in re.finditer(r'(?ms)^PROBLEM\(\w+, "(\w+)"(.*?)\)$', rows)
+                  if "only as the cause of a change" not in found[2]}
+        planted = {re.match(r"\w+", kind).group() for row in ROWS for kind in row.seen.values()}
+        self.assertEqual(planted - causes, set())
+        tests = "".join(path.read_text() for pattern in ("e2e/*_test.py", "cfs/daemon/*.cc")
+                        for path in source.glob("tests/" + pattern))
+        self.assertEqual({cause for cause in causes - planted if not re.search(r'"%s[/"]' % cause, tests)}, set())
 
 
 for each in ROWS:

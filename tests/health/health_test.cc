@@ -1,6 +1,8 @@
 // The list of problems, lost redundancy, and the watch over writes.
 #include "health/health.h"
 
+#include <set>
+
 #include <gtest/gtest.h>
 
 #include "health/ping_loss.h"
@@ -39,7 +41,7 @@ std::string listed(const std::vector<Finding>& findings) {
     std::string text;
     for (const Finding& finding : findings) {
         text.append(text.empty() ? "" : "; ").append(finding.past ? "past " : "");
-        text.append(cause_name(finding)).append(finding.variant.empty() ? "" : "/");
+        text.append(problem_of(finding).name).append(finding.variant.empty() ? "" : "/");
         text += finding.variant + ' ';
         for (const NodeId node : finding.nodes) {
             text += std::to_string(raw(node));
@@ -162,7 +164,40 @@ TEST(Health, OtherReleasesAreNamedAndStillCountAsReplicas) {
     EXPECT_EQ(without(facts, 2), Result::kSafe);
 }
 
-TEST(Health, AlertsAreListedUnderTheirOwnNames) {
+TEST(Catalogue, EveryRowIsUniqueAndHasOnlyKnownFields) {
+    const auto unknown_fields = [](std::string_view pattern, std::string_view known) {
+        EXPECT_EQ(std::ranges::count(pattern, '['), std::ranges::count(pattern, ']')) << pattern;
+        EXPECT_EQ(std::ranges::count(pattern, '['), std::ranges::count(pattern, '|')) << pattern;
+        std::string unknown;
+        static_cast<void>(fill(pattern, true, [&](char field) {
+            unknown.append(known.find(field) == std::string_view::npos ? 1 : 0, field);
+            return std::string();
+        }));
+        return unknown;
+    };
+    std::set<std::string> names;
+    for (const Problem& each : catalogue()) {
+        const Problem row = problem_of(each.cause, each.variant);
+        const std::string name = std::string(row.name).append("/").append(row.variant);
+        EXPECT_TRUE(names.insert(name).second) << name;
+        EXPECT_EQ(unknown_fields(row.text, "noedt") + unknown_fields(row.advice, "noedt") +
+                      unknown_fields(row.condition, "noedt") + unknown_fields(row.command, "p") +
+                      unknown_fields(row.reading, "nvlxVL"),
+                  "")
+            << name;
+    }
+}
+
+TEST(Catalogue, AReportCarriesItsRowAndQuotesAnyText) {
+    const Report report = report_of({.cause = Cause::kOrphanedGuests, .detail = "/[a|b] 5%d %"});
+    EXPECT_EQ(report.severity, "warning");
+    const Finding finding = finding_of(NodeId{2}, report);
+    EXPECT_EQ(finding.cause, Cause::kOrphanedGuests);
+    EXPECT_EQ(fill(problem_of(finding).text, true, [](char) { return "?"; }),
+              "Guests belong to a node that was removed or renamed: /[a|b] 5%d %.");
+}
+
+TEST(Health, ReportsOfOtherReleasesAreListedUnderTheirOwnNames) {
     Facts facts = cluster_of(3);
     facts.replicas[0].alerts = {{"broken", "critical", "a", "", "", "mend"}};
     facts.replicas[1].alerts = facts.replicas[2].alerts = {{"worn", "warning", "b"}};

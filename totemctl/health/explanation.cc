@@ -116,7 +116,7 @@ nlohmann::ordered_json findings_json(const Snapshot& snapshot,
             evidence.push_back(evidence_json(say, event));
         }
         nlohmann::ordered_json json{
-            {"cause", cause_name(finding)},
+            {"cause", problem_of(finding).name},
             {"nodes", nodes_json(snapshot, finding.nodes)},
             {"others", nodes_json(snapshot, finding.others)},
             {"text", say.cause(finding, finding.past ? Tense::kPast : tense)},

@@ -336,7 +336,7 @@ class FactsReader {
         const FilesStatus& files = snapshot_->files;
         if ((content.facts.fault == "detached" || content.facts.fault == "hung") &&
             (files.reason == "damaged" ||
-             std::ranges::count(files.alerts, "store_damaged", &diagnosis::Alert::cause) != 0)) {
+             std::ranges::count(files.alerts, "store_damaged", &diagnosis::Report::cause) != 0)) {
             return;
         }
         facts_->host.mount = content.facts;

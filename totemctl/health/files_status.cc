@@ -9,6 +9,7 @@
 
 #include "cfs/control/client.h"
 #include "cfs/control/clock.h"
+#include "health/finding.h"
 #include "totem/process/probe.h"
 
 namespace totemctl::health {
@@ -87,12 +88,10 @@ void compare_clocks(std::int64_t asked, FilesStatus& member) {
     const std::int64_t ahead =
         clock->value - std::clamp(clock->value, asked, std::max(asked, control::wall_seconds()));
     if (std::abs(ahead) > kSecondsMax) {
-        member.alerts.push_back({.cause = "clock",
-                                 .text = "The clock of %n differs from this node's.",
-                                 .evidence = "it is " + std::to_string(std::abs(ahead)) +
-                                             (ahead > 0 ? " s ahead." : " s behind."),
-                                 .advice = "Look at 'timedatectl' here and on %n. Logins, "
-                                           "scheduled jobs and the times of files depend on it."});
+        member.alerts.push_back(
+            totem::diagnosis::report_of({.cause = totem::diagnosis::Cause::kClock,
+                                         .evidence = "it is " + std::to_string(std::abs(ahead)) +
+                                                     (ahead > 0 ? " s ahead." : " s behind.")}));
     }
 }
 

@@ -157,7 +157,8 @@ void add_peer_metrics(const Snapshot& snapshot, totem::NodeId node, Exposition& 
 void add_finding(const Snapshot& snapshot, const Metric& metric, const diagnosis::Finding& finding,
                  Exposition& out) {
     for (const totem::NodeId node : finding.nodes) {
-        out.add(metric, 1, label("cause", cause_name(finding)) + ',' + node_labels(snapshot, node));
+        out.add(metric, 1,
+                label("cause", problem_of(finding).name) + ',' + node_labels(snapshot, node));
     }
 }
 

@@ -1,13 +1,11 @@
 #include "totemctl/health/sentences.h"
 
 #include <algorithm>
-#include <array>
 #include <sstream>
 #include <utility>
 
 #include "totemctl/engine/quorum_text.h"
 #include "totemctl/health/files_text.h"
-#include "totemctl/health/wording.h"
 
 namespace totemctl::health {
 
@@ -17,26 +15,10 @@ using diagnosis::Cause;
 using diagnosis::Event;
 using diagnosis::Kind;
 
-std::string in_tense(std::string_view pattern, Tense tense) {
-    std::string text;
-    for (std::size_t at = pattern.find('['); at != std::string_view::npos; at = pattern.find('[')) {
-        const std::size_t bar = pattern.find('|');
-        const std::size_t end = pattern.find(']');
-        text.append(pattern.substr(0, at));
-        text.append(tense == Tense::kPresent ? pattern.substr(at + 1, bar - at - 1)
-                                             : pattern.substr(bar + 1, end - bar - 1));
-        pattern.remove_prefix(end + 1);
-    }
-    return text.append(pattern);
-}
-
 // If one node has the same trouble with several, that node is the suspect.
 bool blames_other_end(const diagnosis::Finding& finding) {
-    constexpr std::array kSymmetric{Cause::kNetworkCut, Cause::kLoss,        Cause::kMtu,
-                                    Cause::kLatency,    Cause::kNoMulticast, Cause::kWrongKey,
-                                    Cause::kLastNetwork};
     return finding.nodes.size() > 1 && finding.others.size() == 1 &&
-           std::ranges::count(kSymmetric, finding.cause) != 0;
+           problem_of(finding).is(diagnosis::kBetween);
 }
 
 std::string number_text(const diagnosis::Number& number) {
@@ -102,14 +84,6 @@ std::string capitalized(std::string text) {
         text.front() = 'T';
     }
     return text;
-}
-
-// An alert may quote any text, so it is no pattern.
-std::string alert_sentence(std::string text, const std::string& nodes) {
-    for (std::size_t at = 0; (at = text.find("%n", at)) != std::string::npos; at += nodes.size()) {
-        text.replace(at, 2, nodes);
-    }
-    return capitalized(printable_path(text));
 }
 
 std::string reading_field(char field, const diagnosis::Reading& reading) {
@@ -200,29 +174,22 @@ std::string Sentences::change(const diagnosis::Change& change) const {
     return text + '.';
 }
 
-std::string Sentences::filled(std::string_view pattern, const diagnosis::Finding& finding) const {
-    std::string text;
-    for (std::size_t at = pattern.find('%'); at != std::string_view::npos; at = pattern.find('%')) {
-        const char field = pattern[at + 1];
-        const bool first = (field == 'n') != blames_other_end(finding);
-        const diagnosis::Nodes& nodes = first ? finding.nodes : finding.others;
-        text.append(pattern.substr(0, at));
-        if (field == 't' || field == 'd') {
-            text.append(field == 't' ? tool() : printable_path(finding.detail));
-        } else {
-            text.append(field == 'e' && nodes.size() > 1 ? "each of " : "");
-            text.append(nodes.empty() ? "the other nodes" : names(nodes));
+std::string Sentences::filled(std::string_view pattern, const diagnosis::Finding& finding,
+                              Tense tense) const {
+    const auto field = [&](char letter) {
+        if (letter == 't' || letter == 'd') {
+            return letter == 't' ? tool() : finding.detail;
         }
-        pattern.remove_prefix(at + 2);
-    }
-    return capitalized(text.append(pattern));
+        const bool first = (letter == 'n') != blames_other_end(finding);
+        const diagnosis::Nodes& nodes = first ? finding.nodes : finding.others;
+        return (letter == 'e' && nodes.size() > 1 ? "each of " : "") +
+               (nodes.empty() ? "the other nodes" : names(nodes));
+    };
+    return capitalized(printable_path(diagnosis::fill(pattern, tense == Tense::kPresent, field)));
 }
 
 std::string Sentences::cause(const diagnosis::Finding& finding, Tense tense) const {
-    if (finding.cause == Cause::kAlert) {
-        return alert_sentence(finding.alert.text, names(finding.nodes));
-    }
-    return filled(in_tense(wording_of(finding).text, tense), finding);
+    return filled(problem_of(finding).text, finding, tense);
 }
 
 std::string Sentences::problem(const diagnosis::Finding& finding) const {
@@ -230,17 +197,14 @@ std::string Sentences::problem(const diagnosis::Finding& finding) const {
 }
 
 std::string Sentences::advice(const diagnosis::Finding& finding) const {
-    if (finding.cause == Cause::kAlert) {
-        return alert_sentence(finding.alert.advice, names(finding.nodes));
-    }
-    return filled(wording_of(finding).advice, finding);
+    return filled(problem_of(finding).advice, finding);
 }
 
 // Starting a daemon is always right, whatever the wording says of an override.
 std::string Sentences::condition(const diagnosis::Finding& finding) const {
     const bool starts = finding.cause == Cause::kReadOnly && !finding.remedy.empty() &&
                         finding.remedy.front().command.ends_with("systemctl start cfsd");
-    return starts ? "" : filled(wording_of(finding).condition, finding);
+    return starts ? "" : filled(problem_of(finding).condition, finding);
 }
 
 std::string Sentences::place(const diagnosis::Step& step) const {
@@ -265,14 +229,10 @@ Lines Sentences::what_to_do(const diagnosis::Finding& finding) const {
 Lines Sentences::readings(const diagnosis::Finding& finding) const {
     std::string text;
     for (const diagnosis::Reading& reading : finding.readings) {
-        std::string_view pattern = wording_of(finding).reading;
-        for (std::size_t at = 0; (at = pattern.find('%')) != std::string_view::npos;) {
-            const char field = pattern[at + 1];
-            text.append(pattern.substr(0, at));
-            text.append(field == 'n' ? name(reading.node) : reading_field(field, reading));
-            pattern.remove_prefix(at + 2);
-        }
-        text.append(pattern).append("\n");
+        text += diagnosis::fill(problem_of(finding).reading, true, [&](char field) {
+            return field == 'n' ? name(reading.node) : reading_field(field, reading);
+        });
+        text += '\n';
     }
     Lines lines;
     std::istringstream stream(text);

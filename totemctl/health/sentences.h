@@ -45,8 +45,8 @@ class Sentences {
     [[nodiscard]] std::string event(const diagnosis::Event& event) const;
 
   private:
-    [[nodiscard]] std::string filled(std::string_view pattern,
-                                     const diagnosis::Finding& finding) const;
+    [[nodiscard]] std::string filled(std::string_view pattern, const diagnosis::Finding& finding,
+                                     Tense tense = Tense::kPresent) const;
     [[nodiscard]] std::string contact(const diagnosis::Event& event) const;
     [[nodiscard]] std::string path(const diagnosis::Event& event) const;
     [[nodiscard]] std::string stop(const diagnosis::Event& event) const;
