@@ -6,7 +6,6 @@
 #include <cerrno>
 #include <fstream>
 #include <iostream>
-#include <iterator>
 #include <nlohmann/json.hpp>
 #include <span>
 #include <sstream>
@@ -81,6 +80,8 @@ constexpr std::string_view kUsage =
     "Track changes on keys with key prefix:\n"
     "    corosync-cmapctl [-b] -T key_prefix\n"
     "\n";
+
+constexpr std::size_t kValueBytesMax = 262144;  // of totemd; corosync takes less
 
 enum class Task { kShow, kGet, kSet, kDelete, kDeletePrefix, kLoad, kClear, kTrack };
 
@@ -272,7 +273,14 @@ std::optional<MapValue> read_file(const std::string& name) {
             return std::nullopt;
         }
     }
-    const std::string text(std::istreambuf_iterator<char>(name == "-" ? std::cin : file), {});
+    std::istream& input = name == "-" ? std::cin : file;
+    std::string text(kValueBytesMax + 1, '\0');
+    input.read(text.data(), static_cast<std::streamsize>(text.size()));
+    text.resize(static_cast<std::size_t>(input.gcount()));
+    if (input.bad() || text.size() > kValueBytesMax) {
+        complain(name + (input.bad() ? ": cannot be read" : ": a value has at most 256 KiB"));
+        return std::nullopt;
+    }
     const auto bytes = std::as_bytes(std::span(text));
     return MapValue{CMAP_VALUETYPE_BINARY, {bytes.begin(), bytes.end()}};
 }
@@ -357,10 +365,14 @@ int load(const Map& map, const std::string& name) {
         return kDone;  // as Debian's tool has it
     }
     int status = kDone;
-    for (std::string line; status == kDone && std::getline(file, line);) {
-        status = apply_line(map, line);
+    std::vector<char> line(2 * kValueBytesMax + 1);
+    std::size_t number = 1;
+    for (; status == kDone && file.getline(line.data(), std::ssize(line)); ++number) {
+        status = apply_line(map, line.data());
     }
-    return status;
+    return file.fail() && !file.eof() && !file.bad()
+               ? complain(name + ':' + std::to_string(number) + ": a line has at most 512 KiB")
+               : status;
 }
 
 int run(const Map& map, const Wish& wish) {

@@ -101,7 +101,7 @@ int run_cpgtool(Arguments& arguments) {
         }
     }
     wish.json = arguments.json();
-    Door cpg(&::cpg_finalize);
+    Door cpg(&::cpg_finalize, &::cpg_fd_get);
     if (const cs_error_t error =
             cpg.open([](auto* handle) { return ::cpg_initialize(handle, nullptr); });
         error != CS_OK) {

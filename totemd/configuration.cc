@@ -131,6 +131,11 @@ Result<Configuration, ConfigurationErrors> load_configuration(const Configuratio
 Result<Configuration, ConfigurationErrors> load_configuration(const ConfigurationSource& source,
                                                               const std::string& text) {
     config::LoadResult loaded = host::parse_on_host(text, source.path, source.root);
+    if (!source.default_state_directory.empty() && loaded.draft &&
+        loaded.draft->system.state_dir.empty()) {
+        loaded =
+            config::parse(text, source.path, host::read_history(source.default_state_directory));
+    }
     std::vector<std::string> unread = add_uidgid_files(source.path, loaded);
     const auto& readable = loaded.config ? loaded.config : loaded.draft;
     config::HostFacts facts = readable ? host::facts_for(*readable) : config::HostFacts{};

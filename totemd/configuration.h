@@ -57,6 +57,7 @@ struct ConfigurationSource {
     std::string root;      // the paths that the configuration names lie below it
     NodeId local_node = kNoNode;
     std::optional<UnstoredFile> unstored{};
+    std::string default_state_directory{};  // empty: /var/lib/corosync
 };
 
 [[nodiscard]] Result<Configuration, ConfigurationErrors> load_configuration(

@@ -1,6 +1,8 @@
 #include "totemd/options.h"
 
 #include <cstdio>
+#include <cstdlib>
+#include <string_view>
 
 #include <CLI/CLI.hpp>
 
@@ -11,6 +13,7 @@ namespace {
 constexpr const char* kUsage =
     "usage:\n"
     "        -c FILE    : Cluster configuration file (/etc/corosync/corosync.conf).\n"
+    "        -l FILE    : Pid and lock file (/run/corosync.pid).\n"
     "        -f         : Start application in foreground.\n"
     "        -t         : Test configuration and exit.\n"
     "        -v         : Display version and exit.\n"
@@ -28,6 +31,7 @@ std::variant<CommandLine, CommandLineExit> parse_command_line(int argc, char** a
     CLI::App app;
     app.set_help_flag();
     app.add_option("-c", line.config_file);
+    app.add_option("-l", line.pid_file);
     app.add_flag("-f", line.foreground);
     app.add_flag("-t", line.test);
     app.add_flag("--start-check", line.start_check);
@@ -44,6 +48,13 @@ std::variant<CommandLine, CommandLineExit> parse_command_line(int argc, char** a
     if (help) {
         std::fputs(kUsage, stdout);
         return CommandLineExit{0};
+    }
+    // A start check runs in another program's unit, and inherits that unit's directory.
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): no thread runs yet
+    if (const char* list = std::getenv("STATE_DIRECTORY");
+        list != nullptr && line.root.empty() && !line.start_check) {
+        const std::string_view directories(list);  // systemd separates several with colons
+        line.default_state_directory = directories.substr(0, directories.find(':'));
     }
     return line;
 }

@@ -21,12 +21,19 @@ struct CommandLine {
     bool version = false;
     std::string root;        // every default path lies below it; empty: the real ones
     std::uint32_t node = 0;  // this host is that node of the list; 0: found out
+    std::string pid_file{};  // empty: the default below `root`
+    std::string default_state_directory{};  // from $STATE_DIRECTORY; empty: below `root`
 
     [[nodiscard]] std::string config_path() const {
         return config_file.empty() ? root + "/etc/corosync/corosync.conf" : config_file;
     }
-    [[nodiscard]] std::string state_directory() const { return root + "/var/lib/corosync"; }
-    [[nodiscard]] std::string pid_path() const { return root + "/run/corosync.pid"; }
+    [[nodiscard]] std::string state_directory() const {
+        return default_state_directory.empty() ? root + "/var/lib/corosync"
+                                               : default_state_directory;
+    }
+    [[nodiscard]] std::string pid_path() const {
+        return pid_file.empty() ? root + "/run/corosync.pid" : pid_file;
+    }
     // See ring_number_memo.h.
     [[nodiscard]] std::string ring_number_path(NodeId self) const {
         return root + "/run/totemd.ringid_" + std::to_string(raw(self));

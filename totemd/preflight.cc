@@ -10,7 +10,9 @@
 namespace totem::daemon {
 
 ConfigurationSource source_of(const CommandLine& line) {
-    return {line.config_path(), line.key_path(), line.root, NodeId{line.node}};
+    ConfigurationSource source{line.config_path(), line.key_path(), line.root, NodeId{line.node}};
+    source.default_state_directory = line.default_state_directory;
+    return source;
 }
 
 std::string state_directory(const CommandLine& line, const Configuration& configuration) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <map>
+#include <new>
 #include <optional>
 #include <set>
 #include <span>
@@ -267,6 +268,8 @@ class PmxcfsReader {
                              "SELECT count(*) FROM sqlite_master")) {
             return sqlite::error_of(database_, path_, "cannot be read");
         }
+        // SQLite then refuses a longer value before it reads it.
+        sqlite3_limit(database_.get(), SQLITE_LIMIT_LENGTH, kFileBytesCeiling + 4096);
         if (!has_table("tree")) {
             return StoreError{StoreErrorKind::kNotOurs,
                               path_ +
@@ -298,7 +301,9 @@ class PmxcfsReader {
         }
         const std::string which =
             rows.empty() ? "the first row" : "what follows " + row_label(rows.back());
-        return sqlite::error_of(database_, path_, which + " cannot be read");
+        return sqlite3_errcode(database_.get()) == SQLITE_TOOBIG
+                   ? damaged(which + ": it has more than 64 MiB")
+                   : sqlite::error_of(database_, path_, which + " cannot be read");
     }
 
     // pmxcfs may have removed a flagged file since.
@@ -346,7 +351,12 @@ class PmxcfsReader {
 }  // namespace
 
 totem::Result<PmxcfsDatabase, StoreError> read_pmxcfs_database(const std::string& path) {
-    return PmxcfsReader(path).read();
+    try {
+        return PmxcfsReader(path).read();
+    } catch (const std::bad_alloc&) {
+        return totem::Unexpected{
+            StoreError{StoreErrorKind::kFailed, path + ": its files do not fit into memory"}};
+    }
 }
 
 std::string quoted_name(std::string_view name) {

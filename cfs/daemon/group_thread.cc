@@ -11,6 +11,7 @@
 
 #include "cfs/daemon/history_thread.h"
 #include "cfs/daemon/instants.h"
+#include "totem/host/daemon_owner.h"
 
 namespace cfs {
 
@@ -224,6 +225,10 @@ void GroupThread::on_door(Instant now, const client::Input& input) {
     const std::optional<Door> door = door_of(input);
     if (door && std::holds_alternative<client::ConnectFailed>(input)) {
         closed_doors_.insert(*door);
+        if (std::get<client::ConnectFailed>(input).error == client::Error::kAccess) {
+            tell_of_trouble(now, ::geteuid() == 0 ? std::string(totem::host::kUntrustedDaemon)
+                                                  : "it runs as another user, or refuses this one");
+        }
     } else if (door && std::holds_alternative<client::Connected>(input)) {
         closed_doors_.erase(*door);
     }

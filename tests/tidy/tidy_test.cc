@@ -59,7 +59,7 @@ const std::vector<Room>& rooms() {
           "cfs/history", "cfs/core/config", "health"}},
         {"cfs/control", {"totem/core", "health"}},
         {"totem/net", {"totem/core"}},
-        {"totem/ipc", {"totem/core", "totem/group", "totem/client"}},
+        {"totem/ipc", {"totem/core", "totem/group", "totem/client", "totem/host"}},
         {"totemd",
          {"totem/core", "totem/link", "totem/group", "totem/config", "totem/host", "totem/process",
           "totem/net", "totem/ipc", "totem/api", "totem/client", "votequorum/core",

@@ -13,6 +13,7 @@
 #include "totem/client/fields.h"
 #include "totem/client/service_name.h"
 #include "totem/core/check.h"
+#include "totem/host/daemon_owner.h"
 #include "totem/ipc/event_batch.h"
 
 namespace totem::ipc {
@@ -134,6 +135,9 @@ void ClientTransport::connect(Instant now, Door door) {
     ++connection.life;
     connection.deadline = now + options_.connect_wait;
     watch(connection, fd);
+    if (!host::peer_is_trusted(fd)) {
+        give_up_connecting(connection, Error::kAccess);
+    }
 }
 
 void ClientTransport::finish_connecting(Instant now, Connection& connection) {

@@ -23,7 +23,7 @@ class Cfg {
     [[nodiscard]] corosync_cfg_handle_t handle() const { return door_.handle(); }
 
   private:
-    Door door_{&::corosync_cfg_finalize};
+    Door door_{&::corosync_cfg_finalize, &::corosync_cfg_fd_get};
 };
 
 // The name that the resolver has for a numeric address, else the address; empty when the resolver

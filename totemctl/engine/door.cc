@@ -1,8 +1,12 @@
 #include "totemctl/engine/door.h"
 
 #include <csignal>
+#include <iostream>
 #include <string_view>
 #include <unistd.h>
+#include <utility>
+
+#include "totem/host/daemon_owner.h"
 
 namespace totemctl {
 
@@ -22,6 +26,20 @@ Patience::Patience() {
 }
 
 Patience::~Patience() { ::alarm(0); }
+
+cs_error_t Door::check_owner() {
+    int fd = -1;
+    if (get_fd_(handle_, &fd) == CS_OK && totem::host::daemon_is_trusted(fd)) {
+        return CS_OK;
+    }
+    static bool reported = false;
+    if (!std::exchange(reported, true)) {
+        std::cerr << "the ring daemon: " << totem::host::kUntrustedDaemon << '\n';
+    }
+    close_(handle_);
+    open_ = false;
+    return CS_ERR_ACCESS;
+}
 
 Door::~Door() {
     if (open_) {

@@ -62,7 +62,8 @@ cs_error_t patiently(Call call) {
 class Door {
   public:
     using Close = cs_error_t (*)(std::uint64_t);
-    explicit Door(Close close) : close_(close) {}
+    using GetFd = cs_error_t (*)(std::uint64_t, int*);
+    Door(Close close, GetFd get_fd) : close_(close), get_fd_(get_fd) {}
     ~Door();
     Door(const Door&) = delete;
     Door& operator=(const Door&) = delete;
@@ -74,14 +75,18 @@ class Door {
     cs_error_t open(Initialize initialize) {
         const cs_error_t error = patiently([&] { return initialize(&handle_); });
         open_ = error == CS_OK;
-        return error;
+        return open_ ? check_owner() : error;
     }
     [[nodiscard]] std::uint64_t handle() const { return handle_; }
 
   private:
+    // Closes the connection to a daemon of another user than root or this one.
+    cs_error_t check_owner();
+
     std::uint64_t handle_ = 0;
     bool open_ = false;
     Close close_;
+    GetFd get_fd_;
 };
 
 }  // namespace totemctl

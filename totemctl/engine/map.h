@@ -42,7 +42,7 @@ class Map {
     [[nodiscard]] cmap_handle_t handle() const { return door_.handle(); }
 
   private:
-    Door door_{&::cmap_finalize};
+    Door door_{&::cmap_finalize, &::cmap_fd_get};
 };
 
 }  // namespace totemctl

@@ -55,8 +55,8 @@ class QuorumDoors {
     [[nodiscard]] cs_error_t info(totem::NodeId node, votequorum_info& info) const;
 
     Map map_;
-    Door quorum_{&::quorum_finalize};
-    Door votes_{&::votequorum_finalize};
+    Door quorum_{&::quorum_finalize, &::quorum_fd_get};
+    Door votes_{&::votequorum_finalize, &::votequorum_fd_get};
     Cfg cfg_;
     bool votequorum_ = false;
     Told told_;

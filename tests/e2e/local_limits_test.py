@@ -1,0 +1,86 @@
+#!/usr/bin/env python3
+"""What the programs accept on one machine: whose ring daemon, how much input, and corosync's newer options."""
+
+import os
+import shutil
+import unittest
+
+import harness
+import machines
+import pmxcfs_db
+from harness import wait_for
+
+AS_NOBODY = "setpriv --reuid=65534 --regid=65534 --clear-groups"
+TOOLS = ("totemctl quorum -s", "totemctl cmap", "totemctl cfg -s", "totemctl cpg", "pvecm status", "pvecm nodes")
+
+
+class OneMachine(machines.MachinesTest):
+    def setUp(self):
+        self.lab = lab = self.machines(1)
+        lab.write(1, machines.CONF, lab.conf())
+
+    def refused(self, script):
+        status, out, err = self.lab.attempt(1, "bash", "-c", script, timeout=30)
+        self.assertIn(status, (1, 255), out + err)
+        return err
+
+    def test_the_ring_daemon_of_another_user_is_not_used(self):
+        lab = self.lab
+        lab.shell(1, "install -d -o nobody /var/lib/theirs; cp $(which totemd totemctl) /var/lib/theirs")
+        lab.write(1, "/var/lib/theirs/conf", lab.conf().replace(
+            "system {", "uidgid {\n uid: nobody\n}\nsystem {\n state_dir: /var/lib/theirs"))
+        lab.shell(1, "cd /var/lib/theirs; %s ./totemd -c conf -l pid" % AS_NOBODY)
+        lab.wait_members([1], 10)  # corosync's tool believes any daemon
+        self.assertIn("Quorate:", lab.shell(1, AS_NOBODY + " /var/lib/theirs/totemctl quorum -s"))
+        for command in TOOLS:
+            self.assertIn("it runs as neither root nor this user", self.refused(command), command)
+        lab.start_daemons(1, ["cfsd"])
+        harness.wait_text("the log", lambda: lab.daemon_log(1, "cfsd"), "it runs as neither root nor this user")
+        self.assertNotIn("quorate_cfs", lab.tool(1, "corosync-cpgtool"))
+        self.assertFalse(lab.files_status(1).get("writable"))
+        lab.stop_daemons(1, ["totemd"])
+        lab.start_daemons(1, ["totemd"])
+        lab.wait_writable([1])
+        self.assertIn("quorate_cfs", lab.tool(1, "corosync-cpgtool"))
+
+    def test_roots_corosync_is_used_also_with_ipc_over_sockets(self):
+        lab = self.lab
+        lab.write(1, machines.CONF, lab.conf().replace("system {", "system {\n qb_ipc_type: socket"))
+        lab.daemons[1] = harness.PEERS
+        lab.start(1)
+        wait_for("an answer", lambda: lab.attempt(1, "totemctl", "cmap", "-g", "totem.version")[0] == 0, 10)
+
+    def test_the_lock_file_and_the_state_directory_can_be_named(self):
+        lab = self.lab
+        lab.write(1, machines.CONF, lab.conf().replace("  transport: udpu\n", ""))
+        lab.shell(1, "mkdir /var/lib/other; head -c 8 /dev/zero >/var/lib/other/ringid_1")
+        self.assertIn("'transport: knet'", lab.shell(1, "STATE_DIRECTORY=/var/lib/other totemd -t 2>&1"))
+        lab.write(1, machines.CONF, lab.conf())
+        # The health checks run this from other units.
+        lab.shell(1, "STATE_DIRECTORY=/missing totemd --start-check")
+        lab.shell(1, "rm /var/lib/other/*; STATE_DIRECTORY=/var/lib/other:/missing totemd -l /run/other.pid")
+        lab.wait_members([1], 10)
+        self.assertEqual(int(lab.shell(1, "cat /run/other.pid; test ! -e /run/corosync.pid")), lab.pid(1))
+        lab.shell(1, "test -e /var/lib/other/ringid_1; test ! -e /var/lib/corosync/ringid_1")
+
+    def test_oversized_input_is_refused_with_little_memory(self):
+        lab = self.lab
+        lab.start_daemons(1, ["totemd"])
+        lab.wait_members([1], 10)
+        limited = "ulimit -v 200000; "
+        lab.shell(1, "head -c 262144 /dev/zero | totemctl cmap -s test.key bin -")
+        for words, error in (("-s test.key bin /dev/zero", "/dev/zero: a value has at most 256 KiB"),
+                             ("-s test.key bin - </dev/zero", "at most 256 KiB"),
+                             ("-s test.key bin /etc", "/etc: cannot be read"),
+                             ("-p /dev/zero", "/dev/zero:1: a line has at most")):
+            self.assertIn(error, self.refused(limited + "totemctl cmap " + words))
+        directory = os.path.join(lab.state, "input")
+        for sizes, error in ([300], "more than 64 MiB"), ([60, 60], "memory"):
+            os.mkdir(directory)
+            pmxcfs_db.write(directory + "/db", [("file%d" % k, b"x" * size * 10**6) for k, size in enumerate(sizes)])
+            self.assertIn(error, self.refused(limited + "pvecm restore %s/db -to /run/files" % directory))
+            shutil.rmtree(directory)
+
+
+if __name__ == "__main__":
+    unittest.main()
