@@ -27,13 +27,13 @@ class Advice(unittest.TestCase):
         self.assertEqual(catalogue.PAGE.read_text(), catalogue.page(), "run tests/docs/catalogue.py")
 
     def test_quorate_move_gets_every_difference_of_the_manual(self):
-        section = (ROOT / "docs/admin/migration.md").read_text().split("## What differs\n")[1].split("\n## ")[0]
+        section = (ROOT / "docs/admin/migration.md").read_text().split("## What differs\n")[1].split("\n### ")[0]
         ids = [row.split("`")[1] for row in re.findall(r"(?m)^\|.*", section)[2:]]
         listed = subprocess.check_output([ROOT / "packaging/list-differences"], text=True)
         rows = [line.split("\t") for line in listed.splitlines()]
         self.assertEqual([row[0] for row in rows], ids)
         self.assertEqual(len(set(ids)), len(ids))
-        known = re.findall(r"(?m)^ +'?([\w ]+)'?\)", (ROOT / "packaging/scripts/quorate-move").read_text().split(
+        known = re.findall(r"(?m)^ +'?([\w ]+)'?\)", (ROOT / "packaging/move/checks.sh").read_text().split(
             "applies() {")[1].split("esac")[0])
         for _, conditions, text in rows:
             self.assertNotIn("](", text)

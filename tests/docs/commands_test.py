@@ -10,7 +10,7 @@ import unittest
 import shown
 
 GUIDE_TEST = "tests/e2e/guide_test.py"
-PACKAGE_TEST = "tests/e2e/package_test.py"
+MOVE_CLUSTER = "tests/e2e/move_cluster.py"
 QUICKSTART_TEST = "tests/e2e/quickstart_test"
 FRESH_ROOT_TEST = "packaging/fresh_root_test"
 
@@ -20,6 +20,7 @@ VERBATIM = {
                  "pvecm qdevice setup 10.99.0.3 -force", "pvecm status", "pvecm updatecerts", "ssh root@10.99.0.1",
                  "ssh-keygen -R node3", "totemctl explain"],
     QUICKSTART_TEST: ["./quickstart demo", "./quickstart down", "./quickstart shell 1"],
+    "tests/e2e/one_command_test.py": ["quorate-move back"],
     FRESH_ROOT_TEST: ["packaging/build-deb"],
     "tests/e2e/systemd_test.py": ["systemctl disable --now cfsd totemd"],
 }
@@ -36,10 +37,9 @@ OTHERWISE = {
         ("tests/e2e/readme_test.py", "def test_without_root"),
     "build/bin/totem-sim partition --nodes 5 --sites 2 --latency 8ms --loss 0.5% --report cut.html":
         ("tests/sim/commands_test.py", "def test_the_readme_shows_what_its_command_prints"),
-    "dpkg-deb -x /tmp/quorate-totemd_*.deb /tmp/quorate": (PACKAGE_TEST, "= commands_of_the_readme()"),
-    "/tmp/quorate/usr/sbin/quorate-move check": (PACKAGE_TEST, "= commands_of_the_readme()"),
-    "apt install /tmp/quorate-totemd_*.deb": (PACKAGE_TEST, "= commands_of_the_readme()"),
-    "apt install corosync": (PACKAGE_TEST, 'self.move("corosync", "corosync")'),
+    "dpkg-deb -x /tmp/quorate-totemd_*.deb /tmp/quorate": (MOVE_CLUSTER, "= readme_commands(package)"),
+    "/tmp/quorate/usr/sbin/quorate-move install /tmp/quorate-totemd_*.deb":
+        (MOVE_CLUSTER, "= readme_commands(package)"),
 }
 ELSEWHERE = OTHERWISE | {command: (test, command) for test, commands in VERBATIM.items() for command in commands}
 

@@ -18,12 +18,26 @@ import machines
 from harness import wait_for
 
 PACKAGING = os.path.join(harness.SOURCE, "packaging")
-# Debian's packages that apt can install on BootedMachines, which reach no mirror.
+# Debian's packages that apt can install on BootedMachines. Their only mirror is the directory /srv/mirror.
 OFFLINE = "corosync corosync-qdevice corosync-qnetd logrotate pacemaker pacemaker-cli-utils"
 IMAGE = """
-apt-get satisfy -y --no-install-recommends '%s'
 apt-get install -y --no-install-recommends {offline}
+apt-get install -y --no-install-recommends --download-only fuse
+dpkg-query -W -f='${{Package}}\\n' >/tmp/stock
+apt-get satisfy -y --no-install-recommends '%s'
+dpkg-query -W -f='${{Package}}\\n' | grep -vxFf /tmp/stock >/srv/only-for-quorate
 dpkg --purge {offline}
+mkdir /srv/mirror
+cd /srv/mirror
+mv /var/cache/apt/archives/*.deb .
+for file in *.deb; do
+    dpkg-deb --field $file
+    mv $file ${{file%%%%_*}}.deb
+    file=${{file%%%%_*}}.deb
+    printf 'Filename: %%s\\nSize: %%s\\nSHA256: %%s\\n\\n' $file $(stat -c %%s $file) $(sha256sum <$file | cut -c1-64)
+done >Packages
+echo 'deb [trusted=yes] copy:/srv/mirror ./' >/etc/apt/sources.list
+apt-get update
 rm /usr/sbin/policy-rc.d /etc/ssh/ssh_host_* /etc/systemd/system/timers.target.wants/*
 """.format(offline=OFFLINE)
 SETUP = """
@@ -180,6 +194,10 @@ class BootedMachines(machines.Machines):
         """Installs one of our packages, or some of OFFLINE, on `nodes` or on all."""
         for node in list(nodes) or self.nodes():
             self.apt(node, "install", *(["/root/%s.deb" % package] if package in packages() else package.split()))
+
+    def make_stock(self, node: int) -> None:
+        """Removes the packages that the machine has only because Quorate needs them."""
+        self.shell(node, "xargs dpkg --purge </srv/only-for-quorate")
 
     def reboot(self, node: int, power_cut: bool = False) -> None:
         self.booted[node].reboot(power_cut)

@@ -1,52 +1,26 @@
 #!/usr/bin/env python3
-"""A Proxmox VE cluster moves to the packages and back, as docs/admin/migration.md says."""
+"""A Proxmox VE cluster moves to the packages and back by hand, as docs/admin/migration.md says."""
 
 import re
 import unittest
 
-import booted_machines
 import harness
 import machines
+import move_cluster
 import proxmox_packages
 from harness import wait_for
+from move_cluster import VERSION
 
-VERSION = 8 if booted_machines.suite() == "bookworm" else 9
 CHECK = "dpkg-deb -x /root/%s.deb /tmp/quorate && /tmp/quorate/usr/sbin/quorate-move check"
 SERVICE = "[Service]\nExecStart=sleep infinity\n"
 
 
 @harness.long_only
-class Move(booted_machines.BootedTest):
-    def cluster_of_corosync(self, count, proxmox):
-        lab = self.lab = self.booted(count)
-        lab.transport, lab.secauth = "knet", True
-        self.conf = lab.conf().replace("to_syslog: no", "to_syslog: yes")
-        lab.install("corosync")
-        for node in lab.nodes():
-            lab.write(node, machines.CONF, self.conf)
-            lab.write(node, machines.KEY, "quorate test key " * 16, "400")
-            lab.shell(node, "systemctl restart corosync")
-            if node in proxmox:
-                proxmox_packages.install(lab, node, VERSION, [("storage.cfg", b"dir: local"),
-                                                              ("corosync.conf", self.conf.encode()),
-                                                              ("ha/resources.cfg", b"vm: 100\n")])
-        lab.wait_members(lab.nodes(), 30)
-        return lab
-
+class Move(move_cluster.MoveTest):
     def refused(self, command, node=1):
         status, out, err = self.lab.attempt(node, "bash", "-c", command)
         self.assertNotEqual(status, 0, out + err)
         return out + err
-
-    def serving(self):
-        """What is mounted on each node, asked over ssh, which needs root's key from there."""
-        return [self.lab.succeed(1, "ssh", "node%d" % node, "findmnt -no FSTYPE /etc/pve").strip().replace(
-            "tmpfs", "pmxcfs").replace("fuse.cfsd", "fuse").replace("fuse", "cfsd") for node in self.lab.nodes()]
-
-    def wait_pmxcfs(self, nodes, quorate):
-        for node in nodes:
-            wait_for("pmxcfs on node%d, quorate: %s" % (node, quorate),
-                     lambda: self.lab.run(node, "cat", "/run/pmxcfs.quorate", check=False) == quorate, 40)
 
     def differences(self, package):
         return set(re.findall(r"(?m)^Note: \[(\S+)\] \S", self.lab.shell(1, CHECK % package)))
@@ -83,10 +57,9 @@ class Move(booted_machines.BootedTest):
         for unit in "pve-ha-lrm", "pveproxy":
             self.start_service(2, unit)
         self.assertIn("node2: HA runs", self.refused("quorate-move to-cfsd --local", 2))
-        self.assertIn("node2: HA runs", self.refused("quorate-move to-cfsd"))
-        lab.shell(2, "systemctl stop pve-ha-lrm")
         proxy = lab.unit(2, "pveproxy", "MainPID")
-        self.assertIn("cfsd serves /etc/pve on node1 node2 node3.", lab.shell(1, "quorate-move to-cfsd"))
+        self.assertRegex(lab.shell(1, "quorate-move to-cfsd"),
+                         "(?s)Stopping HA.*cfsd serves /etc/pve on node1 node2 node3.*node2: starting HA")
         self.assertEqual(self.serving(), ["cfsd"] * 3)
         self.assertEqual(lab.shell(3, "cat /etc/pve/storage.cfg; echo new >/etc/pve/new"), "dir: local")
         self.assertEqual(lab.unit(3, "pve-cluster", "Id"), "cfsd.service")
@@ -133,8 +106,6 @@ class Move(booted_machines.BootedTest):
             lab.shell(1, "echo 'stopped: %s' >/etc/pve/new" % stopped)
             if stopped:
                 lab.shell(3, "systemctl stop " + stopped)
-            else:
-                self.assertIn("run on node3: quorate-move to-cfsd --local", self.refused("quorate-move to-cfsd"))
             lab.shell(3, "quorate-move to-cfsd --local")
             lab.wait_writable(lab.nodes())  # within half of the time that HA's watchdog allows
             self.assertEqual(lab.shell(3, "cat /etc/pve/new"), "stopped: %s\n" % stopped)
@@ -188,9 +159,10 @@ class Move(booted_machines.BootedTest):
             lab.shell(node, "sed -i '/consensus\\|token_coefficient\\|fast_exclusion/d' " + machines.CONF)
         plain = self.differences("quorate-totemd")
         self.assertIn("process-names", plain)
+        self.assertLessEqual(len(plain), 5)
         self.assertFalse(plain & {"write-quorum", "pve8to9", "tie-breaker", "device-votes"})
         self.start_service(2, "pacemaker")
-        self.assertEqual(plain - self.differences("quorate-totemd"), {"fast-exclusion", "withdrawal", "lease-wait"})
+        self.assertEqual(plain - self.differences("quorate-totemd"), {"fast-exclusion", "withdrawal"})
         for node in lab.nodes():
             lab.shell(node, "sed -i -e '/transport:/a fast_exclusion: yes' -e '/provider:/a auto_tie_breaker: 1' "
                       + machines.CONF)
@@ -239,7 +211,7 @@ class Move(booted_machines.BootedTest):
             self.assertRegex(said, "(?mi)^Problem: " + problem)
         lab.shell(2, "systemctl kill -s STOP corosync")
         lab.wait_members([1, 3, 4], 60)
-        self.assertRegex(self.refused(CHECK % "quorate"), "(?s)Note: While node1 moves.*Problem: node2 has no quorum")
+        self.assertRegex(self.refused(CHECK % "quorate"), "(?s)Note: Quorum needs node1.*Problem: node2 has no quorum")
         wait_for("the end of its connections", lambda: not lab.runs(1, "ssh"), 10)
         self.assertIn("usage: quorate-move", self.refused("/tmp/quorate/usr/sbin/quorate-move to-corosync"))
 

@@ -32,6 +32,7 @@ ExecStart=sleep infinity
 [Install]
 RequiredBy=corosync.service
 """
+NEWER_COROSYNC = '#!/bin/sh\n[ "$1" = -v ] || { echo "this build has no udpu"; exit 8; }\n'
 KEPT = """
 sha256sum /etc/corosync/{corosync.conf,authkey} /etc/default/corosync
 ls -d /var/lib/corosync/ringid_* /var/log/corosync
@@ -45,11 +46,6 @@ def released_package():
         harness.released("94bb336")
         subprocess.run([os.path.join(build, "..", "packaging", "build-deb"), "--from", build], check=True)
     return glob.glob(build + "/quorate_*.deb")[0]
-
-
-def commands_of_the_readme():
-    with open(os.path.join(harness.SOURCE, "README.md")) as file:
-        return file.read().split("## Try it on your cluster")[1].split("```")[1].strip().splitlines()
 
 
 @harness.long_only
@@ -137,6 +133,8 @@ class OneMachine(booted_machines.BootedTest):
         for ours, theirs in ("totemd", "corosync"), ("cfsd", "pmxcfs"):
             for command in "pgrep -x " + ours, "pidof " + ours, "pidof " + theirs, "pgrep -f bin/" + theirs:
                 self.assertEqual(lab.succeed(1, *command.split()).strip(), lab.unit(1, ours, "MainPID"), command)
+            for pattern in ours + " -f", "/usr/sbin/%s -f" % ours, theirs + " -f":
+                self.assertEqual(lab.succeed(1, "pgrep", "-f", pattern).strip(), lab.unit(1, ours, "MainPID"), pattern)
         for which in "-u pve-cluster", "-u cfsd", "-t cfsd":
             harness.wait_text("the journal", lambda: lab.shell(1, "journalctl " + which), "/etc/pve is mounted")
         lab.shell(1, "for k in $(seq 7); do systemctl restart pve-cluster; done")
@@ -202,6 +200,22 @@ class OneMachine(booted_machines.BootedTest):
             lab.shell(1, recovery)
             lab.wait_unit(1, "client")
             lab.wait_unit(1, "quorate-resume", "inactive")
+
+    def test_apt_asks_the_corosync_that_is_to_be_installed(self):
+        lab = self.booted(1)
+        lab.install("quorate-totemd")
+        lab.shell(1, "dpkg --purge libnozzle1 libnozzle1t64 2>&1")  # it comes in the same run as corosync
+        lab.write(1, machines.CONF, lab.conf())
+        lab.write(1, "/root/newer", NEWER_COROSYNC, "755")
+        lab.shell(1, "dpkg-deb -R /srv/mirror/corosync.deb /tmp/p; cp /root/newer /tmp/p/usr/sbin/corosync\n"
+                     "sed -i 's/^Version: .*/Version: 3.2/' /tmp/p/DEBIAN/control; dpkg-deb -Znone -b /tmp/p /root")
+        for package, old, new, why in (("/root/corosync_3.2_*.deb", "", "", "this build has no udpu"),
+                                       ("corosync", "version: 2", "version: 3", "only compatible with version 2")):
+            lab.write(1, machines.CONF, lab.conf().replace(old, new))
+            status, _, err = lab.attempt(1, "sh", "-c", "apt-get install -y " + package)
+            self.assertNotEqual(status, 0)
+            self.assertRegex(err, "is to be installed refuses corosync.conf: .*" + why)
+            lab.shell(1, "test -x /usr/sbin/totemd")
 
     def test_a_purge_in_the_same_run_of_apt(self):
         lab = self.booted(1)
@@ -277,14 +291,11 @@ class Cluster(booted_machines.BootedTest):
         wait_for("Pacemaker's configuration", lambda: lab.attempt(1, "sh", "-ec", PACEMAKER)[0] == 0, 90)
         self.wait_whole()
 
-        unpack, check, install = commands_of_the_readme()
-        for node in 1, 2:
-            shutil.copy(booted_machines.packages()["quorate-totemd"], lab.booted[node].path("/tmp"))
-        said = lab.shell(1, unpack + "\n" + check)
-        self.assertRegex(said, r"(?s)Note: The quorum device .*Note: node1, node2: Pacemaker .*Passed: quorate-totemd")
-        self.assertNotIn("lose it", said)
+        said = lab.shell(1, "dpkg-deb -x /root/quorate-totemd.deb /tmp/q; /tmp/q/usr/sbin/quorate-move check")
+        self.assertRegex(said, r"(?s)node1: enter Pacemaker's standby.*Passed: quorate-totemd")
+        self.assertNotIn("Quorum needs", said)
 
-        self.move("quorate-totemd", "totemd", install)
+        self.move("quorate-totemd", "totemd", "apt install /root/quorate-totemd.deb")
         self.assertIn("No problem", lab.succeed(1, "totemctl", "explain"))
         self.assertRegex(lab.succeed(1, "totemctl", "metrics"), r"(?m)^quorate_\w*quorate\S* 1$")
         self.purge(1, "corosync")

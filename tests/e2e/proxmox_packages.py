@@ -1,7 +1,8 @@
 """A stand-in for Proxmox VE's package pve-cluster, with its paths, its unit and root's keys in /etc/pve.
 
 Its pmxcfs holds the lock and shows the files of config.db. It replicates nothing, but joins pmxcfs's process group,
-and writes to /run/pmxcfs.quorate whether it has quorum.
+and writes to /run/pmxcfs.quorate whether it has quorum. Without quorum its files are read-only, and /etc/pve/local
+lacks the write bit. proxmox-services has the stand-ins for HA and for the start of guests.
 """
 
 import os
@@ -10,6 +11,7 @@ import subprocess
 import tempfile
 from collections.abc import Iterable
 
+import harness
 import pmxcfs_db
 from booted_machines import BootedMachines
 
@@ -27,7 +29,18 @@ for inode, _, kind, _, data in rows.values():
     if kind == 8:
         with open(path(inode), "wb") as file:
             file.write(data or b"")
+def show_quorum(quorate):
+    subprocess.check_call("mount -o remount,rw /etc/pve".split())
+    os.chmod("/etc/pve/local", 0o755 if quorate else 0o555)
+    while not quorate and subprocess.call("mount -o remount,ro /etc/pve".split()):
+        time.sleep(0.01)
+    with open("/run/pmxcfs.quorate", "w") as file:
+        file.write("yes" if quorate else "no")
+os.makedirs("/etc/pve/local", exist_ok=True)
+alone = not os.path.exists("/etc/corosync/corosync.conf")
+show_quorum(alone)
 def follow_the_ring():
+    shown = None
     cpg, quorum = ctypes.CDLL("libcpg.so.4"), ctypes.CDLL("libquorum.so.5")
     group, votes, value = ctypes.c_uint64(), ctypes.c_uint64(), ctypes.c_int()
     while True:
@@ -39,9 +52,9 @@ def follow_the_ring():
                     or cpg.cpg_join(group, struct.pack("I128s", 12, b"pve_dcdb_v1")) != 1):
                 cpg.cpg_finalize(group)
         quorate = quorum.quorum_getquorate(votes, ctypes.byref(value)) == 1 and value.value
-        with open("/run/pmxcfs.quorate", "w") as file:
-            file.write("yes" if quorate else "no")
-        time.sleep(0.3)
+        if quorate != shown and not alone:
+            show_quorum(shown := quorate)
+        time.sleep(0.2)
 signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
 if os.fork() == 0:
     threading.Thread(target=follow_the_ring, daemon=True).start()
@@ -57,11 +70,20 @@ ExecStart=/usr/bin/pmxcfs
 [Install]
 WantedBy=multi-user.target
 """
+SERVICES = "watchdog-mux", "pve-ha-crm", "pve-ha-lrm", "pve-guests"
+SERVICE = """[Unit]
+After=pve-cluster.service corosync.service
+[Service]
+ExecStart=/usr/bin/proxmox-services %N
+TimeoutStopSec=infinity
+[Install]
+WantedBy=multi-user.target
+"""
 CONTROL = """Package: pve-cluster
 Version: %d
 Architecture: all
 Maintainer: root
-Depends: corosync (>= 2.3.4)
+Depends: corosync (>= 2.3.4), fuse
 Description: stand-in
 """
 
@@ -89,5 +111,13 @@ def install(lab: BootedMachines, node: int, version: int, files: Iterable[tuple[
     with tempfile.TemporaryDirectory() as directory:
         pmxcfs_db.write(directory + "/config.db", [("priv/authorized_keys", keys), *files])
         shutil.copytree(directory, lab.booted[node].path("/var/lib/pve-cluster"), dirs_exist_ok=True)
-    lab.shell(node, "dpkg -i %s; systemctl enable --now pve-cluster; ln -sf /etc/pve/priv/authorized_keys /root/.ssh/"
-              % copy_package(lab, node, version))
+    lab.shell(node, "apt-get install -y %s; systemctl enable --now pve-cluster\n"
+                    "ln -sf /etc/pve/priv/authorized_keys /root/.ssh/" % copy_package(lab, node, version))
+
+
+def install_services(lab: BootedMachines, node: int) -> None:
+    """Enables and starts HA with its watchdog, and the start of guests."""
+    shutil.copy(os.path.join(harness.SOURCE, "tests", "e2e", "proxmox-services"), lab.booted[node].path("/usr/bin"))
+    for name in SERVICES:
+        lab.write(node, "/etc/systemd/system/%s.service" % name, SERVICE)
+    lab.shell(node, "systemctl enable --now " + " ".join(SERVICES))

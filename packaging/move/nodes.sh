@@ -1,0 +1,143 @@
+# shellcheck shell=bash disable=SC2034,SC2154 # the parts of quorate-move share their variables
+# Finds the nodes, logs in to them, and runs functions there. A node needs nothing of Quorate for that, since every
+# call brings all functions along.
+
+nodes=()  # those that take part; the first is this one
+absent=() # those that --without leaves out
+declare -A address=()
+
+# Prints the name and the first address of each node of corosync.conf.
+listed_nodes() {
+    awk '{ sub(/\r$/, "") }
+        function value() { sub(/^[^:]*:[ \t]*/, ""); return $1 }
+        /^[ \t]*node[ \t:]*[{]/ { inside = 1; name = at = ""; link = 8; next }
+        !inside { next }
+        /^[ \t]*name[ \t]*:/ { name = value(); next }
+        /^[ \t]*ring[0-7]_addr[ \t]*:/ && substr($1, 5, 1) + 0 < link { link = substr($1, 5, 1) + 0; at = value(); next }
+        /^[ \t]*[}]/ { inside = 0; print (name != "" ? name : at), (at != "" ? at : name) }' "$conf"
+}
+
+# Fills `address` for the other nodes, also while the ring daemon is down.
+find_nodes() {
+    local host name at own position=0 found='' others=()
+    host=$(uname -n | cut -d. -f1)
+    nodes=("$host")
+    [[ -e $conf ]] || return 0
+    own=$(cmap nodelist.local_node_pos)
+    while read -r name at; do
+        if [[ $own == "$position" || (! $own && " $host 127.0.0.1 $(hostname -I) " == *" "@("${name%%.*}"|"$at")" "*) ]]; then
+            nodes[0]=$name found=yes
+        else
+            address[$name]=$at
+            if [[ " ${without[*]} " == *" $name "* ]]; then absent+=("$name"); else others+=("$name"); fi
+        fi
+        position=$((position + 1))
+    done < <(listed_nodes)
+    [[ $only_this == no ]] || return 0
+    ((position)) || die "$conf has no nodelist: run this with --local on each node"
+    [[ $found ]] || die "the ring daemon does not answer: see systemctl status corosync"
+    for name in "${without[@]}"; do
+        [[ ${address[$name]-} ]] || die "--without $name: the other nodes are: ${!address[*]}"
+    done
+    nodes+=("${others[@]}")
+}
+
+# One connection to each node, which stays open while /etc/pve, and with it root's keys, is away.
+connect() { # connect NODE
+    local options=(-o ConnectTimeout=10 -o ServerAliveInterval=10 -o ControlPersist=600)
+    local known=/etc/pve/nodes/$1/ssh_known_hosts
+    [[ -t 0 ]] || options+=(-o BatchMode=yes)
+    [[ ! -s $known ]] || options+=(-o "HostKeyAlias=$1" -o "UserKnownHostsFile=$known")
+    timeout --foreground 60 \
+        ssh -nM -S "$work/${address[$1]}" -E "$work/ssh.log" "${options[@]}" "root@${address[$1]}" true &>/dev/null
+}
+
+# An interrupted run may have left the node in the step that unmounts /etc/pve for a moment.
+connect_patiently() { # connect_patiently NODE
+    connect "$1" || { [[ -e $state/switching ]] && within 15 connect "$1"; }
+}
+
+connect_all() {
+    local node remedy reached=("${nodes[0]}")
+    for node in "${nodes[@]:1}"; do
+        if connect_patiently "$node"; then
+            reached+=("$node")
+            continue
+        fi
+        remedy="Start the node, or run: ssh-copy-id root@${address[$node]}"
+        [[ $command == to-knet ]] || remedy+=". If it is off and must stay off, add: --without $node"
+        problem "$node: root cannot log in at ${address[$node]} ($(tail -n 1 "$work/ssh.log" | tr -d '\r')). $remedy"
+        unreached+=("$node")
+    done
+    nodes=("${reached[@]}")
+}
+unreached=()
+
+disconnect() {
+    local at
+    for at in "${address[@]}"; do
+        [[ ! -S $work/$at ]] || ssh -q -S "$work/$at" -O exit "$at" 2>/dev/null
+    done
+}
+
+# Runs a command line. What login scripts print before it is dropped.
+run_on() { # run_on NODE TEXT
+    if [[ ${address[$1]-} ]]; then
+        # In a session of its own, since ssh ends at a hangup even if that is ignored.
+        setsid -w ssh -S "$work/${address[$1]}" -o BatchMode=yes -o ConnectTimeout=10 "root@${address[$1]}" \
+            "echo quorate-move-begins; $2" | stdbuf -oL sed '0,/quorate-move-begins$/d'
+    else
+        env --default-signal=PIPE bash -c "$2"
+    fi
+}
+
+definitions() {
+    declare -p LC_ALL PATH conf control state log "${!pmxcfs_@}"
+    echo 'set -o pipefail; shopt -s extglob; umask 022; cd /'
+    declare -f
+}
+
+on() { # on NODE FUNCTION [ARGUMENT...]
+    { definitions && echo "{ $(printf '%q ' "${@:2}") </dev/null; }"; } | run_on "$1" 'exec bash'
+}
+
+# As `on`, for what changes a node. The step goes on to its end if this command is killed or loses its connection.
+step() { # step NODE FUNCTION [ARGUMENT...]
+    {
+        definitions
+        echo "{ $(printf '%q ' "${@:2}") </dev/null 2>&1 | tee -p -a $log; }"
+    } | run_on "$1" "exec setsid -w env --default-signal flock -o $step_lock bash" 2>&1 | while IFS= read -r line; do
+        echo "$1: $line" 2>/dev/null || true # the terminal may be gone
+    done
+}
+
+# On all nodes at once. Leaves the nodes on which it failed in `failed`.
+everywhere() { # everywhere on|step|FUNCTION [ARGUMENT...]
+    local node index pids=()
+    failed=()
+    for node in "${nodes[@]}"; do
+        "$1" "$node" "${@:2}" &
+        pids+=($!)
+    done
+    for index in "${!nodes[@]}"; do
+        wait "${pids[index]}" || failed+=("${nodes[index]}")
+    done
+    ((${#failed[@]} == 0))
+}
+
+step_lock=/run/quorate-move.step
+
+# Keeps other runs off the node while this one lives, and waits for a step that an interrupted run has left there.
+lock() { # lock NODE
+    local answers answer
+    exec {answers}< <(
+        exec 2>/dev/null
+        while kill -0 $$ && echo; do sleep 0.5; done |
+            { run_on "$1" "flock -w 5 /run/quorate-move.lock bash -c 'echo locked; while read -t 30; do :; done'" || echo no; }
+    )
+    read -r -u "$answers" answer
+    [[ $answer == locked ]] || die "$1: another quorate-move is at work. Wait until it has ended."
+    run_on "$1" "flock -n $step_lock true" </dev/null && return
+    echo "$1: waiting for the step that an interrupted run has begun"
+    run_on "$1" "flock -w 1800 $step_lock true" </dev/null || die "$1: that step does not end: see $log there"
+}

@@ -1,0 +1,305 @@
+# shellcheck shell=bash disable=SC2034,SC2154 # the parts of quorate-move share their variables
+# The commands `install` and `back`: each node takes its turn at exchanging the package.
+
+# ---- on a node -------------------------------------------------------------------------------------
+
+# They stop with the ring daemon. The package starts them again, but not after a power cut.
+ring_units() { echo corosync corosync-qdevice pacemaker; }
+
+# HA says what the turn does with Proxmox's HA on this node: leave, stop, or restart (stop it, and start it afterwards).
+pause_node() { # pause_node HA
+    { [[ $1 == leave ]] || stop_ha; } && enter_standby && no_lockspace_is_in_use
+}
+resume_node() { leave_standby && { [[ $1 != restart ]] || start_ha; }; }
+
+# The ring has to hold for a few seconds.
+holds() { # holds SOUNDNESS
+    local ring
+    ring=$(ring_id)
+    lack=$(is_as_sound_as "$1") || return
+    [[ $ring ]] || return 0
+    lack="its ring does not hold"
+    sleep 3 && [[ $(ring_id) == "$ring" ]] && lack=$(is_as_sound_as "$1")
+}
+
+wait_until_sound() { # wait_until_sound SOUNDNESS
+    local lack members
+    read -r _ members _ <<<"$1"
+    within $((60 + 2 * members)) holds "$1" || { echo "after a minute, $lack" && return 1; }
+}
+
+bring_up() { # bring_up TARGET SOUNDNESS
+    local unit
+    for unit in $(ring_units); do
+        ! runs "$unit" || note "stopped.$unit" || return
+    done
+    exchange_package "$1" || return
+    echo "waiting for its vote and a sound ring"
+    # shellcheck disable=SC2046
+    start_units $(ring_units) && wait_until_sound "$2"
+}
+
+exchange_or_put_back() { # the arguments of take_turn, and whether the turn was interrupted before
+    local exchanged=$5
+    if pause_node "$4"; then
+        echo "installing $2"
+        exchanged=yes
+        bring_up "$1" "$3" && resume_node "$4" && return
+        runs corosync || journalctl --quiet --no-pager -u corosync -u totemd -n 8
+    fi
+    if [[ $exchanged == yes ]]; then
+        [[ -e $state/previous.deb ]] || return 3
+        echo "putting $(dpkg-deb --show "$state/previous.deb" | tr '\t' ' ') back"
+        pause_node "$4" && bring_up "$state/previous.deb" "$3" || return 3
+    fi
+    resume_node "$4" || return 3
+    return 1
+}
+
+# Exit status 0: the node has the package. 1: it is as it was. 3: it could not be put back.
+take_turn() { # take_turn TARGET NAME SOUNDNESS HA
+    local repeated=no status
+    [[ ! -e $state/unfinished ]] || repeated=yes
+    echo "== $(date '+%F %T'): $2" >>"$log"
+    note unfinished "$3" || return 1
+    exchange_or_put_back "$@" $repeated
+    status=$?
+    ((status == 3)) || rm -f "$state"/{unfinished,*.deb}
+    ((status != 0)) || echo "done"
+    return $status
+}
+
+# ---- the plan --------------------------------------------------------------------------------------
+
+turns=()
+declare -A bar # by node: the soundness that it has to keep
+
+needs_turn() { # needs_turn NODE
+    [[ $command == check || ${fact[$1.unfinished]-} || ${fact[$1.package]-} != "$package" ]] ||
+        [[ $package != corosync && (${fact[$1.version]} != "$version" || ${fact[$1.build]} != "$build") ]]
+}
+
+# An interrupted turn comes first. On the way back this node is the last, since it loses this command.
+order_turns() {
+    local node order=("${nodes[@]}") later=()
+    [[ $package != corosync ]] || order=("${nodes[@]:1}" "${nodes[0]}")
+    for node in "${order[@]}"; do
+        if [[ ${fact[$node.unfinished]-} ]]; then turns+=("$node"); elif needs_turn "$node"; then later+=("$node"); fi
+    done
+    turns+=("${later[@]}")
+}
+
+note_soundness() {
+    local node
+    for node in "${nodes[@]}"; do
+        bar[$node]=${fact[$node.sound]}
+        # Without Proxmox VE, /etc/pve ends with the package quorate.
+        [[ $package == quorate || ${fact[$node.proxmox]-} ]] || bar[$node]="${bar[$node]% *} 0"
+    done
+}
+
+pacemaker_needs_quorum() { any pacemaker yes && ! any ignores_quorum yes; }
+
+# Prints the nodes with a turn to come that quorum needs.
+needed_nodes() {
+    local node found=
+    for node in "${turns[@]}"; do
+        ! quorum_needs "$node" || found+=${found:+, }$node
+    done
+    echo "$found" && [[ $found ]]
+}
+
+check_turns() {
+    local node which
+    order_turns
+    if which=$(needed_nodes); then
+        if pacemaker_needs_quorum; then
+            problem "Quorum needs $which. Without it, Pacemaker would stop all resources. Bring the missing nodes" \
+                "back, add a quorum device or two_node, or stop Pacemaker on all nodes."
+        elif [[ $only_this == yes && $command != check ]] && any ha_resources yes; then
+            problem "Quorum needs this node, and HA would reboot the others. Run this without --local."
+        else
+            remark "Quorum needs $which. While such a node moves, the others have no quorum."
+        fi
+    fi
+    which=$(having pacemaker_tools no) && problem "$which: Pacemaker's tools are missing. Install pacemaker-cli-utils."
+    for node in "${turns[@]}"; do
+        [[ ! ${fact[$node.lockspaces]-} || ${fact[$node.pacemaker]-} ]] ||
+            problem "$node: dlm would have the node fenced. Unmount GFS2 and stop lvmlockd there first."
+    done
+    ((${#absent[@]} == 0)) || remark "Left out: ${absent[*]}. Start no node until this command has ended."
+}
+
+# HA cannot stop on a node without quorum, and has no watchdog there.
+ha_during_turn() { # ha_during_turn NODE
+    if [[ ${fact[$1.Quorate]-} == No && ! ${fact[$1.unfinished]-} ]]; then
+        echo leave
+    elif [[ $ha_is_stopped == yes || $(having ha_stopped yes) == *,* ]]; then # also by an interrupted run
+        echo stop
+    else
+        echo restart
+    fi
+}
+
+show_plan() {
+    local node steps all=no
+    ! needed_nodes >/dev/null || ! { any ha_runs yes || any ha_stopped yes; } || all=yes
+    echo "Plan:"
+    [[ $package != corosync ]] || ! leaves_cfsd || describe_switch pmxcfs
+    [[ $all == no ]] || echo "  all nodes: stop HA until the end"
+    for node in "${turns[@]}"; do
+        steps="install $package${version:+ $version}"
+        [[ ! ${fact[$node.package]} ]] || steps+=" in place of ${fact[$node.package]} ${fact[$node.version]}"
+        [[ ! ${fact[$node.ring]-} ]] || steps+=", wait for its vote"
+        [[ ! ${fact[$node.pacemaker]-} ]] || steps="enter Pacemaker's standby, $steps, end the standby"
+        [[ $all == yes || ! ${fact[$node.ha_runs]-} || $(ha_during_turn "$node") == leave ]] || steps="stop HA, $steps, start HA"
+        echo "  $node: $steps"
+    done
+    ! any pacemaker yes || echo "  A resource that can run on only one node stops during that node's turn."
+    if joins_cfsd; then
+        describe_switch cfsd
+    elif [[ $package == quorate ]] && any files pmxcfs; then
+        echo "  pmxcfs serves /etc/pve until you run: quorate-move to-cfsd"
+    fi
+}
+
+joins_cfsd() { [[ $with_cfsd == yes ]] && any proxmox yes && { any files '?(pmxcfs)' || any saved_files yes || ! any sound '* 1'; }; }
+leaves_cfsd() { any proxmox yes && any files cfsd; }
+
+# ---- carrying it out -------------------------------------------------------------------------------
+
+prepare_node() { # prepare_node NODE
+    needs_turn "$1" || return 0
+    echo "$1: fetching packages"
+    if [[ $package != corosync ]]; then
+        run_on "$1" "umask 022; mkdir -p $state && cat >$target.new && mv $target.new $target" <"$package_file" || return
+    fi
+    step "$1" fetch_packages "$target"
+}
+
+stop_here() { # stop_here TEXT: says where things stand, and ends
+    local node
+    if (gather) 2>/dev/null; then
+        gather
+        echo "Where things stand:"
+        for node in "${nodes[@]}"; do
+            echo "  $node: ${fact[$node.package]:-no complete package}${fact[$node.version]:+ ${fact[$node.version]}}," \
+                "$([[ ${fact[$node.Quorate]-} == Yes ]] && echo "has quorum" || echo "has no quorum")${fact[$node.files]:+, ${fact[$node.files]} serves /etc/pve}${fact[$node.ha_stopped]:+, HA is stopped}"
+        done
+    fi
+    die "$*"
+}
+
+keeps_its_bar() { on "$1" within 60 is_as_sound_as "${bar[$1]}" >"$work/lack-$1"; }
+all_are_sound() { everywhere keeps_its_bar; }
+
+# Since the plan was made, a node may have left or HA may have been started.
+check_next_turn() { # check_next_turn NODE
+    [[ ! ${fact[$1.unfinished]-} ]] || return 0
+    all_are_sound || stop_here "The cluster has changed. On ${failed[0]}, $(tail -n 1 "$work/lack-${failed[0]}")." \
+        "Mend that, and run this again."
+    gather
+    quorum_needs "$1" && { any ha_runs yes && any ha_resources yes || pacemaker_needs_quorum; } || return 0
+    stop_here "Quorum needs $1 now, and HA runs. Run this again."
+}
+
+# The checks of the cluster have had to wait until an interrupted turn was finished.
+after_turn() { # after_turn NODE
+    local interrupted=${fact[$1.unfinished]-}
+    gather
+    [[ $interrupted && $only_this == no ]] || return 0
+    check_cluster
+    ((${#problems[@]} == 0)) || stop_here "${problems[*]} Then run this again."
+    note_soundness
+    ! needed_nodes >/dev/null || stop_ha_everywhere
+}
+
+take_turns() {
+    local node number=0
+    note_soundness
+    ! needed_nodes >/dev/null || stop_ha_everywhere
+    for node in "${turns[@]}"; do
+        number=$((number + 1))
+        check_next_turn "$node"
+        echo "$node: turn $number of ${#turns[@]}"
+        step "$node" take_turn "$target" "$package${version:+ $version}" "${bar[$node]}" "$(ha_during_turn "$node")"
+        case $? in
+            0) after_turn "$node" ;;
+            1)
+                ! all_are_sound || files_are_mixed || start_ha_everywhere
+                stop_here "$node could not take $package, and is as it was. The cluster can stay like this. See $log" \
+                    "there, fix the cause, and run this again."
+                ;;
+            3) stop_here "$node could not take $package, and could not be put back. See $log there, fix the cause," \
+                "and run this again." ;;
+            *) stop_here "The connection to $node was lost during its turn. Run this again once it answers." ;;
+        esac
+    done
+    all_are_sound || stop_here "On ${failed[0]}, $(tail -n 1 "$work/lack-${failed[0]}"). See: corosync-quorumtool -s"
+}
+
+prepare_nodes() {
+    everywhere prepare_node || die "${failed[*]} could not fetch the packages, so nothing was changed."
+}
+
+forget_move() { rm -rf "${state:?}"/{*.deb,usr,switching} && { rmdir "$state" 2>/dev/null || true; }; }
+
+install_package() {
+    [[ $with_cfsd == no || $package == quorate ]] || die "--cfsd needs the package quorate, and this is $package"
+    [[ $only_this == yes ]] || check_cluster
+    check_package
+    check_turns
+    if joins_cfsd; then
+        [[ $only_this == no ]] || check_local_switch cfsd
+        warn_of_absent_nodes
+    fi
+    if ((${#turns[@]})) || joins_cfsd; then
+        describe_differences
+        report
+        show_plan
+        confirm
+        prepare_nodes
+        take_turns
+    fi
+    report
+    ! joins_cfsd || switch_files cfsd
+    files_are_mixed || start_ha_everywhere
+    everywhere on forget_move
+    echo "$package $version is installed on ${nodes[*]}."
+}
+
+# The last turn removes this command, so a copy stays for a repeat.
+keep_this_command() {
+    [[ $usr != "$state/usr" ]] || return 0
+    rm -rf "${state:?}/usr"
+    (mkdir -p "$state/usr" && cd "$usr" && cp -a --parents sbin/quorate-move share/quorate "$state/usr") || die "cannot write to $state"
+    echo "If this is interrupted and quorate-move is gone, repeat it as: $state/usr/sbin/quorate-move back"
+}
+
+go_back() {
+    package=corosync version='' target=corosync
+    [[ $only_this == yes ]] || check_cluster
+    ! ask_nodes ask_apt corosync corosync || ask_nodes ask_corosync
+    check_turns
+    if leaves_cfsd; then
+        check_switch pmxcfs
+    elif any files cfsd; then
+        remark "Without Proxmox VE, nothing replaces cfsd, so /etc/pve ends. Save its files first: pvecm backup FILE"
+    fi
+    report
+    if ((${#turns[@]})); then
+        show_plan
+        confirm
+        keep_this_command
+        prepare_nodes
+        if leaves_cfsd || { [[ $only_this == no ]] && any active_key cfsd; }; then
+            switch_files pmxcfs
+            needed_nodes >/dev/null || { start_ha_everywhere && gather; }
+        fi
+        take_turns
+    fi
+    start_ha_everywhere
+    ((${#absent[@]})) || [[ $only_this == yes ]] || everywhere on forget_key_pair
+    everywhere on forget_move
+    echo "corosync is installed on ${nodes[*]}."
+}

@@ -1,0 +1,263 @@
+#!/usr/bin/env python3
+"""quorate-move install and back, from stock nodes and by the README's words."""
+
+import os
+import re
+import signal
+import unittest
+
+import harness
+import machines
+import move_cluster
+import proxmox_packages
+from harness import wait_for
+from move_cluster import GUEST, KEY
+
+# Prints the number of each write that was acknowledged.
+WRITER = """
+for k in $(seq 100000); do
+    ! { test -e /etc/pve/.status && echo $k >/etc/pve/written-$k; } 2>/dev/null || echo $k
+    sleep 0.2
+done
+"""
+NO_TOTEMD = "[Service]\nExecStartPre=test ! -e /usr/sbin/totemd\n"
+DROP_IN = "/etc/systemd/system/corosync.service.d"
+
+
+@harness.long_only
+class Proxmox(move_cluster.MoveTest):
+    def back_under_writes(self, back):
+        """`back` returns the cluster, and pmxcfs then has each write that cfsd has acknowledged."""
+        lab = self.lab
+        self.assertEqual((set(self.packages()), set(self.serving())), ({"quorate"}, {"cfsd"}))
+        self.assert_ha_runs()
+        lab.write(2, "/root/writer", WRITER)
+        lab.shell(2, "systemd-run -u writer -p StandardOutput=file:/root/written bash /root/writer")
+        back()
+        lab.shell(2, "systemctl stop writer; test -s /root/written")
+        # The stand-in does not replicate, where pmxcfs would take the newest database.
+        lab.shell(2, "for k in $(</root/written); do grep -qx $k /etc/pve/written-$k; done")
+        self.assertEqual((set(self.packages()), set(self.serving())), ({"corosync"}, {"pmxcfs"}))
+        lab.wait_members(lab.nodes(), 1)
+        self.assert_ha_runs()
+        self.assert_nothing_is_left()
+        for node in lab.nodes():
+            self.assertEqual(self.events(node, "started"), ["started %d.conf" % (100 * node)])
+
+    def test_three_nodes_there_and_back(self):
+        lab = self.proxmox_with_ha(3, networks=2)
+        install = self.unpack("quorate") + " --cfsd"
+        installed = lab.shell(1, "dpkg -l")
+        self.assertIn("nothing was changed (in a script, add --yes)", self.move(install, typed="", status=1))
+        self.assertEqual(lab.shell(1, "dpkg -l"), installed)
+        said = self.move(install)
+        self.assertEqual(said.count("Go on?"), 1)
+        self.assertRegex(said, "(?s)node3: stop HA, install quorate .* start HA\n.*node3: done\n.*cfsd serves /etc/pve")
+        self.assertNotRegex(said, r"Problem|\bfuse")
+        self.assertNotIn("Go on?", self.move(install))
+        self.back_under_writes(lambda: self.move("quorate-move back", 3))
+
+    def test_two_nodes_there_and_back(self):
+        self.proxmox_with_ha(2)
+        install = self.unpack("quorate") + " --cfsd"
+        self.assertIn("HA would reboot the others", self.move(install + " --local", status=1))
+        self.assertIn("all nodes: stop HA until the end", self.move(install))
+        self.back_under_writes(self.go_back_without_a_terminal)
+
+    def go_back_without_a_terminal(self):
+        lab = self.lab
+        child = lab.background(1, "setsid", "-w", "bash", "-c", "echo $$; exec quorate-move back --yes")
+        group = child.stdout.readline().strip()
+        next(line for line in child.stdout if line.startswith("node2: changing to pmxcfs"))
+        child.stdout.close()
+        lab.run(1, "kill", "-HUP", "--", "-" + group)
+        self.assertEqual(child.wait(900), 0)
+
+    def kill_at_each_step(self, command):
+        """Kills the command at each line of progress that it prints for the first time, and repeats it. On node2 the
+        step that is under way is killed too, unless that would lock root out."""
+        lab, seen = self.lab, set()
+        for _ in range(60):
+            child = lab.background(1, "setsid", "-w", "bash", "-c", "echo $$; exec " + command)
+            group, said, killed = child.stdout.readline().strip(), "", False
+            for line in child.stdout:
+                said += line
+                if not killed and re.match(r"node\d: (?!waiting for the step)|Stopping", line) and line not in seen:
+                    seen.add(line)
+                    killed = True
+                    if line.startswith("node2: installing"):
+                        wait_for("dpkg", lambda: lab.runs(2, "dpkg"), 30)
+                    lab.run(1, "kill", "-KILL", "--", "-" + group, check=False)
+                    if line.startswith("node2") and "changing" not in line:
+                        lab.attempt(2, "bash", "-c", "pkill -KILL -s $(pgrep -f '^flock -o /run/quorate-move.step')")
+            if "QUORATE_SHOW" in os.environ:
+                print(said + "---- killed: %s" % killed, flush=True)
+            if child.wait() == 0 or not killed:
+                self.assertEqual(child.wait(), 0, said)
+                return len(seen)
+        self.fail("no end")
+
+    def test_killed_at_each_step_and_a_node_whose_totemd_does_not_start(self):
+        lab = self.proxmox_with_ha(3)
+        install = self.unpack("quorate") + " --cfsd --yes"
+        lab.shell(1, "mkdir " + DROP_IN)
+        lab.write(1, DROP_IN + "/bad.conf", NO_TOTEMD)
+        self.assertRegex(self.move(install, status=1), "(?s)totemd does not start.*node1: putting corosync .* back.*"
+                         "Where things stand:\n  node1: corosync .*has quorum.*node1 could not take quorate")
+        self.assertEqual(self.packages(), ["corosync"] * 3)
+        lab.wait_members(lab.nodes(), 1)
+        self.assert_ha_runs()
+        lab.shell(1, "rm -r %s; systemctl daemon-reload" % DROP_IN)
+        kills = self.kill_at_each_step(install)
+        back = "$(ls /usr/sbin/quorate-move /var/lib/quorate-move/usr/sbin/* 2>/dev/null | head -n 1) back --yes"
+        self.back_under_writes(lambda: harness.record(
+            "one_command", "killed", "%d times there, %d times back" % (kills, self.kill_at_each_step(back))))
+
+    def test_an_upgrade_and_one_that_fails(self):
+        lab = self.proxmox_with_ha(2, quorum="two_node: 1")
+        self.move(self.unpack("quorate") + " --cfsd")
+        build = ("rm -rf /tmp/p; dpkg-deb -R /root/quorate.deb /tmp/p\n"
+                 "sed -i 's/^Version: .*/&+%s/' /tmp/p/DEBIAN/control; %s; dpkg-deb -Znone -b /tmp/p /tmp/new.deb")
+        versions = [lab.shell(node, "dpkg-query -W quorate") for node in lab.nodes()]
+        lab.shell(2, build % ("bad", "cp /bin/false /tmp/p/usr/sbin/cfsd"))
+        self.assertRegex(self.move("quorate-move install /tmp/new.deb", 2, status=1), "node2: putting quorate .* back")
+        self.assertEqual([lab.shell(node, "dpkg-query -W quorate; dpkg --verify quorate") for node in lab.nodes()],
+                         versions)
+        lab.shell(2, build % ("good", "true"))
+        self.assertNotIn("Note: [", self.move("quorate-move install /tmp/new.deb", 2))
+        for node in lab.nodes():
+            self.assertIn("+good", lab.shell(node, "dpkg-query -W quorate; echo x >/etc/pve/new"))
+        self.assert_ha_runs()
+        self.assert_nothing_is_left()
+
+    def switch_off(self, node):
+        lab = self.lab
+        lab.shell(node, "systemctl stop " + " ".join(proxmox_packages.SERVICES))
+        lab.shell(node, "systemctl stop pve-cluster corosync ssh")
+        lab.wait_members([other for other in lab.nodes() if other != node], 30)
+
+    def move_without_node3(self):
+        """Its guest moves to node1, and then it boots."""
+        lab = self.proxmox_with_ha(3)
+        self.switch_off(3)
+        install = self.unpack("quorate") + " --cfsd"
+        self.assertIn("add: --without node3", self.move(install, status=1))
+        self.assertIn("--without is for nodes that are off", self.move(install + " --without node2,node3", status=1))
+        self.assertIn("change the cluster's key to lock out node3", self.move(install + " --without node3"))
+        self.assertRegex(lab.pvecm(1, "status"), "Expected votes: +3")
+        lab.shell(1, "mv /etc/pve/%s /etc/pve/%s" % (GUEST % (3, 300), GUEST % (1, 300)))
+        lab.shell(3, "rm /var/log/proxmox-events")
+        lab.reboot(3)
+        harness.wait_text("corosync's log", lambda: lab.log(3), "Unable to decrypt", 60)
+        lab.wait_members([3], 10, quorate=False)
+        self.assertIn("node3 was off during the move", self.move(install, status=1))
+        self.assertEqual(self.events(3, "started"), [])
+        return lab
+
+    def test_a_node_that_was_off_starts_no_guest_and_follows(self):
+        lab = self.move_without_node3()
+        said = self.move(self.unpack("quorate", 3) + " --cfsd --local", 3)
+        self.assertIn("missing: %s (the cluster has that id as %s)" % (GUEST % (3, 300), GUEST % (1, 300)), said)
+        lab.wait_members(lab.nodes(), 1)
+        lab.wait_unit(3, "pve-guests", "inactive")
+        self.assertEqual(self.events(3, "started"), [])
+        self.assert_ha_runs()
+        self.assertIn("Restoring the cluster's old key", self.move("quorate-move to-pmxcfs", 3))
+        self.assertEqual({lab.run(node, "cat", machines.KEY) for node in lab.nodes()}, {KEY})
+        self.assert_ha_runs()
+
+    def test_the_way_back_lets_that_node_in_again(self):
+        lab = self.move_without_node3()
+        lab.shell(3, "systemctl stop pve-guests")
+        self.move("quorate-move back --without node3")
+        lab.wait_members(lab.nodes(), 30)
+        self.assertEqual({lab.run(node, "cat", machines.KEY) for node in lab.nodes()}, {KEY})
+        self.assert_ha_runs()
+
+    def test_without_a_key_it_warns_of_a_node_that_is_off(self):
+        lab = self.cluster_of_corosync(3, [1, 2, 3], secauth=False)
+        lab.shell(3, "systemctl stop pve-cluster corosync ssh")
+        lab.install(nodes=[1, 2])
+        lab.wait_members([1, 2], 30)
+        self.assertRegex(self.move("quorate-move to-cfsd --without node3", typed="no\n", status=1),
+                         "(?s)since the cluster uses no key.*onboot guests.*Go on?")
+        self.assertRegex(self.move("script -qec 'quorate-move to-cfsd --local' /dev/null", typed="no\n", status=1),
+                         "(?s)since --local cannot change the key.*Go on?")
+        self.assertEqual(self.serving([1, 2]), ["pmxcfs"] * 2)
+        self.move("quorate-move to-cfsd --without node3")
+        lab.wait_writable([1, 2], 1)
+
+    def test_a_stock_node_that_has_joined_cfsd_keeps_a_copy_of_its_guest(self):
+        lab = self.cluster_of_corosync(2, [1, 2])
+        lab.shell(2, "systemctl stop pve-cluster corosync")
+        lab.install(nodes=[1])
+        lab.wait_members([1], 30, quorate=False)
+        lab.shell(1, "quorate-move to-cfsd --local; pvecm expected 1 -yes")
+        lab.wait_writable([1], 60)
+        lab.shell(2, """python3 -c "import sqlite3; d = sqlite3.connect('/var/lib/pve-cluster/config.db'); """
+                     """d.execute('UPDATE tree SET name = ? WHERE name = ?', ('222.conf', '200.conf')); d.commit()"
+                     systemctl start pve-cluster""")
+        lab.wait_members([1, 2], 30)
+        self.wait_pmxcfs([2], "yes")
+        lab.install(nodes=[2])
+        lab.wait_members([1, 2], 30)
+        lab.wait_writable([1], 60)
+        said = self.move("quorate-move to-cfsd --local", 2)
+        self.assertIn("missing: " + GUEST % (2, 222), said)
+        saved = re.search(r"saved in (\S+):", said)[1]
+        self.assertEqual(lab.shell(2, "cat %s/%s" % (saved, GUEST % (2, 222))), "onboot: 1\n")
+
+    def test_bad_input_and_a_second_run(self):
+        lab = self.cluster_of_corosync(2, [1, 2])
+        install = self.unpack()
+        program = install.split()[0]
+        lab.shell(1, "head -c 300000 /root/quorate.deb >/root/cut.deb")
+        for words, status, text in (("install", 2, "needs the file"), ("install a b", 2, "one word too many: b"),
+                                    ("back --cfsd", 2, "only with install"), ("install 'a b'", 1, "a b: no such file"),
+                                    ("install /srv/mirror/fuse.deb", 1, "neither the package quorate"),
+                                    ("install /root/cut.deb", 1, "cannot be unpacked"),
+                                    ("install /root/quorate-totemd.deb --cfsd", 1, "--cfsd needs the package quorate"),
+                                    ("check --without node9", 1, "the other nodes are: node2")):
+            self.assertIn(text, self.move(program + " " + words, status=status))
+        waiting = lab.background(1, "bash", "-c", "echo $$; exec %s < <(sleep 600 2>&-)" % install)
+        pid = waiting.stdout.readline().strip()
+        next(line for line in waiting.stdout if line.startswith("Plan:"))
+        self.assertIn("another quorate-move is at work", self.move(self.unpack(node=2), 2, status=1))
+        lab.run(1, "kill", "-%d" % signal.SIGKILL, pid)
+        lab.shell(2, "mv /srv/mirror/corosync.deb /srv")
+        self.assertRegex(self.move(install, status=1), "(?s)node2: corosync cannot be fetched.*nothing was changed")
+        self.assertEqual(self.packages(), ["corosync"] * 2)
+
+
+@harness.long_only
+class Pacemaker(move_cluster.MoveTest):
+    def there_and_back(self):
+        lab = self.lab
+        lab.shell(1, "systemd-run -u writer -p StandardOutput=file:/root/written bash -c 'for k in $(seq 9999); do "
+                     "! crm_attribute -n written -v $k 2>/dev/null || echo $k; sleep 2; done'")
+        for command, package in (self.unpack(), "quorate-totemd"), ("quorate-move back", "corosync"):
+            said = self.move(command)
+            self.assertEqual(set(self.packages()), {package})
+            self.assertEqual(said.count("ending Pacemaker's standby"), len(lab.nodes()))
+            status = lab.run(1, "crm_mon", "-1")
+            self.assertIn("Online: [ %s ]" % " ".join("node%d" % node for node in lab.nodes()), status)
+            self.assertEqual(status.count("Started"), 3, status)
+            self.assertNotIn("Failed", status)
+        lab.shell(1, "systemctl stop writer")
+        self.assertGreaterEqual(int(lab.shell(2, "crm_attribute -n written -Gq")),
+                                int(lab.shell(1, "tail -n 1 /root/written")))
+        self.assert_nothing_is_left()
+
+    def test_three_nodes(self):
+        lab = self.pacemaker(3)
+        self.there_and_back()
+        lab.shell(3, "systemctl stop corosync")
+        self.assertIn("Pacemaker would stop all resources", self.move(self.unpack() + " --without node3", status=1))
+
+    def test_two_nodes(self):
+        self.pacemaker(2, quorum="two_node: 1")
+        self.there_and_back()
+
+
+if __name__ == "__main__":
+    unittest.main()
