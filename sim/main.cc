@@ -253,6 +253,12 @@ void add_run_options(CLI::App& command, sim::Request& request, std::string& laye
         ->check(CLI::Range(1U, sim::kNodesMax));
     command.add_option("--networks", request.networks, "networks between the nodes, 1 to 8")
         ->check(CLI::Range(1U, sim::kNetworksMax));
+    command
+        .add_option_function<std::string>(
+            "--transport",
+            [&request](const std::string& name) { request.transport = sim::transport_named(name); },
+            "by default each seed draws one")
+        ->check(CLI::IsMember({"udp", "udpu", "knet"}));
     command.add_option("--seed", request.first_seed, "the (first) seed");
     command.add_option("--seconds", request.seconds, "simulated seconds of a run")
         ->check(CLI::Range(10, 36000));

@@ -12,6 +12,7 @@ target_precompile_headers(quorate_test_pch PUBLIC
 
 add_subdirectory(totem/core)
 add_subdirectory(totem/config)
+add_subdirectory(totem/knet)
 add_subdirectory(totem/link)
 add_subdirectory(reconfig/change)
 add_subdirectory(reconfig/rejoin)

@@ -7,9 +7,9 @@ quorate_shell(totem_daemon_lib
     reloader.cc report/resource_monitor.cc state/ring_number_memo.cc report/ring_watch.cc services.cc slow_work.cc report/statistics.cc
     ipc_services.cc shared_buffers.cc
     fetched_config.cc rejoin_agent.cc report/rejoin_text.cc
-    knet_agent.cc report/knet_statistics.cc
+    knet_setup.cc report/knet_statistics.cc
     diagnosis_agent.cc state/records_store.cc report/timers_text.cc report/knet_paths.cc start_check.cc
-    DEPENDS totem_config totem_core health_core totem_doors totem_group totem_host totem_ipc totem_knet totem_net totem_process reconfig_rejoin totem_seal
+    DEPENDS totem_config totem_core health_core totem_doors totem_group totem_host totem_ipc totem_knet_transport totem_net totem_process reconfig_rejoin totem_seal
         votequorum_core votequorum_doors Boost::headers)
 target_link_libraries(totem_daemon_lib PRIVATE CLI11::CLI11 spdlog::spdlog fmt::fmt)
 

@@ -86,7 +86,7 @@ void check_key_access(Configuration& configuration, const std::string& default_f
 // `keyfile`, else `key`, else the default file (config.md 12). The error is a line for the log.
 [[nodiscard]] Result<net::ClusterKey, std::string> cluster_key(const config::ClusterConfig& cluster,
                                                                const std::string& default_file);
-// The same key for libknet, with the file's algorithms; no key if the file asks for none.
+// The same key for knet, with the file's algorithms; no key if the file asks for none.
 [[nodiscard]] Result<net::KnetCrypto, std::string> knet_crypto(const config::ClusterConfig& cluster,
                                                                const std::string& default_file);
 

@@ -150,22 +150,19 @@ std::optional<Failure> Daemon::open() {
 }
 
 std::optional<Failure> Daemon::open_link() {
+    say(Severity::kNotice, "TOTEM", transport_text(configuration_.resolved.transport));
+    Reloaded first{configuration_, std::nullopt, {}};
     if (configuration_.knet()) {
-        driver_.input(group::SetNetworks{link_layer_config(configuration_, link_)});
-        return knet_.open(configuration_, command_line_,
-                          {.listener = &driver_.link_listener(),
-                           .intercept = std::bind_front(&RejoinAgent::intercept, &rejoin_)});
-    }
-    const config::ResolvedConfig& resolved = configuration_.resolved;
-    say(Severity::kNotice, "TOTEM",
-        resolved.transport == config::Transport::kUdp ? "Initializing transport (UDP/IP Multicast)."
-                                                      : "Initializing transport (UDP/IP Unicast).");
-    if (seal_) {
+        auto crypto = knet_crypto(configuration_.cluster, command_line_.key_path());
+        if (!crypto) {
+            return Failure{crypto.error(), kExitConfiguration};
+        }
+        first.knet_crypto = std::move(*crypto);
+    } else if (seal_) {
         say(Severity::kNotice, "TOTEM", "secauth: on: every frame is sealed (libsodium AEAD)");
     }
-    if (const auto error =
-            link_.configure(rejoin_.links(resolved), driver_.link_listener(), seal_.get())) {
-        return Failure{error->text, kExitTotem};
+    if (std::string error = change_links(first); !error.empty()) {
+        return Failure{std::move(error), kExitTotem};
     }
     use_links({});
     return std::nullopt;
@@ -204,8 +201,8 @@ std::optional<int> Daemon::run(bool restarted) {
         process::set_scheduling(scheduling_of(configuration_.cluster.system)));
     ring_watch_.configure(configuration_.resolved.timers);
     link_watch_.start();
-    // A sealed ring keeps its members, and no replayed frame may end a start (C3). libknet drops
-    // the packets of a second machine with the same id.
+    // A sealed ring keeps its members, and no replayed frame may end a start (C3). knet drops the
+    // packets of a second machine with the same id.
     if (!seal_ && !configuration_.knet()) {
         id_watch_.start(configuration_.resolved.ring.token +
                         configuration_.resolved.ring.consensus);
@@ -288,6 +285,7 @@ void Daemon::on_trace(const Trace& trace) {
 
 void Daemon::on_link_change(LinkId link, bool up) {
     diagnosis_.recorder().on_interface(link, up);
+    knet_.transport().on_interface({link, up});
     const auto& links = configuration_.resolved.links;
     const auto network = std::ranges::find(links, link, &config::ResolvedLink::number);
     say(up ? Severity::kNotice : Severity::kWarning, "TOTEM",
@@ -296,9 +294,6 @@ void Daemon::on_link_change(LinkId link, bool up) {
 }
 
 void Daemon::on_path_change(const link::PathChange& change) {
-    if (configuration_.knet()) {
-        return;  // libknet reports its links
-    }
     diagnosis_.recorder().on_path_change(change);
     const LogLine line =
         path_line(change, std::ranges::count(services_.members(), change.status.peer) != 0);
@@ -358,7 +353,6 @@ void Daemon::watch_counters() {
             return;
         }
         services_.counters_changed();
-        knet_.follow_fast_exclusion(stack_);
         rejoin_.follow_ring();
         resources_.look(std::chrono::system_clock::now());
         if (services_.owes_step()) {

@@ -29,7 +29,7 @@
 #include "totemd/diagnosis_agent.h"
 #include "totemd/driver.h"
 #include "totemd/duplicate_id_watch.h"
-#include "totemd/knet_agent.h"
+#include "totemd/knet_setup.h"
 #include "totemd/options.h"
 #include "totemd/rejoin_agent.h"
 #include "totemd/reloader.h"
@@ -147,8 +147,8 @@ class Daemon final : private DriverListener {
     KeyRing keys_;
     std::unique_ptr<net::PacketSeal> seal_;
     net::Networks link_{io_, ready_, pool_};
-    KnetAgent knet_{ready_, pool_, services_, log_};
-    // The one of the two that is opened.
+    KnetSetup knet_{{io_, link_, pool_, services_, log_}};
+    // knet sends its packets over link_.
     net::FrameTransport& transport_ =
         configuration_.knet() ? static_cast<net::FrameTransport&>(knet_.transport()) : link_;
     Statistics statistics_;

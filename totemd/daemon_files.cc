@@ -63,8 +63,8 @@ void Daemon::use_keys() {
         say(Severity::kNotice, "TOTEM", keys_.use(services_.keys(), *seal_));
         rejoin_.set_keys(keys_.copies(services_.keys()));
         show_keys(services_.keys(), services_.map());
-    } else if (!knet_.use_keys()) {
-        stop(kExitTotem);
+    } else {
+        knet_.use_keys();
     }
 }
 
@@ -284,11 +284,12 @@ void Daemon::finish_reload(std::uint32_t token, Reloader::Outcome& outcome) {
 }
 
 std::string Daemon::change_links(const Reloaded& fresh) {
+    std::vector<net::LinkConfig> links = rejoin_.links(fresh.configuration.resolved);
     if (configuration_.knet()) {
-        return knet_.reconfigure(fresh);
+        return knet_.configure(fresh.configuration, fresh.knet_crypto, std::move(links),
+                               driver_.link_listener());
     }
-    const auto error = link_.configure(rejoin_.links(fresh.configuration.resolved),
-                                       driver_.link_listener(), seal_.get());
+    const auto error = link_.configure(links, driver_.link_listener(), seal_.get());
     return error ? error->text : "";
 }
 
@@ -307,7 +308,7 @@ void Daemon::tell_of_peers(const std::vector<config::ResolvedNode>& before) {
 
 void Daemon::use_links(const std::vector<config::ResolvedLink>& before) {
     const auto& links = configuration_.resolved.links;
-    driver_.input(group::SetNetworks{link_layer_config(configuration_, link_)});
+    driver_.input(group::SetNetworks{link_layer_config(configuration_, link_, knet_.protection())});
     for (const config::ResolvedLink& old : before) {
         if (std::ranges::count(links, old.number, &config::ResolvedLink::number) == 0) {
             say(Severity::kNotice, "TOTEM",
@@ -317,10 +318,6 @@ void Daemon::use_links(const std::vector<config::ResolvedLink>& before) {
     for (const config::ResolvedLink& network : links) {
         const auto old = std::ranges::find(before, network.number, &config::ResolvedLink::number);
         if (old != before.end() && old->local == network.local && old->port == network.port) {
-            continue;
-        }
-        if (configuration_.knet()) {
-            say(Severity::kNotice, "TOTEM", configured_link_text(network));
             continue;
         }
         const bool up = link_.find(network.number)->up();
@@ -346,7 +343,6 @@ void Daemon::apply(Reloaded fresh) {
                        if (!problem.empty()) {
                            say(Severity::kError, "MAIN", problem);
                        }
-                       knet_.follow_log_level();
                    }));
     use_links(before.links);
     if (seal_ && fresh.key) {

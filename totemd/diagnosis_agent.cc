@@ -121,8 +121,7 @@ diagnosis::Recorder& DiagnosisAgent::recorder() {
 
 diagnosis::Observation DiagnosisAgent::observe() const {
     const votequorum::Ballot* ballot = parts_.services.ballot();
-    return {parts_.stack.paths(), parts_.stack.contacts(), ballot == nullptr || ballot->quorate(),
-            !parts_.configuration.knet()};
+    return {parts_.stack.paths(), parts_.stack.contacts(), ballot == nullptr || ballot->quorate()};
 }
 
 void DiagnosisAgent::tick() {
@@ -150,8 +149,8 @@ void DiagnosisAgent::tick() {
     }
     save();
     save_settings();
-    if (parts_.knet.is_open() && parts_.configuration.resolved.links.size() > 1) {
-        knet_paths_.sample(now(), parts_.knet);
+    if (const knet::Port* port = parts_.knet.port()) {
+        knet_paths_.sample(now(), *port);
     }
     timer_.expires_after(recorder_.tick_interval());
     timer_.async_wait([this](const boost::system::error_code& error) {
@@ -349,8 +348,8 @@ void DiagnosisAgent::save_settings() {
 void DiagnosisAgent::fill(group::CmapStore& stats, std::string_view about) {
     if (about == diagnosis::kKeyPrefix) {
         diagnosis::Observation seen = observe();
-        if (const auto* hosts = parts_.knet.is_open() ? parts_.knet.sampler().current() : nullptr) {
-            seen.paths = knet_paths_.paths(*hosts, seen.paths);
+        if (const knet::Port* port = parts_.knet.port()) {
+            knet_paths_.complete(*port, seen.paths);
         }
         std::vector<diagnosis::Event> present = recorder().present(seen);
         for (diagnosis::Event event : apart_) {

@@ -89,7 +89,7 @@ class DiagnosisAgent {
     std::string saved_settings_;
     std::optional<RecordsStore> settings_store_;  // once they have changed
     Instant settings_compared_{};
-    KnetPaths knet_paths_{journal_.self()};
+    KnetPaths knet_paths_;
     int logged_error_ = 0;
     std::string timers_;  // as last logged
     std::optional<Instant> ring_id_since_;

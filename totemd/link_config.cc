@@ -1,6 +1,8 @@
 #include "totemd/link_config.h"
 
+#include "totem/config/knet_core.h"
 #include "totem/core/codec.h"
+#include "totem/link/on_knet.h"
 
 namespace totem::daemon {
 
@@ -71,14 +73,29 @@ std::vector<net::LinkConfig> link_configs(const config::ResolvedConfig& resolved
     return links;
 }
 
-link::Config link_layer_config(const Configuration& configuration, const net::Networks& networks) {
+knet::Config knet_config(const Configuration& configuration) {
+    const config::ResolvedConfig& resolved = configuration.resolved;
+    knet::Config core = config::knet_core_config(configuration.cluster.totem.knet);
+    core.self = resolved.self;
+    core.nodes = node_ids(resolved);
+    for (const config::ResolvedLink& link : resolved.links) {
+        core.links.push_back(config::knet_core_link(link.number, link.knet));
+        core.links.back().ipv6 = !link.local.is_v4();
+    }
+    return core;
+}
+
+link::Config link_layer_config(const Configuration& configuration, const net::Networks& networks,
+                               const knet::Protection& protection) {
     const config::ResolvedConfig& resolved = configuration.resolved;
     link::Config layer;
     layer.self = resolved.self;
-    // libknet chooses among its links and fragments, so it counts as one network without an MTU.
-    const bool knet = resolved.transport == config::Transport::kKnet;
-    layer.networks = knet ? std::vector<link::Network>(1) : udp_networks(resolved, networks);
-    layer.probes_mtu = !knet;
+    layer.networks = udp_networks(resolved, networks);
+    if (configuration.knet()) {
+        knet::Config below = knet_config(configuration);
+        below.protection = protection;
+        link::run_on_knet(layer, below);
+    }
     layer.nodes = node_ids(resolved);
     layer.multicast = resolved.transport == config::Transport::kUdp;
     layer.token = resolved.ring.token;

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "totem/knet/config.h"
 #include "totem/link/config.h"
 #include "totem/net/networks.h"
 #include "totem/process/process.h"
@@ -16,9 +17,12 @@ namespace totem::daemon {
 [[nodiscard]] config::IpAddress to_config(const net::IpAddress& address);
 
 [[nodiscard]] std::vector<net::LinkConfig> link_configs(const config::ResolvedConfig& resolved);
-// `networks` has been opened from the same configuration, unless that is for knet.
+// Without the compression model, the protection and the incarnation.
+[[nodiscard]] knet::Config knet_config(const Configuration& configuration);
+// `networks` has been opened from the same configuration. `protection` counts only on knet.
 [[nodiscard]] link::Config link_layer_config(const Configuration& configuration,
-                                             const net::Networks& networks);
+                                             const net::Networks& networks,
+                                             const knet::Protection& protection);
 [[nodiscard]] std::vector<NodeId> node_ids(const config::ResolvedConfig& resolved);
 [[nodiscard]] process::Scheduling scheduling_of(const config::SystemConfig& system);
 

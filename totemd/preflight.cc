@@ -33,13 +33,12 @@ std::vector<Failure> start_problems(const CommandLine& line, const Configuration
     for (const std::string& problem : process::Log::problems(configuration.cluster.logging)) {
         problems.push_back({"parse error in config: " + problem, kExitLogging});
     }
-    // Every `pvecm status` runs the start check, and trying libknet takes half a second.
-    if (configuration.knet() && !line.start_check) {
+    if (configuration.knet()) {
         const auto crypto = knet_crypto(configuration.cluster, line.key_path());
         if (!crypto) {
             problems.push_back({crypto.error(), kExitConfiguration});
-        } else if (const std::string why = net::knet_crypto_problem(*crypto); !why.empty()) {
-            problems.push_back({why, kExitTotem});
+        } else if (const auto cipher = net::KnetCipher::make(*crypto); !cipher) {
+            problems.push_back({cipher.error(), kExitTotem});
         }
     } else if (configuration.resolved.secauth) {
         const auto key = cluster_key(configuration.cluster, line.key_path());

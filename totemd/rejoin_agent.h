@@ -33,7 +33,7 @@ class RejoinAgent final : private rejoin::Executor::Host {
     struct Parts {
         boost::asio::io_context& io;
         net::FrameTransport& networks;
-        const net::Networks& udp;  // the same, unless the transport is knet
+        const net::Networks& udp;  // the same, or the links below knet
         Services& services;
         const Configuration& configuration;  // the running one
         const CommandLine& command_line;

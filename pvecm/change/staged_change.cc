@@ -217,7 +217,7 @@ std::chrono::milliseconds StagedChange::timeout_for(Obstacle::Kind kind) const {
     if (kind == Kind::kOffline || kind == Kind::kReadOnly) {
         return std::chrono::seconds{30};
     }
-    // By default, libknet's pings bring a link up within the token timeout.
+    // By default, knet's pings bring a link up within the token timeout.
     const bool knet = running_.totem.transport == totem::config::Transport::kKnet;
     return std::chrono::seconds{8} +
            std::chrono::milliseconds{knet ? effective_timers(running_).token : 0};

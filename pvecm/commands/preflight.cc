@@ -39,7 +39,7 @@ totem::config::Verdict own_cluster(Context& context) {
     return verdict;
 }
 
-// libknet finds each link's MTU and fragments to it, unless knet_mtu fixes one.
+// knet finds each link's MTU and fragments to it, unless knet_mtu fixes one.
 std::uint32_t needed_mtu(const totem::config::TotemConfig& totem) {
     if (totem.transport != totem::config::Transport::kKnet) {
         return totem.netmtu;

@@ -168,10 +168,6 @@ Duration settling_time(const Experiment& experiment) {
     const std::int64_t device = cluster.quorum.device.model.empty()
                                     ? 0
                                     : std::int64_t{cluster.quorum.device.timeout} * 12 / 10;
-    Duration knet{};
-    for (const KnetPings& pings : knet_pings(cluster)) {
-        knet = std::max(knet, pings.interval * (pings.pong_count + 1));
-    }
     const Rotation rotation = rotation_of(experiment);
     // A lost commit token is left to Totem's own timers, even with fast exclusion.
     const bool fast = timers.detection != 0 && std::ranges::max(rotation.losses) == 0;
@@ -180,8 +176,7 @@ Duration settling_time(const Experiment& experiment) {
     const std::chrono::milliseconds sum{waits + device};
     const Duration each = mean_rotation(timers, rotation);
     const Duration rotations = std::min<Duration>(each, std::chrono::seconds{3}) * kRotations;
-    return std::chrono::ceil<std::chrono::seconds>(sum + knet + rotations) +
-           std::chrono::seconds{2};
+    return std::chrono::ceil<std::chrono::seconds>(sum + rotations) + std::chrono::seconds{2};
 }
 
 Experiment with_failover(Experiment experiment, Duration steady) {

@@ -32,6 +32,8 @@ PathHealth::PathHealth(Findings& findings, const Options& options)
       detection_(std::max<Duration>(token_ / 2, kDetectionLeast)),
       memory_(token_ / 10 * kHeartbeatsRemembered),
       priorities_(options.networks.priorities),
+      copies_(options.networks.knet &&
+              options.networks.knet->mode == totem::knet::LinkMode::kActive),
       directions_(all_directions(options.networks.count, options.nodes)),
       state_(options.networks.count, options.nodes),
       history_(options.networks.count, options.nodes),
@@ -220,6 +222,12 @@ void PathHealth::on(const DatagramSent& event) {
         passing_token_ &= ~mask_of(node);
         count_token(now, {event.network, node, totem::raw(event.to) - 1});
         check_priority(event);
+        passed_ = event.where;
+    } else if (event.kind == totem::FrameType::kOrfToken && copies_ && passed_.node == node &&
+               passed_.at == now) {
+        History& history = history_[{event.network, node, totem::raw(event.to) - 1}];
+        history.used_at = now;
+        history.tokens_elsewhere = 0;
     } else if (event.kind == totem::FrameType::kData) {
         check_priority(event);
     }

@@ -71,11 +71,13 @@ class PathHealth : public Checker {
     Duration detection_;
     Duration memory_;  // how long a node's loss statistics reach back
     decltype(Networks::priorities) priorities_;
+    bool copies_;  // link_mode active: a token goes over all healthy networks at once
     std::vector<Direction> directions_;
     NetworkState state_;
     PerDirection<History> history_;
     std::optional<Instant> pairs_work_since_ = Instant{};
     NodeMask passing_token_ = 0;  // the next token datagram of these nodes is the first copy
+    Where passed_{};              // the last token, for its copies
     std::vector<std::pair<totem::RingId, std::uint32_t>> last_token_;  // by the node that sent it
     Instant next_check_{};
 };

@@ -207,9 +207,6 @@ totem::Result<Cluster, std::string> load_cluster(const std::string& path) {
     cluster.totem.key.clear();
     cluster.without_provider = file.quorum.provider.empty();
     add_nodes(file, cluster);
-    if (file.totem.transport == config::Transport::kKnet) {
-        cluster.totem.netmtu = std::min(file.totem.netmtu, config::TotemConfig{}.netmtu);
-    }
     if (auto error = read_device_net(file, cluster.device)) {
         return totem::Unexpected{std::move(*error)};
     }

@@ -8,7 +8,9 @@
 #include <utility>
 
 #include "sim/experiment/setup.h"
+#include "sim/model/knet_options.h"
 #include "sim/scenario/units.h"
+#include "totem/config/knet.h"
 #include "totem/config/quorum_check.h"
 
 namespace sim {
@@ -115,7 +117,6 @@ void refuse_like_totemd(const TomlTable& table, const totem::config::Report& rep
 }
 
 void read_totem(const TomlTable& table, Cluster& cluster) {
-    using totem::config::Transport;
     std::string known;
     for (const TimerKey& key : kTimerKeys) {
         known.append(key.name).append(", ");
@@ -131,8 +132,13 @@ void read_totem(const TomlTable& table, Cluster& cluster) {
                                                            table.has("token_coefficient"));
     totem.timers.fast_exclusion =
         table.boolean("fast_exclusion").value_or(totem.timers.fast_exclusion && !tuned);
-    if (const auto transport = table.choice("transport", "udpu, udp")) {
-        totem.transport = *transport == "udp" ? Transport::kUdp : Transport::kUdpu;
+    if (const auto transport = table.choice("transport", "udpu, udp, knet")) {
+        const bool was_knet = totem.transport == Transport::kKnet;
+        totem.transport = transport_named(*transport).value_or(totem.transport);
+        if (was_knet != (totem.transport == Transport::kKnet)) {
+            totem.netmtu = was_knet ? std::min(totem.netmtu, totem::config::TotemConfig{}.netmtu)
+                                    : totem::config::kKnetFrameMax;
+        }
     }
     totem.secauth = table.boolean("secauth").value_or(totem.secauth);
     totem.netmtu = table.count("netmtu", 576, 65000).value_or(totem.netmtu);

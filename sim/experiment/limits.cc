@@ -8,6 +8,7 @@
 #include "sim/model/quorum_rules.h"
 #include "sim/scenario/units.h"
 #include "totem/client/messages.h"
+#include "totem/config/knet.h"
 #include "totem/config/quorum_check.h"
 
 namespace sim {
@@ -47,9 +48,10 @@ Refusal cluster_error(const Cluster& cluster) {
         return "the simulator gives a node or a device at most " + std::to_string(kVotesOfNodeMax) +
                " votes";
     }
-    if (cluster.totem.netmtu < kNetmtuLeast || cluster.totem.netmtu > kNetmtuMost) {
-        return "netmtu must be " + std::to_string(kNetmtuLeast) + " to " +
-               std::to_string(kNetmtuMost);
+    const bool knet = cluster.totem.transport == totem::config::Transport::kKnet;
+    const std::uint32_t most = knet ? totem::config::kKnetFrameMax : kNetmtuMost;
+    if (cluster.totem.netmtu < kNetmtuLeast || cluster.totem.netmtu > most) {
+        return "netmtu must be " + std::to_string(kNetmtuLeast) + " to " + std::to_string(most);
     }
     if (std::chrono::milliseconds{std::max(cluster.timers().token, cluster.timers().consensus)} >
         kExperimentLengthMax) {
@@ -99,7 +101,11 @@ Refusal volume_error(const Experiment& experiment) {
     const double sent = load.messages_in_flight == 0 ? load.messages_per_second * length : 0;
     const double writes =
         load.files && load.writes_in_flight == 0 ? load.writes_per_second * length : 0;
-    const double mtu = experiment.cluster.totem.netmtu;
+    const auto& options = experiment.cluster.totem;
+    // knet cuts larger frames into packets.
+    const double mtu = options.transport == totem::config::Transport::kKnet
+                           ? std::min(options.netmtu, 1500U)
+                           : options.netmtu;
     const double messages =
         sent * (1 + load.message_bytes / mtu) + writes * (1 + 2 * nodes + load.write_bytes / mtu);
     const double share = std::max({messages / kMessagesMax, messages * nodes / kFramesMax,

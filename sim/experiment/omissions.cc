@@ -21,7 +21,7 @@ constexpr std::string_view kSimulated =
     " knet_ping_timeout knet_pong_count provider expected_votes votes two_node wait_for_all"
     " last_man_standing last_man_standing_window auto_tie_breaker auto_tie_breaker_node"
     " allow_downscale expected_votes_tracking model timeout sync_timeout algorithm tie_breaker"
-    " keep_active_partition_tie_breaker knet_link_priority ";
+    " keep_active_partition_tie_breaker knet_link_priority link_mode knet_mtu knet_pmtud_interval ";
 // Names, addresses, keys and logging, on which no answer depends.
 constexpr std::string_view kImmaterial =
     " version cluster_name cluster_uuid config_version crypto_cipher crypto_hash crypto_model "
@@ -71,13 +71,6 @@ std::vector<std::string> omissions(const config::LoadResult& loaded) {
             notes.push_back("Line " + std::to_string(warning.line) + ": " + warning.text + '.');
             told.push_back(warning.line);
         }
-    }
-    if (file.totem.transport == config::Transport::kKnet) {
-        notes.emplace_back(
-            file.networks.size() > 1
-                ? "knet is simulated as udpu with libknet's pings. The switch between links is "
-                  "totemd's own, which is faster than knet's."
-                : "knet is simulated as udpu with libknet's pings.");
     }
     if (file.quorum.provider.empty()) {
         notes.emplace_back("The file names no quorum provider; votequorum is simulated.");

@@ -3,11 +3,14 @@
 #include <algorithm>
 #include <chrono>
 
+#include "sim/model/knet_options.h"
 #include "sim/model/random.h"
 #include "sim/network/packet_network.h"
 #include "sim/trace/file_record.h"
 #include "totem/client/group_client.h"
 #include "totem/config/knet.h"
+#include "totem/config/knet_core.h"
+#include "totem/config/networks.h"
 #include "totem/config/quorum_check.h"
 #include "totem/core/codec.h"
 
@@ -181,6 +184,31 @@ FaultKind node_fault(const Incident& incident, NodeMask nodes) {
     }
 }
 
+void set_knet(const Cluster& cluster, Options& options) {
+    namespace config = totem::config;
+    const config::KnetConfig& given = cluster.totem.knet;
+    const config::ClusterConfig file = cluster.as_config();
+    totem::knet::Config knet = config::knet_core_config(given);
+    if (cluster.totem.secauth) {  // a scenario may have switched it on
+        knet.protection = given.crypto_hash == "none"
+                              ? config::knet_protection("aes256", "sha256")
+                              : config::knet_protection(given.crypto_cipher, given.crypto_hash);
+    }
+    for (const std::uint8_t number : cluster.networks) {
+        const config::InterfaceConfig* section = config::find_interface(file, number);
+        knet.links.push_back(config::knet_core_link(
+            static_cast<totem::LinkId>(knet.links.size()),
+            config::effective_knet_link(
+                section != nullptr ? section->knet : config::KnetLinkConfig{},
+                cluster.timers().token)));
+    }
+    options.sealed = false;
+    options.ring.frame_data_max =
+        config::knet_frame_max(cluster.totem.netmtu, cluster.timers().detection) -
+        2 * totem::kDataHeaderBytes;
+    run_on_knet(options, std::move(knet));
+}
+
 }  // namespace
 
 NodeMask mask_of_nodes(const NodeList& nodes) {
@@ -227,6 +255,9 @@ Options world_options(const Experiment& experiment) {
                 static_cast<std::uint8_t>(interface.knet.priority);
         }
     }
+    if (cluster.totem.transport == Transport::kKnet) {
+        set_knet(cluster, options);
+    }
     options.service = experiment.hardware.processing;
     options.load.safe_per_mille = experiment.workload.safe ? 1000 : 0;
     options.files.on = experiment.workload.files;
@@ -239,23 +270,6 @@ Options world_options(const Experiment& experiment) {
                     .chooses_sides = false};
     set_quorum(experiment, options);
     return options;
-}
-
-std::vector<KnetPings> knet_pings(const Cluster& cluster) {
-    using std::chrono::milliseconds;
-    // libknet looks at its links only so often.
-    constexpr milliseconds kTick{200};
-    std::vector<KnetPings> pings;
-    for (const std::uint8_t link : cluster.networks) {
-        if (cluster.totem.transport == totem::config::Transport::kKnet) {
-            const auto given = totem::config::fast_knet_link(cluster.as_config(), link);
-            pings.push_back(
-                {(milliseconds{std::max(given.ping_interval, 1U)} + kTick - milliseconds{1}) /
-                     kTick * kTick,
-                 milliseconds{given.ping_timeout}, given.pong_count});
-        }
-    }
-    return pings;
 }
 
 PerDirection<LinkModel::Path> paths_of(const Cluster& cluster, const std::vector<LinkRule>& rules) {

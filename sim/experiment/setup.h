@@ -8,7 +8,6 @@
 #include "sim/experiment/experiment.h"
 #include "sim/model/options.h"
 #include "sim/model/schedule.h"
-#include "sim/network/knet_links.h"
 #include "sim/network/link_model.h"
 
 namespace sim {
@@ -21,8 +20,6 @@ namespace sim {
 // The node at position i has the id i + 1 there, which keeps the order of the real ids.
 [[nodiscard]] Options world_options(const Experiment& experiment);
 
-// For each network; empty unless the transport is knet.
-[[nodiscard]] std::vector<KnetPings> knet_pings(const Cluster& cluster);
 [[nodiscard]] PerDirection<LinkModel::Path> paths_of(const Cluster& cluster,
                                                      const std::vector<LinkRule>& rules);
 

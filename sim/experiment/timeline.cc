@@ -25,9 +25,6 @@ Timeline::Timeline(const Surroundings& world, const SimNodes& nodes, const Exper
     }
     links_.set_paths(paths_of(experiment.cluster, lossless));
     world.wire.network().set_model(links_);
-    if (auto pings = knet_pings(experiment.cluster); !pings.empty()) {
-        world.wire.network().set_knet(std::move(pings));
-    }
 
     for (const Incident& incident : experiment.timeline) {
         if (incident.kind == Incident::Kind::kDegrade) {

@@ -193,21 +193,31 @@ std::optional<std::string> networks_error(const Options& options, std::uint32_t 
     return std::nullopt;
 }
 
-void draw_networks(Options& options, std::uint32_t count) {
+void draw_networks(Options& options, std::uint32_t count, std::optional<Transport> transport) {
     Draws draws(options.seed, Purpose::kNetworks);
+    Draws of_knet(options.seed, Purpose::kNetworks, 3);
+    const bool drawn_knet = of_knet.chance(333) && can_run_knet(options);
+    const bool knet = transport ? transport == Transport::kKnet : drawn_knet;
     Networks& networks = options.networks;
     networks.count = count;
     networks.multicast = draws.chance(500);
+    networks.multicast = transport ? transport == Transport::kUdp : networks.multicast;
     networks.link_layer = options.layer == Layer::kStack ? all_nodes(options.nodes) : 0;
-    // On one network, some nodes may be a corosync or an older totemd.
-    if (count == 1 && draws.chance(400) && !only_partitions(options.profile) &&
-        !runs_config(options) && !is_healthy_cluster(options.profile)) {
+    // On one network, and on knet, some nodes may be a corosync or an older totemd.
+    if ((count == 1 || knet) && draws.chance(400) && !only_partitions(options.profile) &&
+        !only_network_faults(options.profile) && !runs_config(options) &&
+        !is_healthy_cluster(options.profile)) {
         networks.link_layer &= ~draw_group(draws, options.nodes);
     }
     if (count > 1 && draws.chance(400)) {
         for (std::uint32_t network = 0; network < count; ++network) {
             networks.priorities.at(network) = static_cast<std::uint8_t>(draws.between(1, 4));
         }
+    }
+    if (knet) {
+        using Mode = totem::knet::LinkMode;
+        run_seed_on_knet(options, of_knet.pick(std::array{Mode::kPassive, Mode::kPassive,
+                                                          Mode::kActive, Mode::kRoundRobin}));
     }
 }
 

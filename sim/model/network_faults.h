@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "sim/model/knet_options.h"
 #include "sim/model/options.h"
 #include "sim/model/schedule.h"
 
@@ -16,7 +17,9 @@ namespace sim {
 [[nodiscard]] std::optional<std::string> networks_error(const Options& options,
                                                         std::uint32_t count);
 // Gives the run `count` networks, a transport, and the nodes that run the link layer.
-void draw_networks(Options& options, std::uint32_t count);
+// Without a `transport`, each is drawn equally often where all can run.
+void draw_networks(Options& options, std::uint32_t count,
+                   std::optional<Transport> transport = std::nullopt);
 // Adds to the schedule of a run with several networks.
 void draw_network_faults(const Options& options, Schedule& schedule);
 

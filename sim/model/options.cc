@@ -115,6 +115,16 @@ Duration rotations(const Options& options, std::uint32_t members, int count) {
     return hop * static_cast<int>(members) * count;
 }
 
+// A corosync on knet uses a link only after so many pings.
+Duration libknet_delay(const Options& options) {
+    const Networks& networks = options.networks;
+    if (!networks.knet || networks.link_layer == all_nodes(options.nodes)) {
+        return {};
+    }
+    const totem::knet::LinkConfig& link = networks.knet->links.front();
+    return link.ping_interval * (link.pong_count + 1);
+}
+
 // The ring never breaks, so no time is needed for it to form again, whatever its timers are.
 void draw_for_network_faults(Options& options) {
     Draws draws(options.seed, Purpose::kNetworks, 2);
@@ -159,7 +169,7 @@ std::string profile_names() {
 Duration formation_bound(const Options& options) {
     const auto& ring = options.ring;
     return ring.token + 2 * ring.consensus + ring.merge + 3 * ring.join + ring.hold +
-           rotations(options, options.nodes, 4);
+           rotations(options, options.nodes, 4) + libknet_delay(options);
 }
 
 // The detection time and two heartbeat intervals, one more for the phase of the heartbeats, and a

@@ -18,6 +18,7 @@
 #include "sim/model/latency.h"
 #include "sim/model/votes.h"
 #include "totem/core/config.h"
+#include "totem/knet/config.h"
 
 namespace sim {
 
@@ -64,9 +65,10 @@ struct FileLoad {
 struct Networks {
     std::uint32_t count = 1;
     bool multicast = false;   // udp; otherwise udpu, where a frame for all is a copy for each
-    NodeMask link_layer = 0;  // the nodes that run it; with several networks, all
+    NodeMask link_layer = 0;  // the nodes that run it; on several networks without knet, all
     std::chrono::milliseconds detection{0};  // of fast exclusion; 0: off
     std::array<std::uint8_t, kNetworksMax> priorities{1, 1, 1, 1, 1, 1, 1, 1};  // by network
+    std::optional<totem::knet::Config> knet = {};  // with that transport; it names no nodes
 };
 
 // What seeds leave at these values, and experiments set as real machines have it.

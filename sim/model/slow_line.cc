@@ -34,9 +34,4 @@ void draw_slow_line(const Options& options, Schedule& schedule) {
     schedule.push_back({slow, options.heal_at - slow, line});
 }
 
-bool runs_as_on_knet(const Options& options) {
-    return has_slow_line(options) && options.networks.count == 1 && !options.networks.multicast &&
-           Draws(options.seed, Purpose::kSingleFaults, 101).chance(500);
-}
-
 }  // namespace sim

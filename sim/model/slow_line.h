@@ -7,8 +7,5 @@
 namespace sim {
 
 void draw_slow_line(const Options& options, Schedule& schedule);
-// In some of its seeds the link layer runs as on knet: it probes no MTU, lets nothing ride with the
-// token, and retransmits in pieces.
-[[nodiscard]] bool runs_as_on_knet(const Options& options);
 
 }  // namespace sim

@@ -29,6 +29,7 @@ enum class EventKind : std::uint8_t {
     kDevice,         // the next turn of the quorum device's clients
     kEditor,         // the same of ConfigEditor and ConfigRepair
     kConfig,         // node, life; a, b as ConfigHost has them
+    kKnet,           // node, life; the deadline of knet's core
 };
 
 struct Event {

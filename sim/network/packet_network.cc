@@ -184,11 +184,7 @@ PacketNetwork::Fate PacketNetwork::send(Instant now, Direction path, const Frame
     const auto answers = [&] { return passes(path) || passes(path.reversed()); };
     const bool known =
         !neighbours_ || (multicast_ && frame.for_all) || neighbours_->knows(now, path, answers);
-    const auto pongs = [&] { return known && passes(path) && passes(path.reversed()); };
-    if ((knet_ && !knet_->up(now, path, pongs)) || !known) {
-        return fate;
-    }
-    if (!queue(now, path, frame.bytes, delay) || !passes(path) || too_large || filtered) {
+    if (!known || !queue(now, path, frame.bytes, delay) || !passes(path) || too_large || filtered) {
         return fate;
     }
     const std::uint64_t multicast = multicast_ && frame.for_all ? frame.number : 0;

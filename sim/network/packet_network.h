@@ -15,7 +15,6 @@
 #include "sim/model/latency.h"
 #include "sim/model/network_state.h"
 #include "sim/model/options.h"
-#include "sim/network/knet_links.h"
 #include "sim/network/link_model.h"
 #include "sim/network/neighbours.h"
 #include "totem/core/codec.h"
@@ -61,8 +60,6 @@ class PacketNetwork {
         neighbours_.emplace(seed_, networks_, nodes_);
     }
 
-    void set_knet(std::vector<KnetPings> pings) { knet_.emplace(seed_, std::move(pings), nodes_); }
-
     void begin(const Fault& fault);
     void end(const Fault& fault);
     // Ends every fault, the permanent loss included; from now on only `core` is connected.
@@ -75,6 +72,10 @@ class PacketNetwork {
     [[nodiscard]] bool carries_rings() const;
     // Frames pass from `from` to `to` on some network at this time, loss aside.
     [[nodiscard]] bool connected(std::uint32_t from, std::uint32_t to) const;
+
+    [[nodiscard]] bool passes(Direction path) const;
+    // The node's interface is up, and its configuration has the network.
+    [[nodiscard]] bool attached(std::uint32_t node, std::uint32_t network) const;
 
     [[nodiscard]] Graph graph() const;
 
@@ -117,8 +118,6 @@ class PacketNetwork {
         std::int32_t removals = 0;
     };
 
-    [[nodiscard]] bool attached(std::uint32_t node, std::uint32_t network) const;
-    [[nodiscard]] bool passes(Direction path) const;
     // Some frames never pass, most are lost, or they are too late for a commit token.
     [[nodiscard]] bool hinders_rings(const Pair& link) const;
     [[nodiscard]] PathCondition condition(Direction path) const;
@@ -152,7 +151,6 @@ class PacketNetwork {
     NodeMask core_;
     LinkModel* model_ = nullptr;
     std::optional<Neighbours> neighbours_;
-    std::optional<KnetLinks> knet_;
     PerDirection<Pair> pairs_;
     std::vector<Interface> interfaces_;  // by network, then by node
     std::vector<NetworkMask> configured_;

@@ -57,7 +57,49 @@ std::uint64_t hash_bytes(totem::Bytes bytes) {
 }
 
 Wire::Wire(const Options& options, EventQueue& queue)
-    : queue_(&queue), network_(options), nodes_(options.nodes), sealed_(options.sealed) {}
+    : queue_(&queue), network_(options), nodes_(options.nodes), sealed_(options.sealed) {
+    if (options.networks.knet) {
+        knet_.emplace(options, network_, queue);
+    }
+}
+
+void Wire::open_port(Instant now, std::uint32_t node, std::uint32_t life) {
+    if (knet_) {
+        knet_->start(now, node, life);
+        drain_port(now, node);
+    }
+}
+
+void Wire::close_port(std::uint32_t node) {
+    if (knet_) {
+        knet_->stop(node);
+    }
+}
+
+void Wire::wake_port(Instant now, std::uint32_t node) {
+    if (knet_) {
+        knet_->wake(now, node);
+        drain_port(now, node);
+    }
+}
+
+bool Wire::unwrap(Instant now, std::uint32_t node, Packet& packet) {
+    if (!knet_ || packet.from == node) {
+        return true;
+    }
+    packet.frame = knet_->receive(now, {static_cast<std::uint32_t>(packet.link), packet.from, node},
+                                  packet.frame.bytes());
+    drain_port(now, node);
+    return !packet.frame.empty();
+}
+
+void Wire::drain_port(Instant now, std::uint32_t node) {
+    TOTEM_CHECK(knet_.has_value());
+    for (const KnetPorts::Outgoing& out : knet_->outgoing()) {
+        transmit_packet(now, node, out.kind, out.datagram);
+    }
+    knet_->outgoing().clear();
+}
 
 void Wire::schedule(Instant at, std::uint32_t to, Packet packet) {
     std::uint32_t slot = 0;
@@ -107,11 +149,15 @@ Packet Wire::damage(const totem::FrameRef& frame, std::uint64_t noise) {
 
 void Wire::transmit_to(Instant now, std::uint32_t from, std::uint32_t to, const Outgoing& out) {
     ++sent_;
+    const std::size_t bytes = knet_ ? knet_->wire_bytes(out.frame.size()) : out.frame.size();
     const auto fate = network_.send(now, {static_cast<std::uint32_t>(out.link), from, to},
-                                    {out.kind, out.frame.size(), !out.to_one, out.number});
+                                    {out.kind, bytes, !out.to_one, out.number});
     for (std::uint32_t i = 0; i < fate.count; ++i) {
         const PacketNetwork::Copy& copy = fate.copies.at(i);
-        Packet packet{.frame = out.frame, .replayed = copy.replayed};
+        if (copy.corrupt && knet_) {
+            continue;  // its hash gives it away before the core sees it
+        }
+        Packet packet{.frame = out.frame, .replayed = copy.replayed, .ping = out.ping};
         if (copy.corrupt) {
             packet = damage(out.frame, copy.noise);
         }
@@ -121,7 +167,7 @@ void Wire::transmit_to(Instant now, std::uint32_t from, std::uint32_t to, const 
         packet.sent_at = now;
         packet.from = static_cast<std::uint8_t>(from);
         packet.link = out.link;
-        packet.link_frame = out.kind == kLinkFrame;
+        packet.link_frame = out.kind == kLinkFrame && !out.ping;
         packet.token = out.kind == totem::FrameType::kOrfToken;
         std::uint32_t receiver = to;
         if (sealed_ && copy.replayed) {  // who recorded it may send it to anybody
@@ -134,8 +180,18 @@ void Wire::transmit_to(Instant now, std::uint32_t from, std::uint32_t to, const 
 
 void Wire::transmit(Instant now, std::uint32_t from, totem::FrameType kind,
                     const totem::Datagram& datagram) {
-    const Outgoing out{kind, datagram.link, datagram.to != totem::kNoNode, flatten(pool_, datagram),
-                       sent_ + 1};
+    if (knet_) {
+        knet_->send(now, from, kind, datagram);
+        drain_port(now, from);
+    } else {
+        transmit_packet(now, from, kind, datagram);
+    }
+}
+
+void Wire::transmit_packet(Instant now, std::uint32_t from, std::optional<totem::FrameType> kind,
+                           const totem::Datagram& datagram) {
+    const Outgoing out{kind.value_or(kLinkFrame), datagram.link, datagram.to != totem::kNoNode,
+                       flatten(pool_, datagram),  sent_ + 1,     !kind};
     if (datagram.to != totem::kNoNode) {
         const std::uint32_t to = totem::raw(datagram.to) - 1;
         if (to < nodes_) {

@@ -2,9 +2,11 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "sim/network/event_queue.h"
+#include "sim/network/knet_ports.h"
 #include "sim/network/packet_network.h"
 #include "totem/core/effects.h"
 #include "totem/core/frame.h"
@@ -21,11 +23,20 @@ struct Packet {
     bool sealed_only = false;  // the ring is not to see it
     bool token = false;        // the regular token
     bool link_frame = false;   // of the link layer
+    bool ping = false;         // or another packet of knet that carries no frame
 };
 
 class Wire {
   public:
+    // Both must outlive the wire.
     Wire(const Options& options, EventQueue& queue);
+
+    // On knet a node's daemon has a port, with deadlines of its own. Otherwise these do nothing.
+    void open_port(Instant now, std::uint32_t node, std::uint32_t life);
+    void close_port(std::uint32_t node);
+    void wake_port(Instant now, std::uint32_t node);
+    // Makes a packet that `node` has read the frame that it completes. False: there is none.
+    [[nodiscard]] bool unwrap(Instant now, std::uint32_t node, Packet& packet);
 
     // Sends on the datagram's network to one node or to all others; never to `from` itself. `kind`
     // is what the frame is inside of its seal, when it has one.
@@ -48,7 +59,11 @@ class Wire {
         bool to_one = false;
         totem::FrameRef frame;
         std::uint64_t number = 0;
+        bool ping = false;
     };
+    void transmit_packet(Instant now, std::uint32_t from, std::optional<totem::FrameType> kind,
+                         const totem::Datagram& datagram);
+    void drain_port(Instant now, std::uint32_t node);
     void transmit_to(Instant now, std::uint32_t from, std::uint32_t to, const Outgoing& out);
     void schedule(Instant at, std::uint32_t to, Packet packet);
     [[nodiscard]] Packet damage(const totem::FrameRef& frame, std::uint64_t noise);
@@ -57,6 +72,7 @@ class Wire {
     PacketNetwork network_;
     std::uint32_t nodes_;
     bool sealed_;
+    std::optional<KnetPorts> knet_;
     totem::FramePool pool_;  // before what refers to it
     std::vector<Packet> slots_;
     std::vector<std::uint32_t> free_;

@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "sim/model/random.h"
-#include "sim/model/slow_line.h"
 #include "sim/node/sealed_port.h"
 #include "sim/trace/record.h"
+#include "totem/link/on_knet.h"
 
 namespace sim {
 
@@ -15,13 +15,13 @@ NodeNetworks::NodeNetworks(const Options& options, const totem::RingConfig& ring
     : network_(&network),
       node_(totem::raw(ring.self) - 1),
       overhead_(kPacketHeaderBytes + (options.sealed ? SealedPort::overhead() : 0)),
-      priorities_(options.networks.priorities) {
+      priorities_(options.networks.priorities),
+      knet_(options.networks.knet) {
     config_.self = ring.self;
     for (std::uint32_t node = 0; node < options.nodes; ++node) {
         config_.nodes.push_back(id_of(node));
     }
     config_.multicast = options.networks.multicast;
-    config_.probes_mtu = !runs_as_on_knet(options);
     config_.token = ring.token;
     config_.detection = options.networks.detection;
     config_.frame_max = ring.frame_data_max + 2 * totem::kDataHeaderBytes;
@@ -50,6 +50,11 @@ std::optional<totem::group::StackInput> NodeNetworks::next_change() {
         return std::nullopt;
     }
     config_.networks = wanted;
+    if (knet_) {
+        totem::knet::Config below = *knet_;
+        std::erase_if(below.links, [this](const auto& link) { return !has(link.id); });
+        totem::link::run_on_knet(config_, below);
+    }
     return totem::group::SetNetworks{config_};
 }
 
@@ -68,14 +73,15 @@ bool NodeNetworks::has(totem::LinkId link) const {
            config_.networks.end();
 }
 
-totem::FrameRef NodeNetworks::for_the_ring(const totem::FrameRef& frame, totem::FramePool& pool) {
+totem::FrameRef NodeNetworks::for_the_ring(totem::Instant now, const totem::FrameRef& frame,
+                                           totem::FramePool& pool) {
     namespace link = totem::link;
     if (link::decode_plain_beacon(frame.bytes())) {
         return {};
     }
     totem::FrameRef whole = frame;
     if (const auto fragment = link::decode_fragment(frame.bytes())) {
-        whole = reassembler_.add(*fragment, frame.bytes().subspan(link::kFragmentHeaderBytes));
+        whole = reassembler_.add(now, *fragment, frame.bytes().subspan(link::kFragmentHeaderBytes));
         whole = whole.empty() ? whole : pool.copy(whole.bytes());
     }
     if (whole.empty() || !link::peek_link_type(whole.bytes())) {

@@ -26,7 +26,7 @@ class NodeNetworks {
     [[nodiscard]] bool has(totem::LinkId link) const;
     // The frame that the ring may get from `frame`: itself, the one whose last missing fragment it
     // is, in `pool`, or the one in an envelope for this node. Empty for all other frames.
-    [[nodiscard]] totem::FrameRef for_the_ring(const totem::FrameRef& frame,
+    [[nodiscard]] totem::FrameRef for_the_ring(totem::Instant now, const totem::FrameRef& frame,
                                                totem::FramePool& pool);
 
   private:
@@ -34,6 +34,7 @@ class NodeNetworks {
     std::uint32_t node_;
     std::size_t overhead_;
     decltype(Networks::priorities) priorities_;
+    std::optional<totem::knet::Config> knet_;
     totem::link::Config config_;
     bool nodes_changed_ = false;
     totem::FramePool pool_;  // before what refers to it

@@ -98,6 +98,7 @@ void SimNode::boot(Instant now) {
         config_host_->load();
     }
     make_machine();
+    world_.wire.open_port(now, index_, life_);
     configuration_.reset();
     const std::uint64_t stored = ring_ids_.load(now);
     world_.recorder.publish(Started{where(), stored, DiskFate::kKept});
@@ -116,6 +117,7 @@ void SimNode::stop(Instant now) {
         config_host_->stop();
     }
     machine_.reset();
+    world_.wire.close_port(index_);
     port_.reset();
     networks_.reset();
     ring_machine_ = nullptr;
@@ -310,19 +312,23 @@ void SimNode::on_event(const Event& event) {
         case EventKind::kHangUp:
             return on_hang_up(event.at, event.life, event.a);
         case EventKind::kConfig:
-            return on_config(event);
+        case EventKind::kKnet:
+            return on_helper(event);
         default:
             TOTEM_CHECK(false);
     }
 }
 
-void SimNode::on_config(Event event) {
+// The deadlines of the daemon beside its stack.
+void SimNode::on_helper(Event event) {
     if (event.life != life_ || !alive()) {
         return;
     }
     if (paused()) {
         event.at += milliseconds{10};
         world_.queue.push(event);
+    } else if (event.kind == EventKind::kKnet) {
+        world_.wire.wake_port(event.at, index_);
     } else if (const auto due = config_host_->on_event(event)) {
         if (due == HostCommand::kAskAllToReload && stack_machine_->stack().synchronising()) {
             config_host_->request(event.at, *due);  // cfsd is told to try again
@@ -366,10 +372,13 @@ void SimNode::run_one(Instant now) {
     const bool wake_first = !world_.options.input_before_wake && deadline_passed(now);
     Duration takes = service_;
     if (!inbox_.empty() && !wake_first) {
-        const Packet packet = inbox_.pop(world_.options.data_before_token);
+        Packet packet = inbox_.pop(world_.options.data_before_token);
+        const bool whole = world_.wire.unwrap(now, index_, packet);
         // A slow node is slow with the ring's frames. Heartbeats at that pace would stop it.
-        takes = packet.link_frame ? world_.options.service : takes;
-        receive(now, packet);
+        takes = packet.link_frame || !whole ? world_.options.service : takes;
+        if (whole) {
+            receive(now, packet);
+        }
     } else if (deadline_passed(now)) {
         if (networks_ != nullptr) {
             world_.recorder.tell_checkers(Woke{{now, index_, life_}});

@@ -89,7 +89,7 @@ class SimNode {
 
     // Events of the queue. Those of an earlier life are ignored.
     void arrive(Instant now, Packet packet);
-    // kWake, kRun, kPersisted, kBoot, kClient, kHangUp or kConfig.
+    // kWake, kRun, kPersisted, kBoot, kClient, kHangUp, kConfig or kKnet.
     void on_event(const Event& event);
     // The applications send `count` messages.
     void submit(Instant now, std::uint32_t count);
@@ -157,7 +157,7 @@ class SimNode {
     void on_persisted(Instant now, std::uint32_t life, std::uint64_t ring_seq);
     void on_client(Instant now, std::uint32_t client);
     void on_hang_up(Instant now, std::uint32_t life, std::uint32_t client);
-    void on_config(Event event);
+    void on_helper(Event event);
     void run_one(Instant now);
     void schedule_run(Instant at);
     void receive(Instant now, const Packet& packet);

@@ -132,7 +132,8 @@ void SimNode::receive(Instant now, const Packet& packet) {
     }
     const bool whole = networks_ == nullptr || packet.ignorable;
     const totem::Received input{packet.link, frame, whole ? totem::kNoNode : id_of(packet.from)};
-    const totem::FrameRef for_ring = whole ? frame : networks_->for_the_ring(frame, pool_);
+    const totem::FrameRef for_ring =
+        whole ? frame : networks_->for_the_ring(clock_.local(now), frame, pool_);
     if (!whole && for_ring.empty()) {
         step(now, totem::Input{input});
         return;

@@ -310,9 +310,14 @@ std::optional<std::string> request_error(const Request& request) {
     if (!request.scenario.empty() && request.timers) {
         return "--timers is for random faults; a seed file has the key timers";
     }
-    Options options;
-    options.profile = request.profile;
-    options.layer = request.layer;
+    if (!request.scenario.empty() && request.transport) {
+        return "--transport is for random faults; a file has the key transport";
+    }
+    const Options options =
+        draw_options(1, 1, seconds{request.seconds}, request.profile, request.layer);
+    if (request.transport == Transport::kKnet && !can_run_knet(options)) {
+        return "the transport knet needs the layer \"stack\", and a profile without our seal";
+    }
     return networks_error(options, request.networks.value_or(default_networks(request.profile)));
 }
 
@@ -321,7 +326,8 @@ Scenario draw_scenario(const Request& request, std::uint64_t seed) {
     scenario.options =
         draw_options(seed, request.nodes, seconds{request.seconds}, request.profile, request.layer);
     set_timers(scenario.options, request.timers.value_or(default_timers(scenario.options)));
-    draw_networks(scenario.options, request.networks.value_or(default_networks(request.profile)));
+    draw_networks(scenario.options, request.networks.value_or(default_networks(request.profile)),
+                  request.transport);
     draw_contact_options(scenario.options);
     scenario.schedule = draw_schedule(scenario.options);
     draw_partitions(scenario.options, scenario.schedule);
@@ -338,6 +344,7 @@ std::string replay_command(const Request& request, std::uint64_t seed) {
            std::to_string(seed) + " --seconds " + std::to_string(request.seconds) + " --faults " +
            request.profile + (request.layer == Layer::kRing ? " --layer ring" : "") +
            (request.timers ? " --timers " + std::string(timers_name(*request.timers)) : "") +
+           (request.transport ? " --transport " + std::string(to_string(*request.transport)) : "") +
            (request.networks ? " --networks " + std::to_string(*request.networks) : "") + " --log";
 }
 

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "sim/model/knet_options.h"
 #include "sim/scenario/scenario.h"
 #include "sim/scenario/shares.h"
 #include "sim/world/world.h"
@@ -27,6 +28,7 @@ inline constexpr std::uint64_t kCoverageSeeds = 300;
 struct Request {
     std::uint32_t nodes = 5;
     std::optional<std::uint32_t> networks;  // absent: as many as the profile has
+    std::optional<Transport> transport;     // absent: by the seed
     std::uint64_t first_seed = 1;
     bool seed_given = false;  // first_seed replaces a file's seed
     std::uint64_t seeds = 1;

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "sim/model/knet_options.h"
 #include "sim/model/network_faults.h"
 #include "sim/model/quorum_rules.h"
 #include "sim/model/timers.h"
@@ -222,16 +223,33 @@ Networks read_networks(const TomlTable& table, const Options& options) {
     const NodeMask linked = count > 1 && !table.has("link_layer")
                                 ? everybody
                                 : read_nodes(table, "link_layer", options.nodes);
-    if ((count > 1 && linked != everybody) || (options.layer == Layer::kRing && linked != 0)) {
-        table.fail("link_layer",
-                   "must list all nodes with several networks, and none with the layer ring");
+    const auto transport = table.choice("transport", "udp, udpu, knet");
+    if ((count > 1 && linked != everybody && transport != "knet") ||
+        (options.layer == Layer::kRing && linked != 0)) {
+        table.fail(
+            "link_layer",
+            "must list all nodes on several networks of udp or udpu, and none with the layer ring");
     }
     const auto token = static_cast<std::uint32_t>(options.ring.token.count());
     // The token timeout changes with the seed, and totemd's detection time never exceeds it.
     const std::uint32_t detection =
         std::min(table.count("fast_exclusion_ms", 0, kQuorumValueMax).value_or(0), token);
-    return {count, table.choice("transport", "udp, udpu") == "udp", linked,
-            std::chrono::milliseconds{detection}};
+    return {count, transport == "udp", linked, std::chrono::milliseconds{detection}};
+}
+
+void read_knet(const TomlTable& table, Options& options) {
+    using Mode = totem::knet::LinkMode;
+    const auto name = table.choice("link_mode", "passive, active, rr");
+    if (table.choice("transport", "udp, udpu, knet") != "knet") {
+        if (name) {
+            table.fail("link_mode", "needs transport = \"knet\"");
+        }
+    } else if (!can_run_knet(options)) {
+        table.fail("transport", "knet needs the layer \"stack\", and a profile without our seal");
+    } else {
+        const Mode other = name == "rr" ? Mode::kRoundRobin : Mode::kPassive;
+        run_seed_on_knet(options, name == "active" ? Mode::kActive : other);
+    }
 }
 
 OneWayCuts read_lasting_cuts(const TomlTable& file, const Options& options) {
@@ -263,7 +281,7 @@ Result<Scenario, std::string> load_scenario(const std::string& path,
     }
     table.allow(
         "seed, nodes, seconds, profile, layer, networks, transport, link_layer, fast_exclusion_ms, "
-        "priorities, quorum, lasting_cut, fault, timers");
+        "priorities, link_mode, quorum, lasting_cut, fault, timers");
     const auto own_seed = table.integer("seed", Limits::min(), Limits::max()).value_or(1);
     const std::uint32_t nodes = table.count("nodes", 1, kNodesMax).value_or(5);
     const seconds length{table.integer("seconds", kSecondsLeast, seconds_max(nodes)).value_or(60)};
@@ -277,6 +295,7 @@ Result<Scenario, std::string> load_scenario(const std::string& path,
     set_timers(scenario.options, timers.value_or(Timers::kLegacy));
     scenario.options.networks = read_networks(table, scenario.options);
     read_priorities(table, scenario.options.networks);
+    read_knet(table, scenario.options);
     scenario.options.lasting_cuts = read_lasting_cuts(table, scenario.options);
     if (const auto quorum = table.table("quorum")) {
         read_quorum(*quorum, scenario.options);
@@ -311,12 +330,15 @@ std::string format_scenario(const Scenario& scenario) {
     if (options.timers != Timers::kLegacy) {
         out += "timers = \"" + std::string(timers_name(options.timers)) + "\"\n";
     }
-    if (const Networks& networks = options.networks; networks.link_layer != 0) {
+    if (const Networks& networks = options.networks; networks.link_layer != 0 || networks.knet) {
         out += "networks = " + std::to_string(networks.count) + "\ntransport = \"" +
-               (networks.multicast ? "udp" : "udpu") +
+               to_string(transport_of(networks)) +
                "\"\nlink_layer = " + nodes_array(networks.link_layer) +
                "\nfast_exclusion_ms = " + std::to_string(networks.detection.count()) + "\n" +
                format_priorities(networks);
+        if (networks.knet) {
+            out += "link_mode = \"" + std::string(link_mode_name(networks.knet->mode)) + "\"\n";
+        }
     }
     if (options.layer == Layer::kStack) {
         out += format_quorum(options);

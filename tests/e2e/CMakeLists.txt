@@ -39,6 +39,7 @@ quorate_lab_test(interop_libraries ${CMAKE_SOURCE_DIR}/tests/interop/libraries_t
 quorate_lab_test(interop_knet ${CMAKE_SOURCE_DIR}/tests/interop/knet_test.py)
 quorate_lab_test(interop_twin ${CMAKE_SOURCE_DIR}/tests/interop/twin_test.py)
 quorate_lab_test(e2e_knet ${CMAKE_CURRENT_SOURCE_DIR}/knet_cluster_test.py)
+quorate_lab_test(e2e_knet_links ${CMAKE_CURRENT_SOURCE_DIR}/knet_links_test.py)
 quorate_lab_test(e2e_admin ${CMAKE_CURRENT_SOURCE_DIR}/admin_test.py)
 quorate_lab_test(e2e_process ${CMAKE_CURRENT_SOURCE_DIR}/process_test.py)
 quorate_lab_test(e2e_local_limits ${CMAKE_CURRENT_SOURCE_DIR}/local_limits_test.py)

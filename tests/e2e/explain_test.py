@@ -299,6 +299,36 @@ class OtherRings(Explain):
 
 
 @harness.long_only
+class OnKnet(Explain):
+    """The faults of networks and keys have the same causes as on udpu."""
+
+    def ring(self, *words, **options):
+        return super().ring(*words, **options, transport="knet")
+
+    test_firewall_on_the_way_in = Faults.test_firewall_on_the_way_in
+    test_firewall_on_the_way_out = Faults.test_firewall_on_the_way_out
+    test_bridged_pair = Faults.test_bridged_pair
+    test_interface_down = Faults.test_interface_down
+    test_loss = Faults.test_loss
+    test_mtu = Faults.test_mtu
+    test_one_of_two_networks = Faults.test_one_of_two_networks
+    test_wrong_key = Faults.test_wrong_key
+    test_duplicate_id = Faults.test_duplicate_id
+
+    def test_loss_in_one_direction(self):
+        self.ring(networks=2)
+        self.firewall(3, "input", "iifname eth0 numgen random mod 100 lt 30")
+        self.assertRegex(self.problem((3, 1), "loss", {3}, seconds=40), "(?i)from node3 to node1: no loss")
+
+    def test_a_clone_with_the_same_address(self):
+        lab = self.ring(strangers=1)
+        lab.write_files(4)
+        lab.run(4, "sh", "-c", "ip -4 addr flush dev eth0 && ip addr add %s/24 dev eth0" % lab.address(3))
+        lab.lab("start", "4", "clone", os.path.join(harness.BIN, "totemd"), "-f")
+        self.problem((1, 2), "duplicate_id", {3}, seconds=30)
+
+
+@harness.long_only
 class Records(Explain):
     def test_files_that_are_torn_foreign_or_large(self):
         lab = self.ring((harness.OURS,), start=False)

@@ -16,8 +16,6 @@ from traffic import Traffic
 
 FIVE = [harness.OURS] * 5
 COEFFICIENT = 650
-# libknet multiplies its ping timeout by 10 at start, and lowers the factor by one each second.
-KNET_SETTLES = 11
 
 PAUSE = """
 import os, signal, sys, time
@@ -243,37 +241,19 @@ class Stalls(FailoverTest):
 
     def test_knet(self):
         self.begin(FIVE[:3], token=None, transport="knet")
-        time.sleep(KNET_SETTLES)
         self.each_stall()
-
-    def test_a_node_whose_send_queue_is_stuck_on_knet_gives_up_quorum(self):
-        """libknet retries for ever, with the link locked."""
-        self.begin(FIVE[:3], token=None, transport="knet", networks=2)
-        time.sleep(KNET_SETTLES)
-        self.lab.run(3, "tc", "qdisc", "replace", "dev", "eth0", "root", "pfifo", "limit", "0")
-        self.lab.wait_members([1, 2], 20)
-        totemctl = self.lab.program(3, "totemctl")
-        for query in "explain", "cfg -s", "cmap -m stats", "cmap -C knet", "cfg -R":
-            self.lab.run(3, totemctl, *query.split(), check=False, timeout=15)
-        self.lab.wait_members([3], 20, quorate=False)
-        self.lab.run(3, "tc", "qdisc", "del", "dev", "eth0", "root")
-        self.lab.wait_members([1, 2, 3], 40)
-        self.assertIn("node1.link0.connected", self.lab.run(3, totemctl, "cmap", "-m", "stats"))
 
     def test_full_load_on_knet_is_no_stall(self):
         self.begin(FIVE[:3], transport="knet", secauth=True)
         self.assert_no_change(lambda: self.assert_delivers(40000, (24, 1000)), self.base_token())
 
     def test_knet_with_two_links_also_survives_the_loss_of_one(self):
-        """libknet's usual ping timeout, half the effective token, would be longer than the detection time."""
+        """The ping timeout, half the effective token, is longer than the detection time."""
         self.begin([harness.OURS] * 8, token=2000, transport="knet", networks=2)
-        time.sleep(KNET_SETTLES)
         self.assert_no_change(lambda: self.lab.lab("network", "0", "blackout"), 2 * self.base_token())
         self.lab.wait_log(1, "host: 2 link: 0 is down")
-        self.assertNotIn("Path to node", self.lab.log(1))
-        self.assertNotIn("stats.path.", self.lab.tool(1, "corosync-cmapctl", "-m", "stats"))
+        self.lab.wait_log(1, "Path to node 2 on network 0 is down")
         self.lab.lab("heal")
-        time.sleep(KNET_SETTLES)
         self.each_stall()
 
 

@@ -116,6 +116,7 @@ class Cluster:
         self.realtime, self.logging = realtime, logging
         self.networks = list(range(networks))  # those that conf() lists
         self.programs = {}  # by node: the directory of its totemd and cfsd, if not BIN
+        self.peer_command = PEER_ENV + [os.path.join(PEER, "usr/sbin/corosync")]
         self.node_env = {}  # NAME=value words for the daemon of a node
         self.hostile = False  # somebody sends malformed frames, and may be accused of it
         self.state = tempfile.mkdtemp(prefix="quorate-lab-")
@@ -235,7 +236,7 @@ class Cluster:
             if self.daemons[node] == OURS:
                 command = ["env", *self.node_env.get(node, []), self.program(node, "totemd"), "-f"]
             else:
-                command = PEER_ENV + [os.path.join(PEER, "usr/sbin/corosync"), "-f"]
+                command = [*self.peer_command, "-f"]
             self.lab("start", str(node), "daemon%d" % node, *command)
 
     def pid(self, node):

@@ -8,6 +8,7 @@ import unittest
 
 import files
 import harness
+from traffic import READER, WRITER
 
 NODES = (1, 2, 3)
 
@@ -31,7 +32,7 @@ class UpgradeTest(files.FilesTest):
         self.lab.run(node, "sh", "-c", 'printf %s "$2" | dd of="$1" conv=fsync', "sh", files.MOUNT + "/" + name, text)
         self.kept[name] = text
 
-    def replace(self, node, programs, cfsd):
+    def replace(self, node, programs, cfsd, daemon=harness.OURS):
         """Restarts `node` with totemd of `programs` and cfsd of `cfsd`. The others write and watch their quorum."""
         nodes = self.lab.nodes()
         others = [other for other in nodes if other != node]
@@ -41,7 +42,7 @@ class UpgradeTest(files.FilesTest):
         self.lab.wait_members(others, 10)
         self.wait_writable(others)
         self.keep(others[0])
-        self.lab.programs[node] = programs
+        self.lab.programs[node], self.lab.daemons[node] = programs, daemon
         self.lab.start(node)
         self.lab.wait_members(nodes, 15)
         self.start_cfsd(node, cfsd)
@@ -132,6 +133,56 @@ class RollingUpgradeOfBothDaemons(UpgradeTest):
 
     def test_from_78ee305(self):
         self.upgrade((2, 1, 3), "78ee305", transport="knet")
+
+    def test_from_09b9eb4_under_writes_while_the_first_link_dies(self):
+        released = harness.released("09b9eb4")
+        self.old_cluster(released, transport="knet", networks=2, token=None)
+        for node in NODES:
+            writers = self.start_writers(node)
+            self.replace(node, harness.BIN, harness.BIN)
+            if node == 1:
+                self.kill_first_link()
+            self.finish_writers(writers)
+        self.assert_nothing_saved()
+        self.replace(2, released, released)
+
+    def test_back_to_corosync_under_writes_while_the_first_link_dies(self):
+        self.old_cluster(harness.BIN, transport="knet", networks=2, token=None)
+        for node in NODES:
+            writers = self.start_writers(node)
+            self.replace(node, harness.BIN, harness.BIN, harness.PEERS)
+            if node == 1:
+                self.kill_first_link()
+            self.finish_writers(writers)
+        self.assert_nothing_saved()
+
+    def kill_first_link(self):
+        """libknet needs ten seconds after a start before it notices a dead link in time."""
+        def samples():
+            text = self.lab.tool(2, "corosync-cmapctl", "-m", "stats", "-g", "stats.knet.node1.link0.rx_pong_packets")
+            return int(text.split()[-1])
+        first = samples()
+        harness.wait_for("twelve more pings", lambda: samples() >= first + 12, 30)
+        rings = [self.lab.rings_formed(node) for node in NODES]
+        self.lab.lab("network", "0", "blackout")
+        for node in NODES:
+            self.lab.wait_log(node, "link: 0 is down")
+            self.keep(node)
+        self.assertEqual([self.lab.rings_formed(node) for node in NODES], rings)
+
+    def start_writers(self, without):
+        """Each ends with an error at its first failed write."""
+        directory = "%s/during%d_%%d" % (files.MOUNT, without)
+        return {(node, directory % node): self.lab.popen(node, "python3", "-c", WRITER, directory % node, "/run/stop")
+                for node in NODES if node != without}
+
+    def finish_writers(self, writers):
+        for (node, directory), writer in writers.items():
+            self.lab.run(node, "touch", "/run/stop")
+            written, = harness.finish([writer], 30)
+            self.lab.run(node, "rm", "/run/stop")
+            for reader in NODES:
+                self.assertEqual(self.lab.run(reader, "python3", "-c", READER, directory), written)
 
     def test_with_two_node(self):
         """Node 2 comes first: of the old replicas, only the tie-break node writes alone."""

@@ -6,6 +6,7 @@ QUORATE_STORM=S: the seconds of faults on each ring. QUORATE_SEED=N: the faults 
 
 import os
 import re
+import subprocess
 import sys
 import unittest
 
@@ -133,7 +134,7 @@ class Operation(OnKnet):
     def same_keys(self, ours, theirs):
         volatile = r"stats\.(?!knet\.node\d+\.link\d\.(enabled|connected|mtu))|runtime\.services\..*x$|.*join_count"
         absent = "|".join([keys for _, keys in map_test.ABSENT] +
-                          [r"runtime\.seal\.key_ids", r"stats\.schedmiss", PORT_KEY])
+                          [r"runtime\.seal\.key_ids", r"stats\.schedmiss", r"stats\.path\.", PORT_KEY])
 
         def keys(cluster):
             both = cluster.tool(1, "corosync-cmapctl") + cluster.tool(1, "corosync-cmapctl", "-m", "stats")
@@ -155,25 +156,33 @@ class Operation(OnKnet):
         cluster.wait_members([1, 2], 20)
         self.assert_delivers(cluster, 5)
 
-    def test_a_missing_crypto_module_is_one_error(self):
+    def without_algorithms(self, cluster, node):
+        """OpenSSL then offers no hash that is not approved for FIPS, and has no such provider."""
+        cluster.write(node, "/etc/ssl/openssl.cnf",
+                      "openssl_conf = init\n[init]\nalg_section = only\n[only]\ndefault_properties = fips=yes\n")
+
+    def test_a_missing_algorithm_is_one_error(self):
         cluster = self.cluster([OURS])
-        cluster.run(1, "sh", "-c", "mount -t tmpfs none /usr/lib/*/kronosnet")
+        self.without_algorithms(cluster, 1)
         for option in ("-t", "-f"):
             text = cluster.run(1, "sh", "-c", '"$0" %s; echo status $?' % option, cluster.program(1, "totemd"))
             errors = [line for line in text.splitlines() if " error " in line and "exiting" not in line]
             self.assertEqual(len(errors), 1, text)
-            self.assertRegex(errors[0], "crypto_nss.so.*package libknet1")
+            self.assertRegex(errors[0], "OpenSSL cannot use crypto_cipher aes256.*openssl.cnf")
             self.assertIn("status 15", text)
 
     @harness.long_only
-    def test_a_reload_without_the_crypto_module_changes_nothing(self):
-        cluster = self.started([OURS, OURS])
+    def test_a_reload_without_the_algorithm_changes_nothing(self):
+        cluster = self.cluster([OURS, OURS], secauth=False)
         for node in cluster.nodes():
-            cluster.run(node, "sh", "-c", "mount -t tmpfs none /usr/lib/*/kronosnet")
-        cluster.totem = "crypto_model: openssl"
+            self.without_algorithms(cluster, node)
+            cluster.write(node, KEY, "k" * 128, "400")
+        cluster.start()
+        cluster.wait_members([1, 2], 30)
+        cluster.secauth = True
         with self.assertRaises(AssertionError):
             self.reload(cluster)
-        cluster.wait_log(1, re.compile("Unable to reload config file: .*package libknet1"))
+        cluster.wait_log(1, "Unable to reload config file: OpenSSL cannot use")
         self.assert_delivers(cluster)
 
     @harness.long_only
@@ -190,14 +199,14 @@ class Operation(OnKnet):
         cluster.networks = [0, 1]
         with self.assertRaises(AssertionError):
             self.reload(cluster)
-        cluster.wait_log(1, re.compile("Cannot set up link 1 from 10.99.1.1 port 5406.*already in use"))
+        cluster.wait_log(1, re.compile("link 1: cannot open UDP socket 10.99.1.1 port 5406.*already in use"))
         self.wait_links(cluster, 1, "n3")
         cluster.wait_log(1, "data MTU changed to: 1446")
         self.assert_delivers(cluster)
 
     @harness.long_only
     def test_a_node_that_missed_a_change(self):
-        """It fetches the file from a totemd, and restarts libknet for it. corosync sends no file."""
+        """It fetches the file from a totemd, and restarts for it. corosync sends no file."""
         for other in (OURS, PEERS):
             cluster = self.cluster([OURS, other, other], totem="config_version: 1")
             cluster.totem = "config_version: 2\nnetmtu: 9000"
@@ -323,6 +332,61 @@ class Operation(OnKnet):
                 cluster.wait_members([1, 2, 3], 30)
                 self.assertNotIn("unknown message", "".join(map(cluster.log, cluster.nodes())))
                 cluster.close()
+
+
+@harness.long_only
+class BesideLibknet(OnKnet):
+    """Messages of up to 1 MB, whose content and order each member checks."""
+
+    def use_peer(self, cluster):
+        pass
+
+    def exchange(self, cluster, count, sizes):
+        nodes = cluster.nodes()
+        loads = [cluster.load(n, len(nodes), count, count * len(nodes), sizes, deadline=240) for n in nodes]
+        self.assertEqual(len(harness.orders(harness.finish(loads, 250))), 1)
+
+    def frames(self, cluster, node, key):
+        return int(cluster.tool(node, "corosync-cmapctl", "-m", "stats", "-g", "stats.srp." + key).split()[-1])
+
+    def test_restarts_loss_a_small_mtu_and_wraps(self):
+        cluster = self.cluster([OURS, PEERS, OURS], token=None)
+        self.use_peer(cluster)
+        cluster.start()
+        cluster.wait_members([1, 2, 3], 30)
+        for node, end in (1, cluster.kill), (2, cluster.kill), (3, cluster.stop), (2, cluster.stop):
+            end(node)
+            cluster.start(node)
+            cluster.wait_members([1, 2, 3], 60)
+            self.exchange(cluster, 20, (100000, 1000000))
+        ring = cluster.members(1)
+
+        def wrapped_three_times():
+            self.exchange(cluster, 3000, (1, 3000))
+            return self.frames(cluster, 1, "orf_token_rx") > before + 3 * 65536
+        before = self.frames(cluster, 1, "orf_token_rx")  # every member sends a frame for each token
+        wait_for("three wraps of the frame numbers", wrapped_three_times, 600)
+        for network in "01":
+            cluster.lab("network", network, "mtu", "2", "1000")
+        wait_for("the smaller MTU", lambda: all(
+            re.search(r"(?s).*data MTU changed to: (\d+)", cluster.log(node)).group(1) == "901"
+            for node in cluster.nodes()), 400)
+        self.exchange(cluster, 10, (100000, 1000000))
+        self.assertEqual(cluster.members(1), ring)
+        cluster.lab("loss", "all", "5")
+        self.exchange(cluster, 2, (1000000, 1000000))
+
+
+class BesideDebian13(BesideLibknet):
+    def use_peer(self, cluster):
+        root = subprocess.run([os.path.join(harness.SOURCE, "packaging", "debian-root"), "trixie", "corosync"],
+                              check=True, text=True, stdout=subprocess.PIPE).stdout.strip()
+        libraries = root + "/usr/lib/x86_64-linux-gnu"
+        # Under this name, the loader's process is found as corosync.
+        cluster.run(2, "sh", "-c", "mount --bind $0/kronosnet /usr/lib/*/kronosnet && "
+                    "ln -s $0/ld-linux-x86-64.so.2 /run/corosync", libraries)
+        cluster.peer_command = ["/run/corosync", "--library-path", libraries, root + "/usr/sbin/corosync"]
+        self.assertIn("3.1.9", cluster.run(2, *cluster.peer_command, "-v"))
 
 
 # ---- the tests of udp and udpu, on knet ------------------------------------------------------------------------

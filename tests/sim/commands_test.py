@@ -218,11 +218,23 @@ expect = {that = 'writable', after = '13s', within = '5s'}
         self.assertIn("Lower quorum.device.timeout", verdict)
         self.assertNotIn("links", verdict)
 
-    def test_knet_heals_after_three_answered_pings(self):
-        for totem, least, most in (("transport: udpu", 0, 1.3), ("", 1.5, 3.6)):
+    def test_knet_heals_as_quickly_as_udpu(self):
+        for totem in "transport: udpu", "":
             self.write("corosync.conf", conf(["a", "b", "c"], totem=totem))
             heal = self.json(self.SPLIT + " --for 8s")["heal"]["writable_s"]
-            self.assertTrue(least <= heal <= most, (totem, heal))
+            self.assertLess(heal, 1.3, totem)
+
+    def test_a_dead_knet_link_is_a_short_pause_also_after_a_freeze(self):
+        """As in tests/e2e/knet_links_test.py."""
+        self.write("corosync.conf", re.sub(r"ring0_addr: 10.0.(.*)", r"\g<0>\nring1_addr: 10.1.\1", conf("abc")))
+        self.write("links.toml", """
+            config = "corosync.conf"
+            length = "30s"
+            workload.messages = "200/s"
+            fault = [{kind = "freeze", at = "5s", for = "2s", nodes = ["c"]},
+                     {kind = "network-down", at = "10s", network = 0}]
+            expect = [{that = "no-membership-change"}, {that = "delivery-p99", after = "9s", at_most = "50ms"}]""")
+        self.text("run links.toml")
 
 
 class Latency(SimulatorTest):

@@ -34,9 +34,10 @@ struct Room {
 const std::vector<Room>& rooms() {
     static const std::vector<Room> kRooms{
         {"totem/core", {}, true},
-        {"totem/config", {"totem/core"}, true},
+        {"totem/config", {"totem/core", "totem/knet"}, true},
         {"reconfig/change", {"totem/core", "votequorum/core"}, true},
-        {"totem/link", {"totem/core"}, true},
+        {"totem/knet", {"totem/core"}, true},
+        {"totem/link", {"totem/core", "totem/knet"}, true},
         {"reconfig/rejoin", {"totem/core", "totem/config", "totem/group", "votequorum/core"}, true},
         {"totem/group", {"totem/core", "totem/link"}, true},
         {"health", {"totem/core", "totem/link", "totem/group"}, true},
@@ -58,11 +59,11 @@ const std::vector<Room>& rooms() {
           "totem/net", "cfs/core", "cfs/store", "cfs/fuse", "cfs/api", "cfs/control", "cfs/backup",
           "cfs/history", "cfs/core/config", "health"}},
         {"cfs/control", {"totem/core", "health"}},
-        {"totem/net", {"totem/core"}},
         {"totem/ipc", {"totem/core", "totem/group", "totem/client", "totem/host"}},
+        {"totem/net", {"totem/core", "totem/knet"}},
         {"totemd",
          {"totem/core", "totem/link", "totem/group", "totem/config", "totem/host", "totem/process",
-          "totem/net", "totem/ipc", "totem/api", "totem/client", "votequorum/core",
+          "totem/net", "totem/knet", "totem/ipc", "totem/api", "totem/client", "votequorum/core",
           "votequorum/api", "reconfig/rejoin", "health"}},
         {"totemctl/engine", {"totem/core", "totem/host"}},
         {"totemctl/health",
@@ -78,8 +79,8 @@ const std::vector<Room>& rooms() {
         // profile.
         {"sim",
          {"totem/core", "totem/link", "totem/group", "totem/client", "totem/config", "totem/api",
-          "totem/net", "votequorum/core", "votequorum/api", "cfs/core", "cfs/core/config",
-          "reconfig/change", "reconfig/rejoin", "health"}},
+          "totem/net", "totem/knet", "votequorum/core", "votequorum/api", "cfs/core",
+          "cfs/core/config", "reconfig/change", "reconfig/rejoin", "health"}},
     };
     return kRooms;
 }

@@ -20,7 +20,7 @@
 
 namespace totem::ipc {
 
-// A node as libknet sees it.
+// A node as knet's pings see it.
 struct KnetNodeStatus {
     struct Link {
         LinkId link{};
@@ -48,7 +48,7 @@ class NetworkSource {
     // Asked when the nodelist has no address of the node on that network.
     [[nodiscard]] virtual std::optional<group::NodeAddress> learnt_address(NodeId node,
                                                                            LinkId link) const = 0;
-    // With transport knet, libknet's view takes the place of paths().
+    // With transport knet, the view of its pings takes the place of paths().
     [[nodiscard]] virtual bool uses_knet() const { return false; }
     // Absent for a node that is not listed.
     [[nodiscard]] virtual std::optional<KnetNodeStatus> knet_status(NodeId /*node*/) const {

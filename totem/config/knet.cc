@@ -3,15 +3,15 @@
 #include <algorithm>
 #include <limits>
 
-#include "totem/config/networks.h"
-#include "totem/config/timers.h"
-
 namespace totem::config {
 
 namespace {
 
-// libknet pings and checks its links only this often, in ms.
-constexpr std::uint32_t kKnetTick = 200;
+// With its envelope of 23 bytes, a relayed frame must fit the 16-bit size of a fragmented one.
+constexpr std::size_t kRelayedFrameMax = 65535 - 23;
+// Heartbeats wait behind the frames of a token visit, so a short detection time needs
+// smaller frames. The default of 3 s allows the largest.
+constexpr std::size_t kKnetBytesPerDetectionMs = 22;
 
 // 0 means the default, as in corosync.
 std::uint32_t nonzero_or(const FlatConfig& flat, const std::string& name, std::uint32_t otherwise) {
@@ -61,21 +61,12 @@ void check_limit(const ClusterConfig& config, const std::string& name, std::uint
     }
 }
 
-KnetLinkConfig given_options(const ClusterConfig& config, std::uint8_t link) {
-    const InterfaceConfig* interface = find_interface(config, link);
-    return interface != nullptr ? interface->knet : KnetLinkConfig{};
-}
-
-// libknet prefers a higher priority, and then a lower number.
-bool is_last_choice(const ClusterConfig& config, std::uint8_t link) {
-    const std::uint32_t priority = given_options(config, link).priority;
-    return std::ranges::none_of(config.networks, [&](std::uint8_t other) {
-        const std::uint32_t others = given_options(config, other).priority;
-        return others < priority || (others == priority && other > link);
-    });
-}
-
 }  // namespace
+
+std::size_t knet_frame_max(std::size_t netmtu, std::size_t detection) {
+    const std::size_t timely = detection != 0 ? detection * kKnetBytesPerDetectionMs : netmtu;
+    return std::min({netmtu, kRelayedFrameMax, timely});
+}
 
 KnetConfig build_knet(const FlatConfig& flat, Report& report) {
     KnetConfig knet;
@@ -137,41 +128,6 @@ KnetLinkConfig effective_knet_link(KnetLinkConfig given, std::uint32_t token) {
         given.ping_interval = std::max(1U, token / given.pong_count / 2);
     }
     return given;
-}
-
-KnetLinkConfig fast_knet_link(const ClusterConfig& config, std::uint8_t link) {
-    const EffectiveTimers timers = effective_timers(config);
-    const KnetLinkConfig given = given_options(config, link);
-    KnetLinkConfig options = effective_knet_link(given, timers.token);
-    if (timers.detection == 0) {
-        return options;
-    }
-    if (given.ping_interval == 0) {
-        options.ping_interval = std::min(options.ping_interval, timers.detection / 4);
-    }
-    if (given.ping_timeout != 0) {
-        return options;
-    }
-    // A stall can begin just before one ping and end just after another.
-    const std::uint64_t stall =
-        timers.detection + 2 * (std::uint64_t{options.ping_interval} + kKnetTick);
-    options.ping_timeout =
-        is_last_choice(config, link)
-            ? static_cast<std::uint32_t>(std::min<std::uint64_t>(stall, UINT32_MAX))
-            : std::min(options.ping_timeout, timers.detection / 2);
-    return options;
-}
-
-std::uint64_t knet_detection_min(const ClusterConfig& config) {
-    if (config.totem.transport != Transport::kKnet || config.networks.size() < 2) {
-        return 0;
-    }
-    std::uint64_t least = std::uint64_t{5} * kKnetTick;
-    for (const InterfaceConfig& interface : config.totem.interfaces) {
-        least = std::max({least, std::uint64_t{interface.knet.ping_timeout} * 2,
-                          std::uint64_t{interface.knet.ping_interval} * 4});
-    }
-    return least;
 }
 
 // knet does not broadcast, but the line still spaces the ports of this link and the later ones.

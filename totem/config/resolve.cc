@@ -24,11 +24,6 @@ constexpr std::size_t kTwoDataHeaders = 90;  // a recovery frame carries a secon
 constexpr std::size_t kFrameDataMin = 256;
 // What a datagram, and a receiver of corosync 3.1, takes.
 constexpr std::uint32_t kNetmtuMax = 65000;
-// With its envelope of 23 bytes, a relayed frame must fit the 16-bit size of a fragmented one.
-constexpr std::size_t kRelayedFrameMax = 65535 - 23;
-// Heartbeats wait in libknet behind the frames of a token visit, so a short detection time needs
-// smaller frames. The default of 3 s allows the largest.
-constexpr std::size_t kKnetBytesPerDetectionMs = 22;
 
 class Resolver {
   public:
@@ -223,7 +218,7 @@ void Resolver::ids() {
     }
 }
 
-// A frame must fit every network. With knet, netmtu limits the frame alone: libknet fragments it.
+// A frame must fit every network. With knet, netmtu limits the frame alone: knet fragments it.
 void Resolver::frame_size() {
     const bool v4 =
         std::ranges::all_of(out_.links, [](const auto& link) { return link.local.is_v4(); });
@@ -239,9 +234,8 @@ void Resolver::frame_size() {
                   std::to_string(spent + kFrameDataMin) + " and " + std::to_string(most));
         return;
     }
-    const std::size_t detection = knet ? effective_timers(config_).detection : 0;
-    const std::size_t timely = detection != 0 ? detection * kKnetBytesPerDetectionMs : netmtu;
-    const std::size_t frame = std::min({netmtu, kRelayedFrameMax, timely});
+    const std::size_t frame =
+        knet ? knet_frame_max(netmtu, effective_timers(config_).detection) : netmtu;
     out_.ring.frame_data_max = std::max(frame, spent + kFrameDataMin) - spent;
 }
 

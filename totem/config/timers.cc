@@ -6,8 +6,6 @@
 #include <limits>
 #include <string>
 
-#include "totem/config/knet.h"
-
 namespace totem::config {
 
 namespace {
@@ -168,8 +166,7 @@ EffectiveTimers effective_timers(const ClusterConfig& config) {
     timers.miss_count_const = given_or(given.miss_count_const, defaults.miss_count_const);
     timers.max_network_delay = given_or(given.max_network_delay, defaults.max_network_delay);
     if (given.fast_exclusion) {
-        timers.detection =
-            narrow(std::min(token, std::max({base, kDetectionMin, knet_detection_min(config)})));
+        timers.detection = narrow(std::min(token, std::max(base, kDetectionMin)));
     }
     return timers;
 }

@@ -22,6 +22,8 @@ struct Network {
     std::size_t overhead = 28;
     // Among equally healthy paths to a peer, only those with the highest priority are used.
     std::uint8_t priority = 1;
+    // The size of a full probe, where knet fragments larger frames. 0: Config::frame_max.
+    std::size_t probe_max = 0;
 };
 
 struct Config {
@@ -36,12 +38,16 @@ struct Config {
     bool detection_explicit = false;  // the file asks for it, so it stays under clients that fence
     bool may_withdraw = true;         // from the ring (probation.h)
     std::size_t frame_max = 1472;     // the largest data frame that the ring sends
-    bool probes_mtu = true;           // false where the transport fragments by itself
+    // The transport is knet. It fragments large frames, and a peer may choose its links by pings.
+    bool knet = false;
+    bool on_all_best = false;  // a frame goes over all of the best paths, not over each in turn
     // Random and not 0. Tells this run of the node from its earlier ones; it cannot be
     // reconfigured.
     std::uint64_t incarnation = 1;
 
     [[nodiscard]] bool redundant() const noexcept { return networks.size() > 1; }
+    // Without knet, only this layer can run on several networks.
+    [[nodiscard]] bool implies_layer() const noexcept { return redundant() && !knet; }
     [[nodiscard]] std::optional<std::size_t> index_of(LinkId link) const {
         const auto found = std::ranges::find(networks, link, &Network::id);
         if (found == networks.end()) {

@@ -12,7 +12,7 @@ namespace totem::link {
 
 namespace {
 
-// Fits one packet of libknet on Ethernet, with IPv6 and encryption.
+// Fits one packet of knet on Ethernet, with IPv6 and encryption.
 constexpr std::size_t kResentPieceBytes = 1280;
 // 2^32 divided by the golden ratio. Its multiples spread evenly, however many there are.
 constexpr std::uint32_t kGoldenStep = 2654435769U;
@@ -33,9 +33,10 @@ void Fragmenter::send(const Datagram& datagram, std::size_t limit, std::vector<D
     }
 }
 
-void Fragmenter::resend(const Datagram& datagram, const DataHeader& header,
+void Fragmenter::resend(const Datagram& datagram, const DataHeader& header, std::size_t limit,
                         std::vector<Datagram>& out) {
-    if (stays_whole(datagram, kResentPieceBytes)) {
+    limit = std::clamp<std::size_t>(limit, SizeSearch::kFloor, kResentPieceBytes);
+    if (stays_whole(datagram, limit)) {
         out.push_back(datagram);
         return;
     }
@@ -47,7 +48,7 @@ void Fragmenter::resend(const Datagram& datagram, const DataHeader& header,
         *resent = {header.ring, header.seq, next_id_++};
     }
     const std::size_t first = out.size();
-    cut(datagram, kResentPieceBytes, resent->id, out);
+    cut(datagram, limit, resent->id, out);
     const auto pieces = std::span(out).subspan(first);
     const std::uint32_t fraction = resent->times++ * kGoldenStep;
     const auto start = static_cast<std::ptrdiff_t>((fraction * pieces.size()) >> 32U);
@@ -72,7 +73,15 @@ void Fragmenter::cut(const Datagram& datagram, std::size_t limit, std::uint32_t 
     }
 }
 
-FrameRef Reassembler::add(const Fragment& fragment, Bytes piece) {
+void Reassembler::expire(Instant now) {
+    if (last_piece_ && now - *last_piece_ > kForgetAfter) {
+        *this = Reassembler(*pool_);
+    }
+}
+
+FrameRef Reassembler::add(Instant now, const Fragment& fragment, Bytes piece) {
+    expire(now);
+    last_piece_ = now;
     auto* slot = std::ranges::find_if(slots_, [&fragment](const Slot& other) {
         return !other.frame.empty() && other.of.from == fragment.from &&
                other.of.id == fragment.id && other.of.total == fragment.total &&

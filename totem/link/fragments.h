@@ -6,8 +6,10 @@
 
 #include <array>
 #include <bitset>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "totem/core/codec.h"
@@ -30,7 +32,8 @@ class Fragmenter {
     // The same for the retransmission of a frame that the transport would fragment by itself. A
     // queue that is shorter than the frame drops its end each time. So each retransmission has the
     // same id, and starts with another piece.
-    void resend(const Datagram& datagram, const DataHeader& header, std::vector<Datagram>& out);
+    void resend(const Datagram& datagram, const DataHeader& header, std::size_t limit,
+                std::vector<Datagram>& out);
 
   private:
     struct Resent {
@@ -52,11 +55,15 @@ class Fragmenter {
 
 class Reassembler {
   public:
+    static constexpr std::chrono::milliseconds kForgetAfter{3500};
+
     // `pool` must outlive the reassembler.
     explicit Reassembler(FramePool& pool) : pool_(&pool) {}
 
     // Returns the frame when this was its last missing piece, and an empty one otherwise.
-    [[nodiscard]] FrameRef add(const Fragment& fragment, Bytes piece);
+    [[nodiscard]] FrameRef add(Instant now, const Fragment& fragment, Bytes piece);
+    // Drops the incomplete frames if no piece has come for kForgetAfter. So does add().
+    void expire(Instant now);
 
   private:
     struct Slot {
@@ -69,6 +76,7 @@ class Reassembler {
     FramePool* pool_;
     std::array<Slot, kFramesInPiecesMax> slots_{};  // the oldest gives way
     std::size_t next_slot_ = 0;
+    std::optional<Instant> last_piece_;  // absent: all slots are free
 };
 
 }  // namespace totem::link

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "totem/core/carriage.h"
 #include "totem/core/codec.h"
 #include "totem/core/fixed_vector.h"
 #include "totem/core/frame.h"
@@ -20,7 +21,7 @@ namespace totem::link {
 enum class LinkFrameType : std::uint8_t {
     kHeartbeat = 64,
     kBeacon = 65,
-    kProbe = 66,
+    kProbe = kProbeFrameType,
     kFragment = 67,
     kEnvelope = 68,
     kLease = 69,
@@ -124,6 +125,7 @@ struct Heartbeat {
     bool urgent = false;                 // the ring lost a frame: please send a round now
     bool hurry = false;                  // a path is in doubt: please send rounds at the fast rate
     bool beacons = false;       // each of the sender's rounds has a beacon, even on one network
+    bool knet_links = false;    // on knet, the sender judges each link as a network of its own
     std::uint64_t sent_at = 0;  // nanoseconds on the sender's clock
     // `sent_at` of the last heartbeat received on this network, plus the time since; 0: none.
     std::uint64_t echo = 0;

@@ -1,7 +1,6 @@
 #include "totem/link/layer.h"
 
 #include <algorithm>
-#include <chrono>
 #include <utility>
 
 #include "totem/core/check.h"
@@ -15,17 +14,6 @@ namespace {
 Bytes first_bytes(const Datagram& datagram) {
     return datagram.head_size != 0 ? std::span(datagram.head).first(datagram.head_size)
                                    : datagram.body.bytes();
-}
-
-// Beside a corosync, neither fast exclusion nor leases are in force. knet, where heartbeats are
-// expensive, then gets by with half of them. The unit of ages stays, since peers read ages in it.
-Timing timing_of(const Config& config, bool beside_corosync) {
-    Timing timing = Timing::of(config);
-    if (beside_corosync && !config.probes_mtu && config.detection.count() != 0) {
-        timing.interval = std::min<Duration>(2 * timing.unit, std::chrono::seconds{1});
-        timing.recent = timing.interval * 9 / 2;
-    }
-    return timing;
 }
 
 }  // namespace
@@ -100,14 +88,13 @@ Peer* Layer::find_peer(NodeId node) {
     return found != peers_.end() && found->node() == node ? &*found : nullptr;
 }
 
-// Only this layer can run on several networks. On one, the peer may be a corosync or an older
-// totemd.
+// A peer that is not known to run this layer may be a corosync or an older totemd.
 bool Layer::monitors(const Peer& peer) const {
     const auto capable = [this, &peer] {
         const Contact* contact = table_.find(peer.node());
         return contact->capable && !contact->left;
     };
-    return settings_.config.redundant() || !peer.silent() || TOTEM_MUTANT(heartbeats_to_all) ||
+    return settings_.config.implies_layer() || !peer.silent() || TOTEM_MUTANT(heartbeats_to_all) ||
            capable();
 }
 
@@ -165,7 +152,7 @@ void Layer::greet_silent_peers(const Datagram& datagram, Effects& out) {
 }
 
 void Layer::send_data(const Datagram& datagram, Effects& out) {
-    if (all_capable_ && !settings_.config.probes_mtu) {
+    if (all_capable_ && settings_.config.knet) {
         const auto header = decode_data_header(datagram.body.bytes());
         if (header && carrier_.is_retransmission(*header)) {
             router_.resend_in_pieces(datagram, *header, out.datagrams);
@@ -212,7 +199,7 @@ void Layer::receive_beacon(Instant now, const PlainBeacon& beacon, const Receive
                            Effects& out) {
     Peer* peer = find_peer(beacon.from);
     const auto network = settings_.config.index_of(received.link);
-    if (peer == nullptr || !network ||
+    if (peer == nullptr || !network || settings_.config.knet ||
         (received.source != kNoNode && received.source != beacon.from)) {
         return;
     }
@@ -254,6 +241,9 @@ void Layer::on_introduction(Instant now, const Introduction& introduction, Effec
     const bool known = contact.capable && !contact.left;
     table_.on_introduction(now, introduction);
     leases_.set_support(peer->node(), introduction.leases);
+    if (!introduction.marked && !introduction.leaves) {
+        set_by_pings(now, *peer, true, out);
+    }
     if (introduction.marked && !introduction.leaves) {
         const bool greets = introduction.alone || table_.wants_answer(now, contact);
         if (greets && table_.take_extra_heartbeat(peer->node())) {
@@ -262,16 +252,23 @@ void Layer::on_introduction(Instant now, const Introduction& introduction, Effec
         if (known) {
             return;
         }
-    } else if (settings_.config.redundant() || (!known && peer->silent())) {
+    } else if (settings_.config.implies_layer() || (!known && peer->silent())) {
         return;
     } else if (introduction.leaves) {
         peer->on_gone();
     } else {
-        *peer = Peer(now, peer->node(), settings_);
+        *peer = Peer(now, peer->node(), settings_, peer->by_pings());
     }
     const std::size_t first = out.changes.size();
     update(now, *peer, false, out);
     replan(now, out, first);
+}
+
+void Layer::set_by_pings(Instant now, Peer& peer, bool by_pings, Effects& out) {
+    if (settings_.config.knet && peer.by_pings() != by_pings) {
+        peer = Peer(now, peer.node(), settings_, by_pings);
+        replan(now, out, out.changes.size());
+    }
 }
 
 void Layer::receive_link_frame(Instant now, LinkFrameType type, const Received& received,
@@ -288,29 +285,32 @@ void Layer::receive_link_frame(Instant now, LinkFrameType type, const Received& 
         return;
     }
     if (type == LinkFrameType::kFragment) {
-        fragment_at_ = now;
         const auto fragment = decode_fragment(bytes);
-        FrameRef whole = fragment ? reassembler_.add(*fragment, bytes.subspan(kFragmentHeaderBytes))
-                                  : FrameRef{};
+        FrameRef whole = fragment
+                             ? reassembler_.add(now, *fragment, bytes.subspan(kFragmentHeaderBytes))
+                             : FrameRef{};
         if (!whole.empty()) {
             receive_carried(now, {received.link, std::move(whole), received.source}, out);
         }
         return;
     }
+    const auto heartbeat = decode_heartbeat(bytes);
+    set_by_pings(now, *peer, heartbeat ? !heartbeat->knet_links : peer->by_pings(), out);
+    const std::size_t path = peer->by_pings() ? 0 : *network;
     const bool was_reachable = peer->reachable();
-    const Report report_before = peer->outbound(*network);
+    const Report report_before = peer->outbound(path);
     bool news = settings_.config.redundant();
-    if (const auto heartbeat = decode_heartbeat(bytes)) {
-        news = on_heartbeat(now, *peer, *network, *heartbeat, out) || news;
+    if (heartbeat) {
+        news = on_heartbeat(now, *peer, path, *heartbeat, out) || news;
     } else if (const auto beacon = decode_beacon(bytes)) {
-        peer->on_beacon(now, *network, *beacon);
+        peer->on_beacon(now, path, *beacon);
     } else if (const auto probe = decode_probe(bytes)) {
-        peer->on_probe(*network, *probe);
+        peer->on_probe(path, *probe);
     }
     const std::size_t first = out.changes.size();
     update(now, *peer, false, out);
     if (news || !round_at_ || !was_reachable || out.changes.size() != first ||
-        !(peer->outbound(*network) == report_before)) {
+        !(peer->outbound(path) == report_before)) {
         replan(now, out, first);
         return;
     }
@@ -378,10 +378,7 @@ void Layer::wake(Instant now, Effects& out) {
     if (!due(round_at_) && !due(peers_at_) && !due(detector_.deadline())) {
         return;
     }
-    if (fragment_at_ && now - *fragment_at_ > settings_.timing.silence) {
-        fragment_at_.reset();
-        reassembler_ = Reassembler(*pool_);
-    }
+    reassembler_.expire(now);
     const bool paused = round_at_ && now - *round_at_ > settings_.timing.interval;
     const bool round = due(round_at_);
     if (paused) {
@@ -390,7 +387,7 @@ void Layer::wake(Instant now, Effects& out) {
     if (round) {
         // On several networks heartbeats have copies and hurry, which hides loss from the table.
         for (const Peer& peer : peers_) {
-            table_.set_lossy(peer.node(), settings_.config.redundant() && peer.lossy_everywhere());
+            table_.set_lossy(peer.node(), peer.networks().size() > 1 && peer.lossy_everywhere());
         }
         table_.tick(now, out.decisions.traces);
         admission_.release(now, out.frames);
@@ -424,11 +421,10 @@ void Layer::replan(Instant now, Effects& out, std::size_t first) {
     router_.plan(peers_, members_);
     relay_.plan(now);
     all_capable_ =
-        settings_.config.redundant() || std::ranges::all_of(members_, [this](NodeId node) {
+        settings_.config.implies_layer() || std::ranges::all_of(members_, [this](NodeId node) {
             const Contact* contact = table_.find(node);
             return node == settings_.config.self || (contact != nullptr && contact->capable);
         });
-    settings_.timing = timing_of(settings_.config, !all_capable_ && !leases_.in_force());
     carrier_.plan(members_, all_capable_);
     for (PathChange& change : std::span(out.changes).subspan(first)) {
         PathStatus& status = change.status;
@@ -471,7 +467,9 @@ std::vector<PathStatus> Layer::paths() const {
     for (const Peer& peer : peers_) {
         const NetworkSet in_use = router_.in_use(peer.node());
         for (std::size_t network = 0; network < settings_.config.networks.size(); ++network) {
-            paths.emplace_back(peer.status(network)).in_use = in_use[network];
+            PathStatus& status = paths.emplace_back(peer.status(peer.by_pings() ? 0 : network));
+            status.link = settings_.config.networks[network].id;
+            status.in_use = in_use[network];
         }
     }
     return paths;

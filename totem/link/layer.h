@@ -6,7 +6,8 @@
 // Like every core it has no clock and no I/O. Each call appends to Effects; the owner passes the
 // frames to the ring, sends the datagrams, and calls wake() at deadline().
 //
-// With one network the layer's own frames go only to nodes that are known to understand them.
+// With one network, and on knet, the layer's own frames go only to nodes that are known to
+// understand them.
 #pragma once
 
 #include <cstddef>
@@ -84,6 +85,7 @@ class Layer {
     void receive_link_frame(Instant now, LinkFrameType type, const Received& received,
                             Effects& out);
     void receive_carried(Instant now, const Received& received, Effects& out);
+    void set_by_pings(Instant now, Peer& peer, bool by_pings, Effects& out);
     bool on_heartbeat(Instant now, Peer& peer, std::size_t network, const Heartbeat& heartbeat,
                       Effects& out);
     void suspect(Instant now);
@@ -106,7 +108,6 @@ class Layer {
     Leases leases_;
     Prober prober_;
     Reassembler reassembler_;
-    std::optional<Instant> fragment_at_;  // the last one came; incomplete frames may be left
     TokenCarrier carrier_;
     std::optional<Instant> round_at_;  // absent: no peer is monitored
     std::optional<Instant> peers_at_;  // the earliest deadline of any peer

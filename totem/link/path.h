@@ -25,7 +25,7 @@ enum class Fault : std::uint8_t {
 };
 
 enum class PathState : std::uint8_t {
-    // No heartbeat has come from the peer: it is off, or it is a corosync or an older totemd.
+    // No heartbeat measures the path: the peer is off, or it is a corosync or an older totemd.
     kUnknown,
     kUp,
     kDegraded,  // carries frames, but is used only when no better path exists

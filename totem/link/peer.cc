@@ -42,13 +42,19 @@ bool same_verdict(const PathStatus& a, const PathStatus& b) {
 
 }  // namespace
 
-Peer::Peer(Instant now, NodeId node, const Settings& settings) : node_(node), settings_(&settings) {
+Peer::Peer(Instant now, NodeId node, const Settings& settings, bool by_pings)
+    : node_(node), settings_(&settings), by_pings_(by_pings) {
     reconfigure(now);
+}
+
+std::span<const Network> Peer::networks() const noexcept {
+    static constexpr Network kAllLinks;  // an older totemd calls them network 0
+    return by_pings_ ? std::span(&kAllLinks, 1) : std::span(settings_->config.networks);
 }
 
 void Peer::reconfigure(Instant now) {
     std::vector<Path> paths;
-    for (const Network& network : settings_->config.networks) {
+    for (const Network& network : networks()) {
         const auto old = std::ranges::find(paths_, network.id, &Path::link);
         if (old != paths_.end()) {
             paths.push_back(*old);
@@ -218,7 +224,7 @@ void Peer::judge(Instant now, std::size_t network) {
     Path& path = paths_[network];
     const std::uint64_t round = open_->round;
     Fault cause = path.out.interface_up ? Fault::kNone : Fault::kPeerInterfaceDown;
-    cause = settings_->config.networks[network].up ? cause : Fault::kInterfaceDown;
+    cause = networks()[network].up ? cause : Fault::kInterfaceDown;
     for (const auto& [monitor, expected] :
          {std::pair{&path.unicast, path.at_peer},
           std::pair{&path.multicast, path.at_peer && beacons()}}) {
@@ -276,7 +282,7 @@ Fault Peer::inbound_fault(const Path& path) const {
 
 Report Peer::report(std::size_t network) const {
     const Path& path = paths_[network];
-    const bool up = settings_->config.networks[network].up;
+    const bool up = networks()[network].up;
     const Rank by_size = path.size.limit() != 0 ? Rank::kFaulty : Rank::kGood;
     const Rank least = up ? by_size : Rank::kDead;
     // A peer that was heard before and still receives this has a one-way fault.
@@ -360,12 +366,12 @@ bool Peer::wants_fast_rounds(Instant now) const {
 
 std::optional<PathStatus> Peer::verdict(std::size_t network) const {
     const Path& path = paths_[network];
-    const Network& local = settings_->config.networks[network];
+    const Network& local = networks()[network];
     const auto mtu = [&local](std::uint16_t limit) {
         return static_cast<std::uint32_t>(limit == 0 ? 0 : limit + local.overhead);
     };
     PathStatus status;
-    if (incarnation_ == 0) {
+    if (incarnation_ == 0 || by_pings_) {
         return std::nullopt;
     }
     if (silent_) {

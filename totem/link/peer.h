@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "totem/link/config.h"
@@ -19,8 +20,9 @@ namespace totem::link {
 
 class Peer {
   public:
-    // `settings` must outlive the peer.
-    Peer(Instant now, NodeId node, const Settings& settings);
+    // `settings` must outlive the peer. `by_pings`: it is a corosync or an older totemd on knet.
+    // It then has one path, over the link that knet's pings choose, and that path is not reported.
+    Peer(Instant now, NodeId node, const Settings& settings, bool by_pings = false);
     // Follows a change of the settings. Networks that stay keep their state.
     void reconfigure(Instant now);
 
@@ -48,6 +50,9 @@ class Peer {
     [[nodiscard]] bool wants_fast_rounds(Instant now) const;
 
     [[nodiscard]] NodeId node() const noexcept { return node_; }
+    [[nodiscard]] bool by_pings() const noexcept { return by_pings_; }
+    // One for each path. A `network` argument is an index into these.
+    [[nodiscard]] std::span<const Network> networks() const noexcept;
     [[nodiscard]] bool silent() const noexcept { return silent_; }
     // The peer's reports are there and current.
     [[nodiscard]] bool reachable() const noexcept { return !silent_ && reported_; }
@@ -109,7 +114,8 @@ class Peer {
 
     NodeId node_;
     const Settings* settings_;
-    std::vector<Path> paths_;  // parallel to config.networks
+    bool by_pings_;
+    std::vector<Path> paths_;  // parallel to networks()
 
     std::uint64_t incarnation_ = 0;  // 0: never heard
     std::uint64_t previous_incarnation_ = 0;

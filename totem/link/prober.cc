@@ -18,14 +18,14 @@ void Prober::suspect(bool ask_peers) {
     ask_peers_ = ask_peers_ || ask_peers;
 }
 
-// A heartbeat that comes alone wakes libknet's thread and ours. Paced ones arrive in one batch.
+// A heartbeat that comes alone wakes the daemon. Paced ones arrive in one batch.
 // Nodes follow only a lower one, so they cannot keep triggering each other.
 //
 // Paced heartbeats cross on the wire, so their echoes are as old as they can be. At the first late
 // echo, a node therefore moves to a phase of its own.
 void Prober::choose_pacer(std::span<const Peer> peers) {
     const Config& config = settings_->config;
-    if (config.probes_mtu) {
+    if (!config.knet) {
         return;
     }
     const bool late = std::ranges::any_of(
@@ -89,7 +89,7 @@ void Prober::send_reports(Instant now, Peer& peer, std::vector<Datagram>& out) {
 
 void Prober::send_heartbeats(Instant now, Peer& peer, bool in_round, std::vector<Datagram>& out) {
     ++sequence_;
-    const std::vector<Network>& networks = settings_->config.networks;
+    const std::span<const Network> networks = peer.networks();
     for (std::size_t network = 0; network < networks.size(); ++network) {
         Heartbeat heartbeat = peer.heartbeat(now, network);
         if (!networks[network].up) {
@@ -99,12 +99,14 @@ void Prober::send_heartbeats(Instant now, Peer& peer, bool in_round, std::vector
         heartbeat.sequence = sequence_;
         heartbeat.urgent = in_round && urgent_;
         heartbeat.beacons = settings_->config.multicast;
+        heartbeat.knet_links = settings_->config.knet;
         heartbeat.contact = table_->report(now, peer.node());
         heartbeat.lease = leases_->report(now, peer.node());
-        if (in_round && peer.reachable() && settings_->config.probes_mtu) {
+        if (in_round && peer.reachable() && !peer.by_pings()) {
             heartbeat.probe = send_probes(peer, network, out);
         }
-        out.push_back(datagram_of(networks[network].id, peer.node(), encode(*pool_, heartbeat)));
+        const LinkId link = peer.by_pings() ? kLinkByPings : networks[network].id;
+        out.push_back(datagram_of(link, peer.node(), encode(*pool_, heartbeat)));
     }
 }
 
@@ -112,8 +114,9 @@ void Prober::send_heartbeats(Instant now, Peer& peer, bool in_round, std::vector
 // with a limit, a full-size probe also goes along unannounced: its arrival lifts the limit.
 ProbeSize Prober::send_probes(const Peer& peer, std::size_t network, std::vector<Datagram>& out) {
     const Config& config = settings_->config;
+    const std::size_t own_max = config.networks[network].probe_max;
+    const std::size_t most = std::min(config.frame_max, own_max != 0 ? own_max : UINT16_MAX);
     const auto send = [&](std::size_t bytes) {
-        const std::size_t most = std::min<std::size_t>(config.frame_max, UINT16_MAX);
         const ProbeSize size{static_cast<std::uint16_t>(std::clamp(bytes, kProbeBytesMin, most)),
                              bytes >= most};
         out.push_back(datagram_of(config.networks[network].id, peer.node(),
@@ -127,7 +130,7 @@ ProbeSize Prober::send_probes(const Peer& peer, std::size_t network, std::vector
     if (!with_probes_) {
         return {};
     }
-    const ProbeSize full = send(config.frame_max);
+    const ProbeSize full = send(most);
     return report.frame_limit != 0 ? send(report.frame_limit) : full;
 }
 

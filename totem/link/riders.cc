@@ -75,8 +75,7 @@ bool Riders::board_all(std::span<const Datagram> frames, const OrfToken& token) 
 std::span<const Datagram> Riders::board(Instant now, std::span<const Datagram> step) {
     const auto last = std::ranges::find_if(step, is_token);
     if (last == step.begin() || last == step.end() || last->to == settings_->config.self ||
-        settings_->config.multicast || !settings_->config.probes_mtu ||
-        fastest_ > members_ * kHopMax) {
+        settings_->config.multicast || fastest_ > members_ * kHopMax) {
         return {};
     }
     const auto token = decode_orf_token(last->body.bytes());

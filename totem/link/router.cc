@@ -34,8 +34,8 @@ struct Preference {
 NetworkSet alive_for_all(std::span<const Peer> peers, NetworkSet usable) {
     for (const Peer& peer : peers) {
         for (std::size_t n = 0; n < usable.size(); ++n) {
-            usable[n] =
-                usable[n] && (usable.count() == 1 || peer.outbound(n).fault != Fault::kDead);
+            usable[n] = usable[n] && (usable.count() == 1 || peer.by_pings() ||
+                                      peer.outbound(n).fault != Fault::kDead);
         }
     }
     return usable;
@@ -53,6 +53,14 @@ Router::Router(const Settings& settings, FramePool& pool)
 Router::Route Router::route_of(const Peer& peer, bool member) const {
     const Config& config = settings_->config;
     Route route{.node = peer.node(), .best = {}, .by_group = {}, .last_data = last_data_};
+    route.member = member;
+    if (peer.by_pings()) {
+        route.by_pings = true;
+        route.lossy = peer.outbound(0).loss_percent != 0;
+        route.best = route.by_group = usable_;
+        route.limit.fill(kNoLimit);
+        return route;
+    }
     Preference best;
     for (std::size_t n = 0; n < config.networks.size(); ++n) {
         const Report& report = peer.outbound(n);
@@ -89,13 +97,14 @@ void Router::plan(std::span<const Peer> peers, std::span<const NodeId> members) 
         usable_ = alive_for_all(peers, usable_);
     }
     routes_.clear();
-    for_control_ = peers.empty() ? usable_ : NetworkSet{};
+    any_by_pings_ = std::ranges::any_of(peers, &Peer::by_pings);
+    for_control_ = std::ranges::all_of(peers, &Peer::by_pings) ? usable_ : NetworkSet{};
     smallest_limit_ = kNoLimit;
     std::array<std::size_t, kNetworksMax> unreached{};
     for (const Peer& peer : peers) {
         const Route& route =
             routes_.emplace_back(route_of(peer, std::ranges::binary_search(members, peer.node())));
-        for_control_ |= route.best;
+        for_control_ |= route.by_pings ? NetworkSet{} : route.best;
         for (std::size_t n = 0; n < networks.size(); ++n) {
             unreached[n] += route.absent || route.by_group[n] ? 0U : 1U;
             smallest_limit_ = std::min(smallest_limit_, route.limit[n]);
@@ -119,10 +128,13 @@ const Router::Route* Router::find(NodeId node) const {
 
 NetworkSet Router::in_use(NodeId node) const {
     const Route* route = find(node);
-    return route == nullptr || route->absent ? NetworkSet{} : route->best;
+    return route == nullptr || route->absent || route->by_pings ? NetworkSet{} : route->best;
 }
 
 NetworkSet Router::next_of(NetworkSet set, std::size_t& last) const {
+    if (settings_->config.on_all_best) {
+        return set;
+    }
     const std::size_t count = settings_->config.networks.size();
     for (std::size_t tried = 0; tried < count; ++tried) {
         last = last + 1 < count ? last + 1 : 0;
@@ -146,10 +158,18 @@ void Router::send_data(const Datagram& datagram, std::vector<Datagram>& out) {
     }
 }
 
-void Router::resend_in_pieces(Datagram datagram, const DataHeader& header,
+void Router::resend_in_pieces(const Datagram& datagram, const DataHeader& header,
                               std::vector<Datagram>& out) {
-    datagram.link = settings_->config.networks.front().id;
-    fragmenter_.resend(datagram, header, out);
+    std::vector<Datagram> pieces;
+    fragmenter_.resend(datagram, header, smallest_limit_, pieces);
+    for (const Datagram& piece : pieces) {
+        for (Route& route : routes_) {
+            if (route.member) {
+                send_to(route, piece,
+                        route.flood ? route.best : next_of(route.best, route.last_data), out);
+            }
+        }
+    }
 }
 
 void Router::send_control(const Datagram& datagram, std::vector<Datagram>& out) {
@@ -217,6 +237,10 @@ void Router::send_to(const Route& route, const Datagram& datagram, NetworkSet ne
                      std::vector<Datagram>& out) {
     Datagram copy = datagram;
     copy.to = route.node;
+    if (route.by_pings) {
+        out.emplace_back(std::move(copy)).link = kLinkByPings;
+        return;
+    }
     for (std::size_t n = 0; n < settings_->config.networks.size(); ++n) {
         if (networks[n]) {
             copy.link = settings_->config.networks[n].id;
@@ -228,8 +252,22 @@ void Router::send_to(const Route& route, const Datagram& datagram, NetworkSet ne
 void Router::send_whole(const Datagram& datagram, NetworkSet networks,
                         std::vector<Datagram>& out) const {
     for (std::size_t n = 0; n < settings_->config.networks.size(); ++n) {
-        if (networks[n]) {
+        if (networks[n] && (datagram.to != kNoNode || !any_by_pings_)) {
             out.emplace_back(datagram).link = settings_->config.networks[n].id;
+        }
+    }
+    if (datagram.to != kNoNode || !any_by_pings_ || networks.none()) {
+        return;
+    }
+    // A frame for all nodes names one link for all, so here it becomes a copy for each node.
+    for (const Route& route : routes_) {
+        const NetworkSet copies = route.by_pings ? NetworkSet{1} : networks;
+        for (std::size_t n = 0; n < settings_->config.networks.size(); ++n) {
+            if (copies[n]) {
+                Datagram& copy = out.emplace_back(datagram);
+                copy.to = route.node;
+                copy.link = route.by_pings ? kLinkByPings : settings_->config.networks[n].id;
+            }
         }
     }
 }

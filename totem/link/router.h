@@ -3,7 +3,8 @@
 // For each peer the best paths are those with the lowest rank in its reports, and among these the
 // highest priority. Data and the token alternate over them, one copy each. The other frames are
 // rare and slow to be repeated, so they go over all of them. Without current reports from a peer,
-// all networks count as its best, and each carries a copy.
+// all networks count as its best, and each carries a copy. On knet, a corosync or an older totemd
+// gets one copy, on the link that the pings choose.
 #pragma once
 
 #include <bitset>
@@ -29,8 +30,10 @@ class Router {
     void plan(std::span<const Peer> peers, std::span<const NodeId> members);
 
     void send_data(const Datagram& datagram, std::vector<Datagram>& out);
-    // For a transport that fragments by itself, and counts as one network.
-    void resend_in_pieces(Datagram datagram, const DataHeader& header, std::vector<Datagram>& out);
+    // For a transport that fragments by itself. Only members get the pieces, since another node
+    // may be a corosync.
+    void resend_in_pieces(const Datagram& datagram, const DataHeader& header,
+                          std::vector<Datagram>& out);
     void send_control(const Datagram& datagram, std::vector<Datagram>& out);
     void send_token(const Datagram& datagram, std::vector<Datagram>& out);
     // After send_token(), if a path in use has lately lost a heartbeat: cheaper than a timeout.
@@ -50,16 +53,18 @@ class Router {
         NodeId node = kNoNode;
         NetworkSet best;
         NetworkSet by_group;  // those on which a frame for all nodes reaches it well
-        bool flood = false;   // no reports: send on all of `best`
-        bool absent = false;  // no reports, and not in the ring: it needs no data
-        bool lossy = false;   // one of `best` has lately lost a heartbeat
+        bool member = false;
+        bool by_pings = false;  // it gets one copy of each frame, and knet chooses the link
+        bool flood = false;     // no reports: send on all of `best`
+        bool absent = false;    // no reports, and not in the ring: it needs no data
+        bool lossy = false;     // one of `best` has lately lost a heartbeat
         std::array<std::size_t, kNetworksMax> limit{};  // the largest frame, by network
         std::size_t last_data = 0;                      // the network last used
     };
 
     [[nodiscard]] Route route_of(const Peer& peer, bool member) const;
     [[nodiscard]] const Route* find(NodeId node) const;
-    // The network of `set` after `last`, which is updated.
+    // The network of `set` after `last`, which is updated; all of them with Config::on_all_best.
     [[nodiscard]] NetworkSet next_of(NetworkSet set, std::size_t& last) const;
     // Sends a frame for all nodes on `networks`, and copies to the nodes that it will not reach.
     void send_group(const Datagram& datagram, NetworkSet networks, std::vector<Datagram>& out);
@@ -75,6 +80,7 @@ class Router {
     NetworkSet for_data_;        // on these a frame for all nodes reaches the most nodes
     NetworkSet for_control_;     // the best of any node
     bool reaches_all_ = true;    // each of for_data_ reaches every node that needs data
+    bool any_by_pings_ = false;
     std::size_t smallest_limit_ = 0;
     std::size_t last_data_ = 0;
     std::size_t last_token_ = 0;

@@ -8,7 +8,7 @@ quorate_shell(totem_net
     datagram_seal.cc
     link_stats.cc
     DEPENDS totem_seal totem_core Boost::headers Threads::Threads)
-# Transport knet. A target of its own, so that only totemd links libknet.
-quorate_shell(totem_knet
-    knet_crypto.cc knet_handle.cc knet_links.cc knet_transport.cc knet_sampler.cc
-    DEPENDS totem_net PkgConfig::KNET)
+# Transport knet around its core. A target of its own, so that only totemd links these libraries.
+quorate_shell(totem_knet_transport
+    knet_compression.cc knet_crypto.cc knet_text.cc knet_transport.cc
+    DEPENDS totem_knet totem_net PkgConfig::CRYPTO PkgConfig::COMPRESSION BZip2::BZip2)

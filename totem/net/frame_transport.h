@@ -1,5 +1,5 @@
 // FrameTransport: what carries the ring's frames between nodes. It is either our UDP links
-// (networks.h) or libknet (knet_transport.h). Received frames go to a LinkListener.
+// (networks.h) or knet over them (knet_transport.h). Received frames go to a LinkListener.
 #pragma once
 
 #include <cstddef>

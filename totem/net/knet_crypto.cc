@@ -1,119 +1,161 @@
 #include "totem/net/knet_crypto.h"
 
 #include <algorithm>
-#include <cstring>
+#include <openssl/core_names.h>
+#include <openssl/crypto.h>
+#include <openssl/err.h>
+#include <openssl/evp.h>
 
-extern "C" {
-#include <libknet.h>
-}
+#include "totem/core/check.h"
+#include "totem/core/copy_bytes.h"
+#include "totem/net/packet_seal.h"
+#include "totem/net/unsigned_bytes.h"
 
 namespace totem::net {
 
 namespace {
 
-// False with errno set.
-bool set_slot(knet_handle* knet, const KnetCrypto& crypto, std::uint8_t slot) {
-    knet_handle_crypto_cfg config{};
-    crypto.model.copy(config.crypto_model, sizeof config.crypto_model - 1);
-    crypto.cipher.copy(config.crypto_cipher_type, sizeof config.crypto_cipher_type - 1);
-    crypto.hash.copy(config.crypto_hash_type, sizeof config.crypto_hash_type - 1);
-    if (crypto.key) {
-        const auto key = crypto.key->bytes();
-        std::memcpy(config.private_key, key.data(),
-                    std::min(key.size(), sizeof config.private_key));
-        config.private_key_len = static_cast<unsigned>(key.size());
-    }
-    const bool done = ::knet_handle_crypto_set_config(knet, &config, slot) == 0;
-    ::explicit_bzero(&config, sizeof config);
-    return done;
+// The contexts run one endless CBC chain, because giving them an IV costs more than a short
+// packet does. The sender encrypts a random block, and its ciphertext is the packet's IV. The
+// receiver discards the first block that it decrypts (RFC 4346, section 6.2.3.2).
+void run_chain(EVP_CIPHER_CTX* context, std::span<const std::byte> from, std::span<std::byte> to) {
+    int written = 0;
+    const int size = static_cast<int>(from.size());
+    const bool done =
+        ::EVP_CipherUpdate(context, as_unsigned(to), &written, as_unsigned(from), size) == 1;
+    TOTEM_CHECK(done && written == size);
 }
 
-std::uint8_t other_slot(std::uint8_t slot) { return slot == 1 ? 2 : 1; }
+std::string openssl_reason() {
+    const char* reason = ::ERR_reason_error_string(::ERR_peek_error());
+    ::ERR_clear_error();
+    return reason != nullptr ? reason : "unknown reason";
+}
 
 }  // namespace
 
-KnetCryptoSlots::Slot KnetCryptoSlots::slot_of(const KnetCrypto* crypto) const {
-    for (const Slot slot : {Slot{1}, Slot{2}}) {
-        if (crypto != nullptr && crypto->key && loaded_[slot] && loaded_[slot]->id == crypto->id) {
-            return slot;
-        }
-    }
-    return 0;
+void KnetCipher::Free::operator()(EVP_CIPHER_CTX* context) const noexcept {
+    ::EVP_CIPHER_CTX_free(context);
 }
 
-std::string KnetCryptoSlots::load(const KnetCrypto& crypto, Slot slot) {
-    if (!set_slot(knet_->get(), crypto, slot)) {
-        return knet_->failure("libknet cannot use crypto_model " + crypto.model + " with " +
-                              crypto.cipher + " and " + crypto.hash) +
-               ". Its modules for nss and openssl are in Debian's package libknet1: reinstall "
-               "that, or choose the other model. totemd never falls back to clear text";
-    }
-    loaded_[slot] = Loaded{crypto.id, crypto.model};
-    return {};
+void KnetCipher::Free::operator()(EVP_MAC_CTX* context) const noexcept {
+    ::EVP_MAC_CTX_free(context);
 }
 
-std::string KnetCryptoSlots::unload(Slot slot) {
-    if (loaded_[slot] &&
-        !set_slot(knet_->get(), {KeyId{}, "none", "none", "none", nullptr}, slot)) {
-        return knet_->failure("libknet cannot drop the old key");
-    }
-    loaded_[slot].reset();
-    return {};
-}
-
-std::string KnetCryptoSlots::accept_clear_text(bool accept) {
-    const std::uint8_t mode =
-        accept ? KNET_CRYPTO_RX_ALLOW_CLEAR_TRAFFIC : KNET_CRYPTO_RX_DISALLOW_CLEAR_TRAFFIC;
-    return ::knet_handle_crypto_rx_clear_traffic(knet_->get(), mode) == 0
-               ? std::string()
-               : knet_->failure("libknet cannot set whether it accepts clear text");
-}
-
-std::string KnetCryptoSlots::use(const KnetCrypto& sends, const KnetCrypto* also) {
-    std::string error = accept_clear_text(!sends.key || (also != nullptr && !also->key));
-    if (error.empty() && sends.key && slot_of(&sends) == 0) {
-        error = load(sends, other_slot(sending_ != 0 ? sending_ : slot_of(also)));
-    }
-    if (!error.empty()) {
-        return error;
-    }
-    if (const Slot slot = slot_of(&sends); slot != sending_) {
-        if (::knet_handle_crypto_use_config(knet_->get(), slot) != 0) {
-            return knet_->failure("libknet cannot change to the new key");
-        }
-        sending_ = slot;
-    }
-    if (also != nullptr && also->key && slot_of(also) == 0) {
-        error = load(*also, other_slot(sending_));
-    }
-    for (const Slot slot : {Slot{1}, Slot{2}}) {
-        if (error.empty() && slot != sending_ && slot != slot_of(also)) {
-            error = unload(slot);
-        }
-    }
-    return error;
-}
-
-std::string KnetCryptoSlots::check(const KnetCrypto& crypto) {
-    if (!crypto.key || slot_of(&crypto) != 0) {
-        return {};
-    }
-    for (const Slot slot : {Slot{1}, Slot{2}}) {
-        if (!loaded_[slot]) {
-            const std::string error = load(crypto, slot);
-            return error.empty() ? unload(slot) : error;
-        }
-    }
-    const bool known = loaded_[1]->model == crypto.model || loaded_[2]->model == crypto.model;
-    return known ? "" : "crypto_model cannot change before the present change of the key has ended";
-}
-
-std::string knet_crypto_problem(const KnetCrypto& crypto) {
+Result<KnetCipher, std::string> KnetCipher::make(const KnetCrypto& crypto) {
+    KnetCipher cipher;
     if (!crypto.key) {
+        return cipher;
+    }
+    if (const std::size_t size = crypto.key->bytes().size();
+        size < kKeyFileBytesMin || size > kKeyFileBytesMax) {
+        return Unexpected{"The key has " + std::to_string(size) + " bytes, and knet needs " +
+                          std::to_string(kKeyFileBytesMin) + " to " +
+                          std::to_string(kKeyFileBytesMax)};
+    }
+    if (!cipher.load_hash(crypto) || (crypto.cipher != "none" && !cipher.load_cipher(crypto))) {
+        return Unexpected{"OpenSSL cannot use crypto_cipher " + crypto.cipher +
+                          " with crypto_hash " + crypto.hash + ": " + openssl_reason() +
+                          ". Check the providers in openssl.cnf, or choose other algorithms. "
+                          "totemd never falls back to clear text"};
+    }
+    return cipher;
+}
+
+bool KnetCipher::load_hash(const KnetCrypto& crypto) {
+    const std::unique_ptr<EVP_MAC, void (*)(EVP_MAC*)> hmac(
+        ::EVP_MAC_fetch(nullptr, "HMAC", nullptr), ::EVP_MAC_free);
+    mac_.reset(hmac ? ::EVP_MAC_CTX_new(hmac.get()) : nullptr);
+    std::string digest = crypto.hash;
+    const std::array parameters{
+        ::OSSL_PARAM_construct_utf8_string(OSSL_MAC_PARAM_DIGEST, digest.data(), 0),
+        ::OSSL_PARAM_construct_end()};
+    const auto key = crypto.key->bytes();
+    if (!mac_ || ::EVP_MAC_init(mac_.get(), as_unsigned(key), key.size(), parameters.data()) != 1) {
+        return false;
+    }
+    protection_.hash = ::EVP_MAC_CTX_get_mac_size(mac_.get());
+    return true;
+}
+
+// The cipher takes as much of the start of the key as it needs.
+bool KnetCipher::load_cipher(const KnetCrypto& crypto) {
+    const std::unique_ptr<EVP_CIPHER, void (*)(EVP_CIPHER*)> cbc(
+        ::EVP_CIPHER_fetch(nullptr, crypto.cipher.c_str(), nullptr), ::EVP_CIPHER_free);
+    const std::array<unsigned char, EVP_MAX_IV_LENGTH> start{};
+    const auto load = [&](auto& context, int encrypts) {
+        context.reset(::EVP_CIPHER_CTX_new());
+        return context &&
+               ::EVP_CipherInit_ex2(context.get(), cbc.get(), as_unsigned(crypto.key->bytes()),
+                                    start.data(), encrypts, nullptr) == 1 &&
+               ::EVP_CIPHER_CTX_set_padding(context.get(), 0) == 1;
+    };
+    if (!cbc || ::EVP_CIPHER_get_mode(cbc.get()) != EVP_CIPH_CBC_MODE) {
+        return false;
+    }
+    protection_.block = static_cast<std::size_t>(::EVP_CIPHER_get_block_size(cbc.get()));
+    return load(encryption_, 1) && load(decryption_, 0);
+}
+
+void KnetCipher::sign(std::span<const std::byte> text, std::span<std::byte> tag) {
+    std::size_t written = 0;
+    const bool done = ::EVP_MAC_init(mac_.get(), nullptr, 0, nullptr) == 1 &&
+                      ::EVP_MAC_update(mac_.get(), as_unsigned(text), text.size()) == 1 &&
+                      ::EVP_MAC_final(mac_.get(), as_unsigned(tag), &written, tag.size()) == 1;
+    TOTEM_CHECK(done && written == protection_.hash);
+}
+
+void KnetCipher::fill_random(std::span<std::byte> block) {
+    if (random_left_ < block.size()) {
+        system_random().fill(random_);
+        random_left_ = random_.size();
+    }
+    random_left_ -= block.size();
+    copy_bytes(std::span(random_).subspan(random_left_, block.size()), block);
+}
+
+FrameRef KnetCipher::protect(std::span<const std::byte> head, std::span<const std::byte> body,
+                             FramePool& pool) {
+    const auto [block, hash] = protection_;
+    const std::size_t plain = head.size() + body.size();
+    const std::size_t padding = block != 0 ? block - plain % block : 0;
+    FrameRef packet = pool.allocate(block + plain + padding + hash);
+    const std::span<std::byte> text = packet.writable().first(packet.size() - hash);
+    std::ranges::fill(copy_bytes(body, copy_bytes(head, text.subspan(block))),
+                      static_cast<std::byte>(padding));
+    if (block != 0) {
+        fill_random(text.first(block));
+        run_chain(encryption_.get(), text, text);
+    }
+    if (hash != 0) {
+        sign(text, packet.writable().last(hash));
+    }
+    return packet;
+}
+
+FrameRef KnetCipher::open(std::span<const std::byte> datagram, FramePool& pool) {
+    const auto [block, hash] = protection_;
+    if (datagram.size() <= block + hash || (block != 0 && (datagram.size() - hash) % block != 0)) {
         return {};
     }
-    const auto knet = KnetHandle::open(NodeId{1}, KnetHandle::Privileges::kNone);
-    return knet ? KnetCryptoSlots(**knet).check(crypto) : knet.error();
+    const auto text = datagram.first(datagram.size() - hash);
+    if (hash != 0) {
+        std::array<std::byte, EVP_MAX_MD_SIZE> tag{};
+        sign(text, tag);
+        if (::CRYPTO_memcmp(tag.data(), datagram.last(hash).data(), hash) != 0) {
+            return {};
+        }
+    }
+    if (block == 0) {
+        return pool.copy(text);
+    }
+    FrameRef plain = pool.allocate(text.size());
+    run_chain(decryption_.get(), text, plain.writable());
+    const auto padding = std::to_integer<std::size_t>(plain.bytes().back());
+    if (padding == 0 || padding > block) {
+        return {};
+    }
+    return plain.slice(block, plain.size() - block - padding);
 }
 
 }  // namespace totem::net

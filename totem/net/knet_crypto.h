@@ -1,56 +1,66 @@
-// KnetCryptoSlots: the keys of a libknet instance. libknet has two slots: it accepts packets of
-// both and sends with one, so a key can change while the ring runs.
+// KnetCipher: encrypts and authenticates knet's packets with one key, through OpenSSL.
+//
+// A packet is an IV, the plain packet in AES-CBC with PKCS #7 padding, and an HMAC of both.
+// Without a cipher it is the plain packet and its HMAC.
 #pragma once
 
 #include <array>
-#include <cstdint>
+#include <cstddef>
 #include <memory>
-#include <optional>
+#include <span>
 #include <string>
 
-#include "totem/net/knet_handle.h"
+#include "totem/core/frame.h"
+#include "totem/core/result.h"
+#include "totem/knet/config.h"
 #include "totem/net/seal_key.h"
+
+struct evp_cipher_ctx_st;
+struct evp_mac_ctx_st;
 
 namespace totem::net {
 
 // A key and its algorithms. Without a key, packets travel in clear.
 struct KnetCrypto {
-    KeyId id{};  // differs if anything below does; 0 without a key
-    std::string model;
+    KeyId id{};         // differs if anything below does; 0 without a key
+    std::string model;  // the library that corosync would use; it does not show on the wire
     std::string cipher;
     std::string hash;
     std::shared_ptr<const SecretBytes> key;
 };
 
-// Errors are one line for the log; empty means success.
-class KnetCryptoSlots {
+class KnetCipher {
   public:
-    // `knet` must outlive this.
-    explicit KnetCryptoSlots(KnetHandle& knet) : knet_(&knet) {}
+    // The error is one line for the log.
+    [[nodiscard]] static Result<KnetCipher, std::string> make(const KnetCrypto& crypto);
 
-    // Sends with `sends`, and accepts only that and `also`, which may be null.
-    [[nodiscard]] std::string use(const KnetCrypto& sends, const KnetCrypto* also);
-    // Whether libknet can use `crypto`. Leaves the keys as they are.
-    [[nodiscard]] std::string check(const KnetCrypto& crypto);
+    [[nodiscard]] const knet::Protection& protection() const noexcept { return protection_; }
+    [[nodiscard]] bool is_clear() const noexcept { return mac_ == nullptr; }
+
+    // `head`, then `body`, as one packet for the wire.
+    [[nodiscard]] FrameRef protect(std::span<const std::byte> head, std::span<const std::byte> body,
+                                   FramePool& pool);
+    // The plain packet. Empty unless the datagram is authentic, which is checked first.
+    [[nodiscard]] FrameRef open(std::span<const std::byte> datagram, FramePool& pool);
 
   private:
-    struct Loaded {
-        KeyId id{};
-        std::string model;
+    struct Free {
+        void operator()(evp_cipher_ctx_st* context) const noexcept;
+        void operator()(evp_mac_ctx_st* context) const noexcept;
     };
-    using Slot = std::uint8_t;  // 1 or 2; 0 is libknet's number for clear text
 
-    [[nodiscard]] Slot slot_of(const KnetCrypto* crypto) const;
-    [[nodiscard]] std::string load(const KnetCrypto& crypto, Slot slot);
-    [[nodiscard]] std::string unload(Slot slot);
-    [[nodiscard]] std::string accept_clear_text(bool accept);
+    KnetCipher() = default;
+    [[nodiscard]] bool load_hash(const KnetCrypto& crypto);
+    [[nodiscard]] bool load_cipher(const KnetCrypto& crypto);
+    void sign(std::span<const std::byte> text, std::span<std::byte> tag);
+    void fill_random(std::span<std::byte> block);
 
-    KnetHandle* knet_;
-    std::array<std::optional<Loaded>, 3> loaded_;  // by slot
-    Slot sending_ = 0;
+    knet::Protection protection_;
+    std::unique_ptr<evp_mac_ctx_st, Free> mac_;
+    std::unique_ptr<evp_cipher_ctx_st, Free> encryption_;
+    std::unique_ptr<evp_cipher_ctx_st, Free> decryption_;
+    std::array<std::byte, 4096> random_{};  // drawn in bulk, since each draw is a system call
+    std::size_t random_left_ = 0;
 };
-
-// The same check without a running instance, for `totemd -t`. Opens no network socket.
-[[nodiscard]] std::string knet_crypto_problem(const KnetCrypto& crypto);
 
 }  // namespace totem::net

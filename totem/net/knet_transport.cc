@@ -1,301 +1,306 @@
 #include "totem/net/knet_transport.h"
 
 #include <algorithm>
-#include <cerrno>
-#include <chrono>
-#include <cstring>
-#include <iterator>
-#include <linux/sockios.h>
-#include <sys/ioctl.h>
-#include <sys/socket.h>
-#include <sys/uio.h>
-#include <thread>
-#include <utility>
+#include <string>
 
-#include "totem/core/codec.h"
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/steady_timer.hpp>
 
-extern "C" {
-#include <libknet.h>
-}
+#include "totem/core/check.h"
+#include "totem/net/udp_socket.h"
 
 namespace totem::net {
 
 namespace {
 
-constexpr std::size_t kSenderAt = 5;  // in a frame's header
-constexpr std::size_t kTargetAt = 9;
-constexpr std::size_t kFramesPerBatch = 64;
-// Several times what libknet needs for the frames of one token visit.
-constexpr std::chrono::milliseconds kDrainMax{200};
+using Clock = std::chrono::steady_clock;
 
-// What the filter answers.
-constexpr int kDrop = -1;
-constexpr int kListedHosts = 0;
-constexpr int kAllHosts = 1;
+// During a change of the key beside corosync, packets are refused for a moment.
+constexpr std::chrono::seconds kRefusedForLong{1};
 
-std::uint32_t node_at(std::span<const std::byte> frame, std::size_t offset) {
-    std::uint32_t node = 0;
-    std::memcpy(&node, frame.subspan(offset).data(), sizeof node);
-    return node;
-}
+Instant to_instant(Clock::time_point time) { return Instant(time.time_since_epoch()); }
 
-iovec part_of(std::span<const std::byte> bytes) {
-    // NOLINTNEXTLINE(cppcoreguidelines-pro-type-const-cast): sendmsg only reads it
-    return {const_cast<std::byte*>(bytes.data()), bytes.size()};
-}
-
-bool same_compression(const KnetConfig& a, const KnetConfig& b) {
-    return a.compression_model == b.compression_model &&
-           a.compression_threshold == b.compression_threshold &&
-           a.compression_level == b.compression_level;
+// Compares three bytes with those that a plain packet of that node would have.
+bool looks_plain(std::span<const std::byte> datagram, NodeId node) {
+    const knet::Packet plain = knet::encode({node, knet::Ping{}});
+    return datagram.size() > 3 && datagram[0] == plain.head[0] && datagram[2] == plain.head[2] &&
+           datagram[3] == plain.head[3];
 }
 
 }  // namespace
 
-std::string KnetTransport::open(Setup setup, const KnetCrypto& crypto) {
-    setup_ = std::move(setup);
-    std::string error;
-    std::thread([&] {
-        setup_.on_thread_start();
-        auto opened = KnetHandle::open(setup_.self, setup_.privileges);
-        if (opened) {
-            knet_ = std::move(*opened);
-        } else {
-            error = opened.error();
-        }
-    }).join();
-    if (!knet_) {
+void KnetWork::count(std::size_t plain, std::size_t result, Clock::time_point began) {
+    const auto took = static_cast<std::uint64_t>(Duration(Clock::now() - began).count());
+    ++packets;
+    plain_bytes += plain;
+    result_bytes += result;
+    nanoseconds += took;
+    shortest = std::min(shortest, took);
+    longest = std::max(longest, took);
+}
+
+struct KnetTransport::Timer {
+    explicit Timer(boost::asio::io_context& io) : timer(io) {}
+
+    boost::asio::steady_timer timer;
+    std::optional<Instant> armed;
+};
+
+KnetTransport::KnetTransport(boost::asio::io_context& io, Networks& networks, FramePool& pool,
+                             Log log)
+    : networks_(&networks),
+      pool_(&pool),
+      log_(std::move(log)),
+      compression_(pool),
+      timer_(std::make_shared<Timer>(io)) {}
+
+KnetTransport::~KnetTransport() { close(); }
+
+void KnetTransport::use_keys(std::shared_ptr<KnetCipher> sends, std::shared_ptr<KnetCipher> also) {
+    flush();
+    sends_ = std::move(sends);
+    also_ = std::move(also);
+    if (port_ && port_->config().protection != sends_->protection()) {
+        knet::Config config = port_->config();
+        config.protection = sends_->protection();
+        port_->reconfigure(config, effects_);
+        flush();
+    }
+}
+
+std::optional<LinkError> KnetTransport::configure(Settings settings, LinkListener& listener) {
+    TOTEM_CHECK(sends_ != nullptr);
+    flush();
+    for (LinkConfig& link : settings.links) {
+        link.framing = this;
+    }
+    if (auto error = networks_->configure(settings.links, listener)) {
         return error;
     }
-    if (setup_.dscp != 0) {
-        knet_->set_dscp(setup_.dscp);
+    listener_ = &listener;
+    unsent_when_cleared_.clear();
+    knet::Config& config = settings.core;
+    config.protection = sends_->protection();
+    const int level = compression_.use(config.compression, settings.compression_level);
+    if (level != settings.compression_level) {
+        log_({KnetLogLine::Level::kWarning, false,
+              "compress: knet_compression_level " + std::to_string(settings.compression_level) +
+                  " compresses nothing with this model, so its default " + std::to_string(level) +
+                  " is used"});
     }
-    ready_->add(knet_->log_descriptor(), log_reader_);
-    sampler_.emplace(links_.emplace(*knet_, setup_.self), setup_.on_thread_start, setup_.log);
-    error = keys_.emplace(*knet_).use(crypto, nullptr);
-    error = error.empty() ? open_channel() : error;
-    pass_log();
-    return error;
+    if (port_) {
+        config.incarnation = port_->config().incarnation;
+        port_->reconfigure(config, effects_);
+    } else {
+        system_random().fill(std::as_writable_bytes(std::span(&config.incarnation, 1)));
+        port_.emplace(config, *pool_, static_cast<knet::Host&>(*this));
+    }
+    for (const LinkConfig& link : settings.links) {
+        port_->on_interface({link.link, networks_->find(link.link)->up()});
+    }
+    port_->wake(to_instant(Clock::now()), effects_);  // the first pings precede the first frame
+    flush();
+    return std::nullopt;
 }
 
-std::string KnetTransport::open_channel() {
-    // NOLINTNEXTLINE(readability-function-size): libknet's signature
-    const auto filter = [](void* self, const unsigned char* data, ssize_t size,
-                           std::uint8_t direction, knet_node_id_t, knet_node_id_t, std::int8_t*,
-                           knet_node_id_t* hosts, std::size_t* count) {
-        return static_cast<KnetTransport*>(self)->route(
-            std::as_bytes(std::span(data, static_cast<std::size_t>(size))),
-            direction == KNET_NOTIFY_TX, hosts, *count);
-    };
-    // Required. It reports that the socket pair is full, a loss that the ring repairs.
-    const auto ignore = [](void*, int, std::int8_t, std::uint8_t, int, int) {};
-    int descriptor = 0;       // libknet creates the pair
-    std::int8_t channel = 0;  // corosync's
-    if (::knet_handle_enable_filter(knet_->get(), this, filter) != 0 ||
-        ::knet_handle_enable_sock_notify(knet_->get(), nullptr, ignore) != 0 ||
-        ::knet_handle_add_datafd(knet_->get(), &descriptor, &channel) != 0 ||
-        ::knet_handle_setfwd(knet_->get(), 1) != 0) {
-        return knet_->failure("Cannot open a channel to libknet");
+void KnetTransport::on_interface(const LinkChange& change) {
+    if (port_) {
+        port_->on_interface(change);
     }
-    channel_ = descriptor;
-    buffer_.resize(KNET_MAX_PACKET_SIZE);
-    ready_->add(channel_, *this);
-    return {};
-}
-
-std::string KnetTransport::configure(const KnetConfig& config) {
-    sampler_->reset();
-    std::string error = apply(config);
-    if (error.empty()) {
-        set_compression(config);
-        config_ = config;
-    } else if (const std::string stuck = apply(config_); !stuck.empty()) {
-        error += ". Restoring the previous links failed too: " + stuck;
-    }
-    pass_log();
-    return error;
-}
-
-std::string KnetTransport::apply(const KnetConfig& config) {
-    knet_handle* knet = knet_->get();
-    // Setting the MTU starts its discovery anew.
-    const bool same_mtu = &config != &config_ && config.mtu == config_.mtu;
-    if (::knet_handle_enable_access_lists(knet, config.block_unlisted_ips ? 1 : 0) != 0 ||
-        ::knet_handle_pmtud_setfreq(knet, config.pmtud_interval) != 0 ||
-        (!same_mtu && ::knet_handle_pmtud_set(knet, config.mtu) != 0)) {
-        return knet_->failure("Cannot configure libknet");
-    }
-    std::string error = links_->assign(config.links, config.policy);
-    const std::lock_guard lock(peers_mutex_);
-    peers_.clear();
-    for (const NodeId node : links_->hosts()) {
-        if (node != setup_.self) {
-            peers_.push_back(static_cast<std::uint16_t>(raw(node)));
-        }
-    }
-    return error;
-}
-
-// Every receiver takes compressed and plain frames. So corosync runs on with a setting that libknet
-// refuses, and a file that it ran must not stop this node.
-void KnetTransport::set_compression(const KnetConfig& config) {
-    knet_handle_compress_cfg compression{};
-    config.compression_model.copy(compression.compress_model,
-                                  sizeof compression.compress_model - 1);
-    compression.compress_threshold = config.compression_threshold;
-    compression.compress_level = config.compression_level;
-    if (!same_compression(config, config_) &&
-        ::knet_handle_compress(knet_->get(), &compression) != 0) {
-        setup_.log({KnetLogLine::Level::kError, false,
-                    knet_->failure("knet_compression_model " + config.compression_model +
-                                   " is not in effect")});
-    }
-}
-
-// The request for the reload may be among the queued frames, and the others get the new key by it.
-std::string KnetTransport::use_keys(const KnetCrypto& sends, const KnetCrypto* also) {
-    const auto deadline = std::chrono::steady_clock::now() + kDrainMax;
-    int queued = 0;
-    while (::ioctl(channel_, SIOCOUTQ, &queued) == 0 && queued > 0 &&
-           std::chrono::steady_clock::now() < deadline) {
-        std::this_thread::sleep_for(std::chrono::microseconds(200));
-    }
-    return keys_->use(sends, also);
 }
 
 void KnetTransport::close() {
-    if (!knet_) {
-        return;
+    if (std::exchange(listener_, nullptr) != nullptr) {
+        effects_.clear();
+        networks_->close();
     }
-    sampler_ = std::nullopt;
-    if (channel_ >= 0) {
-        ready_->remove(std::exchange(channel_, -1));
-        ::knet_handle_setfwd(knet_->get(), 0);
-    }
-    if (const std::string error = links_->assign({}, config_.policy); !error.empty()) {
-        setup_.log({KnetLogLine::Level::kError, false, error});
-    }
-    pass_log();
-    ready_->remove(knet_->log_descriptor());
-    links_.reset();
-    keys_.reset();
-    knet_.reset();
+}
+
+std::uint64_t KnetTransport::unsent(NodeId peer, LinkId link) const {
+    const UdpLink* network = networks_->find(link);
+    const auto to =
+        network != nullptr ? network->destination(peer) : std::span<const Destination>();
+    const auto cleared = unsent_when_cleared_.find({peer, link});
+    return (to.empty() ? 0 : to.front().unsent) -
+           (cleared != unsent_when_cleared_.end() ? cleared->second : 0);
 }
 
 void KnetTransport::clear_counters() {
-    if (sampler_->current() == nullptr) {
-        return;  // libknet would block, and the sampler has logged that
+    if (!port_) {
+        return;
     }
-    sampler_->reset();
-    ::knet_handle_clear_stats(knet_->get(), KNET_CLEARSTATS_HANDLE_AND_LINK);
+    counters_ = {};
+    port_->clear_counters();
+    for (const knet::Peer& peer : port_->peers()) {
+        for (const knet::Link& link : peer.links()) {
+            const std::uint64_t since = unsent(peer.node(), link.id);
+            unsent_when_cleared_[{peer.node(), link.id}] += since;
+        }
+    }
 }
 
-void KnetTransport::pass_log() {
-    for (const KnetLogLine& line : knet_->take_log()) {
-        setup_.log(line);
-    }
-}
-
-// On libknet's threads. A multicast goes to a list of the other nodes: to all hosts it would also
-// come back through the loopback, and the ring has its own frames already.
-int KnetTransport::route(std::span<const std::byte> frame, bool sending, std::uint16_t* hosts,
-                         std::size_t& count) {
-    if (frame.size() < kFrameHeaderBytes || node_at(frame, kTargetAt) >= KNET_MAX_HOST) {
-        return kDrop;
-    }
-    if (const std::uint32_t target = node_at(frame, kTargetAt); target != 0) {
-        *hosts = static_cast<std::uint16_t>(target);
-        count = 1;
-        return kListedHosts;
-    }
-    if (!sending) {
-        return kAllHosts;
-    }
-    const std::lock_guard lock(peers_mutex_);
-    std::ranges::copy(peers_, hosts);
-    count = peers_.size();
-    return peers_.empty() ? kDrop : kListedHosts;
-}
+// ---- sending ------------------------------------------------------------------------------------
 
 void KnetTransport::queue(const Datagram& datagram) {
-    const auto head = std::span(datagram.head).first(datagram.head_size);
-    const auto body = datagram.body.bytes();
-    send(datagram.to, head.empty() ? body : head, head.empty() ? body.first(0) : body);
+    if (listener_ != nullptr && port_) {
+        port_->send(to_instant(Clock::now()), datagram, effects_);
+    }
+}
+
+void KnetTransport::queue_packets() {
+    protected_.resize(effects_.packets.size());
+    for (const knet::Send& send : effects_.sends) {
+        for (std::size_t i = send.first; i < send.first + send.count; ++i) {
+            if (protected_[i].empty()) {
+                const knet::Packet& plain = effects_.packets[i];
+                const auto began = Clock::now();
+                protected_[i] = sends_->protect(plain.header(), plain.body.bytes(), *pool_);
+                if (!sends_->is_clear()) {
+                    counters_.encrypted.count(plain.size(), protected_[i].size(), began);
+                }
+            }
+            networks_->queue_packet({.link = send.link, .to = send.to, .body = protected_[i]},
+                                    send.carries);
+        }
+    }
+    protected_.clear();
+}
+
+void KnetTransport::flush() {
+    if (listener_ == nullptr) {
+        return;
+    }
+    queue_packets();
+    networks_->flush();
+    const std::vector<knet::Event> events = std::move(effects_.events);
+    effects_.clear();
+    arm_timer();
+    for (const knet::Event& event : events) {
+        report(event);
+    }
 }
 
 void KnetTransport::send_to(LinkId link, const IpAddress& address,
                             std::span<const std::byte> datagram) {
-    if (config_.links.empty() || config_.links.front().link != link) {
+    if (listener_ == nullptr || !port_) {
         return;
     }
-    for (const Peer& peer : config_.links.front().peers) {
-        if (peer.address.without_scope() == address.without_scope()) {
-            send(peer.node, datagram, {});
+    for (const knet::Packet& plain :
+         port_->pack(to_instant(Clock::now()), pool_->copy(datagram), effects_)) {
+        networks_->send_to(link, address,
+                           sends_->protect(plain.header(), plain.body.bytes(), *pool_).bytes());
+    }
+    flush();
+}
+
+// The deadline mostly moves later. Then the timer is left alone, and fires too early.
+void KnetTransport::arm_timer() {
+    if (!port_ || (timer_->armed && *timer_->armed <= port_->deadline())) {
+        return;
+    }
+    timer_->armed = port_->deadline();
+    timer_->timer.expires_at(Clock::time_point(port_->deadline().time_since_epoch()));
+    timer_->timer.async_wait([this, alive = std::weak_ptr(timer_)](const auto& error) {
+        if (!error && !alive.expired() && listener_ != nullptr && port_) {
+            timer_->armed.reset();
+            port_->wake(to_instant(Clock::now()), effects_);
+            flush();
         }
+    });
+}
+
+void KnetTransport::report(const knet::Event& event) {
+    if (listener_ == nullptr || !port_) {
+        return;
+    }
+    log_(knet_line(event, port_->config()));
+    const Instant now = to_instant(Clock::now());
+    if (event.kind == knet::Event::Kind::kTwoSenders && now >= next_duplicate_report_[event.peer]) {
+        next_duplicate_report_[event.peer] = now + UdpLink::kStrangerInterval;
+        listener_->on_seal_event(event.link, {SealEvent::Kind::kDuplicateId, event.peer});
     }
 }
 
-// `head` starts with the frame's header, which is sent with `to` as its target.
-void KnetTransport::send(NodeId to, std::span<const std::byte> head,
-                         std::span<const std::byte> body) {
-    if (channel_ < 0) {
+// ---- receiving ----------------------------------------------------------------------------------
+
+// While encryption is switched on or off, clear text is accepted too. It is tried last.
+FrameRef KnetTransport::authenticate(std::span<const std::byte> datagram) {
+    const auto began = Clock::now();
+    bool accepts_clear = false;
+    for (KnetCipher* cipher : {sends_.get(), also_.get()}) {
+        if (cipher == nullptr || cipher->is_clear()) {
+            accepts_clear = accepts_clear || cipher != nullptr;
+        } else if (FrameRef plain = cipher->open(datagram, *pool_); !plain.empty()) {
+            counters_.decrypted.count(plain.size(), datagram.size(), began);
+            return plain;
+        }
+    }
+    return accepts_clear && !datagram.empty() ? pool_->copy(datagram) : FrameRef{};
+}
+
+Framing::Opened KnetTransport::open(const Source& source, std::span<const std::byte> datagram) {
+    TOTEM_CHECK(port_.has_value());
+    knet::Port::Arrival arrival = port_->receive(to_instant(Clock::now()), source.link, source.node,
+                                                 authenticate(datagram), effects_);
+    if (arrival.sender == kNoNode) {
+        refuse(source, datagram);
+    } else if (const auto found = refusals_.find(source.node); found != refusals_.end()) {
+        found->second.since.reset();
+    }
+    return {arrival.sender, std::move(arrival.frame)};
+}
+
+void KnetTransport::refuse(const Source& source, std::span<const std::byte> datagram) {
+    log_({KnetLogLine::Level::kError, true,
+          std::string(sends_->is_clear() ? "rx: Packet rejected from "
+                                         : "rx: Unable to decrypt packet from ") +
+              source.address.without_scope().to_string() + ':' + std::to_string(source.port) +
+              " (size " + std::to_string(datagram.size()) + ")!"});
+    // A frame of udp or udpu says nothing about keys.
+    if (source.node == kNoNode || Claim::of(datagram).kind != Claim::Kind::kNone ||
+        PacketSeal::claimed_sender(datagram) == source.node) {
         return;
     }
-    const std::array<std::uint32_t, 1> target{raw(to)};
-    std::array<iovec, 4> parts{part_of(head.first(kTargetAt)),
-                               part_of(std::as_bytes(std::span(target))),
-                               part_of(head.subspan(kFrameHeaderBytes)), part_of(body)};
-    msghdr message{};
-    message.msg_iov = parts.data();
-    message.msg_iovlen = parts.size();
-    if (::sendmsg(channel_, &message, MSG_DONTWAIT | MSG_NOSIGNAL) >= 0) {
-        ++stats_.frames_sent;
-        stats_.failed_in_a_row = 0;
-    } else if (errno == EAGAIN || errno == ENOBUFS) {
-        ++stats_.send_full;
+    const Instant now = to_instant(Clock::now());
+    Refusals& refusals = refusals_[source.node];
+    refusals.since = refusals.since.value_or(now);
+    if (now - *refusals.since >= kRefusedForLong && now >= refusals.next_report) {
+        refusals.next_report = now + UdpLink::kStrangerInterval;
+        const bool plain = looks_plain(datagram, source.node);
+        listener_->on_seal_event(
+            source.link,
+            {plain ? SealEvent::Kind::kNotSealed : SealEvent::Kind::kOtherKey, source.node});
+    }
+}
+
+// ---- what the core asks -------------------------------------------------------------------------
+
+std::uint32_t KnetTransport::route_mtu(NodeId peer, LinkId link) {
+    const UdpLink* network = networks_->find(link);
+    TOTEM_CHECK(network != nullptr && port_ && !network->destination(peer).empty());
+    const IpAddress local = network->address_of(port_->config().self).value_or(IpAddress{});
+    // Without an answer from the kernel, the search starts at the largest packet of Ethernet.
+    return net::route_mtu(local, network->destination(peer).front().address).value_or(1500);
+}
+
+FrameRef KnetTransport::compress(std::span<const std::byte> frame) {
+    const auto began = Clock::now();
+    FrameRef smaller = compression_.compress(frame);
+    if (smaller.empty()) {
+        ++counters_.uncompressed;
     } else {
-        ++stats_.send_errors;
-        ++stats_.failed_in_a_row;
-        stats_.last_send_error = errno;
+        counters_.compressed.count(frame.size(), smaller.size(), began);
     }
+    return smaller;
 }
 
-bool KnetTransport::receive_now() {
-    if (std::exchange(receiving_, true)) {
-        return false;
+FrameRef KnetTransport::decompress(std::uint8_t model, std::span<const std::byte> frame) {
+    const auto began = Clock::now();
+    FrameRef whole = compression_.decompress(model, frame);
+    if (!whole.empty()) {
+        counters_.decompressed.count(whole.size(), frame.size(), began);
     }
-    std::size_t count = 0;
-    for (; count < kFramesPerBatch && channel_ >= 0; ++count) {
-        const ssize_t size = ::recv(channel_, buffer_.data(), buffer_.size(), MSG_DONTWAIT);
-        if (size <= 0) {
-            stats_.receive_errors += size < 0 && errno == EAGAIN ? 0 : 1;
-            break;
-        }
-        accept(std::span(buffer_).first(static_cast<std::size_t>(size)));
-    }
-    std::ranges::move(tokens_, std::back_inserter(frames_));
-    tokens_.clear();
-    if (!frames_.empty()) {
-        setup_.listener->on_frames(frames_);
-    }
-    frames_.clear();
-    receiving_ = false;
-    return count == kFramesPerBatch;
-}
-
-// The filter has checked that the frame has a header, and libknet that a listed node sent it.
-void KnetTransport::accept(std::span<const std::byte> frame) {
-    const KnetLinkConfig& first = config_.links.front();
-    const auto named =
-        std::ranges::find(first.peers, NodeId{node_at(frame, kSenderAt)}, &Peer::node);
-    if (setup_.intercept(first.link, named != first.peers.end() ? named->address : IpAddress{},
-                         frame)) {
-        return;
-    }
-    ++stats_.frames_received;
-    const auto type = peek_type(frame);
-    const bool token = type && (*type == FrameType::kOrfToken || *type == FrameType::kCommitToken);
-    (token ? tokens_ : frames_).push_back({LinkId{}, pool_->copy(frame), kNoNode});
+    return whole;
 }
 
 }  // namespace totem::net

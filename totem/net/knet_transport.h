@@ -1,131 +1,129 @@
-// KnetTransport: carries the ring's frames over libknet, the way corosync does.
+// KnetTransport: carries the ring's frames as knet's packets over our UDP links.
 //
-// libknet chooses links, fragments, compresses and encrypts on threads of its own. Frames pass to
-// and from them through a socket pair. The only code of ours that those threads run is the filter,
-// which reads a frame's destination from its header. Everything else here is for the protocol
-// thread alone.
+// It is the host of knet's core. It gives the core a timer, authenticates each datagram before the
+// core sees it, and encrypts what the core sends. All of it runs on the protocol thread.
 #pragma once
 
-#include <array>
+#include <chrono>
 #include <cstdint>
 #include <functional>
+#include <limits>
+#include <map>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <span>
-#include <string>
-#include <sys/types.h>
+#include <utility>
 #include <vector>
 
+#include "totem/knet/port.h"
 #include "totem/net/frame_transport.h"
+#include "totem/net/knet_compression.h"
 #include "totem/net/knet_crypto.h"
-#include "totem/net/knet_links.h"
-#include "totem/net/knet_sampler.h"
+#include "totem/net/knet_text.h"
+#include "totem/net/networks.h"
 
 namespace totem::net {
 
-// What a reload can change.
-struct KnetConfig {
-    std::vector<KnetLinkConfig> links;
-    KnetPolicy policy = KnetPolicy::kPassive;
-    bool block_unlisted_ips = true;
-    std::uint32_t pmtud_interval = 30;  // seconds
-    std::uint32_t mtu = 0;              // 0 = discovered
-    std::string compression_model = "none";
-    std::uint32_t compression_threshold = 0;
-    std::int32_t compression_level = 0;
+// One kind of work on data packets, for `stats.knet.handle`.
+struct KnetWork {
+    std::uint64_t packets = 0;
+    std::uint64_t plain_bytes = 0;
+    std::uint64_t result_bytes = 0;  // encrypted or compressed
+    std::uint64_t nanoseconds = 0;
+    std::uint64_t shortest = std::numeric_limits<std::uint64_t>::max();
+    std::uint64_t longest = 0;
+
+    void count(std::size_t plain, std::size_t result, std::chrono::steady_clock::time_point began);
 };
 
-// Errors are one line for the log; empty means success.
-class KnetTransport final : public FrameTransport, private Readable {
-  public:
-    struct Setup {
-        NodeId self = kNoNode;
-        KnetHandle::Privileges privileges = KnetHandle::Privileges::kRequired;
-        std::uint8_t dscp = 0;  // 0: libknet's default
-        LinkListener* listener = nullptr;
-        // Runs on the thread that creates libknet's threads, which inherit its settings.
-        std::function<void()> on_thread_start = [] {};
-        std::function<void(const KnetLogLine& line)> log = [](const KnetLogLine&) {};
-        // As LinkConfig::intercept. `source` is the first link's address of the node that the frame
-        // names, which need not be the sender of a retransmission.
-        std::function<bool(LinkId link, const IpAddress& source, std::span<const std::byte> frame)>
-            intercept = [](LinkId, const IpAddress&, std::span<const std::byte>) { return false; };
-    };
+struct KnetCounters {
+    KnetWork encrypted;
+    KnetWork decrypted;
+    KnetWork compressed;
+    KnetWork decompressed;
+    std::uint64_t uncompressed = 0;  // frames that compression made no smaller
+};
 
-    // Both must outlive the transport.
-    KnetTransport(ReadySet& ready, FramePool& pool) : ready_(&ready), pool_(&pool) {}
+class KnetTransport final : public FrameTransport, private Framing, private knet::Host {
+  public:
+    using Log = std::function<void(const KnetLogLine& line)>;
+
+    // All must outlive the transport. It opens and closes `networks`.
+    KnetTransport(boost::asio::io_context& io, Networks& networks, FramePool& pool, Log log);
     KnetTransport(const KnetTransport&) = delete;
     KnetTransport& operator=(const KnetTransport&) = delete;
     KnetTransport(KnetTransport&&) = delete;
     KnetTransport& operator=(KnetTransport&&) = delete;
-    ~KnetTransport() override { close(); }
+    ~KnetTransport() override;
 
-    // Starts libknet with its key and without links, so no packet ever leaves without the key.
-    [[nodiscard]] std::string open(Setup setup, const KnetCrypto& crypto);
-    // After an error the previous configuration stays.
-    [[nodiscard]] std::string configure(const KnetConfig& config);
+    // Sends with `sends`, and accepts only that and `also`, which may be null. Frames that are
+    // queued still leave with the old key. The first call precedes configure().
+    void use_keys(std::shared_ptr<KnetCipher> sends, std::shared_ptr<KnetCipher> also);
 
-    // Between open() and close().
-    [[nodiscard]] bool is_open() const noexcept { return knet_ != nullptr; }
-    [[nodiscard]] std::string check_key(const KnetCrypto& crypto) { return keys_->check(crypto); }
-    // As KnetCryptoSlots::use(). Frames that are queued still leave with the old key.
-    [[nodiscard]] std::string use_keys(const KnetCrypto& sends, const KnetCrypto* also);
-    [[nodiscard]] KnetSampler& sampler() const { return *sampler_; }
-    [[nodiscard]] std::vector<KnetCounter> counters() const { return links_->handle_counters(); }
-    void set_debug(bool debug) { knet_->set_debug(debug); }
-    void clear_counters();
+    struct Settings {
+        std::vector<LinkConfig> links;
+        knet::Config core;  // without the protection and the incarnation
+        int compression_level = 0;
+    };
+    // Opens the transport, or applies a reload. After an error nothing has changed.
+    [[nodiscard]] std::optional<LinkError> configure(Settings settings, LinkListener& listener);
+    void on_interface(const LinkChange& change);
 
     void queue(const Datagram& datagram) override;
-    void flush() override {}
-    // libknet chooses the link, so only the copy for the first link is sent. An address outside the
-    // node list cannot be reached.
+    void flush() override;
     void send_to(LinkId link, const IpAddress& address,
                  std::span<const std::byte> datagram) override;
-    bool receive_now() override;
-    // Waits until libknet has sent what is queued, such as a leave message: about a second.
+    bool receive_now() override { return networks_->receive_now(); }
     void close() override;
-    [[nodiscard]] bool any_up() const override { return is_open(); }
-    [[nodiscard]] LinkStats stats() const override { return stats_; }
+    [[nodiscard]] bool any_up() const override { return networks_->any_up(); }
+    [[nodiscard]] LinkStats stats() const override { return networks_->stats(); }
+
+    // Null before the first configure(), and so with another transport.
+    [[nodiscard]] const knet::Port* port() const noexcept { return port_ ? &*port_ : nullptr; }
+    [[nodiscard]] const KnetCounters& counters() const noexcept { return counters_; }
+    // The packets for `peer` that the kernel has refused.
+    [[nodiscard]] std::uint64_t unsent(NodeId peer, LinkId link) const;
+    void clear_counters();
 
   private:
-    struct LogReader final : Readable {
-        explicit LogReader(KnetTransport& owner) : transport(&owner) {}
-        void on_readable() override { transport->pass_log(); }
-        KnetTransport* transport;
+    struct Timer;
+    // Of the packets from a peer's address that no key opens.
+    struct Refusals {
+        std::optional<Instant> since;  // absent: a good one has come after them
+        Instant next_report{};
     };
 
-    void on_readable() override { receive_now(); }
-    [[nodiscard]] Rank rank() const noexcept override { return Rank::kFirst; }
+    // Framing
+    [[nodiscard]] Opened open(const Source& source, std::span<const std::byte> datagram) override;
+    void on_batch_end() override { flush(); }
 
-    [[nodiscard]] std::string open_channel();
-    [[nodiscard]] std::string apply(const KnetConfig& config);
-    void set_compression(const KnetConfig& config);
-    [[nodiscard]] int route(std::span<const std::byte> frame, bool sending, std::uint16_t* hosts,
-                            std::size_t& count);
-    void send(NodeId to, std::span<const std::byte> head, std::span<const std::byte> body);
-    void accept(std::span<const std::byte> frame);
-    void pass_log();
+    // knet::Host
+    [[nodiscard]] std::uint32_t route_mtu(NodeId peer, LinkId link) override;
+    [[nodiscard]] FrameRef compress(std::span<const std::byte> frame) override;
+    [[nodiscard]] FrameRef decompress(std::uint8_t model,
+                                      std::span<const std::byte> frame) override;
 
-    ReadySet* ready_;
+    [[nodiscard]] FrameRef authenticate(std::span<const std::byte> datagram);
+    void refuse(const Source& source, std::span<const std::byte> datagram);
+    void queue_packets();
+    void report(const knet::Event& event);
+    void arm_timer();
+
+    Networks* networks_;
     FramePool* pool_;
-    Setup setup_;
-    KnetConfig config_;
-    std::unique_ptr<KnetHandle> knet_;
-    std::optional<KnetCryptoSlots> keys_;
-    std::optional<KnetLinks> links_;
-    mutable std::optional<KnetSampler> sampler_;
-    LogReader log_reader_{*this};
-    int channel_ = -1;  // our end of the socket pair; libknet owns it
-
-    std::mutex peers_mutex_;            // the filter reads peers_ on libknet's threads
-    std::vector<std::uint16_t> peers_;  // the other nodes
-
-    std::vector<std::byte> buffer_;  // for one received frame
-    std::vector<Received> frames_;   // of the present batch: everything but tokens
-    std::vector<Received> tokens_;
-    bool receiving_ = false;
-    LinkStats stats_;
+    Log log_;
+    LinkListener* listener_ = nullptr;  // null: not open
+    std::shared_ptr<KnetCipher> sends_;
+    std::shared_ptr<KnetCipher> also_;
+    KnetCompression compression_;
+    std::optional<knet::Port> port_;
+    knet::Effects effects_;
+    std::vector<FrameRef> protected_;  // parallel to effects_.packets; empty: not needed yet
+    std::shared_ptr<Timer> timer_;
+    KnetCounters counters_;
+    std::map<NodeId, Refusals> refusals_;
+    std::map<NodeId, Instant> next_duplicate_report_;
+    std::map<std::pair<NodeId, LinkId>, std::uint64_t> unsent_when_cleared_;
 };
 
 }  // namespace totem::net

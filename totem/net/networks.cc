@@ -57,6 +57,15 @@ void Networks::queue(const Datagram& datagram) {
     }
 }
 
+void Networks::queue_packet(const Datagram& packet, std::optional<FrameType> carries) {
+    for (const Entry& entry : entries_) {
+        if (entry.config.link == packet.link) {
+            entry.link->queue_packet(packet, carries);
+            last_queued_ = packet.link;
+        }
+    }
+}
+
 void Networks::send_to(LinkId link, const IpAddress& address, std::span<const std::byte> datagram) {
     for (const Entry& entry : entries_) {
         if (entry.config.link == link) {

@@ -28,6 +28,7 @@ class Networks final : public FrameTransport {
 
     // As those of UdpLink, for all links. A datagram for a network that is gone is dropped.
     void queue(const Datagram& datagram) override;
+    void queue_packet(const Datagram& packet, std::optional<FrameType> carries);
     void flush() override;
     void send_to(LinkId link, const IpAddress& address,
                  std::span<const std::byte> datagram) override;

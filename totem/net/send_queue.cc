@@ -196,6 +196,7 @@ void SendQueue::deliver(int shared, Outcome& outcome) {
             ++outcome.failed;
             outcome.last_error = error;
         }
+        ordered_[next].to->unsent += ordered_[next].count;
         ++next;  // this one is lost, as on the network
     }
 }

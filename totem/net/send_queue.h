@@ -37,6 +37,7 @@ struct Destination {
     FileDescriptor own_socket;   // opened when first needed, then kept
     std::uint32_t diverted = 0;  // datagrams until own_socket is checked; 0: on the shared socket
     std::uint32_t unsegmented = 0;  // after a refused run: datagrams until the next is tried
+    std::uint64_t unsent = 0;       // datagrams that the kernel has refused
     std::uint32_t last = 0;         // SendQueue's: where it last queued something for here
 };
 

@@ -8,6 +8,7 @@
 #include <boost/asio/post.hpp>
 
 #include "totem/core/check.h"
+#include "totem/net/batch_order.h"
 #include "totem/net/interface_watch.h"
 #include "totem/net/link_sockets.h"
 #include "totem/net/receive_batch.h"
@@ -21,20 +22,6 @@ namespace {
 // How often a socket that stays full is read before the token's turn comes.
 constexpr int kMulticastRounds = 4;
 
-constexpr std::size_t kTypeOffset = 3;  // wire.md 2.1
-constexpr std::byte kOrfToken{0};
-constexpr std::byte kMessage{1};
-constexpr std::byte kCommitToken{4};
-
-[[nodiscard]] bool is_token(std::span<const std::byte> bytes) {
-    return bytes.size() > kTypeOffset &&
-           (bytes[kTypeOffset] == kOrfToken || bytes[kTypeOffset] == kCommitToken);
-}
-
-[[nodiscard]] bool is_ring_traffic(std::span<const std::byte> bytes) {
-    return is_token(bytes) || (bytes.size() > kTypeOffset && bytes[kTypeOffset] == kMessage);
-}
-
 }  // namespace
 
 // Kept alive by what its watch posted, which may run after close().
@@ -46,7 +33,7 @@ class UdpLink::Impl : public Readable, public std::enable_shared_from_this<UdpLi
     [[nodiscard]] Result<Opened, LinkError> open(const LinkConfig& config, LinkListener& listener,
                                                  PacketSeal* seal);
     void close();
-    void queue(const Datagram& datagram);
+    void queue(const Datagram& datagram, std::optional<FrameType> type);
     void flush();
     void send_to(IpAddress address, std::span<const std::byte> datagram);
     bool receive(bool tokens);
@@ -57,6 +44,7 @@ class UdpLink::Impl : public Readable, public std::enable_shared_from_this<UdpLi
     [[nodiscard]] std::optional<IpAddress> address_of(NodeId node) const {
         return node == config_.self ? std::optional(config_.local) : peers_.address_of(node);
     }
+    [[nodiscard]] std::span<Destination> targets(NodeId to);
     [[nodiscard]] bool up() const noexcept { return up_; }
     [[nodiscard]] const LinkStats& stats() const noexcept { return stats_; }
 
@@ -85,6 +73,7 @@ class UdpLink::Impl : public Readable, public std::enable_shared_from_this<UdpLi
     void detach();
     [[nodiscard]] bool drain(int socket, int rounds);
     void accept(std::size_t i);
+    void unframe(const IpAddress& source, std::span<const std::byte> datagram);
     [[nodiscard]] PeerTable::Entry* claimant(const Origin& origin, NodeId named);
     void learn(Origin& origin, bool fresh);
     void count_unlisted(const IpAddress& source);
@@ -92,10 +81,8 @@ class UdpLink::Impl : public Readable, public std::enable_shared_from_this<UdpLi
     [[nodiscard]] bool check_plain(Received& received, Origin origin);
     [[nodiscard]] bool unseal(Received& received, Origin origin);
     void reply(PacketSeal::Opened& opened, const Origin& origin);
-    void hand_over();
     void on_interface(const InterfaceWatch::State& state);
     void apply(const InterfaceWatch::State& state);
-    [[nodiscard]] std::span<Destination> targets(NodeId to);
     [[nodiscard]] bool multicasts() const { return config_.transport == Transport::kUdp; }
 
     LinkConfig config_;
@@ -116,8 +103,7 @@ class UdpLink::Impl : public Readable, public std::enable_shared_from_this<UdpLi
     Destination group_;
 
     ReceiveBatch batch_;
-    std::vector<Received> frames_;  // of the batch in hand: everything else, then tokens
-    std::vector<Received> tokens_;
+    BatchOrder frames_;
     bool receiving_ = false;
     SendQueue queue_{[this] { return sockets_.open_extra_sender(interface_); }};
     LinkStats stats_;
@@ -230,8 +216,14 @@ bool UdpLink::Impl::receive(bool tokens) {
     multicast_read_ = ready_.round();
     if (seal_ != nullptr) {
         flush();  // answers of the seal
+    } else if (config_.framing != nullptr) {
+        config_.framing->on_batch_end();
     }
-    hand_over();
+    if (const auto frames = frames_.ordered(); !frames.empty() && listener_ != nullptr) {
+        stats_.frames_received += frames.size();
+        listener_->on_frames(frames);
+    }
+    frames_.clear();
     receiving_ = false;
     return more;
 }
@@ -258,6 +250,10 @@ void UdpLink::Impl::accept(std::size_t i) {
         ++stats_.own_source;
         return;
     }
+    if (config_.framing != nullptr) {
+        unframe(origin.address, batch_.peek(i));
+        return;
+    }
     if (config_.intercept(origin.address, batch_.peek(i))) {
         return;
     }
@@ -272,8 +268,26 @@ void UdpLink::Impl::accept(std::size_t i) {
         return;
     }
     if (seal_ != nullptr ? unseal(received, origin) : check_plain(received, origin)) {
-        ++stats_.frames_received;
-        (is_token(received.frame.bytes()) ? tokens_ : frames_).push_back(std::move(received));
+        frames_.add(std::move(received));
+    }
+}
+
+void UdpLink::Impl::unframe(const IpAddress& source, std::span<const std::byte> datagram) {
+    const PeerTable::Entry* listed = peers_.at(source);
+    const NodeId node = listed != nullptr ? listed->node : kNoNode;
+    auto opened = config_.framing->open({config_.link, source, config_.port, node}, datagram);
+    if (!opened.frame.empty() && config_.intercept(source, opened.frame.bytes())) {
+        return;
+    }
+    if (node == kNoNode) {
+        count_unlisted(source);
+    } else if (opened.sender == kNoNode) {
+        ++stats_.seal_refused;
+    } else if (opened.sender != node) {
+        ++stats_.unlisted_node;
+        report_stranger(opened.sender, source);
+    } else if (!opened.frame.empty()) {
+        frames_.add({config_.link, std::move(opened.frame), node});
     }
 }
 
@@ -378,18 +392,6 @@ void UdpLink::Impl::reply(PacketSeal::Opened& opened, const Origin& origin) {
     flush();
 }
 
-void UdpLink::Impl::hand_over() {
-    std::ranges::move(tokens_, std::back_inserter(frames_));
-    tokens_.clear();
-    if (frames_.empty()) {
-        return;
-    }
-    if (listener_ != nullptr) {
-        listener_->on_frames(frames_);
-    }
-    frames_.clear();
-}
-
 // ---- sending ----------------------------------------------------------------------------------
 
 std::span<Destination> UdpLink::Impl::targets(NodeId to) {
@@ -399,7 +401,7 @@ std::span<Destination> UdpLink::Impl::targets(NodeId to) {
     return multicasts() ? std::span(&group_, 1) : peers_.destinations();
 }
 
-void UdpLink::Impl::queue(const Datagram& datagram) {
+void UdpLink::Impl::queue(const Datagram& datagram, std::optional<FrameType> type) {
     if (listener_ == nullptr) {
         return;
     }
@@ -413,11 +415,11 @@ void UdpLink::Impl::queue(const Datagram& datagram) {
     // the copies for the others leave while it works. They see a gap for less than a turn, for
     // which nobody asks yet (totem.md 5.3, miss_count_const). A multicast has no such copies.
     const auto head = std::span(datagram.head).first(datagram.head_size);
-    const auto start = head.empty() ? datagram.body.bytes() : head;
-    if (datagram.to != kNoNode && !multicasts() && is_token(start)) {
+    if (datagram.to != kNoNode && !multicasts() && is_token(type)) {
         queue_.hasten(to.front());
     }
-    const bool in_run = sockets_.segmentation_error() == 0 && is_ring_traffic(start);
+    const bool in_run =
+        sockets_.segmentation_error() == 0 && (is_token(type) || type == FrameType::kData);
     const auto company = in_run ? SendQueue::Company::kInRun : SendQueue::Company::kAlone;
     if (seal_ != nullptr) {
         FrameRef sealed = seal_->seal(config_.link, datagram.to, head, datagram.body.bytes());
@@ -477,7 +479,10 @@ Result<UdpLink::Opened, LinkError> UdpLink::open(const LinkConfig& config, LinkL
 }
 
 void UdpLink::close() { impl_->close(); }
-void UdpLink::queue(const Datagram& datagram) { impl_->queue(datagram); }
+void UdpLink::queue(const Datagram& datagram) { impl_->queue(datagram, type_in(datagram)); }
+void UdpLink::queue_packet(const Datagram& packet, std::optional<FrameType> carries) {
+    impl_->queue(packet, carries);
+}
 void UdpLink::flush() { impl_->flush(); }
 void UdpLink::send_to(IpAddress address, std::span<const std::byte> datagram) {
     impl_->send_to(address, datagram);
@@ -485,6 +490,9 @@ void UdpLink::send_to(IpAddress address, std::span<const std::byte> datagram) {
 bool UdpLink::receive_now() { return impl_->receive(true); }
 void UdpLink::reconfigure(const LinkConfig& config) { impl_->reconfigure(config); }
 std::optional<IpAddress> UdpLink::address_of(NodeId node) const { return impl_->address_of(node); }
+std::span<const Destination> UdpLink::destination(NodeId peer) const {
+    return impl_->targets(peer);
+}
 bool UdpLink::up() const noexcept { return impl_->up(); }
 const LinkStats& UdpLink::stats() const noexcept { return impl_->stats(); }
 

@@ -23,6 +23,7 @@
 #include <variant>
 #include <vector>
 
+#include "totem/core/codec.h"
 #include "totem/core/effects.h"
 #include "totem/core/frame.h"
 #include "totem/core/result.h"
@@ -40,6 +41,32 @@ class io_context;
 namespace totem::net {
 
 enum class Transport : std::uint8_t { kUdp, kUdpu };
+
+// The packet format of another transport, which a link then carries in place of bare frames.
+class Framing {
+  public:
+    Framing() = default;
+    Framing(const Framing&) = delete;
+    Framing& operator=(const Framing&) = delete;
+    Framing(Framing&&) = delete;
+    Framing& operator=(Framing&&) = delete;
+    virtual ~Framing() = default;
+
+    struct Source {
+        LinkId link{};
+        IpAddress address;
+        std::uint16_t port = 0;  // the link's
+        NodeId node = kNoNode;   // the peer at that address
+    };
+    struct Opened {
+        NodeId sender = kNoNode;  // as the packet claims; kNoNode: it is refused
+        FrameRef frame;           // empty: it completes none
+    };
+    [[nodiscard]] virtual Opened open(const Source& source,
+                                      std::span<const std::byte> datagram) = 0;
+    // Before the frames of a batch are handed over.
+    virtual void on_batch_end() = 0;
+};
 
 struct LinkConfig {
     LinkId link{};
@@ -59,6 +86,9 @@ struct LinkConfig {
     // Sees each datagram of another host first, listed or not. True: the link drops it.
     std::function<bool(const IpAddress& source, std::span<const std::byte> datagram)> intercept =
         [](const IpAddress&, std::span<const std::byte>) { return false; };
+
+    // With one, `intercept` sees the frames that it yields. It must outlive the link.
+    Framing* framing = nullptr;
 
     // udp only.
     IpAddress group;         // mcastaddr, of the family of `local`
@@ -132,6 +162,8 @@ class UdpLink {
     // mistake of the caller (it loops back in the driver) and is counted in no_address. One to a
     // peer whose address has not been learnt yet is dropped and not counted.
     void queue(const Datagram& datagram);
+    // The same for a packet of a Framing, which carries a frame of that type or a part of one.
+    void queue_packet(const Datagram& packet, std::optional<FrameType> carries);
     // Sends everything queued, in the order of queue(), normally with one system call. Also sends
     // this link's copy of the handshake replies to frames that came in on other links of the seal.
     void flush();
@@ -147,6 +179,8 @@ class UdpLink {
 
     // The configured or learnt address of a node on this link, this node included.
     [[nodiscard]] std::optional<IpAddress> address_of(NodeId node) const;
+    // One element, or none for a node that is not a peer. Valid until the next node list.
+    [[nodiscard]] std::span<const Destination> destination(NodeId peer) const;
     [[nodiscard]] bool up() const noexcept;
     [[nodiscard]] const LinkStats& stats() const noexcept;
 

@@ -150,6 +150,19 @@ Result<FileDescriptor, SocketError> open_socket(const IpAddress& address, std::u
     return socket;
 }
 
+std::optional<std::uint32_t> route_mtu(const IpAddress& local, const SocketAddress& to) {
+    const auto socket = open_socket(local, 0, {.send_only = true});
+    const bool v4 = local.family == IpAddress::Family::kV4;
+    // NOLINTNEXTLINE(cppcoreguidelines-pro-type-reinterpret-cast): as sockets have it
+    const auto* name = reinterpret_cast<const sockaddr*>(&to.storage);
+    std::uint32_t mtu = 0;
+    socklen_t size = sizeof mtu;
+    const bool known = socket && ::connect(socket->get(), name, to.size) == 0 &&
+                       ::getsockopt(socket->get(), v4 ? IPPROTO_IP : IPPROTO_IPV6,
+                                    v4 ? IP_MTU : IPV6_MTU, &mtu, &size) == 0;
+    return known ? std::optional(mtu) : std::nullopt;
+}
+
 int segmentation_error(int fd) { return set_option(fd, SOL_UDP, UDP_SEGMENT, 0); }
 
 int receive_coalesced(int fd) { return set_option(fd, SOL_UDP, UDP_GRO, 1); }

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <netinet/in.h>
+#include <optional>
 #include <sys/socket.h>
 
 #include "totem/core/result.h"
@@ -40,6 +41,10 @@ struct BindOptions {
 [[nodiscard]] Result<FileDescriptor, SocketError> open_socket(const IpAddress& address,
                                                               std::uint16_t port,
                                                               const BindOptions& options);
+
+// The MTU of the kernel's route from `local` to `to`. Absent if there is no route.
+[[nodiscard]] std::optional<std::uint32_t> route_mtu(const IpAddress& local,
+                                                     const SocketAddress& to);
 
 // 0 if the kernel can cut one buffer into datagrams (UDP_SEGMENT, Linux 4.18), else errno. An older
 // kernel would ignore the request, and send the buffer as one long datagram.

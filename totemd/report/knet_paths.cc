@@ -1,100 +1,58 @@
 #include "totemd/report/knet_paths.h"
 
 #include <algorithm>
-#include <utility>
+#include <chrono>
 
 namespace totem::daemon {
 
 namespace {
 
-std::uint64_t knet_count(const net::KnetLinkStatus& knet, std::string_view name) {
-    const auto found = std::ranges::find(knet.counters, name, &net::KnetCounter::name);
-    return found == knet.counters.end() ? 0 : found->value;
-}
-
-// The heartbeats' loss belongs to the links that lose pings. Pings show no direction, so each gets
-// half of theirs.
-link::PathStatus with_ping_loss(link::PathStatus path, std::size_t percent, std::size_t worst) {
-    const bool blameless = 2 * percent < worst;
-    if (!blameless && percent <= std::size_t{path.in.loss_percent} + path.out.loss_percent) {
-        return path;
-    }
-    for (link::DirectionStatus* direction : {&path.in, &path.out}) {
-        const auto half = static_cast<std::uint8_t>(percent / 2);
-        direction->loss_percent = blameless ? half : std::max(half, direction->loss_percent);
-        if (blameless && direction->fault == link::Fault::kLossy) {
-            direction->fault = link::Fault::kNone;
-        }
-    }
-    if (path.in.fault == link::Fault::kNone && path.out.fault == link::Fault::kNone) {
-        path.state = link::PathState::kUp;
-    }
-    return path;
-}
-
-// libknet knows only whether a link works in both directions.
-link::PathStatus with_knet_state(link::PathStatus path, bool connected, link::Fault down) {
-    if (!connected) {
-        path.state = link::PathState::kDown;
-        path.in.fault = path.out.fault = down;
-    } else if (path.state == link::PathState::kUnknown) {
-        path.state = link::PathState::kUp;
-    }
-    return path;
+bool any_link_up(const knet::Peer& peer) {
+    return std::ranges::any_of(peer.links(),
+                               [](const knet::Link& link) { return link.pings.connected(); });
 }
 
 }  // namespace
 
-void KnetPaths::sample(Instant at, const net::KnetTransport& transport) {
+void KnetPaths::sample(Instant at, const knet::Port& port) {
     if (at - sampled_ < std::chrono::seconds(1)) {
         return;
     }
     sampled_ = at;
-    const net::KnetSample* hosts = transport.sampler().previous();
-    if (hosts == nullptr) {
-        return;
-    }
     auto before = std::exchange(losses_, {});
-    for (const auto& [peer, status] : *hosts) {
-        if (peer == self_ || !status.reachable) {
-            continue;
-        }
-        for (const net::KnetLinkStatus& knet : status.links) {
-            diagnosis::PingLoss& pings = losses_[{peer, knet.link}] = before[{peer, knet.link}];
-            pings.on_sample({knet_count(knet, "tx_ping_packets"),
-                             knet_count(knet, "rx_pong_packets"), knet.connected});
+    for (const knet::Peer& peer : port.peers()) {
+        for (const knet::Link& link :
+             peer.links().first(any_link_up(peer) ? peer.links().size() : 0)) {
+            const std::pair path{peer.node(), link.id};
+            (losses_[path] = before[path])
+                .on_sample({link.counters.sent.ping.packets, link.counters.received.pong.packets,
+                            link.pings.connected()});
         }
     }
 }
 
-std::size_t KnetPaths::loss(NodeId peer, const net::KnetLinkStatus& knet) const {
-    const auto found = losses_.find({peer, knet.link});
-    return found == losses_.end() ? 0 : found->second.percent();
-}
-
-std::vector<link::PathStatus> KnetPaths::paths(
-    const net::KnetSample& hosts, const std::vector<link::PathStatus>& measured) const {
-    std::vector<link::PathStatus> all;
-    for (const auto& [peer, status] : hosts) {
-        if (peer == self_) {
+// Pings show no direction, so each gets half of their loss.
+void KnetPaths::complete(const knet::Port& port, std::vector<link::PathStatus>& paths) const {
+    for (link::PathStatus& path : paths) {
+        const auto peer = std::ranges::find(port.peers(), path.peer, &knet::Peer::node);
+        if (path.state != link::PathState::kUnknown || peer == port.peers().end()) {
             continue;
         }
-        std::size_t worst = 0;
-        for (const net::KnetLinkStatus& knet : status.links) {
-            worst = std::max<std::size_t>(
-                worst, knet.connected || !status.reachable ? loss(peer, knet) : 100);
+        const auto found = std::ranges::find(peer->links(), path.link, &knet::Link::id);
+        if (found == peer->links().end() || !found->pings.connected()) {
+            path.state = link::PathState::kDown;
+            path.in.fault = path.out.fault =
+                any_link_up(*peer) ? link::Fault::kDead : link::Fault::kPeerSilent;
+            continue;
         }
-        const auto found = std::ranges::find(measured, peer, &link::PathStatus::peer);
-        link::PathStatus path = found == measured.end() ? link::PathStatus{} : *found;
-        path.peer = peer;
-        const link::Fault down = status.reachable ? link::Fault::kDead : link::Fault::kPeerSilent;
-        for (const net::KnetLinkStatus& knet : status.links) {
-            path.link = knet.link;
-            all.push_back(with_knet_state(with_ping_loss(path, loss(peer, knet), worst),
-                                          knet.connected, down));
+        path.state = link::PathState::kUp;
+        const auto loss = losses_.find({path.peer, path.link});
+        // On the only link, an older totemd's heartbeats tell the loss and its direction.
+        if (peer->links().size() > 1 || !path.heard_at) {
+            path.in.loss_percent = path.out.loss_percent =
+                static_cast<std::uint8_t>(loss != losses_.end() ? loss->second.percent() / 2 : 0);
         }
     }
-    return all;
 }
 
 }  // namespace totem::daemon

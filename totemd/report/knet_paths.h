@@ -1,29 +1,25 @@
-// KnetPaths: libknet's links as paths, for `pvecm explain`.
+// KnetPaths: what knet's pings tell about the paths that no heartbeat measures. These lead to a
+// corosync, to an older totemd, or to a node that has not been heard yet.
 #pragma once
 
 #include <map>
+#include <utility>
 #include <vector>
 
 #include "health/ping_loss.h"
-#include "totem/group/stack.h"
-#include "totem/net/knet_transport.h"
+#include "totem/knet/port.h"
+#include "totem/link/path.h"
 
 namespace totem::daemon {
 
 class KnetPaths {
   public:
-    explicit KnetPaths(NodeId self) : self_(self) {}
-
     // Reads the counters of pings, at most once a second.
-    void sample(Instant at, const net::KnetTransport& transport);
-    // `measured` has one path for each peer: what the heartbeats find over all links together.
-    [[nodiscard]] std::vector<link::PathStatus> paths(
-        const net::KnetSample& hosts, const std::vector<link::PathStatus>& measured) const;
+    void sample(Instant at, const knet::Port& port);
+    // Fills in those of `paths` whose state is unknown.
+    void complete(const knet::Port& port, std::vector<link::PathStatus>& paths) const;
 
   private:
-    [[nodiscard]] std::size_t loss(NodeId peer, const net::KnetLinkStatus& knet) const;
-
-    NodeId self_;
     Instant sampled_{};
     std::map<std::pair<NodeId, LinkId>, diagnosis::PingLoss> losses_;
 };

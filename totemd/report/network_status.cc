@@ -2,6 +2,8 @@
 
 #include <cstring>
 
+#include "totemd/report/knet_statistics.h"
+
 namespace totem::daemon {
 
 std::optional<group::NodeAddress> NetworkStatus::learnt_address(NodeId node, LinkId link) const {
@@ -19,15 +21,22 @@ std::optional<group::NodeAddress> NetworkStatus::learnt_address(NodeId node, Lin
 }
 
 std::optional<ipc::KnetNodeStatus> NetworkStatus::knet_status(NodeId node) const {
-    const net::KnetSample* hosts = knet_->sampler().current();
-    if (hosts == nullptr || !hosts->contains(node)) {
-        return std::nullopt;
-    }
-    const net::KnetHostStatus& host = hosts->at(node);
-    ipc::KnetNodeStatus status{host.reachable, {}};
-    for (const net::KnetLinkStatus& link : host.links) {
+    const knet::Port& port = *knet_->port();
+    ipc::KnetNodeStatus status;
+    for (const KnetLinkState& state : knet_links(port, node)) {
+        // The loopback has the address of the first link, whatever number that has.
+        const LinkId link = state.link.id;
+        const bool own = node == port.config().self;
+        const net::UdpLink* network = networks_->find(own ? port.config().links.front().id : link);
+        const auto text = [network](NodeId of) {
+            return network->address_of(of).value_or(net::IpAddress{}).to_string();
+        };
+        status.reachable = status.reachable || state.connected;
         status.links.push_back(
-            {link.link, link.enabled, link.connected, link.mtu, link.source, link.destination});
+            {link, true, state.connected, state.payload, text(port.config().self), text(node)});
+    }
+    if (status.links.empty()) {
+        return std::nullopt;
     }
     return status;
 }

@@ -18,12 +18,10 @@ class NetworkStatus final : public ipc::NetworkSource {
                   const net::KnetTransport& knet)
         : stack_(&stack), networks_(&networks), knet_(&knet) {}
 
-    [[nodiscard]] std::vector<link::PathStatus> paths() const override {
-        return uses_knet() ? std::vector<link::PathStatus>{} : stack_->paths();
-    }
+    [[nodiscard]] std::vector<link::PathStatus> paths() const override { return stack_->paths(); }
     [[nodiscard]] std::optional<group::NodeAddress> learnt_address(NodeId node,
                                                                    LinkId link) const override;
-    [[nodiscard]] bool uses_knet() const override { return knet_->is_open(); }
+    [[nodiscard]] bool uses_knet() const override { return knet_->port() != nullptr; }
     [[nodiscard]] std::optional<ipc::KnetNodeStatus> knet_status(NodeId node) const override;
 
   private:

@@ -119,4 +119,12 @@ LogLine contact_line(const Trace& trace, NodeId self) {
     }
 }
 
+const char* transport_text(config::Transport transport) {
+    if (transport == config::Transport::kKnet) {
+        return "Initializing transport (Kronosnet).";
+    }
+    return transport == config::Transport::kUdp ? "Initializing transport (UDP/IP Multicast)."
+                                                : "Initializing transport (UDP/IP Unicast).";
+}
+
 }  // namespace totem::daemon

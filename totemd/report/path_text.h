@@ -18,4 +18,6 @@ namespace totem::daemon {
 // For kRelayed, kWithdrawn and kContactLost; empty text for other traces.
 [[nodiscard]] LogLine contact_line(const Trace& trace, NodeId self);
 
+[[nodiscard]] const char* transport_text(config::Transport transport);
+
 }  // namespace totem::daemon

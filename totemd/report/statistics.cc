@@ -66,10 +66,10 @@ void Statistics::fill(group::CmapStore& stats, std::string_view about) {
     if (ipc::concerns(about, kPausePrefix)) {
         fill_pauses(stats);
     }
-    if (knet_.is_open() && ipc::concerns(about, KnetStatistics::kPrefix)) {
+    if (knet_.port() != nullptr && ipc::concerns(about, KnetStatistics::kPrefix)) {
         knet_keys_.fill(stats, about, knet_);
     }
-    if (!knet_.is_open() && ipc::concerns(about, PathStatistics::kPrefix)) {
+    if (ipc::concerns(about, PathStatistics::kPrefix)) {
         paths_.fill(stats, about, stack_.paths(), {now(), std::chrono::system_clock::now()});
     }
 }
@@ -178,7 +178,7 @@ void Statistics::clear(std::string_view what) {
     if (all || what == "totem") {
         zero_ = stack_.node().stats();
     }
-    if (knet_.is_open() && (all || what == "knet")) {
+    if (all || what == "knet") {
         knet_.clear_counters();
     }
     if (all || what == "ipc") {

@@ -117,27 +117,6 @@ TEST(KnetFile, AShortDetectionTimeMakesFramesSmaller) {
               running_knet("").resolved.ring.frame_data_max);
 }
 
-// "interval/timeout" of both links.
-std::string fast_pings(const std::string& totem) {
-    const ClusterConfig config = running_knet(totem).cluster;
-    std::string text;
-    for (const std::uint8_t link : config.networks) {
-        const KnetLinkConfig options = fast_knet_link(config, link);
-        text += std::to_string(options.ping_interval) + '/' + std::to_string(options.ping_timeout);
-        text += ' ';
-    }
-    return text;
-}
-
-TEST(KnetFile, WithFastExclusionTheLastChoiceOfLinkOutlastsAStall) {
-    const std::string second = " interface {\n linknumber: 1\n";
-    EXPECT_EQ(fast_pings(""), "750/1500 750/4900 ");
-    EXPECT_EQ(fast_pings(second + " knet_link_priority: 2\n }\n"), "750/4900 750/1500 ");
-    EXPECT_EQ(fast_pings(second + " knet_ping_interval: 200\n knet_ping_timeout: 900\n }\n"),
-              "750/1500 200/900 ");
-    EXPECT_EQ(fast_pings(" fast_exclusion: no\n"), "750/1500 750/1500 ");
-}
-
 TEST(KnetFile, WhatLibknetCannotDoIsRefused) {
     EXPECT_EQ(refusal(knet_file("", "name: two")),
               "Knet requires an explicit nodeid to be specified for address '10.81.0.12'.");

@@ -28,6 +28,7 @@ struct Packet {
     unsigned network = 0;
     bool multicast = false;
     totem::FrameRef frame;
+    bool by_pings = false;  // the layer has left the network to knet
 
     [[nodiscard]] bool of_ring() const {
         return !totem::link::peek_link_type(frame.bytes()) &&
@@ -181,6 +182,7 @@ class Fabric {
         return kDelay;
     };
     std::vector<Packet> sent;
+    unsigned pings_choose = 0;  // a network
 
   private:
     // What the ring does when it is told to exclude nodes; the join goes nowhere.
@@ -199,8 +201,10 @@ class Fabric {
             if (to == from || (!to_all && datagram.to != NodeId{to})) {
                 continue;
             }
-            sent.push_back({from, to, static_cast<unsigned>(datagram.link),
-                            to_all && at(from).config.multicast, flatten(pool_, datagram)});
+            const bool by_pings = datagram.link == totem::kLinkByPings;
+            sent.push_back(
+                {from, to, by_pings ? pings_choose : static_cast<unsigned>(datagram.link),
+                 to_all && at(from).config.multicast, flatten(pool_, datagram), by_pings});
             if (const auto delay = delay_of(sent.back())) {
                 flying_.emplace(now_ + *delay, sent.back());
             }

@@ -23,7 +23,7 @@ class KnetRounds : public testing::Test {
             return delay;
         };
         for (unsigned node = 1; node <= kNodes; ++node) {
-            fabric.at(node).config.probes_mtu = false;
+            fabric.at(node).config.knet = true;
             fabric.at(node).config.token = 12100ms;
             fabric.at(node).config.detection = detection;
             fabric.restart(node);
@@ -129,10 +129,10 @@ TEST_F(KnetRounds, WithoutFastExclusionEachPeerSendsOneASecond) {
     EXPECT_NEAR(heartbeats_per_second(), 16, 2);
 }
 
-TEST_F(KnetRounds, BesideACorosyncHalfAreSentAndNoPeerIsLate) {
+TEST_F(KnetRounds, BesideACorosyncNoPeerIsLate) {
     start(3000ms);
     replace_last_by_corosync();
-    EXPECT_NEAR(heartbeats_per_second(), 48, 2);
+    EXPECT_NEAR(heartbeats_per_second(), 94, 2);
     for (const auto& peer : fabric.at(1).layer->contacts().peers) {
         EXPECT_EQ(peer.late_percent, 0);
         EXPECT_EQ(peer.via, totem::kNoNode);

@@ -132,14 +132,14 @@ TEST(Riders, NothingRidesOverMulticastOrLongHopsOrOnAnotherRing) {
 }
 
 // As on knet. A token with riders would be the first frame to be lost when the MTU shrinks.
-TEST(Riders, NothingRidesWherePathsAreNotProbed) {
+TEST(Riders, TheyRideOnKnetToo) {
     Circle circle;
     totem::link::Config config = circle.at(2).config;
-    config.probes_mtu = false;
+    config.knet = true;
     circle.step(2, [&](auto& layer, auto& out) { layer.reconfigure(circle.now(), config, out); });
     circle.visit({100});
     circle.visit({100});
-    EXPECT_EQ(circle.packets, 4);
+    EXPECT_EQ(circle.packets, 1);
 }
 
 TEST(Riders, ARepeatedTokenCarriesNone) {

@@ -214,7 +214,8 @@ TEST(Routing, ALargeFrameCrossesASmallMtuInFragments) {
 // Like knet. Node 1 has sent messages 1 and 2, and passed the token on.
 void start_on_knet(Fabric& fabric, bool capable) {
     for (const unsigned node : {1U, 2U}) {
-        fabric.at(node).config.probes_mtu = false;
+        fabric.at(node).config.knet = true;
+        fabric.at(node).config.networks[0].probe_max = 1409;
         fabric.at(node).config.frame_max = 65000;
         fabric.restart(node);
     }

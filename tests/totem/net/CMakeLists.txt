@@ -8,5 +8,3 @@ quorate_test(packet_seal_test packet_seal_test.cc replay_window_test.cc seal_key
 quorate_test(ready_set_test ready_set_test.cc DEPENDS totem_net)
 quorate_test(net_allocation_test net_allocation_test.cc DEPENDS totem_net)
 quorate_test(send_queue_test send_queue_test.cc offload_test.cc DEPENDS totem_net)
-quorate_test(knet_dscp_test knet_dscp_test.cc DEPENDS totem_knet)
-set_target_properties(knet_dscp_test PROPERTIES ENABLE_EXPORTS ON)

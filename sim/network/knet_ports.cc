@@ -1,0 +1,127 @@
+#include "sim/network/knet_ports.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "sim/model/random.h"
+#include "sim/trace/record.h"
+#include "totem/core/carriage.h"
+#include "totem/core/copy_bytes.h"
+
+namespace sim {
+
+namespace {
+
+const totem::knet::Config& knet_of(const Options& options) {
+    TOTEM_CHECK(options.networks.knet.has_value());
+    return *options.networks.knet;
+}
+
+}  // namespace
+
+KnetPorts::KnetPorts(const Options& options, const PacketNetwork& network, EventQueue& queue)
+    : options_(&options),
+      config_(&knet_of(options)),
+      network_(&network),
+      queue_(&queue),
+      libknet_(options, *config_),
+      ends_(options.nodes) {}
+
+std::size_t KnetPorts::wire_bytes(std::size_t plain) const {
+    const auto [block, hash] = config_->protection;
+    return (block != 0 ? plain - plain % block + 2 * block : plain) + hash;
+}
+
+void KnetPorts::start(Instant now, std::uint32_t node, std::uint32_t life) {
+    totem::knet::Config config = *config_;
+    config.self = id_of(node);
+    for (std::uint32_t other = 0; other < options_->nodes; ++other) {
+        config.nodes.push_back(id_of(other));
+    }
+    config.incarnation = draw(options_->seed, Purpose::kIncarnation, node, life);
+    ends_[node] = {std::make_unique<totem::knet::Port>(config, pool_, static_cast<Host&>(*this)),
+                   life, std::nullopt, now};
+    wake(now, node);
+}
+
+void KnetPorts::stop(std::uint32_t node) { ends_[node] = {}; }
+
+void KnetPorts::wake(Instant now, std::uint32_t node) {
+    End& end = ends_[node];
+    if (end.armed && *end.armed > now) {
+        return;
+    }
+    end.armed.reset();
+    end.ran_at = now;
+    end.port->wake(now, effects_);
+    collect(now, node, std::nullopt);
+}
+
+// A node that runs wakes at least once in each interval of its pings.
+std::optional<std::uint32_t> KnetPorts::libknet_link(Instant now, std::uint32_t from,
+                                                     std::uint32_t to) {
+    return libknet_.choose(now, from, to, [&](Direction path) {
+        return ends_[to].port != nullptr &&
+               now - ends_[to].ran_at <= config_->links[path.network].ping_interval &&
+               network_->passes(path) && network_->passes(path.reversed());
+    });
+}
+
+void KnetPorts::send(Instant now, std::uint32_t node, totem::FrameType kind,
+                     const totem::Datagram& datagram) {
+    totem::knet::Port& port = *ends_[node].port;
+    if (is_corosync(node)) {
+        totem::Datagram copy = datagram;
+        for (std::uint32_t to = 0; to < options_->nodes; ++to) {
+            copy.to = id_of(to);
+            const bool wanted = datagram.to == totem::kNoNode ? to != node : datagram.to == copy.to;
+            if (const auto link = wanted ? libknet_link(now, node, to) : std::nullopt) {
+                copy.link = static_cast<totem::LinkId>(*link);
+                port.send(now, copy, effects_);
+            }
+        }
+    } else {
+        for (std::uint32_t network = 0;
+             datagram.link == totem::kLinkByPings && network < config_->links.size(); ++network) {
+            port.on_interface(
+                {static_cast<totem::LinkId>(network), network_->attached(node, network)});
+        }
+        port.send(now, datagram, effects_);
+    }
+    collect(now, node, kind);
+}
+
+totem::FrameRef KnetPorts::receive(Instant now, Direction path, totem::Bytes packet) {
+    auto arrival = ends_[path.to].port->receive(now, static_cast<totem::LinkId>(path.network),
+                                                id_of(path.from), pool_.copy(packet), effects_);
+    collect(now, path.to, std::nullopt);
+    const bool taken =
+        arrival.frame.empty() || !is_corosync(path.to) || libknet_link(now, path.to, path.from);
+    return taken ? std::move(arrival.frame) : totem::FrameRef{};
+}
+
+void KnetPorts::collect(Instant now, std::uint32_t node, std::optional<totem::FrameType> kind) {
+    for (const totem::knet::Send& send : effects_.sends) {
+        for (const auto& packet : std::span(effects_.packets).subspan(send.first, send.count)) {
+            Outgoing& out = outgoing_.emplace_back();
+            out.kind = packet.head_size == totem::knet::kDataHeadBytes ? kind : std::nullopt;
+            out.datagram = {.link = send.link,
+                            .to = send.to,
+                            .head_size = static_cast<std::uint8_t>(packet.head_size),
+                            .body = packet.body};
+            totem::copy_bytes(packet.header(), out.datagram.head);
+        }
+    }
+    effects_.clear();
+    End& end = ends_[node];
+    const Instant deadline = std::max(end.port->deadline(), now);
+    if (!end.armed || deadline < *end.armed) {
+        end.armed = deadline;
+        queue_->push({.at = deadline,
+                      .kind = EventKind::kKnet,
+                      .node = static_cast<std::uint8_t>(node),
+                      .life = end.life});
+    }
+}
+
+}  // namespace sim

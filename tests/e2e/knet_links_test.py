@@ -1,0 +1,128 @@
+#!/usr/bin/env python3
+"""Troubles of one of two knet links, in a cluster as Proxmox VE sets it up: encrypted, with the default timers.
+
+No node may leave the ring or lose quorum, and each goes on writing.
+"""
+
+import unittest
+
+import failover_test
+import files
+import harness
+import timeline
+from harness import long_only
+
+NODES = [1, 2, 3]
+
+# Replaces a file five times a second until /run/stop exists. Prints the longest time without a write.
+WRITER = """
+import os, sys, time
+last, longest = time.monotonic(), 0
+while not os.path.exists('/run/stop'):
+    try:
+        with open(sys.argv[1] + '.tmp', 'w') as file:
+            file.write('x' * 3000)
+        os.rename(sys.argv[1] + '.tmp', sys.argv[1])
+        longest, last = max(longest, time.monotonic() - last), time.monotonic()
+    except OSError:
+        pass
+    time.sleep(0.2)
+print(max(longest, time.monotonic() - last))
+"""
+
+SINK = "import socket; s = socket.create_server(('', 9000)); print(); c = s.accept()[0]\nwhile c.recv(1 << 20): pass"
+# Fills the queue for two minutes at most.
+STREAM = """
+import socket, time
+stream, end = socket.socket(), time.monotonic() + 120
+stream.setsockopt(socket.IPPROTO_TCP, socket.TCP_CONGESTION, b'reno')
+stream.connect(('10.99.0.1', 9000))
+while time.monotonic() < end:
+    stream.sendall(bytes(65536))
+"""
+
+
+class TwoLinks(failover_test.FailoverTest):
+    def setUp(self):
+        self.begin([harness.OURS] * 3, transport="knet", networks=2, secauth=True, token=None, realtime=True)
+        for node in NODES:
+            self.start(node)
+        self.wait_writable(NODES)
+        self.writers = [self.lab.popen(node, "python3", "-c", WRITER, "%s/from%d" % (files.MOUNT, node))
+                        for node in NODES]
+
+    def assert_gaps_below(self, seconds):
+        for node in NODES:
+            self.lab.run(node, "touch", "/run/stop")
+        longest = max(map(float, harness.finish(self.writers, 30)))
+        harness.record("knet links", self.id().split(".")[-1], "longest gap %.2f s" % longest)
+        self.assertLess(longest, seconds)
+
+    def cut_link_0(self):
+        self.lab.lab("network", "0", "partition", "1,2", "3")
+
+    def key(self, node, name):
+        return self.lab.tool(node, "corosync-cmapctl", "-m", "stats", "-g", name).split("= ")[-1].strip()
+
+    def wait_key(self, node, name, value):
+        harness.wait_for("%s to be %s" % (name, value), lambda: self.key(node, name) == value, 30)
+
+    def explain(self, node):
+        return self.lab.run(node, self.lab.program(node, "pvecm"), "explain", check=False)
+
+    def test_the_link_in_use_flaps(self):
+        """By turns the switch drops its frames, and the interface loses its carrier."""
+        for turn in range(18 if harness.FULL else 2):
+            if turn % 2 == 0:
+                self.assert_no_change(self.cut_link_0, 4)
+                self.assert_no_change(lambda: self.lab.lab("heal"), 3)
+            else:
+                self.assert_no_change(lambda: self.lab.lab("link", "3", "down"), 3)
+                self.assert_no_change(lambda: self.lab.lab("link", "3", "up"), 3)
+        self.lab.wait_log(1, "[KNET  ] link: host: 3 link: 0 is down")
+        self.lab.wait_log(1, "Path to node 3 on network 0 is down")
+        self.assert_gaps_below(3)
+
+    @long_only
+    def test_a_stream_fills_the_queue_of_the_link_in_use(self):
+        self.lab.lab("rate", "3", "10", "700")
+        self.lab.popen(1, "python3", "-uc", SINK).stdout.readline()
+        self.assert_no_change(lambda: self.lab.popen(3, "python3", "-c", STREAM), 70)
+        self.wait_key(3, "stats.path.node1.link1.in_use", "1")
+        self.assertEqual(self.key(3, "stats.path.node1.link0.in_use"), "0")
+        self.assert_gaps_below(3)
+
+    @long_only
+    def test_the_last_link_stalls(self):
+        self.lab.lab("network", "1", "blackout")
+        self.wait_key(1, "stats.knet.node2.link1.connected", "0")
+        for milliseconds in (1200, 1600, 2000) * 4:
+            self.assert_no_change(lambda: timeline.stall(self.lab, milliseconds), 6)
+        self.assertRegex(self.explain(1), "Network 1 .* is cut")
+        self.assert_gaps_below(4)
+
+    @long_only
+    def test_the_link_fails_soon_after_a_pause(self):
+        for _ in range(5):
+            pause = ["python3", "-c", failover_test.PAUSE, str(self.lab.pid(3)), "2"]
+            self.assert_no_change(lambda: self.lab.run(3, *pause), 3)
+            self.assert_no_change(self.cut_link_0, 6)
+            self.lab.lab("heal")
+            self.wait_key(1, "stats.path.node3.link0.in_use", "1")
+        self.assert_gaps_below(4)
+
+    @long_only
+    def test_the_send_queue_of_one_interface_is_stuck(self):
+        """First it refuses every packet, and then it keeps them."""
+        for queue in "pfifo limit 0", "tbf rate 8bit burst 1600 limit 100000000":
+            self.assert_no_change(
+                lambda: self.lab.run(3, "tc", "qdisc", "replace", "dev", "eth0", "root", *queue.split()), 30)
+            self.assertIn("Network 0", self.explain(3))
+            self.lab.run(3, self.lab.program(3, "totemctl"), "cfg", "-R")
+            self.lab.run(3, "tc", "qdisc", "del", "dev", "eth0", "root")
+            self.wait_key(3, "stats.path.node1.link0.in_use", "1")
+        self.assert_gaps_below(3)
+
+
+if __name__ == "__main__":
+    unittest.main()
