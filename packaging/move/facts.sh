@@ -115,9 +115,13 @@ having() { # having NAME PATTERN: the nodes whose fact matches, separated by com
 }
 any() { having "$@" >/dev/null; }
 
-quorum_needs() { # quorum_needs NODE: whether the other nodes lose quorum while that one is away
-    [[ ${fact[$1.Quorate]-} == Yes && ${fact[$1.Nodes]-} != 1 ]] &&
-        ((${fact[$1.Total votes]:-0} - ${fact[$1.votes]:-0} < ${fact[$1.Quorum]:-0}))
+# Whether the other nodes lose quorum while that one is away. cfsd's writes also pause unless the others are a majority
+# by themselves, which two_node or a quorum device does not change.
+quorum_needs() { # quorum_needs NODE
+    [[ ${fact[$1.Quorate]-} == Yes && ${fact[$1.Nodes]-} != 1 ]] || return 1
+    ((${fact[$1.Total votes]:-0} - ${fact[$1.votes]:-0} < ${fact[$1.Quorum]:-0})) && return
+    [[ ${fact[$1.proxmox]-} && ${fact[$1.files]-} == cfsd && $package == quorate ]] &&
+        ((2 * (${fact[$1.Nodes]} - 1) <= ${#address[@]} + 1))
 }
 
 option() { sed -nE "s/^\s*$1\s*(:\s*(\S+)|(\{)).*/\2\3/p" "$conf" 2>/dev/null | tail -n 1; }

@@ -119,7 +119,7 @@ check_turns() {
         elif [[ $only_this == yes && $command != check ]] && any ha_resources yes; then
             problem "Quorum needs this node, and HA would reboot the others. Run this without --local."
         else
-            remark "Quorum needs $which. While such a node moves, the others have no quorum."
+            remark "Quorum needs $which. While such a node moves, the others lose quorum or cannot write."
         fi
     fi
     which=$(having pacemaker_tools no) && problem "$which: Pacemaker's tools are missing. Install pacemaker-cli-utils."

@@ -1,6 +1,7 @@
 """Stock clusters of corosync on booted machines, for the tests of quorate-move."""
 
 import os
+import re
 import shutil
 
 import booted_machines
@@ -13,6 +14,7 @@ VERSION = 8 if booted_machines.suite() == "bookworm" else 9
 KEY = "quorate test key " * 16
 GUEST = "nodes/node%d/qemu-server/%d.conf"
 FILES = [("storage.cfg", b"dir: local"), ("ha/resources.cfg", b"vm: 100\n")]
+DEVICE = "device {\nmodel: net\nvotes: 1\nnet {\nhost: 10.99.0.%d\nalgorithm: ffsplit\ntls: off\n}\n}"
 JOBS = """
 crm_attribute --name stonith-enabled --update false
 crm_attribute --type rsc_defaults --name resource-stickiness --update 100
@@ -30,9 +32,12 @@ def readme_commands(package: str = "quorate-totemd") -> list[str]:
 
 
 class MoveTest(booted_machines.BootedTest):
-    def cluster_of_corosync(self, count, proxmox=(), quorum="", secauth=True, networks=1):
+    def cluster_of_corosync(self, count, proxmox=(), quorum="", secauth=True, networks=1, device=False):
         """Each Proxmox node has one guest that starts at boot."""
-        lab = self.lab = self.booted(count, networks)
+        lab = self.lab = self.booted(count + device, networks)
+        if device:
+            self.start_arbiter(count + 1)
+            quorum = DEVICE % (count + 1)
         lab.transport, lab.secauth, lab.quorum = "knet", secauth, quorum
         lab.token, lab.totem = 3000, "config_version: 1"
         self.conf = lab.conf().replace("to_syslog: no", "to_syslog: yes")
@@ -44,11 +49,25 @@ class MoveTest(booted_machines.BootedTest):
             lab.write(node, machines.CONF, self.conf)
             lab.write(node, machines.KEY, KEY, "400")
             lab.shell(node, "systemctl restart corosync")
+            if device:
+                lab.install("corosync-qdevice", [node])
+                lab.shell(node, "systemctl enable --now corosync-qdevice")
             if node in proxmox:
                 proxmox_packages.install(lab, node, VERSION, files)
         lab.wait_members(lab.nodes(), 30)
+        wait_for("all votes", lambda: re.search(r"Total votes: +%d" % (count + device),
+                                                lab.tool(1, "corosync-quorumtool", "-s")), 60)
         self.wait_pmxcfs(proxmox, "yes")
         return lab
+
+    def start_arbiter(self, machine):
+        """That machine is no node."""
+        lab = self.lab
+        del lab.daemons[machine]
+        lab.shell(machine, "mkdir -p /etc/corosync/qnetd/nssdb; touch /etc/corosync/qnetd/nssdb/cert9.db")
+        lab.install("corosync-qnetd", [machine])
+        lab.write(machine, "/etc/default/corosync-qnetd", 'COROSYNC_QNETD_OPTIONS="-s off"\n')
+        lab.shell(machine, "systemctl reset-failed; systemctl restart corosync-qnetd")
 
     def proxmox_with_ha(self, count, **options):
         lab = self.cluster_of_corosync(count, range(1, count + 1), **options)

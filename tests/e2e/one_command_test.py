@@ -113,9 +113,9 @@ class Proxmox(move_cluster.MoveTest):
         self.back_under_writes(lambda: harness.record(
             "one_command", "killed", "%d times there, %d times back" % (kills, self.kill_at_each_step(back))))
 
-    def test_an_upgrade_and_one_that_fails(self):
-        lab = self.proxmox_with_ha(2, quorum="two_node: 1")
-        self.move(self.unpack("quorate") + " --cfsd")
+    def test_two_nodes_with_a_device_are_upgraded_and_one_upgrade_fails(self):
+        lab = self.proxmox_with_ha(2, device=True)
+        self.assertNotIn("until the end", self.move(self.unpack("quorate") + " --cfsd"))
         build = ("rm -rf /tmp/p; dpkg-deb -R /root/quorate.deb /tmp/p\n"
                  "sed -i 's/^Version: .*/&+%s/' /tmp/p/DEBIAN/control; %s; dpkg-deb -Znone -b /tmp/p /tmp/new.deb")
         versions = [lab.shell(node, "dpkg-query -W quorate") for node in lab.nodes()]
@@ -124,7 +124,9 @@ class Proxmox(move_cluster.MoveTest):
         self.assertEqual([lab.shell(node, "dpkg-query -W quorate; dpkg --verify quorate") for node in lab.nodes()],
                          versions)
         lab.shell(2, build % ("good", "true"))
-        self.assertNotIn("Note: [", self.move("quorate-move install /tmp/new.deb", 2))
+        said = self.move("quorate-move install /tmp/new.deb", 2)
+        self.assertIn("all nodes: stop HA until the end", said)
+        self.assertNotIn("Note: [", said)
         for node in lab.nodes():
             self.assertIn("+good", lab.shell(node, "dpkg-query -W quorate; echo x >/etc/pve/new"))
         self.assert_ha_runs()

@@ -12,10 +12,10 @@ import unittest
 import booted_machines
 import harness
 import machines
+import move_cluster
 from harness import wait_for
 
 ARBITER = 3
-DEVICE = "device {\nmodel: net\nvotes: 1\nnet {\nhost: 10.99.0.%d\nalgorithm: ffsplit\ntls: off\n}\n}" % ARBITER
 PACEMAKER = """
 crm_attribute --name stonith-enabled --update false
 cibadmin --create --scope resources --xml-text '<primitive id="job" class="systemd" type="job"/>'
@@ -231,7 +231,7 @@ class OneMachine(booted_machines.BootedTest):
 
 
 @harness.long_only
-class Cluster(booted_machines.BootedTest):
+class Cluster(move_cluster.MoveTest):
     def watch_quorum(self, node):
         """Gives a function that ends the watch, and fails if the node was ever without quorum."""
         child = self.lab.background(node, "sh", "-c", "echo $$; exec stdbuf -oL corosync-quorumtool -m")
@@ -252,7 +252,7 @@ class Cluster(booted_machines.BootedTest):
             wait_for("Pacemaker on node%d" % node, lambda: re.search(
                 r"(?s)Online: \[ node1 node2 \].*job.*Started", lab.run(node, "crm_mon", "-1", check=False)), 120)
 
-    def move(self, package, daemon, command=None):
+    def exchange(self, package, daemon, command=None):
         lab = self.lab
         for node, other in (1, 2), (2, 1):
             end_watch = self.watch_quorum(other)
@@ -275,12 +275,8 @@ class Cluster(booted_machines.BootedTest):
     def test_from_corosync_and_back_under_pacemaker(self):
         """On an encrypted knet ring, which the two daemons share at each step."""
         lab = self.lab = self.booted(3)
-        del lab.daemons[ARBITER]
-        lab.transport, lab.secauth, lab.token, lab.quorum = "knet", True, 3000, DEVICE
-        lab.shell(ARBITER, "mkdir -p /etc/corosync/qnetd/nssdb; touch /etc/corosync/qnetd/nssdb/cert9.db")
-        lab.install("corosync-qnetd", [ARBITER])
-        lab.write(ARBITER, "/etc/default/corosync-qnetd", 'COROSYNC_QNETD_OPTIONS="-s off"\n')
-        lab.shell(ARBITER, "systemctl reset-failed; systemctl restart corosync-qnetd")
+        self.start_arbiter(ARBITER)
+        lab.transport, lab.secauth, lab.token, lab.quorum = "knet", True, 3000, move_cluster.DEVICE % ARBITER
         lab.install("corosync corosync-qdevice pacemaker pacemaker-cli-utils")
         for node in 1, 2:
             lab.shell(node, "systemctl stop corosync; rm -f /var/lib/pacemaker/cib/*")
@@ -295,15 +291,15 @@ class Cluster(booted_machines.BootedTest):
         self.assertRegex(said, r"(?s)node1: enter Pacemaker's standby.*Passed: quorate-totemd")
         self.assertNotIn("Quorum needs", said)
 
-        self.move("quorate-totemd", "totemd", "apt install /root/quorate-totemd.deb")
+        self.exchange("quorate-totemd", "totemd", "apt install /root/quorate-totemd.deb")
         self.assertIn("No problem", lab.succeed(1, "totemctl", "explain"))
         self.assertRegex(lab.succeed(1, "totemctl", "metrics"), r"(?m)^quorate_\w*quorate\S* 1$")
         self.purge(1, "corosync")
-        self.move("quorate", "totemd")
+        self.exchange("quorate", "totemd")
         lab.wait_writable([1, 2])
         self.purge(2, "quorate-totemd")
-        self.move("quorate-totemd", "totemd")
-        self.move("corosync", "corosync")
+        self.exchange("quorate-totemd", "totemd")
+        self.exchange("corosync", "corosync")
         self.purge(1, "quorate", "quorate-totemd")
 
     @unittest.skipUnless(booted_machines.suite() == "bookworm", "that release has no package for this Debian")
