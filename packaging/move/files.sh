@@ -55,10 +55,10 @@ list_dropped_files() {
 }
 
 # Root's authorized_keys is in /etc/pve. So each of these two ends with one of the daemons running, whatever fails.
-switch_to_cfsd() { # switch_to_cfsd SAVES_OWN_FILES
+switch_to_cfsd() { # switch_to_cfsd SAVES_OWN_FILES --import-pmxcfs|--ignore-pmxcfs
     pmxcfs_is_kept || { systemctl start cfsd; return; }
     echo "changing to cfsd"
-    systemctl stop pve-cluster && { [[ $1 == no ]] || save_own_files; } && cfsd --import-pmxcfs && serve_with_cfsd &&
+    systemctl stop pve-cluster && { [[ $1 == no ]] || save_own_files; } && cfsd "$2" && serve_with_cfsd &&
         restart_proxmox && return
     systemctl --quiet stop cfsd 2>/dev/null
     rm -f "$state/saved-files"
@@ -149,11 +149,17 @@ describe_switch() { # describe_switch TO
 
 # ---- the exchange ----------------------------------------------------------------------------------
 
+# A node that joins a working cluster of cfsd brings no files, since they could win by a higher version.
+takeover_option() { # takeover_option [HAS_FETCHED_THE_KEY]
+    if [[ ${1-} == yes ]] || any replica_quorum yes; then echo --ignore-pmxcfs; else echo --import-pmxcfs; fi
+}
+
 switch_this_node() { # switch_this_node TO
     local node=${nodes[0]} joins=no new_key=no
     ! catches_up || joins=yes
     any Quorate Yes || [[ ! -e $conf ]] || ! fetch_key_pair "$1" || new_key=yes
-    step "$node" "switch_to_$1" $joins || die "$node could not change to $1. Fix that, and run this again."
+    step "$node" "switch_to_$1" $joins "$(takeover_option $new_key)" ||
+        die "$node could not change to $1. Fix that, and run this again."
     [[ $new_key == no ]] || step "$node" join_with_key "$1" || die "the ring daemon does not start with the cluster's key"
     [[ -e $state/saved-files ]] || return 0
     if within 30 files_are_writable; then
@@ -174,8 +180,9 @@ switch_all_nodes() { # switch_all_nodes TO
         change_key cfsd
     fi
     everywhere on note switching
-    everywhere step "switch_to_$1" $joins || stop_here "${failed[*]} could not change to $1, and the two daemons cannot" \
-        "share a cluster. Fix that and run this again, or go back with: quorate-move to-$from"
+    everywhere step "switch_to_$1" $joins "$(takeover_option)" ||
+        stop_here "${failed[*]} could not change to $1, and the two daemons cannot share a cluster." \
+            "Fix that and run this again, or go back with: quorate-move to-$from"
     if [[ $1 == pmxcfs ]] && any active_key cfsd; then
         echo "Restoring the cluster's old key."
         change_key pmxcfs

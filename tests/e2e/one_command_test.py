@@ -20,6 +20,12 @@ for k in $(seq 100000); do
     sleep 0.2
 done
 """
+# As if pmxcfs had written far more than the cluster, and made guest 222.
+NEW_GUEST = """
+import sqlite3
+sqlite3.connect("/var/lib/pve-cluster/config.db").executescript(
+    "UPDATE tree SET name = '222.conf' WHERE name = '200.conf'; UPDATE tree SET version = 100000 WHERE inode = 0")
+"""
 NO_TOTEMD = "[Service]\nExecStartPre=test ! -e /usr/sbin/totemd\n"
 DROP_IN = "/etc/systemd/system/corosync.service.d"
 
@@ -196,9 +202,8 @@ class Proxmox(move_cluster.MoveTest):
         lab.wait_members([1], 30, quorate=False)
         lab.shell(1, "quorate-move to-cfsd --local; pvecm expected 1 -yes")
         lab.wait_writable([1], 60)
-        lab.shell(2, """python3 -c "import sqlite3; d = sqlite3.connect('/var/lib/pve-cluster/config.db'); """
-                     """d.execute('UPDATE tree SET name = ? WHERE name = ?', ('222.conf', '200.conf')); d.commit()"
-                     systemctl start pve-cluster""")
+        lab.succeed(2, "python3", "-", typed=NEW_GUEST)
+        lab.shell(2, "systemctl start pve-cluster")
         lab.wait_members([1, 2], 30)
         self.wait_pmxcfs([2], "yes")
         lab.install(nodes=[2])
@@ -206,6 +211,7 @@ class Proxmox(move_cluster.MoveTest):
         lab.wait_writable([1], 60)
         said = self.move("quorate-move to-cfsd --local", 2)
         self.assertIn("missing: " + GUEST % (2, 222), said)
+        lab.shell(1, "test -e /etc/pve/" + GUEST % (2, 200))
         saved = re.search(r"saved in (\S+):", said)[1]
         self.assertEqual(lab.shell(2, "cat %s/%s" % (saved, GUEST % (2, 222))), "onboot: 1\n")
 
