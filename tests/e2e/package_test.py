@@ -210,7 +210,7 @@ class OneMachine(booted_machines.BootedTest):
         lab.shell(1, "dpkg-deb -R /srv/mirror/corosync.deb /tmp/p; cp /root/newer /tmp/p/usr/sbin/corosync\n"
                      "sed -i 's/^Version: .*/Version: 3.2/' /tmp/p/DEBIAN/control; dpkg-deb -Znone -b /tmp/p /root")
         for package, old, new, why in (("/root/corosync_3.2_*.deb", "", "", "this build has no udpu"),
-                                       ("corosync", "version: 2", "version: 3", "only compatible with version 2")):
+                                       ("corosync", "version: 2", "version: 3", "can only parse version 2")):
             lab.write(1, machines.CONF, lab.conf().replace(old, new))
             status, _, err = lab.attempt(1, "sh", "-c", "apt-get install -y " + package)
             self.assertNotEqual(status, 0)
