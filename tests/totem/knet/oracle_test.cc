@@ -42,6 +42,7 @@ class Libknet : public testing::Test, public net::LinkListener {
   protected:
     void SetUp() override {
         ASSERT_TRUE(net::test::Cable::instance().ready()) << "no network namespace could be made";
+        ASSERT_TRUE(net::test::run("ip link set lo mtu 1500"));
         ours.use_keys(cipher_of({}), nullptr);
         configure(0, 0);
         theirs = ::knet_handle_new_ex(2, 0, KNET_LOG_ERR, 0);
@@ -70,7 +71,7 @@ class Libknet : public testing::Test, public net::LinkListener {
     void on_frames(std::span<totem::Received> frames) override { received = frames.back().frame; }
     void on_link_change(LinkId /*link*/, bool /*up*/) override {}
 
-    void configure(std::uint8_t compression, int level, std::uint32_t mtu = 1500) {
+    void configure(std::uint8_t compression, int level) {
         net::KnetTransport::Settings settings;
         net::LinkConfig& link = settings.links.emplace_back();
         link.self = settings.core.self = NodeId{1};
@@ -78,7 +79,6 @@ class Libknet : public testing::Test, public net::LinkListener {
         link.peers = {{NodeId{2}, address_of(2)}};
         settings.core.nodes = {NodeId{1}, NodeId{2}};
         settings.core.links = {{.ping_interval = 200ms, .ping_timeout = 60s}};
-        settings.core.mtu = mtu;
         settings.core.compression = compression;
         settings.compression_level = level;
         ASSERT_FALSE(ours.configure(settings, *this));
@@ -116,13 +116,13 @@ class Libknet : public testing::Test, public net::LinkListener {
         }
         return true;
     }
-    // libknet takes no data for a moment after its link has come up, so a frame is repeated.
+    // Frames are repeated. libknet takes none for a moment after its link has come up.
     void exchange(std::size_t size) {
         const FrameRef frame = message(pool, size, ++seq);
         std::vector<std::byte> buffer(knet::kFrameBytesMax);
         int polls = 0;
         EXPECT_TRUE(wait([&] {
-            if (polls++ % 500 == 0) {
+            if (polls++ % 100 == 0) {
                 ours.queue({.link = totem::kLinkByPings, .to = NodeId{2}, .body = frame});
                 ours.flush();
             }
@@ -132,9 +132,15 @@ class Libknet : public testing::Test, public net::LinkListener {
                                       frame.bytes());
         })) << "to libknet: "
             << size;
-        ASSERT_EQ(::send(socket, frame.bytes().data(), size, 0), static_cast<ssize_t>(size));
-        EXPECT_TRUE(wait([&] { return std::ranges::equal(received.bytes(), frame.bytes()); }))
-            << "from libknet: " << size;
+        polls = 0;
+        EXPECT_TRUE(wait([&] {
+            if (polls++ % 100 == 0) {
+                EXPECT_EQ(::send(socket, frame.bytes().data(), size, 0),
+                          static_cast<ssize_t>(size));
+            }
+            return std::ranges::equal(received.bytes(), frame.bytes());
+        })) << "from libknet: "
+            << size;
     }
     void exchange_all_sizes() {
         for (const std::size_t size : {45U, 49U, 50U, 51U, 1409U, 1410U, 30000U, 65536U}) {
@@ -155,12 +161,6 @@ class Libknet : public testing::Test, public net::LinkListener {
 };
 
 TEST_F(Libknet, ReadsAndWritesEveryCipherAndHash) {
-    ASSERT_EQ(::knet_handle_pmtud_set(theirs, 1500), 0);
-    // With the loopback's MTU, libknet's packets would be too large for UDP once they have a hash.
-    ASSERT_TRUE(wait([this] {
-        unsigned mtu = 0;
-        return ::knet_handle_pmtud_get(theirs, &mtu) == 0 && mtu == 1446;
-    }));
     exchange_all_sizes();
     for (const char* model : {"nss", "openssl"}) {
         for (const char* cipher : {"none", "aes128", "aes192", "aes256"}) {
@@ -204,17 +204,16 @@ TEST_F(Libknet, ReadsAndWritesEveryCompressionModel) {
         exchange(30000);
         exchange(65536);
         EXPECT_GE(ours.counters().compressed.packets, 2U);
-        EXPECT_EQ(ours.counters().decompressed.packets, 2U);
+        EXPECT_GE(ours.counters().decompressed.packets, 2U);
         ASSERT_FALSE(HasFailure());
     }
 }
 
 TEST_F(Libknet, BothFindTheSameMtuAndKeepTalkingThroughWraps) {
     set_crypto("openssl", crypto_of("aes256", "sha256"));
-    configure(0, 0, 0);
     EXPECT_TRUE(wait([this] {
-        return our_link().mtu == knet::kMtuMax &&
-               their_link().mtu == ours.port()->peers().front().payload(0, knet::kMtuMax);
+        return their_link().mtu == 1397 &&
+               ours.port()->peers().front().payload(0, our_link().mtu) == 1397;
     })) << their_link().mtu;
     // libknet gets none of these frames, but only the pings that announce their numbers.
     for (int round = 0; round < 20; ++round) {
