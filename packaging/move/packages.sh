@@ -105,7 +105,7 @@ fetch_packages() { # fetch_packages TARGET
     mkdir -p "$state" || return
     [[ ! -e $state/unfinished ]] || return 0
     said=$(apt_install "$1" --download-only) || { tail -n 5 <<<"$said" && return 1; }
-    keep_installed_package
+    keep_installed_package && { [[ ! -e $state/previous.deb ]] || sync "$state/previous.deb"; }
 }
 
 exchange_package() { # exchange_package TARGET

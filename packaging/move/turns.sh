@@ -270,7 +270,7 @@ install_package() {
 
 # The last turn removes this command, so a copy stays for a repeat.
 keep_this_command() {
-    [[ $usr != "$state/usr" ]] || return 0
+    [[ ! $usr -ef $state/usr ]] || return 0
     rm -rf "${state:?}/usr"
     (mkdir -p "$state/usr" && cd "$usr" && cp -a --parents sbin/quorate-move share/quorate "$state/usr") || die "cannot write to $state"
     echo "If this is interrupted and quorate-move is gone, repeat it as: $state/usr/sbin/quorate-move back"

@@ -119,6 +119,22 @@ class Proxmox(move_cluster.MoveTest):
         self.back_under_writes(lambda: harness.record(
             "one_command", "killed", "%d times there, %d times back" % (kills, self.kill_at_each_step(back))))
 
+    def test_a_power_cut_in_the_turn_of_the_node_that_runs_the_command(self):
+        lab = self.proxmox_with_ha(3)
+        child = lab.background(1, "bash", "-c", self.unpack() + " --yes")
+        next(line for line in child.stdout if line.startswith("node1: installing"))
+        wait_for("the removal of corosync", lambda: lab.unit(1, "corosync") != "active", 60)
+        lab.reboot(1, power_cut=True)
+        lab.wait_unit(1, "pve-cluster")
+        # Later releases must read these notes.
+        self.assertEqual(lab.shell(1, "cd /var/lib/quorate-move; grep '' stopped.* unfinished").split("\n"),
+                         ["stopped.corosync:", "stopped.pve-ha-crm:", "stopped.pve-ha-lrm:",
+                          "unfinished:1 3 3 2 1", ""])
+        self.move(self.unpack())
+        self.assertEqual(self.packages(), ["quorate-totemd"] * 3)
+        self.assert_ha_runs()
+        self.assert_nothing_is_left()
+
     def test_two_nodes_with_a_device_are_upgraded_and_one_upgrade_fails(self):
         lab = self.proxmox_with_ha(2, device=True)
         self.assertNotIn("until the end", self.move(self.unpack("quorate") + " --cfsd"))

@@ -204,7 +204,7 @@ class OneMachine(booted_machines.BootedTest):
     def test_apt_asks_the_corosync_that_is_to_be_installed(self):
         lab = self.booted(1)
         lab.install("quorate-totemd")
-        lab.shell(1, "dpkg --purge libnozzle1 libnozzle1t64 2>&1")  # it comes in the same run as corosync
+        lab.shell(1, "dpkg --purge libnozzle1{,t64} libknet1{,t64} 2>&1")  # they come in the same run as corosync
         lab.write(1, machines.CONF, lab.conf())
         lab.write(1, "/root/newer", NEWER_COROSYNC, "755")
         lab.shell(1, "dpkg-deb -R /srv/mirror/corosync.deb /tmp/p; cp /root/newer /tmp/p/usr/sbin/corosync\n"
@@ -216,6 +216,17 @@ class OneMachine(booted_machines.BootedTest):
             self.assertNotEqual(status, 0)
             self.assertRegex(err, "is to be installed refuses corosync.conf: .*" + why)
             lab.shell(1, "test -x /usr/sbin/totemd")
+
+    def test_a_node_that_never_had_corosync_goes_back_to_it(self):
+        lab = self.booted(1)
+        lab.transport, lab.secauth = "knet", True
+        lab.install("quorate-totemd")
+        lab.write(1, machines.CONF, lab.conf())
+        lab.write(1, machines.KEY, move_cluster.KEY, "400")
+        lab.shell(1, "systemctl start corosync; dpkg --purge libnozzle1{,t64} libknet1{,t64} 2>&1")
+        self.assertNotIn("was not asked", lab.shell(1, "quorate-move back --yes; cat /var/log/quorate-move.log"))
+        self.assertTrue(lab.runs(1, "corosync"))
+        self.assertEqual(lab.shell(1, "cat " + machines.CONF), lab.conf())
 
     def test_a_purge_in_the_same_run_of_apt(self):
         lab = self.booted(1)
