@@ -92,18 +92,22 @@ facts() {
 }
 
 declare -A fact=()
-store_facts() { on "$1" facts >"$work/facts-$1"; }
+store_facts() { on "$1" facts >"$work/facts-$1" || { : >"$work/facts-$1" && false; }; }
 
-gather() {
+# Fails if a node does not answer.
+read_facts() {
     local node name value
-    everywhere store_facts || die "${failed[*]} did not answer"
+    everywhere store_facts
     fact=()
     for node in "${nodes[@]}"; do
         while IFS='=' read -r name value; do
             fact[$node.$name]=$value
         done <"$work/facts-$node"
     done
+    ((${#failed[@]} == 0))
 }
+
+gather() { read_facts || stop_here "${failed[*]} did not answer. Run this again once it does."; }
 
 having() { # having NAME PATTERN: the nodes whose fact matches, separated by commas
     local node found=

@@ -196,7 +196,7 @@ switch_all_nodes() { # switch_all_nodes TO
 switch_files() { # switch_files TO
     if [[ $only_this == yes ]]; then switch_this_node "$1"; else switch_all_nodes "$1"; fi
     gather
-    echo "$1 serves /etc/pve on ${nodes[*]}."
+    conclude "$1 serves /etc/pve on ${nodes[*]}."
     [[ $1 == pmxcfs ]] || ((${#absent[@]} == 0)) ||
         echo "When ${absent[*]} is back, run there: quorate-move install PACKAGE.deb --cfsd --local"
 }

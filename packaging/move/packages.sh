@@ -104,6 +104,7 @@ fetch_packages() { # fetch_packages TARGET
     local said
     mkdir -p "$state" || return
     [[ ! -e $state/unfinished ]] || return 0
+    (($(df -m --output=avail /usr | tail -n 1) >= 100)) || { echo "/usr has less than 100 MiB free" && return 1; }
     said=$(apt_install "$1" --download-only) || { tail -n 5 <<<"$said" && return 1; }
     keep_installed_package && { [[ ! -e $state/previous.deb ]] || sync "$state/previous.deb"; }
 }
@@ -116,7 +117,7 @@ exchange_package() { # exchange_package TARGET
         echo "apt would also remove ${lost//$'\n'/, }"
         return 1
     fi
-    said=$(apt_install "$1" --fix-broken | tee -a "$log") && return
+    said=$(apt_install "$1" --fix-broken | { tee -a "$log" 2>/dev/null || true; }) && return
     # The package's advice is for an installation by hand.
     grep -vE -e '^(\(?Reading|Building|Get:|Selecting|Preparing|Unpacking|Processing|Setting up lib)' \
         -e '^(Fix that and run|pmxcfs goes on serving|If the other nodes run cfsd)' <<<"$said" | tail -n 12

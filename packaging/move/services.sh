@@ -8,6 +8,7 @@ service_facts() {
     ! bounded grep -q '^[a-z]' /etc/pve/ha/resources.cfg || echo ha_resources=yes
     ! compgen -G "$state/stopped.pve-ha-*" >/dev/null || echo ha_stopped=yes
     ! compgen -G '/sys/kernel/dlm/*' >/dev/null || echo lockspaces=yes
+    [[ ! -e $state/standby ]] || echo standby=yes
     runs pacemaker || return 0
     echo pacemaker=yes
     command -v crm_resource >/dev/null || echo pacemaker_tools=no

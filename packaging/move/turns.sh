@@ -25,38 +25,57 @@ holds() { # holds SOUNDNESS
 wait_until_sound() { # wait_until_sound SOUNDNESS
     local lack members
     read -r _ members _ <<<"$1"
+    echo "waiting for its vote and a sound ring"
     within $((60 + 2 * members)) holds "$1" || { echo "after a minute, $lack" && return 1; }
 }
 
-bring_up() { # bring_up TARGET SOUNDNESS
+exchange() { # exchange TARGET
     local unit
     for unit in $(ring_units); do
         ! runs "$unit" || note "stopped.$unit" || return
     done
-    exchange_package "$1" || return
-    echo "waiting for its vote and a sound ring"
     # shellcheck disable=SC2046
-    start_units $(ring_units) && wait_until_sound "$2"
+    exchange_package "$1" && start_units $(ring_units)
 }
 
-exchange_or_put_back() { # the arguments of take_turn, and whether the turn was interrupted before
-    local exchanged=$5
-    if pause_node "$4"; then
-        echo "installing $2"
-        exchanged=yes
-        bring_up "$1" "$3" && resume_node "$4" && return
-        runs corosync || journalctl --quiet --no-pager -u corosync -u totemd -n 8
-    fi
-    if [[ $exchanged == yes ]]; then
-        [[ -e $state/previous.deb ]] || return 3
-        echo "putting $(dpkg-deb --show "$state/previous.deb" | tr '\t' ' ') back"
-        pause_node "$4" && bring_up "$state/previous.deb" "$3" || return 3
-    fi
-    resume_node "$4" || return 3
+# Whether this node is in a quorate cluster that has lost another node or the device. The package is not at fault then,
+# and a second restart of the ring daemon could take quorum from the others.
+cluster_has_shrunk() { # cluster_has_shrunk SOUNDNESS
+    local quorate members votes members_before votes_before
+    read -r _ members_before votes_before _ <<<"$1"
+    read -r quorate members votes _ <<<"$(soundness)"
+    ((quorate && (members < members_before || votes < votes_before)))
+}
+
+put_back() { # put_back SOUNDNESS HA
+    [[ -e $state/previous.deb ]] || return 4
+    echo "putting $(dpkg-deb --show "$state/previous.deb" | tr '\t' ' ') back"
+    pause_node "$2" && exchange "$state/previous.deb" || return 4
+    { wait_until_sound "$1" || cluster_has_shrunk "$1"; } && resume_node "$2" || return 3
     return 1
 }
 
-# Exit status 0: the node has the package. 1: it is as it was. 3: it could not be put back.
+exchange_or_put_back() { # the arguments of take_turn, and whether the turn was interrupted before
+    # The pause can take minutes, in which another node may have left.
+    if ! pause_node "$4" || { [[ $5 == no ]] && ! is_as_sound_as "$3"; }; then
+        [[ $5 == no ]] || return 4
+        resume_node "$4" || return 3
+        return 1
+    fi
+    echo "installing $2"
+    if exchange "$1"; then
+        wait_until_sound "$3" && resume_node "$4" && return
+        if cluster_has_shrunk "$3"; then
+            resume_node "$4"
+            return 2
+        fi
+    fi
+    runs corosync || journalctl --quiet --no-pager -u corosync -u totemd -n 8
+    put_back "$3" "$4"
+}
+
+# Exit status 0: the node has the package. 1: it is as it was. 2: it has the package, but the cluster has shrunk.
+# 3: it has its previous package, but is not as it was. 4: its turn is unfinished.
 take_turn() { # take_turn TARGET NAME SOUNDNESS HA
     local repeated=no status
     [[ ! -e $state/unfinished ]] || repeated=yes
@@ -64,7 +83,7 @@ take_turn() { # take_turn TARGET NAME SOUNDNESS HA
     note unfinished "$3" || return 1
     exchange_or_put_back "$@" $repeated
     status=$?
-    ((status == 3)) || rm -f "$state"/{unfinished,*.deb}
+    ((status == 4)) || rm -f "$state"/{unfinished,*.deb}
     ((status != 0)) || echo "done"
     return $status
 }
@@ -90,9 +109,12 @@ order_turns() {
 }
 
 note_soundness() {
-    local node
+    local node quorate members writable
     for node in "${nodes[@]}"; do
         bar[$node]=${fact[$node.sound]}
+        # An interrupted turn may have counted a node that is left out now.
+        read -r quorate members _ _ writable <<<"${bar[$node]}"
+        [[ $only_this == yes ]] || ((members <= ${#nodes[@]})) || bar[$node]="$quorate ${#nodes[@]} 0 0 $writable"
         # Without Proxmox VE, /etc/pve ends with the package quorate.
         [[ $package == quorate || ${fact[$node.proxmox]-} ]] || bar[$node]="${bar[$node]% *} 0"
     done
@@ -109,12 +131,15 @@ needed_nodes() {
     echo "$found" && [[ $found ]]
 }
 
+# `check` also serves an installation by hand, for which these are only notes.
+problem_for_turns() { if [[ $command == check ]]; then remark "$@"; else problem "$@"; fi; }
+
 check_turns() {
     local node which
     order_turns
     if which=$(needed_nodes); then
         if pacemaker_needs_quorum; then
-            problem "Quorum needs $which. Without it, Pacemaker would stop all resources. Bring the missing nodes" \
+            problem_for_turns "Quorum needs $which. Without it, Pacemaker would stop all resources. Bring the missing nodes" \
                 "back, add a quorum device or two_node, or stop Pacemaker on all nodes."
         elif [[ $only_this == yes && $command != check ]] && any ha_resources yes; then
             problem "Quorum needs this node, and HA would reboot the others. Run this without --local."
@@ -122,10 +147,10 @@ check_turns() {
             remark "Quorum needs $which. While such a node moves, the others lose quorum or cannot write."
         fi
     fi
-    which=$(having pacemaker_tools no) && problem "$which: Pacemaker's tools are missing. Install pacemaker-cli-utils."
+    which=$(having pacemaker_tools no) && problem_for_turns "$which: Pacemaker's tools are missing. Install pacemaker-cli-utils."
     for node in "${turns[@]}"; do
         [[ ! ${fact[$node.lockspaces]-} || ${fact[$node.pacemaker]-} ]] ||
-            problem "$node: dlm would have the node fenced. Unmount GFS2 and stop lvmlockd there first."
+            problem_for_turns "$node: dlm would have the node fenced. Unmount GFS2 and stop lvmlockd there first."
     done
     ((${#absent[@]} == 0)) || remark "Left out: ${absent[*]}. Start no node until this command has ended."
 }
@@ -155,6 +180,7 @@ show_plan() {
         [[ $all == yes || ! ${fact[$node.ha_runs]-} || $(ha_during_turn "$node") == leave ]] || steps="stop HA, $steps, start HA"
         echo "  $node: $steps"
     done
+    ! any ha_stopped yes || echo "  $(having ha_stopped yes): start HA, which an earlier run has stopped"
     ! any pacemaker yes || echo "  A resource that can run on only one node stops during that node's turn."
     if joins_cfsd; then
         describe_switch cfsd
@@ -177,16 +203,23 @@ prepare_node() { # prepare_node NODE
     step "$1" fetch_packages "$target"
 }
 
+standing() { # standing NODE
+    local text="${fact[$1.package]-no answer}" quorum='has no quorum'
+    [[ $text != 'no answer' ]] || { echo "does not answer" && return; }
+    [[ ${fact[$1.Quorate]-} != Yes ]] || quorum='has quorum'
+    text="${text:-no complete package}${fact[$1.version]:+ ${fact[$1.version]}}, $quorum"
+    text+=${fact[$1.files]:+, ${fact[$1.files]} serves /etc/pve}
+    text+=${fact[$1.standby]:+, still in the standby of Pacemaker}
+    echo "$text${fact[$1.ha_stopped]:+, HA IS STOPPED (by hand: systemctl start pve-ha-crm pve-ha-lrm)}"
+}
+
 stop_here() { # stop_here TEXT: says where things stand, and ends
     local node
-    if (gather) 2>/dev/null; then
-        gather
-        echo "Where things stand:"
-        for node in "${nodes[@]}"; do
-            echo "  $node: ${fact[$node.package]:-no complete package}${fact[$node.version]:+ ${fact[$node.version]}}," \
-                "$([[ ${fact[$node.Quorate]-} == Yes ]] && echo "has quorum" || echo "has no quorum")${fact[$node.files]:+, ${fact[$node.files]} serves /etc/pve}${fact[$node.ha_stopped]:+, HA is stopped}"
-        done
-    fi
+    read_facts 2>/dev/null
+    echo "Where things stand:"
+    for node in "${nodes[@]}"; do
+        echo "  $node: $(standing "$node")"
+    done
     die "$*"
 }
 
@@ -230,7 +263,14 @@ take_turns() {
                 stop_here "$node could not take $package, and is as it was. The cluster can stay like this. See $log" \
                     "there, fix the cause, and run this again."
                 ;;
-            3) stop_here "$node could not take $package, and could not be put back. See $log there, fix the cause," \
+            2)
+                [[ $ha_is_stopped == no ]] || ! everywhere step start_ha || ha_is_stopped=no
+                stop_here "$node has $package, but another node or the quorum device has left meanwhile. Bring that" \
+                    "back, and run this again."
+                ;;
+            3) stop_here "$node has its previous package, but is not back in service. Another node may have failed." \
+                "See $log there, fix the cause, and run this again." ;;
+            4) stop_here "$node could not take $package, and could not be put back. See $log there, fix the cause," \
                 "and run this again." ;;
             *) stop_here "The connection to $node was lost during its turn. Run this again once it answers." ;;
         esac
@@ -265,7 +305,7 @@ install_package() {
     ! joins_cfsd || switch_files cfsd
     files_are_mixed || start_ha_everywhere
     everywhere on forget_move
-    echo "$package $version is installed on ${nodes[*]}."
+    conclude "$package $version is installed on ${nodes[*]}."
 }
 
 # The last turn removes this command, so a copy stays for a repeat.
@@ -301,5 +341,5 @@ go_back() {
     start_ha_everywhere
     ((${#absent[@]})) || [[ $only_this == yes ]] || everywhere on forget_key_pair
     everywhere on forget_move
-    echo "corosync is installed on ${nodes[*]}."
+    conclude "corosync is installed on ${nodes[*]}."
 }

@@ -37,8 +37,8 @@ OTHERWISE = {
         ("tests/e2e/readme_test.py", "def test_without_root"),
     "build/bin/totem-sim partition --nodes 5 --sites 2 --latency 8ms --loss 0.5% --report cut.html":
         ("tests/sim/commands_test.py", "def test_the_readme_shows_what_its_command_prints"),
-    "dpkg-deb -x /tmp/quorate-totemd_*.deb /tmp/quorate": (MOVE_CLUSTER, "= readme_commands(package)"),
-    "/tmp/quorate/usr/sbin/quorate-move install /tmp/quorate-totemd_*.deb":
+    "dpkg-deb -x /root/quorate-totemd_*.deb /root/unpacked": (MOVE_CLUSTER, "= readme_commands(package)"),
+    "/root/unpacked/usr/sbin/quorate-move install /root/quorate-totemd_*.deb":
         (MOVE_CLUSTER, "= readme_commands(package)"),
 }
 ELSEWHERE = OTHERWISE | {command: (test, command) for test, commands in VERBATIM.items() for command in commands}

@@ -90,7 +90,7 @@ class MoveTest(booted_machines.BootedTest):
 
     def unpack(self, package="quorate-totemd", node=1):
         """Does the README's first step, and returns its command that installs."""
-        shutil.copy(booted_machines.packages()[package], self.lab.booted[node].path("/tmp"))
+        shutil.copy(booted_machines.packages()[package], self.lab.booted[node].path("/root"))
         unpack, install = readme_commands(package)
         self.lab.shell(node, unpack)
         return install

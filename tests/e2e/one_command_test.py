@@ -78,6 +78,7 @@ class Proxmox(move_cluster.MoveTest):
         child.stdout.close()
         lab.run(1, "kill", "-HUP", "--", "-" + group)
         self.assertEqual(child.wait(900), 0)
+        self.assertIn("corosync is installed on", lab.shell(1, "tail -n 1 /var/log/quorate-move.log"))
 
     def kill_at_each_step(self, command):
         """Kills the command at each line of progress that it prints for the first time, and repeats it. On node2 the
@@ -134,6 +135,25 @@ class Proxmox(move_cluster.MoveTest):
         self.assertEqual(self.packages(), ["quorate-totemd"] * 3)
         self.assert_ha_runs()
         self.assert_nothing_is_left()
+
+    def test_another_node_fails_during_a_turn_and_a_log_is_full(self):
+        lab = self.proxmox_with_ha(3)
+        lab.shell(1, "ln -s /dev/full /var/log/quorate-move.log")
+        child = lab.background(1, "bash", "-c", self.unpack() + " --yes")
+        next(line for line in child.stdout if line.startswith("node1: waiting for its vote"))
+        lab.shell(3, "systemctl stop corosync; pkill sshd; systemctl stop ssh")
+        said = child.communicate(timeout=300)[0]
+        self.assertRegex(said, "(?s)node3: does not answer.*node1 has quorate-totemd, but another node")
+        self.assertEqual(self.packages(), ["quorate-totemd", "corosync", "corosync"])
+        for node in 1, 2:
+            lab.wait_unit(node, "pve-ha-lrm")
+        self.assertNotIn("putting", said)
+        # Also an interrupted turn that had counted node3 can be finished without it.
+        lab.write(1, "/var/lib/quorate-move/unfinished", "1 3 3 2 1\n")
+        self.move(self.unpack() + " --without node3")
+        self.assertEqual(self.packages(), ["quorate-totemd", "quorate-totemd", "corosync"])
+        for node in 1, 2:
+            lab.wait_unit(node, "pve-ha-lrm")
 
     def test_two_nodes_with_a_device_are_upgraded_and_one_upgrade_fails(self):
         lab = self.proxmox_with_ha(2, device=True)
