@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <iterator>
 
+#include "totem/core/votes.h"
+
 namespace pvecm {
 
 std::vector<ListedNode> missing_nodes(const View& view) {
@@ -57,11 +59,11 @@ std::optional<std::string> useless(const View& view, std::uint32_t votes) {
     }
     // Who has quorum may not raise them so far that it is lost, of two nodes neither.
     const bool either = (sums.flags & totemctl::kTwoNode) != 0 && !view.quorate;
-    const std::uint32_t needed = either ? 1 : votes / 2 + 1;
+    const std::uint64_t needed = either ? 1 : totem::Votes::majority_of(votes);
     if (needed <= sums.total || (!view.quorate && votes >= sums.highest_expected)) {
         return std::nullopt;
     }
-    const std::uint32_t most = sums.total == 0 ? 0 : 2 * sums.total - 1;
+    const std::uint64_t most = totem::Votes::highest_total_for(sums.total);
     return "expecting " + votes_text(votes) + " would need " + std::to_string(needed) +
            " present for quorum, and here there " + (sums.total == 1 ? "is " : "are ") +
            std::to_string(sums.total) +

@@ -143,7 +143,8 @@ void StagedChange::name_nodes_left_behind() const {
     const change::Request& request = options_.request;
     const auto seen = observe(context_, running_);
     if (!written_ || !seen || same_votes(request.from, request.to) ||
-        2 * votes_present(request.from, *seen) >= request.from.expected()) {
+        totem::Votes{votes_present(request.from, *seen), request.from.expected()}.is_majority(
+            totem::Tie::kWins)) {
         return;
     }
     const change::Nodes listed = staying(request.from, request.to);

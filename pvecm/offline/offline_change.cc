@@ -165,7 +165,7 @@ Error OfflineChange::check_node_list(const config::ClusterConfig& wanted, bool o
         return error;
     }
     const std::string fact = "the file leaves out " + dropped;
-    if (to.nodes.size() > 1 && 2 * from.votes_of(to.ids()) <= from.node_votes()) {
+    if (to.nodes.size() > 1 && !from.share_of(to.ids()).is_majority(from.tie_of(to.ids()))) {
         return fact +
                ", and the rest is no majority, so it could not write. Keep the node ids of "
                "a majority, or keep one node and add the others again";

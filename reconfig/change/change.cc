@@ -179,7 +179,8 @@ Check Change::check_result(const Observation& seen) const {
         if (outvoted_by_device(to, seen, joining)) {
             return Obstacle{Kind::kNeedsDevice, missing};
         }
-        const bool overridden = seen.lowered_to != 0 && 2 * votes > seen.lowered_to;
+        const bool overridden =
+            seen.lowered_to != 0 && totem::Votes{votes, seen.lowered_to}.is_majority(Tie::kLoses);
         if (!overridden && (votes == 0 || !only_off_nodes_missing(to, seen))) {
             const Kind kind =
                 result == Forecast::kWaitsForAll ? Kind::kWaitsForAll : Kind::kLosesQuorum;

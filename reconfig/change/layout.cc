@@ -30,6 +30,10 @@ std::uint64_t Layout::votes_of(const Nodes& some) const {
     return votes;
 }
 
+Tie Layout::tie_of(const Nodes& replicas) const {
+    return tie_wins_if(device_votes == 0 && std::ranges::count(replicas, tie_break_node()) != 0);
+}
+
 std::uint64_t Layout::expected() const {
     return expected_votes != 0 ? expected_votes : node_votes() + device_votes;
 }

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "totem/core/types.h"
+#include "totem/core/votes.h"
 
 namespace totem::change {
 
@@ -31,6 +32,12 @@ struct Layout {
     // Nodes that are not listed have no vote.
     [[nodiscard]] std::uint64_t votes_of(const Nodes& some) const;
     [[nodiscard]] std::uint64_t node_votes() const { return votes_of(ids()); }
+    // Their part of the nodes' votes.
+    [[nodiscard]] totem::Votes share_of(const Nodes& some) const {
+        return {votes_of(some), node_votes()};
+    }
+    // For writing files: a half needs the tie-break node, and no quorum device.
+    [[nodiscard]] Tie tie_of(const Nodes& replicas) const;
     // The votes that are expected without an override, the device's included.
     [[nodiscard]] std::uint64_t expected() const;
     [[nodiscard]] std::set<LinkId> links() const;

@@ -20,14 +20,6 @@ Nodes replicas_among(const Nodes& nodes, const Observation& seen) {
     return members_where(nodes, seen, [](NodeId, const Member& one) { return one.replica; });
 }
 
-// Whether `replicas` and a new node are a replica quorum by the votes of `layout`.
-bool can_write(const Layout& layout, const Nodes& replicas, NodeId joining = kNoNode) {
-    const std::uint64_t votes = layout.votes_of(replicas) + layout.votes_of({joining});
-    const bool wins_tie =
-        layout.device_votes == 0 && std::ranges::count(replicas, layout.tie_break_node()) != 0;
-    return 2 * votes > layout.node_votes() || (2 * votes == layout.node_votes() && wins_tie);
-}
-
 Check check_members_follow(const Nodes& nodes, std::uint64_t version, const Observation& seen) {
     const auto stuck = [&](NodeId id, const Member&) { return !seen.follows(id); };
     if (Check check = blocked_by(Kind::kCannotFollow, members_where(nodes, seen, stuck))) {
@@ -78,17 +70,16 @@ std::uint64_t votes_present(const Layout& layout, const Observation& seen, NodeI
 
 Check check_old_majority(const Layout& from, const Layout& to, const Observation& seen) {
     const Nodes stay = staying(from, to);
-    const std::uint64_t rest = from.votes_of(replicas_among(stay, seen));
     const Nodes removed = without(from.ids(), stay);
     // Started again with their old file, they would be a second cluster.
     const bool removes_majority =
-        2 * from.votes_of(without(removed, {seen.self})) > from.node_votes();
+        from.share_of(without(removed, {seen.self})).is_majority(Tie::kLoses);
     if (seen.online(removed).empty() || (to.nodes.size() == 1 && !removes_majority) ||
-        2 * rest > from.node_votes()) {
+        from.share_of(replicas_among(stay, seen)).is_majority(Tie::kLoses)) {
         return std::nullopt;
     }
     const Nodes online = seen.online(stay);
-    if (2 * from.votes_of(online) > from.node_votes()) {
+    if (from.share_of(online).is_majority(Tie::kLoses)) {
         return Obstacle{Kind::kTooFewReplicas, without(online, replicas_among(stay, seen))};
     }
     return Obstacle{Kind::kRemovesTooMany, without(stay, online), from.votes_of(online),
@@ -97,7 +88,8 @@ Check check_old_majority(const Layout& from, const Layout& to, const Observation
 
 Check check_old_replicas(const Layout& from, const Layout& to, const Observation& seen) {
     const Nodes online = seen.online(from.ids());
-    if (seen.lowered_to != 0 || to.nodes.size() == 1 || can_write(from, online)) {
+    if (seen.lowered_to != 0 || to.nodes.size() == 1 ||
+        from.share_of(online).is_majority(from.tie_of(online))) {
         return std::nullopt;
     }
     return Obstacle{Kind::kNoOldMajority, without(from.ids(), online), from.votes_of(online),
@@ -106,7 +98,9 @@ Check check_old_replicas(const Layout& from, const Layout& to, const Observation
 
 Check check_replicas(const Layout& to, const Observation& seen, NodeId joining) {
     const Nodes replicas = replicas_among(without(to.ids(), {joining}), seen);
-    if (can_write(to, replicas, joining)) {
+    // The joining node adds its votes, but breaks no tie before it has the files.
+    const totem::Votes votes{to.votes_of(replicas) + to.votes_of({joining}), to.node_votes()};
+    if (votes.is_majority(to.tie_of(replicas))) {
         return std::nullopt;
     }
     // If all members are synced, the ring's quorum decides.
@@ -136,7 +130,7 @@ Check check_ready(const Layout& from, std::uint64_t version, const Layout& to,
         return check_all_can_return(from, version, to, seen);
     }
     const Nodes stored = without(seen.online(from.ids()), not_stored(from.ids(), version, seen));
-    if (same_votes(from, to) || 2 * from.votes_of(stored) > from.node_votes()) {
+    if (same_votes(from, to) || from.share_of(stored).is_majority(Tie::kLoses)) {
         return std::nullopt;
     }
     return blocked_by(Kind::kNotStored, not_stored(stay, version, seen));

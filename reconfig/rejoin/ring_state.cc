@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <string>
 
+#include "totem/core/votes.h"
+
 namespace totem::rejoin {
 
 namespace {
@@ -32,7 +34,7 @@ Votes votes_without_provider(const Setup& setup, const RingState& ring) {
         votes.configured += node.votes;
         votes.present += ring.find(node.id) != nullptr ? node.votes : 0;
     }
-    votes.quorate = 2 * votes.present > votes.configured;
+    votes.quorate = totem::Votes{votes.present, votes.configured}.is_majority(Tie::kLoses);
     return votes;
 }
 

@@ -5,6 +5,7 @@
 
 #include "reconfig/rejoin/relation.h"
 #include "totem/core/mutant.h"
+#include "totem/core/votes.h"
 
 namespace totem::rejoin {
 
@@ -158,10 +159,10 @@ bool Rules::fits(const Standing& theirs) const {
     // Without cfsd, a new node list is also rolled out by restarting one node after the other.
     // That node joins a ring which has quorum, or needs it for a majority of the nodes.
     const auto barred = [](const Standing& side, const Standing& other) {
+        const totem::Votes together{side.members.size() + other.members.size(),
+                                    std::max(side.listed.size(), other.listed.size())};
         const bool rolling = !side.managed && side.quorum == Quorum::kNone &&
-                             (other.quorum != Quorum::kNone ||
-                              2 * (side.members.size() + other.members.size()) >
-                                  std::max(side.listed.size(), other.listed.size()));
+                             (other.quorum != Quorum::kNone || together.is_majority(Tie::kLoses));
         // A node without a record has an edit of its own if it is not behind a confirmed file.
         const bool own_work = side.managed && !side.is_confirmed() && other.is_confirmed() &&
                               side.file.version >= other.file.version;

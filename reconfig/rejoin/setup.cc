@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "totem/core/hash.h"
+#include "totem/core/votes.h"
 
 namespace totem::rejoin {
 
@@ -36,7 +37,7 @@ Quorum quorum_of(const Votes& votes) {
     if (!votes.quorate) {
         return Quorum::kNone;
     }
-    const bool by_file = 2 * votes.present > votes.configured ||
+    const bool by_file = totem::Votes{votes.present, votes.configured}.is_majority(Tie::kLoses) ||
                          (votes.expected >= votes.configured && !votes.two_node);
     return by_file && !votes.raised ? Quorum::kMajority : Quorum::kOverride;
 }

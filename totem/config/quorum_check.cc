@@ -8,6 +8,8 @@
 #include <string>
 #include <string_view>
 
+#include "totem/core/votes.h"
+
 namespace totem::config {
 
 namespace {
@@ -142,7 +144,7 @@ void Checker::check_expected_votes() {
     if (expected < votes) {
         doubt("expected_votes",
               both + ": two partitions that start separately can both be quorate");
-    } else if (expected / 2 >= votes) {
+    } else if (!Votes{votes, expected}.is_majority(Tie::kLoses)) {
         doubt("expected_votes", both + ": no majority, so the cluster can never be quorate");
     }
 }

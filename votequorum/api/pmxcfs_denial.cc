@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "totem/core/pmxcfs_groups.h"
+#include "totem/core/votes.h"
 
 namespace votequorum {
 
@@ -32,7 +33,8 @@ PmxcfsDenial::~PmxcfsDenial() { door_->set_filter(nullptr); }
 PmxcfsDenial::Pids PmxcfsDenial::to_deny() const {
     const auto all = members_of(*groups_, totem::kPmxcfsGroup);
     const bool lasts =
-        active() && !cfsd_is_gone_ && 2 * all.size() <= groups_->ring_members().size();
+        active() && !cfsd_is_gone_ &&
+        !totem::Votes{all.size(), groups_->ring_members().size()}.is_majority(totem::Tie::kLoses);
     Pids pids;
     if (all.empty() || (!lasts && members_of(*groups_, totem::kReplicaQuorumGroup).empty())) {
         return pids;

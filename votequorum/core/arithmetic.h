@@ -7,6 +7,8 @@
 
 #include <cstdint>
 
+#include "totem/core/votes.h"
+
 namespace votequorum {
 
 using Votes = std::uint64_t;
@@ -16,7 +18,9 @@ using Votes = std::uint64_t;
 constexpr Votes kVotesMax = 0x7fffffff;
 
 // More than half of `votes`: floor(votes / 2) + 1, and 1 of none.
-[[nodiscard]] constexpr Votes majority(Votes votes) noexcept { return votes / 2 + 1; }
+[[nodiscard]] constexpr Votes majority(Votes votes) noexcept {
+    return static_cast<Votes>(totem::Votes::majority_of(votes));
+}
 
 // What the members of one ring have between them.
 struct Tally {

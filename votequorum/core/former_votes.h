@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "totem/core/types.h"
+#include "totem/core/votes.h"
 #include "totem/group/state_hash.h"
 
 namespace votequorum {
@@ -37,7 +38,8 @@ class FormerVotes {
             total += votes;
             held += std::ranges::binary_search(present, node) ? votes : 0;
         }
-        return 2 * held > total || (!quorate_.empty() && std::ranges::includes(present, quorate_));
+        return totem::Votes{held, total}.is_majority(totem::Tie::kLoses) ||
+               (!quorate_.empty() && std::ranges::includes(present, quorate_));
     }
 
     void hash(totem::group::StateHash& hasher) const {

@@ -5,6 +5,7 @@
 #include "cfs/core/tree/operation.h"
 #include "totem/config/editor.h"
 #include "totem/core/check.h"
+#include "totem/core/votes.h"
 
 namespace cfs {
 
@@ -43,8 +44,10 @@ std::string splits_cluster(const config::LoadResult& wanted, const config::LoadR
             names += (names.empty() ? "" : ", ") + std::to_string(node.nodeid);
         }
     }
-    return 2 * dropped > total ? "it removes running nodes that have quorum by themselves: " + names
-                               : std::string();
+    // A half has no quorum by itself, and reconfig/change lets it be removed.
+    return totem::Votes{dropped, total}.is_majority(totem::Tie::kLoses)
+               ? "it removes running nodes that have quorum by themselves: " + names
+               : std::string();
 }
 
 bool is_outbid(const UpdateFacts& facts) {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "totem/core/pmxcfs_groups.h"
+#include "totem/core/votes.h"
 
 namespace cfs {
 
@@ -162,7 +163,9 @@ bool PmxcfsGuard::rest_stays_quorate() const {
     const NodeId tie_break = facts_.voting.tie_break;
     const bool wins_tie = (ring.flags & kFlagAutoTieBreaker) != 0 && is_among(ring_, tie_break) &&
                           !session_.probes.contains(tie_break);
-    return rest >= ring.quorum || (wins_tie && 2 * rest == ring.highest_expected);
+    const totem::Votes votes{static_cast<std::uint64_t>(std::max<std::int64_t>(rest, 0)),
+                             ring.highest_expected};
+    return rest >= ring.quorum || (wins_tie && votes.is_half());
 }
 
 std::vector<NodeId> PmxcfsGuard::due_to_stop() const {

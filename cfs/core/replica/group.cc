@@ -4,6 +4,7 @@
 
 #include "totem/core/hash.h"
 #include "totem/core/mutant.h"
+#include "totem/core/votes.h"
 
 namespace cfs::replication {
 
@@ -57,7 +58,7 @@ Voting Group::votes_in_force() const {
     }
     if (configured_.auto_tie_breaker && !voting.has_device() && !newcomer_ && present != 0 &&
         present == voting.expected / 2 && !voting.sufficient(ring_nodes_)) {
-        voting.expected = 2 * present - 1;
+        voting.expected = static_cast<std::uint32_t>(totem::Votes::highest_total_for(present));
     }
     return voting;
 }

@@ -5,6 +5,7 @@
 
 #include "totem/client/cluster_watch.h"
 #include "totem/core/mutant.h"
+#include "totem/core/votes.h"
 
 namespace cfs {
 
@@ -35,7 +36,7 @@ bool Voting::sufficient(std::span<const NodeId> nodes) const {
     for (const Voter& each : voters) {
         votes += present(each.node) ? each.votes : 0;
     }
-    return votes * 2 > expected || (expected != 0 && votes * 2 == expected && present(tie_break));
+    return totem::Votes{votes, expected}.is_majority(totem::tie_wins_if(present(tie_break)));
 }
 
 bool Voting::is_half(std::span<const NodeId> nodes) const {
@@ -43,7 +44,7 @@ bool Voting::is_half(std::span<const NodeId> nodes) const {
     for (const Voter& each : voters) {
         votes += std::ranges::find(nodes, each.node) != nodes.end() ? each.votes : 0;
     }
-    return votes != 0 && !lowered() && votes * 2 == expected;
+    return !lowered() && totem::Votes{votes, expected}.is_half();
 }
 
 Voting voting_of(const totem::client::Cluster& cluster) {

@@ -1,7 +1,7 @@
 # Targets of this room.
 quorate_test(totem_codec_test codec_test.cc DEPENDS totem_core)
 quorate_test(totem_frame_pool_test frame_pool_test.cc DEPENDS totem_core)
-quorate_test(totem_receive_window_test receive_window_test.cc DEPENDS totem_core)
+quorate_test(totem_receive_window_test receive_window_test.cc votes_test.cc DEPENDS totem_core)
 quorate_test(totem_ring_forming_test ring_forming_test.cc DEPENDS totem_core)
 quorate_test(totem_evs_chaos_test evs_chaos_test.cc DEPENDS totem_core)
 quorate_test(totem_steady_state_test steady_state_test.cc DEPENDS totem_core)
