@@ -2,6 +2,7 @@
 #include <csignal>
 #include <fcntl.h>
 #include <map>
+#include <optional>
 #include <ostream>
 #include <string>
 #include <unistd.h>
@@ -52,19 +53,28 @@ Reply dispatch_request(Context& context, const Message& request, Channel& caller
 // status.
 int serve_requests(Context& context, Channel& caller) {
     constexpr std::chrono::hours kIdleTimeout{1};
+    std::optional<std::string> stopped_by;  // the offline change that has stopped the daemons
+    int status = kFailed;
     for (Message next; !caller.send(next);) {
         const auto request = caller.receive(kIdleTimeout);
         if (caller.ended()) {
-            return kDone;
+            status = kDone;
+            break;
         }
         if (!request) {
             context.err << request.error() << '\n';
             break;
         }
+        if (request->text("request") == "offline" && request->text("step") == "stop") {
+            stopped_by = request->text("run");
+        }
         const Reply reply = dispatch_request(context, *request, caller);
         next = reply ? *reply : Message{{"error", reply.error()}};
     }
-    return kFailed;
+    if (stopped_by) {
+        offline::resume_files(context, stopped_by);
+    }
+    return status;
 }
 
 int run_remote(Context& context, const Values& /*values*/) {

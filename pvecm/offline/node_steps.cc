@@ -168,6 +168,19 @@ Error change_node(Context& context, const std::string& step, const Message& requ
 
 }  // namespace
 
+void resume_files(Context& context, const std::optional<std::string>& run) {
+    const auto lock = LocalLock::take(change_lock(context).local_path);
+    const auto journal = Journal::load(context);
+    if (!lock || !journal || !*journal || !(*journal)->uses_cfsd ||
+        (run && run != (*journal)->run)) {
+        return;
+    }
+    if (const Error error = context.daemons.start(Daemon::kFiles)) {
+        context.host.log("cfsd does not start after an interrupted pvecm config apply -offline: " +
+                         *error);
+    }
+}
+
 Reply answer_step(Context& context, const Message& request, Channel& caller) {
     const std::string step = request.text("step");
     if (step == "check") {

@@ -13,11 +13,18 @@
 // Each step can be repeated. Those that change something need the "run" that has prepared the node.
 #pragma once
 
+#include <optional>
+#include <string>
+
 #include "pvecm/command.h"
 #include "pvecm/remote/remote_host.h"
 
 namespace pvecm::offline {
 
 [[nodiscard]] Reply answer_step(Context& context, const Message& request, Channel& caller);
+
+// Starts cfsd if an interrupted change has left it stopped. Under Proxmox VE, ssh has its keys in
+// /etc/pve, and the repeat needs them. With `run`, only if no later change has taken over.
+void resume_files(Context& context, const std::optional<std::string>& run = std::nullopt);
 
 }  // namespace pvecm::offline

@@ -10,6 +10,7 @@
 #include "pvecm/membership/node_directory.h"
 #include "pvecm/membership/node_entry.h"
 #include "pvecm/membership/sponsor.h"
+#include "pvecm/offline/node_steps.h"
 #include "pvecm/system/wait_until.h"
 #include "reconfig/change/forecast.h"
 #include "totem/host/config_file.h"
@@ -89,6 +90,7 @@ Error OfflineChange::plan(const std::string& text, const std::string& file_name,
         return "all nodes of " + file_name +
                " together would have no quorum. Check quorum.expected_votes and quorum_votes";
     }
+    resume_files(context_);
     Error error = check_nodes(text, file_name);
     error = error ? error : check_one_cluster(wanted);
     error = error ? error : check_node_list(wanted, others_off);

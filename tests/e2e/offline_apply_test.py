@@ -119,7 +119,7 @@ class Applied(OfflineTest):
             lab.stop_daemons(node, signal="KILL")
         wait_for("node1 alone", lambda: re.search(r"Nodes: +1\n", lab.attempt(1, "pvecm", "status")[1]), 60)
         self.leave_out("34")
-        self.assert_refused("the rest is no majority", "-yes")
+        self.assert_refused("leaves out node3, node4.*-yes")  # this half has the tie-break node
         self.leave_out("2")
         self.assert_refused("leaves out node2, node3, node4.*-yes")
         lab.pvecm(1, *APPLY, "-yes")
@@ -135,6 +135,18 @@ class Applied(OfflineTest):
             self.interrupt_at(line)
             lab.pvecm(1, *APPLY)
             self.assert_runs("token: %d" % token)
+
+    def test_repeated_with_roots_keys_in_the_tree(self):
+        lab = self.begin(2, NEW_PORT)
+        lab.shell(1, "mkdir -p /etc/pve/priv; cp /etc/ssh/root_key.pub /etc/pve/priv/authorized_keys")
+        for node in self.nodes:
+            wait_for("the keys", lambda: lab.attempt(node, "ls", "/etc/pve/priv/authorized_keys")[0] == 0, 10)
+            lab.shell(node, "ln -sf /etc/pve/priv/authorized_keys /etc/ssh/root_key.pub")
+        self.interrupt_at("Installing")
+        for node in self.nodes:
+            wait_for("the end of the session", lambda: not lab.runs(node, "pvecm"), 60)
+        lab.pvecm(1, *APPLY)
+        self.assert_runs("5505")
 
     def test_the_terminal_hangs_up(self):
         lab = self.begin(2, NEW_PORT)
