@@ -24,7 +24,8 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(State, node, writable, reason, r
                                                 waiting_for, sides, disk, saved, names, holders,
                                                 release, local, members, synced, lagging, writes,
                                                 storing_ms, space, pmxcfs, unknown_requests, alerts,
-                                                measures)
+                                                measures, follows_quorum, follows_why,
+                                                not_following)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(File, path, type, size, mtime, digest, owner_only)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Request, command, node, set, path, offset, version)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Reply, error, state, files, data, next)

@@ -82,6 +82,10 @@ struct State {
     std::vector<std::string> unknown_requests{};     // of the last hour, such as "pve2 call 14"
     std::vector<totem::diagnosis::Report> alerts{};  // the problems that cfsd has raised
     std::vector<totem::diagnosis::Measure> measures{};
+    // files_follow_quorum. Release 0.3.0 sends none of these.
+    bool follows_quorum = false;
+    std::string follows_why{};  // for people
+    Nodes not_following{};      // the members that have it off, if it is on here
 };
 
 inline constexpr std::string_view kRegular = "file";

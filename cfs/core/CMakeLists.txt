@@ -1,6 +1,6 @@
 # The replicated tree and what the replicas agree on. Nothing but the standard library.
 set(replica_sources
-    replica/side_in_service.cc
+    replica/sides.cc replica/automatic_override.cc
     replica/acceptor.cc replica/callers.cc replica/catch_up.cc replica/donor.cc replica/earlier_votes.cc
     replica/election.cc replica/exchange.cc replica/group.cc replica/lineage.cc replica/lock_timers.cc
     replica/member.cc replica/messages.cc replica/obstacle.cc replica/ordering.cc replica/pending_operations.cc

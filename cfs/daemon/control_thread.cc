@@ -260,6 +260,10 @@ control::State ControlThread::state(const Status& status) const {
                          .lagging = node_numbers(status.lagging),
                          .writes = files_.writes(),
                          .storing_ms = files_.storing() / std::chrono::milliseconds(1)};
+    const auto setting = files_.follow_quorum();
+    state.follows_quorum = setting.on;
+    state.follows_why = setting.why;
+    state.not_following = node_numbers(status.not_following);
     state.alerts = files_.alerts().raised(clock_now());
     state.measures = files_.alerts().measures();
     state.measures.push_back({control::kClockMeasure, "The clock that dates this node's writes.",

@@ -247,7 +247,7 @@ std::optional<Failure> Daemon::open_store() {
     if (const auto failed = store->open(in_cluster, loaded.state, loaded.promise)) {
         return Failure{with_advice(*failed, line_), kExitStart};
     }
-    files_lost_ = lost_position(loaded.promise).has_value();
+    files_lost_ = lacks_files(loaded.state, loaded.promise);
     disk_full_ = store->disk_full();
     store->start();
     if (disk_full_) {

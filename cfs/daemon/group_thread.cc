@@ -11,6 +11,7 @@
 
 #include "cfs/daemon/history_thread.h"
 #include "cfs/daemon/instants.h"
+#include "cfs/daemon/override_alerts.h"
 #include "totem/host/daemon_owner.h"
 
 namespace cfs {
@@ -180,7 +181,7 @@ void GroupThread::on(Instant now, Asked& item) {
     }
     const std::uint64_t ticket = next_ticket_++;
     waiting_[ticket] = std::move(item.completion);
-    step(now, Submit{ticket, item.wish.time, std::move(item.wish.change)});
+    step(now, Submit{ticket, item.wish.time, std::move(item.wish.change), true});
 }
 
 void GroupThread::on(Instant now, StoreThread::Answer& item) {
@@ -292,6 +293,7 @@ void GroupThread::perform(Instant now) {
             notice.detail = options_.disk;
         }
         say(to_line(notice, words_));
+        alert_of(notice, now, around_.published.alerts());
     }
     for (const std::string& trouble : effects_.trouble) {
         tell_of_trouble(now, trouble);
@@ -325,6 +327,7 @@ void GroupThread::show_tree(Instant now) {
 void GroupThread::show_status(Instant now) {
     const Status& status = member_->replica().status();
     around_.published.publish(status);
+    alert_of(status, words_, around_.published.alerts());
     pmxcfs_.update(now, status, watch_);
     show_cluster();
     around_.mount.status_changed();
@@ -399,7 +402,9 @@ void GroupThread::on_cluster(Instant now, const client::Cluster& cluster) {
                                         raw(cluster.self)));
         return;
     }
-    step(now, VotingIs{voting_of(cluster), cluster.two_node, cluster.auto_tie_breaker});
+    const auto follows = totem::host::follow_quorum(cluster.files_follow_quorum, options_.root);
+    around_.published.publish_setting(follows);
+    step(now, VotingIs{voting_of(cluster), cluster.two_node, cluster.auto_tie_breaker, follows.on});
     host_config_.on_running(now, cluster.config_version);
     show_cluster();
     around_.mount.status_changed();

@@ -19,12 +19,15 @@ namespace {
 // An export must not take the room that cfs.db needs for the next writes.
 constexpr std::uint64_t kExportReserveBytes = std::uint64_t{16} << 20U;
 constexpr std::uint64_t kExportBytesPerSecond = 8192;
+// The disk's budget is 72 MB an hour, of which 20 minutes' worth can be saved up.
+constexpr std::uint64_t kBudgetBytesPerSecond = 20000;
+constexpr std::chrono::minutes kBudgetSaved{20};
 
 std::uint64_t export_bytes(const TreeView& tree) {
     return tree.summary().bytes + 128 * tree.summary().inodes;
 }
 
-// Bounds the wear of the disk, as far as an export within a minute allows.
+// Lets a series of changes share one export.
 std::chrono::seconds pause_after_export(const TreeView& tree) {
     return std::chrono::seconds(
         std::min<std::uint64_t>(4 + export_bytes(tree) / kExportBytesPerSecond, 50));
@@ -57,10 +60,21 @@ void LiveExport::poll(totem::Instant now, const TreeView& tree, bool last) {
     if (intact && (tree.summary().digest == compared_ || fingerprint_of(tree) == fingerprint_)) {
         compared_ = tree.summary().digest;
     } else {
-        next_at_ = now + pause_after_export(tree);
         problem = problem ? problem : refresh(now, tree);
+        next_at_ = now + pause_after_export(tree);
+        next_at_ = problem ? next_at_ : std::max(next_at_, charge_budget(now));
     }
     report(last && !intact && !problem ? files_.record_stop(tree) : problem);
+}
+
+// Charges the export that was just written. Returns when the budget has room for another, which
+// for one that exceeds all that can be saved up is when this one is paid for.
+totem::Instant LiveExport::charge_budget(totem::Instant now) {
+    std::error_code error;
+    const std::uintmax_t bytes = std::filesystem::file_size(files_.config_db(), error);
+    const std::chrono::seconds cost(error ? 0 : bytes / kBudgetBytesPerSecond);
+    paid_until_ = std::max(paid_until_, now) + cost;
+    return paid_until_ - std::max<std::chrono::seconds>(kBudgetSaved - cost, {});
 }
 
 // The record accepts the old file and the new one until the rename is durable.

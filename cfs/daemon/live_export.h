@@ -31,6 +31,7 @@ class LiveExport {
     [[nodiscard]] Problem refresh(totem::Instant now, const TreeView& tree);
     [[nodiscard]] Problem save_previous(totem::Instant now, TakeoverFiles::Found found,
                                         const TreeView& tree);
+    [[nodiscard]] totem::Instant charge_budget(totem::Instant now);
     [[nodiscard]] bool export_is_newer() const;
     void warn_of_lost_files(totem::Instant now, const std::string& saved, const TreeView& tree);
     void report(const Problem& problem);
@@ -45,6 +46,7 @@ class LiveExport {
     std::string fingerprint_;
     Digest compared_;  // the last tree that was found to need no export
     totem::Instant next_at_{};
+    totem::Instant paid_until_{};  // when the disk's budget has covered all exports so far
     Problem reported_;
 };
 

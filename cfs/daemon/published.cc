@@ -147,6 +147,16 @@ void Published::show(ClusterInfo cluster) {
     }
 }
 
+totem::host::FollowQuorum Published::follow_quorum() const {
+    const std::lock_guard lock(mutex_);
+    return follow_quorum_;
+}
+
+void Published::publish_setting(const totem::host::FollowQuorum& setting) {
+    const std::lock_guard lock(mutex_);
+    follow_quorum_ = setting;
+}
+
 PmxcfsStates Published::pmxcfs() const {
     const std::lock_guard lock(mutex_);
     return pmxcfs_;

@@ -17,6 +17,7 @@
 #include "cfs/daemon/shared_status.h"
 #include "cfs/fuse/files.h"
 #include "health/write_watch.h"
+#include "totem/host/follow_quorum.h"
 
 namespace cfs {
 
@@ -60,6 +61,8 @@ class Published final : public Files {
     void publish(std::shared_ptr<const TreeView> view);
     void publish(Status status);
     void publish_pmxcfs(const PmxcfsStates& states);
+    [[nodiscard]] totem::host::FollowQuorum follow_quorum() const;
+    void publish_setting(const totem::host::FollowQuorum& setting);
     // From then on nothing is shown as writable, even if the group thread has not run since.
     void publish_lease_end(Instant end) noexcept { lease_end_ = end; }
     // Counts its version up when it is another one.
@@ -85,6 +88,7 @@ class Published final : public Files {
     Status status_;
     ClusterInfo cluster_;
     PmxcfsStates pmxcfs_;
+    totem::host::FollowQuorum follow_quorum_;
     std::map<NodeId, std::string> addresses_;
 
     mutable std::mutex writes_mutex_;

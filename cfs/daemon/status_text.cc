@@ -27,6 +27,7 @@ Severity severity_of(Kind kind) {
         case Kind::kTailAside:
         case Kind::kMalformed:
         case Kind::kUncertain:
+        case Kind::kOverridden:
             return Severity::kWarning;
         case Kind::kEpochOpened:
             return Severity::kDebug;  // the line of the status says it, with whom
@@ -84,6 +85,11 @@ std::string text_of(const Notice& notice, const Words& words) {
             return "the database failed: this node is read-only until cfsd is restarted";
         case Kind::kUncertain:
             return "a change was given up: it timed out, and may or may not take effect";
+        case Kind::kOverridden:
+            return fmt::format(
+                "the side of {} wrote under an override, and was kept. That changed {} files on "
+                "this node",
+                who, notice.number);
     }
     return "unknown notice";
 }
@@ -93,7 +99,11 @@ std::string writable(const Status& status, const Words& words) {
         return "writable, alone (local mode)";
     }
     std::string text = fmt::format("writable, epoch {}", status.epoch);
-    text += status.override_epoch ? " (votes in force were lowered)" : "";
+    if (status.automatic_override) {
+        text += " (without a majority of the replicas, by files_follow_quorum)";
+    } else if (status.override_epoch) {
+        text += " (votes in force were lowered)";
+    }
     text += ", with " + names(status.synced, words);
     if (!status.absent.empty()) {
         text += "; without " + names(status.absent, words);

@@ -66,6 +66,7 @@ void StoreAlerts::report(const StoreEvent& event) {
     const std::scoped_lock lock(mutex_);
     unrepaired_ = remains ? event.text : "";
     repaired_ = remains ? "" : event.text;
+    variant_ = event.kind == StoreEvent::Kind::kOlder ? "older" : "";
     repairs_ += remains ? 0 : 1;
     if (alerts_ != nullptr) {
         show();
@@ -82,7 +83,9 @@ void StoreAlerts::show() {
     alerts_->set({"store_repairs_total", "Repairs of cfsd's database.", repairs_});
     if (!repaired_.empty()) {
         alerts_->clear(Alerts::Cause::kStoreUnrepaired);
-        alerts_->raise({.cause = Alerts::Cause::kStoreRepaired, .evidence = repaired_ + '.'},
+        alerts_->raise({.cause = Alerts::Cause::kStoreRepaired,
+                        .variant = variant_,
+                        .evidence = repaired_ + '.'},
                        clock_now() + std::chrono::hours(24));
     }
     if (!unrepaired_.empty()) {

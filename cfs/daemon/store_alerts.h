@@ -34,6 +34,7 @@ class StoreAlerts {
     Alerts* alerts_ = nullptr;
     std::int64_t repairs_ = 0;
     std::string repaired_;    // the last repair
+    std::string variant_;     // of its problem
     std::string unrepaired_;  // damage that remains
 };
 

@@ -109,7 +109,7 @@ Database examine_database(const TakeoverFiles& files, const CommandLine& line) {
                : Database::kStays;
 }
 
-enum class Step : std::uint8_t { kServe, kImport, kReset, kRefuse, kWarn };
+enum class Step : std::uint8_t { kServe, kImport, kReset, kWarn };
 
 Step first_step(const TakeoverFiles& files, const CommandLine& line) {
     auto record = files.read_record();
@@ -128,7 +128,7 @@ Step first_step(const TakeoverFiles& files, const CommandLine& line) {
     if (!replaced || database == Database::kInUse) {
         return Step::kServe;
     }
-    return record ? Step::kRefuse : Step::kWarn;
+    return record ? Step::kImport : Step::kWarn;
 }
 
 Problem reset(const TakeoverFiles& files, Takeover& result) {
@@ -150,9 +150,6 @@ Problem at_start(const TakeoverFiles& files, const CommandLine& line, Takeover& 
     }
     files.remove_staged();
     const std::string instead = "To use its files instead, stop cfsd and run cfsd --import-pmxcfs";
-    if (step == Step::kRefuse) {
-        return changed_text(files, files.read_record().value_or(TakeoverRecord{}));
-    }
     if (step == Step::kWarn) {
         result.warnings.push_back(files.config_db() + " is not imported, because " +
                                   files.database() + " exists. " + instead +
@@ -302,14 +299,11 @@ Takeover take_over(const CommandLine& line) {
 
 std::string takeover_refusal(const CommandLine& line) {
     const TakeoverFiles files(line);
-    const takeover::Step step = takeover::first_step(files, line);
-    if (step == takeover::Step::kImport) {
-        const auto read = read_pmxcfs_database(files.config_db());
-        return read ? "" : read.error().text;
+    if (takeover::first_step(files, line) != takeover::Step::kImport) {
+        return {};
     }
-    return step == takeover::Step::kRefuse
-               ? takeover::changed_text(files, files.read_record().value_or(TakeoverRecord{}))
-               : "";
+    const auto read = read_pmxcfs_database(files.config_db());
+    return read ? "" : read.error().text;
 }
 
 int run_pmxcfs_option(const CommandLine& line, std::ostream& out, std::ostream& err) {

@@ -88,7 +88,7 @@ std::optional<StoreError> RepairingStore::open_checked(
         return header && marked && in_cluster ? damaged("its header is invalid") : opened.error();
     }
     store_ = std::move(*opened);
-    if (!in_cluster && lost_position(promise)) {
+    if (!in_cluster && lacks_files(state, promise)) {
         return damaged("the files have not been fetched from the other nodes yet");
     }
     const StoreMark found = mark_of(promise, state.position());
@@ -97,10 +97,19 @@ std::optional<StoreError> RepairingStore::open_checked(
     }
     const std::string older =
         "it ends with " + mark_text(found) + ", but had reached " + mark_text(marked->mark);
-    if (in_cluster || !marked->closed) {
+    if (!in_cluster && marked->closed) {
+        report_({StoreEvent::Kind::kWarning, options_.path + " was replaced by a copy: " + older});
+        return std::nullopt;
+    }
+    // A member's copy from before its first promise has no record that could note the loss.
+    if (state.position().index == 0 || (in_cluster && promise.epoch == 0)) {
         return damaged(older);
     }
-    report_({StoreEvent::Kind::kWarning, options_.path + " was replaced by a copy: " + older});
+    promise =
+        promise_after_accepting(promise, marked->mark.promise,
+                                in_cluster ? std::optional(marked->mark.position) : std::nullopt);
+    damage_ = options_.path + " is older than it was: " + older;
+    older_ = true;
     return std::nullopt;
 }
 
@@ -300,7 +309,11 @@ std::optional<StoreError> RepairingStore::repair_if_damaged() {
     suspect_ = false;
     take_stamps();
     note_mark(mark_file_.write({mark_}) && sqlite::sync_file(mark_file_.path()));
-    const char* how = lost_position(stored_.promise())
+    if (std::exchange(older_, false)) {
+        report_({StoreEvent::Kind::kOlder, std::exchange(damage_, {})});
+        return std::nullopt;
+    }
+    const char* how = lost_position(stored_.promise()) && stored_.position_after({}).index == 0
                           ? ". A new database gets the files from the other nodes. "
                           : ". The database was rewritten from memory. ";
     report_({StoreEvent::Kind::kRepaired, std::exchange(damage_, {}) + how + *replaced});

@@ -2,7 +2,8 @@
 //
 // While it is open, it knows what the database must hold, and rewrites a damaged one from memory.
 // At the start, a cluster member's damaged database gives way to an empty one, and the replica
-// fetches the files (cfs/core/replica/recovery.h). Thread-safe.
+// fetches the files. One that is whole but older than its mark stays, with a note of the loss
+// (cfs/core/replica/recovery.h). Thread-safe.
 //
 // Source: docs/internals/files.md, "Damage".
 #pragma once
@@ -26,7 +27,7 @@
 namespace cfs {
 
 struct StoreEvent {
-    enum class Kind : std::uint8_t { kRepaired, kNotRepaired, kWarning };
+    enum class Kind : std::uint8_t { kRepaired, kNotRepaired, kWarning, kOlder };
     Kind kind{};
     std::string text;
 };
@@ -92,6 +93,7 @@ class RepairingStore final : public Store {
     std::array<Stamp, 2> stamps_{};  // of the database and its log
     bool suspect_ = false;           // another process has written to them since the last scrub
     std::string damage_;             // what is wrong; empty: nothing that is known
+    bool older_ = false;             // and that is only that the database was older than its mark
     std::uint64_t repairs_ = 0;
     // Set while a repair has failed: when check() tries again.
     std::optional<std::chrono::steady_clock::time_point> retry_at_;

@@ -147,7 +147,7 @@ Sentence accept_older_state(SqliteOptions options) {
     const StoreMark mark = marked ? marked->mark : StoreMark{};
     Remains remains;
     auto failed = open_remains(options, remains);
-    const bool replaced = lost_position(remains.promise).has_value();
+    const bool replaced = lacks_files(remains.state, remains.promise);
     if (remains.store && !file.shows_loss(remains.promise, remains.state.position())) {
         return options.path + " is whole and not older than before: nothing was changed";
     }

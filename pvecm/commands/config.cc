@@ -9,7 +9,9 @@
 #include "pvecm/change/report.h"
 #include "pvecm/change/staged_change.h"
 #include "pvecm/commands/all.h"
+#include "pvecm/conflict/files_report.h"
 #include "pvecm/offline/offline_change.h"
+#include "totem/host/follow_quorum.h"
 
 namespace pvecm {
 
@@ -39,7 +41,12 @@ int run_config_check(Context& context, const Values& values) {
         return kFailed;
     }
     if (!values.flag("json")) {
-        context.out << check_verdict(report.review) << '\n';
+        const auto file = totem::config::parse(*text, path).draft;
+        const auto* const key = file ? file->find("quorum.files_follow_quorum") : nullptr;
+        const auto setting = totem::host::follow_quorum(
+            key != nullptr ? std::optional(key->text == "yes") : std::nullopt);
+        context.out << follow_quorum_line(setting.on, setting.why) << check_verdict(report.review)
+                    << '\n';
     }
     return kDone;
 }

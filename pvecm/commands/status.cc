@@ -49,6 +49,17 @@ void print_cluster_information(Context& context) {
     }
 }
 
+// As this node's cfsd has the setting. Empty if none has answered, or an older one.
+std::string follow_quorum_text(const FilesStatus& files) {
+    const std::string unused =
+        files.not_following.empty()
+            ? ""
+            : "; not in use, since it is off on " + names_of(files, files.not_following);
+    return files.follows_why.empty()
+               ? ""
+               : '\n' + follow_quorum_line(files.follows_quorum, files.follows_why + unused);
+}
+
 int run_watch(Context& context, const Values& values) {
     if (!values.flag("watch")) {
         context.err << "--count needs --watch\n";
@@ -98,6 +109,11 @@ int run_status(Context& context, const Values& values) {
     if (values.flag("json")) {
         auto json = known ? totemctl::status_json(*looked.view) : nlohmann::ordered_json::object();
         json.update(health_json(snapshot));
+        if (const FilesStatus& files = snapshot.files; !files.follows_why.empty()) {
+            json["files"]["follow_quorum"] = {{"on", files.follows_quorum},
+                                              {"why", files.follows_why},
+                                              {"off_on", files.not_following}};
+        }
         context.out << json_output(json);
     } else {
         if (known) {
@@ -105,7 +121,7 @@ int run_status(Context& context, const Values& values) {
             context.out << totemctl::status_text(*looked.view, context.host.date(), columns, {})
                         << lowered_votes_text(*looked.view);
         }
-        context.out << status_blocks(snapshot);
+        context.out << follow_quorum_text(snapshot.files) << status_blocks(snapshot);
     }
     if (!known) {
         return kRefused;

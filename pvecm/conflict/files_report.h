@@ -1,6 +1,8 @@
 // The pieces of text and JSON about the replicated files that pvecm shares with totemctl.
 #pragma once
 
+#include <string>
+
 #include "pvecm/cfsd.h"
 #include "totemctl/health/files_text.h"
 
@@ -11,5 +13,9 @@ using health::json_output;
 using health::named_nodes_json;
 using health::printable_path;
 using health::saved_set_text;
+
+[[nodiscard]] inline std::string follow_quorum_line(bool on, const std::string& why) {
+    return std::string("files_follow_quorum: ") + (on ? "yes" : "no") + " (" + why + ")\n";
+}
 
 }  // namespace pvecm

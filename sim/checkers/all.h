@@ -29,6 +29,7 @@
 #include "sim/checkers/message_order.h"
 #include "sim/checkers/path_health.h"
 #include "sim/checkers/path_use.h"
+#include "sim/checkers/pmxcfs_model.h"
 #include "sim/checkers/quorum.h"
 #include "sim/checkers/quorum_coverage.h"
 #include "sim/checkers/release.h"
@@ -137,7 +138,10 @@ inline void add_all_checkers(Recorder& recorder, const Options& options) {
     recorder.add_checker<FileAuthority>(recorder.files());
     recorder.add_checker<FileContent>(recorder.files());
     recorder.add_checker<FileTransfer>(recorder.files());
-    recorder.add_checker<FileSides>(recorder.files(), options.nodes);
+    recorder.add_checker<FileSides>(recorder.files(), options.nodes, options.files.follows_quorum);
+    if (options.files.follows_quorum) {
+        recorder.add_checker<PmxcfsModel>(recorder.files(), options.nodes);
+    }
     recorder.add_checker<FileFailStop>(options.nodes);
     recorder.add_checker<FileLiveness>(recorder.files(), options.nodes);
     add_promise_checkers(recorder, options);

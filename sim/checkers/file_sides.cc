@@ -1,9 +1,10 @@
 #include "sim/checkers/file_sides.h"
 
 #include <algorithm>
+#include <chrono>
 #include <string>
 
-#include "sim/trace/side_in_service.h"
+#include "sim/trace/side_rule.h"
 
 namespace sim {
 
@@ -50,10 +51,7 @@ const char* excuse_of(const FileLedger& ledger) {
     return ledger.trusted() ? nullptr : "too many lost disks";
 }
 
-const char* why_unbeaten(bool two_node, bool majority) {
-    if (two_node) {
-        return "although this node ran on";
-    }
+const char* why_unbeaten(bool majority) {
     return majority ? "whose majority is of an earlier epoch" : "which had no majority";
 }
 
@@ -74,50 +72,83 @@ bool changed_votes_after_override(const FileLedger& ledger, FileLedger::Ref own,
     });
 }
 
-// Whether the node gives up an override's acknowledged write although its side alone was in
-// service, had made the most changes, and was needed for the epoch.
-bool yields_in_service(const FileLedger& ledger, const FileAdopted& event, FileLedger::Ref before,
-                       FileLedger::Ref after) {
-    const auto served = [&](const FileLedger::Replica& replica) {
-        return replica.serves_since && *replica.serves_since < event.epoch;
+// Five seconds, on a clock that may be a tenth fast.
+bool was_just_writable(const FileLedger::Replica& replica, Instant now) {
+    return replica.run.was_writable(now - std::chrono::milliseconds{4400});
+}
+
+// Row 2: whether the node gives up a majority's write although it ran on with enough others.
+bool running_majority_yields(const FileLedger& ledger, const FileAdopted& event,
+                             FileLedger::Ref before, FileLedger::Ref after) {
+    const FileLedger::Ref fork = ledger.fork(before, after);
+    NodeMask running = 0;
+    for (std::uint32_t node = 0; node < kNodesMax; ++node) {
+        const bool member = (event.members & mask_of(node)) != 0;
+        running |= member && side_rule::is_on_side(ledger, ledger.replica(node), before, after) &&
+                           was_just_writable(ledger.replica(node), event.where.at) &&
+                           ledger.replica(node).run.stayed(event.members)
+                       ? mask_of(node)
+                       : 0;
+    }
+    const auto regular = [&](FileLedger::Ref ref) {
+        return !ledger.step(ref).overridden &&
+               ledger.step(ref).quorum.same_votes(ledger.step(fork).quorum);
     };
+    const auto binds = [&](FileLedger::Ref ref) {
+        return ledger.step(ref).write && ledger.step(ref).committed &&
+               ledger.former_holders(ref) == 0;
+    };
+    const std::vector<FileLedger::Ref> own = ledger.side(before, after);
+    return (running & mask_of(event.where.node)) != 0 && fork != FileLedger::kRoot &&
+           !ledger.replica(event.where.node).quorum.two_node &&
+           !ledger.may_suffice(event.where.node, event.members & ~running) &&
+           std::ranges::all_of(own, regular) && std::ranges::any_of(own, binds) &&
+           side_rule::count(ledger, after, before, &FileLedger::Step::majority) == 0;
+}
+
+// Row 3: whether the node gives up an override's acknowledged write although its side alone was
+// writable, had made the most changes, and was needed for the epoch.
+bool only_writable_side_yields(const FileLedger& ledger, const FileAdopted& event,
+                               FileLedger::Ref before, FileLedger::Ref after) {
     const NodeMask others = event.members & ~mask_of(event.where.node);
     const auto is_outdone = [&](const FileLedger::Replica* other) {
-        return other->alive && !served(*other) &&
-               in_service::is_not_outdone(ledger, before, other->applied);
+        const bool served = other->run.first_epoch != 0 && other->run.first_epoch < event.epoch;
+        return other->alive && !served &&
+               side_rule::has_more_changes(ledger, before, other->applied);
     };
     const auto binds = [&](FileLedger::Ref ref) {
         const FileLedger::Step& step = ledger.step(ref);
-        return step.write && step.acknowledged && step.overridden && !ledger.rejected(ref);
+        return step.write && step.acknowledged && step.overridden;
     };
-    return served(ledger.replica(event.where.node)) &&
+    return was_just_writable(ledger.replica(event.where.node), event.where.at) &&
            ledger.fork(before, after) != FileLedger::kRoot &&
            !ledger.may_suffice(event.where.node, others) &&
-           std::ranges::all_of(in_service::replicas_of(ledger, others), is_outdone) &&
+           std::ranges::all_of(side_rule::replicas_of(ledger, others), is_outdone) &&
            std::ranges::any_of(ledger.side(before, after), binds);
 }
 
-// Whether service, or the number of changes with two_node, ends this conflict of two sides.
-bool service_decides(const FileLedger& ledger, std::vector<cfs::Side> sides, bool two_node) {
+// Whether the rule ends this conflict of two sides. With `always`, row 4 does.
+bool rule_decides(const FileLedger& ledger, const FileStatus& event, bool always) {
+    std::vector<cfs::Side> sides = event.status->sides;
     std::erase_if(sides, [](const cfs::Side& side) { return !side.wrote; });
-    const auto state = [&](const cfs::Side& side) {
-        return ledger.replica(totem::raw(side.holder) - 1).applied;
+    const auto holder = [&](const cfs::Side& side) -> const FileLedger::Replica& {
+        return ledger.replica(totem::raw(side.holder) - 1);
     };
     const auto is_current = [&](const cfs::Side& side) {
-        return side.fork.index != 0 &&
-               ledger.replica(totem::raw(side.holder) - 1).quorum.group != 0 &&
-               ledger.replica(totem::raw(side.holder) - 1).alive &&
-               ledger.step(state(side)).place.position == side.position;
+        return side.fork.index != 0 && holder(side).quorum.group != 0 && holder(side).alive &&
+               ledger.step(holder(side).applied).place.position == side.position;
     };
     if (sides.size() != 2 || !std::ranges::all_of(sides, is_current)) {
         return false;
     }
     const auto wins = [&](const cfs::Side& own, const cfs::Side& other) {
-        return in_service::serves(ledger, mask_of_ids(own.nodes), state(own), state(other)) &&
-               !in_service::serves(ledger, mask_of_ids(other.nodes), state(other), state(own)) &&
-               in_service::is_not_outdone(ledger, state(own), state(other));
+        const auto served = [](const auto* replica) { return replica->run.first_epoch != 0; };
+        return was_just_writable(holder(own), event.where.at) &&
+               std::ranges::none_of(side_rule::replicas_of(ledger, mask_of_ids(other.nodes)),
+                                    served) &&
+               side_rule::has_more_changes(ledger, holder(own).applied, holder(other).applied);
     };
-    return two_node || wins(sides[0], sides[1]) || wins(sides[1], sides[0]);
+    return always || wins(sides[0], sides[1]) || wins(sides[1], sides[0]);
 }
 
 }  // namespace
@@ -161,10 +192,12 @@ void FileSides::on(const FileAdopted& event) {
         !applies("S22", excuse_of(*ledger_))) {
         return;
     }
-    if (yields_in_service(*ledger_, event, *before, *after)) {
+    const bool running = running_majority_yields(*ledger_, event, *before, *after);
+    if (ledger_->choices() == 0 &&
+        (running || only_writable_side_yields(*ledger_, event, *before, *after))) {
         violate(event.where, "S22",
-                "the only side in service gives up " + text(event.before) + " for " +
-                    text(event.after));
+                (running ? "the running majority gives up " : "the only writable side gives up ") +
+                    text(event.before) + " for " + text(event.after));
         return;
     }
     const Side winner = side(*after, *before);
@@ -175,7 +208,9 @@ void FileSides::on(const FileAdopted& event) {
     for (const Ref ref : ledger_->side(*before, *after)) {
         const FileLedger::Step& lost = ledger_->step(ref);
         const bool later = longer || event.after.position.epoch > lost.place.position.epoch;
-        const bool outranked = two_node ? nodes_[event.where.node].interrupted : winner.majority;
+        const bool outranked =
+            two_node ? fork == FileLedger::kRoot && nodes_[event.where.node].interrupted
+                     : winner.majority;
         const bool beaten = winner.wrote && outranked && (!ledger_->committed(ref, fork) || later);
         if (!lost.write || !lost.acknowledged || beaten || ledger_->rejected(ref)) {
             continue;
@@ -184,7 +219,7 @@ void FileSides::on(const FileAdopted& event) {
             looks_unacknowledged(*ledger_, ref, event.members)) {
             continue;
         }
-        const char* const why = why_unbeaten(two_node, winner.majority);
+        const char* const why = why_unbeaten(winner.majority && !two_node);
         violate(event.where, "S22",
                 "the acknowledged write at " + text(lost.place) + " is dropped for " +
                     text(event.after) + ", " + (winner.wrote ? why : "which wrote nothing"));
@@ -249,9 +284,9 @@ void FileSides::on(const FileStatus& event) {
         violate(event.where, "S23",
                 "a conflict among " + members_text(members) +
                     ", although no two sides wrote without a majority");
-    } else if (service_decides(*ledger_, event.status->sides, two_node)) {
+    } else if (rule_decides(*ledger_, event, two_node || follows_quorum_)) {
         violate(event.where, "S23",
-                "a conflict among " + members_text(members) + ", although service decides it");
+                "a conflict among " + members_text(members) + ", although the rule decides it");
     }
 }
 

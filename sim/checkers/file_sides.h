@@ -2,8 +2,8 @@
 // the tree only for a side that wrote and had a majority, or by an administrator's choice; and the
 // replicas ask for a choice only when two sides wrote and neither had a majority.
 //
-// The only side in service goes before these, unless another has made more changes.
-// With two_node neither node is a majority, and a node that was interrupted loses instead.
+// It may also leave for a side that the rule prefers (side_rule.h), but never against rows 2 and 3.
+// With two_node neither node is a majority. Of two clusters, a node that was interrupted loses.
 //
 // What a side did is read from the ledger: who acknowledged what, under which votes. A replica
 // cannot tell which of its stored writes were acknowledged, so any stored write may justify what it
@@ -21,8 +21,12 @@ namespace sim {
 
 class FileSides : public Checker {
   public:
-    FileSides(Findings& findings, const FileLedger& ledger, std::uint32_t nodes)
-        : Checker("file-sides", findings), ledger_(&ledger), nodes_(nodes) {}
+    FileSides(Findings& findings, const FileLedger& ledger, std::uint32_t nodes,
+              bool follows_quorum)
+        : Checker("file-sides", findings),
+          ledger_(&ledger),
+          nodes_(nodes),
+          follows_quorum_(follows_quorum) {}
 
     using Checker::on;
     void on(const FileAdopted& event) override;
@@ -61,6 +65,7 @@ class FileSides : public Checker {
 
     const FileLedger* ledger_;
     std::vector<Node> nodes_;
+    bool follows_quorum_;
 };
 
 }  // namespace sim

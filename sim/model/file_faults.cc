@@ -147,6 +147,32 @@ void add_damage(const Options& options, Schedule& schedule) {
     schedule.push_back({crash.at + microseconds{1}, {}, damage});
 }
 
+// A quorate ring lacks a replica quorum for long enough that it goes on without one.
+void add_long_shortage(const Options& options, Schedule& schedule) {
+    Draws draws(options.seed, Purpose::kFiles, 32);
+    const milliseconds lasts{draws.between(12'000, 22'000)};
+    if (options.nodes == 1 || options.heal_at < lasts + milliseconds{3000} || !draws.chance(600)) {
+        return;
+    }
+    const auto room_ms = static_cast<std::uint32_t>((options.heal_at - lasts) / milliseconds{1});
+    const milliseconds at{draws.between(2000, room_ms)};
+    const NodeMask left =
+        mask_of(draws.below(options.nodes)) | mask_of(draws.below(options.nodes / 2));
+    const NodeMask others = all_nodes(options.nodes) & ~left;
+    if (others == 0) {
+        return;
+    }
+    if (options.quorum.device_votes != 0 && draws.chance(600)) {
+        schedule.push_back({at, milliseconds{500}, fault::Crash{left, DiskFate::kPowerCut}});
+        schedule.push_back({at, lasts, fault::Crash{others, DiskFate::kPowerCut}});
+        return;
+    }
+    schedule.push_back({at, lasts,
+                        draws.pick(std::array<FaultKind, 3>{fault::ClientCrash{others, kCfsd},
+                                                            fault::ClientPause{others, kCfsd},
+                                                            fault::SlowDisk{others, lasts}})});
+}
+
 // Large files need a ring that transfers them within the time that a heal may take.
 void draw_variety(Options& options) {
     if (runs_config(options)) {
@@ -173,6 +199,7 @@ void draw_files(Options& options) {
     files.tools = options.profile == "tools-files";
     files.overrides =
         options.profile == "override-files" || options.profile == "quorum-files" || files.tools;
+    files.follows_quorum = Draws(options.seed, Purpose::kFiles, 31).chance(500);
     options.clients = 3;  // the load on the ring, the cfsd, and a foreign one when a fault says so
     options.load.every *= 4;
     files.callers = draws.between(1, 2);
@@ -235,6 +262,9 @@ void draw_file_faults(const Options& options, Schedule& schedule) {
     }
     if (options.files.overrides) {
         draw_override_faults(options, schedule);
+    }
+    if (options.files.overrides && options.files.follows_quorum) {
+        add_long_shortage(options, schedule);
     }
 }
 

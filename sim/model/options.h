@@ -59,7 +59,8 @@ struct FileLoad {
     bool tools = false;      // callers also chmod, and rename directories with their content
     bool large = false;      // they also write files of up to 1 MiB, across every block limit
     bool many = false;       // they also make more files than one reply of a state transfer lists
-    bool anywhere = false;   // they also try every operation on whatever exists
+    bool follows_quorum = false;  // files_follow_quorum is on, and the nodes write as Proxmox does
+    bool anywhere = false;        // they also try every operation on whatever exists
 };
 
 struct Networks {

@@ -8,6 +8,7 @@
 #include <variant>
 
 #include "cfs/core/replica/replica_changes.h"
+#include "sim/model/profile.h"
 #include "sim/model/quorum_rules.h"
 #include "sim/model/random.h"
 #include "sim/trace/promise_record.h"
@@ -59,6 +60,7 @@ CfsProgram::CfsProgram(const Options& options, Recorder& recorder, std::uint32_t
       callers_(options, node),
       writer_(node),
       churner_(node),
+      proxmox_(node),
       chooser_(options, node) {}
 
 std::uint64_t CfsProgram::next_draw() {
@@ -87,6 +89,10 @@ void CfsProgram::start(const GroupWhere& at) {
     callers_.start(at.where.at);
     writer_.start();
     churner_.stop();
+    // The healthy clusters' checkers time each write of the usual callers.
+    if (options_->files.follows_quorum && !is_healthy_cluster(options_->profile)) {
+        proxmox_.start(at.where.at);
+    }
     readers_tree_ = member_->replica().shared_snapshot();
     load(at);
     shown_ = seen_;
@@ -170,12 +176,27 @@ void CfsProgram::look(const DaemonState& daemon) {
     cluster.tie_break = id_of(daemon.tie_break);
     cluster.device = config.device_votes != 0;
     cluster.expected_votes = daemon.expected;
-    inputs_.emplace_back(
-        cfs::VotingIs{cfs::voting_of(cluster), daemon.two_node, breaks_ties(*options_, config)});
+    inputs_.emplace_back(cfs::VotingIs{cfs::voting_of(cluster), daemon.two_node,
+                                       breaks_ties(*options_, config),
+                                       options_->files.follows_quorum});
     ++vote_changes_;
-    recorder_->publish(FileVotes{where_, daemon.expected, config.node_votes(), false, &config,
-                                 daemon.tie_break, daemon.two_node,
-                                 breaks_ties(*options_, config)});
+    votes_ = {where_,  daemon.expected,  config.node_votes(), false,
+              &config, daemon.tie_break, daemon.two_node,     breaks_ties(*options_, config)};
+    recorder_->publish(votes_);
+    votes_.config = nullptr;
+    automatic_ = false;
+}
+
+// The checkers judge an automatic override like `pvecm expected 1`.
+void CfsProgram::watch_override(const Where& where) {
+    const bool automatic = member_->replica().status().automatic_override;
+    if (std::exchange(automatic_, automatic) != automatic) {
+        FileVotes event = votes_;
+        event.where = where;
+        event.expected = automatic ? 1 : event.expected;
+        ++vote_changes_;
+        recorder_->publish(event);
+    }
 }
 
 void CfsProgram::step(const GroupWhere& at, const client::Input& input, Doors& doors) {
@@ -215,6 +236,7 @@ void CfsProgram::run(const GroupWhere& at, Doors& doors) {
 void CfsProgram::perform(const GroupWhere& at, Doors& doors) {
     wake_at_ = effects_.wake_at;
     cfs::ReplicaEffects& effects = effects_.replica;
+    watch_override(at.where);
     if (effects.commit && effects.commit->adoption) {
         watch_adoption(at.where, *effects.commit);
     }
@@ -374,6 +396,11 @@ void CfsProgram::let_callers_act(const Where& where) {
         recorder_->publish(FileAsked{where, write->ticket, write->wish});
         inputs_.emplace_back(cfs::Submit{write->ticket, write->ticket, write->wish->change});
     }
+    if (const auto act =
+            callers_.stopped() ? std::nullopt : proxmox_.act(where.at, *readers_tree_, shown_)) {
+        recorder_->publish(FileAsked{where, act->ticket, act->wish});
+        inputs_.emplace_back(cfs::Submit{act->ticket, act->ticket, act->wish->change});
+    }
     while (const auto act = churner_.act()) {
         recorder_->publish(FileAsked{where, act->ticket, act->wish});
         inputs_.emplace_back(cfs::Submit{act->ticket, act->ticket, act->wish->change});
@@ -396,6 +423,7 @@ void CfsProgram::answer(const Where& where, const cfs::Answer& answer) {
         FileAnswered{where, answer.ticket, answer.refusal, answer.outcome, answer.epoch});
     writer_.answered(where.at, answer);
     churner_.answered(answer);
+    proxmox_.answered(where.at, answer);
     if (config_ != nullptr) {
         config_->answered(where.at, answer);
     }
@@ -431,6 +459,7 @@ std::optional<Instant> CfsProgram::deadline() const {
     std::optional<Instant> due = callers_.due();
     const auto wake = wake_at_ ? std::optional(clock_.world(*wake_at_)) : std::nullopt;
     for (const auto& other : {wake, chooser_.due(), writer_.due(), churner_.due(),
+                              callers_.stopped() ? std::nullopt : proxmox_.due(),
                               config_ ? config_->due() : std::nullopt}) {
         due = other && (!due || *other < *due) ? other : due;
     }

@@ -23,6 +23,7 @@
 #include "sim/workload/churner.h"
 #include "sim/workload/file_callers.h"
 #include "sim/workload/program.h"
+#include "sim/workload/proxmox_writer.h"
 #include "sim/workload/side_chooser.h"
 #include "sim/workload/steady_writer.h"
 
@@ -84,6 +85,7 @@ class CfsProgram final : public Program {
     void show(const cfs::ReplicaEffects& effects);
     void look_around(const Where& where, std::uint32_t caller);
     void let_callers_act(const Where& where);
+    void watch_override(const Where& where);
     void watch_modes(const Where& where);
     [[nodiscard]] std::uint64_t next_draw();
     [[nodiscard]] FilePlace durable_place(std::uint64_t& promise);
@@ -97,6 +99,7 @@ class CfsProgram final : public Program {
     FileCallers callers_;
     SteadyWriter writer_;
     Churner churner_;
+    ProxmoxWriter proxmox_;
     SideChooser chooser_;
     std::unique_ptr<TreeConfig> config_;
     std::unique_ptr<cfs::Member> member_;
@@ -110,7 +113,9 @@ class CfsProgram final : public Program {
     Where where_;           // of the present life
     // The configuration version, the votes in force and two_node, as the replica was given last.
     std::tuple<std::uint64_t, std::uint32_t, bool> votes_read_;
-    bool writable_ = false;  // as the mount shows it while the lease lasts
+    FileVotes votes_;         // the same, as told to the recorder
+    bool automatic_ = false;  // the recorder has been told of an automatic override since
+    bool writable_ = false;   // as the mount shows it while the lease lasts
     Instant writable_until_{};
     std::size_t vote_changes_ = 0;  // since the last commit began
     // What the first `batches` of the disk's log amount to.

@@ -281,7 +281,7 @@ Result<Scenario, std::string> load_scenario(const std::string& path,
     }
     table.allow(
         "seed, nodes, seconds, profile, layer, networks, transport, link_layer, fast_exclusion_ms, "
-        "priorities, link_mode, quorum, lasting_cut, fault, timers");
+        "priorities, link_mode, quorum, lasting_cut, fault, timers, files_follow_quorum");
     const auto own_seed = table.integer("seed", Limits::min(), Limits::max()).value_or(1);
     const std::uint32_t nodes = table.count("nodes", 1, kNodesMax).value_or(5);
     const seconds length{table.integer("seconds", kSecondsLeast, seconds_max(nodes)).value_or(60)};
@@ -293,6 +293,11 @@ Result<Scenario, std::string> load_scenario(const std::string& path,
                                     length, profile, layer);
     const auto timers = timers_named(table.choice("timers", "shipped, short, legacy").value_or(""));
     set_timers(scenario.options, timers.value_or(Timers::kLegacy));
+    bool& follows = scenario.options.files.follows_quorum = false;
+    if (const TomlValue* value = table.find("files_follow_quorum");
+        value != nullptr && !read_value(*value, follows)) {
+        table.fail("files_follow_quorum", "must be true or false");
+    }
     scenario.options.networks = read_networks(table, scenario.options);
     read_priorities(table, scenario.options.networks);
     read_knet(table, scenario.options);
@@ -330,6 +335,7 @@ std::string format_scenario(const Scenario& scenario) {
     if (options.timers != Timers::kLegacy) {
         out += "timers = \"" + std::string(timers_name(options.timers)) + "\"\n";
     }
+    out += options.files.follows_quorum ? "files_follow_quorum = true\n" : "";
     if (const Networks& networks = options.networks; networks.link_layer != 0 || networks.knet) {
         out += "networks = " + std::to_string(networks.count) + "\ntransport = \"" +
                to_string(transport_of(networks)) +

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "sim/trace/checker.h"
-#include "sim/trace/side_in_service.h"
+#include "sim/trace/side_rule.h"
 
 namespace sim {
 
@@ -107,7 +107,7 @@ void FileLedger::on(const FilesFailed& event) {
     Replica& replica = replicas_.at(event.where.node);
     replica.alive = false;
     replica.writable = false;
-    replica.serves_since.reset();
+    replica.run = {};
     // Of a stranger's disk an earlier state may come back.
     const bool goes_back = event.fate == DiskFate::kRestored || event.fate == DiskFate::kRolledBack;
     const bool may_return = replica.strange || (replica.was_strange && goes_back);
@@ -301,6 +301,7 @@ void FileLedger::on(const FileApplied& event) {
     Step& made = steps_[static_cast<std::size_t>(ref)];
     const FileQuorum& quorum = replicas_.at(event.where.node).quorum;
     made.kind = record.kind;
+    made.version = record.outcome.version;
     made.quorum = quorum;
     made.quorum.group = voters(quorum);
     made.overridden = overrides(event.where.node);
@@ -312,6 +313,7 @@ void FileLedger::on(const FileApplied& event) {
         const WishRef& what = wish->second.what;
         made.ticket = ticket;
         made.write = !what || (!what->lock && record.outcome.error == cfs::Errno::kOk);
+        made.change = made.write && !record.subject.ends_with("/lrm_status");
         wish->second.applied.push_back(ref);
     }
 }
@@ -345,11 +347,9 @@ void FileLedger::on(const FileStatus& event) {
     if (replica.writable && !overrides(event.where.node)) {
         replica.regular = replica.quorum;
     }
-    if (replica.writable) {
-        replica.serves_since = replica.serves_since.value_or(event.status->epoch);
-        return;
-    }
-    for (const auto& [kept, other] : in_service::verdicts(*this, replica.quorum)) {
+    replica.run.on(event);
+    const NodeMask meeting = replica.writable ? 0 : replica.quorum.group;
+    for (const auto& [kept, other] : side_rule::verdicts(*this, meeting, event.where.at)) {
         rejections_.push_back({kept, other});
     }
 }

@@ -31,8 +31,10 @@ class FileLedger {
         std::uint32_t branch = 0;  // steps without a sibling between them share one
         std::uint64_t ticket = 0;  // its operation's; 0: no caller's
         std::uint8_t kind = 0;
-        bool write = false;       // a caller's successful operation, and not on a lock
-        bool overridden = false;  // first applied under FileQuorum::overrides()
+        bool write = false;         // a caller's successful operation, and not on a lock
+        bool change = false;        // a write, and not to one of HA's status files
+        std::uint64_t version = 0;  // of the tree
+        bool overridden = false;    // first applied under FileQuorum::overrides()
         // The first of a history, after an override on an empty replica, which leaves no step
         // itself.
         bool founded_by_override = false;
@@ -49,6 +51,29 @@ class FileLedger {
         std::optional<cfs::Refusal> refusal;  // answered so
         std::vector<Ref> applied;             // where it had its turn: once in every branch
     };
+    // What a cfsd has done since it started.
+    struct Run {
+        std::uint64_t first_epoch = 0;  // in which it was writable; 0: none
+        Instant writable_until = Instant::min();
+        NodeMask last_synced = 0;  // when it was last writable
+        NodeMask ever_synced = 0;
+
+        void on(const FileStatus& event) {
+            if (event.status->obstacle != cfs::Obstacle::kNone) {
+                writable_until = std::min(writable_until, event.where.at);
+                return;
+            }
+            first_epoch = first_epoch != 0 ? first_epoch : event.status->epoch;
+            writable_until = Instant::max();
+            last_synced = mask_of_ids(event.status->synced);
+            ever_synced |= last_synced;
+        }
+        [[nodiscard]] bool was_writable(Instant since) const { return writable_until >= since; }
+        // It has shared an epoch with one of `group` that has been away.
+        [[nodiscard]] bool stayed(NodeMask group) const {
+            return (group & ever_synced & ~last_synced) != 0;
+        }
+    };
     struct Replica {
         bool alive = false;
         Ref applied = kRoot;
@@ -61,8 +86,7 @@ class FileLedger {
         FileQuorum regular;         // when it was last writable without an override
         std::vector<FileQuorum> earlier_quorums;
         bool writable = false;
-        // The epoch in which this run of cfsd was first writable.
-        std::optional<std::uint64_t> serves_since;
+        Run run;
         // Commits that it ended while writable, since its disk was new.
         std::uint64_t commits = 0;
         std::vector<Ref> forgotten;  // what its disk held each time that it was lost or replaced
@@ -150,7 +174,7 @@ class FileLedger {
     // `fork`.
     [[nodiscard]] bool committed(Ref ref, Ref fork) const;
     // An administrator was shown a history with this step, and chose one without it. Or the
-    // history has met one that may be kept instead (side_in_service.h).
+    // history has met one that may be kept instead (side_rule.h).
     [[nodiscard]] bool rejected(Ref ref) const;
     [[nodiscard]] std::uint64_t acknowledged_epoch() const noexcept { return acknowledged_epoch_; }
     [[nodiscard]] std::uint64_t acknowledgements() const noexcept { return acknowledgements_; }

@@ -29,6 +29,7 @@ class FileCallers {
     void start(Instant now);
     // From now on only probes are made.
     void stop() { stopped_ = true; }
+    [[nodiscard]] bool stopped() const noexcept { return stopped_; }
     // Until then callers only read and use locks.
     void idle_until(Instant end) { idle_until_ = std::max(idle_until_, end); }
     // One more caller, that makes one file and is never refused in a healthy cluster.

@@ -32,7 +32,7 @@ quorate_test(cfs_replica_test
     diverged_test.cc lost_changes_test.cc two_node_test.cc
     imported_test.cc replica_slow_donor_test.cc lost_database_test.cc replica_resend_test.cc
     DEPENDS cfs_test_cluster)
-quorate_test(cfs_side_in_service_test side_in_service_test.cc DEPENDS cfs_test_cluster)
+quorate_test(cfs_sides_test sides_test.cc follow_quorum_test.cc DEPENDS cfs_test_cluster)
 quorate_test(cfs_replica_random_test
     replica_random_test.cc replica_schedule.cc
     DEPENDS cfs_test_cluster)

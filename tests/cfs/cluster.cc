@@ -63,7 +63,7 @@ void Cluster::start(std::uint32_t id) {
     node.outbox.clear();
     node.inbox.clear();
     reload(node);
-    step(node, VotingIs{node.voting, node.two_node});
+    step(node, VotingIs{node.voting, node.two_node, false, node.follows_quorum});
     if (!made.local) {
         node.joined = true;
         announce(*node.ring);
@@ -169,7 +169,7 @@ void Cluster::set_voting(const Voting& voting) {
 void Cluster::set_voting(std::uint32_t id, const Voting& voting) {
     node(id).voting = voting;
     if (node(id).replica) {
-        step(node(id), VotingIs{voting, node(id).two_node});
+        step(node(id), VotingIs{voting, node(id).two_node, false, node(id).follows_quorum});
     }
 }
 

@@ -70,6 +70,7 @@ class Cluster {
         std::uint64_t checked = 0;  // index up to which the history was looked at
         Voting voting;
         bool two_node = false;
+        bool follows_quorum = false;
         std::vector<Notice> notices;
         std::vector<Changed> changed;
     };

@@ -173,6 +173,7 @@ TEST(Diverged, AChoiceDoesNotCoverWritesThatCameAfterIt) {
     site.node(2).outbox.clear();
     site.cut({{1}, {2}, {3}});
     site.override_on(2);
+    site.override_on(3);
     ASSERT_TRUE(site.writes(2, "later"));
     site.meet();
     EXPECT_EQ(site.status(2).obstacle, Obstacle::kConflict);

@@ -132,6 +132,26 @@ TEST_F(Imported, CountsAsEmptyInARunningCluster) {
     EXPECT_EQ(saved(1), Paths{});
 }
 
+TEST_F(Imported, OfThisClusterWinsOnlyWithAHigherVersion) {
+    for (const std::uint64_t version : {11U, 1000U}) {
+        cluster() = Cluster({.overrides = true});
+        for (const std::uint32_t node : {1U, 2U, 3U}) {
+            import(node, {"first"});
+        }
+        start({1, 2, 3});
+        write(1, "ours");
+        write(1, "more");
+        cluster().kill(2);
+        import(2, {"corosync.conf", version});
+        start({2});
+        write(3, "afterwards");
+        for (const std::uint32_t node : {1U, 2U, 3U}) {
+            EXPECT_TRUE(cluster().has(node, version == 11 ? "ours" : "corosync.conf"));
+        }
+        EXPECT_EQ(std::ranges::count(saved(1), "/ours"), version == 11 ? 0 : 1);
+    }
+}
+
 TEST_F(Imported, WritesInLocalModeContinueTheImport) {
     for (const std::uint32_t node : {1U, 2U, 3U}) {
         import(node, {"same"});

@@ -59,7 +59,7 @@ TEST(LostDatabase, MakesNoMajorityWithAnOlderNode) {
         EXPECT_FALSE(site.writes(3, "refused"));
         site.start(1);
         site.meet();
-        // Under the override, node 3 is the side in service and has made more changes.
+        // Under the override, node 3 has made more changes.
         EXPECT_TRUE(site.all_have(overridden ? "apart3" : "new"));
         EXPECT_EQ(std::ranges::count(site.saved_paths(1), "/new"), overridden ? 1 : 0);
     }

@@ -33,12 +33,20 @@ std::vector<Message> one_of_each(const std::vector<std::byte>& payload) {
     lineage.add({EpochName{5}, {}, cfs::VotingName{5}, three}, {3, 4}, true);
     lineage.changes = {1, 4, 2, {3, 4}};
     const cfs::HistoryReport history{point(3, 4), cfs::Position{2, 3}, EpochName{3}, true,
-                                     lineage,     cfs::ImportAge{7, 8}};
+                                     lineage,     cfs::TreeAge{7, 8}};
     const cfs::HistoryChoice choice{3, lineage.last_write(), {cfs::WriteMark{}}};
-    const cfs::Hello hello{
-        cfs::ViewName{7}, 2, cfs::Service{9}, 3, cfs::VotingName{5}, votes, history, choice, true};
+    const cfs::Hello hello{cfs::ViewName{7}, 2,      9,   3, cfs::VotingName{5}, votes,
+                           history,          choice, true};
+    cfs::Hello of_import = hello;
+    of_import.older = 0;
+    of_import.claims = {{7, 8}, true, false, true, false};
+    cfs::Hello with_claims = of_import;
+    with_claims.history.imported.reset();
+    with_claims.claims = {{9, 10}, false, true, false, true};
     return {
         hello,
+        of_import,
+        with_claims,
         cfs::Propose{cfs::StageName{7}, 8, point(3, 4), cfs::testing::equal_votes({1, 2}), {}},
         cfs::Propose{cfs::StageName{7}, 8, point(3, 4), cfs::testing::equal_votes({1, 2}), votes},
         cfs::Promised{EpochName{6}},
@@ -59,6 +67,9 @@ TEST(Messages, HaveOneEncoding) {
         ASSERT_TRUE(decoded.has_value()) << to_string(decoded.error());
         EXPECT_EQ(decoded->index(), message.index());
         EXPECT_EQ(encode(*decoded), bytes);
+        if (const auto* const hello = std::get_if<cfs::Hello>(&message)) {
+            EXPECT_EQ(std::get<cfs::Hello>(*decoded), *hello);
+        }
     }
 }
 

@@ -40,6 +40,13 @@ class Site : public Cluster {
         set_voting(id, lowered);
         run(2s);
     }
+    void follow_quorum() {
+        for (const std::uint32_t id : options.nodes) {
+            node(id).follows_quorum = true;
+        }
+        set_voting(options.voting);
+        run(2s);
+    }
     void restart(std::uint32_t id, bool emptied = false) {
         kill(id);
         if (emptied) {

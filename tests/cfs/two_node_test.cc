@@ -60,21 +60,20 @@ TEST(TwoNode, ANodeWritesWhileTheOtherCfsdIsStoppedOrItsDiskIsFull) {
     EXPECT_TRUE(full.all_have("a"));
 }
 
-TEST(TwoNode, IfBothWroteTheNodeThatWasNotRestartedWins) {
-    for (const std::uint32_t fenced : {1U, 2U}) {
+// One node is unplugged and runs on. The other does the work, and reboots.
+TEST(TwoNode, ARestartDoesNotCostTheWorkingNodeItsFiles) {
+    for (const std::uint32_t working : {1U, 2U}) {
         Pair pair;
         pair.both_write();
-        pair.restart(fenced);
-        EXPECT_TRUE(pair.writes(fenced, "restarted"));
+        pair.restart(working);
+        EXPECT_TRUE(pair.writes(working, "restarted"));
         pair.meet();
-        EXPECT_TRUE(pair.all_have("from" + std::to_string(3 - fenced)));
-        Paths saved = pair.saved_paths(fenced);
-        std::ranges::sort(saved);
-        EXPECT_EQ(saved, (Paths{"/from" + std::to_string(fenced), "/restarted"}));
+        EXPECT_TRUE(pair.all_have("restarted"));
+        EXPECT_EQ(pair.saved_paths(3 - working), Paths{"/from" + std::to_string(3 - working)});
     }
 }
 
-TEST(TwoNode, IfBothWroteAndNeitherOrBothWereRestartedMoreChangesWin) {
+TEST(TwoNode, IfBothWroteTheHigherVersionWins) {
     for (const bool restarted : {false, true}) {
         Pair pair;
         pair.both_write();
@@ -89,12 +88,12 @@ TEST(TwoNode, IfBothWroteAndNeitherOrBothWereRestartedMoreChangesWin) {
     }
 }
 
-TEST(TwoNode, WithEquallyManyChangesTheTieBreakNodeWins) {
+TEST(TwoNode, WithEqualVersionsTheLaterChangeWins) {
     Pair pair;
     pair.both_write();
     pair.meet();
-    EXPECT_TRUE(pair.all_have("from1"));
-    EXPECT_EQ(pair.saved_paths(2), Paths{"/from2"});
+    EXPECT_TRUE(pair.all_have("from2"));
+    EXPECT_EQ(pair.saved_paths(1), Paths{"/from1"});
 }
 
 // Node 1 breaks the tie in a shared epoch, so its disk alone has acknowledged the write.
@@ -107,7 +106,7 @@ TEST(TwoNode, ALastWriteOfTheTieBreakNodeDoesNotBeatTheSurvivor) {
         std::erase_if(pair.node(2).inbox, [](const auto& event) { return !event.view; });
         pair.node(2).paused = false;
         pair.run(1s);
-        ASSERT_TRUE(pair.writes(2, "a"));
+        ASSERT_TRUE(pair.writes(2, "a") && pair.writes(2, "b"));
         if (restarted) {
             pair.restart(2);
         }

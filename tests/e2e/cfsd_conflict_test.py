@@ -222,14 +222,16 @@ class TwoNode(AdminTest):
     def test_the_fenced_node_loses(self):
         self.both_write()
         self.power_off(1)
+        self.write(2, "recovered", "a guest of node 1")
         self.lab.lab("heal")
         self.boot(1)
         self.wait_status([1, 2], 25, writable=True, synced=[1, 2])
         self.assertEqual(self.read(1, "a"), "of node 2")
         self.assertEqual(self.saved_files(1), {"a": "of node 1"})
 
-    def test_without_fencing_the_tie_break_node_is_kept(self):
+    def test_without_fencing_the_higher_version_is_kept(self):
         self.both_write()
+        self.write(1, "more", "x")
         self.heal()
         self.wait_status([1, 2], 25, writable=True, synced=[1, 2])
         self.assertEqual(self.read(2, "a"), "of node 1")

@@ -101,11 +101,10 @@ class Takeover(files.FilesTest):
         for node in NODES:
             self.lab.run(node, "python3", "-c", "import sqlite3, sys; sqlite3.connect(sys.argv[1]).executescript("
                          "'UPDATE tree SET version = version + 1 WHERE inode = 0')", CONFIG_DB)
-            status, said = self.refused(node)
-            self.assertEqual(status, 255)
-            self.assertIn("has changed since cfsd exported it", said)
-            self.lab.run(node, files.CFSD, "--import-pmxcfs")
+            if node == 1:  # the others import it by themselves
+                self.lab.run(node, files.CFSD, "--import-pmxcfs")
             self.start(node)
+            self.assertIn("cfs.db.replaced.", self.shell(node, "ls %s/backup" % STATE))
         self.wait_writable(NODES)
         self.assertEqual(self.shell(2, LISTING), before)
 

@@ -184,6 +184,10 @@ class RollingUpgradeOfBothDaemons(UpgradeTest):
             for reader in NODES:
                 self.assertEqual(self.lab.run(reader, "python3", "-c", READER, directory), written)
 
+    def test_from_09b9eb4_with_files_follow_quorum(self):
+        """That release ignores the option."""
+        self.upgrade((3, 1, 2), "09b9eb4", transport="knet", quorum="files_follow_quorum: yes")
+
     def test_with_two_node(self):
         """Node 2 comes first: of the old replicas, only the tie-break node writes alone."""
         self.upgrade((2, 1), quorum="two_node: 1")

@@ -44,6 +44,7 @@ class FileTale : public History {
         record.id = {id_of(0), cfs::Life{1}, ticket};
         record.kind = 1;
         record.time = ticket;
+        record.outcome.version = record.position.index;
         record.state = before.digest;
         record.state.words[0] = mix(before.digest.words[0] ^ ticket ^ epoch_ << 40U);
         tell(node, record);

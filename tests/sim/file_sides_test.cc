@@ -42,6 +42,7 @@ class PartedCluster : public FileTale {
     void report(std::uint32_t node, cfs::Obstacle obstacle, std::vector<cfs::NodeId> members) {
         cfs::Status status;
         status.obstacle = obstacle;
+        status.epoch = 1;
         status.members = status.synced = std::move(members);
         publish(FileStatus{at(node), &status});
     }
@@ -70,6 +71,7 @@ TEST(FileSides, AnOverrideDoesNotBeatAMajorityThatWrote) {
 
 // Nodes 0 and 1 write twice. Node 2 then writes alone, and meets node 0.
 void meet_survivor(PartedCluster& h, int writes, bool restarted) {
+    h.report(0, cfs::Obstacle::kNone, {id_of(0), id_of(1), id_of(2)});
     h.open(2, 0b011);
     h.report(0, cfs::Obstacle::kNone, {id_of(0), id_of(1)});
     h.write(0, 0b011);
@@ -89,19 +91,19 @@ void meet_survivor(PartedCluster& h, int writes, bool restarted) {
     EXPECT_EQ(h.property(), "");
 }
 
-TEST(FileSides, AMajorityYieldsOnlyAfterARestartAndWithoutMoreChanges) {
+TEST(FileSides, AMajorityYieldsOnlyAfterARestartAndToAHigherVersion) {
     for (const int bits : {0, 1, 2, 3}) {
         PartedCluster h;
-        meet_survivor(h, 1 + bits % 2, bits >= 2);
+        meet_survivor(h, bits % 2 == 0 ? 1 : 3, bits >= 2);
         h.adopt(0, h.place(2), 0b101);
-        EXPECT_EQ(h.property(), bits == 3 ? "" : "S7") << bits;
+        EXPECT_EQ(h.property().empty(), bits == 3) << bits;
     }
 }
 
-TEST(FileSides, TheOnlySideInServiceDoesNotYield) {
+TEST(FileSides, TheOnlyWritableSideWithMoreChangesDoesNotYield) {
     for (const int bits : {0, 1, 2, 3}) {
         PartedCluster h;
-        meet_survivor(h, 1 + bits % 2, bits >= 2);
+        meet_survivor(h, bits % 2 == 0 ? 1 : 3, bits >= 2);
         h.adopt(2, h.place(0), 0b101);
         EXPECT_EQ(h.property(), bits == 3 ? "S22" : "") << bits;
     }
@@ -134,7 +136,8 @@ TEST(FileSides, TwoOverridesThatWroteNeedAChoice) {
     for (const bool chosen : {true, false}) {
         PartedCluster h;
         h.write_alone(2, 2);
-        h.write_alone(0, 3);
+        h.write_alone(2, 3);
+        h.write_alone(0, 4);
         h.report_conflict(0);
         ASSERT_EQ(h.property(), "");
         h.publish(FileSideChosen{FileTale::at(0), chosen ? 0U : 2U});
@@ -143,8 +146,8 @@ TEST(FileSides, TwoOverridesThatWroteNeedAChoice) {
     }
 }
 
-TEST(FileSides, WithTwoNodeOnlyARestartedNodeLosesItsWrites) {
-    for (const bool restarted : {true, false}) {
+TEST(FileSides, WithTwoNodeOnlyTheLowerVersionLoses) {
+    for (const std::uint32_t newer : {0U, 1U}) {
         PartedCluster h;
         const ClusterConfig pair{1, 0b011, Votes{}, 0};
         cfs::Status status;
@@ -158,13 +161,14 @@ TEST(FileSides, WithTwoNodeOnlyARestartedNodeLosesItsWrites) {
             h.publish(FileStatus{FileTale::at(node), &status});
             h.open(2 + node, mask_of(node));
             h.write(node, mask_of(node));
+            if (node == newer) {
+                h.write(node, mask_of(node));
+            }
         }
-        if (restarted) {
-            h.start(1);
-        }
+        h.report(1, cfs::Obstacle::kExchange, {id_of(0), id_of(1)});
         ASSERT_EQ(h.property(), "");
         h.adopt(1, h.place(0), 0b011);
-        EXPECT_EQ(h.property(), restarted ? "" : "S22");
+        EXPECT_EQ(h.property(), newer == 0 ? "" : "S22");
     }
 }
 

@@ -296,6 +296,7 @@ void ClusterWatch::begin_reading() {
              "totem.config_version",
              "quorum.auto_tie_breaker",
              "quorum.auto_tie_breaker_node",
+             "quorum.files_follow_quorum",
              kExpected,
              kToken,
              kConsensus,
@@ -340,6 +341,9 @@ Cluster ClusterWatch::build() const {
     Cluster cluster;
     cluster.name = text("totem.cluster_name");
     cluster.config_version = number("totem.config_version", 0);
+    if (const std::string follows = text("quorum.files_follow_quorum"); !follows.empty()) {
+        cluster.files_follow_quorum = follows == "yes";
+    }
     for (std::uint32_t i = 0; i < position_; ++i) {
         ConfiguredNode node;
         node.node = NodeId{static_cast<std::uint32_t>(number(node_key(i, "nodeid"), 0))};

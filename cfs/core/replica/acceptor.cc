@@ -13,7 +13,7 @@ HistoryReport parent_of(const Epoch& epoch) {
 }
 
 // Whether the history of an open epoch wins against `own`, which its proposer did not consider.
-bool wins_against(const Epoch& epoch, NodeId self, const HistoryReport& own, bool two_node) {
+bool wins_against(const Epoch& epoch, const Exchange& exchange, NodeId self, bool two_node) {
     HistoryReport theirs = parent_of(epoch);
     theirs.last.position = {epoch.number(), theirs.last.position.index + 1};
     theirs.lineage.add(epoch.terms(), theirs.last.position, false);
@@ -21,13 +21,18 @@ bool wins_against(const Epoch& epoch, NodeId self, const HistoryReport& own, boo
     ResolutionRules rules{.voting = epoch.proposal().voting,
                           .earlier_choice = epoch.proposal().choice,
                           .two_node = two_node};
-    const Reports both{{self, own}, {epoch.proposer(), theirs}};
-    if (resolve(both, rules).winner != epoch.proposer()) {
-        return false;
+    const Hello own = exchange.own_hello();
+    const std::map<NodeId, Claims> claims = exchange.facts().claims();
+    if (claims.contains(epoch.proposer())) {
+        Claims side = claims.at(epoch.proposer());
+        for (const auto& [node, said] : claims) {
+            side.writable = side.writable || (said.writable && epoch.turns().synced(node));
+            side.stayed = side.stayed || (said.stayed && epoch.turns().synced(node));
+        }
+        rules.claims = {{self, *own.claims}, {epoch.proposer(), side}};
     }
-    // The epoch's majority may have written nothing but HA's status files.
-    rules.serving = std::vector{epoch.proposer()};
-    return own.lineage.last_write().regular() || resolve(both, rules).winner != self;
+    return resolve({{self, own.history}, {epoch.proposer(), theirs}}, rules).winner ==
+           epoch.proposer();
 }
 
 const char* kind_of(const Propose& proposal) {
@@ -62,8 +67,7 @@ bool Acceptor::may_join(Epoch& epoch) {
     const NodeId self = context_->self();
     const bool half_allowed =
         group_->may_act_as_half() && (!proposal.voting.has_device() || exchange_->may_use_device());
-    const bool agrees =
-        proposal.voting == group_->voting() && (!proposal.device_half || half_allowed);
+    const bool agrees = exchange_->has_own_votes(epoch) && (!proposal.device_half || half_allowed);
     const bool learns = epoch.is_open() && !TOTEM_MUTANT(no_catch_up_with_other_votes);
     if (!proposal.voting.listed(self) || (!agrees && !learns)) {
         return false;
@@ -72,7 +76,7 @@ bool Acceptor::may_join(Epoch& epoch) {
         exchange_->want_next_round();
         return false;
     }
-    if (!epoch.is_open() && !storage_->record().allows(proposal.parent.position)) {
+    if (!epoch.is_open() && !storage_->allows(proposal.parent.position, proposal.voting)) {
         return false;
     }
     if (!agrees) {
@@ -103,7 +107,7 @@ void Acceptor::join_with_other_state(Epoch& epoch) {
         epoch.want_promise();
     } else if (epoch.yields() || (!contradicted && behind) ||
                (!contradicted && epoch.is_open() &&
-                wins_against(epoch, context_->self(), own, group_->two_node()))) {
+                wins_against(epoch, *exchange_, context_->self(), group_->two_node()))) {
         catch_up_->step(epoch);
     } else if (!epoch.is_learner() && (contradicted || epoch.is_open())) {
         exchange_->want_next_round();

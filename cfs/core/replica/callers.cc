@@ -39,6 +39,20 @@ PendingOperation Callers::make(const Change& change, std::uint64_t time) {
     return pending;
 }
 
+// The tree lets only the holder remove a lock, since it has no clock.
+std::optional<Unlock> Callers::unlock_for(const Change& change) const {
+    const auto* const removal = std::get_if<RemoveDirectory>(&change);
+    const TreeView& tree = storage_->state().tree();
+    const EntryRef lock = removal != nullptr ? tree.child(removal->parent, removal->name) : nullptr;
+    if (!lock || !lock->is_directory() || lock->writer == context_->self() ||
+        tree.path_of(lock->parent) != "/priv/lock") {
+        return std::nullopt;
+    }
+    const bool free =
+        context_->options().local || publisher_->has_expired({lock->inode, lock->version});
+    return free ? std::optional(Unlock{lock->inode, lock->version}) : std::nullopt;
+}
+
 void Callers::submit(const Submit& input, Obstacle obstacle) {
     const ReplicaOptions& options = context_->options();
     const bool busy =
@@ -49,7 +63,8 @@ void Callers::submit(const Submit& input, Obstacle obstacle) {
         answer(refused, lets_callers_wait(obstacle) ? Refusal::kBusy : refusal_for(obstacle));
         return;
     }
-    PendingOperation pending = make(input.change, input.time);
+    const auto unlock = input.breaks_lock ? unlock_for(input.change) : std::nullopt;
+    PendingOperation pending = make(unlock ? Change{*unlock} : input.change, input.time);
     pending.ticket = input.ticket;
     if (options.local) {
         apply_local(pending);

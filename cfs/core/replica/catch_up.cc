@@ -5,7 +5,9 @@
 
 #include "cfs/core/replica/lost_changes.h"
 #include "cfs/core/replica/wire_fields.h"
+#include "cfs/core/tree/ha_status.h"
 #include "totem/core/mutant.h"
+#include "totem/core/votes.h"
 
 namespace cfs::replication {
 
@@ -200,6 +202,35 @@ std::optional<Aside> CatchUp::changes_to_save(const Adoption& next, const Epoch&
     return aside;
 }
 
+// A half that went on while this node was away is routine, unless this node loses writes by it.
+void CatchUp::report_overridden(const Adoption& next) {
+    const Lineage& theirs = next.lineage;
+    const Voting& votes = theirs.override_quorum;
+    if (theirs.overrides.empty() || storage_->record().origin == EpochName{} ||
+        storage_->record().lineage.reaches(
+            {{}, theirs.overrides.back().epoch, theirs.overrides.back().last_write}) ||
+        (totem::Votes{votes.total(), votes.expected}.is_half() && !next.batch.aside)) {
+        return;
+    }
+    std::uint64_t replaced = 0;
+    std::uint64_t removed = 0;
+    const TreeView& own = storage_->state().tree();
+    for (const TreeChange& change : next.batch.changes) {
+        if (!change.before || change.before->is_directory() ||
+            is_ha_status(own.path_of(change.inode))) {
+            continue;
+        }
+        const EntryRef after = next.state.tree().resolve(own.path_of(change.inode));
+        removed += after ? 0 : 1;
+        replaced += after && after->content.digest() != change.before->content.digest() ? 1 : 0;
+    }
+    if (replaced + removed != 0) {
+        context_->notify(
+            Notice::Kind::kOverridden, transfer_->receiver().donor(), replaced + removed,
+            std::to_string(replaced) + " replaced, " + std::to_string(removed) + " removed");
+    }
+}
+
 // The old state stays until the store is free to take the new one in one transaction.
 void CatchUp::adopt(Epoch& epoch) {
     const TransferGoal goal = *transfer_->receiver().goal();
@@ -224,6 +255,7 @@ void CatchUp::adopt(Epoch& epoch) {
     Adoption next{std::move(*state), {}, *lineage_, summary()};
     next.batch = next.state.take_batch();
     next.batch.aside = changes_to_save(next, epoch);
+    report_overridden(next);
     if (storage_->report().imported) {
         next.summary += next.batch.aside ? "; another node's files were taken instead of the "
                                            "imported ones, which are saved where they differ"

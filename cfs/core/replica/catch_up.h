@@ -46,6 +46,7 @@ class CatchUp {
     void send(const TransferPacer::Messages& requests);
     void give_up_donor(const std::string& why);
     void adopt(Epoch& epoch);
+    void report_overridden(const Adoption& next);
     [[nodiscard]] std::optional<Aside> changes_to_save(const Adoption& next,
                                                        const Epoch& epoch) const;
 

@@ -24,19 +24,6 @@ bool satisfies_earlier_votes(const Propose& proposal, const std::vector<NodeId>&
     });
 }
 
-// Absent beside an older member, which would expect another proposer.
-std::optional<std::vector<NodeId>> serving_members(const RoundFacts& facts) {
-    std::vector<NodeId> nodes;
-    for (const auto& [node, hello] : facts.heard) {
-        if (hello.service == Service::kServing) {
-            nodes.push_back(node);
-        } else if (hello.service != Service::kRestarted) {
-            return std::nullopt;
-        }
-    }
-    return nodes;
-}
-
 }  // namespace
 
 Voting quorum_of(const Propose& proposal, NodeId proposer) {
@@ -68,14 +55,25 @@ bool opens(const Propose& proposal, const std::vector<NodeId>& nodes,
     return satisfies_earlier_votes(proposal, proven) && (earlier_known || suffice(proven));
 }
 
-Election::Election(const RoundFacts& facts, Voting voting, Halves halves) : facts_(&facts) {
+std::map<NodeId, Claims> RoundFacts::claims() const {
+    std::map<NodeId, Claims> all;
+    for (const auto& [node, hello] : heard) {
+        if (!hello.claims) {
+            return {};
+        }
+        all.emplace(node, *hello.claims);
+    }
+    return all;
+}
+
+Election::Election(const RoundFacts& facts, Voting voting, Halves halves)
+    : facts_(&facts), votes_(name_of(voting)) {
     rules_ = {voting, {}, facts.kept, !facts.contradicting.empty(), halves.two_node};
-    terms_.voting = std::move(voting);
+    terms_.voting = halves.overridden ? voting.overridden() : std::move(voting);
     terms_.device_half = halves.allowed;
-    const VotingName votes = name_of(terms_.voting);
     std::vector<NodeId> nodes;
     for (const auto& [node, said] : facts.heard) {
-        if (said.voting == votes && terms_.voting.listed(node)) {
+        if (said.voting == votes_ && terms_.voting.listed(node)) {
             nodes.push_back(node);
             reports_.emplace(node, said.history);
             const bool later = said.choice.epoch > rules_.earlier_choice.epoch;
@@ -86,7 +84,7 @@ Election::Election(const RoundFacts& facts, Voting voting, Halves halves) : fact
     if (halves.two_node && !rules_.contradiction) {
         rules_.unbroken = only_unbroken_member();
     }
-    rules_.serving = serving_members(facts);
+    rules_.claims = facts.claims();
     resolution_ = resolve(reports_, rules_);
     terms_.origin = find_origin();
     voters_ = without_overtaken(nodes);
@@ -105,8 +103,8 @@ Election::Election(const RoundFacts& facts, Voting voting, Halves halves) : fact
     }
 }
 
-// With two_node, the node that was restarted is the one that was fenced. So a conflict ends as if
-// an administrator had chosen the only node that has kept quorum since the two shared an epoch.
+// With two_node, a conflict that the claims do not decide ends as if an administrator had chosen
+// the only node that has kept quorum since the two shared an epoch.
 NodeId Election::only_unbroken_member() const {
     std::vector<NodeId> nodes;
     for (const auto& [node, report] : reports_) {
@@ -184,9 +182,8 @@ EarlierVotes Election::binding_votes() const {
         return {};
     }
     EarlierVotes votes = last_opened();
-    const VotingName present = name_of(terms_.voting);
     for (const auto& [node, said] : facts_->heard) {
-        const bool overtaken = said.voting == present && !among(voters_, node);
+        const bool overtaken = said.voting == votes_ && !among(voters_, node);
         if (terms_.voting.listed(node) && !overtaken && !of_other_cluster(node)) {
             votes.merge(said.earlier);
         }
@@ -212,9 +209,8 @@ std::vector<NodeId> Election::barred_from_half() const {
 
 std::vector<NodeId> Election::ahead_with_other_votes() const {
     std::vector<NodeId> nodes;
-    const VotingName votes = name_of(terms_.voting);
     for (const auto& [node, said] : facts_->heard) {
-        if (said.voting != votes && terms_.voting.listed(node) && !said.history.branch &&
+        if (said.voting != votes_ && terms_.voting.listed(node) && !said.history.branch &&
             !of_other_cluster(node) &&
             (resolution_.winner == totem::kNoNode ||
              !supersedes(hello(resolution_.winner).history, said.history))) {
@@ -229,11 +225,21 @@ Resolution Election::resolution_without(const std::vector<NodeId>& silent) const
         return resolution_;
     }
     if (!resolution_.sides.empty()) {
-        return {};  // a choice is not passed over
+        // A choice is not passed over. Another member with the chosen state can propose it.
+        const auto same = std::ranges::find_if(reports_, [&](const auto& each) {
+            return resolution_.winner != totem::kNoNode && !among(silent, each.first) &&
+                   each.second.last == reports_.at(resolution_.winner).last;
+        });
+        return {same == reports_.end() ? totem::kNoNode : same->first, resolution_.sides};
     }
     Reports rest = reports_;
     std::erase_if(rest, [&](const auto& each) { return among(silent, each.first); });
     return resolve(rest, rules_);
+}
+
+bool Election::has_winning_state(const HistoryReport& own) const {
+    const auto winner = reports_.find(resolution_.winner);
+    return winner != reports_.end() && supersedes(own, winner->second);
 }
 
 // A succession goes on if the epoch's quorum meets those of its earlier epochs: by the same votes,
@@ -248,7 +254,6 @@ SuccessionName Election::succession_after(const HistoryReport& parent) const {
         return kFirstSuccession;
     }
     const Lineage::Succession& last = parent.lineage.successions.back();
-    const VotingName votes = name_of(terms_.voting);
     EarlierVotes opened;
     for (const auto& [node, said] : facts_->heard) {
         const Lineage::Succession* const theirs = said.history.lineage.find(last.name);
@@ -258,12 +263,12 @@ SuccessionName Election::succession_after(const HistoryReport& parent) const {
         }
     }
     const bool joint = !opened.opened().asked.empty() && opened.sufficient(voters_);
-    if (joint || last.votes == votes || last.votes == VotingName{}) {
+    if (joint || last.votes == votes_ || last.votes == VotingName{}) {
         return last.name;
     }
     totem::Hasher name;
     name.add(parent.last.state.words.front());
-    name.add(static_cast<std::uint64_t>(votes));
+    name.add(static_cast<std::uint64_t>(votes_));
     return SuccessionName{name.value() | 2U};  // neither none nor the first
 }
 

@@ -22,6 +22,10 @@ struct RoundFacts {
     EarlierVotes earlier;
     std::set<NodeId> contradicting;  // have different states at one regular position
     NodeId kept = totem::kNoNode;    // an administrator has chosen this member's side
+    NodeId asked = totem::kNoNode;   // the member that asked for this round, if it has diverged
+
+    // Empty beside a member that makes none, which would expect another proposer.
+    [[nodiscard]] std::map<NodeId, Claims> claims() const;
 };
 
 // The votes that count in the epoch. In a half the proposer breaks the tie.
@@ -33,6 +37,7 @@ struct RoundFacts {
 struct Halves {
     bool allowed = false;  // half of the votes may open this round's epoch
     bool two_node = false;
+    bool overridden = false;  // the epoch is an automatic override
 };
 
 class Election {
@@ -59,6 +64,8 @@ class Election {
     // Of all members, and without those that did not propose in time.
     [[nodiscard]] const Resolution& resolution() const noexcept { return resolution_; }
     [[nodiscard]] Resolution resolution_without(const std::vector<NodeId>& silent) const;
+    // Whether `own` is the winner's state, or supersedes it.
+    [[nodiscard]] bool has_winning_state(const HistoryReport& own) const;
     // The proposal of a member with the history `own`, without its round and number.
     [[nodiscard]] Propose proposal(const HistoryReport& own, const std::vector<NodeId>& silent,
                                    std::uint64_t epoch) const;
@@ -74,6 +81,7 @@ class Election {
     [[nodiscard]] EarlierVotes last_opened() const;
 
     const RoundFacts* facts_;
+    VotingName votes_;  // as the Hellos of the voters name them
     ResolutionRules rules_;
     Propose terms_;  // the votes and the origin of any proposal in this round
     Reports reports_;

@@ -76,15 +76,41 @@ bool Exchange::finds_established() const {
     const CurrentEpoch& epoch = *epoch_;
     const Voting& voting = group_->voting();
     return voting.sufficient(nodes) || (group_->may_act_as_half() && voting.is_half(nodes)) ||
-           (epoch && epoch->is_open() && epoch->proposal().voting.sufficient(nodes));
+           (epoch && epoch->is_open() && !is_automatic_override(*epoch) &&
+            epoch->proposal().voting.sufficient(nodes));
 }
 
 Hello Exchange::own_hello() const {
-    return {group_->view_name(),       round_.number,
-            group_->service(),         storage_->promised(),
-            name_of(group_->voting()), storage_->record().earlier,
-            storage_->report(),        storage_->record().choice,
-            may_use_device()};
+    const TreeView& tree = storage_->state().tree();
+    const HistoryReport history = storage_->report();
+    const Claims claims{
+        history.imported.value_or(TreeAge{tree.version(), tree.find(kRootInode)->mtime}),
+        group_->was_writable(), group_->has_stayed(), group_->follows_quorum(),
+        storage_->has_config()};
+    return {.view = group_->view_name(),
+            .round = round_.number,
+            .promised = storage_->promised(),
+            .voting = name_of(group_->voting()),
+            .earlier = storage_->record().earlier,
+            .history = history,
+            .choice = storage_->record().choice,
+            .may_use_device = may_use_device(),
+            .claims = claims};
+}
+
+// An administrator's override differs: the proposer's Hello then has the lowered votes too.
+bool Exchange::is_automatic_override(const Epoch& epoch) const {
+    const Voting& voting = epoch.proposal().voting;
+    if (!group_->follows_quorum() || voting.expected == group_->voting().expected) {
+        return false;
+    }
+    const auto hello = round_.facts.heard.find(epoch.proposer());
+    return voting == group_->voting().overridden() && hello != round_.facts.heard.end() &&
+           hello->second.voting == name_of(group_->voting());
+}
+
+bool Exchange::has_own_votes(const Epoch& epoch) const {
+    return epoch.proposal().voting == group_->voting() || is_automatic_override(epoch);
 }
 
 // A replica that has lost its database is a newcomer. If the others are too few without it, it
@@ -131,6 +157,7 @@ void Exchange::on(NodeId sender, const Hello& hello) {
         if (group_->listed(sender)) {
             round_.facts.promised = hello.promised;
             round_.facts.earlier = hello.earlier;
+            round_.facts.asked = hello.history.lineage.ends_in_override() ? sender : totem::kNoNode;
         }
         return;
     }
@@ -198,7 +225,7 @@ void Exchange::ask_for_next_round() {
     }
     const ReplicaOptions& options = context_->options();
     const CurrentEpoch& epoch = *epoch_;
-    if (epoch && !epoch->is_open() && epoch->proposal().voting == group_->voting()) {
+    if (epoch && !epoch->is_open() && has_own_votes(*epoch)) {
         const std::uint32_t least = needs_every_member(*group_) ? kDoublingsIfAllAreNeeded : 0;
         const auto timeout =
             options.donor_wait * (1U << std::clamp(round_.number, least, kRoundDoublingsMax));

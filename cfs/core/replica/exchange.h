@@ -40,7 +40,11 @@ class Exchange {
     [[nodiscard]] const Election& election() const;
     // The members whose Hello is missing.
     [[nodiscard]] std::vector<NodeId> unheard() const;
+    [[nodiscard]] Hello own_hello() const;
     [[nodiscard]] bool may_use_device() const;
+    [[nodiscard]] bool is_automatic_override(const Epoch& epoch) const;
+    // Whether the epoch has this replica's votes, or is an automatic override of them.
+    [[nodiscard]] bool has_own_votes(const Epoch& epoch) const;
     // Whether this replica has lost its database, and counts again if it adopts `parent`.
     [[nodiscard]] bool restores_loss(const Point& parent) const {
         return round_.restoring == parent;
@@ -61,7 +65,6 @@ class Exchange {
 
     [[nodiscard]] bool is_established(NodeId node) const;
     [[nodiscard]] std::optional<Point> find_restoring_state() const;
-    [[nodiscard]] Hello own_hello() const;
     [[nodiscard]] bool contradicts(const HistoryReport& other) const;
 
     Context* context_;

@@ -41,10 +41,28 @@ void Group::enter(const View& view, bool newcomer) {
 }
 
 bool Group::set_voting(VotingIs input) {
-    const bool was_two_node = two_node();
+    const std::pair options(two_node(), follows_quorum());
     configured_ = std::move(input);
     const Voting before = std::exchange(voting_, votes_in_force());
-    return before != voting_ || was_two_node != two_node();
+    return before != voting_ || options != std::pair(two_node(), follows_quorum());
+}
+
+// Rings merge in several steps, between which a side may be read-only for a moment.
+void Group::status_changed(const Status& status) {
+    if (status.obstacle != Obstacle::kNone) {
+        writable_until_ =
+            std::min(writable_until_, context_->now() + context_->options().exchange_wait);
+        return;
+    }
+    writable_until_ = Instant::max();
+    last_synced_ = status.synced;
+    ever_synced_.insert(status.synced.begin(), status.synced.end());
+}
+
+bool Group::has_stayed() const {
+    return std::ranges::any_of(nodes_, [this](NodeId node) {
+        return ever_synced_.contains(node) && !std::ranges::binary_search(last_synced_, node);
+    });
 }
 
 // After the tie-break node has died, auto_tie_breaker passes its role on, and may keep a half

@@ -62,13 +62,13 @@ totem::Result<State, ImageError> imported_state(std::vector<EntryRef> entries) {
     return State{}.adopt(image);
 }
 
-std::optional<ImportAge> import_age(const History& history, const Lineage& lineage) {
+std::optional<TreeAge> import_age(const History& history, const Lineage& lineage) {
     if (history.records().empty() || lineage.last_write().position != kImportPosition) {
         return std::nullopt;
     }
     const Record& first = history.records().front();
     return first.subject == kImportSubject
-               ? std::optional(ImportAge{first.outcome.version, first.time})
+               ? std::optional(TreeAge{first.outcome.version, first.time})
                : std::nullopt;
 }
 

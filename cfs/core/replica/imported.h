@@ -19,6 +19,6 @@ namespace cfs {
 [[nodiscard]] totem::Result<State, ImageError> imported_state(std::vector<EntryRef> entries);
 
 // Absent unless the history's only write is an import.
-[[nodiscard]] std::optional<ImportAge> import_age(const History& history, const Lineage& lineage);
+[[nodiscard]] std::optional<TreeAge> import_age(const History& history, const Lineage& lineage);
 
 }  // namespace cfs

@@ -125,6 +125,11 @@ bool Lineage::reaches(const WriteMark& write) const {
     });
 }
 
+bool Lineage::ends_in_override() const {
+    const WriteMark write = last_write();
+    return !write.regular() && write.position.epoch > regular_epoch();
+}
+
 std::uint64_t Lineage::regular_epoch() const {
     return successions.empty() ? 0 : successions.back().last.epoch;
 }

@@ -95,6 +95,8 @@ struct Lineage {
     [[nodiscard]] const Succession* find(SuccessionName name) const;
     // Whether this history has the write, or has shown that it was never acknowledged.
     [[nodiscard]] bool reaches(const WriteMark& write) const;
+    // Whether the last write is an override's, and no regular epoch has gone on from it.
+    [[nodiscard]] bool ends_in_override() const;
     // The number of the last regular epoch with an operation; 0: none.
     [[nodiscard]] std::uint64_t regular_epoch() const;
     friend bool operator==(const Lineage&, const Lineage&) = default;
@@ -106,12 +108,12 @@ struct Lineage {
 // The last position that both lineages know. No write up to it is missing from either.
 [[nodiscard]] Position fork_of(const Lineage& a, const Lineage& b);
 
-// How recent an imported database is. pmxcfs prefers the higher version, then the later time.
-struct ImportAge {
+// How recent a tree is. pmxcfs prefers the higher version, then the later time.
+struct TreeAge {
     std::uint64_t version = 0;
     std::uint64_t mtime = 0;
-    friend bool operator==(const ImportAge&, const ImportAge&) = default;
-    friend std::strong_ordering operator<=>(const ImportAge&, const ImportAge&) = default;
+    friend bool operator==(const TreeAge&, const TreeAge&) = default;
+    friend std::strong_ordering operator<=>(const TreeAge&, const TreeAge&) = default;
 };
 
 // What a replica tells the others about its history.
@@ -121,12 +123,23 @@ struct HistoryReport {
     EpochName origin{};                // the first epoch of its cluster; 0: not known
     bool newcomer = false;             // its database has never been in an open epoch
     Lineage lineage{};
-    std::optional<ImportAge> imported{};  // the branch has no write but an import (imported.h)
+    std::optional<TreeAge> imported{};  // the branch has no write but an import (imported.h)
     friend bool operator==(const HistoryReport&, const HistoryReport&) = default;
 };
 
-// A choice between histories, by an administrator or for the side in service, as every promise
-// since then has stored it.
+// What a member reports for the choice between sides. Releases up to 0.3.0 report none of it.
+struct Claims {
+    TreeAge age{};
+    bool writable = false;  // now, or a moment ago
+    // Since its cfsd started, it has shared an epoch with a member that has now returned.
+    bool stayed = false;
+    bool follows_quorum = false;  // files_follow_quorum is on
+    bool has_config = false;      // its tree holds a corosync.conf, so it is a cluster's
+    friend bool operator==(const Claims&, const Claims&) = default;
+};
+
+// A choice between histories, by an administrator or by the rule, as every promise since then has
+// stored it.
 struct HistoryChoice {
     std::uint64_t epoch = 0;  // that was proposed with it; 0: there has been none
     WriteMark kept{};

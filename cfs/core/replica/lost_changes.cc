@@ -8,7 +8,7 @@
 
 #include "cfs/core/replica/resolution.h"
 #include "cfs/core/replica/saved_reason.h"
-#include "cfs/core/replica/side_in_service.h"
+#include "cfs/core/replica/sides.h"
 #include "totem/core/mutant.h"
 
 namespace cfs::replication {

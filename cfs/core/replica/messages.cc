@@ -17,27 +17,59 @@ constexpr std::size_t kHeadBytes = 4;
 using wire::read;
 using wire::write;
 
+// Claims use two fields of format 7, because a higher format makes older members read-only. The
+// flags stand in a word that those take for "no claims", and the age in the place of an import's.
+constexpr std::uint64_t kClaimsMark = 0x434C'4149'4D53'0000;
+constexpr std::uint64_t kWritable = 1;
+constexpr std::uint64_t kStayed = 2;
+constexpr std::uint64_t kFollowsQuorum = 4;
+constexpr std::uint64_t kHasConfig = 8;
+constexpr std::uint64_t kImported = 16;
+constexpr std::uint64_t kClaimsFlags = 0xFFFF;
+
+std::uint64_t word_of(const Claims& claims, bool imported) {
+    return kClaimsMark | (claims.writable ? kWritable : 0) | (claims.stayed ? kStayed : 0) |
+           (claims.follows_quorum ? kFollowsQuorum : 0) | (claims.has_config ? kHasConfig : 0) |
+           (imported ? kImported : 0);
+}
+
+// Flags of later releases stay in `older`.
+void take_claims(Hello& hello) {
+    const std::uint64_t word = hello.older;
+    if ((word & ~kClaimsFlags) != kClaimsMark || !hello.history.imported) {
+        return;
+    }
+    hello.claims = {*hello.history.imported, (word & kWritable) != 0, (word & kStayed) != 0,
+                    (word & kFollowsQuorum) != 0, (word & kHasConfig) != 0};
+    hello.history.imported = (word & kImported) != 0 ? hello.history.imported : std::nullopt;
+    hello.older = word ^ word_of(*hello.claims, hello.history.imported.has_value());
+}
+
 void write(FieldWriter& out, const Hello& value) {
     write_name(out, value.view);
     out.u32(value.round);
-    write_name(out, value.service);
+    HistoryReport history = value.history;
+    out.u64(value.older |
+            (value.claims ? word_of(*value.claims, history.imported.has_value()) : 0));
+    history.imported = value.claims ? value.claims->age : history.imported;
     out.u64(value.promised);
     write_name(out, value.voting);
     write(out, value.earlier);
-    write(out, value.history);
+    write(out, history);
     write(out, value.choice);
     out.u8(value.may_use_device ? 1 : 0);
 }
 void read(FieldReader& in, Hello& value) {
     value.view = read_name<ViewName>(in);
     value.round = in.u32();
-    value.service = read_name<Service>(in);
+    value.older = in.u64();
     value.promised = read_count(in);
     value.voting = read_name<VotingName>(in);
     read(in, value.earlier);
     read(in, value.history);
     read(in, value.choice);
     value.may_use_device = in.flag();
+    take_claims(value);
 }
 
 void write(FieldWriter& out, const Propose& value) {

@@ -31,21 +31,19 @@ inline constexpr std::size_t kCarriedBytesMax = std::size_t{512} * 1024;
 [[nodiscard]] VotingName name_of(const Voting& voting) noexcept;
 [[nodiscard]] StageName name_of(ViewName view, std::uint32_t round) noexcept;
 
-// Whether this run of the sender's cfsd has been writable. Releases up to 0.2.0 send a random
-// number instead, which none of them reads.
-enum class Service : std::uint64_t { kRestarted = 0x5345'5256'4943'4500, kServing };
-
 // "This is what I have." Of a round above the present one: "let us begin again."
 struct Hello {
     ViewName view{};
     std::uint32_t round = 0;
-    Service service{};
+    std::uint64_t older = 0;     // what a release up to 0.3.0 sends in place of `claims`
     std::uint64_t promised = 0;  // no epoch up to it
     VotingName voting{};         // of this member's configuration
     EarlierVotes earlier{};      // as known here
     HistoryReport history{};
     HistoryChoice choice{};       // the latest that it has stored
     bool may_use_device = false;  // it may be in a device half; with two_node: it has kept quorum
+    std::optional<Claims> claims{};  // an import's age is that in `history`
+    [[nodiscard]] bool follows_quorum() const { return claims && claims->follows_quorum; }
     friend bool operator==(const Hello&, const Hello&) = default;
 };
 

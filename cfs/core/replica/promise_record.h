@@ -33,7 +33,7 @@ struct PromiseRecord {
     // The lineage is not stored with every operation. It covers those up to `lineage_index`.
     Lineage lineage{};
     std::uint64_t lineage_index = 0;
-    // This empty database replaces a damaged one, which had come so far (recovery.h).
+    // The database had come so far. It is empty in place of a damaged one, or older (recovery.h).
     std::optional<Position> lost{};
 
     // Whether this replica may help to open an epoch from a state at `parent`.

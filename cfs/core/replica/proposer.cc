@@ -24,12 +24,24 @@ std::vector<NodeId> Proposer::awaited_by_half() const {
 // After an override or a device half, a late member may have written too. Going on without it would
 // decide the conflict against it.
 std::chrono::milliseconds Proposer::wait_for_hellos() const {
-    const bool overridden = std::ranges::any_of(exchange_->facts().heard, [](const auto& each) {
-        const Lineage& lineage = each.second.history.lineage;
-        const WriteMark write = lineage.last_write();
-        return !write.regular() && write.position.epoch > lineage.regular_epoch();
-    });
+    const RoundFacts& facts = exchange_->facts();
+    const bool overridden = override_->is_due() ||
+                            (facts.asked != totem::kNoNode && !facts.heard.contains(facts.asked)) ||
+                            std::ranges::any_of(facts.heard, [](const auto& each) {
+                                return each.second.history.lineage.ends_in_override();
+                            });
     return overridden ? context_->options().votes_wait : context_->options().hello_wait;
+}
+
+// No replica quorum can open an epoch, and this replica has the newest files within reach.
+bool Proposer::must_override() const {
+    const Election& regular = exchange_->election();
+    const bool may_open = regular.may_open(regular.voters()) && !override_->regular_failed() &&
+                          storage_->allows(storage_->here().position, group_->voting());
+    const bool has_files = storage_->state().tree().summary().inodes > 1 &&
+                           (storage_->record().origin != EpochName{} || storage_->has_config());
+    return override_->is_allowed() && !may_open && has_files &&
+           regular.ahead_with_other_votes().empty();
 }
 
 bool Proposer::ready() {
@@ -51,7 +63,7 @@ bool Proposer::ready() {
         log_conflict();
         return false;
     }
-    if (!election.may_open(election.voters()) || !awaited_by_half().empty()) {
+    if (!must_override() && (!election.may_open(election.voters()) || !awaited_by_half().empty())) {
         return false;
     }
     name_silent(unheard, "it did not report its state in time");
@@ -99,10 +111,16 @@ void Proposer::step() {
 }
 
 void Proposer::propose(const std::vector<NodeId>& silent) {
-    if (!storage_->record().allows(storage_->here().position)) {
+    std::optional<Election> overridden;
+    if (must_override()) {
+        overridden.emplace(exchange_->facts(), group_->voting(),
+                           Halves{false, group_->two_node(), true});
+    }
+    const Election& election = overridden ? *overridden : exchange_->election();
+    if (overridden ? !election.has_winning_state(storage_->report())
+                   : !storage_->allows(storage_->here().position, group_->voting())) {
         return;
     }
-    const Election& election = exchange_->election();
     std::vector<NodeId> rest = election.voters();
     std::erase_if(rest, [&](NodeId node) { return std::ranges::count(silent, node) != 0; });
     if (!election.may_open(rest)) {

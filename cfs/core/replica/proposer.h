@@ -8,14 +8,20 @@
 #include <string>
 #include <vector>
 
+#include "cfs/core/replica/automatic_override.h"
 #include "cfs/core/replica/exchange.h"
 
 namespace cfs::replication {
 
 class Proposer {
   public:
-    Proposer(Context& context, const Group& group, const Storage& storage, Exchange& exchange)
-        : context_(&context), group_(&group), storage_(&storage), exchange_(&exchange) {}
+    Proposer(Context& context, const Group& group, const Storage& storage, Exchange& exchange,
+             const AutomaticOverride& automatic)
+        : context_(&context),
+          group_(&group),
+          storage_(&storage),
+          exchange_(&exchange),
+          override_(&automatic) {}
 
     void begin_round() { round_ = {}; }
     // While the round has no proposal.
@@ -36,6 +42,7 @@ class Proposer {
     };
 
     [[nodiscard]] std::chrono::milliseconds wait_for_hellos() const;
+    [[nodiscard]] bool must_override() const;
     [[nodiscard]] bool ready();
     void log_conflict();
     void name_silent(const std::vector<NodeId>& nodes, const std::string& why);
@@ -45,6 +52,7 @@ class Proposer {
     const Group* group_;
     const Storage* storage_;
     Exchange* exchange_;
+    const AutomaticOverride* override_;
     Round round_;
 };
 

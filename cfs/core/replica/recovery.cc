@@ -8,9 +8,7 @@
 namespace cfs {
 
 StoreMark mark_of(const Promise& promise, const Position& position) {
-    // Only an empty database replaces a lost one.
-    return {promise.epoch,
-            position.index != 0 ? position : lost_position(promise).value_or(position)};
+    return {promise.epoch, std::max(position, lost_position(promise).value_or(position))};
 }
 
 Promise promise_after_damage(const std::optional<StoreMark>& mark) {
@@ -22,17 +20,22 @@ Promise promise_after_damage(const std::optional<StoreMark>& mark) {
 }
 
 std::optional<Position> lost_position(const Promise& promise) {
+    // This runs at each commit, and only the latest format has the field.
+    if (promise.record.empty() || promise.record.front() != std::byte{kRecordFormat}) {
+        return std::nullopt;
+    }
     const auto record = decode_promise_record(promise.record);
     return record ? record->lost : std::nullopt;
 }
 
-Promise promise_after_accepting(const Promise& older, std::uint64_t highest) {
+Promise promise_after_accepting(const Promise& older, std::uint64_t highest,
+                                const std::optional<Position>& lost) {
     auto record = decode_promise_record(older.record);
     if (older.epoch == 0 || !record) {
         return older;
     }
     record->newcomer = true;
-    record->lost.reset();
+    record->lost = lost;
     return {std::max(older.epoch, highest), encode(*record)};
 }
 

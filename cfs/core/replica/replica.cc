@@ -107,12 +107,13 @@ class Replica::Machine {
     replication::Donor donor_{context_, storage_};
     replication::CatchUp catch_up_{context_, storage_, callers_};
     replication::Exchange exchange_{context_, group_, storage_, epoch_};
-    replication::Proposer proposer_{context_, group_, storage_, exchange_};
+    replication::AutomaticOverride override_{context_, group_, exchange_};
+    replication::Proposer proposer_{context_, group_, storage_, exchange_, override_};
     replication::Acceptor acceptor_{context_, group_, storage_, exchange_, catch_up_};
     replication::Ordering ordering_{context_, storage_, publisher_, callers_, catch_up_};
     replication::Chooser chooser_{context_, storage_};
     replication::StatusTracker tracker_{
-        context_, {&group_, &exchange_, &proposer_, &catch_up_, &storage_, &epoch_}};
+        context_, {&group_, &exchange_, &proposer_, &catch_up_, &storage_, &epoch_, &override_}};
 };
 
 // ---- one step -----------------------------------------------------------------------------------
@@ -128,7 +129,6 @@ void Replica::Machine::pump(bool more) {
     handle_full_disk();
     const Obstacle now = obstacle();
     if (now == Obstacle::kNone && epoch_) {
-        group_.became_writable();
         callers_.submit_bookkeeping();
         callers_.send();
     }
@@ -140,6 +140,9 @@ void Replica::Machine::pump(bool more) {
     }
     publisher_.publish(storage_.state(), now == Obstacle::kNone || tracker_.in_sync());
     tracker_.update(now, now == Obstacle::kDiskFull ? std::optional(disk_deadline_) : std::nullopt);
+    if (context_.out().status_changed) {
+        group_.status_changed(status());
+    }
     if (status().in_sync) {
         durable_.follow(*epoch_, storage_.state().tree().version());
     }
@@ -148,6 +151,7 @@ void Replica::Machine::pump(bool more) {
 
 void Replica::Machine::agree_on_epoch() {
     exchange_.send_hello();
+    override_.step(epoch_);
     if (epoch_) {
         acceptor_.step(*epoch_);
     } else {
@@ -220,6 +224,7 @@ void Replica::Machine::end_epoch() {
 void Replica::Machine::leave_view() {
     end_epoch();
     group_.leave();
+    override_.left_group();
 }
 
 void Replica::Machine::leave_group(Phase phase, Obstacle why) {
@@ -238,6 +243,7 @@ void Replica::Machine::on(const View& input) {
     }
     end_epoch();
     group_.enter(input, storage_.record().newcomer);
+    override_.view_changed();
     exchange_.begin_round(0);
 }
 

@@ -71,6 +71,7 @@ struct VotingIs {
     Voting voting;
     bool two_node = false;  // the option is in force: either node may write alone
     bool auto_tie_breaker = false;
+    bool follows_quorum = false;  // files_follow_quorum is on here
 };
 // Members of another configuration filesystem's group on this ring; empty: there are none.
 struct ForeignAre {
@@ -82,6 +83,8 @@ struct Submit {
     std::uint64_t ticket = 0;
     std::uint64_t time = 0;  // s, wall clock of this node
     Change change{};
+    // A removal of another node's lock succeeds if that has expired, or in local mode.
+    bool breaks_lock = false;
 };
 // An administrator ends a conflict: the history of `node`'s side is kept, the others are saved.
 // With Obstacle::kEarlierVotes and all listed nodes present, they go on without the removed ones.
@@ -207,6 +210,9 @@ struct Status {
     std::vector<NodeId> foreign;  // the nodes that run pmxcfs, ascending
     // The members that are no newcomers and run no pmxcfs form a replica quorum, writable or not.
     bool established = false;
+    // The current epoch, open or not, is an override that files_follow_quorum has proposed.
+    bool automatic_override = false;
+    std::vector<NodeId> not_following;  // members with that option off, if it is on here
     friend bool operator==(const Status&, const Status&) = default;
 };
 
@@ -228,6 +234,9 @@ struct Notice {
         kDiskRoom,
         kStoreFailed,
         kUncertain,  // a wish was answered so
+        // Node's side wrote under an override, and was adopted. Number: the files that this has
+        // replaced or removed here. Detail: how many of each.
+        kOverridden,
     };
     Kind kind{};
     NodeId node = totem::kNoNode;
@@ -270,6 +279,8 @@ struct ReplicaOptions {
     std::chrono::milliseconds repeat{1000};      // what was multicast and has not come back
     std::chrono::milliseconds uncertain{10000};
     std::chrono::milliseconds room_probe{2000};
+    // With files_follow_quorum: so long quorate without a replica quorum, before an override.
+    std::chrono::milliseconds override_wait{10000};
     std::size_t wishes_max = 1024;  // waiting or under way
     std::size_t buffered_bytes_max = std::size_t{64} << 20U;
 };

@@ -39,6 +39,12 @@ std::vector<NodeId> Turns::synced() const {
     return nodes;
 }
 
+std::vector<NodeId> Turns::reporting() const {
+    std::vector<NodeId> nodes = synced();
+    std::erase_if(nodes, [this](NodeId node) { return !members_.at(node).reported; });
+    return nodes;
+}
+
 bool Turns::sufficient_without(NodeId node, std::uint64_t received) const {
     std::vector<NodeId> others;
     others.reserve(members_.size());
@@ -91,6 +97,7 @@ void Turns::on_progress(NodeId node, const Progress& progress) {
         return;
     }
     Standing& standing = found->second;
+    standing.reported = true;
     // Only a member that has come further can complete a sufficient set.
     const bool received_more = progress.received > std::max(standing.received, ordered_);
     const bool stored_more = progress.durable > std::max(standing.durable, durable_);

@@ -40,6 +40,8 @@ class Turns {
     void add_synced(NodeId node);
     [[nodiscard]] bool synced(NodeId node) const { return members_.contains(node); }
     [[nodiscard]] std::vector<NodeId> synced() const;  // ascending
+    // The synced members that have reported progress, and so have the parent. Ascending.
+    [[nodiscard]] std::vector<NodeId> reporting() const;
     [[nodiscard]] bool sufficient() const { return voting_.sufficient(synced()); }
     // Whether the other members that are not lagging, and have received so much, are a replica
     // quorum.
@@ -83,6 +85,7 @@ class Turns {
         std::uint64_t durable = 0;
         std::uint64_t shown = 0;
         bool lagging = false;
+        bool reported = false;
     };
     // When turns became durable.
     struct Mark {

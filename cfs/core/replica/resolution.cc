@@ -4,7 +4,8 @@
 #include <optional>
 #include <utility>
 
-#include "cfs/core/replica/side_in_service.h"
+#include "cfs/core/replica/sides.h"
+#include "totem/core/check.h"
 #include "totem/core/mutant.h"
 
 namespace cfs::replication {
@@ -102,30 +103,30 @@ class Comparison {
         return sides;
     }
 
-    // Of the sides that wrote. Empty unless there are several, and all can be compared.
-    [[nodiscard]] std::vector<SideActivity> activities() const {
-        if (writers_.size() < 2 || !rules_->serving) {
-            return {};
+    // The holder of the side that the claims keep. None unless several sides of one cluster wrote.
+    [[nodiscard]] NodeId kept_by_claims(bool must_decide) const {
+        const auto other_cluster = [&](NodeId node) {
+            return !related(of(node), of(writers_.front()));
+        };
+        if (writers_.size() < 2 || rules_->claims.empty() ||
+            std::ranges::any_of(writers_, other_cluster)) {
+            return totem::kNoNode;
         }
-        std::vector<Side> written = sides();
-        std::erase_if(written, [](const Side& side) { return !side.wrote; });
-        std::vector<SideActivity> all;
-        for (const Side& side : written) {
-            const auto activity = activity_of(side);
-            if (!activity) {
-                return {};
+        std::vector<Contender> all;
+        for (const Side& side : sides()) {
+            if (side.wrote) {
+                all.push_back(contender_of(side));
             }
-            all.push_back(*activity);
         }
-        return all;
-    }
-
-    [[nodiscard]] bool has_writes_of(NodeId node, NodeId owner) const {
-        return covers(of(node), of(owner)) && !hides_fork(of(node), of(owner));
+        return kept_side(all, must_decide);
     }
 
   private:
     [[nodiscard]] const HistoryReport& of(NodeId node) const { return reports_->at(node); }
+
+    [[nodiscard]] bool has_writes_of(NodeId node, NodeId owner) const {
+        return covers(of(node), of(owner)) && !hides_fork(of(node), of(owner));
+    }
 
     [[nodiscard]] bool hides_fork(const HistoryReport& history, const HistoryReport& owner) const {
         return epochs_ == Epochs::kChecked &&
@@ -138,21 +139,23 @@ class Comparison {
             writers_, [&](NodeId other) { return other == node || had_majority(node, other); });
     }
 
-    [[nodiscard]] std::optional<SideActivity> activity_of(const Side& side) const {
+    [[nodiscard]] Contender contender_of(const Side& side) const {
         const HistoryReport& own = of(side.holder);
-        SideActivity activity{side.holder, own.lineage.changes.count};
-        activity.serving =
-            std::ranges::find_first_of(side.nodes, *rules_->serving) != side.nodes.end();
-        activity.majority = !rules_->contradiction && outranks_all(side.holder);
+        Contender made{side.holder, rules_->claims.at(side.holder).age, own.lineage.changes.count};
+        made.majority = !rules_->contradiction && outranks_all(side.holder);
+        for (const NodeId node : side.nodes) {
+            made.writable = made.writable || rules_->claims.at(node).writable;
+            made.stayed = made.stayed || rules_->claims.at(node).stayed;
+            made.tie_break = made.tie_break || node == rules_->voting.tie_break;
+        }
+        made.changed = false;
         for (const NodeId other : writers_) {
             const auto changed =
                 other == side.holder ? std::optional(false) : changed_since_fork(own, of(other));
-            if (!changed) {
-                return std::nullopt;
-            }
-            activity.changed = activity.changed || *changed;
+            made.changes = changed ? made.changes : std::nullopt;
+            made.changed = made.changed || changed.value_or(true);
         }
-        return activity;
+        return made;
     }
 
     [[nodiscard]] bool is_behind_all_writers(NodeId node) const {
@@ -322,30 +325,74 @@ void keep_newest_import(Reports& reports) {
     });
 }
 
-// Ends a conflict by an administrator's choice, or for the node of two_node that kept quorum. If
-// neither applies and it `must_end`, the side with the most changes is kept.
-Resolution end_conflict(const Comparison& comparison, const ResolutionRules& rules, bool must_end) {
-    NodeId kept = rules.kept != totem::kNoNode ? rules.kept : rules.unbroken;
-    if (kept == totem::kNoNode && must_end) {
-        kept = kept_by_changes(comparison.activities(), rules.voting.tie_break);
-    }
-    return conflict_of(comparison.sides(), kept);
+// By an administrator, or else the node of two_node that kept quorum.
+NodeId chosen_node(const ResolutionRules& rules) {
+    return rules.kept != totem::kNoNode ? rules.kept : rules.unbroken;
 }
 
-// The choice of the side in service. Absent if there is none, or its members are the `winners` by
-// majority anyway.
-std::optional<Resolution> choice_by_service(const Reports& bases, const ResolutionRules& rules,
-                                            const std::optional<Nodes>& winners) {
-    if (!winners && rules.kept != totem::kNoNode) {
-        return std::nullopt;
-    }
+bool follows_quorum(const ResolutionRules& rules) {
+    return !rules.claims.empty() && std::ranges::all_of(rules.claims, [](const auto& each) {
+        return each.second.follows_quorum;
+    });
+}
+
+// The member with the highest tree version, then the latest change, then the lowest id.
+NodeId newest_of(const Nodes& nodes, const ResolutionRules& rules) {
+    TOTEM_CHECK(!nodes.empty() && !rules.claims.empty());
+    return *std::ranges::max_element(nodes, {},
+                                     [&](NodeId node) { return rules.claims.at(node).age; });
+}
+
+// Absent if no two sides have written, or the rule leaves a conflict.
+std::optional<Resolution> choice_by_rule(const Reports& bases, const ResolutionRules& rules) {
     const Comparison comparison(bases, rules, Comparison::Epochs::kChecked);
-    const NodeId kept = kept_by_service(comparison.activities());
-    if (kept == totem::kNoNode ||
-        (winners && comparison.has_writes_of(best_of(bases, *winners), kept))) {
+    const NodeId kept = comparison.kept_by_claims(rules.two_node || follows_quorum(rules));
+    return kept == totem::kNoNode ? std::nullopt
+                                  : std::optional(conflict_of(comparison.sides(), kept));
+}
+
+Resolution resolve_contradiction(const Reports& reports, const ResolutionRules& rules) {
+    if (rules.kept != totem::kNoNode) {
+        return conflict_of_states(reports, rules.kept);
+    }
+    const Nodes holders = members_where(reports, has_operations);
+    const bool decides = follows_quorum(rules) && !holders.empty();
+    return choice_by_rule(without_branches(reports), rules)
+        .value_or(
+            conflict_of_states(reports, decides ? newest_of(holders, rules) : totem::kNoNode));
+}
+
+// An imported database of this cluster replaces the cluster's files if it is newer than all.
+std::optional<Resolution> choice_of_import(const Reports& members, const ResolutionRules& rules) {
+    const Nodes holders = members_where(members, [](const HistoryReport& report) {
+        return has_operations(report) && !report.branch;
+    });
+    Nodes imports = members_where(members, [](const auto& report) { return report.imported; });
+    if (rules.claims.empty() || holders.empty()) {
         return std::nullopt;
     }
-    return conflict_of(comparison.sides(), kept);
+    const TreeAge ours = rules.claims.at(newest_of(holders, rules)).age;
+    std::erase_if(imports, [&](NodeId node) {
+        return !rules.claims.at(node).has_config || rules.claims.at(node).age <= ours;
+    });
+    return imports.empty() ? std::nullopt
+                           : std::optional(conflict_of_states(members, newest_of(imports, rules)));
+}
+
+// No member has the cluster's files, so what was imported or written in local mode is taken.
+Resolution resolve_branches(Reports branches, const ResolutionRules& rules) {
+    keep_newest_import(branches);
+    const Comparison local(branches, rules);
+    if (const auto chosen = local.winners()) {
+        return {best_of(branches, *chosen), {}};
+    }
+    // Machines that were never in a cluster may have nothing to do with each other.
+    const bool one_cluster =
+        !rules.claims.empty() && std::ranges::all_of(branches, [&](const auto& each) {
+            return each.second.origin != EpochName{} || rules.claims.at(each.first).has_config;
+        });
+    const bool decides = one_cluster && rules.kept == totem::kNoNode;
+    return conflict_of(local.sides(), decides ? local.kept_by_claims(true) : chosen_node(rules));
 }
 
 // For the planted bugs that let positions decide where writes should.
@@ -396,24 +443,26 @@ Resolution resolve(const Reports& reports, const ResolutionRules& rules) {
         return {};
     }
     if (rules.contradiction) {
-        return choice_by_service(without_branches(reports), rules, std::nullopt)
-            .value_or(conflict_of_states(reports, rules.kept));
+        return resolve_contradiction(reports, rules);
     }
     if (const auto winner = planted_winner(reports)) {
         return {*winner, {}};
     }
     Reports members = reports;
     keep_majority_origin(members, rules.voting);
+    if (auto choice = choice_of_import(members, rules)) {
+        return std::move(*choice);
+    }
     const Reports bases = without_branches(members);
     const Comparison comparison(bases, rules);
     const auto winners = comparison.winners();
-    if (auto choice = choice_by_service(bases, rules, winners)) {
+    const bool chosen = !winners && rules.kept != totem::kNoNode;
+    if (auto choice = chosen ? std::nullopt : choice_by_rule(bases, rules)) {
         return std::move(*choice);
     }
     if (!winners) {
-        return end_conflict(comparison, rules, rules.two_node);
+        return conflict_of(comparison.sides(), chosen_node(rules));
     }
-    // What was written in local mode is taken only if no other member has the cluster's files.
     Nodes holders;
     Reports branches;
     for (const NodeId node : *winners) {
@@ -427,10 +476,7 @@ Resolution resolve(const Reports& reports, const ResolutionRules& rules) {
     if (!holders.empty() || branches.empty()) {
         return {best_of(members, holders.empty() ? *winners : holders), {}};
     }
-    keep_newest_import(branches);
-    const Comparison local(branches, rules);
-    const auto chosen = local.winners();
-    return chosen ? Resolution{best_of(branches, *chosen), {}} : end_conflict(local, rules, true);
+    return resolve_branches(std::move(branches), rules);
 }
 
 }  // namespace cfs::replication

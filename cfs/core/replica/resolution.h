@@ -1,8 +1,7 @@
 // Which of the members' histories the cluster continues: a function of their reports.
 //
-// Without overrides that is the highest position, as in Raft. Where histories have diverged, writes
-// decide: the only side that wrote, else the side in service, else the side that had a majority,
-// else an administrator.
+// Without overrides that is the highest position, as in Raft. Where histories have diverged, it is
+// the only side that wrote, or else the one that sides.h names, or else an administrator's choice.
 //
 // Source: docs/internals/replication.md, "Diverged histories".
 #pragma once
@@ -26,8 +25,8 @@ struct ResolutionRules {
     bool contradiction = false;        // two members have different states at one regular position
     bool two_node = false;             // either node may write alone, so neither is a majority
     NodeId unbroken = totem::kNoNode;  // with two_node, the only member that has kept quorum
-    // The members that have been writable since they started. Absent: service decides nothing.
-    std::optional<std::vector<NodeId>> serving{};
+    // Of every member. Empty beside an older one: a majority then wins, or else `unbroken`.
+    std::map<NodeId, Claims> claims{};
 };
 
 struct Resolution {

@@ -89,13 +89,21 @@ Obstacle StatusTracker::group_obstacle() const {
     if (!group.listed(context_->self())) {
         return Obstacle::kUnlisted;
     }
-    const PromiseRecord& record = from_.storage->record();
-    if (const CurrentEpoch& epoch = *from_.epoch;
-        !record.allows(epoch ? epoch->proposal().parent.position : Position{}) &&
-        !(epoch && epoch->is_open())) {
+    const CurrentEpoch& epoch = *from_.epoch;
+    const bool damaged =
+        epoch ? !epoch->is_open() && !from_.storage->allows(epoch->proposal().parent.position,
+                                                            epoch->proposal().voting)
+              : !from_.storage->allows({}, group.voting());
+    if (damaged) {
         return Obstacle::kDamaged;
     }
-    return *from_.epoch ? epoch_obstacle(**from_.epoch) : exchange_obstacle();
+    if (epoch) {
+        return epoch_obstacle(*epoch);
+    }
+    // Writes wait while a new round renews the automatic override.
+    const bool renews =
+        was_writable_ && from_.automatic->is_due() && !from_.proposer->in_conflict();
+    return renews ? once_votes_have_spread(exchange_obstacle()) : exchange_obstacle();
 }
 
 Obstacle StatusTracker::exchange_obstacle() const {
@@ -136,7 +144,7 @@ Obstacle StatusTracker::once_votes_have_spread(Obstacle obstacle) const {
 }
 
 Obstacle StatusTracker::epoch_obstacle(const Epoch& epoch) const {
-    if (epoch.proposal().voting != from_.group->voting()) {
+    if (!from_.exchange->has_own_votes(epoch)) {
         // The round may have begun long ago, and the next one is on its way.
         return from_.exchange->next_round_wanted() ? Obstacle::kExchange
                                                    : once_votes_have_spread(Obstacle::kVoting);
@@ -216,6 +224,12 @@ void StatusTracker::update(Obstacle obstacle, std::optional<Instant> until) {
         next.foreign = from_.group->foreign();
     }
     next.established = from_.group->established();
+    next.automatic_override = *from_.epoch && from_.exchange->is_automatic_override(**from_.epoch);
+    for (const auto& [node, hello] : from_.exchange->facts().heard) {
+        if (from_.group->follows_quorum() && !hello.follows_quorum()) {
+            next.not_following.push_back(node);
+        }
+    }
     next.members.assign(from_.group->nodes().begin(), from_.group->nodes().end());
     if (obstacle != Obstacle::kNone) {
         const bool moving = obstacle == Obstacle::kExchange || obstacle == Obstacle::kStalled ||

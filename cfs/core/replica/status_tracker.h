@@ -19,6 +19,7 @@ class StatusTracker {
         const CatchUp* catch_up;
         const Storage* storage;
         const CurrentEpoch* epoch;
+        const AutomaticOverride* automatic;
     };
     StatusTracker(Context& context, Sources sources) : context_(&context), from_(sources) {}
 

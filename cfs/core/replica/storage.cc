@@ -36,6 +36,11 @@ HistoryReport Storage::report() const {
     return {here(), branch, record_.origin, record_.newcomer, record_.lineage, imported};
 }
 
+bool Storage::allows(const Position& parent, const Voting& voting) const {
+    return record_.allows(parent) ||
+           (state_.position().index != 0 && (voting.lowered() || voting.voters.size() == 1));
+}
+
 Applied Storage::apply(const Operation& operation) {
     const bool local = context_->options().local;
     if (local && !record_.branch) {
@@ -205,7 +210,8 @@ std::optional<std::string_view> Storage::broken_invariant() const {
         {stored_.epoch <= promised_, "the stored promise is above the last one given"},
         {position.epoch <= promised_ || promised_ == 0,
          "the state is of an epoch above the promise"},
-        {!record_.lost || position.index == 0, "the state counts as lost, and has operations"},
+        {!record_.lost || !*epoch_ || (*epoch_)->applied() == 0,
+         "the state counts as lost, and follows an epoch"},
         {adopting() || stored_index_ <= position.index, "stored more than the state has"},
         {record_.lineage.last_write().position.index <= position.index,
          "the lineage has a write that the state lacks"},

@@ -52,6 +52,12 @@ class Storage {
     [[nodiscard]] std::uint64_t stored_promise() const noexcept { return stored_.epoch; }
     [[nodiscard]] Point here() const { return {state_.position(), state_.digest()}; }
     [[nodiscard]] HistoryReport report() const;
+    [[nodiscard]] bool has_config() const {
+        return state_.tree().child(kRootInode, "corosync.conf") != nullptr;
+    }
+    // Whether this replica may help to open an epoch by `voting` from a state at `parent`. After a
+    // loss, the parent must reach its mark, unless it has older files and the others do not count.
+    [[nodiscard]] bool allows(const Position& parent, const Voting& voting) const;
     [[nodiscard]] bool busy() const noexcept { return commit_.has_value(); }
     [[nodiscard]] bool idle() const noexcept { return !commit_ && !unstored_; }
     [[nodiscard]] bool adopting() const noexcept { return commit_ && commit_->caught_up; }

@@ -32,6 +32,8 @@ struct Voting {
     [[nodiscard]] std::uint32_t total() const noexcept;
     [[nodiscard]] bool lowered() const noexcept { return expected < total(); }
     [[nodiscard]] bool has_device() const noexcept { return tie_break == totem::kNoNode; }
+    // The same voters, of whom any one with a vote suffices.
+    [[nodiscard]] Voting overridden() const { return {voters, tie_break, 1}; }
     [[nodiscard]] bool listed(NodeId node) const noexcept;
     // Nodes that are not listed have no vote; each counts once. `nodes` in any order.
     [[nodiscard]] bool sufficient(std::span<const NodeId> nodes) const;

@@ -186,11 +186,11 @@ void read(FieldReader& in, Lineage& value) {
         DecodeError::kTooLong);
 }
 
-void write(FieldWriter& out, const ImportAge& value) {
+void write(FieldWriter& out, const TreeAge& value) {
     out.u64(value.version);
     out.u64(value.mtime);
 }
-void read(FieldReader& in, ImportAge& value) {
+void read(FieldReader& in, TreeAge& value) {
     value.version = in.u64();
     value.mtime = in.u64();
 }

@@ -46,6 +46,28 @@ TEST_F(TakingOver, LocksAndStatusFilesCauseNoRefreshAndOthersOneWithinAMinute) {
     });
 }
 
+TEST_F(TakingOver, ExportsCostTheDiskAtMost100MBAnHour) {
+    serve([&](testing::Replica& replica) {
+        for (int i = 0; i < 7; ++i) {
+            replica.put("large" + std::to_string(i), "x");
+            replica.truncate("large" + std::to_string(i), 1000000);
+        }
+        LiveExport live = live_export(replica.state.tree());
+        std::string stamp;
+        std::uintmax_t written = 0;
+        for (int second = 0; second < 3600; second += 10) {
+            replica.put("guest", std::to_string(second));
+            live.poll(Instant{std::chrono::seconds(second)}, replica.state.tree(), false);
+            const std::string now = TakeoverFiles(line()).stamp();
+            written += std::exchange(stamp, now) != now ? fs::file_size(path("config.db")) : 0;
+        }
+        EXPECT_LE(written, 100'000'000U);
+        EXPECT_GE(written, 50'000'000U);
+        live.poll(Instant{std::chrono::seconds(3600)}, replica.state.tree(), true);
+        EXPECT_TRUE(exported() == listing_of(replica.state.tree()));
+    });
+}
+
 TEST_F(TakingOver, OnlyTheExportOfTheLastCleanStopResetsANode) {
     run_and_stop();
     const Listing files = run_and_stop("new", false);
@@ -61,15 +83,16 @@ TEST_F(TakingOver, OnlyTheExportOfTheLastCleanStopResetsANode) {
     EXPECT_EQ(serve().size(), 1U);
 }
 
-TEST_F(TakingOver, AMemberFollowsNeitherADeletionNorAReplacement) {
+TEST_F(TakingOver, AMemberFollowsAReplacementButNoDeletion) {
     fs::create_directories(path("etc/corosync"));
     std::ofstream(line().corosync_conf()) << "x";
     const Listing files = run_and_stop("corosync.conf");
     fs::remove(path("config.db"));
     EXPECT_EQ(run_and_stop(), files);
     pmxcfs(kChange);
-    EXPECT_PRED2(mentions, refusal(), "has changed since cfsd exported it");
-    EXPECT_EQ(takeover_refusal(line()), refusal());
+    EXPECT_EQ(takeover_refusal(line()), "");
+    EXPECT_PRED2(mentions, take_over(line()).notices.at(1), path("backup/cfs.db.replaced."));
+    EXPECT_NE(serve(), files);
 }
 
 TEST_F(TakingOver, AnEmptyOrDamagedExportIsMadeAgain) {

@@ -45,21 +45,17 @@ TEST_F(TakingOver, NeverImportsOverADatabaseUnlessAsked) {
     EXPECT_EQ(serve(), original());
 }
 
-TEST_F(TakingOver, AChangeByPmxcfsNeedsAChoice) {
+TEST_F(TakingOver, AChangeByPmxcfsIsImportedUnlessIgnored) {
     serve();
     pmxcfs(kChange, true);
-    EXPECT_PRED2(mentions, refusal(), "has changed since cfsd imported it");
-    EXPECT_PRED2(mentions, refusal(), "--ignore-pmxcfs");
     EXPECT_EQ(option("ignore").front(), '0');
     EXPECT_EQ(serve(), original());
     EXPECT_EQ(option("config.db").front(), '0');
     EXPECT_EQ(serve(), original());
     pmxcfs(kChange);
-    EXPECT_PRED2(mentions, refusal(), "has changed since cfsd exported it");
     const Listing newer = bytes_of_config_db();
     EXPECT_PRED2(mentions, option("config.db"), "1 cfsd: nothing was exported: ");
     EXPECT_EQ(bytes_of_config_db(), newer);
-    EXPECT_EQ(option("import").front(), '0');
     EXPECT_EQ(serve()["/storage.cfg"], "v31 w0 t500 new");
 }
 
@@ -147,17 +143,14 @@ TEST_F(TakingOver, AKilledImportIsRepeated) {
                     });
 }
 
-TEST_F(TakingOver, AKilledSecondImportLeavesTheChoiceOrTheNewFiles) {
+TEST_F(TakingOver, AKilledSecondImportIsRepeated) {
     const auto prepare = [&] {
         serve();
         pmxcfs(kChange);
     };
     kill_everywhere(
         prepare, [&] { static_cast<void>(option("import")); },
-        [&] {
-            EXPECT_TRUE(refusal().empty() || option("import").front() == '0');
-            EXPECT_EQ(serve()["/storage.cfg"], "v31 w0 t500 new");
-        });
+        [&] { EXPECT_EQ(serve()["/storage.cfg"], "v31 w0 t500 new"); });
 }
 
 TEST_F(TakingOver, AKilledExportIsRepeated) {

@@ -6,6 +6,7 @@
 
 #include <gtest/gtest.h>
 
+#include "cfs/core/replica/promise_record.h"
 #include "cfs/store/replacement.h"
 #include "tests/cfs/random_operation.h"
 
@@ -195,9 +196,9 @@ TEST_F(Repairing, OutsideAClusterACopyMayBeRestoredOrTheDatabaseDeleted) {
     write(5);
     kill();
     fs::remove(path("-wal"));
-    ASSERT_TRUE(open(false)) << "a lost log is no restore";
-    ASSERT_TRUE(accept_older_state(options()));
     ASSERT_FALSE(open(false));
+    EXPECT_NE(said.find("is older than it was"), std::string::npos) << said;
+    EXPECT_FALSE(lost_position(promise));
     replica.state = std::move(found);
     write(5);
     store.reset();
@@ -208,6 +209,23 @@ TEST_F(Repairing, OutsideAClusterACopyMayBeRestoredOrTheDatabaseDeleted) {
     fs::remove(path());
     ASSERT_FALSE(open(false));
     EXPECT_EQ(found.position().index, 0U);
+}
+
+TEST_F(Repairing, AMemberKeepsAnOlderDatabaseAndRemembersTheLoss) {
+    write(1);
+    ASSERT_FALSE(open());
+    write(5);
+    kill();
+    fs::remove(path("-wal"));
+    for (int start = 0; start < 2; ++start) {
+        ASSERT_FALSE(open());
+        EXPECT_TRUE(found.tree().resolve("small0") && !found.tree().resolve("small4"));
+        EXPECT_EQ(lost_position(promise), replica.state.position());
+    }
+    store.reset();
+    ASSERT_TRUE(accept_older_state(options()));
+    ASSERT_FALSE(open());
+    EXPECT_TRUE(found.tree().resolve("small0") && !lost_position(promise));
 }
 
 TEST_F(Repairing, AShorterAdoptedHistoryIsNoDamage) {
@@ -231,6 +249,17 @@ TEST_F(Repairing, StoredFormatsStayReadable) {
     EXPECT_EQ(MarkFile("tests/data/format4/killed/cfs.db").read().value().mark.position, reached);
     open_fixture("format4/lost");
     EXPECT_EQ(lost_position(promise), reached);
+}
+
+TEST_F(Repairing, TheStateOfAKilledReleaseOpensWhole) {
+    open_fixture("release_09b9eb4");
+    EXPECT_EQ(said, "");
+    EXPECT_EQ(text_of(found.tree().resolve("shared")->content), "of all");
+    EXPECT_EQ(text_of(found.tree().resolve("alone")->content), "under an override");
+    PromiseRecord record = decode_promise_record(promise.record).value();
+    record.complete(promise.epoch, found.history());
+    EXPECT_TRUE(record.lineage.ends_in_override() && !record.newcomer && !record.lost);
+    EXPECT_EQ(record.lineage.changes.to, found.position().index);
 }
 
 }  // namespace

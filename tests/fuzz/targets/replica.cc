@@ -103,11 +103,11 @@ Buffers messages() {
     Lineage lineage;
     lineage.add({EpochName{3}, kFirstSuccession, name_of(votes), votes}, {2, 3}, true);
     lineage.add({epoch, {}, name_of(votes), votes}, point.position, true);
-    const HistoryReport history{point, Position{2, 3}, epoch, true, lineage, ImportAge{7, 8}};
+    const HistoryReport history{point, Position{2, 3}, epoch, true, lineage, TreeAge{7, 8}};
     const HistoryChoice choice{3, lineage.last_write(), {WriteMark{}}};
     const Buffer payload = buffer_of("payload");
-    return {encode(Hello{ViewName{1}, 2, Service::kServing, 3, name_of(votes), earlier, history,
-                         choice}),
+    return {encode(Hello{ViewName{1}, 2, 0, 3, name_of(votes), earlier, history, choice, false,
+                         Claims{{7, 8}, true}}),
             encode(Propose{StageName{1}, 8, point, votes, earlier, epoch, lineage}),
             encode(Promised{epoch}),
             encode(Operate{epoch, {payload}}),

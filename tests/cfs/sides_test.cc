@@ -1,4 +1,6 @@
-// Several sides have written: the one in service keeps its files.
+// Several sides have written: which of them keeps its files.
+#include "cfs/core/replica/sides.h"
+
 #include <gtest/gtest.h>
 
 #include "cfs/core/replica/election.h"
@@ -7,7 +9,7 @@
 #include "cfs/core/replica/wire_fields.h"
 #include "tests/cfs/site.h"
 
-namespace side_in_service_test {
+namespace sides_test {
 
 using namespace std::chrono_literals;
 using cfs::NodeId;
@@ -29,6 +31,7 @@ class Outage : public cfs::testing::Site {
         power_on(3);
         override_on(3);
     }
+    bool work_on_third() { return writes(3, "live") && writes(3, "work"); }
     void replace_second() {
         node(2).disk = std::make_unique<cfs::testing::MemoryDisk>();
         power_on(2);
@@ -62,11 +65,11 @@ class Outage : public cfs::testing::Site {
     }
 };
 
-TEST(SideInService, KeepsItsFilesWhenAFormerMajorityReturns) {
+TEST(Sides, KeepsItsFilesWhenAFormerMajorityReturns) {
     for (const bool long_ago : {false, true}) {
         Outage site;
         site.leave_third_alone(2);
-        ASSERT_TRUE(site.writes(3, "live"));
+        ASSERT_TRUE(site.work_on_third());
         if (long_ago) {
             site.idle_for_long(3);
             site.restart(3);
@@ -81,11 +84,11 @@ TEST(SideInService, KeepsItsFilesWhenAFormerMajorityReturns) {
 }
 
 // The new majority's epoch is above, equal to or below the last one of the dead nodes.
-TEST(SideInService, KeepsItsFilesAfterANodeWasReplaced) {
+TEST(Sides, KeepsItsFilesAfterANodeWasReplaced) {
     for (int variant = 0; variant < 16; ++variant) {
         Outage site;
         site.leave_third_alone(variant / 2);
-        ASSERT_TRUE(site.writes(3, "live"));
+        ASSERT_TRUE(site.work_on_third());
         site.replace_second();
         ASSERT_TRUE(variant % 2 == 0 || site.writes(2, "more"));
         site.boot(1);
@@ -94,38 +97,98 @@ TEST(SideInService, KeepsItsFilesAfterANodeWasReplaced) {
     }
 }
 
-TEST(SideInService, YieldsToAMajorityThatRunsOrHasMoreChanges) {
-    for (const bool runs : {false, true}) {
+// The majority has written nothing but HA's status, and the other side has the higher version.
+TEST(Sides, ARunningMajorityKeepsItsGuests) {
+    for (const bool late : {false, true}) {
         Outage site;
+        site.make_ha_directory();
+        std::ranges::for_each(site.options.nodes, [&](std::uint32_t id) { site.restart(id); });
         site.isolate_third();
-        ASSERT_TRUE(site.writes(1, "a") && site.writes(3, "b") && site.writes(runs ? 3 : 1, "c"));
-        site.power_cut(2);
-        if (!runs) {
-            site.restart(1);
-        }
-        site.boot(2);
-        EXPECT_TRUE(site.all_have("a"));
+        site.write_status(1);
+        site.submit(3, cfs::Unlink{cfs::kRootInode, "shared"});
+        ASSERT_TRUE(site.writes(3, "a") && site.writes(3, "b") && site.writes(3, "c"));
+        site.node(3).paused = late;
+        site.meet();
+        site.node(3).paused = false;
+        site.run(5s);
+        EXPECT_TRUE(site.all_have("shared")) << late;
         EXPECT_EQ(site.saved(3), 1U);
     }
 }
 
-TEST(SideInService, StatusFilesDoNotOutnumberAChange) {
+TEST(Sides, AWriteAtBootDoesNotOutweighLongWork) {
+    enum class Third : std::uint8_t { kRuns, kBootsLater, kBootsWithThem };
+    for (const Third third : {Third::kRuns, Third::kBootsLater, Third::kBootsWithThem}) {
+        Outage site;
+        site.leave_third_alone();
+        ASSERT_TRUE(site.writes(3, "a") && site.writes(3, "b") && site.writes(3, "c"));
+        if (third != Third::kRuns) {
+            site.power_cut(3);
+        }
+        site.power_on(1);
+        site.power_on(2);
+        if (third != Third::kBootsWithThem) {
+            site.cut({{1, 2}, {3}});
+            ASSERT_TRUE(site.writes(1, "authorized_keys"));
+        }
+        if (third != Third::kRuns) {
+            site.set_voting(site.options.voting);
+            site.power_on(3);
+        }
+        site.meet();
+        EXPECT_TRUE(site.all_have("c")) << static_cast<int>(third);
+        EXPECT_EQ(site.saved(1), 1U);
+    }
+}
+
+TEST(Sides, ARestartedMajorityWinsByItsVersion) {
+    Outage site;
+    site.isolate_third();
+    ASSERT_TRUE(site.writes(1, "a") && site.writes(3, "b") && site.writes(1, "c"));
+    site.power_cut(2);
+    site.restart(1);
+    site.boot(2);
+    EXPECT_TRUE(site.all_have("a"));
+    EXPECT_EQ(site.saved(3), 1U);
+}
+
+TEST(Sides, OfEqualAgeTheTieBreakNodeWinsAndThenTheLowestId) {
+    using cfs::replication::kept_side;
+    EXPECT_EQ(kept_side({{NodeId{1}}, {.holder = NodeId{2}, .tie_break = true}}, true), NodeId{2});
+    EXPECT_EQ(kept_side({{NodeId{3}}, {NodeId{2}}}, true), NodeId{2});
+    EXPECT_EQ(kept_side({{NodeId{3}}, {NodeId{2}}}, false), totem::kNoNode);
+}
+
+TEST(Sides, AnOverrideThatWinsReportsWhatItRemoved) {
+    Outage site;
+    site.isolate_third();
+    site.submit(3, cfs::Unlink{cfs::kRootInode, "shared"});
+    site.run(1s);
+    site.meet();
+    const auto& notices = site.node(1).notices;
+    const auto found =
+        std::ranges::find(notices, cfs::Notice::Kind::kOverridden, &cfs::Notice::kind);
+    ASSERT_NE(found, notices.end());
+    EXPECT_EQ(found->detail, "0 replaced, 1 removed");
+    EXPECT_FALSE(site.told(3, cfs::Notice::Kind::kOverridden));
+}
+
+TEST(Sides, StatusFilesDoNotOutnumberAChange) {
     Outage site;
     site.make_ha_directory();
     site.power_cut(3);
     site.write_status(1);
+    site.write_status(1);
     site.leave_third_alone();
-    ASSERT_TRUE(site.writes(3, "live"));
+    ASSERT_TRUE(site.work_on_third());
     site.boot(1);
     EXPECT_TRUE(site.has(1, "live"));
 }
 
-TEST(SideInService, TheOnlySideWithChangesIsKeptEvenIfItIsLate) {
+TEST(Sides, TheOnlySideThatWroteIsKeptEvenIfItIsLate) {
     for (const bool late : {false, true}) {
         Outage site;
-        site.make_ha_directory();
         site.isolate_third();
-        site.write_status(1);
         ASSERT_TRUE(site.writes(3, "a"));
         site.power_cut(3);
         site.power_on(3);
@@ -137,11 +200,11 @@ TEST(SideInService, TheOnlySideWithChangesIsKeptEvenIfItIsLate) {
     }
 }
 
-TEST(SideInService, APowerCutDuringTheChoiceLosesNeitherSide) {
+TEST(Sides, APowerCutDuringTheChoiceLosesNeitherSide) {
     for (int steps = 0; steps < 90; steps += 3) {
         Outage site;
         site.leave_third_alone();
-        ASSERT_TRUE(site.writes(3, "live"));
+        ASSERT_TRUE(site.work_on_third());
         site.power_on(1);
         site.heal();
         site.set_voting(site.options.voting);
@@ -159,10 +222,10 @@ TEST(SideInService, APowerCutDuringTheChoiceLosesNeitherSide) {
     }
 }
 
-TEST(SideInService, BesideAnOlderMemberOrWithoutCountsTheMajorityIsKept) {
+TEST(Sides, BesideAnOlderMemberTheMajorityIsKept) {
     Outage site;
     site.leave_third_alone();
-    ASSERT_TRUE(site.writes(3, "live"));
+    ASSERT_TRUE(site.work_on_third());
     site.power_on(1);
     cfs::replication::RoundFacts facts;
     for (const std::uint32_t id : {1U, 3U}) {
@@ -170,7 +233,7 @@ TEST(SideInService, BesideAnOlderMemberOrWithoutCountsTheMajorityIsKept) {
         auto record = *cfs::decode_promise_record(site.node(id).durable_promise.record);
         record.complete(site.replica(id).promised(), state.history());
         cfs::Hello& hello = facts.heard[NodeId{id}];
-        hello.service = id == 3 ? cfs::Service::kServing : cfs::Service::kRestarted;
+        hello.claims = {.age = {state.tree().version()}, .writable = id == 3};
         hello.voting = name_of(site.options.voting);
         hello.history = {
             {state.position(), state.digest()}, {}, record.origin, false, record.lineage};
@@ -180,10 +243,8 @@ TEST(SideInService, BesideAnOlderMemberOrWithoutCountsTheMajorityIsKept) {
     };
     EXPECT_EQ(winner(facts), NodeId{3});
     auto older = facts;
-    older.heard[NodeId{1}].service = cfs::Service{1001};
+    older.heard[NodeId{1}].claims.reset();
     EXPECT_EQ(winner(older), NodeId{1});
-    facts.heard[NodeId{1}].history.lineage.changes.to -= 1;
-    EXPECT_EQ(winner(facts), NodeId{1});
 }
 
 TEST(ChangeCount, IsStoredAsVotersThatNeverCount) {
@@ -200,7 +261,7 @@ TEST(ChangeCount, IsStoredAsVotersThatNeverCount) {
     EXPECT_EQ(lineage.changes, (cfs::ChangeCount{2, 0x1'0000'0009, 5, {3, 8}}));
 }
 
-TEST(LocalMode, OnAllNodesEndsWithTheMostChanges) {
+TEST(LocalMode, OnAllNodesEndsWithTheHighestVersion) {
     Outage site;
     std::ranges::for_each(site.options.nodes, [&](std::uint32_t id) { site.power_cut(id); });
     site.replica_options.local = true;
@@ -257,4 +318,4 @@ TEST(LongAbsence, FilesWithoutASignOfLossAreSavedAsOutdated) {
     EXPECT_FALSE(site.told(3, cfs::Notice::Kind::kTailAside));
 }
 
-}  // namespace side_in_service_test
+}  // namespace sides_test

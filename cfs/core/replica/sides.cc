@@ -1,27 +1,32 @@
-#include "cfs/core/replica/side_in_service.h"
+#include "cfs/core/replica/sides.h"
 
 #include <algorithm>
 #include <tuple>
 
+#include "totem/core/check.h"
+
 namespace cfs::replication {
 
-NodeId kept_by_service(const std::vector<SideActivity>& sides) {
-    const auto changed = std::ranges::count_if(sides, &SideActivity::changed);
-    const auto in_service = std::ranges::count_if(sides, &SideActivity::in_service);
-    const auto kept = std::ranges::find_if(sides, [&](const SideActivity& side) {
-        const bool outdone = std::ranges::any_of(
-            sides, [&](const SideActivity& other) { return other.changes > side.changes; });
-        return (side.changed && changed == 1) ||
-               (side.in_service() && (side.majority || (in_service == 1 && !outdone)));
+NodeId kept_side(const std::vector<Contender>& sides, bool must_decide) {
+    TOTEM_CHECK(sides.size() >= 2);
+    const auto running = std::ranges::find_if(
+        sides, [](const Contender& side) { return side.majority && side.writable && side.stayed; });
+    if (running != sides.end()) {
+        return running->holder;
+    }
+    const auto writable = std::ranges::find_if(sides, &Contender::writable);
+    if (writable != sides.end() && std::ranges::all_of(sides, [&](const Contender& side) {
+            return &side == &*writable ||
+                   (!side.writable && side.changes && side.changes < writable->changes);
+        })) {
+        return writable->holder;
+    }
+    const auto newest = std::ranges::max_element(sides, {}, [](const Contender& side) {
+        return std::tuple(side.age, side.tie_break, ~raw(side.holder));
     });
-    return kept == sides.end() ? totem::kNoNode : kept->holder;
-}
-
-NodeId kept_by_changes(const std::vector<SideActivity>& sides, NodeId tie_break) {
-    const auto kept = std::ranges::max_element(sides, {}, [&](const SideActivity& side) {
-        return std::tuple(side.changes, side.holder == tie_break, ~raw(side.holder));
-    });
-    return kept == sides.end() ? totem::kNoNode : kept->holder;
+    const auto overrode = [](const Contender& side) { return side.changed && !side.majority; };
+    const bool conflict = overrode(*newest) && std::ranges::count_if(sides, overrode) > 1;
+    return conflict && !must_decide ? totem::kNoNode : newest->holder;
 }
 
 bool forked_earlier(const Lineage& own, const Lineage& other) {

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The side in service keeps its files, and health names the command that brings the other side's changes back."""
+"""Which side keeps its files, and that health names the command that brings the other side's changes back."""
 
 import json
 import unittest

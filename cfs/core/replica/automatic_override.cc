@@ -1,0 +1,78 @@
+#include "cfs/core/replica/automatic_override.h"
+
+#include <algorithm>
+
+namespace cfs::replication {
+
+bool AutomaticOverride::is_due() const {
+    return group_->follows_quorum() && group_->foreign().empty() && group_->voting().expected > 1 &&
+           waited_ >= context_->options().override_wait;
+}
+
+bool AutomaticOverride::all_agree() const {
+    return std::ranges::all_of(exchange_->facts().heard,
+                               [](const auto& each) { return each.second.follows_quorum(); });
+}
+
+bool AutomaticOverride::is_allowed() const {
+    return is_due() && all_agree() && std::ranges::includes(known_, exchange_->unheard());
+}
+
+void AutomaticOverride::step(const CurrentEpoch& epoch) {
+    const ReplicaOptions& options = context_->options();
+    if (const auto from = std::exchange(counted_until_, std::nullopt)) {
+        // A longer step is a pause of this process, which says nothing about the others.
+        waited_ += std::min<totem::Duration>(context_->now() - *from, 2 * options.repeat);
+    }
+    if (!group_->follows_quorum() || !group_->may_act() || !group_->foreign().empty()) {
+        return;
+    }
+    const bool open = epoch && epoch->is_open();
+    if (open) {
+        watch_open_epoch(*epoch);
+    } else if (epoch && epoch->proposal().voting == group_->voting()) {
+        watch_proposal(*epoch);
+    }
+    const bool waits = !open || epoch->turns().durable() < epoch->turns().received();
+    if (waits && waited_ < options.override_wait) {
+        counted_until_ = context_->now();
+        context_->wake_at(context_->now() + std::min<totem::Duration>(
+                                                options.repeat, options.override_wait - waited_));
+    }
+}
+
+void AutomaticOverride::watch_open_epoch(const Epoch& epoch) {
+    const Turns& turns = epoch.turns();
+    if (exchange_->is_automatic_override(epoch)) {
+        if (!exchange_->next_round_wanted() && group_->voting().sufficient(turns.reporting())) {
+            waited_ = {};
+            regular_failed_ = false;
+            exchange_->want_next_round();
+        }
+        return;
+    }
+    const std::pair progress(epoch.name(), turns.durable());
+    if (std::exchange(progress_, progress) != progress || turns.durable() == turns.received()) {
+        waited_ = {};
+        regular_failed_ = false;
+    }
+    known_ = turns.synced(context_->self()) && all_agree() ? turns.synced() : std::vector<NodeId>{};
+    // A member hangs. The next round waits for its Hello for the rest of the time.
+    const ReplicaOptions& options = context_->options();
+    if (waited_ >= options.override_wait - options.votes_wait && !known_.empty() &&
+        group_->voting().expected > 1) {
+        exchange_->want_next_round();
+    }
+}
+
+// A member whose disk hangs sends its Hello, and never its promise. Every member notes the failure
+// well before the first one ends the round.
+void AutomaticOverride::watch_proposal(const Epoch& epoch) {
+    const ReplicaOptions& options = context_->options();
+    regular_failed_ = !context_->before(epoch.last_activity() + options.repeat) || regular_failed_;
+    if (is_allowed() && !context_->before(epoch.last_activity() + options.votes_wait)) {
+        exchange_->want_next_round();
+    }
+}
+
+}  // namespace cfs::replication

@@ -1,0 +1,49 @@
+// AutomaticOverride: with files_follow_quorum, decides when the replicas of a quorate ring go on
+// without a replica quorum, and when they try for one again.
+//
+// Source: docs/internals/replication.md, "The automatic override".
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "cfs/core/replica/exchange.h"
+
+namespace cfs::replication {
+
+class AutomaticOverride {
+  public:
+    AutomaticOverride(Context& context, const Group& group, Exchange& exchange)
+        : context_(&context), group_(&group), exchange_(&exchange) {}
+
+    // In each step, before the proposer.
+    void step(const CurrentEpoch& epoch);
+    void view_changed() { regular_failed_ = false; }
+    void left_group() { known_.clear(); }
+
+    // The ring has been quorate without a replica quorum for long enough.
+    [[nodiscard]] bool is_due() const;
+    // It is due, every member agrees, and no silent member can have gone on without this one.
+    [[nodiscard]] bool is_allowed() const;
+    // In this view, members that looked like a replica quorum have not opened their epoch.
+    [[nodiscard]] bool regular_failed() const noexcept { return regular_failed_; }
+
+  private:
+    [[nodiscard]] bool all_agree() const;
+    void watch_open_epoch(const Epoch& epoch);
+    void watch_proposal(const Epoch& epoch);
+
+    Context* context_;
+    const Group* group_;
+    Exchange* exchange_;
+    // Time with quorum since a replica quorum last did its work. A loss of quorum only pauses it.
+    totem::Duration waited_{};
+    std::optional<Instant> counted_until_;            // present while that time runs
+    std::pair<EpochName, std::uint64_t> progress_{};  // the epoch, and its last durable log index
+    bool regular_failed_ = false;
+    std::vector<NodeId> known_;  // synced in this replica's last epoch before the override
+};
+
+}  // namespace cfs::replication

@@ -1,0 +1,220 @@
+// files_follow_quorum: a quorate ring becomes writable by itself.
+#include <gtest/gtest.h>
+
+#include "cfs/core/replica/recovery.h"
+#include "tests/cfs/site.h"
+
+namespace follow_quorum_test {
+
+using namespace std::chrono_literals;
+using cfs::NodeId;
+using cfs::Obstacle;
+using cfs::testing::Ids;
+using Paths = std::vector<std::string>;
+
+class Following : public cfs::testing::Site {
+  public:
+    explicit Following(const Ids& ids = {1, 2, 3}, bool device = false) : Site(ids, device) {
+        follow_quorum();
+    }
+
+    // Its disk lacks the last write, as the store finds at a start.
+    void set_back(std::uint32_t id, const cfs::Store::Loaded& old) {
+        const cfs::StoreMark mark =
+            mark_of(node(id).durable_promise, replica(id).state().position());
+        power_cut(id);
+        auto content = old;
+        content.promise = promise_after_accepting(old.promise, mark.promise, mark.position);
+        node(id).disk = std::make_unique<cfs::testing::MemoryDisk>();
+        ASSERT_TRUE((*node(id).disk->open())->commit(cfs::StoredState::as_batch(content)));
+    }
+    bool overrides(std::uint32_t id) {
+        return replica(id).writable() && status(id).automatic_override;
+    }
+    bool is_regular() {
+        return all_writable() && std::ranges::none_of(options.nodes, [&](std::uint32_t id) {
+                   return status(id).override_epoch;
+               });
+    }
+};
+
+TEST(FollowQuorum, OneOfTwoReturnsAfterAPowerCut) {
+    for (const std::uint32_t id : {1U, 2U}) {
+        Following site({1, 2}, true);
+        site.input(id, cfs::QuorumIs{false});
+        site.power_cut(3 - id);
+        site.power_cut(id);
+        site.power_on(id);
+        site.run(9s);
+        EXPECT_EQ(site.status(id).obstacle, Obstacle::kDeviceHalf);
+        site.run(1500ms);
+        EXPECT_TRUE(site.overrides(id) && site.writes(id, "a"));
+        site.power_on(3 - id);
+        site.meet();
+        EXPECT_TRUE(site.all_have("a") && site.is_regular());
+        EXPECT_EQ(site.saved(1) + site.saved(2), 0U);
+    }
+}
+
+TEST(FollowQuorum, TheWaitAddsUpWhileQuorumComesAndGoes) {
+    Following site;
+    site.kill(2);
+    site.kill(3);
+    site.settle();
+    for (int i = 0; i < 3; ++i) {
+        EXPECT_FALSE(site.replica(1).writable());
+        site.input(1, cfs::QuorumIs{false});
+        site.run(20s);
+        site.input(1, cfs::QuorumIs{true});
+        site.run(4s);
+    }
+    EXPECT_TRUE(site.overrides(1));
+}
+
+TEST(FollowQuorum, ANewRingRefusesNoWriteUnderTheOverride) {
+    Following site;
+    site.kill(2);
+    site.kill(3);
+    site.run(11s);
+    for (int i = 0; i < 6; ++i) {
+        site.split({i % 2 == 0 ? Ids{1, 2} : Ids{1, 2, 3}});
+        EXPECT_TRUE(site.writes(1, "f" + std::to_string(i)));
+    }
+}
+
+TEST(FollowQuorum, TheOtherCfsdOrItsDiskHangs) {
+    for (int variant = 0; variant < 4; ++variant) {
+        const std::uint32_t sound = 1 + variant % 2;
+        Following site({1, 2}, true);
+        bool& hangs = variant < 2 ? site.node(3 - sound).paused : site.node(3 - sound).disk_stuck;
+        hangs = true;
+        const auto ticket = site.make(sound, "a");
+        site.run(12s);
+        EXPECT_TRUE(site.done(ticket) && site.overrides(sound)) << variant;
+        hangs = false;
+        site.run(5s);
+        EXPECT_TRUE(site.all_have("a") && site.is_regular()) << variant;
+    }
+}
+
+TEST(FollowQuorum, ASilentMemberThatMayHaveGoneOnPreventsIt) {
+    Following site;
+    site.kill(3);
+    ASSERT_TRUE(site.writes(1, "a"));
+    site.kill(2);
+    site.node(1).paused = true;
+    site.start(3);
+    site.run(60s);
+    EXPECT_FALSE(site.replica(3).writable());
+}
+
+TEST(FollowQuorum, TheNewestFilesInTheGroupAreTaken) {
+    Following site({1, 2, 3, 4, 5});
+    site.kill(1);
+    ASSERT_TRUE(site.writes(2, "a"));
+    std::ranges::for_each(Ids{2, 3, 4, 5}, [&](std::uint32_t id) { site.kill(id); });
+    site.start(1);
+    site.run(8s);
+    site.start(5);
+    site.run(11s);
+    EXPECT_TRUE(site.overrides(1) && site.has(1, "a"));
+}
+
+TEST(FollowQuorum, EndsWhenAnEmptiedReplicaHasTheFiles) {
+    Following site;
+    site.kill(3);
+    site.restart(2, true);
+    EXPECT_EQ(site.status(1).obstacle, Obstacle::kEmptyReplica);
+    site.run(12s);
+    EXPECT_TRUE(site.writes(2, "a") && site.has(2, "shared"));
+    EXPECT_FALSE(site.status(1).override_epoch);
+}
+
+TEST(FollowQuorum, NeedsFilesEveryMembersConsentAndNoPmxcfs) {
+    Following emptied;
+    emptied.kill(2);
+    emptied.kill(3);
+    emptied.restart(1, true);
+    Following mixed({1, 2, 3, 4, 5});
+    mixed.node(2).follows_quorum = false;
+    mixed.set_voting(mixed.options.voting);
+    std::ranges::for_each(Ids{3, 4, 5}, [&](std::uint32_t id) { mixed.kill(id); });
+    Following foreign;
+    foreign.kill(2);
+    foreign.kill(3);
+    foreign.run(11s);
+    foreign.input(1, cfs::ForeignAre{{NodeId{2}}});
+    for (Following* site : {&emptied, &mixed, &foreign}) {
+        site->run(60s);
+        EXPECT_FALSE(site->replica(1).writable());
+    }
+    EXPECT_FALSE(foreign.status(1).established);
+}
+
+TEST(FollowQuorum, TwoOverridesEndWithTheHigherVersion) {
+    Following site({1, 2}, true);
+    site.cut({{1}, {2}});
+    site.override_on(1);
+    site.override_on(2);
+    ASSERT_TRUE(site.writes(1, "a") && site.writes(2, "b") && site.writes(2, "c"));
+    site.meet();
+    EXPECT_TRUE(site.all_have("b") && site.is_regular());
+    EXPECT_EQ(site.saved_paths(1), Paths{"/a"});
+}
+
+TEST(OlderDatabase, OnAllNodesCountsOnlyWithTheOption) {
+    for (const bool follows : {true, false}) {
+        Following site;
+        std::map<std::uint32_t, cfs::Store::Loaded> old;
+        for (const std::uint32_t id : site.options.nodes) {
+            old.emplace(id, *site.node(id).store->load());
+            site.node(id).follows_quorum = follows;
+        }
+        ASSERT_TRUE(site.writes(1, "last"));
+        std::ranges::for_each(old,
+                              [&](const auto& each) { site.set_back(each.first, each.second); });
+        std::ranges::for_each(old, [&](const auto& each) { site.power_on(each.first); });
+        site.meet();
+        EXPECT_TRUE(site.has(1, "shared"));
+        EXPECT_EQ(site.status(1).obstacle, Obstacle::kDamaged);
+        site.run(5s);
+        EXPECT_EQ(site.is_regular(), follows);
+    }
+}
+
+TEST(OlderDatabase, OfTheOnlyNodeCountsAtOnce) {
+    Following site({1});
+    const auto old = *site.node(1).store->load();
+    ASSERT_TRUE(site.writes(1, "last"));
+    site.set_back(1, old);
+    site.power_on(1);
+    site.run(1s);
+    EXPECT_TRUE(site.writes(1, "a"));
+}
+
+TEST(Lock, OfAnotherNodeIsRemovedOnceExpiredOrInLocalMode) {
+    for (const bool local : {false, true}) {
+        cfs::testing::Site site;
+        cfs::Inode locks = cfs::kRootInode;
+        for (const std::string name : {"priv", "lock"}) {
+            const auto ticket = site.submit(3, cfs::MakeDirectory{locks, name});
+            site.run(300ms);
+            locks = site.answer(ticket)->outcome.inode;
+        }
+        site.submit(3, cfs::MakeDirectory{locks, "held"});
+        site.run(300ms);
+        site.power_cut(3);
+        const auto removes = [&] {
+            const auto ticket = site.submit(1, cfs::RemoveDirectory{locks, "held"});
+            site.run(300ms);
+            return site.done(ticket);
+        };
+        EXPECT_FALSE(removes());
+        site.replica_options.local = local;
+        local ? site.restart(1) : site.run(120s);
+        EXPECT_TRUE(removes());
+        EXPECT_FALSE(site.has(1, "priv/lock/held"));
+    }
+}
+
+}  // namespace follow_quorum_test

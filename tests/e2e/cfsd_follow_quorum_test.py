@@ -1,0 +1,293 @@
+#!/usr/bin/env python3
+"""As under Proxmox VE: encrypted knet, HA's status files all the time, and files_follow_quorum."""
+
+import json
+import re
+import signal
+import unittest
+
+import cfsd_conflict_test as conflict
+import device_test
+import harness
+from files import DATABASE, MOUNT
+from harness import OURS, wait_for
+
+OPTION = "files_follow_quorum: yes\n"
+KNET = {"transport": "knet", "secauth": True, "networks": 2}
+GUEST = "nodes/node1/qemu-server/100.conf"
+# It writes while it can. At each start it rewrites one more file, as a boot does.
+HA = """d=/etc/pve/nodes/node$0; until mkdir -p $d /etc/pve/priv && date >/etc/pve/priv/authorized_keys; do sleep 1; done
+while sleep 1; do date >$d/lrm_status.tmp.7 && mv $d/lrm_status.tmp.7 $d/lrm_status; done"""
+
+
+class ProxmoxTest(conflict.AdminTest):
+    def shell(self, node, script):
+        return self.lab.run(node, "sh", "-ec", script)
+
+    def run_ha(self, *nodes):
+        for node in nodes:
+            self.lab.lab("start", str(node), "ha%d" % node, "flock", "-n", "/run/ha", "sh", "-c", HA, str(node))
+
+    def add_guest(self, *nodes):
+        self.shell(1, "mkdir -p %s/nodes/node1/qemu-server" % MOUNT)
+        self.write(1, GUEST, "memory: 512")
+        self.spread(1, *nodes)
+
+    def begin(self, count, quorum=OPTION):
+        self.ring([OURS] * count, quorum=quorum, **KNET)
+        self.add_guest(*self.lab.nodes())
+
+    def status_changes(self, node):
+        version = self.status(node)["version"]
+        wait_for("HA's status of node %d" % node, lambda: self.status(node)["version"] >= version + 6, 30)
+
+    def problems(self, node):
+        found = json.loads(self.attempt(node, "explain", "--json")[1])
+        return {each["cause"]: json.dumps(each) for each in found["problems"] + found["warnings"]}
+
+    def wait_regular(self, nodes):
+        self.wait_status(nodes, 40, writable=True, synced=nodes, override=False)
+
+    def work(self, node):
+        self.shell(node, "mkdir %s/work; cd %s/work; for i in $(seq 100); do echo $i >$i; done" % (MOUNT, MOUNT))
+
+
+class TwoHistories(ProxmoxTest):
+    def test_a_running_majority_keeps_its_guests(self):
+        self.begin(3, quorum="")
+        self.assertIn("files_follow_quorum: no (the default without Proxmox VE)", self.pvecm(1, "status"))
+        self.run_ha(1, 2)
+        self.status_changes(1)
+        self.lab.lab("partition", "1,2", "3")
+        self.override([3])
+        self.shell(3, "rm %s/%s" % (MOUNT, GUEST))
+        self.work(3)
+        self.status_changes(1)
+        self.heal()
+        self.wait_regular([1, 2, 3])
+        self.assertEqual([self.read(node, GUEST) for node in (1, 2, 3)], ["memory: 512"] * 3)
+        self.assertEqual(self.saved_files(1)["work/100"], "100\n")
+
+    def test_an_idle_majority_is_told_what_it_lost(self):
+        self.begin(3)
+        wait_for("the history", lambda: "100.conf@" in self.attempt(1, "log")[1], 20)
+        self.lab.lab("partition", "1,2", "3")
+        self.override([3])
+        self.shell(3, "rm %s/%s" % (MOUNT, GUEST))
+        self.heal()
+        self.wait_regular([1, 2, 3])
+        self.assertIn("0 replaced, 1 removed", self.problems(1)["override_kept"])
+        wait_for("the removal", lambda: "removed" in self.pvecm(1, "log", GUEST), 20)
+        self.pvecm(1, "revert", re.findall(r"\S+@\d+", self.pvecm(1, "log", GUEST))[-1])
+        self.assertEqual(self.read(1, GUEST), "memory: 512")
+
+    def long_work(self):
+        self.begin(3)
+        self.power_off(3)
+        self.write(1, "last", "x")
+        self.power_off(1, 2)
+        self.boot(3)
+        self.override([3])
+        self.work(3)
+        self.power_off(3)
+
+    def assert_work_stays(self, nodes):
+        self.wait_regular(nodes)
+        self.assertEqual([len(self.listing(node, "work")) for node in nodes], [100] * len(nodes))
+
+    def test_the_others_boot_first(self):
+        self.long_work()
+        self.boot(1, 2)
+        self.run_ha(1, 2)
+        self.wait_writable([1, 2])
+        self.status_changes(1)
+        self.boot(3)
+        self.assert_work_stays([1, 2, 3])
+
+    @harness.long_only
+    def test_the_survivor_reboots_with_a_repaired_node(self):
+        self.long_work()
+        self.boot(1, 3)
+        self.assert_work_stays([1, 3])
+
+    @harness.long_only
+    def test_the_working_one_of_two_reboots(self):
+        self.begin(2, OPTION + "two_node: 1\nwait_for_all: 0")
+        self.lab.lab("partition", "1", "2")
+        self.run_ha(1)
+        self.wait_status([2], writable=True, synced=[2])
+        self.work(2)
+        self.power_off(2)
+        self.boot(2)
+        self.heal()
+        self.assert_work_stays([1, 2])
+
+    @harness.long_only
+    def test_both_of_two_lower_the_votes(self):
+        self.begin(2)
+        self.lab.lab("partition", "1", "2")
+        for node in 1, 2:
+            self.override([node])
+            self.write(node, GUEST, "of node %d" % node)
+        self.work(2)
+        self.heal()
+        self.assert_work_stays([1, 2])
+        self.assertEqual(self.saved_files(2), {GUEST: "of node 1"})
+
+
+class Device(ProxmoxTest):
+    background, start_device = device_test.Device.background, device_test.Device.start_device
+
+    def begin_with_device(self, count=2, algorithm="ffsplit"):
+        arbiter = count + 1
+        device = device_test.DEVICE.replace("ffsplit", algorithm).replace("votes: 1", "votes: %d" % (count - 1))
+        self.lab = self.cluster([OURS] * count, quorum=OPTION + device.replace("0.3", "0.%d" % arbiter), strangers=1,
+                                **KNET)
+        self.addCleanup(self.show_cfsd_logs, self.lab)
+        self.lab.run(arbiter, "mkdir", "-p", "/run/corosync-qnetd")
+        self.background(self.lab, arbiter, "qnetd", device_test.QNETD, "-f", "-s", "off")
+        self.boot(*self.lab.nodes())
+        self.wait_regular(self.lab.nodes())
+        for node in self.lab.nodes():
+            wait_for("the device's vote", lambda: "A,V," in self.attempt(node, "status")[1], 40)
+        self.add_guest(*self.lab.nodes())
+
+    def boot(self, *nodes):
+        super().boot(*nodes)
+        for node in nodes:
+            self.lab.run(node, "mkdir", "-p", "/run/corosync-qdevice")
+            self.start_device(self.lab, node)
+
+    def power_off(self, *nodes):
+        super().power_off(*nodes)
+        for node in nodes:
+            self.lab.end(node, "corosync-qdevice")
+
+    def writes_alone(self, node):
+        """Within 15 s of quorum."""
+        wait_for("quorum", lambda: self.attempt(node, "status")[0] == 0, 90)
+        self.wait_status([node], 15, writable=True, automatic_override=True)
+        self.write(node, GUEST, "of node %d" % node)
+
+    def rejoins(self, node, survivor):
+        self.boot(node)
+        self.wait_regular([1, 2])
+        self.assertEqual(self.read(node, GUEST), "of node %d" % survivor)
+        self.assertEqual(self.files_status(node)["saved"], [])
+
+    def test_both_lose_power_and_one_returns(self):
+        self.begin_with_device()
+        self.assertIn("files_follow_quorum: yes (set in corosync.conf)", self.pvecm(1, "status"))
+        self.assertIn("files_follow_quorum: yes (set in corosync.conf)",
+                      self.pvecm(1, "config", "check", conflict.HOST_CONF))
+        self.power_off(1, 2)
+        self.boot(2)
+        self.writes_alone(2)
+        self.assertIn("node1", self.problems(2)["no_replica_quorum"])
+        self.rejoins(1, 2)
+        self.assertNotIn("no_replica_quorum", self.problems(2))
+
+    @harness.long_only
+    def test_one_dies_while_the_switch_is_gone(self):
+        self.begin_with_device()
+        self.lab.lab("partition", "1", "2", "3")
+        self.power_off(1)
+        self.wait_status([2], 60, obstacle="no-quorum")
+        self.lab.lab("heal")
+        self.writes_alone(2)
+        self.rejoins(1, 2)
+
+    def test_the_other_cfsd_hangs(self):
+        self.begin_with_device()
+        self.run_ha(2)
+        for turn in range(3 if harness.FULL else 1):
+            self.signal(1, signal.SIGSTOP)
+            self.wait_status([2], 15, writable=True, automatic_override=True)
+            self.write(2, GUEST, "turn %d" % turn)
+            self.signal(1, signal.SIGCONT)
+            self.wait_regular([1, 2])
+            self.assertEqual(self.read(1, GUEST), "turn %d" % turn)
+
+    @harness.long_only
+    def test_the_last_man_with_lms(self):
+        self.begin_with_device(3, "lms")
+        for node in 1, 2:
+            self.shut_down(node)
+            self.lab.end(node, "corosync-qdevice")
+            self.lab.wait_members(list(range(node + 1, 4)), 40)
+        self.writes_alone(3)
+        self.power_off(3)
+        self.boot(3)
+        self.writes_alone(3)
+
+
+class OldDatabases(ProxmoxTest):
+    def restore_on(self, nodes, name):
+        """Each of `nodes` gets back the file `name` of a time before the last write."""
+        path = "%s/%s" % (conflict.STATE, name)
+        for node in 1, 2, 3:
+            self.shell(node, "touch %s/config.db" % conflict.STATE)
+            self.stop(node)
+            self.shell(node, "cp %s /run/old" % path)
+            self.start(node)
+        self.wait_regular([1, 2, 3])
+        self.write(1, "last", "x")
+        self.spread(1, 2, 3)
+        for node in nodes:
+            self.stop(node)
+            self.shell(node, "cp /run/old " + path)
+        for node in nodes:
+            self.start(node)
+
+    def test_cfs_db_is_restored_on_all_nodes(self):
+        self.begin(3)
+        self.restore_on([1, 2, 3], "cfs.db")
+        self.assertEqual(self.read(2, GUEST), "memory: 512")
+        self.wait_regular([1, 2, 3])
+        self.assertNotIn("last", self.listing(3))
+
+    def test_config_db_is_restored_on_all_nodes(self):
+        self.begin(3)
+        self.restore_on([1, 2, 3], "config.db")
+        self.wait_regular([1, 2, 3])
+        self.assertEqual((self.read(2, GUEST), "last" in self.listing(2)), ("memory: 512", False))
+        self.assertIn("cfs.db.replaced.", self.shell(1, "ls %s/backup" % conflict.STATE))
+
+    @harness.long_only
+    def test_config_db_is_restored_on_one_node(self):
+        self.begin(3)
+        self.restore_on([1], "config.db")
+        self.wait_regular([1, 2, 3])
+        self.assertEqual(self.read(1, "last"), "x")
+
+    @harness.long_only
+    def test_a_lone_node_has_lost_its_log(self):
+        self.begin(1)
+        self.stop(1)
+        self.start(1)
+        self.wait_writable([1])
+        self.write(1, "last", "x")
+        self.kill(1)
+        self.shell(1, "rm %s-wal" % DATABASE)
+        self.start(1)
+        self.wait_writable([1], 5)
+        self.assertEqual(self.read(1, GUEST), "memory: 512")
+        self.assertIn("was older at its start", self.problems(1)["store_repaired"])
+
+
+class Locks(ProxmoxTest):
+    @harness.long_only
+    def test_a_dead_nodes_lock_is_removed_in_local_mode(self):
+        self.begin(2)
+        self.shell(2, "mkdir -p %s/priv/lock/held" % MOUNT)
+        self.spread(2, 1)
+        self.assertIn("Permission denied", self.lab.run(1, "rmdir", MOUNT + "/priv/lock/held", check=False))
+        self.power_off(2)
+        self.stop(1)
+        self.start(1, "-l")
+        self.shell(1, "rmdir %s/priv/lock/held" % MOUNT)
+        self.assertEqual(self.listing(1, "priv/lock"), [])
+
+
+if __name__ == "__main__":
+    unittest.main()
