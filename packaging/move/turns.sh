@@ -210,7 +210,11 @@ standing() { # standing NODE
     text="${text:-no complete package}${fact[$1.version]:+ ${fact[$1.version]}}, $quorum"
     text+=${fact[$1.files]:+, ${fact[$1.files]} serves /etc/pve}
     text+=${fact[$1.standby]:+, still in the standby of Pacemaker}
-    echo "$text${fact[$1.ha_stopped]:+, HA IS STOPPED (by hand: systemctl start pve-ha-crm pve-ha-lrm)}"
+    if [[ ${fact[$1.ha_stopped]-} && ! ${fact[$1.ha_runs]-} ]]; then # a boot starts it
+        text+=', HA IS STOPPED'
+        files_are_mixed || [[ $quorum != 'has quorum' ]] || text+=' (by hand: systemctl start pve-ha-crm pve-ha-lrm)'
+    fi
+    echo "$text"
 }
 
 stop_here() { # stop_here TEXT: says where things stand, and ends
