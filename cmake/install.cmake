@@ -6,7 +6,7 @@ endif()
 include(GNUInstallDirs)
 
 set(QUORATE_UNIT_DIR lib/systemd/system CACHE PATH "Where systemd's units go, below the prefix")
-foreach(unit totemd cfsd wait-quorum)
+foreach(unit totemd cfsd wait-quorum quorate-notify)
     configure_file(packaging/systemd/${unit}.service.in packaging/${unit}.service @ONLY)
     install(FILES ${CMAKE_BINARY_DIR}/packaging/${unit}.service DESTINATION ${QUORATE_UNIT_DIR})
 endforeach()
@@ -20,6 +20,7 @@ install(PROGRAMS packaging/scripts/start-skipped-ring DESTINATION ${CMAKE_INSTAL
 # Where the daemons look, whatever the prefix is; made here, as the configuration is copied into the
 # first before anything has run.
 install(DIRECTORY DESTINATION /etc/corosync)
+install(DIRECTORY DESTINATION /etc/quorate/notify.d)
 install(DIRECTORY DESTINATION /var/lib/corosync)
 # Debian's corosync.conf has its log file there; without the directory no daemon would start with it.
 install(DIRECTORY DESTINATION /var/log/corosync)

@@ -139,7 +139,7 @@ class Departure {
             return finding_of(*stop);
         }
         if (!announced_leave()) {
-            return std::nullopt;
+            return finding_if(timeline_->last({Kind::kKilled, self(), peer_, period_}));
         }
         const Period now{change_->time - kClockSlack, change_->time + kClockSlack};
         return finding_if(timeline_->last({Kind::kStaleConfig, self(), peer_, now}))

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -15,6 +16,8 @@ namespace totem::diagnosis {
 
 using Findings = std::vector<Finding>;
 
+void check_routes(const Facts& facts, Findings& found);
+void check_margins(const Facts& facts, Findings& found);
 void check_settings(const Facts& facts, Findings& found);
 void check_config(const Facts& facts, Findings& found);
 // Needs a running ring daemon.
@@ -40,6 +43,11 @@ void list_reports(const Facts& facts, Findings& found);
         return finding.cause == Cause::kPmxcfs && contains(finding.nodes, node);
     });
 }
+
+// By node, when it has dropped out of the ring in the last ten minutes. A stop does not count.
+[[nodiscard]] std::map<NodeId, std::vector<Millis>> recent_exclusions(const Facts& facts);
+// Members that cannot be relied on to stay in the ring.
+[[nodiscard]] Nodes unsteady_members(const Facts& facts);
 
 // Warnings: why this node would not come back after a reboot.
 [[nodiscard]] Findings reboot_obstacles(const Facts& facts);

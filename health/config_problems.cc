@@ -43,6 +43,11 @@ bool check_installed(const Facts& facts, Findings& found) {
                     .readings = {{facts.self, config.installed, config.shared, config.objection}}};
     if (!config.objection.empty()) {
         finding.variant = "rejected";
+    } else if (finding.variant == "edited") {
+        // Nothing has checked the edit, so the remedy is the other file.
+        const bool here = config.edited_here || config.installed > config.shared;
+        finding.remedy = {
+            {facts.self, "pvecm config apply " + (here ? "/etc/pve/corosync.conf" : config.path)}};
     }
     found.push_back(finding);
     return true;

@@ -58,6 +58,12 @@ enum class Kind : std::uint8_t {
     // rival if via's file is to be kept whatever its version, by text = apply, copy or leave;
     // apart (never stored) if peer answers, but the two files keep it out of the ring
     kStaleConfig,
+    kFirewall,  // the kernel has refused a frame of `node` with EPERM
+    kKilled,    // via has told the ring daemon of peer to stop
+    // Present state only. what = gap, rotation, round_trip (to peer), missed or resent; duration =
+    // the longest of
+    // late; fresh = its limit; heard = how long ago it came near that, if it did
+    kMargin,
     // Present state only, never stored. peer; heard, network, echoed, fresh, via; what as in
     // kWithdrawn
     kPeer,

@@ -139,7 +139,10 @@ Finding finding_of(const Event& event) {
     };
     switch (event.kind) {
         case Kind::kKey:
-            return {Cause::kWrongKey, {event.peer}, {event.node}, {event}};
+            return {event.what == "not_sealed" ? Cause::kOtherTransport : Cause::kWrongKey,
+                    {event.peer},
+                    {event.node},
+                    {event}};
         case Kind::kDuplicateId:
             return about(Cause::kDuplicateId, event.peer);
         case Kind::kStaleConfig:
@@ -157,6 +160,10 @@ Finding finding_of(const Event& event) {
             }
             return about(event.what == "removed" ? Cause::kRemoved : Cause::kStaleConfig,
                          event.peer);
+        case Kind::kKilled:
+            return {Cause::kCleanStop, {event.peer}, {event.via}, {event}, "ordered"};
+        case Kind::kFirewall:
+            return {Cause::kFirewall, {event.node}};
         case Kind::kPaused:
             return about(Cause::kPause, event.node);
         case Kind::kDisk:

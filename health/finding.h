@@ -58,7 +58,7 @@ struct Raised {
 void merge(std::vector<Finding>& findings, const Finding& finding);
 
 // What one event shows by itself: kKey, kDuplicateId, kStaleConfig, kPaused, kDisk, kInterface,
-// kWithdrawn, kStarted or kStopped.
+// kWithdrawn, kKilled, kStarted or kStopped.
 [[nodiscard]] Finding finding_of(const Event& event);
 // The faults that a kPath event shows, leaving out the silence of the whole peer.
 [[nodiscard]] std::vector<Finding> path_findings(const Event& path);

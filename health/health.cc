@@ -41,7 +41,12 @@ bool ring_is_settled(const Facts& facts) {
 void check_ring_releases(const Facts& facts, Findings& found) {
     for (const NodeFacts& node : facts.nodes) {
         const Event* peer = Timeline(facts.present).first({Kind::kPeer, facts.self, node.id});
-        if (node.member && (node.old_release || (peer != nullptr && !peer->echoed))) {
+        // What shows a current totemd cannot pass a cut either.
+        const bool cut = std::ranges::any_of(found, [&node](const Finding& finding) {
+            return (finding.cause == Cause::kNetworkCut || finding.cause == Cause::kOneWay) &&
+                   (contains(finding.nodes, node.id) || contains(finding.others, node.id));
+        });
+        if (node.member && !cut && (node.old_release || (peer != nullptr && !peer->echoed))) {
             merge(found, {.cause = Cause::kMixedReleases, .nodes = {node.id}, .variant = "totemd"});
         }
     }
@@ -53,10 +58,11 @@ Finding why_ring_gives_no_answer(const Facts& facts) {
     const bool full = std::ranges::any_of(facts.disks, [](const DiskFacts& disk) {
         return disk.name.find("/dev/shm") != std::string::npos && disk.free < kClientBytes;
     });
+    const char* silence = facts.host.ring_is_busy ? "busy" : "";
     const char* refusal = full ? "no-room" : "refuses";
     return {.cause = Cause::kRingHung,
             .nodes = {facts.self},
-            .variant = error.empty() ? "" : refusal,
+            .variant = error.empty() ? silence : refusal,
             .readings = {{.text = error}}};
 }
 
@@ -187,6 +193,8 @@ const Finding* Health::blocker() const {
 Health assess(const Facts& facts) {
     Findings found = check_ring(facts);
     if (facts.ring == Presence::kRunning) {
+        check_routes(facts, found);
+        check_margins(facts, found);
         check_settings(facts, found);
         check_config(facts, found);
         check_quorum(facts, found);

@@ -45,17 +45,28 @@ struct PathFacts {
     std::string error{};  // why it cannot be written; empty: it does not answer
 };
 
+// A node to which the kernel refuses to send on one network.
+struct RouteFacts {
+    NodeId peer = kNoNode;
+    std::string network{};
+    std::string error{};  // with the address
+    bool on_all_networks = false;
+};
+
 struct HostFacts {
     // The first two are host names up to the first dot.
     std::string name{};
     std::string name_at_boot{};
     std::string listed_name{};    // in the node list
     std::string connect_error{};  // of a ring daemon that runs, but refuses clients
+    bool ring_is_busy = false;    // the ring daemon gives no answer, but its process does run
     bool lacks_socket = false;    // a cfsd runs without its control socket
+    std::string notify_errors{};  // of the last notification, a line each
     std::vector<DaemonFacts> daemons{};
     Settings running{};
     Settings next{};    // that a start would use
     Settings joined{};  // when this node was last in a ring with others
+    std::vector<RouteFacts> no_routes{};
     MountFacts mount{};
     std::vector<PathFacts> bad_paths{};
 };

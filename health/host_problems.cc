@@ -1,4 +1,5 @@
-// Whether /etc/pve and the daemons' directories work now, as a program on this host finds them.
+// Whether routes, /etc/pve and the daemons' directories work now, as a program on this host finds
+// them.
 #include "health/checks.h"
 
 namespace totem::diagnosis {
@@ -63,6 +64,32 @@ void check_content(const Facts& facts, Findings& found) {
 
 }  // namespace
 
+void check_routes(const Facts& facts, Findings& found) {
+    Findings routes;
+    Nodes ends{facts.self};
+    Nodes unreachable{facts.self};
+    for (const RouteFacts& route : facts.host.no_routes) {
+        merge(routes, {.cause = Cause::kNoRoute,
+                       .nodes = {facts.self},
+                       .others = {route.peer},
+                       .detail = route.network,
+                       .readings = {{.text = route.error}}});
+        insert(ends, route.peer);
+        insert(unreachable, route.on_all_networks ? route.peer : facts.self);
+    }
+    // These only follow from it.
+    std::erase_if(found, [&](const Finding& finding) {
+        const bool of_path = finding.cause == Cause::kOneWay || finding.cause == Cause::kNetworkCut;
+        const bool of_node = finding.cause == Cause::kSilent || finding.cause == Cause::kIsolated ||
+                             finding.cause == Cause::kUnresponsive ||
+                             finding.cause == Cause::kNotReceiving;
+        const Nodes& explained = of_path ? ends : unreachable;
+        return (of_path || of_node) && std::ranges::includes(explained, finding.nodes) &&
+               std::ranges::includes(explained, finding.others);
+    });
+    found.insert(found.begin(), routes.begin(), routes.end());
+}
+
 void check_host(const Facts& facts, Findings& found) {
     const MountFacts& mount = facts.host.mount;
     if (!mount.fault.empty()) {
@@ -86,6 +113,11 @@ void check_host(const Facts& facts, Findings& found) {
     // The files of a read-only replica may be out of date.
     if (!facts.replicas.empty() && facts.replicas.front().reason == "none") {
         check_content(facts, found);
+    }
+    if (!facts.host.notify_errors.empty()) {
+        found.push_back({.cause = Cause::kNotifyFailed,
+                         .nodes = {facts.self},
+                         .readings = {{.text = facts.host.notify_errors}}});
     }
     for (const PathFacts& path : facts.host.bad_paths) {
         found.push_back({.cause = Cause::kPathUnusable,

@@ -1,6 +1,5 @@
-// PingLoss: the loss on one link of libknet, from its counters of pings and their answers.
-//
-// libknet chooses the link for totemd's heartbeats, so those cannot tell which link loses.
+// PingLoss: the loss on one knet link, from its counters of pings and their answers. It serves for
+// peers that send no heartbeats on each link.
 #pragma once
 
 #include <algorithm>

@@ -49,11 +49,12 @@ class Problems {
             const bool about_self = event.peer == self() || event.peer == kNoNode;
             const bool fault = event.what != "none" && event.what != "up";
             if (!about_self || !fault || event.kind == Kind::kPaused ||
+                event.kind == Kind::kMargin ||
                 (event.kind == Kind::kStaleConfig && is_member(event.via))) {
                 continue;
             }
             merge(findings_, finding_of(event));
-            const bool survivable = event.what == "records" ||
+            const bool survivable = event.what == "records" || event.kind == Kind::kFirewall ||
                                     (event.kind == Kind::kInterface && !offline) ||
                                     situation_->members.size() > 1;
             own_fault_ = own_fault_ || !survivable;
@@ -184,13 +185,36 @@ class Problems {
     void add_path(const Event& path) {
         const bool other_works =
             present_.first({Kind::kPath, self(), path.peer, {}, "up"}) != nullptr;
+        // A lost address has a finding of its own, and is no matter of cables.
+        if (std::ranges::any_of(present_.all({Kind::kInterface}), [&path](const Event* interface) {
+                return interface->network == path.network && !interface->text.empty();
+            })) {
+            return;
+        }
         for (Finding finding : path_findings(path)) {
             if (finding.cause == Cause::kNetworkCut && other_works) {
                 finding.variant = "network";
                 finding.detail = std::to_string(path.network.value_or(0));
             }
+            if (finding.cause == Cause::kMtu && mtu_has_recovered(path)) {
+                finding.cause = Cause::kLoss;
+                finding.variant = "large";
+            }
             merge(findings_, finding);
         }
+    }
+
+    // An MTU does not come and go. A switch that drops bursts makes it seem so.
+    [[nodiscard]] bool mtu_has_recovered(const Event& path) const {
+        constexpr Millis kLately = 120'000;
+        bool small = false;
+        for (const Event* earlier : past_.all({Kind::kPath, self(), path.peer, {now_ - kLately}})) {
+            const bool limited = earlier->mtu_in || earlier->mtu_out;
+            if (earlier->network == path.network && std::exchange(small, limited) && !limited) {
+                return true;
+            }
+        }
+        return false;
     }
 
     // This node's waiting writes are in its present state. Another node reports the end only of a

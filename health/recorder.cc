@@ -129,6 +129,8 @@ void Recorder::on_trace(const Trace& trace) {
             gathering_ = Gathering{journal_->now(), GatherReason::kExcluded};
         }
         gathering_->failed.emplace(trace.peer, static_cast<FailCause>(trace.a));
+    } else if (trace.kind == TraceKind::kRequested) {
+        ++missed_;
     } else if (trace.kind == TraceKind::kLeft) {
         insert(leaving_, trace.peer);
     } else if (trace.kind == TraceKind::kJoinReceived && contains(members_, trace.peer)) {
@@ -156,6 +158,9 @@ void Recorder::on_notice(const Notice& notice, const Observation& seen) {
         on_membership(notice, seen);
     } else if (notice.kind == Notice::Kind::kSyncCompleted) {
         record_quorum(seen.quorate, ring_name(notice.ring));
+    } else if (notice.kind == Notice::Kind::kKilledByNode && !notice.others.empty()) {
+        journal_->record(
+            {.kind = Kind::kKilled, .peer = notice.others.front(), .via = notice.node});
     } else if (notice.kind == Notice::Kind::kKilledByNode) {
         set_stop_reason("killed", notice.node);
     } else if (notice.kind == Notice::Kind::kNodeShutDown && notice.node == journal_->self()) {
@@ -226,8 +231,7 @@ Event Recorder::peer_event(NodeId peer, const Observation& seen) const {
             age(*path.heard_at) < event.heard.value_or(kNumberMax)) {
             event.heard = age(*path.heard_at);
             event.in = loses_much(path.in) ? "lossy" : "";
-            event.network =
-                seen.knows_networks ? Number(static_cast<std::int64_t>(path.link)) : Number();
+            event.network = static_cast<std::int64_t>(path.link);
         }
     }
     const auto& peers = seen.contacts.peers;

@@ -24,7 +24,6 @@ struct Observation {
     std::vector<link::PathStatus> paths{};
     link::Contacts contacts{};
     bool quorate = false;
-    bool knows_networks = true;  // false: libknet chooses the network of each heartbeat
 };
 
 // How the last run in `records` ended, if it does not run now: unknown, stop, crash or reset.
@@ -68,6 +67,9 @@ class Recorder {
     void on_write(const std::string& file, std::optional<Instant> since);
     void on_tick(const Observation& seen);
 
+    // How many messages this node has asked to have sent again.
+    [[nodiscard]] std::uint64_t missed() const { return missed_; }
+
     // The present state: kPeer and kPath events, and the conditions that still last. Each
     // condition has the time of its last report.
     [[nodiscard]] std::vector<Event> present(const Observation& seen) const;
@@ -106,6 +108,7 @@ class Recorder {
     Instant started_{};
     Instant ticked_{};
     Event stopped_{.kind = Kind::kStopped};
+    std::uint64_t missed_ = 0;
     Nodes members_;
     Nodes leaving_;                       // have announced it since the last membership
     std::optional<Gathering> gathering_;  // since the last membership

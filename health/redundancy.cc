@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "health/checks.h"
 #include "health/problems.h"
 #include "health/timeline.h"
 
@@ -239,7 +240,18 @@ Outlook outlook_without(const Facts& facts, NodeId node) {
     if (!contains(facts.members(), node)) {
         return {Result::kAway, rest.votes()};
     }
-    return {is_only_relay(facts, node) ? Result::kSplitsRing : Result::kSafe, rest.votes()};
+    if (is_only_relay(facts, node)) {
+        return {Result::kSplitsRing, rest.votes()};
+    }
+    Nodes unsteady = unsteady_members(facts);
+    std::erase(unsteady, node);
+    Survivors steady = rest;
+    for (const NodeId member : unsteady) {
+        steady.remove(member);
+    }
+    return steady.quorate() && steady.writable()
+               ? Outlook{Result::kSafe, rest.votes()}
+               : Outlook{Result::kUnsteady, rest.votes(), unsteady};
 }
 
 }  // namespace totem::diagnosis

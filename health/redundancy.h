@@ -21,10 +21,12 @@ struct Outlook {
         kLosesQuorum,  // or there is none already
         kLosesWrites,  // or there are none already
         kSplitsRing,   // it relays between two members
+        kUnsteady,     // the others would depend on a member that is not steady
     };
     Result result{};
     std::int64_t votes = 0;  // that would be left
-    Nodes lacking{};         // with kLosesWrites: other members whose cfsd is not up to date
+    // Other members whose cfsd is not up to date; with kUnsteady, those that are not steady.
+    Nodes lacking{};
 };
 
 [[nodiscard]] Outlook outlook_without(const Facts& facts, NodeId node);

@@ -6,9 +6,14 @@
 #include <map>
 #include <optional>
 
+#include "health/peak.h"
 #include "totem/core/types.h"
 
 namespace totem::diagnosis {
+
+// Proxmox VE's HA resets a node that has not written for this long.
+inline constexpr std::chrono::seconds kResetAfter{60};
+inline constexpr std::chrono::seconds kNearReset = kResetAfter / 2;
 
 // Times are in milliseconds.
 struct WriteReport {
@@ -18,6 +23,8 @@ struct WriteReport {
     bool recovered = false;       // a write succeeded after the last failure, and none relapsed
     std::int64_t slow = 0;        // duration of the last slow write within kMemory, or 0
     std::int64_t slow_ago = 0;
+    std::int64_t gap = 0;      // the longest recent time in which writes were tried in vain
+    std::int64_t gap_ago = 0;  // since one last reached kNearReset
 };
 
 class WriteWatch {
@@ -26,16 +33,19 @@ class WriteWatch {
     // Longer than the usual interval of monitoring.
     static constexpr std::chrono::seconds kMemory{70};
 
-    // Tickets grow.
+    // Tickets grow, from 1.
     void on_submit(Instant now, std::uint64_t ticket) { waiting_.emplace(ticket, now); }
     // An ordinary error such as EEXIST is no failure.
     void on_answer(Instant now, std::uint64_t ticket, bool failed);
     // Also for a write that was refused before it was submitted.
-    void on_failure(Instant now);
+    void on_failure(Instant now) { on_answer(now, 0, true); }
 
     [[nodiscard]] WriteReport report(Instant now) const;
 
   private:
+    // The start of the gap that an attempt at `tried` belongs to.
+    [[nodiscard]] Instant gap_start(Instant tried) const;
+
     std::map<std::uint64_t, Instant> waiting_;
     std::optional<Instant> failed_at_;
     std::int64_t failures_ = 0;
@@ -43,6 +53,9 @@ class WriteWatch {
     bool relapsed_ = false;   // a success lies between two of the counted failures
     std::optional<Instant> slow_at_;
     Duration slow_{};
+    bool ever_succeeded_ = false;  // the wait for the first quorum is no gap
+    Instant failing_since_{};      // the first of the attempts that failed up to failed_at_
+    Peak gap_;
 };
 
 }  // namespace totem::diagnosis

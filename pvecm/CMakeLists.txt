@@ -14,7 +14,7 @@ quorate_shell(pvecm_commands
     commands/add.cc commands/delnode.cc commands/leave.cc commands/updatecerts.cc
     membership/join.cc membership/join_checks.cc membership/local_state.cc membership/node_directory.cc
     membership/node_entry.cc membership/node_list.cc membership/sponsor.cc membership/udp_probe.cc
-    commands/apiver.cc commands/complete.cc commands/mtunnel.cc commands/wait_quorum.cc
+    commands/apiver.cc commands/complete.cc commands/mtunnel.cc commands/wait_quorum.cc commands/notify.cc
     change/observe.cc change/obstacle_text.cc change/staged_change.cc
     change/links.cc change/report.cc change/review.cc commands/config.cc commands/link.cc
     change/node_sessions.cc change/qdevice_tools.cc commands/qdevice.cc commands/rotate_key.cc
@@ -23,7 +23,7 @@ quorate_shell(pvecm_commands
     commands/history.cc history/file_history.cc history/undo.cc
     commands/explain.cc diagnosis/sources.cc diagnosis/watch.cc
     offline/journal.cc offline/node_check.cc offline/node_steps.cc offline/offline_change.cc
-    DEPENDS cfs_backup cfs_control reconfig_change totem_config totem_core health_core totem_host totem_net totem_process totem_seal totemctl_engine totemctl_health)
+    DEPENDS cfs_backup cfs_control reconfig_change totem_config totem_core health_core totem_host totem_net totem_process totem_seal totemctl_engine totemctl_health totemctl_notify)
 # It waits for ssh and the cluster, not for the processor, and compiles in half the time so.
 target_compile_options(pvecm_commands PRIVATE -Og)
 find_package(nlohmann_json REQUIRED)

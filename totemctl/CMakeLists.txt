@@ -3,7 +3,7 @@ find_package(nlohmann_json REQUIRED)
 quorate_shell(totemctl_tools
     arguments.cc cfgtool.cc cmapctl.cc cpgtool.cc group_text.cc health_tools.cc keygen.cc link_text.cc map_changes.cc
     map_text.cc path_detail.cc quorumtool.cc tools.cc
-    DEPENDS totemctl_engine totemctl_health totem_seal nlohmann_json::nlohmann_json)
+    DEPENDS totemctl_engine totemctl_health totemctl_notify totem_seal nlohmann_json::nlohmann_json)
 set_target_properties(totemctl_tools PROPERTIES UNITY_BUILD OFF)  # the tools name their parts alike
 pkg_check_modules(CPG_DOOR REQUIRED IMPORTED_TARGET libcpg)
 target_link_libraries(totemctl_tools PRIVATE PkgConfig::CPG_DOOR)

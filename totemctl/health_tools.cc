@@ -1,4 +1,5 @@
-// totemctl explain, health and metrics: pvecm's commands, for hosts that have only the ring daemon.
+// totemctl explain, health, metrics and notify: pvecm's commands, for hosts that have only the ring
+// daemon.
 #include <array>
 #include <filesystem>
 #include <iostream>
@@ -10,6 +11,8 @@
 #include "totemctl/health/explanation.h"
 #include "totemctl/health/metrics.h"
 #include "totemctl/health/verdicts.h"
+#include "totemctl/notify/commands.h"
+#include "totemctl/notify/service.h"
 #include "totemctl/tools.h"
 
 namespace totemctl {
@@ -31,21 +34,21 @@ totem::Result<View, health::RingError> look_at_ring() {
     return std::move(*view);
 }
 
-health::Snapshot take_snapshot(bool ask_members = true) {
+health::Sources host_sources() {
     std::error_code error;
     const auto self = std::filesystem::read_symlink("/proc/self/exe", error);
-    return health::SnapshotSource(
-               {.look = look_at_ring,
-                .keys =
-                    [](const std::string& prefix) {
-                        auto keys = read_keys(prefix);
-                        return keys ? std::move(*keys) : MapKeys{};
-                    },
-                .ring_runs =
-                    [] { return totem::host::lock_holder("/run/corosync.pid").has_value(); },
-                .whole_stack = std::filesystem::exists(self.parent_path() / "cfsd", error)},
-               {.ask_members = ask_members})
-        .take();
+    return {.look = look_at_ring,
+            .keys =
+                [](const std::string& prefix) {
+                    auto keys = read_keys(prefix);
+                    return keys ? std::move(*keys) : MapKeys{};
+                },
+            .ring_runs = [] { return totem::host::lock_holder("/run/corosync.pid").has_value(); },
+            .whole_stack = std::filesystem::exists(self.parent_path() / "cfsd", error)};
+}
+
+health::Snapshot take_snapshot(bool ask_members = true) {
+    return health::SnapshotSource(host_sources(), {.ask_members = ask_members}).take();
 }
 
 int misused(const std::string& text) {
@@ -152,6 +155,28 @@ int run_metrics(Arguments& arguments) {
         return misused(*error);
     }
     return kDone;
+}
+
+int run_notify(Arguments& arguments) {
+    const std::string help = "usage: " + arguments.name() + " on|off|test|run";
+    const std::array<option, 2> longs{{{"help", no_argument, nullptr, 'h'}}};
+    const int found = arguments.next("h", longs.data());
+    if (found == 'h') {
+        std::cout << help << '\n';
+        return kDone;
+    }
+    const std::string verb = found == -1 ? joined(arguments.rest()) : "";
+    if (verb != "on" && verb != "off" && verb != "test" && verb != "run") {
+        return misused(help);
+    }
+    if (::geteuid() != 0) {
+        return misused("please run as root");
+    }
+    if (verb == "run") {
+        notify::run_service(host_sources());
+    }
+    const auto switch_it = verb == "on" ? notify::turn_on : notify::turn_off;
+    return (verb == "test" ? notify::send_test() : switch_it()) ? kDone : kMisused;
 }
 
 }  // namespace totemctl

@@ -18,6 +18,7 @@ constexpr std::array kTools{
     Tool{"explain", "", "what is wrong now, and why the membership changed", run_explain},
     Tool{"health", "", "one line for monitoring; exit status 0, 1 or 2", run_health},
     Tool{"metrics", "", "the state of the cluster for Prometheus", run_metrics},
+    Tool{"notify", "", "mail or hooks when a problem begins and ends", run_notify},
 };
 
 void print_usage(std::ostream& out) {

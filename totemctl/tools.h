@@ -39,6 +39,7 @@ struct Tool {
 [[nodiscard]] int run_explain(Arguments& arguments);
 [[nodiscard]] int run_health(Arguments& arguments);
 [[nodiscard]] int run_metrics(Arguments& arguments);
+[[nodiscard]] int run_notify(Arguments& arguments);
 
 // A line on stderr; gives kFailed.
 int complain(std::string_view text);

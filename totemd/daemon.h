@@ -155,7 +155,8 @@ class Daemon final : private DriverListener {
     ResourceMonitor resources_;
     ipc::Server server_;
     NetworkStatus network_status_{stack_, link_, knet_.transport()};
-    DiagnosisAgent diagnosis_{{io_, stack_, services_, knet_.transport(), configuration_, log_}};
+    DiagnosisAgent diagnosis_{
+        {io_, stack_, services_, transport_, knet_.transport(), configuration_, log_}};
     Driver driver_;
     RingWatch ring_watch_;
     LinkWatch link_watch_;

@@ -10,6 +10,7 @@
 
 #include "health/daemon_report.h"
 #include "reconfig/rejoin/relation.h"
+#include "totem/core/stats.h"
 #include "totem/host/boot.h"
 #include "totem/process/read_file.h"
 #include "totemd/driver.h"
@@ -124,6 +125,26 @@ diagnosis::Observation DiagnosisAgent::observe() const {
     return {parts_.stack.paths(), parts_.stack.contacts(), ballot == nullptr || ballot->quorate()};
 }
 
+void DiagnosisAgent::measure(const diagnosis::Observation& seen, Duration detection) {
+    const NodeStats& stats = parts_.stack.node().stats();
+    margins_.on_tick({.now = now(),
+                      .operational = parts_.stack.node().state() == State::kOperational,
+                      .quorate = seen.quorate,
+                      .rings = stats.operational_entered,
+                      .tokens = stats.orf_token_rx,
+                      .missed = recorder_.missed(),
+                      .resent = stats.mcast_retx,
+                      .last_token = stats.last_token.value_or(now()),
+                      .hold = parts_.configuration.resolved.ring.hold,
+                      .detection = detection},
+                     seen.paths);
+    const net::LinkStats link = parts_.transport.stats();
+    if (std::exchange(send_errors_, link.send_errors) != link.send_errors &&
+        link.last_send_error == EPERM) {
+        recorder_.on_condition({.kind = diagnosis::Kind::kFirewall});
+    }
+}
+
 void DiagnosisAgent::tick() {
     const std::chrono::milliseconds detection{parts_.configuration.resolved.timers.detection};
     const Duration token = parts_.configuration.resolved.ring.token;
@@ -131,7 +152,9 @@ void DiagnosisAgent::tick() {
     recorder().on_tick(seen);
     const bool patient = detection.count() == 0 ||
                          (!parts_.stack.fencing_client().empty() && !seen.contacts.fast_exclusion);
-    recorder_.configure({patient ? token : Duration(detection), token});
+    const Duration excludes_after = patient ? token : Duration(detection);
+    recorder_.configure({excludes_after, token});
+    measure(seen, excludes_after);
     if (std::string timers = timers_text(parts_.configuration, parts_.stack); timers != timers_) {
         timers_ = std::move(timers);
         parts_.log.write(process::Severity::kNotice, "TOTEM", timers_);
@@ -352,7 +375,9 @@ void DiagnosisAgent::fill(group::CmapStore& stats, std::string_view about) {
             knet_paths_.complete(*port, seen.paths);
         }
         std::vector<diagnosis::Event> present = recorder().present(seen);
-        for (diagnosis::Event event : apart_) {
+        std::vector<diagnosis::Event> more = margins_.events();
+        more.insert(more.end(), apart_.begin(), apart_.end());
+        for (diagnosis::Event& event : more) {
             event.node = journal_.self();
             event.time = present.front().time;
             present.push_back(std::move(event));

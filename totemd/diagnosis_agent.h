@@ -11,6 +11,7 @@
 #include <boost/asio/steady_timer.hpp>
 
 #include "health/exchange.h"
+#include "health/margins.h"
 #include "health/recorder.h"
 #include "reconfig/rejoin/reconciler.h"
 #include "totem/net/knet_transport.h"
@@ -29,6 +30,7 @@ class DiagnosisAgent {
         boost::asio::io_context& io;
         group::Stack& stack;
         Services& services;
+        const net::FrameTransport& transport;
         const net::KnetTransport& knet;      // open only with that transport
         const Configuration& configuration;  // the running one
         process::Log& log;
@@ -71,12 +73,14 @@ class DiagnosisAgent {
     void note_apart(const rejoin::Reconciler& reconciler);
     [[nodiscard]] std::string settings() const;
     void save_settings();
+    void measure(const diagnosis::Observation& seen, Duration detection);
     void tick();
     void save();
 
     Parts parts_;
     diagnosis::Journal journal_;
     diagnosis::Recorder recorder_{journal_};
+    diagnosis::Margins margins_;
     diagnosis::Exchange exchange_{journal_};
     boost::asio::steady_timer timer_;
     std::string path_;
@@ -90,6 +94,7 @@ class DiagnosisAgent {
     std::optional<RecordsStore> settings_store_;  // once they have changed
     Instant settings_compared_{};
     KnetPaths knet_paths_;
+    std::uint64_t send_errors_ = 0;
     int logged_error_ = 0;
     std::string timers_;  // as last logged
     std::optional<Instant> ring_id_since_;

@@ -1,6 +1,7 @@
 #include "pvecm/commands/all.h"
 
 #include <algorithm>
+#include <iterator>
 #include <vector>
 
 namespace pvecm {
@@ -43,6 +44,7 @@ std::span<const Command> commands() {
         for (Command& command : history_commands()) {
             list.push_back(std::move(command));
         }
+        std::ranges::move(notify_commands(), std::back_inserter(list));
         std::ranges::sort(list, {}, &Command::name);
         return list;
     }();

@@ -9,6 +9,7 @@ namespace pvecm {
 
 [[nodiscard]] std::vector<Command> conflict_commands();
 [[nodiscard]] std::vector<Command> history_commands();
+[[nodiscard]] std::vector<Command> notify_commands();
 [[nodiscard]] Command add_command();
 [[nodiscard]] Command addnode_command();
 [[nodiscard]] Command backup_command();

@@ -59,18 +59,17 @@ def name_of(pid: int) -> str:
 
 
 class Machine:
-    """A copy of this host, with the programs of this build if `install`. Or a copy of `image`, called `name`, in the
-    network namespace of the process `network`."""
+    """A copy of this host, with the programs of this build if `install`, or a copy of `image`. With a `name`, it is in
+    the network namespace of the process `network`."""
 
     def __init__(self, install: bool = True, image: str = "", name: str = "", network: int = 0) -> None:
         self.state = tempfile.mkdtemp(prefix="quorate-booted-")
         self.console = open(self.state + ".log", "w+")
         self.pid = 0
         command = [os.path.join(harness.SOURCE, "tests", "e2e", "booted"), self.state]
-        if image:
-            command = ["nsenter", "-t", str(network), "-n", *command, "--image", image, name]
-        else:
-            command.append(harness.BUILD if install else "")
+        command += ["--image", image] if image else [harness.BUILD if install else ""]
+        if name:
+            command = ["nsenter", "-t", str(network), "-n", *command, name]
         self.child = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=self.console, stderr=subprocess.STDOUT)
 
     def boot(self) -> None:

@@ -36,7 +36,7 @@ PRINTED = re.compile(r"(?:run|Run) on (?P<host>\S+|this node|node \d): (?P<comma
 METRIC = re.compile(r'^quorate_(?P<list>problem|warning)\{cause="(?P<cause>\w+)",node_id="(?P<node>\d+)"', re.M)
 LEVELS = ("OK", "WARNING", "CRITICAL")
 # A busy test machine really has these.
-OF_THE_MACHINE = {"pause", "slow_disk", "writes_slow", "lagging", "disk_space"}
+OF_THE_MACHINE = {"pause", "slow_disk", "writes_slow", "lagging", "disk_space", "slow_round_trip", "slow_rotation"}
 
 
 def kind_of(finding: Json) -> str:

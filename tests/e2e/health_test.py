@@ -37,6 +37,14 @@ class Row:
 
 
 ROWS = []
+SINK = """
+import socket
+server = socket.create_server(("10.99.0.1", 5000))
+while True:
+    client = server.accept()[0]
+    while client.recv(65536):
+        pass
+"""
 
 
 def row(seen, remedy=True, healthy=None, sample=False, **cluster):
@@ -103,6 +111,13 @@ def hang_disks(t, nodes, milliseconds=600000):
     return lambda: [stop_writing(), *(t.lab.run(node, "rm", "/run/slow_disk") for node in nodes)]
 
 
+def assert_only_node3_may_reboot(t):
+    for asked in 1, 3:
+        t.until("no reboot of node2", asked, lambda: "would depend on node3" in t.lab.attempt(
+            asked, "pvecm", "explain", "-without", "node2")[1])
+        t.until("a reboot of node3", asked, lambda: t.lab.attempt(asked, "pvecm", "explain", "-without", "3")[0] == 0)
+
+
 def add_device(t):
     changes.install_device_programs(t.lab)
     changes.start_arbiter(t.lab, 3)
@@ -146,6 +161,19 @@ def totemd_cannot_start(t):
 @row({3: "totemd_hung!", 1: "silent"})
 def totemd_frozen(t):
     signal(t, 3, "STOP", "corosync")
+
+
+@row({1: "clean_stop/ordered", 2: "clean_stop/ordered"}, remedy=False, edit="s/secauth: on/secauth: off/")
+def a_corosync_is_told_to_stop(t):
+    t.systemctl(3, "stop", "totemd")
+    t.lab.daemons[3] = harness.PEERS
+    t.lab.start(3)
+    t.lab.wait_members([1, 2, 3], 20)
+    t.lab.succeed(2, "corosync-cfgtool", "-k", "3")
+    t.lab.wait_members([1, 2], 20)
+    t.assertNotIn("power", t.lab.attempt(1, "pvecm", "explain", "-last", "1")[1])
+    t.lab.daemons[3] = harness.OURS
+    return lambda: t.systemctl(3, "start", "totemd")
 
 
 @row({3: "pause", 1: "pause"}, remedy=False)
@@ -215,7 +243,90 @@ def one_direction_cut(t):
 @row({3: "loss", 1: "loss"}, remedy=False)
 def packet_loss(t):
     t.lab.lab("loss", "3", "12")
+    assert_only_node3_may_reboot(t)
     return heal(t)
+
+
+@row({1: "unsteady", 3: "unsteady"}, remedy=False)
+def a_node_drops_out_again_and_again(t):
+    t.side_effects = {"flapping"}
+    for _ in range(3):
+        isolate(t, 3)
+        t.lab.wait_members([1, 2], 20)
+        time.sleep(3)  # the fault itself
+        t.lab.lab("heal")
+        t.lab.wait_members([1, 2, 3], 30)
+        t.lab.wait_writable([3])
+    assert_only_node3_may_reboot(t)
+    t.assertIn('quorate_node_exclusions{node_id="3",node="node3"} 3\n', t.lab.pvecm(1, "metrics"))
+
+
+@row({3: "long_gap"}, remedy=False, healthy=[1, 2, 3])
+def cut_off_for_half_a_minute(t):
+    t.side_effects = {"writes_fail"}
+    stop_writing = repeat(t, 3, "date >/etc/pve/file")
+    isolate(t, 3)
+    time.sleep(32)  # the fault itself
+    t.lab.lab("heal")
+    t.expect(1, "long_gap/writes")
+    stop_writing()
+    for name in "ring", "files":
+        t.assertRegex(t.lab.pvecm(3, "metrics"), r"(?m)^quorate_%s_gap_max_seconds [34]\d\b" % name)
+
+
+@row({3: "slow_round_trip", 1: "slow_round_trip"}, remedy=False, edit="s/udpu/knet/; s/token: 1000/token: 3000/")
+def a_backup_fills_the_only_link(t):
+    t.side_effects = {"loss", "slow_rotation", "writes_slow"}
+    t.lab.lab("rate", "3", "8", "380")
+    t.lab.background(1, "python3", "-c", SINK)
+    stop = repeat(t, 3, "timeout 20 cat /dev/zero >/dev/tcp/10.99.0.1/5000")
+    return lambda: [stop(), t.lab.lab("rate", "3", "10000")]
+
+
+@row({1: "slow_rotation"}, remedy=False, edit="s/token: 1000/token: 6000/", daemons=("totemd",))
+def the_network_stalls(t):
+    t.side_effects = {"loss"}
+    t.lab.lab("blackout")
+    time.sleep(4.3)  # the fault itself: shorter than 0.8 of the detection time
+    t.lab.lab("heal")
+
+
+@row({3: "no_route", 1: "silent"}, remedy=False, edit="s/udpu/knet/")
+def a_wrong_netmask(t):
+    change = "ip address del 10.99.0.3/%d dev eth0; ip address add 10.99.0.3/%d dev eth0"
+    t.lab.shell(3, change % (24, 32))
+    t.expect(3, "no_quorum/own")
+    t.assertRegex(t.text(3), "to 10.99.0.1: Network is unreachable")
+    t.assertNotRegex(t.text(3), "pvecm expected|Nothing is heard|firewall")
+    return lambda: t.lab.shell(3, change % (32, 24))
+
+
+@row({3: "firewall", 1: "silent"}, remedy=False, edit="s/udpu/knet/")
+def the_own_firewall_drops_frames(t):
+    t.lab.run(3, "nft", "add table inet wall; add chain inet wall out { type filter hook output priority 0; };"
+              "add rule inet wall out meta l4proto udp drop")
+    t.assertIsNone(t.expect(3, "no_quorum")["remedy"])
+    return lambda: t.lab.run(3, "nft", "delete table inet wall")
+
+
+@row({2: "retransmits/missed"}, remedy=False, edit="s/token: 1000/token: 3000/")
+def a_switch_drops_bursts(t):
+    t.side_effects = {"mtu", "loss", "writes_slow"}
+    drop(t, "oifname port2 meta length gt 600 limit rate over 50/second burst 10 packets")
+    stop_writing = repeat(t, 1, "head -c 60000 /dev/urandom >/etc/pve/file; sleep 0.4")
+    return lambda: [stop_writing(), t.lab.lab("heal")]
+
+
+@row({3: "other_transport"}, remedy=False, daemons=("totemd",), edit="s/udpu/knet/")
+def a_file_of_corosync_2_is_read_as_udp(t):
+    def load(script):
+        t.lab.shell(3, script)
+        t.systemctl(3, "restart", "totemd")
+    load("cp %s /run/conf; sed -i 's/transport: knet/rrp_mode: none/' %s; rm /var/lib/corosync/*" % (CONF, CONF))
+    t.expect(3, "other_transport")
+    for node in t.nodes:
+        t.assertNotRegex(t.text(node), "The key of|another key")
+    return lambda: load("cp /run/conf " + CONF)
 
 
 @row({3: "mtu", 1: "mtu"}, remedy=False)
@@ -417,6 +528,15 @@ def an_edit_that_cannot_be_loaded(t):
 @row({3: "config_not_in_use/edited"})
 def the_hosts_file_edited_by_hand(t):
     t.lab.run(3, "sed", "-i", "s/token: 1000/token: 1100/", CONF)
+
+
+@row({3: "config_not_in_use/edited"}, edit="s/udpu/knet/")
+def restarted_with_a_typo(t):
+    """The remedy must not spread it, or the cluster would not become healthy."""
+    t.lab.run(3, "sed", "-i", "s/10.99.0.2/10.99.0.22/; s/config_version: 1/config_version: 2/", CONF)
+    t.systemctl(3, "restart", "totemd")
+    t.assertIn("apply /etc/pve/corosync.conf", t.expect(3, "config_not_in_use/edited")["advice"])
+    t.assertNotIn("older totemd", t.text(3))
 
 
 @row({3: "config_not_in_use/damaged"})
@@ -625,6 +745,13 @@ def a_read_only_directory(t):
     return lambda: t.lab.shell(1, "mount -o remount,bind,rw /etc/corosync")
 
 
+@row({1: "path_unusable"}, count=1, remedy=False)
+def ext4_has_aborted(t):
+    t.lab.shell(1, "truncate -s 16M /run/ext4; mkfs.ext4 -q /run/ext4; mount -o loop /run/ext4 /var/lib/corosync;"
+                "mount -o remount,abort /var/lib/corosync")
+    return lambda: t.lab.shell(1, "umount -l /var/lib/corosync")
+
+
 @row({3: "would_not_return/settings"}, remedy=False)
 def the_key_is_replaced(t):
     t.lab.write(3, KEY, "another key here " * 16, "400")
@@ -721,6 +848,18 @@ class QuorumReturnsByItself(health_lab.HealthTest):
         self.systemctl(2, "start", "totemd")
         self.assert_waits("no_quorum/forming", "old leases")
         lab.wait_members([1, 2], 30)
+
+
+@harness.long_only
+class Busy(health_lab.HealthTest):
+    def test_a_daemon_that_waits_for_the_quorum_device_is_not_called_frozen(self):
+        lab = self.start(2, spare=1)
+        add_device(self)
+        lab.shell(1, "kill -STOP $(cat /run/corosync-qdevice/corosync-qdevice.pid)")
+        self.systemctl(2, "stop", "totemd")
+        finding = self.until("no answer", 1, lambda: [
+            each for each in self.explain(1)["problems"] if is_kind(each, "totemd_hung")])[0]
+        self.assertEqual((finding["variant"], finding["remedy"]), ("busy", None))
 
 
 @harness.long_only

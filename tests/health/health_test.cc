@@ -5,6 +5,7 @@
 
 #include <gtest/gtest.h>
 
+#include "health/margins.h"
 #include "health/ping_loss.h"
 #include "health/redundancy.h"
 
@@ -309,6 +310,164 @@ TEST(Writes, OneThatWaitsIsSlowBeforeItEnds) {
     EXPECT_EQ(after(watch, 30s), "writes_slow 1");
     watch.on_answer(Instant{30s}, 1, false);
     EXPECT_EQ(after(watch, 45s), "past writes_slow 1");
+}
+
+TEST(Writes, AGapLastsFromTheFirstAttemptInVainToTheNextSuccess) {
+    WriteWatch watch;
+    const auto fail = [&watch](Duration from, Duration to) {
+        for (; from <= to; from += 10s) {
+            watch.on_failure(Instant{from});
+        }
+    };
+    fail(0s, 90s);  // before the first quorum
+    watch.on_answer(Instant{95s}, 0, false);
+    EXPECT_EQ(watch.report(Instant{95s}).gap, 0);
+    fail(100s, 100s);  // and nothing is tried for a minute
+    watch.on_answer(Instant{160s}, 0, false);
+    EXPECT_EQ(watch.report(Instant{160s}).gap, 0);
+    fail(200s, 230s);
+    watch.on_submit(Instant{240s}, 1);
+    EXPECT_EQ(watch.report(Instant{243s}).gap, 43'000);
+    watch.on_answer(Instant{245s}, 1, false);
+    Facts facts = cluster_of(3);
+    facts.replicas[2].writes = watch.report(Instant{800s});
+    EXPECT_EQ(facts.replicas[2].writes.gap, 45'000);
+    EXPECT_EQ(warnings_of(facts), "past long_gap/writes 3");
+    EXPECT_EQ(watch.report(Instant{845s}).gap, 0);
+}
+
+// A ring with a detection time of 3 s, which is sampled twice a second.
+class MeasuredRing : public testing::Test {
+  protected:
+    // Without a rotation, no token comes.
+    void run(Duration time, std::optional<Duration> rotation, Duration round_trip = 1ms) {
+        std::vector<link::PathStatus> paths(2);
+        paths[0].peer = paths[1].peer = NodeId{3};
+        paths[0].round_trip = round_trip;
+        paths[1].round_trip = 900ms;
+        sample_.rings += rotation && !sample_.operational ? 1U : 0U;
+        sample_.operational = sample_.quorate = rotation.has_value();
+        for (const Instant end = sample_.now + time; sample_.now < end;) {
+            sample_.now += 500ms;
+            for (; rotation && sample_.last_token + *rotation <= sample_.now; ++sample_.tokens) {
+                sample_.last_token += *rotation;
+            }
+            margins_.on_tick(sample_, paths);
+        }
+    }
+
+    [[nodiscard]] Facts facts() const {
+        Facts facts = cluster_of(3);
+        facts.present.events = margins_.events();
+        for (Event& event : facts.present.events) {
+            event.node = facts.self;
+        }
+        return facts;
+    }
+
+  private:
+    Margins margins_;
+    Margins::Sample sample_{.hold = 560ms, .detection = 3s};
+};
+
+TEST_F(MeasuredRing, TheFirstQuorumAnIdleTokenAndASlowSpareNetworkAreNoWarning) {
+    run(120s, std::nullopt);
+    run(60s, 565ms);
+    EXPECT_EQ(assess(facts()).level(), 0) << problems_of(facts()) << warnings_of(facts());
+}
+
+TEST_F(MeasuredRing, AFullLinkIsAWarningForTenMinutes) {
+    run(10s, 1100ms, 380ms);
+    EXPECT_EQ(warnings_of(facts()), "slow_round_trip 3");
+    EXPECT_EQ(without(facts(), 2), Result::kUnsteady);
+    EXPECT_EQ(without(facts(), 3), Result::kSafe);
+    run(590s, 10ms);
+    EXPECT_EQ(warnings_of(facts()), "past slow_round_trip 3");
+    EXPECT_EQ(without(facts(), 2), Result::kSafe);
+    run(11s, 10ms);
+    EXPECT_EQ(warnings_of(facts()), "");
+}
+
+TEST_F(MeasuredRing, ALateTokenAndALongGapAreWarnings) {
+    run(5s, 10ms);
+    run(25s, std::nullopt);
+    run(5s, 10ms);
+    EXPECT_EQ(warnings_of(facts()), "");
+    run(35s, std::nullopt);
+    run(15s, 10ms);
+    run(5s, 2200ms);
+    EXPECT_EQ(warnings_of(facts()), "past long_gap 1; slow_rotation 1");
+}
+
+// Node 1 sees `left` go every 20 s, and is asked at 100 s.
+Facts after_drops(int count, const std::string& members, const std::string& left,
+                  const std::string& how) {
+    Facts facts = cluster_of(3);
+    facts.records.self = facts.self;
+    for (std::int64_t drop = 1; drop <= count; ++drop) {
+        const std::string text = "lost 1 1 1 peer=3 what=" + how +
+                                 "\nmembership 1 1 1 members=" + members + " left=" + left + '\n';
+        for (Event event : decode(text)) {
+            event.id = std::ssize(facts.records.events);
+            event.time = 10'000 + drop * 20'000;
+            facts.records.events.push_back(event);
+        }
+    }
+    facts.present.events = decode("withdrawn 1 0 100000 peer=1 what=none\n");
+    return facts;
+}
+
+TEST(Redundancy, ANodeThatKeepsDroppingOutIsNotReliedOn) {
+    EXPECT_EQ(warnings_of(after_drops(1, "1,2", "3", "silent")), "");
+    EXPECT_EQ(warnings_of(after_drops(2, "1,2", "3", "silent")), "past unsteady 3");
+    EXPECT_EQ(warnings_of(after_drops(4, "1,2", "3", "left")), "");
+    EXPECT_EQ(warnings_of(after_drops(4, "1", "2,3", "silent")), "unsteady 1");
+    const Facts facts = after_drops(4, "1,2", "3", "silent");
+    EXPECT_EQ(warnings_of(facts), "unsteady 3");
+    EXPECT_EQ(without(facts, 2), Result::kUnsteady);
+    EXPECT_EQ(without(facts, 3), Result::kSafe);
+}
+
+TEST(Redundancy, ANodeThatLosesFramesOnEveryNetworkIsNotReliedOn) {
+    Facts facts = cluster_of(3);
+    const std::string lossy = "path 1 0 1 peer=3 what=up loss_in=15\n";
+    facts.present.events = decode(lossy);
+    EXPECT_EQ(outlook_without(facts, NodeId{2}).lacking, Nodes{NodeId{3}});
+    facts.present.events = decode(lossy + "path 1 0 1 peer=3 what=up network=1\n");
+    EXPECT_EQ(without(facts, 2), Result::kSafe);
+    facts.present.events = decode(lossy + "path 1 0 1 peer=2 what=up loss_out=15\n");
+    EXPECT_EQ(outlook_without(facts, NodeId{2}).lacking, Nodes{NodeId{1}});
+    EXPECT_EQ(without(facts, 1), Result::kSafe);
+}
+
+TEST(Health, AnMtuThatComesAndGoesIsLoss) {
+    const std::string small = "path 1 0 1 peer=2 mtu_in=1468\n";
+    Facts facts = cluster_of(3);
+    facts.present.events = decode(small);
+    facts.records = {facts.self, decode("path 1 0 1 peer=2\n" + small)};
+    EXPECT_EQ(problems_of(facts), "mtu 2");
+    facts.records.events = decode(small + "path 1 0 1 peer=2\n" + small);
+    EXPECT_EQ(problems_of(facts), "loss/large 2");
+}
+
+TEST(Health, ALostAddressIsNoMatterOfCables) {
+    Facts facts = cluster_of(3);
+    facts.present.events = decode(
+        "interface 1 0 1 what=down text=10.0.0.1 network=0\n"
+        "path 1 0 1 peer=2 in=interface_down network=0\n");
+    EXPECT_EQ(problems_of(facts), "interface_down/address 1");
+}
+
+TEST(Health, EvidenceOfAnOwnFaultRulesOutAnOverride) {
+    Facts facts = without_last(without_last(cluster_of(3)));
+    facts.replicas.clear();
+    facts.present.events = decode("interface 1 0 1 what=down\ninterface 1 0 1 what=up network=1\n");
+    EXPECT_EQ(problems_of(facts), "no_quorum/own 1!; interface_down 1; silent 23");
+    facts.present.events.clear();
+    facts.host.no_routes = {{NodeId{2}, "0"}, {NodeId{3}, "0"}};
+    EXPECT_EQ(problems_of(facts), "no_quorum/own 1!; no_route 1; silent 23");
+    facts.host.no_routes = {{NodeId{2}, "0", "", true}, {NodeId{3}, "0", "", true}};
+    EXPECT_EQ(problems_of(facts), "no_quorum/own 1!; no_route 1");
 }
 
 }  // namespace

@@ -69,12 +69,15 @@ const std::vector<Room>& rooms() {
         {"totemctl/health",
          {"totem/core", "totem/config", "health", "totem/host", "totem/process", "totemctl/engine",
           "cfs/control", "cfs/core"}},
+        {"totemctl/notify",
+         {"totem/core", "totem/host", "totem/process", "health", "cfs/control", "totemctl/health"}},
         {"totemctl",
-         {"totem/core", "totem/net", "totem/host", "totemctl/engine", "totemctl/health"}},
+         {"totem/core", "totem/net", "totem/host", "totemctl/engine", "totemctl/health",
+          "totemctl/notify"}},
         {"pvecm",
          {"cfs/control", "totem/core", "totem/config", "totem/host", "totem/net", "totem/process",
           "totemctl/engine", "cfs/backup", "cfs/core", "health", "reconfig/change",
-          "totemctl/health"}},
+          "totemctl/health", "totemctl/notify"}},
         // The simulator runs cores only; sealing is the one shell it borrows, for its sealed
         // profile.
         {"sim",

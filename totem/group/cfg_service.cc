@@ -276,15 +276,17 @@ void CfgService::on_kill(NodeId sender, const StructReader& message, Outbox& out
     if (!message.has(0, kKillBytes) || length > kReasonMax) {
         return note_malformed(sender, kKillNode, out);
     }
-    if (NodeId{message.u32(16)} != facts_.self) {
-        return;
-    }
     Notice notice;
     notice.kind = Notice::Kind::kKilledByNode;
     notice.node = sender;
     notice.text = as_text(message.bytes(kReasonOffset + 8, length));
     // Senders may count the NUL of their text.
     notice.text.erase(std::min(notice.text.find('\0'), notice.text.size()));
+    // `others` names the node that is to stop, unless that is this one.
+    if (const NodeId target{message.u32(16)}; target != facts_.self) {
+        notice.others = {target};
+        return out.notice(std::move(notice));
+    }
     out.notice(std::move(notice));
     out.request_host({HostRequest::Kind::kStop, kKilledExitStatus, 0});
 }

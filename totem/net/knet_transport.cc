@@ -266,7 +266,9 @@ void KnetTransport::refuse(const Source& source, std::span<const std::byte> data
     refusals.since = refusals.since.value_or(now);
     if (now - *refusals.since >= kRefusedForLong && now >= refusals.next_report) {
         refusals.next_report = now + UdpLink::kStrangerInterval;
-        const bool plain = looks_plain(datagram, source.node);
+        // A sealed frame comes from a node that runs udp or udpu, whatever its key.
+        const bool plain = looks_plain(datagram, source.node) ||
+                           PacketSeal::claimed_sender(datagram) == source.node;
         listener_->on_seal_event(
             source.link,
             {plain ? SealEvent::Kind::kNotSealed : SealEvent::Kind::kOtherKey, source.node});

@@ -151,6 +151,14 @@ nlohmann::ordered_json change_json(const Snapshot& snapshot, const diagnosis::Ch
 
 }  // namespace
 
+std::string problem_text(const Snapshot& snapshot, const diagnosis::Finding& finding) {
+    return finding_text(Sentences(snapshot), finding, Tense::kPresent);
+}
+
+nlohmann::ordered_json problem_json(const Snapshot& snapshot, const diagnosis::Finding& finding) {
+    return findings_json(snapshot, {finding}, Tense::kPresent).front();
+}
+
 std::string files_sentence(const FilesStatus& files) {
     if (files.reason == kCfsdUnused) {
         return {};

@@ -15,6 +15,11 @@ namespace totemctl::health {
 // The fields `files`, `problems` and `warnings`, which `pvecm status -json` has too.
 [[nodiscard]] nlohmann::ordered_json health_json(const Snapshot& snapshot);
 
+// One problem or warning, as those two show it.
+[[nodiscard]] std::string problem_text(const Snapshot& snapshot, const diagnosis::Finding& finding);
+[[nodiscard]] nlohmann::ordered_json problem_json(const Snapshot& snapshot,
+                                                  const diagnosis::Finding& finding);
+
 // "/etc/pve is writable.", or why not. Empty if this node does not use cfsd.
 [[nodiscard]] std::string files_sentence(const FilesStatus& files);
 

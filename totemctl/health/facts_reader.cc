@@ -357,6 +357,7 @@ class FactsReader {
         }
         const auto draft = totem::config::parse(shared, sources_->shared_config_path).draft;
         config.shared = draft ? bounded(draft->totem.config_version) : 0;
+        config.edited_here = config.unchanged_for < content.config_age;
         config.unchanged_for = std::min(config.unchanged_for, content.config_age);
         config.objection =
             sources_->objections && !state_path_.hung ? sources_->objections(text_, shared) : "";
@@ -415,9 +416,12 @@ class FactsReader {
         }
         if (snapshot_->ring.error.starts_with("Cannot initiali")) {
             host.connect_error = snapshot_->ring.error;
+        } else if (facts_->ring == Presence::kNoAnswer) {
+            host.ring_is_busy = ring_process_runs();
         }
         std::error_code error;
         host.lacks_socket = !fs::is_socket(sources_->cfsd_socket, error);
+        host.notify_errors = text_or_empty(kNotifyErrorsFile);
         check_own_addresses(*facts_);
     }
 

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "cfs/core/status/utf8.h"
+#include "health/checks.h"
 #include "health/timeline.h"
 #include "totem/host/durable_file.h"
 
@@ -154,6 +155,29 @@ void add_peer_metrics(const Snapshot& snapshot, totem::NodeId node, Exposition& 
     }
 }
 
+void add_margin_metrics(const Snapshot& snapshot, Exposition& out) {
+    const diagnosis::Facts& facts = snapshot.facts;
+    for (const auto* margin : diagnosis::Timeline(facts.present).all({diagnosis::Kind::kMargin})) {
+        const double longest = scaled(margin->duration.value_or(0), 1e3);
+        if (margin->what == "gap") {
+            out.add({"ring_gap_max_seconds", "Longest time without a quorate ring, in 10 minutes."},
+                    longest);
+        } else if (margin->what == "rotation") {
+            out.add({"rotation_max_seconds", "Slowest token rotation, in 10 minutes."}, longest);
+            out.add({"detection_seconds", "Silence after which a node is excluded."},
+                    scaled(margin->fresh.value_or(0), 1e3));
+        } else if (margin->what == "round_trip") {
+            out.add({"node_round_trip_max_seconds", "Slowest round trip, in 10 minutes."}, longest,
+                    node_labels(snapshot, margin->peer));
+        }
+    }
+    auto exclusions = recent_exclusions(facts);
+    for (const diagnosis::NodeFacts& node : facts.nodes) {
+        out.add({"node_exclusions", "How often the node dropped out of the ring, in 10 minutes."},
+                exclusions[node.id].size(), node_labels(snapshot, node.id));
+    }
+}
+
 void add_finding(const Snapshot& snapshot, const Metric& metric, const diagnosis::Finding& finding,
                  Exposition& out) {
     for (const totem::NodeId node : finding.nodes) {
@@ -197,6 +221,8 @@ void add_files_metrics(const FilesStatus& files, Exposition& out) {
     }
     out.add({"files_saved_sets", "Sets of divergent changes that 'pvecm conflict show' lists."},
             std::ranges::count_if(files.saved, [](const auto& set) { return set.files > 0; }));
+    out.add({"files_gap_max_seconds", "Longest time without a successful write, in 10 minutes."},
+            scaled(files.writes.gap, 1e3));
     for (const diagnosis::Measure& measure : files.measures) {
         out.add({measure.name, measure.help}, measure.value);
     }
@@ -223,6 +249,7 @@ std::string metrics_text(const Snapshot& snapshot) {
     for (const diagnosis::NodeFacts& node : snapshot.facts.nodes) {
         add_peer_metrics(snapshot, node.id, out);
     }
+    add_margin_metrics(snapshot, out);
     add_problem_metrics(snapshot, out);
     if (snapshot.files.reason != kCfsdUnused) {
         add_files_metrics(snapshot.files, out);

@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <sstream>
 #include <sys/statvfs.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "totem/process/probe.h"
@@ -97,6 +98,13 @@ MountContent read_content(const Sources& sources) {
     return content;
 }
 
+// A filesystem that has given up after an error may still be flagged rw. Removing an attribute that
+// does not exist needs its journal, and changes nothing.
+bool takes_changes(const std::string& path) {
+    return ::removexattr(path.c_str(), "user.quorate-probe") == 0 ||
+           (errno != EROFS && errno != EIO);
+}
+
 }  // namespace
 
 MountContent probe_mount(const Sources& sources) {
@@ -112,7 +120,8 @@ MountContent probe_mount(const Sources& sources) {
 PathState probe_path(const std::string& path) {
     return read_or(PathState{.hung = true}, [&path] {
         struct statvfs room {};
-        const bool works = ::statvfs(path.c_str(), &room) == 0 && ::access(path.c_str(), W_OK) == 0;
+        const bool works = ::statvfs(path.c_str(), &room) == 0 &&
+                           ::access(path.c_str(), W_OK) == 0 && takes_changes(path);
         return PathState{.write_error = works ? 0 : errno,
                          .free = static_cast<std::int64_t>(room.f_bavail * room.f_frsize),
                          .size = static_cast<std::int64_t>(room.f_blocks * room.f_frsize),

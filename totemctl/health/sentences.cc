@@ -308,7 +308,7 @@ std::string Sentences::misconfiguration(const Event& event) const {
     }
     if (event.kind == Kind::kKey) {
         return when + node + " dropped frames from " + peer +
-               (event.what == "not_sealed" ? " that were not encrypted: secauth is off there."
+               (event.what == "not_sealed" ? " of another transport, or without encryption."
                                            : " that were encrypted with another key.");
     }
     const std::string id = "node id " + std::to_string(totem::raw(event.peer));
@@ -352,6 +352,8 @@ std::string Sentences::event(const Event& event) const {
         case Kind::kWithdrawn:
             return name(event.peer) + " kept itself out of the ring" + at +
                    ", so as not to hold up the others.";
+        case Kind::kKilled:
+            return node + " received that order" + at + '.';
         case Kind::kContactLost:
             return node + " gave up quorum" + at +
                    ", when it had lost contact with too many members.";

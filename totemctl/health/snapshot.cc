@@ -9,6 +9,7 @@
 #include <unistd.h>
 #include <utility>
 
+#include "health/checks.h"
 #include "health/timeline.h"
 #include "totemctl/health/facts_reader.h"
 #include "totemctl/health/mount_probe.h"
@@ -115,6 +116,23 @@ void SnapshotSource::ask_members(Snapshot& snapshot) const {
     snapshot.member_files = read_files_status(sources_, others);
 }
 
+void SnapshotSource::check_starts(Snapshot& snapshot) {
+    const auto now = std::chrono::steady_clock::now();
+    diagnosis::HostFacts& host = snapshot.facts.host;
+    const bool all_run = snapshot.ring.view && snapshot.files.reason != kCfsdNotRunning;
+    if (all_run && now < next_check_ && host.running == checked_.running) {
+        host.daemons = checked_.daemons;
+        host.next = checked_.next;
+        host.name_at_boot = checked_.name_at_boot;
+        return;
+    }
+    probe_starts(sources_, snapshot.facts);
+    checked_ = host;
+    // What is wrong is checked again at once, since it may be a change under way.
+    const bool fine = all_run && reboot_obstacles(snapshot.facts).empty();
+    next_check_ = fine ? now + options_.reuse_start_checks : now;
+}
+
 Snapshot SnapshotSource::take() {
     Snapshot snapshot;
     snapshot.mount = sources_.mount();
@@ -133,7 +151,7 @@ Snapshot SnapshotSource::take() {
     }
     read_facts(sources_, snapshot);
     if (options_.check_starts && is_this_host(sources_)) {
-        probe_starts(sources_, snapshot.facts);
+        check_starts(snapshot);
     }
     snapshot.health = assess(snapshot.facts);
     FilesStatus& files = snapshot.files;
@@ -142,8 +160,9 @@ Snapshot SnapshotSource::take() {
         files.reason = "mount";
         files.reason_text = "its mount is " + fault;
     }
-    // A full /dev/shm keeps out only new clients.
+    // A busy daemon, or a full /dev/shm, keeps out only new clients.
     const bool serves_cfsd =
+        snapshot.facts.host.ring_is_busy ||
         std::ranges::count(snapshot.health.problems, "no-room", &diagnosis::Finding::variant) != 0;
     // cfsd knows only that it has no ring, and cannot tell a frozen daemon from an idle one.
     if (snapshot.facts.ring == diagnosis::Presence::kNoAnswer && files.writable && !serves_cfsd) {

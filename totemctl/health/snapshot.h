@@ -50,6 +50,8 @@ class SnapshotSource {
         std::chrono::seconds ring_timeout{3};
         bool ask_members = true;   // false: the list has only what this node knows by itself
         bool check_starts = true;  // false: no program is run
+        // While the daemons run, the results of those programs are used again for this long.
+        std::chrono::seconds reuse_start_checks{0};
     };
 
     SnapshotSource(Sources sources, Options options)
@@ -57,14 +59,18 @@ class SnapshotSource {
     explicit SnapshotSource(Sources sources) : sources_(std::move(sources)) {}
 
     [[nodiscard]] Snapshot take();
+    void set_ask_members(bool ask) { options_.ask_members = ask; }
 
   private:
     [[nodiscard]] RingAnswer ask_ring();
     void ask_members(Snapshot& snapshot) const;
+    void check_starts(Snapshot& snapshot);
 
     Sources sources_;
     Options options_;
     std::future<RingAnswer> pending_;  // valid while the daemon owes an answer
+    diagnosis::HostFacts checked_;     // by the last start checks
+    std::chrono::steady_clock::time_point next_check_;
 };
 
 }  // namespace totemctl::health

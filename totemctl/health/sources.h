@@ -14,6 +14,9 @@
 
 namespace totemctl::health {
 
+// Exists while the last notification was not delivered everywhere, and has the errors.
+inline constexpr const char* kNotifyErrorsFile = "/run/quorate-notify.failed";
+
 using Keys = std::map<std::string, std::string>;
 
 // Why the ring daemon gave no view, for stderr.

@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <iterator>
 #include <sstream>
+#include <thread>
 #include <unistd.h>
 #include <vector>
 
+#include "totem/host/boot.h"
 #include "totem/process/fatal_error.h"
 #include "totem/process/probe.h"
 #include "totemctl/health/mount_probe.h"
@@ -130,6 +132,19 @@ Settings parse_settings(const std::string& text) {
         }
     }
     return settings;
+}
+
+// Its timers wake a working daemon at least twice a second.
+bool ring_process_runs() {
+    const auto pid = totem::host::lock_holder("/run/corosync.pid");
+    const std::string path = "/proc/" + std::to_string(pid.value_or(0)) + "/status";
+    const auto switches = [](const std::string& status) {
+        return status.substr(std::min(status.find("voluntary_ctxt_switches"), status.size()));
+    };
+    const std::string before = text_or_empty(path);
+    std::this_thread::sleep_for(std::chrono::milliseconds(before.empty() ? 0 : 600));
+    const std::string after = text_or_empty(path);
+    return after.find("State:\tR") != std::string::npos || switches(before) != switches(after);
 }
 
 void probe_starts(const Sources& sources, totem::diagnosis::Facts& facts) {

@@ -14,4 +14,7 @@ void probe_starts(const Sources& sources, totem::diagnosis::Facts& facts);
 // Lines of NAME=VALUE.
 [[nodiscard]] totem::diagnosis::Settings parse_settings(const std::string& text);
 
+// Whether the main thread of the ring daemon gets the processor, or waits only for that.
+[[nodiscard]] bool ring_process_runs();
+
 }  // namespace totemctl::health

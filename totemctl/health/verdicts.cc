@@ -54,6 +54,10 @@ std::string outlook_text(const Snapshot& snapshot, const diagnosis::Outlook& out
                                                   say.names(outlook.lacking) + '.');
         case Result::kSplitsRing:
             return "It relays between members that do not reach each other.";
+        case Result::kUnsteady:
+            return "The others would depend on " + say.names(outlook.lacking) +
+                   ", whose contact with the ring has not been steady. See '" + say.tool() +
+                   " explain'.";
         case Result::kUnknown:
             break;
     }

@@ -212,6 +212,14 @@ LogLine dropped_command_line() {
             "changed first. Check the members and repeat it if needed."};
 }
 
+LogLine kill_line(const Notice& notice) {
+    return {Severity::kNotice, "CFG",
+            notice.others.empty()
+                ? fmt::format("Killed by node {} : {}", raw(notice.node), notice.text)
+                : fmt::format("Node {} tells node {} to stop: {}", raw(notice.node),
+                              raw(notice.others.front()), notice.text)};
+}
+
 LogLine device_line(const Notice& notice) {
     return {Severity::kInfo, "VOTEQ",
             notice.kind == Notice::Kind::kDeviceLost
@@ -302,8 +310,7 @@ std::vector<LogLine> to_lines(const Notice& notice) {
         case Notice::Kind::kDeviceLost:
             return {device_line(notice)};
         case Notice::Kind::kKilledByNode:
-            return {{Severity::kNotice, "CFG",
-                     fmt::format("Killed by node {} : {}", raw(notice.node), notice.text)}};
+            return {kill_line(notice)};
         case Notice::Kind::kNodeShutDown:
             return {{Severity::kNotice, "CFG",
                      fmt::format("Node {} was shut down by sysadmin", raw(notice.node))}};

@@ -181,6 +181,9 @@ TEST_F(CfgDoorTest, KillIsSafeAndConcernsItsVictimOnly) {
     EXPECT_EQ(out.sent[0].bytes.size(), 288U);
     deliver_from(NodeId{1});
     EXPECT_TRUE(out.host.empty());
+    ASSERT_EQ(out.notices.size(), 1U);
+    EXPECT_EQ(out.notices[0].others, std::vector{NodeId{2}});
+    out.notices.clear();
     EXPECT_EQ(error_of(kA, kill(1, "because")), kOk);
     deliver_from(NodeId{2});
     ASSERT_EQ(out.host.size(), 1U);

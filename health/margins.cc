@@ -1,0 +1,75 @@
+#include "health/margins.h"
+
+#include <algorithm>
+
+#include "health/journal.h"
+#include "health/write_watch.h"
+
+namespace totem::diagnosis {
+
+void Margins::Streak::extend(Instant now) {
+    constexpr std::chrono::seconds kBreak{5};
+    first = last && now - *last < kBreak ? first : now;
+    last = now;
+    length.add(now, now - first);
+}
+
+void Margins::on_tick(const Sample& sample, const std::vector<link::PathStatus>& paths) {
+    const bool serves = sample.operational && sample.quorate;
+    if (served_) {
+        gap_.add(sample.now, (serves ? sample.last_token : sample.now) - *served_);
+    }
+    served_ = serves ? sample.last_token : served_;
+    // A rotation that is longer than a tick is the only one since the last tick with a token.
+    if (sample.operational && last_.operational && sample.rings == last_.rings &&
+        sample.tokens > last_.tokens) {
+        const auto count = static_cast<Duration::rep>(sample.tokens - last_.tokens);
+        const Duration mean = (sample.last_token - last_.last_token) / count;
+        rotation_.add(sample.now, std::max(mean - sample.hold, Duration{}));
+    }
+    // A switch may drop bursts of messages, and pass every heartbeat.
+    if (sample.missed > last_.missed) {
+        missed_.extend(sample.now);
+    }
+    if (sample.resent > last_.resent) {
+        resent_.extend(sample.now);
+    }
+    // The ring uses the best path, so a slow spare network does not count.
+    std::map<NodeId, Duration> best;
+    for (const link::PathStatus& path : paths) {
+        if (path.round_trip && path.state != link::PathState::kDown) {
+            Duration& least = best.try_emplace(path.peer, *path.round_trip).first->second;
+            least = std::min(least, *path.round_trip);
+        }
+    }
+    for (const auto& [peer, round_trip] : best) {
+        round_trips_[peer].add(sample.now, round_trip);
+    }
+    last_ = sample;
+}
+
+std::vector<Event> Margins::events() const {
+    std::vector<Event> events;
+    const auto add = [&](const char* what, const Peak& peak, Duration limit, Duration near) {
+        const auto ago = peak.reached(last_.now, near);
+        events.push_back({.kind = Kind::kMargin,
+                          .what = what,
+                          .duration = to_millis(peak.highest(last_.now)),
+                          .heard = ago ? Number(to_millis(*ago)) : Number(),
+                          .fresh = to_millis(limit)});
+    };
+    add("gap", gap_, kResetAfter, kNearReset);
+    add("rotation", rotation_, last_.detection, last_.detection / 2);
+    constexpr std::chrono::seconds kKeepsHappening{15};
+    add("missed", missed_.length, {}, kKeepsHappening);
+    add("resent", resent_.length, {}, kKeepsHappening);
+    // A write takes about eight round trips. A busy host alone can cause shorter ones.
+    const auto slow = std::max<Duration>(last_.detection / 20, std::chrono::milliseconds(100));
+    for (const auto& [peer, peak] : round_trips_) {
+        add("round_trip", peak, last_.detection, slow);
+        events.back().peer = peer;
+    }
+    return events;
+}
+
+}  // namespace totem::diagnosis

@@ -1,0 +1,128 @@
+// When notifications are sent.
+#include "health/notifier.h"
+
+#include <gtest/gtest.h>
+
+namespace totem::diagnosis::notifier_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+Finding about(Cause cause, std::uint32_t node) { return {cause, {NodeId{node}}}; }
+
+// The notifier of node 1, which polls every 5 s.
+class Notifier : public testing::Test {
+  protected:
+    void SetUp() override { run(5s, {}); }
+
+    // The messages: "+" with the number of new topics, and "-" with the causes that have ended.
+    std::string run(Duration time, const std::vector<Finding>& problems, const Nodes& away = {}) {
+        std::string text;
+        for (const Instant end = now_ + time; now_ < end;) {
+            now_ += 5s;
+            Incidents::Present present;
+            for (const Finding& finding :
+                 excuses_.news(now_, {.self = NodeId{1}}, {problems, {}})) {
+                for (const Topic& topic : topics_of(finding)) {
+                    present[topic] = to_string(finding.cause);
+                }
+            }
+            incidents_.on_poll(now_, present, away);
+            if (const auto message = incidents_.take_message()) {
+                text += message->begun.empty() ? "" : '+' + std::to_string(message->begun.size());
+                for (const std::string& record : message->ended) {
+                    text += '-' + record;
+                }
+                text += ';';
+            }
+        }
+        return text;
+    }
+
+    // As after a reboot, if the other notifiers have kept running.
+    void restart() {
+        const Incidents before = std::exchange(incidents_, {});
+        excuses_ = Excuses(now_);
+        for (const Incidents::Sent& sent : before.sent()) {
+            incidents_.on_peer(now_, sent);
+        }
+    }
+
+  private:
+    Instant now_{};
+    Excuses excuses_{now_};
+    Incidents incidents_;
+};
+
+TEST_F(Notifier, ThePartsOfOneTroubleShareTheirMessages) {
+    const Finding silent = about(Cause::kSilent, 3);
+    const Finding spare = about(Cause::kLowRedundancy, 3);
+    EXPECT_EQ(run(10s, {silent, about(Cause::kWritesSlow, 1)}), "");
+    EXPECT_EQ(run(10s, {silent, spare}), "+2;");
+    EXPECT_EQ(run(1h, {silent, spare}), "");
+    EXPECT_EQ(run(10s, {spare}), "");
+    EXPECT_EQ(run(20s, {}), "-low_redundancy-silent;");
+    EXPECT_EQ(run(1h, {}), "");
+}
+
+TEST_F(Notifier, AShortProblemIsNewsOnlyIfItRepeats) {
+    const Finding slow = about(Cause::kWritesSlow, 1);
+    for (int i = 0; i < 5; ++i) {
+        EXPECT_EQ(run(10s, {slow}), "");
+        EXPECT_EQ(run(3min, {}), "");
+    }
+    EXPECT_EQ(run(10s, {slow}), "");
+    EXPECT_EQ(run(30s, {}), "");
+    EXPECT_EQ(run(5s, {slow}), "+1;");
+}
+
+TEST_F(Notifier, ADayOfFlappingGivesAFewMessagesAtAnyPace) {
+    for (const Duration half : std::vector<Duration>{5s, 30s, 5min, 20min}) {
+        std::string text;
+        for (Duration time{}; time < 24h; time += 2 * half) {
+            text += run(half, {about(Cause::kSilent, 3)});
+            text += run(half, {});
+        }
+        text += run(3h, {});
+        EXPECT_LE(std::ranges::count(text, ';'), half < 10min ? 6 : 8) << text;
+        EXPECT_TRUE(text.starts_with("+1;") && text.ends_with("-silent;")) << text;
+    }
+}
+
+TEST_F(Notifier, ACleanRebootIsNewsOnlyIfTheNodeDoesNotReturnWell) {
+    const std::vector<Finding> off{about(Cause::kCleanStop, 3), about(Cause::kLowRedundancy, 3)};
+    EXPECT_EQ(run(10min, off), "");
+    EXPECT_EQ(run(40s, {about(Cause::kFilesDown, 3)}), "");
+    EXPECT_EQ(run(5s, {}), "");
+    EXPECT_EQ(run(10min, off), "");
+    EXPECT_EQ(run(80s, {about(Cause::kFilesDown, 3)}), "+1;");
+    EXPECT_EQ(run(20s, {}), "-cfsd_down;");
+    EXPECT_EQ(run(16min, off), "+2;");
+}
+
+TEST_F(Notifier, AStopOfTheOwnDaemonOrOneThatCostsQuorumIsNews) {
+    EXPECT_EQ(run(20s, {about(Cause::kCleanStop, 2), about(Cause::kNoQuorum, 1)}), "+1;");
+    EXPECT_EQ(run(20s, {about(Cause::kCleanStop, 1)}, {NodeId{1}}), "+1;");
+}
+
+TEST_F(Notifier, TheProblemOfAnAbsentNodeDoesNotEndAndARestartRepeatsNothing) {
+    const Finding full = about(Cause::kDiskSpace, 1);
+    EXPECT_EQ(run(20s, {full}), "+1;");
+    restart();
+    EXPECT_EQ(run(55s, {about(Cause::kNoQuorum, 1), full}, {NodeId{1}}), "");
+    EXPECT_EQ(run(1h, {full}), "");
+    EXPECT_EQ(run(20s, {}), "-disk_space;");
+}
+
+TEST(Topics, BothEndsOfAPathHaveTheSameOneButAGraverProblemIsNew) {
+    EXPECT_EQ(topics_of({Cause::kLoss, {NodeId{1}}, {NodeId{3}}}),
+              topics_of({Cause::kLoss, {NodeId{3}}, {NodeId{1}}}));
+    EXPECT_NE(
+        topics_of(
+            {.cause = Cause::kFilesFull, .nodes = {NodeId{1}}, .severity = Severity::kWarning}),
+        topics_of(
+            {.cause = Cause::kFilesFull, .nodes = {NodeId{1}}, .severity = Severity::kCritical}));
+}
+
+}  // namespace
+}  // namespace totem::diagnosis::notifier_test

@@ -1,0 +1,40 @@
+// Delivery: hands one notification to sendmail and to each hook, all at the same time.
+#pragma once
+
+#include <string>
+#include <sys/types.h>
+#include <vector>
+
+#include "totemctl/notify/message.h"
+
+namespace totemctl::notify {
+
+inline constexpr const char* kHookDirectory = "/etc/quorate/notify.d";
+
+// The paths of sendmail, if it is installed, and of the hooks.
+[[nodiscard]] std::vector<std::string> recipients();
+[[nodiscard]] std::string no_recipient_text();
+
+class Delivery {
+  public:
+    // Starts the programs. They share this process's stdout and stderr.
+    explicit Delivery(const Notification& notification);
+
+    // Never waits. When all programs have ended, it records the errors for `pvecm health`.
+    [[nodiscard]] bool poll();
+    // A line each.
+    [[nodiscard]] const std::string& errors() const { return errors_; }
+
+  private:
+    struct Child {
+        std::string path;
+        pid_t pid = 0;
+    };
+
+    void start(const std::string& path, const Notification& notification);
+
+    std::vector<Child> running_;
+    std::string errors_;
+};
+
+}  // namespace totemctl::notify
