@@ -114,6 +114,15 @@ bool Incidents::is_over(const Incident& incident) const {
     return incident.open() && now_ - incident.last_seen >= quiet_time(incident.messages);
 }
 
+// It went soon after the message, and another problem of that message has outlasted it.
+bool Incidents::was_side_effect(const Incident& incident) const {
+    return incident.reported && incident.last_seen - *incident.reported < kSettle &&
+           std::ranges::any_of(incidents_, [&](const auto& entry) {
+               return entry.second.open() && entry.second.reported == incident.reported &&
+                      entry.second.last_seen == now_;
+           });
+}
+
 // The parts of one trouble end at about the same time, and get one message.
 bool Incidents::waits_for_another_end(const Topic& topic) const {
     return std::ranges::any_of(incidents_, [&](const auto& entry) {
@@ -136,8 +145,10 @@ std::optional<Incidents::Message> Incidents::take_message() {
     for (auto& [topic, incident] : incidents_) {
         if (due && is_new(incident)) {
             message.begun.insert(topic);
+            incident.reported = now_;
             message.recurs = message.recurs || quiet_time(incident.messages) > kSettle;
-        } else if (is_over(incident) && !waits_for_another_end(topic)) {
+        } else if (is_over(incident) && !was_side_effect(incident) &&
+                   !waits_for_another_end(topic)) {
             message.ended.insert(incident.record);
         } else {
             continue;

@@ -81,11 +81,13 @@ class Incidents {
         Instant first_seen{};  // since the last message, as is the next
         std::uint32_t sightings = 0;
         Instant last_seen{};
+        std::optional<Instant> reported{};  // by this node
 
         [[nodiscard]] bool open() const { return messages % 2 == 1; }
     };
 
     [[nodiscard]] bool is_over(const Incident& incident) const;
+    [[nodiscard]] bool was_side_effect(const Incident& incident) const;
     [[nodiscard]] bool waits_for_another_end(const Topic& topic) const;
 
     Instant now_{};

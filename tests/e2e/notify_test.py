@@ -129,6 +129,8 @@ class UnderSystemd(machines.MachinesTest):
         return lab
 
     def start_device(self):
+        for node in self.lab.nodes():
+            self.lab.run(node, "mkdir", machines.TOOLS)
         changes.install_device_programs(self.lab)
         for node, words in (3, "qnetd -f -s off"), (1, "qdevice -f"), (2, "qdevice -f"):
             unit = "corosync-" + words.split()[0]

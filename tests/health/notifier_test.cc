@@ -65,6 +65,13 @@ TEST_F(Notifier, ThePartsOfOneTroubleShareTheirMessages) {
     EXPECT_EQ(run(1h, {}), "");
 }
 
+TEST_F(Notifier, ABriefSideEffectEndsWithItsTrouble) {
+    const Finding silent = about(Cause::kSilent, 3);
+    EXPECT_EQ(run(20s, {silent, about(Cause::kWritesSlow, 1)}), "+2;");
+    EXPECT_EQ(run(1h, {silent}), "");
+    EXPECT_EQ(run(20s, {}), "-silent-writes_slow;");
+}
+
 TEST_F(Notifier, AShortProblemIsNewsOnlyIfItRepeats) {
     const Finding slow = about(Cause::kWritesSlow, 1);
     for (int i = 0; i < 5; ++i) {
