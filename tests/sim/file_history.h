@@ -14,6 +14,8 @@ namespace sim {
 // States are told apart by their digests, which are made from the operations that led to them.
 class FileTale : public History {
   public:
+    using History::History;
+
     // All have started empty and promised the first epoch.
     void open(std::uint64_t epoch, NodeMask nodes = 0b111) {
         for (std::uint32_t node = 0; node < 3; ++node) {

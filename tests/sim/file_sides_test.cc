@@ -12,7 +12,7 @@ namespace {
 
 class PartedCluster : public FileTale {
   public:
-    PartedCluster() { form_files(); }
+    explicit PartedCluster(const Options& options = {}) : FileTale(options) { form_files(); }
 
     // The node opens an epoch under an override, which ends after `act`.
     template <typename Act>
@@ -106,6 +106,40 @@ TEST(FileSides, TheOnlyWritableSideWithMoreChangesDoesNotYield) {
         meet_survivor(h, bits % 2 == 0 ? 1 : 3, bits >= 2);
         h.adopt(2, h.place(0), 0b101);
         EXPECT_EQ(h.property(), bits == 3 ? "S22" : "") << bits;
+    }
+}
+
+TEST(PmxcfsModel, ARestartedMajorityDoesNotBeatAHigherVersion) {
+    for (const int writes : {1, 3}) {
+        Options options;
+        options.files.follows_quorum = true;
+        PartedCluster h(options);
+        meet_survivor(h, writes, true);
+        h.crash(2);
+        h.start(2);
+        h.adopt(2, h.place(0), 0b101);
+        EXPECT_EQ(h.property(), writes == 3 ? "S27" : "");
+    }
+}
+
+TEST(PmxcfsModel, AQuorateNodeIsReadOnlyForAtMost15Seconds) {
+    for (const bool quorate : {true, false}) {
+        Findings findings;
+        FileLedger ledger(3, Votes{});
+        PmxcfsModel model(findings, ledger, 3);
+        ledger.on(FileStored{FileTale::at(0), {{1, 1}, {}}, 1});
+        QuorumView view;
+        view.where = FileTale::at(0);
+        view.quorate = quorate;
+        model.on(view);
+        cfs::Status status;
+        status.obstacle = cfs::Obstacle::kDeviceHalf;
+        model.on(FileStatus{FileTale::at(0), &status});
+        model.on(FileRead{{Instant{15s}, 0, 1}, 0, {}});
+        EXPECT_FALSE(findings.first());
+        model.on(FileRead{{Instant{17s}, 0, 1}, 0, {}});
+        EXPECT_EQ(findings.first() ? findings.first()->property : "",
+                  std::string(quorate ? "L20" : ""));
     }
 }
 

@@ -249,6 +249,9 @@ TEST_F(Repairing, StoredFormatsStayReadable) {
     EXPECT_EQ(MarkFile("tests/data/format4/killed/cfs.db").read().value().mark.position, reached);
     open_fixture("format4/lost");
     EXPECT_EQ(lost_position(promise), reached);
+    open_fixture("format4/older");
+    EXPECT_EQ(text_of(found.tree().resolve("f")->content), "in the database");
+    EXPECT_EQ(lost_position(promise), (Position{2, 8}));
 }
 
 TEST_F(Repairing, TheStateOfAKilledReleaseOpensWhole) {
