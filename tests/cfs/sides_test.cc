@@ -152,6 +152,21 @@ TEST(Sides, ARestartedMajorityWinsByItsVersion) {
     EXPECT_EQ(site.saved(3), 1U);
 }
 
+TEST(Sides, TheWinnersGoOnFromTheirFurthestMember) {
+    Outage site;
+    site.isolate_third();
+    ASSERT_TRUE(site.writes(3, "alone") && site.writes(1, "a") && site.writes(1, "b"));
+    site.node(1).disk_stuck = true;
+    ASSERT_FALSE(site.writes(2, "tail"));
+    site.power_cut(1);
+    site.node(1).disk_stuck = false;
+    site.power_cut(2);
+    site.power_on(2);
+    site.boot(1);
+    EXPECT_TRUE(site.all_have("tail"));
+    EXPECT_EQ(site.saved(2), 0U);
+}
+
 TEST(Sides, OfEqualAgeTheTieBreakNodeWinsAndThenTheLowestId) {
     using cfs::replication::kept_side;
     EXPECT_EQ(kept_side({{NodeId{1}}, {.holder = NodeId{2}, .tie_break = true}}, true), NodeId{2});

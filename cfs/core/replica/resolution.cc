@@ -73,11 +73,12 @@ class Comparison {
         }
         const auto winner =
             std::ranges::find_if(writers_, [&](NodeId node) { return outranks_all(node); });
-        if (winner == writers_.end()) {
-            return std::nullopt;
-        }
+        return winner == writers_.end() ? std::nullopt : std::optional(with_writes_of(*winner));
+    }
+
+    [[nodiscard]] Nodes with_writes_of(NodeId writer) const {
         Nodes nodes = contenders_;
-        std::erase_if(nodes, [&](NodeId node) { return !has_writes_of(node, *winner); });
+        std::erase_if(nodes, [&](NodeId node) { return !has_writes_of(node, writer); });
         return nodes;
     }
 
@@ -347,8 +348,13 @@ NodeId newest_of(const Nodes& nodes, const ResolutionRules& rules) {
 std::optional<Resolution> choice_by_rule(const Reports& bases, const ResolutionRules& rules) {
     const Comparison comparison(bases, rules, Comparison::Epochs::kChecked);
     const NodeId kept = comparison.kept_by_claims(rules.two_node || follows_quorum(rules));
-    return kept == totem::kNoNode ? std::nullopt
-                                  : std::optional(conflict_of(comparison.sides(), kept));
+    if (kept == totem::kNoNode) {
+        return std::nullopt;
+    }
+    // A member of that side may be further, by operations that were never acknowledged.
+    Resolution choice = conflict_of(comparison.sides(), kept);
+    choice.winner = rules.contradiction ? kept : best_of(bases, comparison.with_writes_of(kept));
+    return choice;
 }
 
 Resolution resolve_contradiction(const Reports& reports, const ResolutionRules& rules) {
