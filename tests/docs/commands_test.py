@@ -21,6 +21,7 @@ VERBATIM = {
                  "ssh-keygen -R node3", "totemctl explain"],
     QUICKSTART_TEST: ["./quickstart demo", "./quickstart down", "./quickstart shell 1"],
     "tests/e2e/one_command_test.py": ["quorate-move back"],
+    "tests/e2e/proxmox_test.py": ["quorate-move to-cfsd"],
     FRESH_ROOT_TEST: ["packaging/build-deb"],
     "tests/e2e/systemd_test.py": ["systemctl disable --now cfsd totemd"],
 }
@@ -28,6 +29,7 @@ VERBATIM = {
 OTHERWISE = {
     "./check": ("check", "stage_unit()"),  # it runs this test
     "./quickstart": (QUICKSTART_TEST, "./quickstart >/dev/null"),
+    "totemctl cfg -s": ("tests/e2e/knet_cluster_test.py", '"totemctl", "cfg", "-s"'),
     "packaging/need build": (FRESH_ROOT_TEST, "mapfile -t steps"),
     "cmake --preset programs && cmake --build --preset programs": (FRESH_ROOT_TEST, "mapfile -t steps"),
     "cmake --install build": (FRESH_ROOT_TEST, "mapfile -t steps"),
