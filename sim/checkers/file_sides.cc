@@ -110,6 +110,13 @@ bool running_majority_yields(const FileLedger& ledger, const FileAdopted& event,
 // writable, had made the most changes, and was needed for the epoch.
 bool only_writable_side_yields(const FileLedger& ledger, const FileAdopted& event,
                                FileLedger::Ref before, FileLedger::Ref after) {
+    // An earlier promise may have stored the verdict of a meeting at which both were writable.
+    for (std::uint64_t number = event.before.position.epoch + 1; number < event.epoch; ++number) {
+        const FileLedger::Epoch* const epoch = ledger.epoch(number);
+        if (epoch != nullptr && (epoch->promised & mask_of(event.where.node)) != 0) {
+            return false;
+        }
+    }
     const NodeMask others = event.members & ~mask_of(event.where.node);
     const auto is_outdone = [&](const FileLedger::Replica* other) {
         const bool served = other->run.first_epoch != 0 && other->run.first_epoch < event.epoch;
