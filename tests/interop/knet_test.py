@@ -349,27 +349,36 @@ class BesideLibknet(OnKnet):
     def frames(self, cluster, node, key):
         return int(cluster.tool(node, "corosync-cmapctl", "-m", "stats", "-g", "stats.srp." + key).split()[-1])
 
-    def test_restarts_loss_a_small_mtu_and_wraps(self):
-        cluster = self.cluster([OURS, PEERS, OURS], token=None)
+    def mixed(self, **options):
+        cluster = self.cluster([OURS, PEERS, OURS], token=None, **options)
         self.use_peer(cluster)
         cluster.start()
         cluster.wait_members([1, 2, 3], 30)
+        return cluster
+
+    def test_three_wraps_of_the_frame_numbers(self):
+        """The token rests rarely, and every member sends a frame for each rotation."""
+        cluster = self.mixed(totem="seqno_unchanged_const: 20000")
+        ring = cluster.members(1)
+
+        def wrapped():
+            self.exchange(cluster, 2, (100000, 1000000))
+            return self.frames(cluster, 1, "orf_token_rx") > 3 * 65536
+        wait_for("three wraps", wrapped, 600)
+        self.assertEqual(cluster.members(1), ring)
+
+    def test_restarts_a_small_mtu_and_loss(self):
+        cluster = self.mixed()
         for node, end in (1, cluster.kill), (2, cluster.kill), (3, cluster.stop), (2, cluster.stop):
             end(node)
             cluster.start(node)
             cluster.wait_members([1, 2, 3], 60)
             self.exchange(cluster, 20, (100000, 1000000))
         ring = cluster.members(1)
-
-        def wrapped_three_times():
-            self.exchange(cluster, 3000, (1, 3000))
-            return self.frames(cluster, 1, "orf_token_rx") > before + 3 * 65536
-        before = self.frames(cluster, 1, "orf_token_rx")  # every member sends a frame for each token
-        wait_for("three wraps of the frame numbers", wrapped_three_times, 600)
-        for network in "01":
-            cluster.lab("network", network, "mtu", "2", "1000")
+        for network in "01":  # corosync's kernel refuses larger packets, and ours are lost in silence
+            cluster.run(2, "ip", "link", "set", "eth" + network, "mtu", "1000")
         wait_for("the smaller MTU", lambda: all(
-            re.search(r"(?s).*data MTU changed to: (\d+)", cluster.log(node)).group(1) == "901"
+            re.search(r"(?s).*data MTU changed to: (\d+)", cluster.log(node)).group(1) == "885"
             for node in cluster.nodes()), 400)
         self.exchange(cluster, 10, (100000, 1000000))
         self.assertEqual(cluster.members(1), ring)
