@@ -16,6 +16,9 @@ constexpr milliseconds kReportWait{10};
 constexpr std::size_t kWritesInMedian = 24;
 // A replica waits so long for the verdict on a new ring.
 constexpr milliseconds kVerdictWait{200};
+// A node is out for 15 s at most, and then stays for 30 s. Its clock may be a tenth off.
+constexpr milliseconds kLongestWithdrawal{13600};
+constexpr milliseconds kStay{33400};
 
 }  // namespace
 
@@ -50,6 +53,32 @@ void Service::on(const FaultChanged& event) {
                    text(event.where.at.time_since_epoch()) + ": " + explain(*event.fault);
 }
 
+bool Service::has_slow_member() const {
+    return std::ranges::any_of(faults_, [this](const Fault& fault) {
+        const auto* const slow = fault.as<fault::Latency>();
+        return slow != nullptr && (!slow->paths.network || options_.networks.count == 1);
+    });
+}
+
+void Service::on(const ContactChanged& event) {
+    const auto withdraws = event.withdraws();
+    if (!withdraws) {
+        return;
+    }
+    const Instant at = event.where.at;
+    const Instant before = std::exchange(nodes_[event.where.node].withdrawn_at, at);
+    if (*withdraws) {
+        return;
+    }
+    if (!has_slow_member()) {
+        stays_until_ = at + kStay;
+    } else if (at - before >= kLongestWithdrawal) {  // otherwise the others need it
+        advance(at);
+        changed_at_ = at;
+        stays_until_ = at + kStay;
+    }
+}
+
 // A node withdraws when it has been isolated three times, each within ten detection times of the
 // last.
 Duration Service::note_return(Node& node, Instant at) const {
@@ -77,6 +106,11 @@ void Service::follow_change(Instant at) {
     Promise next = promise_for(options_, faults_);
     if (options_.quorum.device_votes != 0 && promise_.served == 0 && !faults_.empty()) {
         next.served = 0;  // either half may have got the device's vote
+    }
+    slowed_ = has_slow_member() && (slowed_ || at < stays_until_);
+    if (slowed_) {
+        const Transition any{std::nullopt, recovery_bound(options_) + readmission_bound(options_)};
+        next = promise_ = {.begin = any, .end = any};
     }
     // Only a stall ends before the cluster has adapted to it.
     const bool ends = !began_ && (at >= steady_at_ || (faults_.empty() && masked_));

@@ -270,7 +270,8 @@ class LossyMember(FailoverTest):
         self.lab.lab("loss", "5", "65")
         self.lab.wait_log(1, "Node 5 stays out of the ring", 60)
         self.lab.wait_members(healthy, 15)
-        self.assert_no_change(lambda: None, 15, nodes=healthy)
+        self.assert_no_change(lambda: None, 8, nodes=healthy)
+        self.lab.wait_log(5, "This node may join the ring again", 15)  # although the loss goes on
         self.heal()
 
 

@@ -42,7 +42,7 @@ while time.monotonic() < end:
 """
 
 
-class TwoLinks(failover_test.FailoverTest):
+class Writers(failover_test.FailoverTest):
     def setUp(self):
         self.begin([harness.OURS] * 3, transport="knet", networks=2, secauth=True, token=None, realtime=True)
         for node in NODES:
@@ -58,6 +58,8 @@ class TwoLinks(failover_test.FailoverTest):
         harness.record("knet links", self.id().split(".")[-1], "longest gap %.2f s" % longest)
         self.assertLess(longest, seconds)
 
+
+class TwoLinks(Writers):
     def cut_link_0(self):
         self.lab.lab("network", "0", "partition", "1,2", "3")
 

@@ -1,6 +1,7 @@
 #include "totem/link/probation.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "totem/core/mutant.h"
@@ -14,6 +15,9 @@ constexpr int kIsolationsToWithdraw = 3;
 constexpr int kIsolationsWithin = 10;
 constexpr int kRelapseWithin = 30;
 constexpr int kHoldMax = 8;
+
+constexpr Duration kOutMax = std::chrono::seconds{15};
+constexpr Duration kStay = std::chrono::seconds{30};
 
 // Keeps the start of a condition, and says whether it has lasted for `period`.
 bool lasts(std::optional<Instant>& since, bool holds, Instant now, Duration period) {
@@ -48,7 +52,8 @@ void Probation::on_isolated(Instant now, std::vector<Trace>& traces) {
 void Probation::withdraw(Instant now, Withdrawal reason, std::vector<Trace>& traces) {
     const Duration timeout = settings_->timing.contact;
     const bool relapse = returned_at_ && now - *returned_at_ < timeout * kRelapseWithin;
-    hold_ = relapse ? std::min(2 * hold_, timeout * kHoldMax) : timeout;
+    hold_ = std::min({relapse ? 2 * hold_ : timeout, timeout * kHoldMax, kOutMax / 3});
+    return_by_ = now + kOutMax;
     withdrawal_ = reason;
     good_since_.reset();
     needed_since_.reset();
@@ -81,7 +86,7 @@ void Probation::review(Instant now, bool allowed, std::vector<Trace>& traces) {
     trace_peers(traces);
     const Survey peers = survey(now);
     if (withdrawal_ == Withdrawal::kNone) {
-        if (allowed && peers.all_poor && peers.any_steady) {
+        if (allowed && peers.all_poor && peers.any_steady && now >= stays_until_) {
             withdraw(now, Withdrawal::kUnresponsive, traces);
         }
         return;
@@ -89,10 +94,13 @@ void Probation::review(Instant now, bool allowed, std::vector<Trace>& traces) {
     const bool recovered = lasts(good_since_, peers.any_good, now, hold_);
     const bool needed = lasts(needed_since_, peers.any_answers && !peers.any_steady, now,
                               settings_->timing.contact / 2);
-    if ((recovered && !TOTEM_MUTANT(withdrawn_for_good)) ||
+    const bool over = recovered || now >= return_by_;
+    if ((over && !TOTEM_MUTANT(withdrawn_for_good)) ||
         (needed && !TOTEM_MUTANT(withdrawn_though_needed)) || !allowed) {
         withdrawal_ = Withdrawal::kNone;
-        returned_at_ = isolated_at_ = now;
+        returned_at_ = now;
+        stays_until_ = over ? now + kStay : now;
+        isolations_ = 0;
         table_->forget_lateness();
         traces.push_back(withdrawn(settings_->config.self, withdrawal_, {}));
     }

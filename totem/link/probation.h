@@ -3,7 +3,8 @@
 // The node decides for itself, as in Lifeguard (Dadgar et al., 2018): only it can see that it is
 // late with every peer, and so the others need not agree on a back-off. It stays out only while a
 // peer reports that the rest are quorate without it. Trouble of the whole network therefore
-// removes nobody.
+// removes nobody. Proxmox's HA resets a node that cannot write for 60 s, so the node also returns
+// after 15 s whatever its contact, and then takes part for a while.
 #pragma once
 
 #include <optional>
@@ -44,6 +45,8 @@ class Probation {
     ContactTable* table_;
     Withdrawal withdrawal_ = Withdrawal::kNone;
     Duration hold_{};  // good contact must last this long before the node returns
+    Instant return_by_{};
+    Instant stays_until_{};  // after a return
     std::optional<Instant> good_since_;
     std::optional<Instant> needed_since_;  // peers answer, and none is steady
     std::optional<Instant> returned_at_;

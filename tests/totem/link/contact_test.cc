@@ -362,27 +362,35 @@ TEST(Repeats, AnIdleMemberRepeatsOnlyWhenACopyComes) {
     EXPECT_TRUE(ring.receives(3, ring.token(6, 1)));
 }
 
-TEST(Withdrawal, AMemberWithHeavyLossLeavesIsNamedAndWaitsLongerAfterARelapse) {
+TEST(Withdrawal, AMemberWithHeavyLossLeavesIsNamedAndReturns) {
     Ring ring(5);
-    std::vector<Duration> holds;
-    for (int time = 0; time < 2; ++time) {
-        ring.lose(5, 60);
-        ring.run(12 * kTimeout);
-        EXPECT_EQ(ring.withdrawal(5), Withdrawal::kUnresponsive);
-        EXPECT_EQ(ring.at(1).layer->contacts().peers.back().withdrawal, Withdrawal::kUnresponsive);
-        ring.delay_of = dropping(nothing);
-        ring.send(5, 0, ring.data(1));
-        ring.run(5 * kTimeout);
-        EXPECT_EQ(ring.withdrawal(5), Withdrawal::kNone);
-        EXPECT_TRUE(ring.at(1).frames.empty());
-    }
+    ring.lose(5, 60);
+    ring.run(12 * kTimeout);
+    EXPECT_EQ(ring.withdrawal(5), Withdrawal::kUnresponsive);
+    EXPECT_EQ(ring.at(1).layer->contacts().peers.back().withdrawal, Withdrawal::kUnresponsive);
+    ring.delay_of = dropping(nothing);
+    ring.send(5, 0, ring.data(1));
+    ring.run(5 * kTimeout);
+    EXPECT_EQ(ring.withdrawal(5), Withdrawal::kNone);
+    EXPECT_TRUE(ring.at(1).frames.empty());
     EXPECT_EQ(ring.excluded(1), Nodes{5});
-    for (const totem::Trace& trace : ring.at(5).traces) {
-        if (trace.kind == TraceKind::kWithdrawn && trace.a != 0) {
-            holds.emplace_back(trace.b);
+}
+
+TEST(Withdrawal, LastsFifteenSecondsAtMostAndIsFollowedByThirtyInTheRing) {
+    Ring ring(5);
+    ring.lose(5, 70);
+    std::vector<int> changes;  // in seconds
+    for (int second = 0; second < 120; ++second) {
+        ring.run(1s);
+        if ((ring.withdrawal(5) != Withdrawal::kNone) == (changes.size() % 2 == 0)) {
+            changes.push_back(second);
         }
     }
-    EXPECT_EQ(holds, (std::vector<Duration>{kTimeout, 2 * kTimeout}));
+    ASSERT_GE(changes.size(), 5U);
+    for (std::size_t index = 1; index < changes.size(); ++index) {
+        const int lasted = changes[index] - changes[index - 1];
+        EXPECT_TRUE(index % 2 == 1 ? lasted <= 16 : lasted >= 29) << index << ": " << lasted;
+    }
 }
 
 TEST(Withdrawal, NobodyLeavesForLightLossLossEverywhereOrIfTheRestNeedIt) {
@@ -476,20 +484,23 @@ TEST(Withdrawal, OneCutCountsOnceWhileTheRingDelaysItsJoin) {
     EXPECT_EQ(ring.withdrawal(5), Withdrawal::kNone);
 }
 
-TEST(Withdrawal, ANodeThatIsCutOffThreeTimesInARowWaitsBeforeItReturns) {
+TEST(Withdrawal, ANodeThatIsCutOffThreeTimesInARowWaitsAndWaitsLongerAfterThreeMore) {
     Ring ring(3);
-    for (int time = 0; time < 3; ++time) {
+    for (const int hold : {1, 2}) {
+        for (int time = 0; time < 3; ++time) {
+            EXPECT_EQ(ring.withdrawal(3), Withdrawal::kNone);
+            ring.form_ring(true);
+            ring.run(kTimeout);
+            ring.isolate(3);
+            ring.run(3 * kTimeout);
+            ring.delay_of = dropping(nothing);
+            ring.run(kTimeout * 8 / 10);
+        }
+        ring.run((hold - 1) * kTimeout);
+        EXPECT_EQ(ring.withdrawal(3), Withdrawal::kFlapping);
+        ring.run(kTimeout / 2);
         EXPECT_EQ(ring.withdrawal(3), Withdrawal::kNone);
-        ring.form_ring(true);
-        ring.run(kTimeout);
-        ring.isolate(3);
-        ring.run(3 * kTimeout);
-        ring.delay_of = dropping(nothing);
-        ring.run(kTimeout * 8 / 10);
     }
-    EXPECT_EQ(ring.withdrawal(3), Withdrawal::kFlapping);
-    ring.run(kTimeout / 2);
-    EXPECT_EQ(ring.withdrawal(3), Withdrawal::kNone);
 }
 
 }  // namespace
