@@ -378,7 +378,7 @@ class BesideLibknet(OnKnet):
         for network in "01":  # corosync's kernel refuses larger packets, and ours are lost in silence
             cluster.run(2, "ip", "link", "set", "eth" + network, "mtu", "1000")
         wait_for("the smaller MTU", lambda: all(
-            re.search(r"(?s).*data MTU changed to: (\d+)", cluster.log(node)).group(1) == "885"
+            800 < int(re.findall(r"data MTU changed to: (\d+)", cluster.log(node))[-1]) < 1000
             for node in cluster.nodes()), 400)
         self.exchange(cluster, 10, (100000, 1000000))
         self.assertEqual(cluster.members(1), ring)

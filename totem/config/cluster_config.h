@@ -97,7 +97,7 @@ struct KnetLinkConfig {
 
 enum class KnetLinkMode : std::uint8_t { kPassive, kActive, kRoundRobin };
 
-// What transport knet tells libknet. With another transport it keeps these defaults.
+// The settings of transport knet. With another transport it keeps these defaults.
 struct KnetConfig {
     std::string crypto_model = "nss";
     std::string crypto_cipher = "none";  // with secauth applied
@@ -106,7 +106,7 @@ struct KnetConfig {
     std::uint32_t pmtud_interval = 30;  // seconds
     std::uint32_t mtu = 0;              // 0 = discovered
     std::string compression_model = "none";
-    std::uint32_t compression_threshold = 0;  // 0 = libknet's default
+    std::uint32_t compression_threshold = 0;  // 0 = the default
     std::int32_t compression_level = 0;
     bool allow_handle_fallback = false;
 
@@ -139,7 +139,7 @@ struct TotemConfig {
     // What the host should remember of that assumption, so that its next start reads the same.
     History choice = History::kNone;
     Transport transport = Transport::kUdpu;
-    bool secauth = false;  // the ring uses a key: our seal, or libknet's hash and cipher
+    bool secauth = false;  // the ring uses a key: our seal, or knet's hash and cipher
     KnetConfig knet;
     std::string keyfile;  // empty: `key`, and when that is empty too the default key file
     std::string key;      // secret: never logged, not among ClusterConfig::keys

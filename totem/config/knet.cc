@@ -57,7 +57,7 @@ void check_limit(const ClusterConfig& config, const std::string& name, std::uint
     if (const Key* key = config.find(name); key != nullptr && key->number > most) {
         report.problem(
             Stage::kTotem, key->line,
-            name + ' ' + key->text + " is more than libknet's limit of " + std::to_string(most));
+            name + ' ' + key->text + " is more than knet's limit of " + std::to_string(most));
     }
 }
 

@@ -123,7 +123,7 @@ TEST(KnetFile, WhatLibknetCannotDoIsRefused) {
     EXPECT_EQ(refusal(knet_file("", "nodeid: 65536")),
               "Knet requires nodeid to be less than 65536 for address '10.81.0.12'.");
     EXPECT_EQ(refusal(knet_file(" interface {\n  knet_pong_count: 256\n }\n")),
-              "totem.interface.0.knet_pong_count 256 is more than libknet's limit of 255");
+              "totem.interface.0.knet_pong_count 256 is more than knet's limit of 255");
     EXPECT_EQ(refusal(knet_file(" netmtu: 65537\n")), "netmtu 65537 is not between 346 and 65536");
     EXPECT_NE(refusal(knet_file(" interface {\n  knet_transport: sctp\n }\n")).find("removed SCTP"),
               std::string::npos);
