@@ -10,6 +10,7 @@ import json
 import os
 import pathlib
 import re
+import shlex
 import subprocess
 import threading
 import time
@@ -37,13 +38,20 @@ class Row:
 
 
 ROWS = []
+# A TCP stream to node3, with a congestion control that fills the queue of the switch.
 SINK = """
 import socket
-server = socket.create_server(("10.99.0.1", 5000))
-while True:
-    client = server.accept()[0]
-    while client.recv(65536):
-        pass
+client = socket.create_server(("10.99.0.3", 5000)).accept()[0]
+while client.recv(65536):
+    pass
+"""
+SOURCE = """
+import os, socket
+stream = socket.socket()
+stream.setsockopt(socket.IPPROTO_TCP, socket.TCP_CONGESTION, b"reno")
+stream.connect(("10.99.0.3", 5000))
+while not os.path.exists("/run/enough"):
+    stream.sendall(bytes(65536))
 """
 
 
@@ -278,8 +286,8 @@ def cut_off_for_half_a_minute(t):
 def a_backup_fills_the_only_link(t):
     t.side_effects = {"loss", "slow_rotation", "writes_slow"}
     t.lab.lab("rate", "3", "8", "380")
-    t.lab.background(1, "python3", "-c", SINK)
-    stop = repeat(t, 3, "timeout 20 cat /dev/zero >/dev/tcp/10.99.0.1/5000")
+    t.lab.background(3, "python3", "-c", SINK)
+    stop = repeat(t, 1, "python3 -c " + shlex.quote(SOURCE))
     return lambda: [stop(), t.lab.lab("rate", "3", "10000")]
 
 
@@ -852,11 +860,10 @@ class QuorumReturnsByItself(health_lab.HealthTest):
 
 @harness.long_only
 class Busy(health_lab.HealthTest):
-    def test_a_daemon_that_waits_for_the_quorum_device_is_not_called_frozen(self):
-        lab = self.start(2, spare=1)
-        add_device(self)
-        lab.shell(1, "kill -STOP $(cat /run/corosync-qdevice/corosync-qdevice.pid)")
-        self.systemctl(2, "stop", "totemd")
+    def test_a_daemon_that_runs_too_slowly_is_not_called_frozen(self):
+        lab = self.start(1, daemons=("totemd",))
+        lab.background(1, "strace", "-o", "/dev/null", "-e", "inject=all:delay_exit=200000", "-p",
+                       lab.run(1, "cat", "/run/corosync.pid").strip())
         finding = self.until("no answer", 1, lambda: [
             each for each in self.explain(1)["problems"] if is_kind(each, "totemd_hung")])[0]
         self.assertEqual((finding["variant"], finding["remedy"]), ("busy", None))
