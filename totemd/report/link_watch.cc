@@ -49,7 +49,8 @@ void LinkWatch::look(std::chrono::steady_clock::time_point now, const net::LinkS
     if (stats.offload_refused != 0 && !std::exchange(told_offload_, true)) {
         tell_(
             fmt::format("UDP offload is refused: {}. Frames pass the kernel one by one, which only "
-                        "costs processor time. A netmtu above the path's MTU is one cause",
+                        "costs processor time. A netmtu or knet_mtu above the path's MTU is one "
+                        "cause",
                         std::generic_category().message(stats.last_offload_error)));
     }
     if (const int code = stats.multicast_error; code != 0) {
