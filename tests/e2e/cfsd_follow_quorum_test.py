@@ -16,7 +16,8 @@ OPTION = "files_follow_quorum: yes\n"
 KNET = {"transport": "knet", "secauth": True, "networks": 2}
 GUEST = "nodes/node1/qemu-server/100.conf"
 # It writes while it can. At each start it rewrites one more file, as a boot does.
-HA = """d=/etc/pve/nodes/node$0; until mkdir -p $d /etc/pve/priv && date >/etc/pve/priv/authorized_keys; do sleep 1; done
+HA = """d=/etc/pve/nodes/node$0
+until mkdir -p $d /etc/pve/priv && date >/etc/pve/priv/authorized_keys; do sleep 1; done
 while sleep 1; do date >$d/lrm_status.tmp.7 && mv $d/lrm_status.tmp.7 $d/lrm_status; done"""
 
 
