@@ -84,8 +84,11 @@ bool running_majority_yields(const FileLedger& ledger, const FileAdopted& event,
     NodeMask running = 0;
     for (std::uint32_t node = 0; node < kNodesMax; ++node) {
         const bool member = (event.members & mask_of(node)) != 0;
-        running |= member && side_rule::is_on_side(ledger, ledger.replica(node), before, after) &&
-                           was_just_writable(ledger.replica(node), event.where.at) &&
+        // The ledger has already moved the adopting node to the other side.
+        const bool ours =
+            node == event.where.node ||
+            (member && side_rule::is_on_side(ledger, ledger.replica(node), before, after));
+        running |= ours && was_just_writable(ledger.replica(node), event.where.at) &&
                            ledger.replica(node).run.stayed(event.members)
                        ? mask_of(node)
                        : 0;
