@@ -96,7 +96,7 @@ TEST(KnetFile, EncryptionThatIsAskedForIsNeverDropped) {
                     .starts_with("'totem.crypto_cypher' is not an option"));
 }
 
-TEST(KnetFile, DetectionLeavesLibknetTimeToChangeLinks) {
+TEST(KnetFile, PingTimersDoNotLengthenTheDetectionTime) {
     const auto detection = [](const std::string& totem) {
         std::string text = knet_file(" transport: knet\n token_coefficient: 9000\n" + totem);
         text.insert(text.rfind('}'),
@@ -105,9 +105,9 @@ TEST(KnetFile, DetectionLeavesLibknetTimeToChangeLinks) {
     };
     const std::string on = " fast_exclusion: yes\n";
     EXPECT_EQ(detection(on), 3000U);
-    EXPECT_EQ(detection(on + " token: 500\n"), 1000U);
-    EXPECT_EQ(detection(on + " interface {\n knet_ping_timeout: 4000\n }\n"), 8000U);
-    EXPECT_EQ(detection(on + " interface {\n knet_ping_timeout: 9000\n }\n"), 12000U);
+    EXPECT_EQ(detection(on + " token: 500\n"), 500U);
+    EXPECT_EQ(detection(on + " interface {\n knet_ping_timeout: 4000\n }\n"), 3000U);
+    EXPECT_EQ(detection(on + " interface {\n knet_ping_timeout: 9000\n }\n"), 3000U);
     EXPECT_EQ(detection(" interface {\n knet_ping_timeout: 4000\n }\n"), 0U);
 }
 
