@@ -130,9 +130,9 @@ void Port::follow_mtus(Effects& out) {
     for (std::size_t index = 0; index < config.links.size(); ++index) {
         assumed = std::min(assumed, fitting(index, kMtuAssumed));
         for (const Peer& peer : peers_) {
-            if (const std::uint32_t mtu = peer.links()[index].mtu; mtu != 0) {
-                known = std::min(known.value_or(kFrameBytesMax), fitting(index, mtu));
-            }
+            const std::uint32_t mtu = peer.links()[index].mtu;
+            known =
+                mtu == 0 ? known : std::min(known.value_or(kFrameBytesMax), fitting(index, mtu));
         }
     }
     if (std::exchange(piece_, known.value_or(assumed)) != piece_ && known) {
@@ -244,13 +244,14 @@ Port::Arrival Port::receive(Instant now, LinkId link, NodeId source, FrameRef pa
     const auto index = index_of(link);
     Peer* peer = header->sender == source && index ? find_peer(source) : nullptr;
     if (const auto* data = std::get_if<Data>(&header->content)) {
-        FrameRef frame = data->channel == 0 ? packet.slice(kDataHeadBytes) : FrameRef{};
-        if (peer != nullptr && !frame.empty()) {
-            frame = expand(*data, peer->on_data(now, *index, *data, std::move(frame)), source, out);
+        packet = data->channel == 0 ? packet.slice(kDataHeadBytes) : FrameRef{};
+        if (peer != nullptr && !packet.empty()) {
+            packet =
+                expand(*data, peer->on_data(now, *index, *data, std::move(packet)), source, out);
         } else if (data->count != 1 || data->compression != 0) {
             return arrival;
         }
-        arrival.frame = without_target(std::move(frame), shared_.config.self);
+        arrival.frame = without_target(std::move(packet), shared_.config.self);
         return arrival;
     }
     if (peer == nullptr) {

@@ -147,6 +147,16 @@ class Libknet : public testing::Test, public net::LinkListener {
             exchange(size);
         }
     }
+    void exchange_with_every_hash(const std::string& model, const char* cipher) {
+        for (const char* hash : {"md5", "sha1", "sha256", "sha384", "sha512"}) {
+            SCOPED_TRACE(model + '/' + cipher + '/' + hash);
+            set_crypto(model, crypto_of(cipher, hash));
+            EXPECT_EQ(ours.port()->config().protection,
+                      totem::config::knet_protection(cipher, hash));
+            exchange_all_sizes();
+            ASSERT_FALSE(HasFailure());
+        }
+    }
 
     boost::asio::io_context io;
     totem::FramePool pool;
@@ -164,14 +174,8 @@ TEST_F(Libknet, ReadsAndWritesEveryCipherAndHash) {
     exchange_all_sizes();
     for (const char* model : {"nss", "openssl"}) {
         for (const char* cipher : {"none", "aes128", "aes192", "aes256"}) {
-            for (const char* hash : {"md5", "sha1", "sha256", "sha384", "sha512"}) {
-                SCOPED_TRACE(std::string(model) + '/' + cipher + '/' + hash);
-                set_crypto(model, crypto_of(cipher, hash));
-                EXPECT_EQ(ours.port()->config().protection,
-                          totem::config::knet_protection(cipher, hash));
-                exchange_all_sizes();
-                ASSERT_FALSE(HasFailure());
-            }
+            exchange_with_every_hash(model, cipher);
+            ASSERT_FALSE(HasFailure());
         }
     }
 }

@@ -105,12 +105,8 @@ class Pair : public knet::Host {
             for (const Flying& packet : std::exchange(flying_, {})) {
                 deliver(packet);
             }
-            for (const unsigned node : {1U, 2U}) {
-                if (now >= at(node).port->deadline()) {
-                    at(node).port->wake(now, effects_);
-                    perform(node);
-                }
-            }
+            wake_if_due(1);
+            wake_if_due(2);
         }
     }
 
@@ -127,16 +123,25 @@ class Pair : public knet::Host {
     std::vector<Flying> sent;
 
   private:
+    void wake_if_due(unsigned node) {
+        if (now >= at(node).port->deadline()) {
+            at(node).port->wake(now, effects_);
+            perform(node);
+        }
+    }
+    void launch(const Flying& packet) {
+        sent.push_back(packet);
+        if (!drops(packet)) {
+            flying_.push_back(packet);
+        }
+    }
     void perform(unsigned node) {
         for (const knet::Send& send : effects_.sends) {
             for (const auto& packet : std::span(effects_.packets).subspan(send.first, send.count)) {
                 FrameRef bytes = pool.allocate(packet.size());
                 totem::copy_bytes(packet.body.bytes(),
                                   totem::copy_bytes(packet.header(), bytes.writable()));
-                sent.push_back({node, static_cast<unsigned>(send.link), std::move(bytes)});
-                if (!drops(sent.back())) {
-                    flying_.push_back(sent.back());
-                }
+                launch({node, static_cast<unsigned>(send.link), std::move(bytes)});
             }
         }
         at(node).events.insert(at(node).events.end(), effects_.events.begin(),
