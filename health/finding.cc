@@ -75,10 +75,8 @@ Report report_of(const Raised& raised) {
     const Problem row = problem_of(raised.cause, raised.variant);
     const auto plain = [&raised](std::string_view pattern) {
         return fill(pattern, true, [&raised](char field) -> std::string {
-            if (field == 'd') {
-                return raised.detail;
-            }
-            return field == 't' ? "pvecm" : "%n";
+            const char* const other = field == 't' ? "pvecm" : "%n";
+            return field == 'd' ? raised.detail : other;
         });
     };
     return {.cause = std::string(row.name),

@@ -55,10 +55,21 @@ void check_measured(const Facts& facts, const Event& margin, Findings& found) {
     }
 }
 
+void note_exclusion(std::map<NodeId, std::vector<Millis>>& times, NodeId node, Millis time,
+                    Cause cause) {
+    constexpr Millis kSameExclusion = 3000;  // the ring may change twice before it settles
+    if (cause == Cause::kCleanStop || cause == Cause::kStaleConfig) {
+        return;
+    }
+    std::vector<Millis>& list = times[node];
+    if (list.empty() || time - list.back() >= kSameExclusion) {
+        list.push_back(time);
+    }
+}
+
 }  // namespace
 
 std::map<NodeId, std::vector<Millis>> recent_exclusions(const Facts& facts) {
-    constexpr Millis kSameExclusion = 3000;  // the ring may change twice before it settles
     const Millis now = facts.present.events.empty() ? 0 : facts.present.events.front().time;
     const Timeline timeline(facts.records);
     std::map<NodeId, std::vector<Millis>> times;
@@ -66,15 +77,9 @@ std::map<NodeId, std::vector<Millis>> recent_exclusions(const Facts& facts) {
          timeline.all({Kind::kMembership, facts.self, kNoNode, {now - kRecent, now}})) {
         for (const NodeId peer : change->left) {
             const Finding why = explain_departure(timeline, *change, peer);
-            if (why.cause == Cause::kCleanStop || why.cause == Cause::kStaleConfig) {
-                continue;
-            }
             const bool own =
                 change->members.size() < change->left.size() || why.nodes == Nodes{facts.self};
-            std::vector<Millis>& list = times[own ? facts.self : peer];
-            if (list.empty() || change->time - list.back() >= kSameExclusion) {
-                list.push_back(change->time);
-            }
+            note_exclusion(times, own ? facts.self : peer, change->time, why.cause);
         }
     }
     return times;
