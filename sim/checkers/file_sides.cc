@@ -51,7 +51,10 @@ const char* excuse_of(const FileLedger& ledger) {
     return ledger.trusted() ? nullptr : "too many lost disks";
 }
 
-const char* why_unbeaten(bool majority) {
+const char* why_unbeaten(bool wrote, bool majority) {
+    if (!wrote) {
+        return "which wrote nothing";
+    }
     return majority ? "whose majority is of an earlier epoch" : "which had no majority";
 }
 
@@ -137,6 +140,19 @@ bool only_writable_side_yields(const FileLedger& ledger, const FileAdopted& even
            std::ranges::any_of(ledger.side(before, after), binds);
 }
 
+// The side that rows 2 and 3 keep, if the node belongs to it and yields all the same.
+const char* who_yields_wrongly(const FileLedger& ledger, const FileAdopted& event,
+                               FileLedger::Ref before, FileLedger::Ref after) {
+    if (ledger.choices() != 0) {
+        return nullptr;
+    }
+    if (running_majority_yields(ledger, event, before, after)) {
+        return "the running majority";
+    }
+    return only_writable_side_yields(ledger, event, before, after) ? "the only writable side"
+                                                                   : nullptr;
+}
+
 // Whether the rule ends this conflict of two sides. With `always`, row 4 does.
 bool rule_decides(const FileLedger& ledger, const FileStatus& event, bool always) {
     std::vector<cfs::Side> sides = event.status->sides;
@@ -202,25 +218,22 @@ void FileSides::on(const FileAdopted& event) {
         !applies("S22", excuse_of(*ledger_))) {
         return;
     }
-    const bool running = running_majority_yields(*ledger_, event, *before, *after);
-    if (ledger_->choices() == 0 &&
-        (running || only_writable_side_yields(*ledger_, event, *before, *after))) {
+    if (const char* const who = who_yields_wrongly(*ledger_, event, *before, *after)) {
         violate(event.where, "S22",
-                (running ? "the running majority gives up " : "the only writable side gives up ") +
-                    text(event.before) + " for " + text(event.after));
+                who + (" gives up " + text(event.before)) + " for " + text(event.after));
         return;
     }
     const Side winner = side(*after, *before);
     const bool two_node = ledger_->replica(event.where.node).quorum.two_node;
     const Ref fork = ledger_->fork(*before, *after);
+    const bool outranked = two_node
+                               ? fork == FileLedger::kRoot && nodes_[event.where.node].interrupted
+                               : winner.majority;
     const bool longer =
         event.after.position > event.before.position && repeats_epoch(*ledger_, *before, *after);
     for (const Ref ref : ledger_->side(*before, *after)) {
         const FileLedger::Step& lost = ledger_->step(ref);
         const bool later = longer || event.after.position.epoch > lost.place.position.epoch;
-        const bool outranked =
-            two_node ? fork == FileLedger::kRoot && nodes_[event.where.node].interrupted
-                     : winner.majority;
         const bool beaten = winner.wrote && outranked && (!ledger_->committed(ref, fork) || later);
         if (!lost.write || !lost.acknowledged || beaten || ledger_->rejected(ref)) {
             continue;
@@ -229,10 +242,10 @@ void FileSides::on(const FileAdopted& event) {
             looks_unacknowledged(*ledger_, ref, event.members)) {
             continue;
         }
-        const char* const why = why_unbeaten(winner.majority && !two_node);
+        const char* const why = why_unbeaten(winner.wrote, winner.majority && !two_node);
         violate(event.where, "S22",
                 "the acknowledged write at " + text(lost.place) + " is dropped for " +
-                    text(event.after) + ", " + (winner.wrote ? why : "which wrote nothing"));
+                    text(event.after) + ", " + why);
         return;
     }
 }

@@ -99,8 +99,9 @@ bool Service::exceeds(Duration took, Duration limit) {
 }
 
 void Service::follow_change(Instant at) {
+    const char* const excuse = std::exchange(late_, false) ? "chance" : nullptr;
     if (lossy_) {
-        applies("L19", std::exchange(late_, false) ? "chance" : nullptr);
+        applies("L19", excuse);
     }
     lossy_ = std::ranges::any_of(faults_, &Fault::is<fault::Loss>);
     Promise next = promise_for(options_, faults_);

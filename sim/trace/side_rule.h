@@ -70,11 +70,12 @@ inline std::vector<std::pair<Ref, Ref>> verdicts(const FileLedger& ledger, NodeM
     const auto members = replicas_of(ledger, group);
     for (const auto* winner : members) {
         for (const auto* loser : members) {
-            if (may_replace(ledger, group, winner->applied, loser->applied, now)) {
-                pairs.emplace_back(winner->applied, loser->applied);
-            }
+            pairs.emplace_back(winner->applied, loser->applied);
         }
     }
+    std::erase_if(pairs, [&](const std::pair<Ref, Ref>& pair) {
+        return !may_replace(ledger, group, pair.first, pair.second, now);
+    });
     return pairs;
 }
 

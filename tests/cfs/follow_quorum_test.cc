@@ -83,7 +83,7 @@ TEST(FollowQuorum, ANewRingRefusesNoWriteUnderTheOverride) {
 }
 
 TEST(FollowQuorum, TheOtherCfsdOrItsDiskHangs) {
-    for (int variant = 0; variant < 4; ++variant) {
+    for (std::uint32_t variant = 0; variant < 4; ++variant) {
         const std::uint32_t sound = 1 + variant % 2;
         Following site({1, 2}, true);
         bool& hangs = variant < 2 ? site.node(3 - sound).paused : site.node(3 - sound).disk_stuck;

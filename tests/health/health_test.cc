@@ -404,9 +404,9 @@ Facts after_drops(int count, const std::string& members, const std::string& left
                   const std::string& how) {
     Facts facts = cluster_of(3);
     facts.records.self = facts.self;
+    const std::string text = "lost 1 1 1 peer=3 what=" + how +
+                             "\nmembership 1 1 1 members=" + members + " left=" + left + '\n';
     for (std::int64_t drop = 1; drop <= count; ++drop) {
-        const std::string text = "lost 1 1 1 peer=3 what=" + how +
-                                 "\nmembership 1 1 1 members=" + members + " left=" + left + '\n';
         for (Event event : decode(text)) {
             event.id = std::ssize(facts.records.events);
             event.time = 10'000 + drop * 20'000;

@@ -20,23 +20,29 @@ class Notifier : public testing::Test {
         std::string text;
         for (const Instant end = now_ + time; now_ < end;) {
             now_ += 5s;
-            Incidents::Present present;
-            for (const Finding& finding :
-                 excuses_.news(now_, {.self = NodeId{1}}, {problems, {}})) {
-                for (const Topic& topic : topics_of(finding)) {
-                    present[topic] = to_string(finding.cause);
-                }
-            }
-            incidents_.on_poll(now_, present, away);
-            if (const auto message = incidents_.take_message()) {
-                text += message->begun.empty() ? "" : '+' + std::to_string(message->begun.size());
-                for (const std::string& record : message->ended) {
-                    text += '-' + record;
-                }
-                text += ';';
-            }
+            text += poll(problems, away);
         }
         return text;
+    }
+
+    std::string poll(const std::vector<Finding>& problems, const Nodes& away) {
+        Incidents::Present present;
+        for (const Finding& finding : excuses_.news(now_, {.self = NodeId{1}}, {problems, {}})) {
+            for (const Topic& topic : topics_of(finding)) {
+                present[topic] = to_string(finding.cause);
+            }
+        }
+        incidents_.on_poll(now_, present, away);
+        const auto message = incidents_.take_message();
+        if (!message) {
+            return {};
+        }
+        std::string text =
+            message->begun.empty() ? "" : '+' + std::to_string(message->begun.size());
+        for (const std::string& record : message->ended) {
+            text += '-' + record;
+        }
+        return text + ';';
     }
 
     // As after a reboot, if the other notifiers have kept running.

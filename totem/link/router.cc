@@ -41,6 +41,10 @@ NetworkSet alive_for_all(std::span<const Peer> peers, NetworkSet usable) {
     return usable;
 }
 
+std::size_t limit_of(const Peer& peer, const Report& report) {
+    return report.frame_limit != 0 && peer.reachable() ? report.frame_limit : kNoLimit;
+}
+
 }  // namespace
 
 Router::Router(const Settings& settings, FramePool& pool)
@@ -64,8 +68,7 @@ Router::Route Router::route_of(const Peer& peer, bool member) const {
     Preference best;
     for (std::size_t n = 0; n < config.networks.size(); ++n) {
         const Report& report = peer.outbound(n);
-        route.limit[n] =
-            report.frame_limit != 0 && peer.reachable() ? report.frame_limit : kNoLimit;
+        route.limit[n] = limit_of(peer, report);
         best = usable_[n] ? std::min(best, Preference::of(report, config.networks[n])) : best;
     }
     route.flood = !peer.reachable() || best.rank == Rank::kDead;
@@ -162,12 +165,15 @@ void Router::resend_in_pieces(const Datagram& datagram, const DataHeader& header
                               std::vector<Datagram>& out) {
     std::vector<Datagram> pieces;
     fragmenter_.resend(datagram, header, smallest_limit_, pieces);
+    const auto send_if_member = [&](Route& route, const Datagram& piece) {
+        if (route.member) {
+            send_to(route, piece, route.flood ? route.best : next_of(route.best, route.last_data),
+                    out);
+        }
+    };
     for (const Datagram& piece : pieces) {
         for (Route& route : routes_) {
-            if (route.member) {
-                send_to(route, piece,
-                        route.flood ? route.best : next_of(route.best, route.last_data), out);
-            }
+            send_if_member(route, piece);
         }
     }
 }
@@ -260,14 +266,13 @@ void Router::send_whole(const Datagram& datagram, NetworkSet networks,
         return;
     }
     // A frame for all nodes names one link for all, so here it becomes a copy for each node.
+    Datagram copy = datagram;
     for (const Route& route : routes_) {
-        const NetworkSet copies = route.by_pings ? NetworkSet{1} : networks;
-        for (std::size_t n = 0; n < settings_->config.networks.size(); ++n) {
-            if (copies[n]) {
-                Datagram& copy = out.emplace_back(datagram);
-                copy.to = route.node;
-                copy.link = route.by_pings ? kLinkByPings : settings_->config.networks[n].id;
-            }
+        copy.to = route.node;
+        if (route.by_pings) {
+            out.emplace_back(copy).link = kLinkByPings;
+        } else {
+            send_whole(copy, networks, out);
         }
     }
 }

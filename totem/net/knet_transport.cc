@@ -148,16 +148,19 @@ void KnetTransport::queue(const Datagram& datagram) {
 }
 
 void KnetTransport::queue_packets() {
+    const auto protect = [this](const knet::Packet& plain) {
+        const auto began = Clock::now();
+        FrameRef packet = sends_->protect(plain.header(), plain.body.bytes(), *pool_);
+        if (!sends_->is_clear()) {
+            counters_.encrypted.count(plain.size(), packet.size(), began);
+        }
+        return packet;
+    };
     protected_.resize(effects_.packets.size());
     for (const knet::Send& send : effects_.sends) {
         for (std::size_t i = send.first; i < send.first + send.count; ++i) {
             if (protected_[i].empty()) {
-                const knet::Packet& plain = effects_.packets[i];
-                const auto began = Clock::now();
-                protected_[i] = sends_->protect(plain.header(), plain.body.bytes(), *pool_);
-                if (!sends_->is_clear()) {
-                    counters_.encrypted.count(plain.size(), protected_[i].size(), began);
-                }
+                protected_[i] = protect(effects_.packets[i]);
             }
             networks_->queue_packet({.link = send.link, .to = send.to, .body = protected_[i]},
                                     send.carries);

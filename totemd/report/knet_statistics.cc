@@ -119,18 +119,20 @@ void KnetStatistics::fill(group::CmapStore& stats, std::string_view about,
                    all.encrypted.result_bytes - all.encrypted.plain_bytes);
     }
     std::set<std::string> gone = std::exchange(shown_, {});
+    const auto show = [&](NodeId node, const KnetLinkState& state) {
+        const KnetKeys keys{stats,
+                            std::string(kPrefix) + "node" + std::to_string(raw(node)) + ".link" +
+                                std::to_string(static_cast<unsigned>(state.link.id)) + '.',
+                            about};
+        if (ipc::concerns(about, keys.prefix)) {
+            write_link(keys, state, knet.unsent(node, state.link.id));
+        }
+        shown_.insert(keys.prefix);
+        gone.erase(keys.prefix);
+    };
     for (const NodeId node : knet.port()->config().nodes) {
         for (const KnetLinkState& state : knet_links(*knet.port(), node)) {
-            const KnetKeys keys{stats,
-                                std::string(kPrefix) + "node" + std::to_string(raw(node)) +
-                                    ".link" + std::to_string(static_cast<unsigned>(state.link.id)) +
-                                    '.',
-                                about};
-            if (ipc::concerns(about, keys.prefix)) {
-                write_link(keys, state, knet.unsent(node, state.link.id));
-            }
-            shown_.insert(keys.prefix);
-            gone.erase(keys.prefix);
+            show(node, state);
         }
     }
     for (const std::string& prefix : gone) {
