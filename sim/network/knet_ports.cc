@@ -70,15 +70,18 @@ std::optional<std::uint32_t> KnetPorts::libknet_link(Instant now, std::uint32_t 
 void KnetPorts::send(Instant now, std::uint32_t node, totem::FrameType kind,
                      const totem::Datagram& datagram) {
     totem::knet::Port& port = *ends_[node].port;
-    if (is_corosync(node)) {
+    const auto send_as_libknet = [&](std::uint32_t to) {
         totem::Datagram copy = datagram;
+        copy.to = id_of(to);
+        const bool wanted = datagram.to == totem::kNoNode ? to != node : datagram.to == copy.to;
+        if (const auto link = wanted ? libknet_link(now, node, to) : std::nullopt) {
+            copy.link = static_cast<totem::LinkId>(*link);
+            port.send(now, copy, effects_);
+        }
+    };
+    if (is_corosync(node)) {
         for (std::uint32_t to = 0; to < options_->nodes; ++to) {
-            copy.to = id_of(to);
-            const bool wanted = datagram.to == totem::kNoNode ? to != node : datagram.to == copy.to;
-            if (const auto link = wanted ? libknet_link(now, node, to) : std::nullopt) {
-                copy.link = static_cast<totem::LinkId>(*link);
-                port.send(now, copy, effects_);
-            }
+            send_as_libknet(to);
         }
     } else {
         for (std::uint32_t network = 0;
