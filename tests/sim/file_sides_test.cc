@@ -180,6 +180,12 @@ TEST(FileSides, TwoOverridesThatWroteNeedAChoice) {
     }
 }
 
+void write_times(PartedCluster& h, std::uint32_t node, int times) {
+    for (; times > 0; --times) {
+        h.write(node, mask_of(node));
+    }
+}
+
 TEST(FileSides, WithTwoNodeOnlyTheLowerVersionLoses) {
     for (const std::uint32_t newer : {0U, 1U}) {
         PartedCluster h;
@@ -194,10 +200,7 @@ TEST(FileSides, WithTwoNodeOnlyTheLowerVersionLoses) {
             status.members = {id_of(node)};
             h.publish(FileStatus{FileTale::at(node), &status});
             h.open(2 + node, mask_of(node));
-            h.write(node, mask_of(node));
-            if (node == newer) {
-                h.write(node, mask_of(node));
-            }
+            write_times(h, node, node == newer ? 2 : 1);
         }
         h.report(1, cfs::Obstacle::kExchange, {id_of(0), id_of(1)});
         ASSERT_EQ(h.property(), "");
