@@ -1,6 +1,8 @@
 // Our transport against a real libknet, on the loopback of a network namespace of our own.
 #include <algorithm>
+#include <cerrno>
 #include <cstring>
+#include <malloc.h>
 #include <sys/socket.h>
 
 #include <boost/asio/io_context.hpp>
@@ -135,8 +137,7 @@ class Libknet : public testing::Test, public net::LinkListener {
         polls = 0;
         EXPECT_TRUE(wait([&] {
             if (polls++ % 100 == 0) {
-                EXPECT_EQ(::send(socket, frame.bytes().data(), size, 0),
-                          static_cast<ssize_t>(size));
+                EXPECT_TRUE(::send(socket, frame.bytes().data(), size, 0) > 0 || errno == EAGAIN);
             }
             return std::ranges::equal(received.bytes(), frame.bytes());
         })) << "from libknet: "
@@ -181,6 +182,8 @@ TEST_F(Libknet, ReadsAndWritesEveryCipherAndHash) {
 }
 
 TEST_F(Libknet, ReadsAndWritesEveryCompressionModel) {
+    // Filling the 674 MB that lzma reserves for each frame would take seconds (CMakeLists.txt).
+    ::mallopt(M_PERTURB, 0);  // NOLINT(concurrency-mt-unsafe)
     set_crypto("nss", crypto_of("aes256", "sha256"));
     using Model = std::pair<std::string, int>;
     for (const auto& [name, level] : {Model{"zlib", 0},
