@@ -1,7 +1,7 @@
 // slow_disk: a disk that hangs, for one program. Preloaded, it holds up calls that touch files
 // below the directory $SLOW_DISK while the file $SLOW_DISK_SWITCH exists, until as many
 // milliseconds after its writing as it says. With $SLOW_DISK_READS also the opening of what is only
-// read.
+// read. Apart from that, each sync takes as many milliseconds as the file $SLOW_DISK_SYNC says.
 #include <cstdarg>
 #include <cstdio>
 #include <cstdlib>
@@ -25,6 +25,21 @@ const char* setting(const char* name) {
     return value == nullptr ? "" : value;
 }
 
+int milliseconds_in(const char* file_setting) {
+    int ms = 0;
+    if (std::FILE* content = std::fopen(setting(file_setting), "re")) {
+        static_cast<void>(!std::fscanf(content, "%d", &ms));
+        std::fclose(content);
+    }
+    return ms;
+}
+
+void delay_sync() {
+    if (const int ms = milliseconds_in("SLOW_DISK_SYNC"); ms > 0) {
+        ::usleep(static_cast<unsigned>(ms) * 1000);
+    }
+}
+
 // The switch was thrown less than as many milliseconds ago as it says.
 bool hangs() {
     struct stat file {};
@@ -33,14 +48,9 @@ bool hangs() {
     }
     timespec now{};
     ::clock_gettime(CLOCK_REALTIME, &now);
-    int limit_ms = 0;
-    if (std::FILE* content = std::fopen(setting("SLOW_DISK_SWITCH"), "re")) {
-        static_cast<void>(!std::fscanf(content, "%d", &limit_ms));
-        std::fclose(content);
-    }
     return (now.tv_sec - file.st_mtim.tv_sec) * 1000 +
                (now.tv_nsec - file.st_mtim.tv_nsec) / 1'000'000 <
-           limit_ms;
+           milliseconds_in("SLOW_DISK_SWITCH");
 }
 
 void hold_up(const char* path) {
@@ -67,6 +77,7 @@ void hold_up(int fd) {
 extern "C" {
 
 int fsync(int fd) {
+    delay_sync();
     if (hangs()) {
         hold_up(fd);
     }
@@ -74,6 +85,7 @@ int fsync(int fd) {
 }
 
 int fdatasync(int fd) {
+    delay_sync();
     if (hangs()) {
         hold_up(fd);
     }

@@ -136,3 +136,21 @@ def unmet(theirs, calm=(), excludes=(), delays=0, quorate_within=None):
         yield "no message was delayed by %g s" % delays
     if quorate_within and not any(0 < each.waits[QUORATE] < quorate_within for each in theirs.values()):
         yield "no node gained quorum within %g s" % quorate_within
+
+
+def longest_gap(writes, length, without_power=()):
+    """The longest time without one of the `writes`, from 0 to `length`. A loss of power ends a gap."""
+    spans = sorted([*((time, time) for time in writes), *without_power, (length, length)])
+    longest = since = 0
+    for start, end in spans:
+        longest, since = max(longest, min(start, length) - since), max(since, end)
+    return longest
+
+
+def verdict(gaps):
+    """Of a story, from each node's longest gaps on Quorate and on corosync. Proxmox's HA resets a node at 60 s."""
+    if any(ours >= 45 and theirs < 35 for ours, theirs in gaps):
+        return "fails"
+    if any(ours >= theirs + 20 for ours, theirs in gaps):
+        return "worse"
+    return "better" if any(theirs >= ours + 20 for ours, theirs in gaps) else "same"
