@@ -22,6 +22,52 @@ void check_provider(const Facts& facts, Findings& found) {
     found.push_back(finding);
 }
 
+bool is_edited_here(const ConfigFacts& config) {
+    return config.differs && config.installed >= config.shared &&
+           (config.edited_here || config.installed > config.shared);
+}
+
+bool is_rival_among_members(const Finding& finding) {
+    return finding.cause == Cause::kRivalConfig && finding.variant == "members";
+}
+
+// A node that runs an edit may be unable to leave it by a reload, as when it has a wrong address
+// for another node.
+Step restart_with_shared_file(const Facts& facts, NodeId node) {
+    return {node,
+            "cp /etc/pve/corosync.conf " + facts.config.path + " && systemctl restart totemd"};
+}
+
+bool runs_own_edit(const Facts& facts, NodeId node) {
+    if (node == facts.self) {
+        return is_edited_here(facts.config);
+    }
+    const NodeFacts* other = facts.find(node);
+    return !facts.config.differs && facts.config.installed != 0 && other != nullptr &&
+           other->version > facts.config.installed;
+}
+
+// totemd would keep the file with the higher version, since it does not know the one in /etc/pve.
+void prefer_shared_file(const Facts& facts, Findings& found) {
+    for (Finding& finding : found) {
+        if (is_rival_among_members(finding) && finding.others.size() == 1 &&
+            runs_own_edit(facts, finding.others.front())) {
+            std::swap(finding.nodes, finding.others);
+            finding.remedy = {restart_with_shared_file(facts, finding.nodes.front())};
+        }
+    }
+}
+
+// Nothing has checked the edit, so the remedy is the other file.
+Step undo_edit(const Facts& facts, const Findings& found) {
+    const bool here = is_edited_here(facts.config);
+    if (here && std::ranges::any_of(found, is_rival_among_members)) {
+        return restart_with_shared_file(facts, facts.self);
+    }
+    return {facts.self,
+            "pvecm config apply " + (here ? "/etc/pve/corosync.conf" : facts.config.path)};
+}
+
 // While cfsd is read-only, its file may be out of date.
 bool check_installed(const Facts& facts, Findings& found) {
     const ConfigFacts& config = facts.config;
@@ -44,10 +90,7 @@ bool check_installed(const Facts& facts, Findings& found) {
     if (!config.objection.empty()) {
         finding.variant = "rejected";
     } else if (finding.variant == "edited") {
-        // Nothing has checked the edit, so the remedy is the other file.
-        const bool here = config.edited_here || config.installed > config.shared;
-        finding.remedy = {
-            {facts.self, "pvecm config apply " + (here ? "/etc/pve/corosync.conf" : config.path)}};
+        finding.remedy = {undo_edit(facts, found)};
     }
     found.push_back(finding);
     return true;
@@ -84,6 +127,7 @@ void check_loaded(const Facts& facts, Findings& found) {
 
 void check_config(const Facts& facts, Findings& found) {
     check_provider(facts, found);
+    prefer_shared_file(facts, found);
     if (!is_removed(facts, found) && !check_installed(facts, found)) {
         check_loaded(facts, found);
     }

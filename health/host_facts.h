@@ -20,6 +20,8 @@ struct DaemonFacts {
     bool check_hung = false;
     std::string fatal_error{};  // with which it has ended, a line each
     Millis failed_at = 0;
+    std::int64_t restarts = 0;  // by systemd, after a failure
+    Millis started_ago = 0;
 };
 
 // By name; see kSettingsKey.

@@ -1,5 +1,5 @@
 // What has recently come near a limit, whatever the cause: gaps, slow round trips and rotations,
-// and repeated exclusions.
+// and faults that repeat.
 #include <map>
 #include <utility>
 
@@ -13,6 +13,42 @@ namespace {
 
 // A measurement counts as present for this long, and then as past.
 constexpr Millis kMarginPresent = 10'000;
+// A fault that has come this often counts as present between its occurrences, for kGoesOn.
+constexpr std::int64_t kRepeatsMin = 3;
+constexpr Millis kGoesOn = 60'000;
+// Events that are this close to a membership change belong to it.
+constexpr Millis kAroundChange = 10'000;
+
+Millis now_of(const Facts& facts) {
+    return facts.present.events.empty() ? 0 : facts.present.events.front().time;
+}
+
+Period around(const Event& event) {
+    return {event.time - kAroundChange, event.time + kAroundChange};
+}
+
+// `finding` is about one node.
+Finding repeated(Finding finding, std::int64_t count, Millis ago) {
+    finding.readings = {{finding.nodes.front(), count, std::max<Millis>(ago, 0)}};
+    finding.past = count < kRepeatsMin || ago >= kGoesOn;
+    return finding;
+}
+
+// The node's recent long pauses; empty if they are too few to count.
+std::vector<const Event*> repeated_pauses(const Facts& facts, NodeId node) {
+    auto pauses = Timeline(facts.records)
+                      .all({Kind::kPaused, node, kNoNode, {now_of(facts) - kRecent}, "long"});
+    return std::ssize(pauses) < kRepeatsMin ? std::vector<const Event*>{} : pauses;
+}
+
+// A node that does not run answers late, whatever the network does.
+bool follows_from_pause(const Facts& facts, const Event& round_trip) {
+    const Millis slow_at = round_trip.time - round_trip.heard.value_or(0);
+    const Period before{slow_at - kMarginPresent, slow_at};
+    return std::ranges::any_of(Nodes{facts.self, round_trip.peer}, [&](NodeId node) {
+        return Timeline(facts.records).first({Kind::kPaused, node, kNoNode, before}) != nullptr;
+    });
+}
 
 // Whether every path to the peer loses frames, or the best one is slow.
 bool has_poor_contact(const Facts& facts, NodeId peer) {
@@ -35,6 +71,9 @@ void check_measured(const Facts& facts, const Event& margin, Findings& found) {
     if (margin.what == "gap") {
         finding.cause = Cause::kLongGap;
     } else if (margin.what == "round_trip") {
+        if (follows_from_pause(facts, margin)) {
+            return;
+        }
         finding.cause = Cause::kSlowRoundTrip;
         finding.others = std::exchange(finding.nodes, {margin.peer});
         finding.readings.front().node = margin.peer;
@@ -67,20 +106,107 @@ void note_exclusion(std::map<NodeId, std::vector<Millis>>& times, NodeId node, M
     }
 }
 
+// Whether the peer lost every other node too, when this node lost it.
+bool was_alone_too(const Timeline& timeline, const Event& change, NodeId peer) {
+    return change.left.size() > 1 && std::ranges::all_of(change.left, [&](NodeId other) {
+               return other == peer ||
+                      timeline.first({Kind::kLost, peer, other, around(change)}) != nullptr;
+           });
+}
+
+void note_exclusions(const Timeline& timeline, const Event& change,
+                     std::map<NodeId, std::vector<Millis>>& times) {
+    for (const NodeId peer : change.left) {
+        const Finding why = explain_departure(timeline, change, peer);
+        const bool own =
+            change.members.size() < change.left.size() || why.nodes == Nodes{change.node};
+        if (own) {
+            note_exclusion(times, change.node, change.time, why.cause);
+        }
+        if (!own || was_alone_too(timeline, change, peer)) {
+            note_exclusion(times, peer, change.time, why.cause);
+        }
+    }
+}
+
+void check_exclusions(const Facts& facts, Findings& found) {
+    auto exclusions = recent_exclusions(facts);
+    std::erase_if(exclusions, [&facts](const auto& entry) {
+        return entry.second.size() < 2 || facts.find(entry.first) == nullptr;
+    });
+    const bool all = exclusions.size() > 2 && exclusions.size() == facts.nodes.size();
+    for (const auto& [node, times] : exclusions) {
+        merge(found,
+              repeated({.cause = Cause::kUnsteady, .nodes = {node}, .variant = all ? "all" : ""},
+                       std::ssize(times), now_of(facts) - times.back()));
+    }
+}
+
+void check_pauses(const Facts& facts, NodeId node, Findings& found) {
+    const auto pauses = repeated_pauses(facts, node);
+    if (pauses.empty()) {
+        return;
+    }
+    std::erase_if(found, [node](const Finding& single) {
+        return single.cause == Cause::kPause && single.nodes == Nodes{node};
+    });
+    merge(found, repeated({Cause::kPause, {node}, {}, {*pauses.back()}, "repeated"},
+                          std::ssize(pauses), now_of(facts) - pauses.back()->time));
+}
+
+// The paths of a node that leaves or joins do not all change at the same moment.
+bool peer_left_or_joined(const Timeline& timeline, const Event& path) {
+    return std::ranges::any_of(timeline.all({Kind::kMembership, path.node, kNoNode, around(path)}),
+                               [&path](const Event* change) {
+                                   return contains(change->left, path.peer) ||
+                                          contains(change->joined, path.peer);
+                               });
+}
+
+void check_path_failures(const Facts& facts, NodeId peer, Findings& found) {
+    const Timeline timeline(facts.records);
+    std::map<Number, bool> was_down;  // by network, as is the next
+    std::map<Number, std::vector<Millis>> failures;
+    for (const Event* path :
+         timeline.all({Kind::kPath, facts.self, peer, {now_of(facts) - kRecent}})) {
+        const bool down = path->what == "down";
+        const bool fails = !std::exchange(was_down[path->network], down) && down;
+        if (fails && path->in != "not_configured" && !peer_left_or_joined(timeline, *path)) {
+            failures[path->network].push_back(path->time);
+        }
+    }
+    for (const auto& [network, times] : failures) {
+        if (std::ssize(times) >= kRepeatsMin) {
+            merge(found, repeated({.cause = Cause::kUnsteadyNetwork,
+                                   .nodes = {peer},
+                                   .others = {facts.self},
+                                   .detail = std::to_string(network.value_or(0))},
+                                  std::ssize(times), now_of(facts) - times.back()));
+        }
+    }
+}
+
+// A cfsd that stays down has a finding of its own.
+void check_restarts(const Facts& facts, Findings& found) {
+    const bool runs = !facts.replicas.empty() && facts.replicas.front().presence != Presence::kDown;
+    for (const DaemonFacts& daemon : facts.host.daemons) {
+        if (runs && daemon.program == "cfsd" && daemon.restarts >= kRepeatsMin &&
+            daemon.started_ago < kRecent) {
+            found.push_back(repeated({Cause::kFilesCrashes, {facts.self}}, daemon.restarts,
+                                     daemon.started_ago));
+        }
+    }
+}
+
 }  // namespace
 
 std::map<NodeId, std::vector<Millis>> recent_exclusions(const Facts& facts) {
-    const Millis now = facts.present.events.empty() ? 0 : facts.present.events.front().time;
+    const Millis now = now_of(facts);
     const Timeline timeline(facts.records);
     std::map<NodeId, std::vector<Millis>> times;
     for (const Event* change :
          timeline.all({Kind::kMembership, facts.self, kNoNode, {now - kRecent, now}})) {
-        for (const NodeId peer : change->left) {
-            const Finding why = explain_departure(timeline, *change, peer);
-            const bool own =
-                change->members.size() < change->left.size() || why.nodes == Nodes{facts.self};
-            note_exclusion(times, own ? facts.self : peer, change->time, why.cause);
-        }
+        note_exclusions(timeline, *change, times);
     }
     return times;
 }
@@ -99,15 +225,11 @@ void check_margins(const Facts& facts, Findings& found) {
                           .past = writes.gap_ago >= kMarginPresent});
         }
     }
-    constexpr Millis kGoesOn = 60'000;
-    for (const auto& [node, times] : recent_exclusions(facts)) {
-        const Millis ago = facts.present.events.front().time - times.back();
-        if (times.size() > 1 && facts.find(node) != nullptr) {
-            merge(found, {.cause = Cause::kUnsteady,
-                          .nodes = {node},
-                          .readings = {{node, std::ssize(times), ago}},
-                          .past = times.size() == 2 || ago >= kGoesOn});
-        }
+    check_exclusions(facts, found);
+    check_restarts(facts, found);
+    for (const NodeFacts& node : facts.nodes) {
+        check_pauses(facts, node.id, found);
+        check_path_failures(facts, node.id, found);
     }
 }
 
@@ -119,8 +241,9 @@ Nodes unsteady_members(const Facts& facts) {
     if (nodes.size() > 1 && nodes.size() == peers) {
         nodes = {facts.self};
     }
-    for (const auto& [node, times] : recent_exclusions(facts)) {
-        if (times.size() > 1 && contains(facts.members(), node)) {
+    auto exclusions = recent_exclusions(facts);
+    for (const NodeId node : facts.members()) {
+        if (exclusions[node].size() > 1 || !repeated_pauses(facts, node).empty()) {
             insert(nodes, node);
         }
     }

@@ -29,6 +29,10 @@ bool names(const Topic& topic, NodeId node) { return topic.first == node || topi
 std::set<Topic> topics_of(const Finding& finding) {
     const Problem row = problem_of(finding);
     const std::string name = std::string(row.name).append("/").append(to_string(finding.severity));
+    // A write waits for the whole cluster, and it is chance which nodes make one meanwhile.
+    if (finding.cause == Cause::kWritesSlow) {
+        return {Topic{name, kNoNode, kNoNode}};
+    }
     std::set<Topic> topics;
     for (const NodeId node : finding.nodes) {
         const bool pairs = row.is(kBetween) && !finding.others.empty();

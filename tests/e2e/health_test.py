@@ -269,6 +269,33 @@ def a_node_drops_out_again_and_again(t):
     t.assertIn('quorate_node_exclusions{node_id="3",node="node3"} 3\n', t.lab.pvecm(1, "metrics"))
 
 
+@row({1: "unsteady/all", 3: "unsteady/all"}, remedy=False, edit="s/udpu/knet/")
+def the_switch_fails_again_and_again(t):
+    t.side_effects = {"flapping"}
+    for _ in range(3):
+        t.lab.lab("blackout")
+        for node in t.nodes:
+            t.lab.wait_members([node], 20, quorate=False)
+        time.sleep(3)  # the fault itself
+        t.lab.lab("heal")
+        t.lab.wait_members(t.nodes, 60)
+        t.lab.wait_writable(t.nodes)
+
+
+@row({1: "unsteady_network", 3: "unsteady_network"}, remedy=False, networks=2, edit="s/udpu/knet/")
+def a_link_flaps(t):
+    def listed(kind):
+        return [any(is_kind(finding, kind) for finding in ongoing(t.explain(node))) for node in (1, 3)]
+
+    def flap():
+        t.lab.lab("network", "0", "partition", "1,2", "3")
+        t.until("the cut", 1, lambda: all(listed("last_network")))
+        t.lab.lab("heal")
+        t.until("the end of the cut", 1, lambda: not any(listed("last_network")))
+        return all(listed("unsteady_network"))
+    t.until("a warning between two cuts", 1, flap, 180)
+
+
 @row({3: "long_gap"}, remedy=False, healthy=[1, 2, 3])
 def cut_off_for_half_a_minute(t):
     t.side_effects = {"writes_fail"}
@@ -543,8 +570,11 @@ def restarted_with_a_typo(t):
     """The remedy must not spread it, or the cluster would not become healthy."""
     t.lab.run(3, "sed", "-i", "s/10.99.0.2/10.99.0.22/; s/config_version: 1/config_version: 2/", CONF)
     t.systemctl(3, "restart", "totemd")
-    t.assertIn("apply /etc/pve/corosync.conf", t.expect(3, "config_not_in_use/edited")["advice"])
+    t.assertIn("cp /etc/pve/corosync.conf", t.expect(3, "config_not_in_use/edited")["advice"])
     t.assertNotIn("older totemd", t.text(3))
+    for node in 1, 3:
+        step, = t.expect(node, "rival_config/members")["remedy"]["steps"]
+        t.assertEqual((step["host"], step["command"].split()[:2]), ("node3", ["cp", "/etc/pve/corosync.conf"]))
 
 
 @row({3: "config_not_in_use/damaged"})
@@ -895,6 +925,10 @@ class OnlyTheRingDaemon(health_lab.HealthTest):
         self.assertEqual(self.disagreement(1, self.explain(1)), "")
         self.assertEqual(lab.succeed(1, self.tool, "explain", "--without", "node2"),
                          "node2 can be rebooted now. The others keep quorum.\n")
+        for node, checked in ("node1", True), ("node2", False):
+            status, out, err = lab.attempt(1, self.tool, "explain", "--without", node, "--json")
+            self.assertEqual((status, json.loads(out)["restart_checked"], "Not checked" in err),
+                             (0, checked, not checked), out + err)
         for node in 2, 3:
             self.systemctl(node, "stop", "totemd")
         finding = self.expect(1, "no_quorum")
@@ -929,6 +963,17 @@ class Reboots(health_lab.HealthTest):
         self.systemctl(3, "stop", "cfsd")
         self.expect(1, "cfsd_down")
         self.assertFalse(self.compare(2, 1))
+
+    def test_a_start_check_that_gets_no_answer_is_no_yes(self):
+        lab = self.start(3)
+        self.wait_healthy()
+        ask = "pvecm", "explain", "-without", "node2"
+        trace = "strace", "-o", "/run/calls", "-s", "200", "-e", "trace=sendto"
+        lab.succeed(1, *trace, *ask)
+        calls = lab.run(1, "grep", "^send", "/run/calls").splitlines()
+        first = next(number for number, call in enumerate(calls, 1) if "start-check" in call)
+        status, out, _ = lab.attempt(1, *trace, "-e", "inject=sendto:error=EPIPE:when=%d" % first, *ask)
+        self.assertEqual((status, "did not finish" in out), (1, True), out)
 
     def test_two_node(self):
         self.start(2, edit="s/provider: .*/&\\n  two_node: 1/")

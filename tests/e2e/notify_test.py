@@ -189,6 +189,15 @@ class UnderSystemd(machines.MachinesTest):
         lab.succeed(3, "systemctl", "start", "corosync-qnetd")
         self.check_end("qdevice_no_vote")
 
+    def test_a_cfsd_that_crashes_again_and_again(self):
+        lab = self.start(1)
+        for count in "123":
+            lab.succeed(1, "systemctl", "kill", "-s", "KILL", "cfsd")
+            wait_for("a restart", lambda: lab.unit(1, "cfsd", "NRestarts") == count, 30)
+            lab.wait_writable([1])
+        self.assertIn("systemd has restarted it 3 times", lab.pvecm(1, "explain"))
+        wait_for("a message", lambda: any("cfsd_crashes" in causes(each["begun"]) for each in self.messages()), 120)
+
     def test_ten_minutes_under_load_with_a_clean_reboot(self):
         lab = self.start(3)
         self.expect(0, 600)

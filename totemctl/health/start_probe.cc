@@ -60,6 +60,12 @@ void read_properties(const Sources& sources, Settings unit, DaemonFacts& daemon)
             daemon.objection = daemon.unit + " starts " + path + ", which cannot be run\n";
         }
     }
+    std::int64_t started_us = 0;
+    std::istringstream(unit["NRestarts"]) >> daemon.restarts;
+    std::istringstream(unit["ExecMainStartTimestampMonotonic"]) >> started_us;
+    daemon.started_ago =
+        totem::diagnosis::to_millis(std::chrono::steady_clock::now().time_since_epoch() -
+                                    std::chrono::microseconds(started_us));
     // The records tell more about a signal.
     if (const std::string& result = unit["Result"];
         !result.empty() && result != "success" && result != "signal") {
@@ -70,10 +76,11 @@ void read_properties(const Sources& sources, Settings unit, DaemonFacts& daemon)
 DaemonFacts probe_unit(const Sources& sources, const std::string& program) {
     DaemonFacts daemon{program, program + ".service"};
     if (systemd_runs()) {
+        const std::string properties =
+            "Id,Names,LoadState,RequiredBy,WantedBy,ExecStart,Result,NRestarts,"
+            "ExecMainStartTimestampMonotonic";
         const auto shown =
-            Probe(Words{"systemctl", "show", "-p",
-                        "Id,Names,LoadState,RequiredBy,WantedBy,ExecStart,Result", daemon.unit})
-                .wait(kProbeTimeout);
+            Probe(Words{"systemctl", "show", "-p", properties, daemon.unit}).wait(kProbeTimeout);
         daemon.check_hung = !shown || shown->status != 0;
         if (!daemon.check_hung) {
             read_properties(sources, parse_settings(shown->output), daemon);

@@ -80,6 +80,15 @@ const diagnosis::NodeFacts* node_called(const Snapshot& snapshot, const std::str
     return found == nodes.end() ? nullptr : &*found;
 }
 
+// Whether the cfsd of both nodes has just answered, and is of a release that has the start check.
+bool can_check_start(const diagnosis::Facts& facts, totem::NodeId node) {
+    return std::ranges::count_if(facts.replicas, [&](const diagnosis::ReplicaFacts& replica) {
+               return (replica.node == node || replica.node == facts.self) &&
+                      replica.presence == diagnosis::Presence::kRunning &&
+                      replica.release == facts.release;
+           }) == 2;
+}
+
 // As start_verdict(), through the cfsd of both nodes; 1 if the answer does not come.
 Verdict member_start_verdict(const Snapshot& snapshot, totem::NodeId node) {
     namespace control = cfs::control;
@@ -89,7 +98,7 @@ Verdict member_start_verdict(const Snapshot& snapshot, totem::NodeId node) {
     const std::string ask_there = "Run '" + say.tool() + " explain' on " + say.name(node) + '.';
     while (std::chrono::steady_clock::now() < deadline) {
         const auto reply = control::call(snapshot.cfsd_socket, request, std::chrono::seconds(5));
-        if (!reply && request.offset == 0) {
+        if (!reply && request.offset == 0 && !can_check_start(snapshot.facts, node)) {
             return {.note =
                         "Not checked: whether it would start again. That needs a current cfsd on "
                         "both nodes. " +
@@ -174,12 +183,15 @@ totem::Result<Verdict, std::string> reboot_verdict(const Snapshot& snapshot,
     const std::string name = found == nullptr ? printable_path(node) : say.name(found->id);
     Verdict verdict = judge_reboot(snapshot, found == nullptr ? totem::kNoNode : found->id);
     const bool safe = verdict.exit_status == 0;
+    const bool would_return = safe && verdict.note.empty() && found != nullptr && found->member;
     verdict.text = (verdict.exit_status == 1 ? "It is not known whether " : "") + name +
                    (verdict.exit_status == 2 ? " cannot" : " can") + " be rebooted now. " +
                    verdict.text;
-    verdict.text = json
-                       ? json_output({{"node", name}, {"can_reboot", safe}, {"text", verdict.text}})
-                       : verdict.text + '\n';
+    verdict.text = json ? json_output({{"node", name},
+                                       {"can_reboot", safe},
+                                       {"restart_checked", would_return},
+                                       {"text", verdict.text}})
+                        : verdict.text + '\n';
     return verdict;
 }
 
