@@ -129,7 +129,11 @@ void Membership::begin_round() {
 
 NodeList Membership::fail_the_silent() {
     const NodeList silent = proc_.minus(failed_).minus(responsive_);
-    const NodeList excluded = follows_those_ahead(silent) ? suspects_ : silent;
+    NodeList excluded = follows_those_ahead(silent) ? suspects_ : silent;
+    // Two nodes that accuse each other in turn both agree with a third at some time of each round.
+    if (excluded.empty() && suspects_.contains_any(consensus_)) {
+        excluded = ahead_.minus(consensus_);
+    }
     fail_all(excluded);
     return excluded;
 }

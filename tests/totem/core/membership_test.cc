@@ -201,6 +201,18 @@ TEST(Membership, ALeaveIsNoConsent) {
     EXPECT_FALSE(membership.consensus().contains(node(1)));
 }
 
+TEST(Membership, WhoAgreedAndThenAccusesAnAgreeingNodeIsExcluded) {
+    for (const bool agrees_again : {false, true}) {
+        Membership membership(node(3));
+        EXPECT_EQ(membership.judge(join(1, {1, 2, 3})), Verdict::kChanged);
+        EXPECT_EQ(membership.judge(join(1, {1, 2, 3})), Verdict::kSame);
+        EXPECT_EQ(membership.judge(join(1, {1, 2, 3}, {2})), Verdict::kBehind);
+        EXPECT_EQ(membership.judge(join(2, {1, 2, 3})), Verdict::kSame);
+        EXPECT_EQ(membership.judge(join(agrees_again ? 1 : 2, {1, 2, 3})), Verdict::kSame);
+        EXPECT_EQ(membership.fail_the_silent(), agrees_again ? nodes({}) : nodes({1}));
+    }
+}
+
 TEST(Membership, TheSilentAreExcludedAfterAll) {
     Membership membership = installed();
     static_cast<void>(membership.judge(join(1, {1, 2, 3})));
