@@ -53,9 +53,7 @@ bool TokenCarrier::send(Instant now, const Datagram& datagram, std::vector<Datag
     if (all_capable_) {
         router_->copy_token_if_lossy(loaded, out);
     }
-    if (config.redundant()) {
-        gate_.on_sent(sent);
-    }
+    gate_.on_sent(sent);  // a reload may add a network before the token returns
     relay_->send(loaded, out);
     if (all_capable_ && (config.redundant() || !TOTEM_MUTANT(repeats_need_two_networks))) {
         const bool representative = token->ring.representative == config.self;
