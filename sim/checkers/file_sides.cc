@@ -113,9 +113,10 @@ bool running_majority_yields(const FileLedger& ledger, const FileAdopted& event,
 }
 
 // Row 3: whether the node gives up an override's acknowledged write although its side alone was
-// writable, had made the most changes, and was needed for the epoch.
+// writable, had made the most changes, and was needed for the epoch. With `follows_quorum`, the
+// others must have made none.
 bool only_writable_side_yields(const FileLedger& ledger, const FileAdopted& event,
-                               FileLedger::Ref before, FileLedger::Ref after) {
+                               FileLedger::Ref before, FileLedger::Ref after, bool follows_quorum) {
     // An earlier promise may have stored the verdict of a meeting at which both were writable.
     for (std::uint64_t number = event.before.position.epoch + 1; number < event.epoch; ++number) {
         const FileLedger::Epoch* const epoch = ledger.epoch(number);
@@ -126,7 +127,9 @@ bool only_writable_side_yields(const FileLedger& ledger, const FileAdopted& even
     const NodeMask others = event.members & ~mask_of(event.where.node);
     const auto is_outdone = [&](const FileLedger::Replica* other) {
         const bool served = other->run.first_epoch != 0 && other->run.first_epoch < event.epoch;
-        return other->alive && !served &&
+        const bool exempt = follows_quorum && side_rule::count(ledger, other->applied, before,
+                                                               &FileLedger::Step::change) != 0;
+        return other->alive && !served && !exempt &&
                side_rule::has_more_changes(ledger, before, other->applied);
     };
     const auto binds = [&](FileLedger::Ref ref) {
@@ -142,15 +145,16 @@ bool only_writable_side_yields(const FileLedger& ledger, const FileAdopted& even
 
 // The side that rows 2 and 3 keep, if the node belongs to it and yields all the same.
 const char* who_yields_wrongly(const FileLedger& ledger, const FileAdopted& event,
-                               FileLedger::Ref before, FileLedger::Ref after) {
+                               FileLedger::Ref before, FileLedger::Ref after, bool follows_quorum) {
     if (ledger.choices() != 0) {
         return nullptr;
     }
     if (running_majority_yields(ledger, event, before, after)) {
         return "the running majority";
     }
-    return only_writable_side_yields(ledger, event, before, after) ? "the only writable side"
-                                                                   : nullptr;
+    return only_writable_side_yields(ledger, event, before, after, follows_quorum)
+               ? "the only writable side"
+               : nullptr;
 }
 
 // Whether the rule ends this conflict of two sides. With `always`, row 4 does.
@@ -218,7 +222,8 @@ void FileSides::on(const FileAdopted& event) {
         !applies("S22", excuse_of(*ledger_))) {
         return;
     }
-    if (const char* const who = who_yields_wrongly(*ledger_, event, *before, *after)) {
+    if (const char* const who =
+            who_yields_wrongly(*ledger_, event, *before, *after, follows_quorum_)) {
         violate(event.where, "S22",
                 who + (" gives up " + text(event.before)) + " for " + text(event.after));
         return;

@@ -313,7 +313,7 @@ void FileLedger::on(const FileApplied& event) {
         const WishRef& what = wish->second.what;
         made.ticket = ticket;
         made.write = !what || (!what->lock && record.outcome.error == cfs::Errno::kOk);
-        made.change = made.write && !record.subject.ends_with("/lrm_status");
+        made.change = made.write && !side_rule::only_ha_status(record.subject);
         wish->second.applied.push_back(ref);
     }
 }
@@ -343,12 +343,13 @@ void FileLedger::on(const FileStored& event) {
 void FileLedger::on(const FileStatus& event) {
     Replica& replica = replicas_.at(event.where.node);
     replica.quorum.group = mask_of_ids(event.status->members);
-    replica.writable = event.status->obstacle == cfs::Obstacle::kNone;
-    if (replica.writable && !overrides(event.where.node)) {
+    const bool writable = event.status->obstacle == cfs::Obstacle::kNone;
+    replica.writable = writable && !event.status->automatic_override;  // which keeps newcomers
+    if (writable && !overrides(event.where.node)) {
         replica.regular = replica.quorum;
     }
     replica.run.on(event);
-    const NodeMask meeting = replica.writable ? 0 : replica.quorum.group;
+    const NodeMask meeting = writable ? 0 : replica.quorum.group;
     for (const auto& [kept, other] : side_rule::verdicts(*this, meeting, event.where.at)) {
         rejections_.push_back({kept, other});
     }

@@ -2,9 +2,12 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <fnmatch.h>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -13,6 +16,19 @@
 namespace sim::side_rule {
 
 using Ref = FileLedger::Ref;
+
+// Whether a record's subject, a path or "FROM -> TO", names nothing but HA's status files.
+inline bool only_ha_status(const std::string& subject) {
+    if (const std::size_t arrow = subject.find(" -> "); arrow != std::string::npos) {
+        return only_ha_status(subject.substr(0, arrow)) &&
+               only_ha_status(subject.substr(arrow + 4));
+    }
+    constexpr std::array kPatterns{"/nodes/*/lrm_status", "/nodes/*/lrm_status.tmp.*",
+                                   "/ha/manager_status", "/ha/manager_status.tmp.*"};
+    return std::ranges::any_of(kPatterns, [&](const char* pattern) {
+        return ::fnmatch(pattern, subject.c_str(), FNM_PATHNAME) == 0;
+    });
+}
 
 inline std::vector<const FileLedger::Replica*> replicas_of(const FileLedger& ledger,
                                                            NodeMask nodes) {

@@ -25,8 +25,22 @@ class Following : public cfs::testing::Site {
         power_cut(id);
         auto content = old;
         content.promise = promise_after_accepting(old.promise, mark.promise, mark.position);
+        replace_disk(id, content);
+    }
+    void replace_disk(std::uint32_t id, const cfs::Store::Loaded& content) {
         node(id).disk = std::make_unique<cfs::testing::MemoryDisk>();
         ASSERT_TRUE((*node(id).disk->open())->commit(cfs::StoredState::as_batch(content)));
+    }
+    // Raises the tree's version by ten. Only the first call makes a change, which is the directory.
+    void run_ha(std::uint32_t id) {
+        submit(id, cfs::MakeDirectory{cfs::kRootInode, "ha"});
+        run(300ms);
+        const cfs::Inode ha = replica(id).snapshot().resolve("ha")->inode;
+        for (int i = 0; i < 5; ++i) {
+            submit(id, cfs::Create{ha, "manager_status.tmp.7", true});
+            submit(id, cfs::Move{ha, "manager_status.tmp.7", ha, "manager_status"});
+        }
+        run(300ms);
     }
     bool overrides(std::uint32_t id) {
         return replica(id).writable() && status(id).automatic_override;
@@ -120,14 +134,90 @@ TEST(FollowQuorum, TheNewestFilesInTheGroupAreTaken) {
     EXPECT_TRUE(site.overrides(1) && site.has(1, "a"));
 }
 
-TEST(FollowQuorum, EndsWhenAnEmptiedReplicaHasTheFiles) {
+TEST(FollowQuorum, AnEmptiedReplicaCountsOnceAllHaveMet) {
     Following site;
     site.kill(3);
     site.restart(2, true);
     EXPECT_EQ(site.status(1).obstacle, Obstacle::kEmptyReplica);
     site.run(12s);
     EXPECT_TRUE(site.writes(2, "a") && site.has(2, "shared"));
-    EXPECT_FALSE(site.status(1).override_epoch);
+    EXPECT_TRUE(site.overrides(1));
+    site.start(3);
+    site.meet();
+    EXPECT_TRUE(site.all_have("a") && site.is_regular());
+    site.kill(3);
+    EXPECT_TRUE(site.writes(2, "b") && !site.status(1).override_epoch);
+}
+
+TEST(FollowQuorum, AnEmptiedAndAnOlderDatabaseDoNotOutvoteTheWholeOne) {
+    Following site;
+    const auto old = *site.node(2).store->load();
+    ASSERT_TRUE(site.writes(1, "guest") && site.writes(1, "other"));
+    site.power_cut(3);
+    site.power_cut(1);
+    site.node(1).disk = std::make_unique<cfs::testing::MemoryDisk>();
+    site.set_back(2, old);
+    site.power_on(1);
+    site.power_on(2);
+    site.meet({1, 2});
+    site.run(5s);
+    ASSERT_TRUE(site.writes(1, "boot"));
+    site.power_on(3);
+    site.meet();
+    EXPECT_TRUE(site.all_have("guest") && site.is_regular());
+    EXPECT_EQ(site.saved_paths(1), Paths{"/boot"});
+}
+
+TEST(FollowQuorum, WritesAtBootDoNotOutweighAHigherVersion) {
+    for (const bool snapshot : {false, true}) {
+        Following site({1, 2}, true);
+        site.run_ha(1);
+        const auto old = *site.node(1).store->load();
+        if (!snapshot) {
+            site.power_cut(1);
+        }
+        ASSERT_TRUE(site.writes(2, "guest"));
+        site.run_ha(2);
+        site.power_cut(2);
+        if (snapshot) {
+            site.power_cut(1);
+            site.replace_disk(1, old);
+        }
+        site.power_on(1);
+        site.run(11s);
+        ASSERT_TRUE(site.writes(1, "keys") && site.writes(1, "hosts"));
+        site.power_on(2);
+        site.meet();
+        EXPECT_TRUE(site.all_have("guest")) << snapshot;
+        EXPECT_EQ(site.saved(1), 1U);
+    }
+}
+
+TEST(FollowQuorum, AMajorityKeepsItsFilesWhileOneOfItsNodesReboots) {
+    Following site;
+    site.run_ha(1);
+    site.isolate_third();
+    site.submit(3, cfs::Unlink{cfs::kRootInode, "shared"});
+    site.run_ha(1);
+    site.input(1, cfs::QuorumIs{false});
+    site.power_cut(2);
+    site.run(7s);
+    ASSERT_FALSE(site.has(3, "shared") || site.replica(1).writable());
+    site.meet({1, 3});
+    EXPECT_TRUE(site.has(1, "shared") && site.has(3, "shared"));
+}
+
+TEST(FollowQuorum, ASurvivorsWorkOutweighsTheStatusFilesOfNodesThatDied) {
+    Following site;
+    site.run_ha(1);
+    site.isolate_third();
+    site.run_ha(1);
+    site.power_cut(1);
+    site.power_cut(2);
+    ASSERT_TRUE(site.writes(3, "work"));
+    site.power_on(1);
+    site.meet({1, 3});
+    EXPECT_TRUE(site.has(1, "work"));
 }
 
 TEST(FollowQuorum, NeedsFilesEveryMembersConsentAndNoPmxcfs) {

@@ -152,6 +152,31 @@ TEST_F(Imported, OfThisClusterWinsOnlyWithAHigherVersion) {
     }
 }
 
+TEST_F(Imported, ThatWentOnAloneIsStillJudgedByItsVersion) {
+    for (const std::uint64_t version : {10U, 1000U}) {
+        Voting with_device = equal_votes({1, 2});
+        with_device.tie_break = totem::kNoNode;
+        cluster() = Cluster({.nodes = {1, 2}, .voting = with_device, .overrides = true});
+        for (const std::uint32_t node : {1U, 2U}) {
+            cluster().node(node).follows_quorum = true;
+            import(node, {"corosync.conf", 100});
+        }
+        start({1, 2});
+        write(1, "ours");
+        cluster().kill(1);
+        cluster().kill(2);
+        import(1, {"corosync.conf", version});
+        start({1});
+        cluster().run(kImportSettled);
+        write(1, "boot");
+        start({2});
+        EXPECT_TRUE(cluster().all_writable()) << to_string(cluster().status(1).obstacle);
+        const std::string kept = version == 10 ? "ours" : "boot";
+        EXPECT_TRUE(cluster().has(1, kept) && cluster().has(2, kept));
+        EXPECT_NE(saved(version == 10 ? 1 : 2), Paths{});
+    }
+}
+
 TEST_F(Imported, WritesInLocalModeContinueTheImport) {
     for (const std::uint32_t node : {1U, 2U, 3U}) {
         import(node, {"same"});

@@ -41,10 +41,22 @@ void AutomaticOverride::step(const CurrentEpoch& epoch) {
     }
 }
 
+bool AutomaticOverride::has_replica_quorum(const Epoch& epoch) const {
+    std::vector<NodeId> newcomers;
+    for (const auto& [node, hello] : exchange_->facts().heard) {
+        if (hello.history.newcomer && epoch.keeps_newcomers()) {
+            newcomers.push_back(node);
+        }
+    }
+    Propose regular;
+    regular.voting = group_->voting();
+    return opens(regular, epoch.turns().reporting(), newcomers);
+}
+
 void AutomaticOverride::watch_open_epoch(const Epoch& epoch) {
     const Turns& turns = epoch.turns();
     if (exchange_->is_automatic_override(epoch)) {
-        if (!exchange_->next_round_wanted() && group_->voting().sufficient(turns.reporting())) {
+        if (!exchange_->next_round_wanted() && has_replica_quorum(epoch)) {
             waited_ = {};
             regular_failed_ = false;
             exchange_->want_next_round();

@@ -32,6 +32,7 @@ class AutomaticOverride {
 
   private:
     [[nodiscard]] bool all_agree() const;
+    [[nodiscard]] bool has_replica_quorum(const Epoch& epoch) const;
     void watch_open_epoch(const Epoch& epoch);
     void watch_proposal(const Epoch& epoch);
 

@@ -44,6 +44,7 @@ class Epoch {
     [[nodiscard]] Instant last_activity() const noexcept { return last_activity_; }
     [[nodiscard]] bool yields() const noexcept { return yields_; }
     [[nodiscard]] bool is_learner() const noexcept { return learner_; }
+    [[nodiscard]] bool keeps_newcomers() const noexcept { return keeps_newcomers_; }
     [[nodiscard]] PromiseState promise() const noexcept { return promise_; }
     [[nodiscard]] bool is_promised() const noexcept { return promise_ >= PromiseState::kRecorded; }
     [[nodiscard]] bool is_following() const noexcept { return following_; }
@@ -56,6 +57,7 @@ class Epoch {
     // Counts a delivered promise. Returns whether it opens the epoch.
     bool count_promise(NodeId sender, bool newcomer, Instant now);
     void note_activity(Instant now) noexcept { last_activity_ = now; }
+    void keep_newcomers() noexcept { keeps_newcomers_ = true; }
 
     // ---- this replica's promise ---------------------------------------------------------------
     // Needs an open epoch that this replica has not promised.
@@ -89,6 +91,8 @@ class Epoch {
     Turns turns_;
     // The members that promised with a new database. All of them are synced.
     std::vector<NodeId> newcomers_;
+    // They stay newcomers, since the parent may lack writes that they have lost.
+    bool keeps_newcomers_ = false;
     // The synced members are a replica quorum. Before that, no operation is received.
     bool open_ = false;
     // When the epoch last came nearer to opening.

@@ -212,6 +212,10 @@ void Exchange::on(NodeId sender, const Propose& proposal) {
         return;
     }
     epoch_->emplace(proposal, sender, group_->nodes(), storage_->here(), context_->now());
+    // The founders of a cluster have lost nothing.
+    if (is_automatic_override(**epoch_) && proposal.parent.position.epoch != 0) {
+        (*epoch_)->keep_newcomers();
+    }
 }
 
 void Exchange::votes_changed() {

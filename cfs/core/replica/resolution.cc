@@ -107,7 +107,8 @@ class Comparison {
     // The holder of the side that the claims keep. None unless several sides of one cluster wrote.
     [[nodiscard]] NodeId kept_by_claims(bool must_decide) const {
         const auto other_cluster = [&](NodeId node) {
-            return !related(of(node), of(writers_.front()));
+            const NodeId first = writers_.front();
+            return !related(of(node), of(first)) && !is_unfounded(node) && !is_unfounded(first);
         };
         if (writers_.size() < 2 || rules_->claims.empty() ||
             std::ranges::any_of(writers_, other_cluster)) {
@@ -124,6 +125,12 @@ class Comparison {
 
   private:
     [[nodiscard]] const HistoryReport& of(NodeId node) const { return reports_->at(node); }
+
+    // An import that went on under an automatic override has its own origin, yet is no cluster.
+    [[nodiscard]] bool is_unfounded(NodeId node) const {
+        return rules_->follows_quorum() && rules_->claims.at(node).has_config &&
+               of(node).lineage.successions.empty();
+    }
 
     [[nodiscard]] bool has_writes_of(NodeId node, NodeId owner) const {
         return covers(of(node), of(owner)) && !hides_fork(of(node), of(owner));
@@ -156,6 +163,8 @@ class Comparison {
             made.changes = changed ? made.changes : std::nullopt;
             made.changed = made.changed || changed.value_or(true);
         }
+        // A node that boots from old files becomes writable by itself, and makes a few changes.
+        made.exempt = rules_->follows_quorum() && (made.changed || (made.majority && made.stayed));
         return made;
     }
 
@@ -202,18 +211,27 @@ class Comparison {
         return went_on && write.position.epoch == epoch && !maybe_acknowledged(owner, write);
     }
 
-    [[nodiscard]] bool claims_writes(const HistoryReport& report) const {
+    // A disk that was rolled back lacks writes that it has acknowledged. With files_follow_quorum
+    // its node goes on unattended, so only a tree version as high is taken as evidence.
+    [[nodiscard]] bool may_have_forgotten(NodeId other, NodeId owner) const {
+        return rules_->follows_quorum() && of(other).lineage.ends_in_override() &&
+               of(other).lineage.regular_epoch() <= of(owner).lineage.regular_epoch() &&
+               rules_->claims.at(other).age.version < rules_->claims.at(owner).age.version;
+    }
+
+    [[nodiscard]] bool claims_writes(NodeId node) const {
+        const HistoryReport& report = of(node);
         return report.lineage.last_write().exists() &&
                std::ranges::none_of(contenders_, [&](NodeId other) {
                    return related(of(other), report) && !hides_fork(of(other), report) &&
-                          refutes(of(other), report);
+                          refutes(of(other), report) && !may_have_forgotten(other, node);
                });
     }
 
     // One member for each side that has writes which no other side has.
     void find_writers() {
         Nodes claimants = contenders_;
-        std::erase_if(claimants, [&](NodeId node) { return !claims_writes(of(node)); });
+        std::erase_if(claimants, [&](NodeId node) { return !claims_writes(node); });
         while (!claimants.empty()) {
             const NodeId next = best_of(*reports_, claimants);
             std::erase(claimants, next);
@@ -331,12 +349,6 @@ NodeId chosen_node(const ResolutionRules& rules) {
     return rules.kept != totem::kNoNode ? rules.kept : rules.unbroken;
 }
 
-bool follows_quorum(const ResolutionRules& rules) {
-    return !rules.claims.empty() && std::ranges::all_of(rules.claims, [](const auto& each) {
-        return each.second.follows_quorum;
-    });
-}
-
 // The member with the highest tree version, then the latest change, then the lowest id.
 NodeId newest_of(const Nodes& nodes, const ResolutionRules& rules) {
     TOTEM_CHECK(!nodes.empty() && !rules.claims.empty());
@@ -347,7 +359,7 @@ NodeId newest_of(const Nodes& nodes, const ResolutionRules& rules) {
 // Absent if no two sides have written, or the rule leaves a conflict.
 std::optional<Resolution> choice_by_rule(const Reports& bases, const ResolutionRules& rules) {
     const Comparison comparison(bases, rules, Comparison::Epochs::kChecked);
-    const NodeId kept = comparison.kept_by_claims(rules.two_node || follows_quorum(rules));
+    const NodeId kept = comparison.kept_by_claims(rules.two_node || rules.follows_quorum());
     if (kept == totem::kNoNode) {
         return std::nullopt;
     }
@@ -362,7 +374,7 @@ Resolution resolve_contradiction(const Reports& reports, const ResolutionRules& 
         return conflict_of_states(reports, rules.kept);
     }
     const Nodes holders = members_where(reports, has_operations);
-    const bool decides = follows_quorum(rules) && !holders.empty();
+    const bool decides = rules.follows_quorum() && !holders.empty();
     return choice_by_rule(without_branches(reports), rules)
         .value_or(
             conflict_of_states(reports, decides ? newest_of(holders, rules) : totem::kNoNode));

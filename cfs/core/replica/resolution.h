@@ -6,6 +6,7 @@
 // Source: docs/internals/replication.md, "Diverged histories".
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <vector>
@@ -27,6 +28,12 @@ struct ResolutionRules {
     NodeId unbroken = totem::kNoNode;  // with two_node, the only member that has kept quorum
     // Of every member. Empty beside an older one: a majority then wins, or else `unbroken`.
     std::map<NodeId, Claims> claims{};
+
+    [[nodiscard]] bool follows_quorum() const {
+        return !claims.empty() && std::ranges::all_of(claims, [](const auto& each) {
+            return each.second.follows_quorum;
+        });
+    }
 };
 
 struct Resolution {

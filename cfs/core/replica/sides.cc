@@ -16,8 +16,8 @@ NodeId kept_side(const std::vector<Contender>& sides, bool must_decide) {
     }
     const auto writable = std::ranges::find_if(sides, &Contender::writable);
     if (writable != sides.end() && std::ranges::all_of(sides, [&](const Contender& side) {
-            return &side == &*writable ||
-                   (!side.writable && side.changes && side.changes < writable->changes);
+            return &side == &*writable || (!side.writable && !side.exempt && side.changes &&
+                                           side.changes < writable->changes);
         })) {
         return writable->holder;
     }

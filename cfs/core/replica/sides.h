@@ -22,6 +22,7 @@ struct Contender {
     bool writable = false;   // as Claims, of any member
     bool stayed = false;     // the same
     bool tie_break = false;  // the tie-break node is a member
+    bool exempt = false;     // row 3 does not decide against it
 };
 
 // The holder of the side that is kept. kNoNode is a conflict, which `must_decide` rules out.

@@ -132,7 +132,7 @@ void Storage::update_record() {
         record_.earlier.open(promised_);
         record_changed_ = true;
     }
-    const bool newcomer = record_.newcomer && !epoch.is_open();
+    const bool newcomer = record_.newcomer && (!epoch.is_open() || epoch.keeps_newcomers());
     if (epoch.is_following() &&
         (record_.branch || record_.lost || record_.origin != epoch.origin() ||
          record_.newcomer != newcomer)) {
