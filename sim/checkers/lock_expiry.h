@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <iterator>
 #include <map>
 #include <utility>
 #include <variant>
@@ -27,10 +28,23 @@ class LockExpiry : public Checker {
         }
     }
     void on(const FilesStarted& event) override {
-        nodes_[event.where.node].started_at = event.where.at;
+        nodes_[event.where.node].learned = {{0, event.where.at}};
+    }
+    void on(const FileAdopted& event) override {
+        const auto before = ledger_->find(event.before);
+        const auto after = ledger_->find(event.after);
+        if (before && after) {
+            const std::uint64_t first = ledger_->step(ledger_->fork(*before, *after)).version + 1;
+            auto& learned = nodes_[event.where.node].learned;
+            learned.erase(learned.lower_bound(first), learned.end());
+            learned.emplace(first, event.where.at);
+        }
     }
     void on(const FileStatus& event) override {
-        const std::vector<NodeId>& synced = event.status->synced;
+        std::vector<NodeId> synced = event.status->synced;
+        std::erase_if(synced, [&](NodeId node) {
+            return std::ranges::count(event.status->lagging, node) != 0;
+        });
         nodes_[event.where.node].timekeeper = synced.empty() ? 0 : totem::raw(synced.front()) - 1;
     }
 
@@ -51,15 +65,15 @@ class LockExpiry : public Checker {
         }
     }
 
-    // The lowest synced member keeps the time, from its start on.
+    // The lowest synced member that is not lagging keeps the time, from when it has the lock.
     void on(const FileAnswered& event) override {
         const auto* const request = request_of(event.ticket);
         if (request == nullptr || event.refusal != cfs::Refusal::kNone) {
             return;
         }
         const Node& timekeeper = nodes_[nodes_[event.where.node].timekeeper];
-        const Duration watched =
-            std::min(age(*request, event.where.at), event.where.at - timekeeper.started_at);
+        const Instant learned = std::prev(timekeeper.learned.upper_bound(request->version))->second;
+        const Duration watched = std::min(age(*request, event.where.at), event.where.at - learned);
         if (watched > kLifetime * 10 / 9 + kAbsence &&
             ++requests_[{request->inode, request->version}] > kRequestsMax) {
             violate(event.where, "S12",
@@ -75,7 +89,8 @@ class LockExpiry : public Checker {
     static constexpr std::uint32_t kRequestsMax = 8;
 
     struct Node {
-        Instant started_at{};
+        // It got the tree's versions from each key on no earlier than at that start or transfer.
+        std::map<std::uint64_t, Instant> learned{{0, Instant{}}};
         std::uint32_t timekeeper = 0;
     };
 

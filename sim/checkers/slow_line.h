@@ -22,8 +22,8 @@ class SlowLineService : public Checker {
     void on(const FaultChanged& event) override {
         if (const auto* const line = event.fault->as<fault::SlowLine>()) {
             slow_ = event.begins ? line->nodes : 0;
-            const std::chrono::milliseconds needed(written_bytes_ / line->bytes_per_ms);
-            writable_by_ = event.where.at + 3 * needed + kSlack;
+            since_ = event.where.at;
+            bytes_per_ms_ = line->bytes_per_ms;
             writable_ = behind_ = false;
             if (event.begins) {
                 applies("L18");
@@ -38,7 +38,9 @@ class SlowLineService : public Checker {
     }
     void on(const FileAsked& event) override {
         written_bytes_ += kRecordBytes + (event.what ? event.what->data.size() : 0);
-        if (slow_ != 0 && !writable_ && event.where.at > writable_by_) {
+        // What the others write meanwhile must cross the same line.
+        const std::chrono::milliseconds needed(written_bytes_ / bytes_per_ms_);
+        if (slow_ != 0 && !writable_ && event.where.at > since_ + 3 * needed + kSlack) {
             violate(event.where, "L18", members_text(slow_) + " has not caught up in time");
         }
         if (slow_ != 0 && behind_) {
@@ -69,7 +71,8 @@ class SlowLineService : public Checker {
 
     NodeMask slow_ = 0;
     std::uint64_t written_bytes_ = 0;  // the most that a node can have missed
-    Instant writable_by_;
+    Instant since_;
+    std::uint64_t bytes_per_ms_ = 1;
     bool writable_ = false;  // the slow node has been
     bool behind_ = false;
     std::map<std::uint64_t, Instant> asked_;  // while it was behind, by ticket

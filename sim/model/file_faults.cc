@@ -132,10 +132,36 @@ void add_stranger(const Options& options, Schedule& schedule) {
     }
 }
 
+// Of three nodes, one misses the last writes of an epoch. After a power cut it meets only a node
+// that had them, and whose database is damaged. The two must wait for the third.
+void add_damage_beside_one_behind(Draws& draws, const Options& options, Schedule& schedule) {
+    const std::uint32_t first = draws.below(3);
+    const NodeMask behind = mask_of(first);
+    const NodeMask damaged = mask_of((first + draws.between(1, 2)) % 3);
+    const NodeMask whole = all_nodes(3) & ~behind & ~damaged;
+    const Duration at = milliseconds{options.heal_at / milliseconds{3}};
+    const milliseconds pause = std::min(milliseconds{2000}, milliseconds{at / milliseconds{1}});
+    // Other faults would end the epoch.
+    std::erase_if(schedule, [&](const Fault& other) {
+        return other.at < at + pause / 2 && other.at + other.lasts > at - 3 * pause;
+    });
+    schedule.push_back({at - pause, pause + milliseconds{1}, fault::ClientPause{behind, kCfsd}});
+    schedule.push_back({at, milliseconds{6000}, fault::Crash{whole, DiskFate::kPowerCut}});
+    schedule.push_back(
+        {at, milliseconds{100}, fault::Crash{behind | damaged, DiskFate::kPowerCut}});
+    schedule.push_back({at + microseconds{1}, {}, fault::DiskDamage{damaged}});
+}
+
 // One node's database is damaged: under its running cfsd, and again while that is down.
 void add_damage(const Options& options, Schedule& schedule) {
     Draws draws(options.seed, Purpose::kFiles, 26);
-    if (options.nodes < 3 || options.votes_of_all() != options.nodes || !draws.chance(300)) {
+    if (options.nodes < 3 || options.votes_of_all() != options.nodes) {
+        return;
+    }
+    if (!draws.chance(300)) {
+        if (options.nodes == 3 && draws.chance(400)) {
+            add_damage_beside_one_behind(draws, options, schedule);
+        }
         return;
     }
     const auto half_ms = static_cast<std::uint32_t>(options.heal_at / milliseconds{2});

@@ -97,6 +97,21 @@ void draw_graphs(Draws& draws, const Options& options, Schedule& schedule) {
     }
 }
 
+// The first node's cfsd times the locks. In a run that is long enough it hangs, in a ring that
+// stays as it is, from before the abandoned lock expires until well after.
+void add_hanging_timekeeper(const Options& options, Schedule& schedule) {
+    constexpr std::chrono::seconds kCalmFrom{80};
+    constexpr std::chrono::seconds kFrom{115};
+    constexpr std::chrono::seconds kUntil{240};
+    if (!options.files.on || options.nodes < 3 || options.heal_at <= kUntil) {
+        return;
+    }
+    std::erase_if(schedule, [&](const Fault& fault) {
+        return fault.at + fault.lasts > kCalmFrom && fault.at < kUntil;
+    });
+    schedule.push_back({kFrom, kUntil - kFrom, fault::ClientPause{mask_of(0), kCfsd}});
+}
+
 // A crash, a pause or a cut, of one node, of several or of the whole network.
 FaultKind draw_silence(Draws& draws, const Options& options, bool stall) {
     const NodeMask everybody = all_nodes(options.nodes);
@@ -218,6 +233,7 @@ void draw_partitions(const Options& options, Schedule& schedule) {
         draw_silences(draws, options, schedule);
     } else if (only_partitions(options.profile)) {
         draw_graphs(draws, options, schedule);
+        add_hanging_timekeeper(options, schedule);
     } else if (options.networks.detection.count() != 0 &&
                (find_profile(options.profile)->kinds & kBits<fault::Cut>) != 0 &&
                options.nodes > 1) {

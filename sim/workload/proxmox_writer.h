@@ -1,5 +1,5 @@
 // ProxmoxWriter: what Proxmox VE writes on a node by itself: one file at each boot, and HA's lock
-// and status file all the time.
+// and status files all the time. The first node is HA's manager.
 #pragma once
 
 #include <chrono>
@@ -17,6 +17,7 @@ class ProxmoxWriter {
   public:
     explicit ProxmoxWriter(std::uint32_t node)
         : name_("host" + std::to_string(node + 1)),
+          manages_(node == 0),
           ticket_(kTickets * (node + 1) + kTickets / 16) {}
 
     // The node's cfsd has started.
@@ -34,9 +35,8 @@ class ProxmoxWriter {
         }
         due_.reset();
         const bool lock = next_ == Job::kLock;
-        const std::string path = lock                  ? "/priv/lock/" + name_
-                                 : next_ == Job::kBoot ? "/priv/auth_keys"
-                                                       : "/nodes/" + name_ + "/lrm_status";
+        const std::string path = next_path();
+        const bool temporary = path.ends_with(kTemporary);
         const auto wish = std::make_shared<FileWish>();
         std::size_t end = path.size();  // of the part that exists
         while (!tree.resolve(path.substr(0, end))) {
@@ -49,15 +49,20 @@ class ProxmoxWriter {
         wish->name = missing.substr(missing.rfind('/') + 1);
         wish->data.resize(sizeof(ticket_));
         std::memcpy(wish->data.data(), &++ticket_, sizeof(ticket_));
+        finishes_ = missing == path && !temporary;
         if (end != path.size()) {
             wish->change = lock || missing != path
                                ? cfs::Change{cfs::MakeDirectory{found->inode, wish->name}}
                                : cfs::Create{found->inode, wish->name, false};
+        } else if (temporary && found->content.size() != 0) {
+            wish->opened = {{found->parent, place, path.substr(0, path.rfind('/'))}};
+            wish->other_name = wish->name.substr(0, wish->name.rfind(kTemporary));
+            wish->change = cfs::Rename{found->parent, wish->name, found->parent, wish->other_name};
+            finishes_ = true;
         } else {
             wish->change = lock ? cfs::Change{cfs::SetTime{found->inode, found->mtime + 1}}
                                 : cfs::Write{found->inode, {{0, wish->data}}};
         }
-        finishes_ = missing == path;
         return FileCallers::Act{0, ticket_, wish};
     }
 
@@ -69,20 +74,42 @@ class ProxmoxWriter {
         due_ = now + kPause;
         if (answer.refusal == cfs::Refusal::kNone &&
             (finishes_ || answer.outcome.error != cfs::Errno::kOk)) {
-            next_ = next_ == Job::kStatus ? Job::kLock : Job::kStatus;
+            next_ = following_job();
         }
     }
 
   private:
-    enum class Job : std::uint8_t { kBoot, kStatus, kLock };
+    enum class Job : std::uint8_t { kBoot, kStatus, kLock, kManagerStatus };
+    // A status file is written under this suffix, and then renamed.
+    static constexpr const char* kTemporary = ".tmp.7";
     // Proxmox waits ten times as long, and simulated outages are as much shorter than real ones.
     static constexpr std::chrono::milliseconds kPause{500};
 
+    [[nodiscard]] std::string next_path() const {
+        switch (next_) {
+            case Job::kBoot:
+                return "/priv/auth_keys";
+            case Job::kStatus:
+                return "/nodes/" + name_ + "/lrm_status" + kTemporary;
+            case Job::kLock:
+                return "/priv/lock/" + name_;
+            default:
+                return std::string("/ha/manager_status") + kTemporary;
+        }
+    }
+    [[nodiscard]] Job following_job() const {
+        if (next_ == Job::kStatus) {
+            return Job::kLock;
+        }
+        return next_ == Job::kLock && manages_ ? Job::kManagerStatus : Job::kStatus;
+    }
+
     std::string name_;
+    bool manages_;
     std::uint64_t ticket_;  // of the last request; above those of FileCallers
     std::optional<Instant> due_;
     Job next_ = Job::kBoot;
-    bool finishes_ = false;  // the last request was the job itself, and no directory for it
+    bool finishes_ = false;  // the last request completes the job
 };
 
 }  // namespace sim

@@ -271,6 +271,25 @@ TEST(LockExpiry, ALockLastsTwoMinutesAndNoLonger) {
     EXPECT_EQ(verdict(160s, false), "S12");
 }
 
+TEST(LockExpiry, OnlyTheTransferThatBringsALockRestartsItsTime) {
+    for (const bool had_the_lock : {false, true}) {
+        Cluster cluster;
+        cluster.check_files<LockExpiry>();
+        cluster.ask(1);
+        const FilePlace locked = cluster.apply(1);
+        cluster.wait(100s);
+        cluster.ask(1);
+        cluster.tell(
+            FileAdopted{cluster.at(0), had_the_lock ? locked : FilePlace{}, cluster.apply(1)});
+        cluster.wait(60s);
+        for (int request = 0; request < 10; ++request) {
+            cluster.ask(1, cfs::RequestUnlock{cfs::Inode{7}, 1});
+            cluster.answer(1);
+        }
+        EXPECT_EQ(cluster.verdict(), had_the_lock ? "S12" : "");
+    }
+}
+
 TEST(LastingOverride, AReloadOfTheSameVotesKeepsIt) {
     for (const std::uint32_t expected : {1U, 3U}) {
         Cluster cluster;
