@@ -1,0 +1,58 @@
+#!/usr/bin/env python3
+"""quorate-move writes and reads the notes of tests/data/move_notes. Shell functions stand in for the host's programs."""
+
+import pathlib
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+SOURCE = pathlib.Path(__file__).resolve().parents[2]
+NOTES = SOURCE / "tests/data/move_notes"
+SAVED = "/var/lib/pve-cluster/backup/files-before-cfsd-20261228T080000Z"
+HOST = """
+set -uo pipefail
+for part in facts files services; do . "packaging/move/$part.sh"; done
+state=$1
+runs() { true; }
+pacemaker_is_online() { true; }
+resources_settle() { true; }
+standby_attribute() { echo "attribute $1"; }
+within() { "${@:2}"; }
+"""
+
+
+class Notes(unittest.TestCase):
+    def setUp(self):
+        self.state = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def shell(self, script, status=0):
+        done = subprocess.run(["bash", "-O", "extglob", "-c", HOST + script, "test", self.state], cwd=SOURCE,
+                              capture_output=True, text=True, timeout=60)
+        self.assertEqual((done.returncode, done.stderr), (status, ""), done.stdout)
+        return done.stdout
+
+    def test_they_are_written_as_recorded(self):
+        self.shell("active_resources() { echo 3; }; enter_standby")
+        self.shell("date() { echo 20261228T080000Z; }; mkdir() { true; }; pvecm() { true; }; save_own_files")
+        for name in "standby", "saved-files":
+            self.assertEqual((self.state / name).read_bytes(), (NOTES / name).read_bytes())
+
+    def test_the_standby_is_over_once_all_resources_run(self):
+        shutil.copy(NOTES / "standby", self.state)
+        self.assertIn("runs 2 of the 3 resources",
+                      self.shell("active_resources() { echo 2; }; enter_standby; leave_standby", status=1))
+        self.assertIn("attribute --delete", self.shell(
+            'exec 3>&1; standby_attribute() { echo "attribute $1" >&3; }; active_resources() { echo 3; }; leave_standby'))
+        self.assertEqual(list(self.state.iterdir()), [])
+
+    def test_the_saved_files_are_listed(self):
+        shutil.copy(NOTES / "saved-files", self.state)
+        said = self.shell("find() { [[ $1 == %s ]] && printf 'only-here.cfg\\0'; }; rm() { echo \"rm $*\"; }\n"
+                          "list_dropped_files" % SAVED)
+        self.assertIn("saved in %s:\n  missing: only-here.cfg\n" % SAVED, said)
+        self.assertEqual(said.split("\nrm ")[1:], ["%s/saved-files\n" % self.state])
+
+
+if __name__ == "__main__":
+    unittest.main()
