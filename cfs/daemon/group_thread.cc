@@ -404,7 +404,8 @@ void GroupThread::on_cluster(Instant now, const client::Cluster& cluster) {
     }
     const auto follows = totem::host::follow_quorum(cluster.files_follow_quorum, options_.root);
     around_.published.publish_setting(follows);
-    step(now, VotingIs{voting_of(cluster), cluster.two_node, cluster.auto_tie_breaker, follows.on});
+    step(now, VotingIs{voting_of(cluster), cluster.two_node, cluster.auto_tie_breaker, follows.on,
+                       cluster.ring_timeout});
     host_config_.on_running(now, cluster.config_version);
     show_cluster();
     around_.mount.status_changed();

@@ -107,10 +107,10 @@ void Published::publish(std::shared_ptr<const TreeView> view) {
 
 void Published::publish(Status status) {
     const std::lock_guard lock(mutex_);
-    // An exchange is over in a moment: changes wait for its end, and clients that look at modes to
+    // Changes wait for the end of an exchange, and clients that look at modes to
     // know of quorum see them as they were before. With a full disk the replica is asked all the
     // same: it answers ENOSPC, not EACCES.
-    const bool exchange = status.obstacle == Obstacle::kExchange;
+    const bool exchange = status.keeps_modes();
     if (status.obstacle == Obstacle::kNone && !writable_) {
         // The refusals are over, as a write that succeeds would show. No write has ticket 0.
         const std::lock_guard watching(writes_mutex_);
@@ -119,7 +119,7 @@ void Published::publish(Status status) {
     if (!exchange) {
         writable_ = status.obstacle == Obstacle::kNone || status.obstacle == Obstacle::kDiskFull;
     }
-    accepting_ = exchange || writable_;
+    accepting_ = exchange || writable_ || status.holding;
     status_ = std::move(status);
 }
 

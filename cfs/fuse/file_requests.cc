@@ -38,6 +38,10 @@ Bytes fitting(const FoundInode& file, Range range, bool append) {
 
 }  // namespace
 
+bool FileRequests::would_block(const fuse_file_info& info) const {
+    return (info.flags & O_NONBLOCK) != 0 && !context_.files.writable();
+}
+
 // ---- opening and closing ------------------------------------------------------------------------
 
 void FileRequests::create(fuse_req_t request, Place place, const fuse_file_info& info) {
@@ -53,9 +57,12 @@ void FileRequests::create(fuse_req_t request, Place place, const fuse_file_info&
             answer(ticket, inode);
         }
     };
-    const bool exclusive = (info.flags & O_EXCL) != 0;
-    context_.submitter.submit(request, Create{from_kernel(place.parent), place.name, exclusive},
-                              {created});
+    const Create change{from_kernel(place.parent), place.name, (info.flags & O_EXCL) != 0};
+    if (would_block(info)) {
+        context_.submitter.refuse(request, change, EACCES);
+    } else {
+        context_.submitter.submit(request, change, {created});
+    }
 }
 
 void FileRequests::answer_create(Ticket ticket, Inode inode, const fuse_file_info& info) {
@@ -85,7 +92,7 @@ void FileRequests::open(fuse_req_t request, Inode inode, const fuse_file_info& i
     };
     if (changes && context_.inodes.find(inode).presence != Presence::kInTree) {
         fuse_reply_err(request, ESTALE);  // the kernel looks the path up again
-    } else if (changes && !context_.files.accepting()) {
+    } else if (changes && (!context_.files.accepting() || would_block(info))) {
         context_.submitter.refuse(request, inode, EACCES);
     } else if (truncates(info)) {
         context_.submitter.submit(request, Truncate{inode, 0}, {truncated});
@@ -123,7 +130,8 @@ void FileRequests::read(fuse_req_t request, Inode inode, std::size_t size, std::
     fuse_reply_buf(request, bytes.data(), bytes.size());
 }
 
-void FileRequests::write(fuse_req_t request, Inode inode, Range range, bool append) {
+void FileRequests::write(fuse_req_t request, Inode inode, Range range, const fuse_file_info& info) {
+    const bool append = (info.flags & O_APPEND) != 0;
     const FoundInode file = context_.inodes.find(inode);
     if (file.presence != Presence::kInTree && file.presence != Presence::kUnlinked) {
         context_.submitter.refuse(request, inode, ESTALE);
@@ -132,6 +140,8 @@ void FileRequests::write(fuse_req_t request, Inode inode, Range range, bool appe
     range.data = fitting(file, range, append);
     if (range.data.empty()) {
         context_.submitter.refuse(request, inode, EFBIG);
+    } else if (file.presence == Presence::kInTree && would_block(info)) {
+        context_.submitter.refuse(request, inode, EACCES);
     } else if (file.presence == Presence::kInTree) {
         write_through(request, inode, range, append);
     } else {

@@ -16,12 +16,14 @@ class FileRequests {
     void create(fuse_req_t request, Place place, const fuse_file_info& info);
     void open(fuse_req_t request, Inode inode, const fuse_file_info& info);
     void read(fuse_req_t request, Inode inode, std::size_t size, std::uint64_t offset);
-    // With `append` the offset is only the kernel's guess, and ignored.
-    void write(fuse_req_t request, Inode inode, Range range, bool append);
+    // With O_APPEND the offset is only the kernel's guess, and ignored.
+    void write(fuse_req_t request, Inode inode, Range range, const fuse_file_info& info);
     void sync(fuse_req_t request, Inode inode);
     void release(Inode inode, const fuse_file_info& info);
 
   private:
+    // Whether a change would have to wait for quorum, and O_NONBLOCK forbids that.
+    [[nodiscard]] bool would_block(const fuse_file_info& info) const;
     void answer_create(Ticket ticket, Inode inode, const fuse_file_info& info);
     void reply_open(fuse_req_t request, Inode inode, const fuse_file_info& info);
     void write_through(fuse_req_t request, Inode inode, Range range, bool append);

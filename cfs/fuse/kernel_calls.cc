@@ -138,9 +138,8 @@ void on_write(fuse_req_t request, fuse_ino_t inode, const char* data, std::size_
         server_of(request).virtual_files.write(request, *file, {data, size}, from);
     } else {
         // These are the flags that the descriptor has now: fcntl(2) can change them.
-        const bool append = (info->flags & O_APPEND) != 0;
         server_of(request).files.write(request, in_tree(inode),
-                                       {from, std::as_bytes(std::span(data, size))}, append);
+                                       {from, std::as_bytes(std::span(data, size))}, *info);
     }
 }
 

@@ -111,6 +111,11 @@ void Submitter::refuse(fuse_req_t request, Inode inode, int error) {
     fuse_reply_err(request, error);
 }
 
+void Submitter::refuse(fuse_req_t request, const Change& change, int error) {
+    log(path_of(inodes_, change), error);
+    fuse_reply_err(request, error);
+}
+
 void Submitter::log(const std::string& path, int error) {
     const auto now = std::chrono::steady_clock::now();
     {

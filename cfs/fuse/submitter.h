@@ -42,6 +42,7 @@ class Submitter {
     void submit(Ticket ticket, Change change, Then then);
     // Fails a request for a change of `inode` that cannot be submitted, and logs that.
     void refuse(fuse_req_t request, Inode inode, int error);
+    void refuse(fuse_req_t request, const Change& change, int error);
 
     [[nodiscard]] Pending& pending() { return pending_; }
 

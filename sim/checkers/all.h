@@ -72,7 +72,8 @@ inline void add_safety_checkers(Recorder& recorder, const Options& options) {
 // Those that see only what users see.
 inline void add_promise_checkers(Recorder& recorder, const Options& options) {
     if (options.files.on) {
-        recorder.add_checker<FileReplies>(recorder.files(), options.nodes);
+        recorder.add_checker<FileReplies>(recorder.files(), options.nodes,
+                                          options.ring.token + options.ring.consensus);
         recorder.add_checker<LockExpiry>(recorder.files(), options.nodes);
     }
     // With other options, or a file that is fetched, expected votes change for further reasons.
@@ -143,7 +144,8 @@ inline void add_all_checkers(Recorder& recorder, const Options& options) {
         recorder.add_checker<PmxcfsModel>(recorder.files(), options.nodes);
     }
     recorder.add_checker<FileFailStop>(options.nodes);
-    recorder.add_checker<FileLiveness>(recorder.files(), options.nodes);
+    recorder.add_checker<FileLiveness>(recorder.files(), options.nodes,
+                                       options.ring.token + options.ring.consensus);
     add_promise_checkers(recorder, options);
 }
 

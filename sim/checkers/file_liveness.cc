@@ -11,7 +11,10 @@ namespace sim {
 namespace {
 
 // Clocks may be a tenth slow.
-constexpr std::chrono::seconds kAnswerMax{12};
+Duration answer_max(Duration ring_timeout) {
+    using std::chrono::seconds;
+    return std::min<Duration>(seconds{10} + 4 * ring_timeout, seconds{55}) * 10 / 9 + seconds{1};
+}
 
 }  // namespace
 
@@ -19,7 +22,7 @@ void FileLiveness::check_waits(const Where& where) {
     const Replica& replica = replicas_[where.node];
     for (const auto& [ticket, asked] : replica.asked) {
         const Duration waited = where.at - std::max(asked, replica.waits_from);
-        if (waited > kAnswerMax) {
+        if (waited > answer_max(ring_timeout_)) {
             violate(where, "S5",
                     "wish " + std::to_string(ticket) + " without an answer for " +
                         std::to_string(waited / std::chrono::seconds{1}) + " s");
@@ -31,7 +34,6 @@ void FileLiveness::on(const FileStatus& event) {
     Replica& replica = replicas_[event.where.node];
     if (replica.epoch != event.status->epoch) {
         replica.epoch = event.status->epoch;
-        replica.waits_from = event.where.at;
         replica.commits = 0;
     }
 }

@@ -1,7 +1,7 @@
 // S5, L8 and L9: every wish is answered in time, whatever happens to the ring; long after a heal
 // files are writable, or a node says for whom it waits (properties.md sections 6 and 7).
 //
-// A replica answers 10 s after a wish came, or after the last epoch opened or ended, by its own
+// A replica answers within 10 s and four ring timeouts, and at most 55 s, by its own
 // clock (internals/replication.md, "Not writable, and why"). What stands still does not answer.
 #pragma once
 
@@ -15,9 +15,11 @@ namespace sim {
 
 class FileLiveness : public Checker {
   public:
-    FileLiveness(Findings& findings, const FileLedger& ledger, std::uint32_t nodes)
+    FileLiveness(Findings& findings, const FileLedger& ledger, std::uint32_t nodes,
+                 Duration ring_timeout)
         : Checker("file-liveness", findings),
           ledger_(&ledger),
+          ring_timeout_(ring_timeout),
           replicas_(nodes),
           promises_(nodes),
           nodes_(nodes) {}
@@ -57,6 +59,7 @@ class FileLiveness : public Checker {
     void check_writable(const FilesDue& event);
 
     const FileLedger* ledger_;
+    Duration ring_timeout_;
     std::vector<Replica> replicas_;
     std::vector<Promises> promises_;
     std::uint32_t nodes_;

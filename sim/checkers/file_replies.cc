@@ -23,8 +23,12 @@ constexpr std::size_t kPendingMax = 1024;
 // They count as pending too.
 constexpr std::size_t kOwnOperationsMax = 64;
 
+bool is_read_only(const cfs::Status& status) {
+    return status.obstacle != Obstacle::kNone && status.obstacle != Obstacle::kExchange;
+}
+
 bool lets_writers_wait(const cfs::Status& status) {
-    return status.obstacle == Obstacle::kNone || status.obstacle == Obstacle::kExchange;
+    return !is_read_only(status) || status.holding;
 }
 
 }  // namespace
@@ -116,15 +120,17 @@ void FileReplies::check_deadlines(const Where& where) {
                          std::ranges::any_of(replica.requests, [&where](const auto& each) {
                              return each.second.asked < where.at;
                          });
+    const Duration hold = is_read_only(replica.status) ? ring_timeout_ * 10 / 9 : Duration{};
     if (lost && (lets_writers_wait(replica.status) || waiting) &&
-        where.at > std::max({*lost, replica.view_since, replica.woke_at}) + kVerdictWaitMax) {
+        where.at >
+            std::max({*lost, replica.view_since, replica.woke_at}) + kVerdictWaitMax + hold) {
         violate(where, "S5",
                 "writes are taken or still wait " + text(where.at - *lost) +
                     " after the loss of quorum");
     }
     if (replica.status.obstacle == Obstacle::kExchange &&
         where.at > std::max(replica.obstacle_since, replica.woke_at) + kExchangeMax) {
-        violate(where, "S5", "writes still wait for an exchange that began over 5 s ago");
+        violate(where, "S5", "an exchange that began over 5 s ago is not reported as stalled");
     }
 }
 
@@ -151,6 +157,8 @@ void FileReplies::check_refusal(const FileAnswered& event, const Request& reques
     const bool writable = lets_writers_wait(replica.status);
     const bool full = replica.status.obstacle == Obstacle::kDiskFull;
     const Duration waited = event.where.at - request.asked;
+    const bool early =
+        writable && waited < kTimeoutLeast && daemons_[event.where.node].jumped_at < request.asked;
     const std::string after = " after " + text(waited) + ", with the status \"" +
                               cfs::to_string(replica.status.obstacle) + "\"";
     if (request.read_only && !writable &&
@@ -164,10 +172,9 @@ void FileReplies::check_refusal(const FileAnswered& event, const Request& reques
                 "EBUSY with " + std::to_string(replica.requests.size()) + " writes pending");
     } else if (event.refusal == Refusal::kDiskFull && !full) {
         violate(event.where, "S26", "ENOSPC" + after);
-    } else if (event.refusal == Refusal::kNotWritable && (writable || full)) {
+    } else if (event.refusal == Refusal::kNotWritable && (early || full)) {
         violate(event.where, "S26", "EACCES" + after);
-    } else if (event.refusal == Refusal::kUncertain && writable && waited < kTimeoutLeast &&
-               daemons_[event.where.node].jumped_at < request.asked) {
+    } else if (event.refusal == Refusal::kUncertain && early) {
         violate(event.where, "S26", "ETIMEDOUT" + after);
     }
 }

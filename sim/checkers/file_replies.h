@@ -14,8 +14,14 @@ namespace sim {
 
 class FileReplies : public Checker {
   public:
-    FileReplies(Findings& findings, const FileLedger& ledger, std::uint32_t nodes)
-        : Checker("file-replies", findings), ledger_(&ledger), daemons_(nodes), replicas_(nodes) {}
+    // `ring_timeout`: for so long after a loss of quorum, writes may be held.
+    FileReplies(Findings& findings, const FileLedger& ledger, std::uint32_t nodes,
+                Duration ring_timeout = {})
+        : Checker("file-replies", findings),
+          ledger_(&ledger),
+          ring_timeout_(ring_timeout),
+          daemons_(nodes),
+          replicas_(nodes) {}
 
     using Checker::on;
     void on(const Started& event) override { daemons_[event.where.node] = {}; }
@@ -62,6 +68,7 @@ class FileReplies : public Checker {
     void check_shown(const FileAnswered& event);
 
     const FileLedger* ledger_;
+    Duration ring_timeout_;
     std::vector<Daemon> daemons_;
     std::vector<Replica> replicas_;
     bool may_diverge_ = false;  // by an override or a disk that has forgotten

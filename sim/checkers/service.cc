@@ -172,6 +172,7 @@ void Service::check_waits(const Where& where) {
     const Node& node = nodes_[where.node];
     const Duration pause = transition_.pause.value_or(Duration{});
     const bool refuses = (promise_.refusing & mask_of(where.node)) != 0 && !changed_at_;
+    const Duration hold = options_.ring.token + options_.ring.consensus;
     for (const auto& [ticket, asked] : node.asked) {
         const Duration took = where.at - std::max(asked, since_);
         const Duration limit = kSlowestWrite * promise_.slowdown * usual_ + kReportWait +
@@ -181,7 +182,7 @@ void Service::check_waits(const Where& where) {
                     "a write has waited for " + text(took) + "; the limit is " + text(limit) +
                         circumstances());
         }
-        if (refuses && where.at > std::max(asked + usual_, steady_at_) + kVerdictWait) {
+        if (refuses && where.at > std::max(asked + usual_, steady_at_ + hold) + kVerdictWait) {
             violate(where, "L16", "a write still waits after " + text(took) + circumstances());
         }
     }

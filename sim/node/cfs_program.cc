@@ -176,9 +176,9 @@ void CfsProgram::look(const DaemonState& daemon) {
     cluster.tie_break = id_of(daemon.tie_break);
     cluster.device = config.device_votes != 0;
     cluster.expected_votes = daemon.expected;
-    inputs_.emplace_back(cfs::VotingIs{cfs::voting_of(cluster), daemon.two_node,
-                                       breaks_ties(*options_, config),
-                                       options_->files.follows_quorum});
+    inputs_.emplace_back(cfs::VotingIs{
+        cfs::voting_of(cluster), daemon.two_node, breaks_ties(*options_, config),
+        options_->files.follows_quorum, options_->ring.token + options_->ring.consensus});
     ++vote_changes_;
     votes_ = {where_,  daemon.expected,  config.node_votes(), false,
               &config, daemon.tie_break, daemon.two_node,     breaks_ties(*options_, config)};
@@ -286,7 +286,7 @@ void CfsProgram::perform(const GroupWhere& at, Doors& doors) {
 // As cfs/daemon/published.cc: an exchange leaves the modes as they were.
 void CfsProgram::watch_modes(const Where& where) {
     const cfs::Obstacle obstacle = member_->replica().status().obstacle;
-    if (obstacle != cfs::Obstacle::kExchange) {
+    if (!member_->replica().status().keeps_modes()) {
         writable_ = obstacle == cfs::Obstacle::kNone || obstacle == cfs::Obstacle::kDiskFull;
     }
     const Instant end = writable_ ? member_->client().lease_end() : Instant{};

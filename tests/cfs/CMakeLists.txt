@@ -30,7 +30,7 @@ quorate_test(cfs_replica_test
     replica_test.cc replica_catch_up_test.cc replica_disk_test.cc replica_refusal_test.cc
     replica_votes_test.cc other_cluster_test.cc earlier_votes_test.cc messages_test.cc replica_gathering_test.cc
     diverged_test.cc lost_changes_test.cc two_node_test.cc
-    imported_test.cc replica_slow_donor_test.cc lost_database_test.cc replica_resend_test.cc
+    imported_test.cc replica_slow_donor_test.cc lost_database_test.cc replica_resend_test.cc write_hold_test.cc
     DEPENDS cfs_test_cluster)
 quorate_test(cfs_sides_test sides_test.cc follow_quorum_test.cc DEPENDS cfs_test_cluster)
 quorate_test(cfs_replica_random_test

@@ -449,6 +449,8 @@ TEST(Replica, AnExchangeThatDoesNotEndIsToldAndRefusesWriters) {
     cluster.run(4s);
     EXPECT_EQ(cluster.status(1).obstacle, Obstacle::kStalled);
     EXPECT_FALSE(cluster.status(1).waiting_for.empty());
+    EXPECT_FALSE(cluster.answer(waits).has_value());
+    cluster.run(5s);
     EXPECT_EQ(cluster.refusal(waits), Refusal::kNotWritable);
     EXPECT_EQ(cluster.refusal(cluster.make(1, "b")), Refusal::kNotWritable);
     cluster.node(2).disk_stuck = false;

@@ -72,7 +72,7 @@ class Writes(files.FilesTest):
         shell = self.lab.popen(1, "sh", "-c", "echo x >>%s/cut" % MOUNT)
         self.assertIn(self.write_through(holder, "x"), (errno.ETIMEDOUT, errno.EACCES))
         self.assertNotEqual(shell.wait(30), 0)
-        self.assertLess(time.monotonic() - start, 8, "the ring notices after about 3.5 s")
+        self.assertLess(time.monotonic() - start, 12, "the ring notices within 3.6 s, and writes wait as long again")
         for name in "cut", "forked":
             self.wait_log(1, 'writing to "%s/%s" failed: ' % (MOUNT, name))
 

@@ -94,6 +94,7 @@ TEST(FileLiveness, NewVotesAloneSufficeOnceAnEpochHasOpenedByThem) {
     EXPECT_EQ(alone(true, cfs::Obstacle::kEarlierVotes), "L9");
 }
 
+// With a token of 3 s the limit is 36.4 s, on a clock that may be a tenth slow.
 TEST(FileLiveness, EveryWishIsAnsweredInTime) {
     const auto answered = [](std::chrono::seconds after, auto meanwhile) {
         FileTale h;
@@ -104,16 +105,15 @@ TEST(FileLiveness, EveryWishIsAnsweredInTime) {
         return h.property();
     };
     const auto nothing = [](FileTale&) {};
-    EXPECT_EQ(answered(11s, nothing), "");
-    EXPECT_EQ(answered(13s, nothing), "S5");
-    EXPECT_EQ(answered(13s, [](FileTale& h) { h.publish(FilesWoke{later(0, 5s)}); }), "");
+    EXPECT_EQ(answered(41s, nothing), "");
+    EXPECT_EQ(answered(42s, nothing), "S5");
+    EXPECT_EQ(answered(42s, [](FileTale& h) { h.publish(FilesWoke{later(0, 5s)}); }), "");
     const auto epoch_opens = [](FileTale& h) {
         cfs::Status status;
         status.epoch = 2;
         h.publish(FileStatus{later(0, 5s), &status});
     };
-    EXPECT_EQ(answered(13s, epoch_opens), "");
-    EXPECT_EQ(answered(18s, epoch_opens), "S5");
+    EXPECT_EQ(answered(42s, epoch_opens), "S5");
 }
 
 // Nobody has to answer for it to be noticed; whoever is gone waits no more.
@@ -125,7 +125,7 @@ TEST(FileLiveness, AForgottenWishIsNoticed) {
         if (crashed) {
             h.crash(0);
         }
-        h.publish(FileRead{later(0, 13s), 0, h.place(0)});
+        h.publish(FileRead{later(0, 42s), 0, h.place(0)});
         EXPECT_EQ(h.property(), crashed ? "" : "S5");
     }
 }

@@ -45,8 +45,8 @@ class Cluster {
         }
     }
     template <typename Kind>
-    void check_files() {
-        check<Kind>(recorder_.files(), 3U);
+    void check_files(auto... more) {
+        check<Kind>(recorder_.files(), 3U, more...);
     }
 
     [[nodiscard]] Where at(std::uint32_t node) const { return {now_, node, 1}; }
@@ -235,6 +235,21 @@ TEST(FileReplies, ANodeWithoutQuorumTakesNoWrites) {
         cluster.wait(300ms);
         cluster.tell(FileRead{cluster.at(0), 0, {}});
         EXPECT_EQ(cluster.verdict(), obstacle == Obstacle::kNoQuorum ? "" : "S5");
+    }
+}
+
+TEST(FileReplies, WritesAreHeldForTheRingTimeoutOnly) {
+    for (const Duration after : {8s, 10s}) {
+        Cluster cluster;
+        cluster.check_files<FileReplies>(8s);
+        cluster.tell(QuorumView{.where = cluster.at(0), .ring = {}, .node_ring = {}});
+        cfs::Status status;
+        status.obstacle = Obstacle::kNoQuorum;
+        status.holding = true;
+        cluster.tell(FileStatus{cluster.at(0), &status});
+        cluster.wait(after);
+        cluster.tell(FileRead{cluster.at(0), 0, {}});
+        EXPECT_EQ(cluster.verdict(), after == 8s ? "" : "S5");
     }
 }
 

@@ -276,8 +276,7 @@ void ClusterWatch::on_key(const Header& header, const Reply& input, Instant now,
     if (!reading_ && !read_at_) {
         Cluster cluster = build();
         if (!read_ || votes_of(cluster) > votes_of(*read_)) {
-            const std::chrono::milliseconds forming(number(kToken, 0) + number(kConsensus, 0));
-            votes_follow_until_ = now + forming + options_.votes_follow;
+            votes_follow_until_ = now + cluster.ring_timeout + options_.votes_follow;
         }
         read_ = std::move(cluster);
         const Value* told = this->value(kExpected);
@@ -341,6 +340,7 @@ Cluster ClusterWatch::build() const {
     Cluster cluster;
     cluster.name = text("totem.cluster_name");
     cluster.config_version = number("totem.config_version", 0);
+    cluster.ring_timeout = std::chrono::milliseconds(number(kToken, 0) + number(kConsensus, 0));
     if (const std::string follows = text("quorum.files_follow_quorum"); !follows.empty()) {
         cluster.files_follow_quorum = follows == "yes";
     }

@@ -136,17 +136,16 @@ void Acceptor::follow_up(Epoch& epoch) {
     }
 }
 
-bool Acceptor::on(NodeId sender, const Promised& promised, Epoch& epoch) {
+void Acceptor::on(NodeId sender, const Promised& promised, Epoch& epoch) {
     if (promised.epoch != epoch.name() || !epoch.proposal().voting.listed(sender)) {
-        return false;
+        return;
     }
     promised_.back = promised_.back || sender == context_->self();
     if (!epoch.count_promise(sender, promised.newcomer, context_->now())) {
-        return false;
+        return;
     }
     context_->notify(Notice::Kind::kEpochOpened, epoch.proposer(), epoch.number(),
                      kind_of(epoch.proposal()));
-    return true;
 }
 
 }  // namespace cfs::replication

@@ -20,8 +20,7 @@ class Acceptor {
 
     void step(Epoch& epoch);
     void end_epoch() { promised_ = {}; }
-    // Returns whether this promise opens the epoch.
-    bool on(NodeId sender, const Promised& promised, Epoch& epoch);
+    void on(NodeId sender, const Promised& promised, Epoch& epoch);
 
   private:
     [[nodiscard]] bool may_join(Epoch& epoch);

@@ -25,11 +25,11 @@ Refusal refusal_for(Obstacle obstacle) {
     return obstacle == Obstacle::kDiskFull ? Refusal::kDiskFull : Refusal::kNotWritable;
 }
 
-bool lets_callers_wait(Obstacle obstacle) {
-    return obstacle == Obstacle::kNone || obstacle == Obstacle::kExchange;
-}
-
 }  // namespace
+
+bool Callers::lets_callers_wait(Obstacle obstacle) const {
+    return obstacle == Obstacle::kNone || obstacle == Obstacle::kExchange || hold_->holding();
+}
 
 PendingOperation Callers::make(const Change& change, std::uint64_t time) {
     PendingOperation pending;
@@ -95,9 +95,6 @@ void Callers::apply_local(PendingOperation& pending) {
 }
 
 void Callers::end_epoch() {
-    if (*epoch_ && (*epoch_)->is_open()) {
-        timeouts_from_ = context_->now();
-    }
     pending_.begin_epoch();
     renewal_asked_ = false;
 }
@@ -288,7 +285,7 @@ void Callers::answer_durable() {
 void Callers::fail_overdue(Obstacle obstacle) {
     const bool timed = !context_->options().local && !TOTEM_MUTANT(callers_wait_for_ever);
     const auto end = [&](const PendingOperation& pending) {
-        return std::max(pending.since, timeouts_from_) + context_->options().uncertain;
+        return pending.since + hold_->limit();
     };
     pending_.take_if(
         [&](const PendingOperation& pending) {

@@ -7,19 +7,24 @@
 #include "cfs/core/replica/pending_operations.h"
 #include "cfs/core/replica/replica_gathering.h"
 #include "cfs/core/replica/storage.h"
+#include "cfs/core/replica/write_hold.h"
 
 namespace cfs::replication {
 
 class Callers {
   public:
-    Callers(Context& context, Storage& storage, const Publisher& publisher, CurrentEpoch& epoch)
-        : context_(&context), storage_(&storage), publisher_(&publisher), epoch_(&epoch) {}
+    Callers(Context& context, Storage& storage, const Publisher& publisher, CurrentEpoch& epoch,
+            const WriteHold& hold)
+        : context_(&context),
+          storage_(&storage),
+          publisher_(&publisher),
+          epoch_(&epoch),
+          hold_(&hold) {}
 
     void submit(const Submit& input, Obstacle obstacle);
     // An operation of the replica itself. No caller waits for it, so it may be dropped.
     void submit_own(const Change& change, std::uint64_t time);
 
-    void epoch_opened() { timeouts_from_ = context_->now(); }
     // Before the epoch is dropped.
     void end_epoch();
     void delivered(const OperationId& id, std::uint64_t turn);
@@ -40,6 +45,7 @@ class Callers {
     [[nodiscard]] bool awaits_results() const;
 
   private:
+    [[nodiscard]] bool lets_callers_wait(Obstacle obstacle) const;
     [[nodiscard]] PendingOperation make(const Change& change, std::uint64_t time);
     [[nodiscard]] PendingOperation* find(const OperationId& id);
     [[nodiscard]] std::optional<Unlock> unlock_for(const Change& change) const;
@@ -53,10 +59,10 @@ class Callers {
     Storage* storage_;
     const Publisher* publisher_;
     CurrentEpoch* epoch_;
+    const WriteHold* hold_;
     PendingOperations pending_;
     Gathering gathering_;
     std::uint64_t number_ = 0;          // of the last operation
-    Instant timeouts_from_;             // when an epoch last opened or ended
     std::uint64_t last_delivered_ = 0;  // the number of an operation of this node
     Instant last_delivered_at_;
     bool parts_discarded_ = false;

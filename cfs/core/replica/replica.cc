@@ -84,6 +84,7 @@ class Replica::Machine {
     void agree_on_epoch();
     void run_epoch();
     void handle_full_disk();
+    [[nodiscard]] Obstacle own_obstacle() const;
     [[nodiscard]] Obstacle obstacle();
     [[nodiscard]] bool cut_off(Obstacle obstacle) const;
     void end_epoch();
@@ -103,7 +104,8 @@ class Replica::Machine {
     replication::Publisher publisher_{context_};
     replication::DurableVersion durable_;
     replication::Storage storage_{context_, publisher_, epoch_};
-    replication::Callers callers_{context_, storage_, publisher_, epoch_};
+    replication::WriteHold hold_{context_, group_, epoch_};
+    replication::Callers callers_{context_, storage_, publisher_, epoch_, hold_};
     replication::Donor donor_{context_, storage_};
     replication::CatchUp catch_up_{context_, storage_, callers_};
     replication::Exchange exchange_{context_, group_, storage_, epoch_};
@@ -113,7 +115,8 @@ class Replica::Machine {
     replication::Ordering ordering_{context_, storage_, publisher_, callers_, catch_up_};
     replication::Chooser chooser_{context_, storage_};
     replication::StatusTracker tracker_{
-        context_, {&group_, &exchange_, &proposer_, &catch_up_, &storage_, &epoch_, &override_}};
+        context_,
+        {&group_, &exchange_, &proposer_, &catch_up_, &storage_, &epoch_, &override_, &hold_}};
 };
 
 // ---- one step -----------------------------------------------------------------------------------
@@ -133,7 +136,7 @@ void Replica::Machine::pump(bool more) {
         callers_.send();
     }
     if (!more) {
-        if (cut_off(now)) {
+        if (cut_off(now) && !hold_.holding()) {
             callers_.fail_all(now);
         }
         callers_.fail_overdue(now);
@@ -185,19 +188,25 @@ void Replica::Machine::run_epoch() {
     }
 }
 
-Obstacle Replica::Machine::obstacle() {
+Obstacle Replica::Machine::own_obstacle() const {
     switch (phase_) {
         case Phase::kStarting:
-            return tracker_.obstacle(Obstacle::kStarting);
+            return Obstacle::kStarting;
         case Phase::kRunning:
-            return tracker_.obstacle(newer_record_ ? Obstacle::kNewer : Obstacle::kNone);
+            return newer_record_ ? Obstacle::kNewer : Obstacle::kNone;
         case Phase::kFailed:
-            return tracker_.obstacle(Obstacle::kStoreFailed);
+            return Obstacle::kStoreFailed;
         case Phase::kStopped:
-            return tracker_.obstacle(Obstacle::kStopped);
+            return Obstacle::kStopped;
         default:
-            return tracker_.obstacle(Obstacle::kDiskFull);
+            return Obstacle::kDiskFull;
     }
+}
+
+Obstacle Replica::Machine::obstacle() {
+    const Obstacle present = tracker_.obstacle(own_obstacle());
+    hold_.follow(present);
+    return present;
 }
 
 // Whether sent operations can get no result before the network heals or an administrator acts.
@@ -248,6 +257,7 @@ void Replica::Machine::on(const View& input) {
 }
 
 void Replica::Machine::on(VotingIs& input) {
+    hold_.set_ring_timeout(input.ring_timeout);
     if (group_.set_voting(std::move(input))) {
         exchange_.votes_changed();
     }
@@ -293,8 +303,8 @@ void Replica::Machine::handle(NodeId sender, const Hello& hello) {
 }
 
 void Replica::Machine::handle(NodeId sender, const Promised& promised) {
-    if (epoch_ && acceptor_.on(sender, promised, *epoch_)) {
-        callers_.epoch_opened();
+    if (epoch_) {
+        acceptor_.on(sender, promised, *epoch_);
     }
 }
 

@@ -72,6 +72,8 @@ struct VotingIs {
     bool two_node = false;  // the option is in force: either node may write alone
     bool auto_tie_breaker = false;
     bool follows_quorum = false;  // files_follow_quorum is on here
+    // Totem's token and consensus timeouts together: how long corosync keeps a silent member.
+    std::chrono::milliseconds ring_timeout{};
 };
 // Members of another configuration filesystem's group on this ring; empty: there are none.
 struct ForeignAre {
@@ -155,7 +157,7 @@ enum class Obstacle : std::uint8_t {
     kNoQuorum,      // the ring has none
     kForeign,       // a pmxcfs is on the ring, and the replicas are not established
     kExchange,      // members have not said what they have; or no proposal came
-    kStalled,       // the same, for longer than writers are kept waiting
+    kStalled,       // the same, for longer than ReplicaOptions::exchange_wait
     kFounding,      // no epoch has ever been open, and a listed node is missing
     kInsufficient,  // too few members of the group, or too few promises, for the votes in force
     kBehind,        // this replica is catching up
@@ -213,6 +215,13 @@ struct Status {
     // The current epoch, open or not, is an override that files_follow_quorum has proposed.
     bool automatic_override = false;
     std::vector<NodeId> not_following;  // members with that option off, if it is on here
+    // The replica is read-only, but that may soon end, so writes wait unsent.
+    bool holding = false;
+
+    // Whether the mount shows the write bits as before: quorum is not known to be lost.
+    [[nodiscard]] bool keeps_modes() const noexcept {
+        return obstacle == Obstacle::kExchange || (obstacle == Obstacle::kStalled && holding);
+    }
     friend bool operator==(const Status&, const Status&) = default;
 };
 
@@ -271,13 +280,13 @@ struct ReplicaOptions {
     std::chrono::milliseconds proposal_wait{300};
     // For who has a later state and other votes: hosts look at their votes more often than that.
     std::chrono::milliseconds votes_wait{3000};
-    std::chrono::milliseconds exchange_wait{5000};  // from then on writers are refused at once
+    std::chrono::milliseconds exchange_wait{5000};  // from then on an exchange has stalled
     // A bare half waits so long for a node whose ring daemon has come without its cfsd.
     std::chrono::milliseconds half_wait{10000};
     std::chrono::milliseconds member_wait{100};  // for the last synced members before an answer
     std::chrono::milliseconds donor_wait{2000};  // at least; longer on a slow line
     std::chrono::milliseconds repeat{1000};      // what was multicast and has not come back
-    std::chrono::milliseconds uncertain{10000};
+    std::chrono::milliseconds uncertain{10000};  // for an answer; WriteHold adds time for rings
     std::chrono::milliseconds room_probe{2000};
     // With files_follow_quorum: so long quorate without a replica quorum, before an override.
     std::chrono::milliseconds override_wait{10000};

@@ -34,7 +34,7 @@ std::vector<NodeId> members_that_wrote(const std::vector<Side>& sides) {
 
 }  // namespace
 
-// Callers wait for an exchange, which takes a moment, but not for one that does not end.
+// An exchange takes a moment. One that does not end is reported as stalled.
 Obstacle StatusTracker::obstacle(Obstacle own) {
     const Obstacle present =
         own != Obstacle::kNone || context_->options().local ? own : group_obstacle();
@@ -217,6 +217,7 @@ std::vector<NodeId> StatusTracker::waiting_for(Obstacle obstacle) const {
 void StatusTracker::update(Obstacle obstacle, std::optional<Instant> until) {
     Status next;
     next.obstacle = obstacle;
+    next.holding = from_.hold->holding();
     next.waiting_for = waiting_for(obstacle);
     next.local = context_->options().local;
     next.in_sync = in_sync();

@@ -7,6 +7,7 @@
 #include "cfs/core/replica/catch_up.h"
 #include "cfs/core/replica/exchange.h"
 #include "cfs/core/replica/proposer.h"
+#include "cfs/core/replica/write_hold.h"
 
 namespace cfs::replication {
 
@@ -20,6 +21,7 @@ class StatusTracker {
         const Storage* storage;
         const CurrentEpoch* epoch;
         const AutomaticOverride* automatic;
+        const WriteHold* hold;
     };
     StatusTracker(Context& context, Sources sources) : context_(&context), from_(sources) {}
 

@@ -19,8 +19,9 @@ class PublishedTest : public ::testing::Test {
         bool writable = false, accepting = false;
         friend bool operator==(const Seen&, const Seen&) = default;
     };
-    Seen after(Obstacle obstacle) {
+    Seen after(Obstacle obstacle, bool holding = false) {
         Status status;
+        status.holding = holding;
         status.obstacle = obstacle;
         published_.publish(std::move(status));
         return {published_.writable(), published_.accepting()};
@@ -44,6 +45,13 @@ TEST_F(PublishedTest, NothingIsShownAsWritableOnceTheLeaseHasEnded) {
 TEST_F(PublishedTest, NothingIsAskedForBeforeTheFirstStatus) {
     EXPECT_FALSE(published_.writable());
     EXPECT_FALSE(published_.accepting());
+}
+
+TEST_F(PublishedTest, WhileChangesAreHeldModesFollowQuorum) {
+    EXPECT_EQ(after(Obstacle::kNone), (Seen{true, true}));
+    EXPECT_EQ(after(Obstacle::kStalled, true), (Seen{true, true}));
+    EXPECT_EQ(after(Obstacle::kNoQuorum, true), (Seen{false, true}));
+    EXPECT_EQ(after(Obstacle::kNoQuorum), (Seen{false, false}));
 }
 
 TEST_F(PublishedTest, WhileMembersExchangeChangesWaitAndModesStay) {

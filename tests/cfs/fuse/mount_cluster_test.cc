@@ -81,6 +81,18 @@ TEST_F(MountCluster, WhatIsAskedForDuringAnExchangeWaitsForItsEnd) {
     EXPECT_EQ(late.get(), 0);
 }
 
+TEST_F(MountCluster, ANonBlockingChangeDoesNotWaitForQuorum) {
+    EXPECT_EQ(put(at("f"), "text", O_CREAT | O_NONBLOCK), 0);
+    const Open open(at("f"), O_WRONLY | O_NONBLOCK);
+    files.set_writable(false);
+    files.exchange();
+    EXPECT_EQ(put(at("f"), "new", O_TRUNC | O_NONBLOCK), EACCES);
+    EXPECT_EQ(put(at("g"), "new", O_CREAT | O_NONBLOCK), EACCES);
+    EXPECT_EQ(open.write("x"), EACCES);
+    files.release();
+    EXPECT_EQ(get(at("f")), "text");
+}
+
 TEST_F(MountCluster, ModesShowAtOnceWhetherAnythingCanBeWritten) {
     mkdirs("priv");
     put(at("f"), "text");

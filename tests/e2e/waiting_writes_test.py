@@ -1,0 +1,85 @@
+#!/usr/bin/env python3
+"""Where a write on corosync and pmxcfs would wait and then succeed, ours does too."""
+
+import json
+import time
+import unittest
+
+import failover_test
+import files
+import harness
+import timeline
+from harness import OURS, PEERS
+
+NODES = [1, 2, 3]
+
+# Replaces a file five times a second until /run/stop exists. Prints the longest time without a write, and the errors.
+WRITER = """
+import json, os, sys, time
+last, longest, errors = time.monotonic(), 0, []
+print(flush=True)
+while not os.path.exists('/run/stop'):
+    try:
+        with open(sys.argv[1] + '.tmp', 'w') as file:
+            file.write('x' * 3000)
+        os.rename(sys.argv[1] + '.tmp', sys.argv[1])
+        longest, last = max(longest, time.monotonic() - last), time.monotonic()
+    except OSError as error:
+        errors.append(time.strftime('%T ') + str(error))
+    time.sleep(0.2)
+print(json.dumps([longest, errors]))
+"""
+
+
+class Writing:
+    def start_writers(self, mount):
+        self.writers = [self.lab.popen(node, "python3", "-c", WRITER, "%s/from%d" % (mount, node)) for node in NODES]
+        for writer in self.writers:
+            writer.stdout.readline()
+
+    def assert_no_write_failed(self):
+        """Returns the longest gap."""
+        for node in NODES:
+            self.lab.run(node, "touch", "/run/stop")
+        gaps, errors = zip(*map(json.loads, harness.finish(self.writers, 90)))
+        harness.record("waiting writes", self.id().split(".")[-1], "longest gap %.2f s" % max(gaps))
+        self.assertEqual(errors, ([], [], []))
+        return max(gaps)
+
+
+class Troubles(Writing, failover_test.FailoverTest):
+    def begin_writing(self, daemons):
+        self.begin(daemons, transport="knet", secauth=True, token=None, realtime=True)
+        self.addCleanup(self.show_cfsd_logs, self.lab)
+        for node in NODES:
+            self.start(node)
+        self.wait_writable(NODES)
+        self.start_writers(files.MOUNT)
+
+    def stall_repeatedly(self, seconds, times):
+        self.begin_writing([OURS] * 3)
+        for _ in range(times):
+            moment = harness.now()
+            timeline.stall(self.lab, seconds * 1000)
+            timeline.last_to_say(self.lab, "quorum", NODES, moment, ["quorate", "no"])
+            time.sleep(max(0, moment + seconds + 6 - harness.now()))
+        self.assert_no_write_failed()
+
+    def test_the_network_stalls_for_4_seconds_of_every_10(self):
+        self.stall_repeatedly(4, 12 if harness.FULL else 2)
+
+    @harness.long_only
+    def test_the_network_stalls_for_7_seconds_of_every_13(self):
+        self.stall_repeatedly(7, 6)
+
+    @harness.long_only
+    def test_a_node_loses_a_fifth_of_its_frames_beside_a_corosync(self):
+        self.begin_writing([PEERS, OURS, OURS])
+        self.lab.lab("loss", "3", "20")
+        time.sleep(120)
+        timeline.filter_frames(self.lab, "flush chain bridge lab loss")
+        self.assertLess(self.assert_no_write_failed(), 60)
+
+
+if __name__ == "__main__":
+    unittest.main()
