@@ -357,6 +357,23 @@ print(*sorted(kinds))
             self.assertEqual(cluster.rings_formed(node), formed[node])
         self.assertEqual(cluster.log(first).count(said), 1)
 
+    def test_a_node_returns_when_its_copy_is_switched_off(self):
+        """Machine 4 runs with the files and the address of node 3."""
+        cluster = self.cluster([harness.OURS] * 3, secauth=True, strangers=1)
+        cluster.start()
+        cluster.wait_members((1, 2, 3), 20)
+        cluster.write_files(4)
+        for turn in range(3 if harness.FULL else 1):
+            cluster.run(4, "sh", "-c", "ip -4 addr flush dev eth0 && ip addr add %s/24 dev eth0" % cluster.address(3))
+            cluster.lab("start", "4", "copy%d" % turn, cluster.program(4, "totemd"), "-f")
+            cluster.wait_members((3,), 30, quorate=False)
+            time.sleep(15 if harness.FULL else 1)
+            cluster.run(4, "ip", "-4", "addr", "flush", "dev", "eth0")
+            cluster.run(4, "kill", "-KILL", cluster.run(4, "pgrep", "-x", "totemd").strip())
+            for node in (1, 2):  # or they would send to the copy's hardware address for up to a minute
+                cluster.run(node, "ip", "neigh", "flush", "dev", "eth0")
+            cluster.wait_members((1, 2, 3), 30)
+
     def test_of_the_representative(self):
         for transport in ("udpu", "udp"):
             with self.subTest(transport=transport):

@@ -25,6 +25,8 @@ constexpr Duration kChallengeLife = std::chrono::seconds(2);
 // A node is not challenged more often than this on one link, whatever arrives in its name.
 constexpr Duration kChallengeGap = std::chrono::milliseconds(10);
 constexpr Duration kReportGap = std::chrono::minutes(1);
+// A session that is silent for so long gives way to one that it has replaced.
+constexpr Duration kSessionSilence = std::chrono::seconds(3);
 
 template <typename Unsigned>
 void put(std::span<std::byte> bytes, std::size_t offset, Unsigned value) {
@@ -342,6 +344,7 @@ void PacketSeal::examine(const Arrival& at, FrameRef& frame, Opened& opened) {
     }
     if (proven) {
         window.take(header->counter);
+        peer->heard = at.now;
     }
     const FrameRef text = frame.slice(kSealHeaderBytes, frame.size() - kSealBytes);
     if (header->hello && text.size() != Hello::kBytes) {
@@ -418,10 +421,11 @@ void PacketSeal::on_unproven(const Arrival& at, Peer& peer, const Header& header
     opened.reply = send_reply(at.link, peer, {{}, challenge(at, peer), {}});
 }
 
-// Whether the session was recently found to run beside the one that replaced it.
+// Whether the session was recently found to run beside the one that replaced it, which still runs.
 bool PacketSeal::known_duplicate(Instant now, Peer& peer, const SessionSalt& salt) {
     const Retired* retired = find_retired(peer, salt);
-    return retired != nullptr && retired->reported && now - *retired->reported < kReportGap;
+    return retired != nullptr && retired->reported && now - *retired->reported < kReportGap &&
+           now - peer.heard < kSessionSilence;
 }
 
 // The challenge that is open for this node; one at a time, so that answers on their way stay good.
@@ -446,7 +450,8 @@ void PacketSeal::prove(Instant now, Peer& peer, const Header& header, Opened& op
     if (peer.proven && peer.salt == header.salt) {
         return;
     }
-    if (Retired* retired = find_retired(peer, header.salt)) {
+    Retired* const retired = find_retired(peer, header.salt);
+    if (retired != nullptr && now - peer.heard < kSessionSilence) {
         // It lives though another one took its place: two nodes with one id.
         if (!retired->reported || now - *retired->reported >= kReportGap) {
             retired->reported = now;
@@ -454,11 +459,14 @@ void PacketSeal::prove(Instant now, Peer& peer, const Header& header, Opened& op
         }
         return;
     }
-    if (peer.proven) {
+    if (retired != nullptr) {
+        *retired = {peer.salt, std::nullopt};
+    } else if (peer.proven) {
         peer.retired.at(peer.retired_count++ % peer.retired.size()) = {peer.salt, std::nullopt};
     }
     peer.proven = true;
     peer.salt = header.salt;
+    peer.heard = now;
     // What the session sent before its proof may be old, so it counts as taken.
     for (ReplayWindow& window : peer.windows) {
         window.reset(header.counter);

@@ -15,7 +15,7 @@
 // trip at the first frame of a new session, which is dropped; the ring repeats its joins.
 //
 // Two live sessions of one node id (a cloned disk) are never mixed: the later one to prove itself
-// counts, the other is refused for good and reported.
+// counts, the other is reported, and refused until the later one has fallen silent.
 //
 // Sources: properties.md C1 to C10; decision 0003 has the threat model and the reasons.
 #pragma once
@@ -175,6 +175,7 @@ class PacketSeal {
         bool lacks_aes = false;
         bool lacks_subkeys = false;
         SessionSalt salt{};
+        Instant heard;  // the last fresh frame of the proven session
         std::array<SessionKey, kKeysMax> keys;
         SessionKey subkey;  // the one that was needed last
         std::array<ReplayWindow, kLinks> windows;

@@ -327,9 +327,29 @@ TEST_P(Sealed, TwoLiveSessionsOfOneNodeAreReportedAndNeverMixed) {
     }
     EXPECT_EQ(two_.reported(SealEvent::Kind::kDuplicateId), 1U);
     two_.now += minutes(1);
+    EXPECT_EQ(two_.verdict(clone.say(kNoNode, "second")), Verdict::kAccepted);
     carry(one_, two_, one_.say(kNoNode, "first"));
     EXPECT_EQ(two_.reported(SealEvent::Kind::kDuplicateId), 2U);
     EXPECT_EQ(two_.reported(SealEvent::Kind::kSessionStarted), 2U);
+}
+
+TEST_P(Sealed, ASessionReturnsWhenItsCloneHasFallenSilent) {
+    introduce(one_, two_);
+    const Bytes old = one_.say(kNoNode, "old");
+    EXPECT_EQ(two_.verdict(old), Verdict::kAccepted);
+    Life clone{kOne, keys(), GetParam()};
+    introduce(clone, two_);
+    const Bytes last = clone.say(kNoNode, "last");
+    EXPECT_EQ(two_.verdict(last), Verdict::kAccepted);
+    for (int i = 0; i < 3; ++i) {
+        two_.now += milliseconds(1000);
+        EXPECT_EQ(two_.verdict(last), Verdict::kReplayed);  // no sign of life
+        EXPECT_EQ(carry(one_, two_, one_.say(kNoNode, "join")), Verdict::kUnproven);
+    }
+    EXPECT_EQ(two_.verdict(one_.say(kNoNode, "back")), Verdict::kAccepted);
+    EXPECT_EQ(two_.verdict(old), Verdict::kReplayed);
+    EXPECT_EQ(carry(clone, two_, last), Verdict::kUnproven);
+    EXPECT_EQ(two_.verdict(one_.say(kNoNode, "stays")), Verdict::kAccepted);
 }
 
 // ---- C6: nonces -------------------------------------------------------------------------------
