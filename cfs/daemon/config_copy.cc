@@ -88,7 +88,11 @@ ConfigCopied copy_config(const CopyTarget& to, std::string_view text) {
     }
     std::string wrong = totem::host::replace_config_file(path, text, "cfsd");
     const bool replaced = wrong.empty();
-    return {replaced ? fresh : version, replaced, std::move(wrong), !replaced};
+    return {.version = replaced ? fresh : version,
+            .replaced = replaced,
+            .problem = std::move(wrong),
+            .retry = !replaced,
+            .leaving = goes_on_without(wanted, to.self)};
 }
 
 }  // namespace cfs

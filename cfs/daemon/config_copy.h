@@ -19,9 +19,10 @@ namespace cfs {
 struct ConfigCopied {
     std::uint64_t version = 0;  // that the host's file has now
     bool replaced = false;
-    std::string problem;  // one line; empty: all is well
-    bool retry = false;   // the problem may pass by itself, such as a name that does not resolve
-    bool found = false;   // the host had this very text
+    std::string problem;   // one line; empty: all is well
+    bool retry = false;    // the problem may pass by itself, such as a name that does not resolve
+    bool found = false;    // the host had this very text
+    bool leaving = false;  // the cluster goes on without this node
 };
 
 struct CopyTarget {

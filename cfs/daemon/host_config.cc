@@ -116,7 +116,7 @@ void HostConfig::follow_timer(Instant now) {
 
 void HostConfig::on_written(Instant now, const Written& written) {
     if (written.replaced) {
-        timer_.on_replaced(now, written.version);
+        timer_.on_replaced(now, written.version, written.leaving);
     } else if (written.found) {
         timer_.on_found(now, written.version);
     }

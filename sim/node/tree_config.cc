@@ -75,7 +75,8 @@ void TreeConfig::copy(Instant now, const std::string& text) {
     if (action == Action::kFound) {
         life_.timer.on_found(now, version);
     } else if (action == Action::kInstall && host_->store(text)) {
-        life_.timer.on_replaced(now, version);
+        const auto file = totem::config::parse(text, "corosync.conf");
+        life_.timer.on_replaced(now, version, cfs::goes_on_without(file, id_of(node_)));
     } else if (action != Action::kRefuse) {
         life_.copy_again_at = now + kCopyAgain;
     }

@@ -27,6 +27,13 @@ std::string written(const UpdateFacts& facts) {
     return decide_update(facts).value_or(TreeUpdate{}).text;
 }
 
+TEST(NodeList, OnlySeveralNodesGoOnWithoutAnother) {
+    for (const int nodes : {0, 1, 2, 3}) {
+        const auto file = totem::config::parse(conf(1, "lab", nodes), "corosync.conf");
+        EXPECT_EQ(goes_on_without(file, NodeId{3}), nodes == 2);
+    }
+}
+
 TEST(UpdateOfTheTree, TheLowestMemberTakesTheFileThatAllRun) {
     UpdateFacts facts = after_discard({edited(5), edited(5)});
     EXPECT_EQ(written(facts), edited(5).text);

@@ -60,6 +60,12 @@ TEST_F(ConfigInTree, AFileThatTheTreeHasLostIsNotReloadedBeforeItsSuccessorCanAr
     EXPECT_TRUE(timer().take_reload(Instant{7500ms})) << "the successor may be refused";
 }
 
+TEST_F(ConfigInTree, ANodeThatRemovesItselfHasTimeToStopBeforeTheReload) {
+    append(Instant{1s}, "totem {}", true);
+    timer().on_replaced(Instant{1s}, 2, true);
+    EXPECT_EQ(timer().reload_at(), Instant{7s});
+}
+
 TEST_F(ConfigInTree, AFileThatIsWrittenInPlaceIsCopiedAfterASecondWithoutChange) {
     append(Instant{1000ms}, "totem {");
     EXPECT_EQ(timer().take_copy(Instant{1900ms}), std::nullopt);

@@ -8,6 +8,7 @@ import unittest
 import failover_test
 import files
 import harness
+import machines
 import timeline
 from harness import OURS, PEERS
 
@@ -79,6 +80,22 @@ class Troubles(Writing, failover_test.FailoverTest):
         time.sleep(120)
         timeline.filter_frames(self.lab, "flush chain bridge lab loss")
         self.assertLess(self.assert_no_write_failed(), 60)
+
+
+class Leave(Writing, machines.MachinesTest):
+    def test_one_of_four_nodes_leaves(self):
+        """As on a busy machine, pvecm takes 2 s from its change of the node list to stopping the daemons."""
+        lab = self.lab = self.machines(4)
+        lab.form()
+        self.start_writers("/etc/pve")
+        lab.succeed(4, "strace", "-o", "/dev/null", "-e", "trace=rmdir", "-e", "inject=rmdir:delay_enter=1000000",
+                    "pvecm", "leave")
+        for node in NODES:
+            harness.wait_for("three votes", lambda: "Expected votes:   3\n" in lab.attempt(node, "pvecm", "status")[1], 30)
+        lab.wait_writable(NODES)
+        self.assert_no_write_failed()
+        for node in NODES:
+            self.assertNotIn("Failed to receive the leave message", lab.log(node))
 
 
 if __name__ == "__main__":

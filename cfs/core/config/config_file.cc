@@ -105,6 +105,13 @@ std::optional<std::uint64_t> config_version_of(std::string_view text) {
     return config_version_of(config::parse(text, "corosync.conf"));
 }
 
+bool goes_on_without(const config::LoadResult& file, NodeId node) {
+    return file.draft && file.draft->nodes.size() > 1 &&
+           std::ranges::all_of(file.draft->nodes, [node](const config::NodeConfig& listed) {
+               return listed.nodeid != 0 && NodeId{listed.nodeid} != node;
+           });
+}
+
 std::string strange_cluster(std::string_view tree, std::string_view host) {
     const auto before = config::parse(tree, "corosync.conf");
     const auto after = config::parse(host, "corosync.conf");

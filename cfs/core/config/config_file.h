@@ -25,6 +25,10 @@ namespace cfs {
 // version has renamed the cluster.
 [[nodiscard]] std::string strange_cluster(std::string_view tree, std::string_view host);
 
+// Whether the file lists several nodes, and not this one. Those keep their quorum when it stops,
+// unlike the last node of two.
+[[nodiscard]] bool goes_on_without(const totem::config::LoadResult& file, NodeId node);
+
 struct InstallFacts {
     std::string_view tree{};
     std::optional<std::string_view> host{};  // absent: it has no file

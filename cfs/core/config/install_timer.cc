@@ -51,11 +51,11 @@ std::optional<std::string> InstallTimer::take_copy(Instant now) {
     return text_of(*std::exchange(waiting_, nullptr));
 }
 
-void InstallTimer::on_replaced(Instant now, std::uint64_t version) {
+void InstallTimer::on_replaced(Instant now, std::uint64_t version, bool leaving) {
     same_version_ = version == running_version_;
     host_version_ = version;
     only_found_ = false;
-    reload_at_ = now + (mine_ ? kOthersWrite : kStillOldAfter);
+    reload_at_ = now + (mine_ && !leaving ? kOthersWrite : kStillOldAfter);
 }
 
 void InstallTimer::on_found(Instant now, std::uint64_t version) {

@@ -29,8 +29,9 @@ class InstallTimer {
     void set_in_sync(bool in_sync) noexcept { in_sync_ = in_sync; }
     // Replica::durable_version(), after each step and before look().
     void set_durable(std::uint64_t version) noexcept { durable_ = version; }
-    // The host's file was replaced by one with this version.
-    void on_replaced(Instant now, std::uint64_t version);
+    // The host's file was replaced by one with this version. `leaving`: it removes this node,
+    // which needs time to stop. After the reload the others would drop its leave message.
+    void on_replaced(Instant now, std::uint64_t version, bool leaving = false);
     // The host had the tree's file already. The cfsd that put it there may have ended too soon to
     // ask for the reload.
     void on_found(Instant now, std::uint64_t version);
