@@ -13,7 +13,9 @@
 
 #include "sim/ask/command_line.h"
 #include "sim/ask/commands.h"
+#include "sim/ask/quantity_options.h"
 #include "sim/experiment/experiment_file.h"
+#include "sim/experiment/story.h"
 #include "sim/model/timers.h"
 #include "sim/scenario/campaign.h"
 #include "sim/scenario/shrink.h"
@@ -22,6 +24,8 @@
 #include "totem/core/mutant.h"
 
 namespace {
+
+using namespace sim::ask;
 
 constexpr int kBadInput = 2;
 
@@ -35,80 +39,11 @@ struct Arguments {
     bool all = false;
     sim::ask::LatencyQuestion latency;
     sim::ask::PlanQuestion plan;
+    sim::ask::TwinsQuestion twins;
+    bool print = false;
     bool json = false;
     std::string report;
 };
-
-template <typename T>
-using Parsed = totem::Result<T, std::string>;
-
-Parsed<sim::Duration> parse_positive_time(std::string_view text) {
-    auto time = sim::parse_duration(text);
-    if (time && *time <= sim::Duration{}) {
-        return totem::Unexpected<std::string>{"must be more than 0"};
-    }
-    return time;
-}
-
-Parsed<sim::Duration> parse_round_trip(std::string_view text) {
-    const auto time = parse_positive_time(text);
-    return time ? Parsed<sim::Duration>(*time / 2) : time;
-}
-
-Parsed<bool> parse_yes_or_no(std::string_view text) {
-    if (text != "yes" && text != "no") {
-        return totem::Unexpected<std::string>{"must be yes or no"};
-    }
-    return text == "yes";
-}
-
-Parsed<std::uint32_t> parse_loss(std::string_view text) {
-    auto loss = sim::parse_percent(text);
-    if (loss && *loss >= sim::ask::kAllLost) {
-        return totem::Unexpected<std::string>{"must be below 100%"};
-    }
-    return loss;
-}
-
-template <typename Parse>
-auto parsed_or_refused(const std::string& name, const std::string& text, Parse parse) {
-    const auto value = parse(text);
-    if (!value) {
-        throw CLI::ValidationError(name + ' ' + text, value.error());
-    }
-    return *value;
-}
-
-// An option with a unit. `form` is its name and an example, as in "--latency 8ms".
-template <typename Target, typename Parse>
-CLI::Option* add_quantity(CLI::App& command, const std::string& form, Target& target, Parse parse,
-                          const std::string& help) {
-    const std::string name = form.substr(0, form.find(' '));
-    const auto set = [&target, name, parse](const std::string& text) {
-        target = parsed_or_refused(name, text, parse);
-    };
-    return command.add_option_function<std::string>(name, set, help)
-        ->type_name(form.substr(name.size() + 1));
-}
-
-// The same for several values, separated by commas.
-template <typename T, typename Parse>
-CLI::Option* add_quantities(CLI::App& command, const std::string& form, std::vector<T>& target,
-                            Parse parse, const std::string& help) {
-    const std::string name = form.substr(0, form.find(' '));
-    const auto set = [&target, name, parse](const std::string& list) {
-        std::istringstream in(list + ',');
-        for (std::string text; std::getline(in, text, ',');) {
-            if (text == "0" && list != text) {  // "0,5%" may mean a half
-                throw CLI::ValidationError(
-                    name + ' ' + list, "give each value its unit, and write decimals with a point");
-            }
-            target.push_back(parsed_or_refused(name, text, parse));
-        }
-    };
-    return command.add_option_function<std::string>(name, set, help)
-        ->type_name(form.substr(name.size() + 1));
-}
 
 void add_output_options(CLI::App& command, Arguments& arguments) {
     command.add_flag("--json", arguments.json, "print JSON instead of the summary");
@@ -117,6 +52,12 @@ void add_output_options(CLI::App& command, Arguments& arguments) {
     command.add_option("--jobs", arguments.request.jobs, "runs at a time; default: all processors")
         ->check(CLI::Range(1U, 1024U).description(""))
         ->type_name("N");
+}
+
+void add_ha_options(CLI::App& command, sim::ask::Setup& setup) {
+    add_quantity(command, "--watchdog 60s", setup.watchdog, parse_positive_time,
+                 "HA resets a node that cannot write for so long; default 60s");
+    command.add_flag("--compare", setup.compare, "also play it on a model of corosync and pmxcfs");
 }
 
 // What partition, latency and plan share. `nodes` is the command's own --nodes.
@@ -155,6 +96,7 @@ void add_cluster_options(CLI::App& command, Arguments& arguments, CLI::Option* n
         ->check(
             CLI::Range(std::int64_t{0}, std::numeric_limits<std::int64_t>::max()).description(""))
         ->type_name("N");
+    add_ha_options(command, setup);
     add_output_options(command, arguments);
 }
 
@@ -209,6 +151,7 @@ CLI::App& add_partition(CLI::App& app, Arguments& arguments) {
     command.add_flag("--all", arguments.all, "try every split and every single failure")
         ->excludes("--split", "--for", "--after", "--seeds");
     add_one_cluster_options(command, arguments);
+    command.get_option("--all")->excludes("--compare", "--watchdog");
     finish_help(command, "--config corosync.conf --split 1,2/3,4,5 --for 30s");
     return command;
 }
@@ -239,12 +182,31 @@ CLI::App& add_latency(CLI::App& app, Arguments& arguments) {
 CLI::App& add_plan(CLI::App& app, Arguments& arguments) {
     CLI::App& command = *app.add_subcommand(
         "plan", "Recommend timeouts for measured links, and check failover against a watchdog");
-    add_quantity(command, "--watchdog 60s", arguments.plan.watchdog, parse_positive_time,
-                 "the watchdog's timeout; default 60s");
     add_quantity(command, "--pause 2s", arguments.plan.pause, parse_positive_time,
                  "stall of a host that must not break the ring; default 2s");
     add_one_cluster_options(command, arguments);
     finish_help(command, "--config corosync.conf --preflight links.json");
+    return command;
+}
+
+CLI::App& add_twins(CLI::App& app, Arguments& arguments) {
+    CLI::App& command = *app.add_subcommand(
+        "twins", "Play generated troubles on Quorate and on a model of corosync and pmxcfs");
+    sim::ask::TwinsQuestion& question = arguments.twins;
+    const auto number = [&](const char* name, auto& target, const char* help, CLI::Range range) {
+        command.add_option(name, target, help)->check(range.description(""))->type_name("N");
+    };
+    number("--seed", question.seed, "of the first story; default 1",
+           {std::int64_t{0}, std::int64_t{1} << 62U});
+    number("--seeds", question.seeds, "how many stories; default 20", {std::size_t{1}, kRunsMax});
+    number("--nodes", question.nodes, "2 to 8; by default each seed draws it",
+           {2U, sim::kStoryNodesMax});
+    command.add_option("--out", question.out, "shrink each failed story to a scenario file there")
+        ->type_name("DIRECTORY");
+    add_output_options(command, arguments);
+    command.add_flag("--print", arguments.print, "only print the first story, as a scenario file")
+        ->excludes("--seeds", "--out", "--json", "--report");
+    finish_help(command, "--seeds 100 --out .");
     return command;
 }
 
@@ -306,6 +268,7 @@ CLI::App& add_run(CLI::App& app, Arguments& arguments) {
     run.add_flag("--log", request.log, "print faults, rings, quorum and the state of the files");
     run.add_flag("--trace", request.trace, "print every event");
     run.add_flag("--hashes", request.hashes, "print the trace hash of every seed");
+    add_ha_options(run, arguments.setup);
     add_output_options(run, arguments);
     run.get_option("--json")->excludes("--log", "--trace");
     return run;
@@ -337,14 +300,20 @@ std::optional<std::string> report_error(const Arguments& arguments) {
                                              : std::nullopt;
 }
 
+int print(const std::string& text) {
+    if (std::fputs(text.c_str(), stdout) < 0 || std::fflush(stdout) != 0) {
+        return refuse("standard output: " + std::generic_category().message(errno));
+    }
+    return 0;
+}
+
 int deliver(const sim::ask::ReplyOrError& reply, const Arguments& arguments,
             const std::string& command) {
     if (!reply) {
         return refuse(reply.error());
     }
-    const std::string text = arguments.json ? reply->json : sim::report::to_text(reply->answer);
-    if (std::fputs(text.c_str(), stdout) < 0 || std::fflush(stdout) != 0) {
-        return refuse("standard output: " + std::generic_category().message(errno));
+    if (print(arguments.json ? reply->json : sim::report::to_text(reply->answer)) != 0) {
+        return kBadInput;
     }
     if (!arguments.report.empty()) {
         std::ofstream page(arguments.report, std::ios::binary);
@@ -358,7 +327,8 @@ int deliver(const sim::ask::ReplyOrError& reply, const Arguments& arguments,
     return reply->answer.grade == sim::report::Grade::kBad ? 1 : 0;
 }
 
-sim::ask::ReplyOrError run_written_scenario(const CLI::App& run, const sim::Request& request) {
+sim::ask::ReplyOrError run_written_scenario(const CLI::App& run, const Arguments& arguments) {
+    const sim::Request& request = arguments.request;
     for (const std::string name : {"--nodes", "--networks", "--seconds", "--faults", "--layer",
                                    "--enforce", "--hashes", "--trace", "--timers", "--floor"}) {
         if (run.count(name) > 0) {
@@ -366,7 +336,10 @@ sim::ask::ReplyOrError run_written_scenario(const CLI::App& run, const sim::Requ
                                      " describes its own run"};
         }
     }
-    sim::ask::ScenarioQuestion question{.path = request.scenario, .seeds = request.seeds};
+    sim::ask::ScenarioQuestion question{.path = request.scenario,
+                                        .seeds = request.seeds,
+                                        .watchdog = arguments.setup.watchdog,
+                                        .compare = arguments.setup.compare};
     if (request.seed_given) {
         question.seed = request.first_seed;
     }
@@ -419,12 +392,18 @@ int execute(const CLI::App& command, Arguments& arguments, const std::string& li
     if (name == "plan") {
         return answer([&] { return ask_plan(setup, arguments.plan, request.jobs); });
     }
+    if (arguments.print) {
+        return print(sim::story_text(sim::draw_story(arguments.twins.seed, arguments.twins.nodes)));
+    }
+    if (name == "twins") {
+        return answer([&] { return ask_twins(arguments.twins, request.jobs); });
+    }
     if (const auto error = sim::empty_file_error(request.scenario)) {
         return refuse(*error);
     }
     request.seed_given = command.count("--seed") > 0;
     if (name == "run" && sim::is_experiment_file(request.scenario)) {
-        return answer([&] { return run_written_scenario(command, request); });
+        return answer([&] { return run_written_scenario(command, arguments); });
     }
     // With --scenario, a file that cannot be read keeps its released exit status.
     if (command.count("file") > 0 && !sim::is_experiment_file(request.scenario)) {
@@ -432,8 +411,10 @@ int execute(const CLI::App& command, Arguments& arguments, const std::string& li
             return refuse(seed_file.error());
         }
     }
-    if (!arguments.report.empty()) {
-        return refuse("--report needs a written scenario, not random faults or a seed file");
+    for (const std::string option : {"--report", "--compare", "--watchdog"}) {
+        if (name == "run" && command.count(option) > 0) {
+            return refuse(option + " needs a written scenario, not random faults or a seed file");
+        }
     }
     request.layer = arguments.layer == "ring" ? sim::Layer::kRing : sim::Layer::kStack;
     if (const auto error = sim::request_error(request)) {
@@ -456,7 +437,7 @@ int main(int argc, char** argv) {
     Arguments arguments;
     arguments.request.jobs = sim::processors();
     const std::array questions{&add_partition(app, arguments), &add_latency(app, arguments),
-                               &add_plan(app, arguments)};
+                               &add_plan(app, arguments), &add_twins(app, arguments)};
     add_run(app, arguments);
     CLI::App& shrink = *app.add_subcommand("shrink", "Find the fewest faults that fail alike");
     add_run_options(shrink, arguments.request, arguments.layer);
@@ -468,7 +449,7 @@ int main(int argc, char** argv) {
         if (error.get_exit_code() != 0 && app.get_subcommands().empty()) {
             const std::string word = argc > 1 ? argv[1] : "";
             return refuse((word.empty() ? "a command is missing" : "unknown command " + word) +
-                          "; the commands are partition, latency, plan, run and shrink");
+                          "; the commands are partition, latency, plan, twins, run and shrink");
         }
         const int status = app.exit(error);  // run and shrink have CLI11's own statuses
         const bool asked = std::ranges::any_of(questions, &CLI::App::parsed);

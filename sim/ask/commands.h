@@ -52,7 +52,6 @@ struct LatencyQuestion {
 [[nodiscard]] ReplyOrError ask_latency(const Setup& setup, LatencyQuestion question, unsigned jobs);
 
 struct PlanQuestion {
-    Duration watchdog = std::chrono::seconds{60};
     Duration pause = std::chrono::seconds{2};  // of a host, which must not break the ring
 };
 [[nodiscard]] ReplyOrError ask_plan(const Setup& setup, const PlanQuestion& question,
@@ -63,9 +62,19 @@ struct ScenarioQuestion {
     std::optional<std::uint64_t> seed{};  // absent: the file's
     std::uint64_t seeds = 1;
     std::function<void(const std::string&)> log{};  // set: the runs are made one after another
+    Duration watchdog = kWatchdog;
+    bool compare = false;
 };
 // Runs a scenario file that a person wrote.
 [[nodiscard]] ReplyOrError ask_scenario(const ScenarioQuestion& question, unsigned jobs);
+
+struct TwinsQuestion {
+    std::uint64_t seed = 1;
+    std::uint64_t seeds = 20;
+    std::optional<std::uint32_t> nodes{};  // absent: each seed draws their number
+    std::string out{};                     // a directory for the failed stories; empty: none
+};
+[[nodiscard]] ReplyOrError ask_twins(const TwinsQuestion& question, unsigned jobs);
 
 // `totem-sim run --json` with random faults or a seed file: the totals, and each violation.
 // The answer has only its grade.

@@ -8,6 +8,7 @@
 #include "sim/ask/picture.h"
 #include "sim/ask/reply.h"
 #include "sim/ask/timeouts.h"
+#include "sim/ask/watchdog.h"
 #include "sim/ask/words.h"
 #include "sim/scenario/units.h"
 
@@ -28,6 +29,7 @@ struct Cell {
     Duration latency{};
     Failover failover{};
     double throughput = 0;  // messages a second
+    WatchdogReport watchdog{};
 
     [[nodiscard]] bool stable() const {
         return failover.formed && failover.before.ring_changes == 0;
@@ -64,6 +66,7 @@ Experiment with_flood(Experiment experiment) {
                            .writes_per_second = 0,
                            .messages_in_flight = kFloodInFlight,
                            .files = false};
+    experiment.compare = false;
     return experiment;
 }
 
@@ -119,18 +122,23 @@ std::vector<report::Section> sweep_sections(const Sweep& sweep) {
     std::vector<report::Section> sections;
     for (const Cell& cell : sweep.cells) {
         if (cell.latency == sweep.question.latencies.front()) {
-            sections.push_back({.heading = cell.name(),
-                                .table = {{"round trip", "delivery p50", "p99", "write p50", "p99",
-                                           "messages/s", "false failures", "failover"},
-                                          {},
-                                          0}});
+            sections.push_back(
+                {.heading = cell.name(),
+                 .table = {{"round trip", "delivery p50", "p99", "write p50", "p99", "messages/s",
+                            "false failures", "failover", "longest gap"},
+                           {},
+                           0}});
         }
         const Service& service = cell.failover.before;
         sections.back().table.rows.push_back(
             {cell.round_trip(), time_or(service.delivery.p50), time_or(service.delivery.p99),
              time_or(service.writes.p50), time_or(service.writes.p99), rate_text(cell.throughput),
              cell.failover.formed ? std::to_string(service.ring_changes) : "no ring",
-             failover_text(cell.failover)});
+             failover_text(cell.failover), cell.watchdog.cell()});
+        if (report::Table& table = sections.back().table; sweep.runs[0].compare) {
+            table.rows.back().push_back(cell.watchdog.peer_cell());
+            table.header.resize(table.rows.back().size(), "on corosync");
+        }
     }
     return sections;
 }
@@ -239,6 +247,16 @@ void judge_speed(const Sweep& sweep, report::Answer& answer) {
     }
 }
 
+void judge_gaps(const Sweep& sweep, report::Answer& answer) {
+    const auto rows = static_cast<std::size_t>(std::ranges::count_if(
+        sweep.cells, [](const Cell& cell) { return cell.watchdog.resets(); }));
+    answer.verdict.push_back(
+        "HA writes every 10 s. Its watchdog of " + duration_text(sweep.runs[0].watchdog) +
+        " would reset " +
+        (rows == 0 ? "no node."
+                   : "nodes in " + counted(rows, "row") + ", counting gaps that go on."));
+}
+
 std::vector<std::string> sweep_setup(const Sweep& sweep, const Setup& setup) {
     const Experiment& last = sweep.runs[sweep.runs.size() - 2];
     std::vector<std::string> sentences = last.cluster.notes;
@@ -254,6 +272,9 @@ std::vector<std::string> sweep_setup(const Sweep& sweep, const Setup& setup) {
     sentences.push_back(load_sentence(last));
     sentences.push_back("Each row is " + duration_text(sweep.question.steady) +
                         " of that, then a node loses power. Messages/s is from a flood of 1 KiB.");
+    if (setup.compare) {
+        sentences.emplace_back(kPeerIsModel);
+    }
     return sentences;
 }
 
@@ -269,7 +290,8 @@ Json sweep_json(const Sweep& sweep) {
                                 {"formed", cell.failover.formed},
                                 {"steady", service_json(cell.failover.before)},
                                 {"messages_per_s", std::llround(cell.throughput)},
-                                {"failover_s", seconds_json(cell.failover.writable)}});
+                                {"failover_s", seconds_json(cell.failover.writable)},
+                                {"ha", cell.watchdog.json()}});
     }
     return json;
 }
@@ -286,6 +308,7 @@ ReplyOrError ask_latency(const Setup& setup, LatencyQuestion question, unsigned 
         Cell& cell = sweep->cells[index / 2];
         if (index % 2 == 0) {
             cell.failover = failover_of(sweep->runs[index], seen);
+            cell.watchdog = {sweep->runs[index], seen};
         } else if (seen.length > Duration{}) {
             cell.throughput = static_cast<double>(seen.messages.size()) / in_seconds(seen.length);
         }
@@ -304,6 +327,7 @@ ReplyOrError ask_latency(const Setup& setup, LatencyQuestion question, unsigned 
     answer.plots = sweep_plots(*sweep);
     judge_rule(*sweep, answer);
     judge_speed(*sweep, answer);
+    judge_gaps(*sweep, answer);
     overrule(answer, violation);
     return make_reply(std::move(answer), sweep_json(*sweep));
 }

@@ -170,7 +170,8 @@ Duration settling_time(const Experiment& experiment) {
                                     : std::int64_t{cluster.quorum.device.timeout} * 12 / 10;
     const Rotation rotation = rotation_of(experiment);
     // A lost commit token is left to Totem's own timers, even with fast exclusion.
-    const bool fast = timers.detection != 0 && std::ranges::max(rotation.losses) == 0;
+    const bool fast =
+        timers.detection != 0 && !experiment.compare && std::ranges::max(rotation.losses) == 0;
     const std::int64_t waits = fast ? 3 * std::int64_t{timers.detection}
                                     : timers.token + 2 * std::int64_t{timers.consensus};
     const std::chrono::milliseconds sum{waits + device};

@@ -6,6 +6,7 @@
 #include "cfs/core/replica/replica.h"
 #include "sim/ask/picture.h"
 #include "sim/ask/reply.h"
+#include "sim/ask/watchdog.h"
 #include "sim/ask/words.h"
 #include "sim/scenario/units.h"
 
@@ -263,6 +264,8 @@ std::vector<Experiment> with_more_seeds(const Experiment& first, std::uint32_t s
         const Duration earlier = std::min<Duration>(at, kShortLeadIn + hold * i / seeds);
         experiments[i].length -= std::exchange(at, earlier) - earlier;
         experiments[i].seed += i;
+        experiments[i].cluster.files_follow_quorum = first.follows_quorum();
+        experiments[i].compare = false;
     }
     return experiments;
 }
@@ -271,10 +274,12 @@ ReplyOrError run_partition(const std::vector<Experiment>& experiments, unsigned 
     const Experiment& first = experiments.front();
     report::Answer answer;
     std::vector<Partition> runs;
+    WatchdogReport watchdog;
     const auto take = [&](std::size_t index, const Observation& seen) {
         runs.push_back(partition_of(experiments[index], seen));
         if (index == 0) {
             add_picture(answer, first, seen);
+            watchdog = {first, seen};
         }
     };
     if (auto error = run_all(experiments, jobs, take)) {
@@ -287,8 +292,13 @@ ReplyOrError run_partition(const std::vector<Experiment>& experiments, unsigned 
     answer.figures = partition_figures(runs[0]);
     judge_partition(runs[0], answer);
     judge_seeds(runs, answer);
+    if (!runs[0].trouble) {
+        watchdog.add_to(answer);
+    }
     judge_provider(first.cluster, answer);
-    return make_reply(std::move(answer), partition_json(first, runs));
+    Json json = partition_json(first, runs);
+    json["ha"] = watchdog.json();
+    return make_reply(std::move(answer), std::move(json));
 }
 
 }  // namespace

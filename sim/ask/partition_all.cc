@@ -132,10 +132,12 @@ void judge_cases(const std::vector<Case>& cases, report::Answer& answer) {
     const auto mild =
         fine == cases.size() && overlaps == 0 ? report::Grade::kGood : report::Grade::kWarning;
     answer.grade = two > 0 ? report::Grade::kBad : mild;
-    answer.figures = {{std::to_string(cases.size()), "cases"},
-                      {std::to_string(none), "leave no side with quorum"},
-                      {std::to_string(two), "leave two sides with quorum"},
-                      {time_or(longest_pause(cases)), "longest failover"}};
+    answer.figures = {
+        {std::to_string(cases.size()), "cases"},
+        {std::to_string(none), "leave no side with quorum"},
+        {std::to_string(two + overlaps),
+         two == 0 && overlaps > 0 ? "give two sides quorum for a while" : "give two sides quorum"},
+        {time_or(longest_pause(cases)), "longest failover"}};
 }
 
 Json cases_json(const Experiment& experiment, const std::vector<Case>& cases) {
@@ -164,6 +166,7 @@ std::vector<Experiment> one_run_each(Experiment base,
                                      const std::vector<std::vector<Incident>>& timelines) {
     base.workload.messages_per_second = 0;
     base.workload.writes_per_second = 0;
+    base.workload.ha = false;
     base.length = kFailureAt + settling_time(base);
     std::vector<Experiment> experiments;
     experiments.reserve(timelines.size());

@@ -8,6 +8,7 @@
 #include "sim/ask/picture.h"
 #include "sim/ask/reply.h"
 #include "sim/ask/timeouts.h"
+#include "sim/ask/watchdog.h"
 #include "sim/ask/words.h"
 #include "sim/scenario/units.h"
 
@@ -26,6 +27,7 @@ struct Candidate {
     double false_failures = 0;      // a year
     Failover one{};                 // a node loses power
     std::optional<Failover> two{};  // and another, just before the new ring would form
+    WatchdogReport watchdog{};      // of `one`
 
     // The new ring had formed, and waited for the quorum device.
     [[nodiscard]] bool waits_for_device() const {
@@ -45,8 +47,9 @@ struct Plan {
     Candidate present{};
     Candidate recommended{};
 
+    [[nodiscard]] Duration watchdog() const { return present.experiment.watchdog; }
     // The watchdog was last fed some time before the failure, and is fed again some time after.
-    [[nodiscard]] Duration budget() const { return question.watchdog * 3 / 4; }
+    [[nodiscard]] Duration budget() const { return watchdog() * 3 / 4; }
     [[nodiscard]] bool fits(const Candidate& candidate) const {
         return candidate.one.writable && *candidate.one.writable + candidate.spread() <= budget();
     }
@@ -99,41 +102,6 @@ Duration mixed_failover(const Candidate& candidate) {
     const Duration device =
         candidate.waits_for_device() ? candidate.one.writable.value_or(Duration{}) : Duration{};
     return std::max<Duration>(milliseconds{timers.token} + milliseconds{timers.consensus}, device);
-}
-
-report::Section comparison_section(const Plan& plan) {
-    report::Section section{.table = {{"", "now", "recommended"}, {}, 1}};
-    const auto row = [&](const std::string& name, const auto& cell) {
-        section.table.rows.push_back({name, cell(plan.present), cell(plan.recommended)});
-    };
-    const auto timer = [](std::uint32_t totem::config::EffectiveTimers::*field) {
-        return [field](const Candidate& each) {
-            return duration_text(milliseconds{each.experiment.cluster.timers().*field});
-        };
-    };
-    row("token timeout", timer(&totem::config::EffectiveTimers::token));
-    row("consensus timeout", timer(&totem::config::EffectiveTimers::consensus));
-    row("fast exclusion after", [](const Candidate& each) {
-        const milliseconds detection{each.experiment.cluster.timers().detection};
-        return detection.count() == 0 ? "off" : duration_text(detection);
-    });
-    row("longest harmless pause of a host",
-        [](const Candidate& each) { return duration_text(each.pause); });
-    row("false failures from loss, estimated",
-        [](const Candidate& each) { return how_often(each.false_failures); });
-    row("false failures in " + duration_text(kPlanSteady) + ", simulated",
-        [](const Candidate& each) { return std::to_string(each.one.before.ring_changes); });
-    row("file write, p99",
-        [](const Candidate& each) { return time_or(each.one.before.writes.p99); });
-    row("failover after a node fails",
-        [](const Candidate& each) { return failover_text(each.one); });
-    if (plan.present.two) {
-        row("if a second fails meanwhile",
-            [](const Candidate& each) { return failover_text(each.two.value_or(Failover{})); });
-    }
-    row("failover beside a corosync, estimated",
-        [](const Candidate& each) { return duration_text(mixed_failover(each)); });
-    return section;
 }
 
 // The options of the present configuration that would override what follows from the token timeout.
@@ -194,16 +162,16 @@ report::Section recommendation_section(const Plan& plan) {
 
 std::string watchdog_sentence(const Plan& plan, const Candidate& candidate) {
     const Duration takes = candidate.one.writable.value_or(Duration{});
-    const std::string watchdog = "a watchdog of " + duration_text(plan.question.watchdog);
+    const std::string watchdog = "a watchdog of " + duration_text(plan.watchdog());
     const Duration most = takes + candidate.spread();
     const std::string text = "failover takes " + duration_text(takes) +
                              (most > takes ? " (at worst " + duration_text(most) + ')' : "");
     if (plan.fits(candidate)) {
         return text + ", which fits " + watchdog + '.';
     }
-    return most > plan.question.watchdog ? text + ", so " + watchdog + " would reset healthy nodes."
-                                         : text + ", too close to " + watchdog + "; stay below " +
-                                               duration_text(plan.budget()) + '.';
+    return most > plan.watchdog() ? text + ", so " + watchdog + " would reset healthy nodes."
+                                  : text + ", too close to " + watchdog + "; stay below " +
+                                        duration_text(plan.budget()) + '.';
 }
 
 std::vector<std::string> weaknesses(const Plan& plan) {
@@ -217,10 +185,53 @@ std::vector<std::string> weaknesses(const Plan& plan) {
             "On these links, the ring would break now and then without any failure.");
     }
     const auto& two = plan.present.two;
-    if (two && two->writable > plan.question.watchdog && plan.fits(plan.present)) {
+    if (two && two->writable > plan.watchdog() && plan.fits(plan.present)) {
         found.emplace_back("If a second node fails during a failover, the watchdog would expire.");
     }
     return found;
+}
+
+// The present timeouts have no weakness, and others would save less than a second.
+bool keeps_settings(const Plan& plan) {
+    return plan.fits(plan.present) && weaknesses(plan).empty() &&
+           plan.present.one.writable <
+               plan.recommended.one.writable.value_or(plan.watchdog()) + std::chrono::seconds{1};
+}
+
+report::Section comparison_section(const Plan& plan) {
+    report::Section section{
+        .table = {{"", "now", keeps_settings(plan) ? "tightest" : "recommended"}, {}, 1}};
+    const auto row = [&](const std::string& name, const auto& cell) {
+        section.table.rows.push_back({name, cell(plan.present), cell(plan.recommended)});
+    };
+    const auto timer = [](std::uint32_t totem::config::EffectiveTimers::*field) {
+        return [field](const Candidate& each) {
+            return duration_text(milliseconds{each.experiment.cluster.timers().*field});
+        };
+    };
+    row("token timeout", timer(&totem::config::EffectiveTimers::token));
+    row("consensus timeout", timer(&totem::config::EffectiveTimers::consensus));
+    row("fast exclusion after", [](const Candidate& each) {
+        const milliseconds detection{each.experiment.cluster.timers().detection};
+        return detection.count() == 0 ? "off" : duration_text(detection);
+    });
+    row("longest harmless pause of a host",
+        [](const Candidate& each) { return duration_text(each.pause); });
+    row("false failures from loss, estimated",
+        [](const Candidate& each) { return how_often(each.false_failures); });
+    row("false failures in " + duration_text(kPlanSteady) + ", simulated",
+        [](const Candidate& each) { return std::to_string(each.one.before.ring_changes); });
+    row("file write, p99",
+        [](const Candidate& each) { return time_or(each.one.before.writes.p99); });
+    row("failover after a node fails",
+        [](const Candidate& each) { return failover_text(each.one); });
+    if (plan.present.two) {
+        row("if a second fails meanwhile",
+            [](const Candidate& each) { return failover_text(each.two.value_or(Failover{})); });
+    }
+    row("failover beside a corosync, estimated",
+        [](const Candidate& each) { return duration_text(mixed_failover(each)); });
+    return section;
 }
 
 std::string remedy(const Plan& plan) {
@@ -254,7 +265,9 @@ void judge_plan(const Plan& plan, report::Answer& answer) {
     if (plan.fits(now)) {
         answer.grade = weak.empty() ? report::Grade::kGood : report::Grade::kWarning;
     }
-    if (answer.grade == report::Grade::kGood) {
+    if (keeps_settings(plan)) {
+        answer.verdict.emplace_back("Keep your settings.");
+    } else if (answer.grade == report::Grade::kGood) {
         answer.verdict.push_back("You can keep them. With the recommended ones it takes " +
                                  time_or(better.one.writable, "longer") + '.');
     } else if (plan.fits(better) && plan.stable(better)) {
@@ -271,7 +284,7 @@ report::Plot failover_plot(const Plan& plan) {
                       .title = "Time until the other nodes can write again",
                       .x_title = "seconds",
                       .marks = {{in_seconds(plan.budget()), "stay below"},
-                                {in_seconds(plan.question.watchdog), "watchdog"}}};
+                                {in_seconds(plan.watchdog()), "watchdog"}}};
     const auto bar = [&](const std::string& name, const std::optional<Failover>& failover,
                          std::size_t colour) {
         if (failover && failover->writable) {
@@ -280,6 +293,9 @@ report::Plot failover_plot(const Plan& plan) {
     };
     bar("now: a node fails", plan.present.one, 5);
     bar("now: a second fails meanwhile", plan.present.two, 5);
+    if (keeps_settings(plan)) {
+        return plot;
+    }
     bar("recommended: a node fails", plan.recommended.one, 0);
     bar("recommended: a second fails meanwhile", plan.recommended.two, 0);
     return plot;
@@ -298,18 +314,20 @@ Json candidate_json(const Plan& plan, const Candidate& candidate) {
             {"failover_s", seconds_json(candidate.one.writable)},
             {"double_failover_s", seconds_json(candidate.two.value_or(Failover{}).writable)},
             {"mixed_failover_s", seconds_json(mixed_failover(candidate))},
-            {"fits_watchdog", plan.fits(candidate)}};
+            {"fits_watchdog", plan.fits(candidate)},
+            {"ha", candidate.watchdog.json()}};
 }
 
 Json plan_json(const Plan& plan) {
     const totem::config::TotemTimers& timers = plan.recommended.experiment.cluster.totem.timers;
     Json json = opening_json("plan", plan.present.experiment);
-    json["watchdog_s"] = seconds_json(plan.question.watchdog);
+    json["watchdog_s"] = seconds_json(plan.watchdog());
     json["rotation_ms"] = milliseconds_json(plan.rotation.time);
     json["set"] = {{"token", timers.token},
                    {"token_coefficient", timers.token_coefficient},
                    {"token_retransmits_before_loss_const", timers.token_retransmits_before_loss},
                    {"fast_exclusion", "yes"}};
+    json["keep"] = keeps_settings(plan);
     json["remove"] = lines_to_remove(plan);
     json["present"] = candidate_json(plan, plan.present);
     json["recommended"] = candidate_json(plan, plan.recommended);
@@ -333,6 +351,10 @@ std::optional<std::string> try_candidates(Plan& plan, report::Answer& answer, un
     }
     return run_all(experiments, jobs, [&](std::size_t index, const Observation& seen) {
         *results[index] = failover_of(experiments[index], seen);
+        Candidate& candidate = index == 0 ? plan.present : plan.recommended;
+        if (results[index] == &candidate.one) {
+            candidate.watchdog = {experiments[index], seen};
+        }
         if (index == 0) {
             add_picture(answer, experiments[0], seen, "A failover with the present timeouts");
         }
@@ -356,15 +378,21 @@ ReplyOrError ask_plan(const Setup& setup, const PlanQuestion& question, unsigned
     }
     answer.title = "Timeouts for " + counted(base->cluster.nodes.size(), "node");
     answer.setup = setup_sentences(*base);
-    answer.sections = {comparison_section(plan), recommendation_section(plan)};
-    answer.figures = {{failover_text(plan.present.one), "failover now"},
-                      {failover_text(plan.recommended.one), "failover as recommended"},
-                      {duration_text(question.watchdog), "watchdog"},
-                      {duration_text(plan.rotation.time), "one rotation of the token"}};
+    answer.sections = {comparison_section(plan)};
+    if (!keeps_settings(plan)) {
+        answer.sections.push_back(recommendation_section(plan));
+    }
+    answer.figures = {
+        {failover_text(plan.present.one), "failover now"},
+        {failover_text(plan.recommended.one),
+         keeps_settings(plan) ? "with the tightest timeouts" : "failover as recommended"},
+        {duration_text(plan.watchdog()), "watchdog"},
+        {duration_text(plan.rotation.time), "one rotation of the token"}};
     if (report::Plot plot = failover_plot(plan); !plot.series.empty()) {
         answer.plots.push_back(std::move(plot));
     }
     judge_plan(plan, answer);
+    plan.present.watchdog.add_to(answer);
     for (const Candidate* candidate : {&plan.recommended, &plan.present}) {
         overrule(answer, candidate->two.value_or(Failover{}).violation);
         overrule(answer, candidate->one.violation);

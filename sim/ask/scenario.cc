@@ -6,6 +6,7 @@
 
 #include "sim/ask/picture.h"
 #include "sim/ask/reply.h"
+#include "sim/ask/watchdog.h"
 #include "sim/ask/words.h"
 #include "sim/experiment/experiment_file.h"
 #include "sim/scenario/units.h"
@@ -195,6 +196,9 @@ report::Answer run_answer(const Experiment& experiment, const Observation& seen)
                       {std::to_string(service.failed_writes), "failed writes"}};
     judge_run(seen, answer);
     add_picture(answer, experiment, seen);
+    if (!seen.violation) {
+        WatchdogReport(experiment, seen).add_to(answer);
+    }
     return answer;
 }
 
@@ -204,6 +208,7 @@ Json run_json(const Experiment& experiment, const Observation& seen) {
               {"formed", seen.formed},
               {"length_s", seconds_json(seen.length)},
               {"service", service_json(service_during(seen, {{}, seen.length}))},
+              {"ha", WatchdogReport(experiment, seen).json()},
               {"violation", nullptr},
               {"expectations", Json::array()}};
     if (seen.violation) {
@@ -242,7 +247,8 @@ class Runs {
         const Service service = service_during(seen, {{}, seen.length});
         seeds_.rows.push_back({std::to_string(experiment.seed), seen.passed() ? "passed" : "failed",
                                std::to_string(service.ring_changes), time_or(service.delivery.p99),
-                               time_or(service.writes.p99)});
+                               time_or(service.writes.p99),
+                               WatchdogReport(experiment, seen).cell()});
         json_["runs"].push_back(run_json(experiment, seen));
     }
 
@@ -262,7 +268,8 @@ class Runs {
   private:
     Json json_;
     report::Answer answer_;
-    report::Table seeds_{{"seed", "result", "ring changes", "delivery p99", "write p99"}, {}, 2};
+    report::Table seeds_{
+        {"seed", "result", "ring changes", "delivery p99", "write p99", "longest gap"}, {}, 2};
     std::uint64_t told_ = 0;
     std::size_t failed_ = 0;
 };
@@ -280,6 +287,11 @@ ReplyOrError ask_scenario(const ScenarioQuestion& question, unsigned jobs) {
     }
     first->seed = question.seed.value_or(first->seed);
     first->title = first->title.empty() ? question.path : first->title;
+    first->watchdog = question.watchdog;
+    first->compare = question.compare;
+    if (const auto error = experiment_error(*first)) {
+        return totem::Unexpected{question.path + ": " + *error};
+    }
     std::vector<Experiment> experiments(question.seeds, *first);
     for (std::size_t i = 0; i < experiments.size(); ++i) {
         experiments[i].seed += i;

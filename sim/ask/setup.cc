@@ -193,6 +193,8 @@ totem::Result<Experiment, std::string> make_experiment(const Setup& setup) {
     experiment->hardware = setup.hardware;
     experiment->workload = setup.workload;
     experiment->seed = setup.seed;
+    experiment->watchdog = setup.watchdog;
+    experiment->compare = setup.compare;
     if (auto error = experiment_error(*experiment)) {
         return totem::Unexpected{std::move(*error)};
     }

@@ -26,6 +26,8 @@ struct Setup {
     Hardware hardware{};
     Workload workload{};
     std::uint64_t seed = 1;
+    Duration watchdog = kWatchdog;
+    bool compare = false;
 };
 
 // An experiment without a timeline, on at least two nodes.

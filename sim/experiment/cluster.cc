@@ -207,6 +207,9 @@ totem::Result<Cluster, std::string> load_cluster(const std::string& path) {
     cluster.totem.key.clear();
     cluster.without_provider = file.quorum.provider.empty();
     add_nodes(file, cluster);
+    if (const config::Key* const key = file.find("quorum.files_follow_quorum")) {
+        cluster.files_follow_quorum = key->text == "yes";
+    }
     if (auto error = read_device_net(file, cluster.device)) {
         return totem::Unexpected{std::move(*error)};
     }

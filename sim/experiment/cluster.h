@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -39,10 +40,19 @@ struct Cluster {
     bool old_member_list =
         false;  // the file has no nodelist, so token does not grow with the nodes
     bool without_provider = false;  // the file names none; votequorum is simulated all the same
+    NodeList corosync{};            // these run a model of corosync instead of totemd
+    bool pmxcfs = false;            // all run a model of pmxcfs instead of cfsd
+    // Absent: on only in a comparison, which is about Proxmox VE.
+    std::optional<bool> files_follow_quorum{};
     // Sentences for the user: where the simulation differs from what the file asks for.
     std::vector<std::string> notes{};
 
     [[nodiscard]] NodeList everybody() const;
+    // corosync 3 has encryption and several links only on knet.
+    [[nodiscard]] bool fits_corosync() const {
+        return totem.transport == totem::config::Transport::kKnet ||
+               (networks.size() == 1 && !totem.secauth);
+    }
     // What totemd's configuration code needs to derive timers and votes.
     [[nodiscard]] totem::config::ClusterConfig as_config() const;
     // The timers that totemd would run with, for the present number of nodes.

@@ -191,7 +191,7 @@ void read_quorum_options(const TomlTable& table, Cluster& cluster) {
     table.allow(
         "votes, expected_votes, two_node, wait_for_all, last_man_standing, "
         "last_man_standing_window, auto_tie_breaker, auto_tie_breaker_node, allow_downscale, "
-        "device, device_timeout, device_sync_timeout");
+        "device, device_timeout, device_sync_timeout, files_follow_quorum");
     totem::config::QuorumConfig& quorum = cluster.quorum;
     if (table.has("votes") && table.find("votes")->type != TomlValue::Type::kTable) {
         table.fail("votes", "must name the nodes, as in votes = { node1 = 2 }");
@@ -203,6 +203,9 @@ void read_quorum_options(const TomlTable& table, Cluster& cluster) {
     }
     if (const auto wait = table.boolean("wait_for_all")) {
         quorum.wait_for_all = wait;
+    }
+    if (const auto follows = table.boolean("files_follow_quorum")) {
+        cluster.files_follow_quorum = follows;
     }
     quorum.two_node = table.boolean("two_node").value_or(quorum.two_node);
     quorum.last_man_standing =
@@ -288,6 +291,16 @@ Cluster read_cluster(const TomlTable& root) {
     }
     if (const auto quorum = root.table("quorum")) {
         read_quorum_options(*quorum, cluster);
+    }
+    cluster.corosync = read_node_list(root, "corosync", cluster);
+    cluster.pmxcfs = root.boolean("pmxcfs").value_or(false);
+    if (!cluster.corosync.empty()) {
+        cluster.notes.push_back("A model of corosync runs on " +
+                                cluster.describe(cluster.corosync) +
+                                ", and a ring with it has no fast exclusion.");
+    }
+    if (cluster.pmxcfs) {
+        cluster.notes.emplace_back("A model of pmxcfs runs in place of cfsd.");
     }
     return cluster;
 }

@@ -65,6 +65,10 @@ std::string incident_text(const Incident& incident, const Cluster& cluster) {
             return "cfsd killed on " + nodes;
         case Kind::kFreeze:
             return nodes + " frozen";
+        case Kind::kHang:
+            return "totemd hangs on " + nodes;
+        case Kind::kHangCfsd:
+            return "cfsd hangs on " + nodes;
         case Kind::kSlowDisk:
             return "disk of " + nodes + " takes " + duration_text(incident.period);
         case Kind::kDiskFull:
@@ -121,7 +125,10 @@ std::string describe(const Incident& incident, const Cluster& cluster) {
     return incident_text(incident, cluster) +
            (incident.network
                 ? " on network " + std::to_string(cluster.networks.at(*incident.network))
-                : "");
+                : "") +
+           (incident.every && incident.lasts ? ", for " + duration_text(*incident.lasts) +
+                                                   " of every " + duration_text(*incident.every)
+                                             : "");
 }
 
 std::string describe(const Expectation& expectation, const Cluster& cluster) {

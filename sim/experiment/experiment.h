@@ -20,6 +20,7 @@ using totem::Duration;
 inline constexpr std::uint32_t kExperimentNodesMax = 128;
 inline constexpr std::chrono::seconds kExperimentLengthMax{3600};
 inline constexpr std::chrono::seconds kFloodLengthMax{10};
+inline constexpr std::chrono::seconds kWatchdog{60};  // of Proxmox VE's HA
 
 // What a link does to frames. An absent field stays as earlier rules have set it.
 struct LinkQuality {
@@ -58,6 +59,11 @@ struct Workload {
     NodeList senders{};  // empty: all nodes
     bool safe = false;   // safe delivery, not agreed
     bool files = true;   // every node runs a cfsd; without, nothing is written
+    bool ha = true;      // every node also writes as Proxmox VE's HA does
+
+    [[nodiscard]] bool runs_ha() const noexcept {
+        return ha && files && messages_in_flight == 0 && writes_in_flight == 0;
+    }
 };
 
 // One entry of the timeline. Each kind names the fields that it reads. Those about links also read
@@ -77,6 +83,8 @@ struct Incident {
         kStop,           // nodes: totemd leaves in order, and is started when it ends
         kKillCfsd,       // nodes
         kFreeze,         // nodes: the whole host stands still
+        kHang,           // nodes: only totemd stands still
+        kHangCfsd,       // nodes
         kSlowDisk,       // nodes, period: of one sync
         kDiskFull,       // nodes
         kDeviceDown,     // the quorum device's arbiter
@@ -99,7 +107,14 @@ struct Incident {
     LinkQuality quality{};
     Duration period{};
     std::uint32_t number = 0;
+    std::optional<Duration> every{};  // it begins again at this interval
+    std::optional<Duration> until{};  // but only before this time; absent: to the end of the run
 };
+
+// One copy for each time that it begins in a run of this length.
+[[nodiscard]] std::vector<Incident> occurrences(const Incident& incident, Duration length);
+// Of the last of them, which may be after the run.
+[[nodiscard]] Duration end_of(const Incident& incident, Duration length);
 
 struct Expectation {
     enum class Kind : std::uint8_t {
@@ -135,7 +150,16 @@ struct Experiment {
     std::vector<Expectation> expectations{};
     std::uint64_t seed = 1;
     Duration length = std::chrono::seconds{60};
+    Duration watchdog = kWatchdog;
+    bool compare = false;  // peer_of() is run too
+
+    [[nodiscard]] bool follows_quorum() const {
+        return cluster.files_follow_quorum.value_or(compare);
+    }
 };
+
+// The same on a model of corosync and pmxcfs: Totem's timers, no link layer, libknet's links.
+[[nodiscard]] Experiment peer_of(Experiment experiment);
 
 // Why it cannot be run: a limit, or options that totemd refuses. Nothing if it can.
 [[nodiscard]] std::optional<std::string> experiment_error(const Experiment& experiment);

@@ -30,7 +30,7 @@ bool floods(const TomlTable& table, std::string_view key) {
 }
 
 Workload read_workload(const TomlTable& table, const Cluster& cluster) {
-    table.allow("messages, message_size, writes, write_size, senders, safe, files");
+    table.allow("messages, message_size, writes, write_size, senders, safe, files, ha");
     Workload load;
     if (floods(table, "messages")) {
         load.messages_in_flight = kFloodMessages;
@@ -51,6 +51,7 @@ Workload read_workload(const TomlTable& table, const Cluster& cluster) {
     load.senders = read_node_list(table, "senders", cluster);
     load.safe = table.boolean("safe").value_or(load.safe);
     load.files = table.boolean("files").value_or(load.files);
+    load.ha = table.boolean("ha").value_or(load.ha);
     if (!load.files && table.has("writes") &&
         (load.writes_per_second > 0 || load.writes_in_flight > 0)) {
         table.fail("writes", "needs files = true");
@@ -137,7 +138,7 @@ totem::Result<Experiment, std::string> load_experiment(const std::string& path) 
     refuse_misplaced(root);
     root.allow(
         "title, length, seed, config, nodes, networks, sites, totem, quorum, hardware, link, "
-        "workload, fault, expect");
+        "workload, fault, expect, corosync, pmxcfs");
     Experiment experiment;
     read_settings(root, experiment);
     for (const std::string_view key : {"link", "fault", "expect"}) {

@@ -19,6 +19,7 @@ using Refusal = std::optional<std::string>;
 
 constexpr std::uint32_t kVotesOfNodeMax = 10'000;
 constexpr std::size_t kIncidentsMax = 1000;
+constexpr std::size_t kBeginningsMax = 10'000;
 constexpr std::int64_t kFlapsMax = 1000;
 constexpr std::uint32_t kInFlightMax = 1000;
 constexpr std::uint32_t kWriteBytesMax = 64 * 1024;
@@ -47,6 +48,9 @@ Refusal cluster_error(const Cluster& cluster) {
         cluster.quorum.device.votes.value_or(0) > kVotesOfNodeMax) {
         return "the simulator gives a node or a device at most " + std::to_string(kVotesOfNodeMax) +
                " votes";
+    }
+    if (!cluster.corosync.empty() && !cluster.fits_corosync()) {
+        return "with several networks or secauth, a corosync needs transport = \"knet\"";
     }
     const bool knet = cluster.totem.transport == totem::config::Transport::kKnet;
     const std::uint32_t most = knet ? totem::config::kKnetFrameMax : kNetmtuMost;
@@ -135,6 +139,12 @@ Refusal workload_error(const Experiment& experiment) {
         return "a flood may last " + duration_text(kFloodLengthMax) + ", with at most " +
                std::to_string(kInFlightMax) + " messages or writes under way on a node";
     }
+    if (experiment.compare && !load.runs_ha()) {
+        return "--compare needs a workload with files and HA, and without a flood";
+    }
+    if (experiment.cluster.pmxcfs && load.writes_in_flight != 0) {
+        return "the model of pmxcfs takes a rate of writes, not a flood";
+    }
     return volume_error(experiment);
 }
 
@@ -175,8 +185,13 @@ Refusal kind_error(const Incident& incident, const Experiment& experiment) {
         case Kind::kSlowDisk:
             return unless(incident.period >= std::chrono::milliseconds{1},
                           "a slow disk takes 1 ms or more");
-        case Kind::kKillCfsd:
         case Kind::kDiskFull:
+            return unless(experiment.workload.files && !cluster.pmxcfs && !experiment.compare,
+                          experiment.workload.files
+                              ? "the model of pmxcfs has no disk that could be full"
+                              : "it needs a workload with files");
+        case Kind::kKillCfsd:
+        case Kind::kHangCfsd:
             return unless(experiment.workload.files, "it needs a workload with files");
         case Kind::kDeviceDown:
         case Kind::kDeviceCut:
@@ -190,7 +205,27 @@ Refusal kind_error(const Incident& incident, const Experiment& experiment) {
     }
 }
 
+Refusal repeat_error(const Incident& incident, Duration length) {
+    if (!incident.every) {
+        return incident.until ? "until needs every; a single fault ends after for" : Refusal{};
+    }
+    if (incident.kind == Incident::Kind::kFlap) {
+        return "a flap repeats by itself; use every with a cut";
+    }
+    if (incident.lasts.value_or(*incident.every) >= *incident.every) {
+        return "with every, it needs a shorter time in for";
+    }
+    const Duration end = std::min(incident.until.value_or(length), length);
+    if (end <= incident.at) {
+        return "until must be after at";
+    }
+    return (end - incident.at) / *incident.every > kFlapsMax
+               ? "it may repeat " + std::to_string(kFlapsMax) + " times"
+               : Refusal{};
+}
+
 Refusal entries_error(const Experiment& experiment) {
+    std::size_t beginnings = 0;
     for (const LinkRule& rule : experiment.links) {
         if (const auto error = link_error(rule, experiment.cluster)) {
             return "link: " + *error;
@@ -199,6 +234,10 @@ Refusal entries_error(const Experiment& experiment) {
     for (const Incident& incident : experiment.timeline) {
         if (const auto error = incident_error(incident, experiment)) {
             return "fault: " + *error;
+        }
+        beginnings += occurrences(incident, experiment.length).size();
+        if (beginnings > kBeginningsMax) {
+            return "all faults together may begin " + std::to_string(kBeginningsMax) + " times";
         }
     }
     for (const Expectation& expectation : experiment.expectations) {
@@ -219,7 +258,8 @@ std::optional<std::string> incident_error(const Incident& incident, const Experi
         return "it must last longer than 0 s";
     }
     const LinkRule links{incident.nodes, incident.to, true, incident.network, incident.quality};
-    const auto error = link_error(links, experiment.cluster);
+    Refusal error = link_error(links, experiment.cluster);
+    error = error ? error : repeat_error(incident, experiment.length);
     return error ? error : kind_error(incident, experiment);
 }
 

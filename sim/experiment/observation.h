@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -78,6 +79,9 @@ struct Observation {
     std::uint64_t frames = 0;  // datagrams, one for each receiver, forming included
     std::uint64_t events = 0;
     std::uint64_t trace_hash = 0;
+    // By node: when each successful write of its HA returned. Empty if no HA ran.
+    std::vector<std::vector<Duration>> ha_writes{};
+    std::shared_ptr<const Observation> peer{};  // with Experiment::compare
 
     // No violation, and every expectation is met.
     [[nodiscard]] bool passed() const;

@@ -35,12 +35,11 @@ SimNodes make_nodes(const Surroundings& world, const Hardware& hardware) {
 }
 
 Span span_of(const Incident& incident, const Experiment& experiment) {
-    const Duration lasts =
-        is_command(incident.kind) ? Duration{} : incident.lasts.value_or(experiment.length);
+    const Duration end =
+        is_command(incident.kind) ? incident.at : end_of(incident, experiment.length);
     const bool partition = incident.kind == Incident::Kind::kPartition;
     const NodeMask named = mask_of_nodes(incident.nodes) | mask_of_nodes(incident.to);
-    return {describe(incident, experiment.cluster), incident.at,
-            std::min(incident.at + lasts, experiment.length),
+    return {describe(incident, experiment.cluster), incident.at, std::min(end, experiment.length),
             partition || named == 0 ? experiment.cluster.everybody() : nodes_of_mask(named)};
 }
 
@@ -155,7 +154,11 @@ Observation ExperimentRun::run(const RunHooks& hooks) {
     }
     observation_.length = now_ - started;
     observation_.nodes = states_->take();
+    for (std::uint32_t node = 0; options_.host.pmxcfs && node < options_.nodes; ++node) {
+        samples_->add(node, *nodes_[node]->pmxcfs(), now_);
+    }
     samples_->finish(now_, observation_);
+    observation_.ha_writes = load_.ha_writes(started);
     discount_failed_writes(observation_);
     for (const Incident& incident : experiment_->timeline) {
         observation_.spans.push_back(span_of(incident, *experiment_));
@@ -174,6 +177,14 @@ Observation run_experiment(const Experiment& experiment, const RunHooks& hooks) 
     Observation observation = std::make_unique<ExperimentRun>(experiment)->run(hooks);
     for (const Expectation& expectation : experiment.expectations) {
         observation.expectations.push_back(judge(expectation, experiment, observation));
+    }
+    if (experiment.compare) {
+        observation.peer = std::make_shared<Observation>(run_experiment(peer_of(experiment)));
+        // The model runs the same ring, so this is a bug too, and its figures are cut short.
+        if (!observation.violation && observation.peer->violation) {
+            observation.violation = observation.peer->violation;
+            observation.violation->text.insert(0, "in the model of corosync, ");
+        }
     }
     if (hooks.log) {
         for (const std::string& line : narrate(experiment, observation)) {

@@ -9,6 +9,7 @@
 
 #include "sim/experiment/observation.h"
 #include "sim/trace/checker.h"
+#include "sim/workload/pmxcfs_program.h"
 
 namespace sim {
 
@@ -30,9 +31,14 @@ class SampleLog : public Checker {
         sample.own = event.own ? sample.latency : sample.own;
     }
     void on(const FileAsked& event) override {
-        open_[event.ticket] = {event.where.node, since_start(event.where)};
+        if (!HaAgent::owns(event.ticket)) {
+            open_[event.ticket] = {event.where.node, since_start(event.where)};
+        }
     }
     void on(const FileAnswered& event) override {
+        if (HaAgent::owns(event.ticket)) {
+            return;
+        }
         const WriteSample sample = ended(open_.at(event.ticket), event.where);
         const bool done =
             event.refusal == cfs::Refusal::kNone && event.outcome.error == cfs::Errno::kOk;
@@ -50,6 +56,16 @@ class SampleLog : public Checker {
 
     // Time 0.
     void start(Instant now) { started_ = now; }
+    // The model's writes are no events, since the checkers of the files would judge them.
+    void add(std::uint32_t node, const PmxcfsProgram& model, Instant now) {
+        for (const PmxcfsProgram::Write& write : model.writes()) {
+            const WriteSample sample{node, write.began - started_,
+                                     write.ended.value_or(now) - write.began};
+            if (write.ended || sample.latency > kReplyMax) {
+                (write.done ? writes_ : failed_).push_back(sample);
+            }
+        }
+    }
     // Moves the samples into `observation`.
     void finish(Instant now, Observation& observation) {
         for (const auto& [ticket, write] : open_) {

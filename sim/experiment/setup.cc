@@ -166,6 +166,10 @@ FaultKind node_fault(const Incident& incident, NodeMask nodes) {
             return fault::ClientCrash{nodes, kCfsd};
         case Kind::kFreeze:
             return fault::HostPause{nodes};
+        case Kind::kHang:
+            return fault::Pause{nodes};
+        case Kind::kHangCfsd:
+            return fault::ClientPause{nodes, kCfsd};
         case Kind::kSlowDisk:
             return fault::SlowDisk{nodes, whole_milliseconds(incident.period)};
         case Kind::kDiskFull:
@@ -245,7 +249,7 @@ Options world_options(const Experiment& experiment) {
     options.sealed = cluster.totem.secauth;
     options.networks = {static_cast<std::uint32_t>(cluster.networks.size()),
                         cluster.totem.transport == totem::config::Transport::kUdp,
-                        all_nodes(options.nodes),
+                        all_nodes(options.nodes) & ~mask_of_nodes(cluster.corosync),
                         std::chrono::milliseconds{cluster.timers().detection}};
     for (const totem::config::InterfaceConfig& interface : cluster.totem.interfaces) {
         const auto at = std::ranges::find(cluster.networks, interface.number);
@@ -260,14 +264,16 @@ Options world_options(const Experiment& experiment) {
     }
     options.service = experiment.hardware.processing;
     options.load.safe_per_mille = experiment.workload.safe ? 1000 : 0;
-    options.files.on = experiment.workload.files;
+    options.files.on = experiment.workload.files && !cluster.pmxcfs;
+    options.files.follows_quorum = experiment.follows_quorum();
     options.files.callers = 0;
     options.files.disk_latency = experiment.hardware.disk;
-    options.clients = options.files.on ? kCfsd + 1 : 1;
+    options.clients = experiment.workload.files ? kCfsd + 1 : 1;
     options.host = {.socket_bytes = kTotemdSocketBytes,
                     .reconnect = totem::client::GroupClientOptions{}.reconnect,
                     .judges_frames = false,
-                    .chooses_sides = false};
+                    .chooses_sides = false,
+                    .pmxcfs = cluster.pmxcfs};
     set_quorum(experiment, options);
     return options;
 }

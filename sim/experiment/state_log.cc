@@ -11,9 +11,12 @@ namespace sim {
 
 namespace {
 
-const char* refusal_of(const SimNode& node, bool quorate) {
+const char* refusal_of(SimNode& node, bool quorate) {
     if (!node.alive()) {
         return "totemd is not running";
+    }
+    if (node.pmxcfs() != nullptr && !node.client(kCfsd).joined()) {
+        return "pmxcfs is not connected";
     }
     if (!quorate || node.files() == nullptr) {
         return quorate ? "" : cfs::to_string(cfs::Obstacle::kNoQuorum);
@@ -101,7 +104,8 @@ StateLog::Reading StateLog::read(std::uint32_t index) {
         followed.stalled = broken(reading.members);
     }
     reading.writable = reading.operational && reading.quorate && *reading.read_only == '\0' &&
-                       !followed.stalled && !node.stack()->stack().synchronising();
+                       !followed.stalled && !node.stack()->stack().synchronising() &&
+                       (node.clients() <= kCfsd || !node.client(kCfsd).paused());
     if (reading.writable && node.files() != nullptr) {
         if (node.client(kCfsd).caught_up_in(reading.ring)) {
             followed.known_to_cfsd = reading.ring;

@@ -32,6 +32,21 @@ void SteadyLoad::start(Instant now) {
     if (workload_.files && workload_.writes_in_flight == 0) {
         plan_next(now, kWrite);
     }
+    for (std::uint32_t index = 0; workload_.runs_ha() && index < nodes_->size(); ++index) {
+        SimNode& node = *(*nodes_)[index];
+        node.ha().begin(now + Duration{HaAgent::kPause} * index / std::ssize(*nodes_));
+        node.client(kCfsd).poke(now);
+    }
+}
+
+std::vector<std::vector<Duration>> SteadyLoad::ha_writes(Instant started) const {
+    std::vector<std::vector<Duration>> writes(workload_.runs_ha() ? nodes_->size() : 0);
+    for (std::size_t index = 0; index < writes.size(); ++index) {
+        for (const Instant at : (*nodes_)[index]->ha().writes()) {
+            writes[index].push_back(at - started);
+        }
+    }
+    return writes;
 }
 
 void SteadyLoad::plan_next(Instant now, Kind kind) {
@@ -58,8 +73,12 @@ void SteadyLoad::on_event(const Event& event) {
     SimNode& node = *(*nodes_)[event.node];
     if (event.a == kMessage) {
         node.submit_large(event.at, workload_.message_bytes);
-    } else if (node.client(kCfsd).alive() && !node.paused()) {
-        node.files()->writer().submit();
+    } else if (node.client(kCfsd).alive() && !(node.paused() && node.client(kCfsd).paused())) {
+        if (node.files() != nullptr) {
+            node.files()->writer().submit();
+        } else {
+            node.pmxcfs()->submit(workload_.write_bytes);
+        }
         node.client(kCfsd).poke(event.at);
     }
     plan_next(event.at, static_cast<Kind>(event.a));

@@ -3,6 +3,7 @@
 
 #include <array>
 #include <cstdint>
+#include <vector>
 
 #include "sim/experiment/experiment.h"
 #include "sim/node/sim_node.h"
@@ -19,6 +20,8 @@ class SteadyLoad {
     void on_event(const Event& event);
     // After the node's clients have run: a flood replaces the messages that were delivered.
     void refill(Instant now, std::uint32_t index);
+    // For Observation::ha_writes.
+    [[nodiscard]] std::vector<std::vector<Duration>> ha_writes(Instant started) const;
 
   private:
     enum Kind : std::uint32_t { kMessage, kWrite };

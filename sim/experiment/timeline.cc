@@ -28,15 +28,23 @@ Timeline::Timeline(const Surroundings& world, const SimNodes& nodes, const Exper
 
     for (const Incident& incident : experiment.timeline) {
         if (incident.kind == Incident::Kind::kDegrade) {
-            const Fault times{.at = incident.at,
-                              .lasts = incident.lasts.value_or(2 * experiment.length)};
-            steps_.push_back({times, rules_.size(), incident.quality});
             rules_.push_back({incident.nodes, incident.to, incident.both_ways, incident.network});
-            continue;
         }
-        for (const Fault& fault : faults_of(incident, experiment)) {
-            steps_.push_back({fault});
+        for (const Incident& once : occurrences(incident, experiment.length)) {
+            add_steps(once);
         }
+    }
+}
+
+void Timeline::add_steps(const Incident& incident) {
+    if (incident.kind == Incident::Kind::kDegrade) {
+        const Fault times{.at = incident.at,
+                          .lasts = incident.lasts.value_or(2 * experiment_->length)};
+        steps_.push_back({times, rules_.size() - 1, incident.quality});
+        return;
+    }
+    for (const Fault& fault : faults_of(incident, *experiment_)) {
+        steps_.push_back({fault});
     }
 }
 
@@ -83,7 +91,8 @@ void Timeline::switch_step(Instant now, Step& step, bool active) {
 
 // Faults of other kinds are counted where they act.
 NodeMask Timeline::still_held(const Fault& fault) const {
-    const bool switched = fault.is<fault::ClientCrash, fault::SlowDisk, fault::DiskFull>();
+    const bool switched =
+        fault.is<fault::ClientCrash, fault::ClientPause, fault::SlowDisk, fault::DiskFull>();
     if (!switched && !stops_totemd(fault)) {
         return 0;
     }

@@ -35,6 +35,7 @@ class Timeline {
         bool active = false;
     };
 
+    void add_steps(const Incident& incident);
     void switch_step(Instant now, Step& step, bool active);
     // The nodes that other faults keep in the state that `fault` caused.
     [[nodiscard]] NodeMask still_held(const Fault& fault) const;

@@ -20,7 +20,7 @@ struct IncidentForm {
     std::string_view keys;  // besides kind, name and at
 };
 
-constexpr std::array<IncidentForm, 20> kIncidentForms = {{
+constexpr std::array<IncidentForm, 22> kIncidentForms = {{
     {"partition", Incident::Kind::kPartition, "for, sides, network"},
     {"cut", Incident::Kind::kCut, "for, between, from, to, network"},
     {"degrade", Incident::Kind::kDegrade,
@@ -35,6 +35,8 @@ constexpr std::array<IncidentForm, 20> kIncidentForms = {{
     {"stop", Incident::Kind::kStop, "for, nodes"},
     {"kill-cfsd", Incident::Kind::kKillCfsd, "for, nodes"},
     {"freeze", Incident::Kind::kFreeze, "for, nodes"},
+    {"hang", Incident::Kind::kHang, "for, nodes"},
+    {"hang-cfsd", Incident::Kind::kHangCfsd, "for, nodes"},
     {"slow-disk", Incident::Kind::kSlowDisk, "for, nodes, sync"},
     {"disk-full", Incident::Kind::kDiskFull, "for, nodes"},
     {"device-down", Incident::Kind::kDeviceDown, "for"},
@@ -195,7 +197,7 @@ std::optional<Duration> read_moment(const TomlTable& table, std::string_view key
         }
         const bool its_end = value->text == "end of " + incident.name;
         if (its_end && incident.lasts) {
-            return incident.at + *incident.lasts;
+            return end_of(incident, experiment.length);
         }
         if (its_end) {
             table.fail(*value, "that fault has no end");
@@ -213,6 +215,10 @@ std::optional<Duration> read_moment(const TomlTable& table, std::string_view key
 
 }  // namespace
 
+std::string_view incident_name(Incident::Kind kind) {
+    return std::ranges::find(kIncidentForms, kind, &IncidentForm::kind)->name;
+}
+
 LinkRule read_link(const TomlTable& table, const Cluster& cluster) {
     table.allow("between, from, to, network, latency, rtt, jitter, loss, bandwidth");
     LinkRule rule = read_ends(table, cluster);
@@ -225,7 +231,8 @@ Incident read_incident(const TomlTable& table, const Experiment& experiment) {
     if (form == nullptr) {
         return {};
     }
-    table.allow("kind, name, at, " + std::string(form->keys));
+    table.allow("kind, name, at, " + std::string(form->keys) +
+                (is_command(form->kind) ? "" : ", every, until"));
     table.require("at", "\"10s\"");
     const LinkRule ends = read_ends(table, experiment.cluster);
     Incident incident{.kind = form->kind,
@@ -235,7 +242,9 @@ Incident read_incident(const TomlTable& table, const Experiment& experiment) {
                       .nodes = ends.from,
                       .to = ends.to,
                       .both_ways = ends.both_ways,
-                      .network = ends.network};
+                      .network = ends.network,
+                      .every = table.quantity("every", parse_duration),
+                      .until = table.quantity("until", parse_duration)};
     if (form->keys.find("nodes") != std::string_view::npos) {
         table.require("nodes", "[1, 2]");
         incident.nodes = read_node_list(table, "nodes", experiment.cluster);
@@ -251,6 +260,7 @@ Incident read_incident(const TomlTable& table, const Experiment& experiment) {
     read_kind_fields(table, experiment.cluster, incident);
     if (const auto error = incident_error(incident, experiment)) {
         table.fail("kind", *error);
+        return {};
     }
     return incident;
 }

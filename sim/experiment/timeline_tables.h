@@ -11,5 +11,7 @@ namespace sim {
 [[nodiscard]] Incident read_incident(const TomlTable& table, const Experiment& experiment);
 // `experiment` has its whole timeline too.
 [[nodiscard]] Expectation read_expectation(const TomlTable& table, const Experiment& experiment);
+// Its `kind` in a file.
+[[nodiscard]] std::string_view incident_name(Incident::Kind kind);
 
 }  // namespace sim

@@ -78,6 +78,7 @@ struct HostOptions {
     std::chrono::milliseconds reconnect{50};  // cfsd's wait between two tries to reach totemd
     bool judges_frames = true;                // by frame_rules.h, at two state hashes a frame
     bool chooses_sides = true;                // an administrator ends each conflict of the files
+    bool pmxcfs = false;                      // its model runs as the client kCfsd
 };
 
 struct Options {

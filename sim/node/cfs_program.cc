@@ -61,6 +61,7 @@ CfsProgram::CfsProgram(const Options& options, Recorder& recorder, std::uint32_t
       writer_(node),
       churner_(node),
       proxmox_(node),
+      ha_(node),
       chooser_(options, node) {}
 
 std::uint64_t CfsProgram::next_draw() {
@@ -88,9 +89,11 @@ void CfsProgram::start(const GroupWhere& at) {
     chooser_.see(at.where.at, {});
     callers_.start(at.where.at);
     writer_.start();
+    ha_.on_restart(at.where.at);
     churner_.stop();
     // The healthy clusters' checkers time each write of the usual callers.
-    if (options_->files.follows_quorum && !is_healthy_cluster(options_->profile)) {
+    if (options_->files.follows_quorum && options_->files.callers != 0 &&
+        !is_healthy_cluster(options_->profile)) {
         proxmox_.start(at.where.at);
     }
     readers_tree_ = member_->replica().shared_snapshot();
@@ -401,6 +404,12 @@ void CfsProgram::let_callers_act(const Where& where) {
         recorder_->publish(FileAsked{where, act->ticket, act->wish});
         inputs_.emplace_back(cfs::Submit{act->ticket, act->ticket, act->wish->change});
     }
+    if (const auto ticket = ha_.act(where.at, clock_.local(where.at) < writable_until_)) {
+        const auto [act, last] = request_for(ha_.path(), *ticket, *readers_tree_, shown_);
+        ha_.set_last(last);
+        recorder_->publish(FileAsked{where, act.ticket, act.wish});
+        inputs_.emplace_back(cfs::Submit{act.ticket, act.ticket, act.wish->change});
+    }
     while (const auto act = churner_.act()) {
         recorder_->publish(FileAsked{where, act->ticket, act->wish});
         inputs_.emplace_back(cfs::Submit{act->ticket, act->ticket, act->wish->change});
@@ -422,6 +431,7 @@ void CfsProgram::answer(const Where& where, const cfs::Answer& answer) {
     recorder_->publish(
         FileAnswered{where, answer.ticket, answer.refusal, answer.outcome, answer.epoch});
     writer_.answered(where.at, answer);
+    ha_.answered(where.at, answer.ticket, answer.refusal == cfs::Refusal::kNone);
     churner_.answered(answer);
     proxmox_.answered(where.at, answer);
     if (config_ != nullptr) {
@@ -458,7 +468,7 @@ std::optional<Instant> CfsProgram::deadline() const {
     }
     std::optional<Instant> due = callers_.due();
     const auto wake = wake_at_ ? std::optional(clock_.world(*wake_at_)) : std::nullopt;
-    for (const auto& other : {wake, chooser_.due(), writer_.due(), churner_.due(),
+    for (const auto& other : {wake, chooser_.due(), writer_.due(), churner_.due(), ha_.due(),
                               callers_.stopped() ? std::nullopt : proxmox_.due(),
                               config_ ? config_->due() : std::nullopt}) {
         due = other && (!due || *other < *due) ? other : due;

@@ -22,6 +22,7 @@
 #include "sim/trace/recorder.h"
 #include "sim/workload/churner.h"
 #include "sim/workload/file_callers.h"
+#include "sim/workload/ha_agent.h"
 #include "sim/workload/program.h"
 #include "sim/workload/proxmox_writer.h"
 #include "sim/workload/side_chooser.h"
@@ -60,6 +61,7 @@ class CfsProgram final : public Program {
     void fail_disk() { disk_.fail_once(next_draw()); }
     [[nodiscard]] FileCallers& callers() noexcept { return callers_; }
     [[nodiscard]] SteadyWriter& writer() noexcept { return writer_; }
+    [[nodiscard]] HaAgent& ha() noexcept { return ha_; }
     [[nodiscard]] SideChooser& chooser() noexcept { return chooser_; }
     [[nodiscard]] Churner& churner() noexcept { return churner_; }
     // In the config profiles; `host` must outlive it.
@@ -100,6 +102,7 @@ class CfsProgram final : public Program {
     SteadyWriter writer_;
     Churner churner_;
     ProxmoxWriter proxmox_;
+    HaAgent ha_;
     SideChooser chooser_;
     std::unique_ptr<TreeConfig> config_;
     std::unique_ptr<cfs::Member> member_;

@@ -27,6 +27,7 @@
 #include "sim/node/surroundings.h"
 #include "sim/trace/frame_rules.h"
 #include "sim/trace/recorder.h"
+#include "sim/workload/pmxcfs_program.h"
 #include "totem/core/effects.h"
 #include "totem/core/ring_numbers.h"
 
@@ -123,6 +124,10 @@ class SimNode {
     void expect_votes(Instant now, std::uint32_t votes);
     // Null where no cfsd is.
     [[nodiscard]] CfsProgram* files() const noexcept { return files_; }
+    // Null where no model of pmxcfs is.
+    [[nodiscard]] PmxcfsProgram* pmxcfs() const noexcept { return pmxcfs_; }
+    // One of the two must run.
+    [[nodiscard]] HaAgent& ha() const { return files_ != nullptr ? files_->ha() : pmxcfs_->ha(); }
     [[nodiscard]] ClientProcess& client(std::uint32_t index) { return *clients_.at(index); }
     [[nodiscard]] std::size_t clients() const noexcept { return clients_.size(); }
     // Messages of its clients whose fate is not known yet.
@@ -225,7 +230,8 @@ class SimNode {
     std::optional<totem::Snapshot> snapshot_;  // after the last step
 
     std::vector<std::unique_ptr<ClientProcess>> clients_;
-    CfsProgram* files_ = nullptr;  // what runs in client kCfsd
+    CfsProgram* files_ = nullptr;      // what runs in client kCfsd
+    PmxcfsProgram* pmxcfs_ = nullptr;  // or this
     totem::group::ConnectionId operator_{};
     std::vector<Connection> connections_;
     std::uint32_t last_connection_ = 0;

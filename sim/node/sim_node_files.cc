@@ -27,6 +27,10 @@ void SimNode::make_clients() {
                 files->keep_config(*config_host_);
             }
             program = std::move(files);
+        } else if (world_.options.host.pmxcfs && index == kCfsd) {
+            auto model = std::make_unique<PmxcfsProgram>(index_);
+            pmxcfs_ = model.get();
+            program = std::move(model);
         } else if (index == 0 && runs_status(world_.options.profile)) {
             program = std::make_unique<StatusProgram>(world_.options, world_.recorder);
         } else {

@@ -4,12 +4,10 @@
 
 #include <chrono>
 #include <cstdint>
-#include <cstring>
-#include <memory>
 #include <optional>
 #include <string>
 
-#include "sim/workload/file_callers.h"
+#include "sim/workload/path_request.h"
 
 namespace sim {
 
@@ -34,36 +32,9 @@ class ProxmoxWriter {
             return std::nullopt;
         }
         due_.reset();
-        const bool lock = next_ == Job::kLock;
-        const std::string path = next_path();
-        const bool temporary = path.ends_with(kTemporary);
-        const auto wish = std::make_shared<FileWish>();
-        std::size_t end = path.size();  // of the part that exists
-        while (!tree.resolve(path.substr(0, end))) {
-            end = path.rfind('/', end - 1);
-        }
-        const cfs::EntryRef found = tree.resolve(path.substr(0, end));
-        const std::string missing = path.substr(0, path.find('/', end + 1));
-        wish->opened.push_back({found->inode, place, path.substr(0, end)});
-        wish->lock = lock && missing != "/priv";
-        wish->name = missing.substr(missing.rfind('/') + 1);
-        wish->data.resize(sizeof(ticket_));
-        std::memcpy(wish->data.data(), &++ticket_, sizeof(ticket_));
-        finishes_ = missing == path && !temporary;
-        if (end != path.size()) {
-            wish->change = lock || missing != path
-                               ? cfs::Change{cfs::MakeDirectory{found->inode, wish->name}}
-                               : cfs::Create{found->inode, wish->name, false};
-        } else if (temporary && found->content.size() != 0) {
-            wish->opened = {{found->parent, place, path.substr(0, path.rfind('/'))}};
-            wish->other_name = wish->name.substr(0, wish->name.rfind(kTemporary));
-            wish->change = cfs::Rename{found->parent, wish->name, found->parent, wish->other_name};
-            finishes_ = true;
-        } else {
-            wish->change = lock ? cfs::Change{cfs::SetTime{found->inode, found->mtime + 1}}
-                                : cfs::Write{found->inode, {{0, wish->data}}};
-        }
-        return FileCallers::Act{0, ticket_, wish};
+        const PathRequest request = request_for(next_path(), ++ticket_, tree, place);
+        finishes_ = request.last;
+        return request.act;
     }
 
     // Replies to other callers are ignored.
@@ -80,8 +51,6 @@ class ProxmoxWriter {
 
   private:
     enum class Job : std::uint8_t { kBoot, kStatus, kLock, kManagerStatus };
-    // A status file is written under this suffix, and then renamed.
-    static constexpr const char* kTemporary = ".tmp.7";
     // Proxmox waits ten times as long, and simulated outages are as much shorter than real ones.
     static constexpr std::chrono::milliseconds kPause{500};
 

@@ -1,0 +1,139 @@
+// `totem-sim twins`: generated stories, each on Quorate and on a model of corosync and pmxcfs.
+#include <array>
+#include <cerrno>
+#include <filesystem>
+#include <fstream>
+#include <nlohmann/json.hpp>
+#include <system_error>
+#include <utility>
+
+#include "sim/ask/watchdog.h"
+#include "sim/ask/words.h"
+#include "sim/experiment/story.h"
+#include "sim/scenario/units.h"
+
+namespace sim::ask {
+
+namespace {
+
+Standing story_standing(const Experiment& story, const Observation& seen) {
+    return trouble_with(seen) ? Standing::kFailed : compare_with_peer(story, seen).standing;
+}
+
+class StoryResults {
+  public:
+    void add(const Experiment& story, const Observation& seen);
+    // Writes each failed story there, shrunk. The result is an error.
+    [[nodiscard]] std::optional<std::string> save(const std::filesystem::path& directory);
+    [[nodiscard]] Reply reply(std::uint64_t first_seed);
+
+  private:
+    [[nodiscard]] std::size_t& count(Standing standing) {
+        return counts_.at(static_cast<std::size_t>(standing));
+    }
+
+    std::array<std::size_t, 4> counts_{};
+    std::vector<Experiment> failed_;
+    Json stories_ = Json::array();
+    report::Section section_{
+        .heading = "Stories that end worse",
+        .table = {{"seed", "result", "node", "its gap", "on corosync", "writes failed only here"},
+                  {},
+                  3}};
+};
+
+void StoryResults::add(const Experiment& story, const Observation& seen) {
+    const Standing standing = story_standing(story, seen);
+    const auto trouble = trouble_with(seen);
+    ++count(standing);
+    Json entry{{"seed", story.seed},
+               {"result", to_string(standing)},
+               {"violation", trouble ? Json(*trouble) : Json()},
+               {"ha", WatchdogReport(story, seen).json()},
+               {"service", service_json(service_during(seen, {{}, seen.length}))}};
+    for (const Incident& incident : story.timeline) {
+        entry["troubles"].push_back(describe(incident, story.cluster));
+    }
+    stories_.push_back(std::move(entry));
+    if (standing >= Standing::kWorse) {
+        const Comparison found = compare_with_peer(story, seen);
+        section_.table.rows.push_back({std::to_string(story.seed), to_string(standing),
+                                       story.cluster.nodes[found.node].name,
+                                       duration_text(found.gap), duration_text(found.peer_gap),
+                                       std::to_string(found.failed_writes)});
+    }
+    if (trouble) {
+        section_.paragraphs.push_back(story.title + ": " + *trouble);
+    }
+    if (standing == Standing::kFailed) {
+        failed_.push_back(story);
+    }
+}
+
+std::optional<std::string> StoryResults::save(const std::filesystem::path& directory) {
+    const auto fails = [](const Experiment& story) {
+        return story_standing(story, run_experiment(story)) == Standing::kFailed;
+    };
+    for (const Experiment& story : failed_) {
+        const std::string path = directory / ("story-" + std::to_string(story.seed) + ".toml");
+        const std::string text = story_text(shrink_story(story, fails));
+        std::ofstream file(path);
+        if (!(file << text << std::flush)) {
+            return path + ": " + std::generic_category().message(errno);
+        }
+        section_.paragraphs.push_back(story.title + " is shrunk to " + path + '.');
+    }
+    return std::nullopt;
+}
+
+Reply StoryResults::reply(std::uint64_t first_seed) {
+    report::Answer answer;
+    answer.title = "Generated stories beside corosync and pmxcfs";
+    answer.setup = {"The stories are those of seeds " + std::to_string(first_seed) + " to " +
+                        std::to_string(first_seed + stories_.size() - 1) + '.',
+                    kPeerIsModel};
+    Json json{{"command", "twins"}, {"seed", first_seed}};
+    std::vector<std::string> parts;
+    for (const Standing each :
+         {Standing::kBetter, Standing::kSame, Standing::kWorse, Standing::kFailed}) {
+        json[to_string(each)] = count(each);
+        answer.figures.push_back({std::to_string(count(each)), to_string(each)});
+        parts.push_back(std::to_string(count(each)) + ' ' + to_string(each));
+    }
+    answer.verdict = {"Results: " + listed(parts) + '.'};
+    if (!section_.table.rows.empty()) {
+        answer.grade = failed_.empty() ? report::Grade::kWarning : report::Grade::kBad;
+        answer.sections = {section_};
+        answer.verdict.emplace_back(
+            "To see a story, save it with --seed N --print, and play it with totem-sim run FILE "
+            "--compare.");
+    }
+    json["stories"] = std::move(stories_);
+    return make_reply(std::move(answer), std::move(json));
+}
+
+}  // namespace
+
+ReplyOrError ask_twins(const TwinsQuestion& question, unsigned jobs) {
+    std::error_code ignored;
+    if (!question.out.empty() && !std::filesystem::is_directory(question.out, ignored)) {
+        return totem::Unexpected{"--out " + question.out + ": there is no such directory"};
+    }
+    std::vector<Experiment> stories;
+    for (std::uint64_t index = 0; index < question.seeds; ++index) {
+        stories.push_back(draw_story(question.seed + index, question.nodes));
+    }
+    StoryResults results;
+    auto error = run_all(stories, jobs, [&](std::size_t index, const Observation& seen) {
+        results.add(stories[index], seen);
+    });
+    if (!error && !question.out.empty()) {
+        error = results.save(question.out);
+    }
+    if (error) {
+        return totem::Unexpected{std::move(*error)};
+    }
+    return results.reply(question.seed);
+}
+
+}  // namespace sim::ask

@@ -1,0 +1,164 @@
+#include "sim/ask/watchdog.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "sim/ask/picture.h"
+#include "sim/ask/words.h"
+#include "sim/scenario/units.h"
+
+namespace sim::ask {
+
+namespace {
+
+bool is_reset(const Gap& gap) { return gap.reset_at.has_value(); }
+bool will_be_reset(const Gap& gap) { return !gap.reset_at && gap.stuck; }
+
+NodeList nodes_whose(const std::vector<Gap>& gaps, bool (*test)(const Gap&)) {
+    NodeList nodes;
+    for (std::uint32_t node = 0; node < gaps.size(); ++node) {
+        if (test(gaps[node])) {
+            nodes.push_back(node);
+        }
+    }
+    return nodes;
+}
+
+void add_gap_cells(const Gap& gap, std::vector<std::string>& row) {
+    const char* const later = gap.stuck ? "if this lasts" : "no";
+    row.push_back(duration_text(gap.longest));
+    row.push_back(gap.reset_at ? "at " + duration_text(*gap.reset_at) : later);
+}
+
+void add_gap_fields(const Gap& gap, const std::string& prefix, Json& node) {
+    node[prefix + "longest_gap_s"] = seconds_json(gap.longest);
+    node[prefix + "reset_at_s"] = seconds_json(gap.reset_at);
+    node[prefix + "stuck"] = gap.stuck;
+}
+
+}  // namespace
+
+WatchdogReport::WatchdogReport(const Experiment& experiment, const Observation& seen)
+    : cluster_(experiment.cluster),
+      watchdog_(experiment.watchdog),
+      ours_(gaps_of(experiment, seen)) {
+    if (seen.peer != nullptr) {
+        peer_ = gaps_of(experiment, *seen.peer);
+        comparison_ = compare_with_peer(experiment, seen);
+    }
+}
+
+bool WatchdogReport::resets() const {
+    return std::ranges::any_of(ours_, is_reset) || std::ranges::any_of(ours_, will_be_reset);
+}
+
+std::string WatchdogReport::cell_of(const std::vector<Gap>& gaps) const {
+    if (gaps.empty()) {
+        return "-";
+    }
+    const NodeList reset = nodes_whose(gaps, is_reset);
+    const NodeList stuck = nodes_whose(gaps, will_be_reset);
+    return duration_text(std::ranges::max(gaps, {}, &Gap::longest).longest) +
+           (reset.empty() ? "" : ", resets " + ids_of(cluster_, reset)) +
+           (stuck.empty() ? "" : ", goes on for " + ids_of(cluster_, stuck));
+}
+
+std::string WatchdogReport::resets_text(const std::vector<Gap>& gaps) const {
+    const NodeList reset = nodes_whose(gaps, is_reset);
+    const NodeList stuck = nodes_whose(gaps, will_be_reset);
+    std::string text = reset.empty() ? "" : cluster_.describe(reset);
+    if (!stuck.empty()) {
+        text += (reset.empty() ? "" : ", and also ") + cluster_.describe(stuck) +
+                " if the state at the end lasts";
+    }
+    return "would reset " + (text.empty() ? "no node" : text) + '.';
+}
+
+// Nodes with the same figures share a row.
+report::Table WatchdogReport::table() const {
+    std::vector<std::vector<std::string>> rows;
+    std::vector<NodeList> groups;
+    for (const std::uint32_t node : cluster_.everybody()) {
+        std::vector<std::string> row{""};
+        add_gap_cells(ours_[node], row);
+        if (!peer_.empty()) {
+            add_gap_cells(peer_[node], row);
+        }
+        const auto place = static_cast<std::size_t>(std::ranges::find(rows, row) - rows.begin());
+        if (place == rows.size()) {
+            rows.push_back(std::move(row));
+            groups.emplace_back();
+        }
+        groups[place].push_back(node);
+    }
+    for (std::size_t place = 0; place < rows.size(); ++place) {
+        rows[place].front() = cluster_.describe(groups[place]);
+    }
+    std::vector<std::string> header{"nodes", "longest gap", "reset", "on corosync and pmxcfs",
+                                    "reset there"};
+    header.resize(rows.front().size());
+    return {std::move(header), std::move(rows), 1};
+}
+
+report::Plot WatchdogReport::plot() const {
+    report::Plot plot{.kind = report::Plot::Kind::kBars,
+                      .title = "Longest gap between HA's writes",
+                      .x_title = "seconds",
+                      .marks = {{in_seconds(watchdog_), "watchdog"}}};
+    for (const std::uint32_t node : cluster_.everybody()) {
+        const std::string& name = cluster_.nodes[node].name;
+        plot.series.push_back({name + ": Quorate", {{in_seconds(ours_[node].longest), 0}}, 0});
+        plot.series.push_back(
+            {name + ": corosync (model)", {{in_seconds(peer_[node].longest), 0}}, 5});
+    }
+    return plot;
+}
+
+void WatchdogReport::add_to(report::Answer& answer) const {
+    if (ours_.empty()) {
+        return;
+    }
+    report::Section section{.heading = "Proxmox VE's HA, which writes every 10 s",
+                            .table = table()};
+    answer.verdict.push_back("HA's watchdog of " + duration_text(watchdog_) + ' ' +
+                             resets_text(ours_));
+    if (std::ranges::any_of(ours_, is_reset)) {
+        answer.grade = std::max(answer.grade, report::Grade::kWarning);
+    }
+    if (!peer_.empty()) {
+        section.paragraphs = {"Of the load's writes, " + std::to_string(comparison_.failed_writes) +
+                                  " failed only on Quorate, and " +
+                                  std::to_string(comparison_.peer_failed_writes) +
+                                  " only on corosync and pmxcfs.",
+                              kPeerIsModel};
+        answer.verdict.push_back("By a model of corosync and pmxcfs, there it " +
+                                 resets_text(peer_));
+        answer.plots.push_back(plot());
+    }
+    answer.sections.push_back(std::move(section));
+}
+
+Json WatchdogReport::json() const {
+    if (ours_.empty()) {
+        return nullptr;
+    }
+    Json json{{"watchdog_s", seconds_json(watchdog_)}};
+    for (const std::uint32_t node : cluster_.everybody()) {
+        Json entry{{"id", cluster_.nodes[node].id}};
+        add_gap_fields(ours_[node], "", entry);
+        if (!peer_.empty()) {
+            add_gap_fields(peer_[node], "peer_", entry);
+        }
+        json["nodes"].push_back(std::move(entry));
+    }
+    if (!peer_.empty()) {
+        json["comparison"] = {{"peer", "a model of corosync and pmxcfs"},
+                              {"result", to_string(comparison_.standing)},
+                              {"failed_writes", comparison_.failed_writes},
+                              {"peer_failed_writes", comparison_.peer_failed_writes}};
+    }
+    return json;
+}
+
+}  // namespace sim::ask

@@ -1,0 +1,49 @@
+// Each node's longest gap, which is a time without a successful write of its HA, and how a run
+// compares with the same one on corosync and pmxcfs.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "sim/experiment/observation.h"
+
+namespace sim {
+
+// Time without power does not count.
+struct Gap {
+    Duration longest{};
+    // After a boot, the watchdog runs only from HA's first write.
+    std::optional<Duration> reset_at{};
+    bool stuck = false;  // when the run ends, the watchdog runs and the node cannot write
+};
+
+// By node; empty if no HA ran.
+[[nodiscard]] std::vector<Gap> gaps_of(const Experiment& experiment, const Observation& seen);
+
+// In the order of how bad they are.
+enum class Standing : std::uint8_t {
+    kBetter,  // neither of the last two, and the peer would be one of them
+    kSame,
+    kWorse,   // a gap is kGapMargin longer than the peer's, or a write fails only here
+    kFailed,  // a gap reaches kGapFatal where the peer's is below kGapSafe
+};
+inline constexpr std::chrono::seconds kGapFatal{45};
+inline constexpr std::chrono::seconds kGapSafe{35};
+inline constexpr std::chrono::seconds kGapMargin{20};
+
+struct Comparison {
+    Standing standing = Standing::kSame;
+    std::uint32_t node = 0;  // whose gap compares worst
+    Duration gap{};
+    Duration peer_gap{};
+    std::size_t failed_writes = 0;       // that the peer completes
+    std::size_t peer_failed_writes = 0;  // that complete here
+};
+
+// `seen` must have a peer, and HA must have run.
+[[nodiscard]] Comparison compare_with_peer(const Experiment& experiment, const Observation& seen);
+[[nodiscard]] const char* to_string(Standing standing);
+
+}  // namespace sim

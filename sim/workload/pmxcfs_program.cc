@@ -1,0 +1,93 @@
+#include "sim/workload/pmxcfs_program.h"
+
+#include <utility>
+#include <variant>
+
+namespace sim {
+
+void PmxcfsProgram::start(const GroupWhere& at) {
+    client_ = std::make_unique<totem::client::GroupClient>(
+        totem::client::GroupClientOptions{.group = "files", .pid = at.pid});
+    ha_.on_restart(at.where.at);
+}
+
+void PmxcfsProgram::crash(const GroupWhere& at) {
+    fail_all(at.where.at);
+    client_.reset();
+    effects_.clear();
+    queued_.clear();
+}
+
+void PmxcfsProgram::step(const GroupWhere& at, const totem::client::Input& input, Doors& doors) {
+    constexpr std::uint32_t kStatusBytes = 100;
+    const Instant now = at.where.at;
+    run(now, input, doors);
+    if (!std::holds_alternative<totem::client::Wake>(input)) {
+        return;
+    }
+    for (const std::uint32_t bytes : std::exchange(queued_, {})) {
+        writes_.push_back({now});
+        write(now, writes_.size() - 1, bytes, doors);
+    }
+    if (const auto ticket = ha_.act(now, writable())) {
+        write(now, *ticket, kStatusBytes, doors);
+    }
+}
+
+std::optional<Instant> PmxcfsProgram::deadline() const {
+    return queued_.empty() ? totem::earlier(effects_.wake_at, ha_.due()) : Instant{};
+}
+
+void PmxcfsProgram::run(Instant now, const totem::client::Input& input, Doors& doors) {
+    effects_.clear();
+    client_->step(now, input, effects_);
+    for (const totem::client::News& news : effects_.news) {
+        hear(now, news);
+    }
+    for (const totem::client::Action& action : effects_.actions) {
+        doors.act(now, action);
+    }
+}
+
+void PmxcfsProgram::hear(Instant now, const totem::client::News& news) {
+    using namespace totem::client;
+    if (const auto* message = std::get_if<Message>(&news); message != nullptr && message->own_tag) {
+        finish(now, *message->own_tag, quorate_);
+    } else if (const auto* quorum = std::get_if<QuorumChanged>(&news)) {
+        quorate_ = quorum->notification.quorate;
+    } else if (const auto* refused = std::get_if<SendRefused>(&news)) {
+        finish(now, refused->tag, false);
+    } else if (std::holds_alternative<Expelled>(news)) {
+        fail_all(now);
+    }
+}
+
+void PmxcfsProgram::write(Instant now, std::uint64_t ticket, std::uint32_t bytes, Doors& doors) {
+    open_.push_back(ticket);
+    if (writable()) {
+        const totem::client::Bytes message(bytes);
+        run(now, totem::client::Send{ticket, message}, doors);
+    } else {
+        finish(now, ticket, false);
+    }
+}
+
+void PmxcfsProgram::finish(Instant now, std::uint64_t ticket, bool done) {
+    if (std::erase(open_, ticket) == 0) {
+        return;
+    }
+    if (ticket < writes_.size()) {
+        writes_[ticket].ended = now;
+        writes_[ticket].done = done;
+    } else {
+        ha_.answered(now, ticket, done);
+    }
+}
+
+void PmxcfsProgram::fail_all(Instant now) {
+    while (!open_.empty()) {
+        finish(now, open_.back(), false);
+    }
+}
+
+}  // namespace sim

@@ -1,0 +1,61 @@
+// PmxcfsProgram: a model of pmxcfs, for comparisons. It keeps no files and needs no disk.
+//
+// A write fails at once without quorum. Otherwise it is one message to the group, and succeeds if
+// the node is still quorate when that comes back. It waits for this without a limit.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "sim/workload/ha_agent.h"
+#include "sim/workload/program.h"
+
+namespace sim {
+
+class PmxcfsProgram final : public Program {
+  public:
+    struct Write {
+        Instant began{};
+        std::optional<Instant> ended{};
+        bool done = false;
+    };
+
+    explicit PmxcfsProgram(std::uint32_t node) : ha_(node) {}
+
+    void start(const GroupWhere& at) override;
+    void crash(const GroupWhere& at) override;
+    void step(const GroupWhere& at, const totem::client::Input& input, Doors& doors) override;
+    [[nodiscard]] std::optional<Instant> deadline() const override;
+    [[nodiscard]] std::optional<totem::client::Send> compose(const GroupWhere& /*at*/) override {
+        return std::nullopt;
+    }
+    [[nodiscard]] const totem::client::GroupClient* client() const override {
+        return client_.get();
+    }
+
+    // One more write of the workload.
+    void submit(std::uint32_t bytes) { queued_.push_back(bytes); }
+    [[nodiscard]] const std::vector<Write>& writes() const noexcept { return writes_; }
+    [[nodiscard]] HaAgent& ha() noexcept { return ha_; }
+
+  private:
+    void run(Instant now, const totem::client::Input& input, Doors& doors);
+    void hear(Instant now, const totem::client::News& news);
+    // A ticket is HA's, or else a place in writes_.
+    void write(Instant now, std::uint64_t ticket, std::uint32_t bytes, Doors& doors);
+    void finish(Instant now, std::uint64_t ticket, bool done);
+    void fail_all(Instant now);
+    [[nodiscard]] bool writable() const { return quorate_ && client_->joined(); }
+
+    std::unique_ptr<totem::client::GroupClient> client_;
+    totem::client::Effects effects_;  // of the last step
+    HaAgent ha_;
+    bool quorate_ = false;  // as the ring daemon said last
+    std::vector<std::uint32_t> queued_;
+    std::vector<std::uint64_t> open_;  // tickets
+    std::vector<Write> writes_;
+};
+
+}  // namespace sim
