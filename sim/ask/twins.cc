@@ -105,7 +105,8 @@ Reply StoryResults::reply(std::uint64_t first_seed) {
         answer.grade = failed_.empty() ? report::Grade::kWarning : report::Grade::kBad;
         answer.sections = {section_};
         answer.verdict.emplace_back(
-            "To see a story, save it with --seed N --print, and play it with totem-sim run FILE "
+            "To see a story, save it with --seed N --print and the same --nodes, and play it with "
+            "totem-sim run FILE "
             "--compare.");
     }
     json["stories"] = std::move(stories_);

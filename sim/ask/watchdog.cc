@@ -28,7 +28,7 @@ NodeList nodes_whose(const std::vector<Gap>& gaps, bool (*test)(const Gap&)) {
 void add_gap_cells(const Gap& gap, std::vector<std::string>& row) {
     const char* const later = gap.stuck ? "if this lasts" : "no";
     row.push_back(duration_text(gap.longest));
-    row.push_back(gap.reset_at ? "at " + duration_text(*gap.reset_at) : later);
+    row.push_back(gap.reset_at ? duration_text(*gap.reset_at) + " into the run" : later);
 }
 
 void add_gap_fields(const Gap& gap, const std::string& prefix, Json& node) {
@@ -119,10 +119,17 @@ void WatchdogReport::add_to(report::Answer& answer) const {
     if (ours_.empty()) {
         return;
     }
-    report::Section section{.heading = "Proxmox VE's HA, which writes every 10 s",
-                            .table = table()};
+    report::Section section{
+        .heading = "Proxmox VE's HA, which writes every 10 s while its node has power",
+        .table = table()};
     answer.verdict.push_back("HA's watchdog of " + duration_text(watchdog_) + ' ' +
                              resets_text(ours_));
+    // A round comes every 10 s, and a retry after 5 s.
+    if (!resets() &&
+        std::ranges::max(ours_, {}, &Gap::longest).longest + std::chrono::seconds{15} >=
+            watchdog_) {
+        answer.verdict.emplace_back("That is close, and depends on the moment at which HA writes.");
+    }
     if (std::ranges::any_of(ours_, is_reset)) {
         answer.grade = std::max(answer.grade, report::Grade::kWarning);
     }
@@ -132,8 +139,7 @@ void WatchdogReport::add_to(report::Answer& answer) const {
                                   std::to_string(comparison_.peer_failed_writes) +
                                   " only on corosync and pmxcfs.",
                               kPeerIsModel};
-        answer.verdict.push_back("By a model of corosync and pmxcfs, there it " +
-                                 resets_text(peer_));
+        answer.verdict.push_back("On the model of corosync and pmxcfs, it " + resets_text(peer_));
         answer.plots.push_back(plot());
     }
     answer.sections.push_back(std::move(section));

@@ -220,7 +220,7 @@ Refusal repeat_error(const Incident& incident, Duration length) {
         return "until must be after at";
     }
     return (end - incident.at) / *incident.every > kFlapsMax
-               ? "it may repeat " + std::to_string(kFlapsMax) + " times"
+               ? "it may repeat at most " + std::to_string(kFlapsMax) + " times"
                : Refusal{};
 }
 

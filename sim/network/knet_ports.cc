@@ -40,7 +40,7 @@ void KnetPorts::start(Instant now, std::uint32_t node, std::uint32_t life) {
     }
     config.incarnation = draw(options_->seed, Purpose::kIncarnation, node, life);
     ends_[node] = {std::make_unique<totem::knet::Port>(config, pool_, static_cast<Host&>(*this)),
-                   life, std::nullopt, now};
+                   life, std::nullopt};
     wake(now, node);
 }
 
@@ -52,18 +52,16 @@ void KnetPorts::wake(Instant now, std::uint32_t node) {
         return;
     }
     end.armed.reset();
-    end.ran_at = now;
     end.port->wake(now, effects_);
     collect(now, node, std::nullopt);
 }
 
-// A node that runs wakes at least once in each interval of its pings.
+// Pings to a paused node wait in its socket, and their late answers keep or bring the link up.
 std::optional<std::uint32_t> KnetPorts::libknet_link(Instant now, std::uint32_t from,
                                                      std::uint32_t to) {
     return libknet_.choose(now, from, to, [&](Direction path) {
-        return ends_[to].port != nullptr &&
-               now - ends_[to].ran_at <= config_->links[path.network].ping_interval &&
-               network_->passes(path) && network_->passes(path.reversed());
+        return ends_[to].port != nullptr && network_->passes(path) &&
+               network_->passes(path.reversed());
     });
 }
 

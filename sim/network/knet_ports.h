@@ -47,7 +47,6 @@ class KnetPorts final : private totem::knet::Host {
         std::unique_ptr<totem::knet::Port> port;  // null: the node is down
         std::uint32_t life = 0;
         std::optional<Instant> armed;
-        Instant ran_at{};
     };
 
     [[nodiscard]] std::uint32_t route_mtu(totem::NodeId /*peer*/, totem::LinkId /*link*/) override {

@@ -1,10 +1,12 @@
 // LibknetLinks: a model of the link that libknet chooses, for the members that are a corosync.
 //
 // A link goes down when no ping has been answered for its timeout, and needs one answer more than
-// knet_pong_count to come back. The model's pings are no frames, and none is lost by chance.
+// knet_pong_count to come back. When it goes down its timeout is multiplied by ten, and that factor
+// falls by one each second. The model's pings are no frames, and none is lost by chance.
 #pragma once
 
 #include <algorithm>
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <utility>
@@ -51,7 +53,19 @@ class LibknetLinks {
         totem::Instant answered_at{};
         std::uint32_t pongs = 0;  // since it last went down
         bool answered = true;     // the last ping
+        std::optional<totem::Instant> down_at{};
     };
+
+    // When the link goes down, unless another ping is answered.
+    [[nodiscard]] static totem::Instant expiry(const Link& link, Duration timeout) {
+        constexpr int kBackoff = 10;
+        totem::Instant end = totem::Instant::max();
+        for (int factor = 1; link.down_at && factor <= kBackoff; ++factor) {
+            const totem::Instant from = *link.down_at + std::chrono::seconds{kBackoff - factor};
+            end = std::min(end, std::max(from, link.answered_at + timeout * factor));
+        }
+        return link.down_at ? end : link.answered_at + timeout;
+    }
 
     // The pings since the last call fare as the newest one does, if the one before them did too.
     template <typename Answers>
@@ -66,12 +80,13 @@ class LibknetLinks {
             const bool steady = std::exchange(link.answered, answers(path));
             link.next_ping = ping + own.ping_interval;
             if (link.answered) {
-                const bool lapsed = !steady && ping - link.answered_at > timeout;
+                const bool lapsed = !steady && ping > expiry(link, timeout);
+                link.down_at = lapsed ? expiry(link, timeout) : link.down_at;
                 link.pongs = lapsed ? 1 : link.pongs + 1 + static_cast<std::uint32_t>(skipped);
                 link.answered_at = ping;
             }
         }
-        return link.pongs > own.pong_count && now - link.answered_at <= timeout;
+        return link.pongs > own.pong_count && now <= expiry(link, timeout);
     }
 
     const totem::knet::Config* config_;

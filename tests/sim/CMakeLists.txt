@@ -17,7 +17,7 @@ quorate_test(sim_world_test
     device_files_test.cc config_test.cc situations_test.cc
     DEPENDS quorate_sim)
 quorate_test(sim_campaign_test timers_test.cc shares_test.cc decisions_test.cc DEPENDS quorate_sim)
-quorate_test(sim_experiment_test experiment_test.cc DEPENDS quorate_sim)
+quorate_test(sim_experiment_test experiment_test.cc story_test.cc DEPENDS quorate_sim)
 
 # Schedules of faults as values. Each run of rapidcheck draws a new seed; here it is fixed, so that
 # ctest gives the same verdict twice; without the variable the program tries new ones.
@@ -42,4 +42,5 @@ quorate_test(sim_ask_test ask_test.cc DEPENDS sim_ask)
 # report_test.py needs Chromium, and is the stage long-report of ./check.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME sim_commands COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/commands_test.py -v)
-set_tests_properties(sim_commands PROPERTIES ENVIRONMENT QUORATE_BUILD=${CMAKE_BINARY_DIR})
+add_test(NAME sim_twins COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/twins_test.py -v)
+set_tests_properties(sim_commands sim_twins PROPERTIES ENVIRONMENT QUORATE_BUILD=${CMAKE_BINARY_DIR})
