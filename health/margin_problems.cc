@@ -6,6 +6,7 @@
 #include "health/changes.h"
 #include "health/checks.h"
 #include "health/problems.h"
+#include "health/repeats.h"
 
 namespace totem::diagnosis {
 
@@ -13,9 +14,6 @@ namespace {
 
 // A measurement counts as present for this long, and then as past.
 constexpr Millis kMarginPresent = 10'000;
-// A fault that has come this often counts as present between its occurrences, for kGoesOn.
-constexpr std::int64_t kRepeatsMin = 3;
-constexpr Millis kGoesOn = 60'000;
 // Events that are this close to a membership change belong to it.
 constexpr Millis kAroundChange = 10'000;
 
@@ -30,7 +28,7 @@ Period around(const Event& event) {
 // `finding` is about one node.
 Finding repeated(Finding finding, std::int64_t count, Millis ago) {
     finding.readings = {{finding.nodes.front(), count, std::max<Millis>(ago, 0)}};
-    finding.past = count < kRepeatsMin || ago >= kGoesOn;
+    finding.past = count < Repeats::kLeast || ago >= to_millis(Repeats::kGoesOn);
     return finding;
 }
 
@@ -38,7 +36,7 @@ Finding repeated(Finding finding, std::int64_t count, Millis ago) {
 std::vector<const Event*> repeated_pauses(const Facts& facts, NodeId node) {
     auto pauses = Timeline(facts.records)
                       .all({Kind::kPaused, node, kNoNode, {now_of(facts) - kRecent}, "long"});
-    return std::ssize(pauses) < kRepeatsMin ? std::vector<const Event*>{} : pauses;
+    return std::ssize(pauses) < Repeats::kLeast ? std::vector<const Event*>{} : pauses;
 }
 
 // A node that does not run answers late, whatever the network does.
@@ -85,6 +83,10 @@ void check_measured(const Facts& facts, const Event& margin, Findings& found) {
         }
         finding.cause = Cause::kRetransmits;
         finding.variant = margin.what;
+    } else if (margin.what == "device") {
+        finding =
+            repeated({.cause = Cause::kDeviceNoVote, .nodes = {facts.self}, .variant = "repeated"},
+                     margin.count.value_or(0), margin.heard.value_or(0));
     } else if (margin.what != "rotation") {
         return;  // of a newer totemd
     }
@@ -176,7 +178,7 @@ void check_path_failures(const Facts& facts, NodeId peer, Findings& found) {
         }
     }
     for (const auto& [network, times] : failures) {
-        if (std::ssize(times) >= kRepeatsMin) {
+        if (std::ssize(times) >= Repeats::kLeast) {
             merge(found, repeated({.cause = Cause::kUnsteadyNetwork,
                                    .nodes = {peer},
                                    .others = {facts.self},
@@ -190,7 +192,7 @@ void check_path_failures(const Facts& facts, NodeId peer, Findings& found) {
 void check_restarts(const Facts& facts, Findings& found) {
     const bool runs = !facts.replicas.empty() && facts.replicas.front().presence != Presence::kDown;
     for (const DaemonFacts& daemon : facts.host.daemons) {
-        if (runs && daemon.program == "cfsd" && daemon.restarts >= kRepeatsMin &&
+        if (runs && daemon.program == "cfsd" && daemon.restarts >= Repeats::kLeast &&
             daemon.started_ago < kRecent) {
             found.push_back(repeated({Cause::kFilesCrashes, {facts.self}}, daemon.restarts,
                                      daemon.started_ago));

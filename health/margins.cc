@@ -34,6 +34,9 @@ void Margins::on_tick(const Sample& sample, const std::vector<link::PathStatus>&
     if (sample.resent > last_.resent) {
         resent_.extend(sample.now);
     }
+    if (last_.device_votes && !sample.device_votes) {
+        device_losses_.add(sample.now);
+    }
     // The ring uses the best path, so a slow spare network does not count.
     std::map<NodeId, Duration> best;
     for (const link::PathStatus& path : paths) {
@@ -68,6 +71,12 @@ std::vector<Event> Margins::events() const {
     for (const auto& [peer, peak] : round_trips_) {
         add("round_trip", peak, last_.detection, slow);
         events.back().peer = peer;
+    }
+    if (const auto count = device_losses_.count(last_.now); count >= Repeats::kLeast) {
+        events.push_back({.kind = Kind::kMargin,
+                          .what = "device",
+                          .heard = to_millis(last_.now - device_losses_.last()),
+                          .count = count});
     }
     return events;
 }

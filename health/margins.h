@@ -8,6 +8,7 @@
 
 #include "health/event.h"
 #include "health/peak.h"
+#include "health/repeats.h"
 #include "totem/link/path.h"
 
 namespace totem::diagnosis {
@@ -26,12 +27,14 @@ class Margins {
         Instant last_token{};
         Duration hold{};       // for which an idle ring keeps the token
         Duration detection{};  // after which silence excludes a node
+        bool device_votes = false;
     };
 
     // Twice a second or more often.
     void on_tick(const Sample& sample, const std::vector<link::PathStatus>& paths);
 
-    // As kMargin events.
+    // As kMargin events. One with what = device has the count of lost votes, and the last one's
+    // age.
     [[nodiscard]] std::vector<Event> events() const;
 
   private:
@@ -49,6 +52,7 @@ class Margins {
     Streak resent_;
     // The last token of a ring with quorum. The wait for the first quorum is no gap.
     std::optional<Instant> served_;
+    Repeats device_losses_;
     Peak gap_;
     Peak rotation_;
     std::map<NodeId, Peak> round_trips_;

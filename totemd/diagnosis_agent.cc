@@ -127,6 +127,8 @@ diagnosis::Observation DiagnosisAgent::observe() const {
 
 void DiagnosisAgent::measure(const diagnosis::Observation& seen, Duration detection) {
     const NodeStats& stats = parts_.stack.node().stats();
+    const votequorum::Ballot* ballot = parts_.services.ballot();
+    const std::uint32_t device = ballot != nullptr ? ballot->device_flags(journal_.self()) : 0;
     margins_.on_tick({.now = now(),
                       .operational = parts_.stack.node().state() == State::kOperational,
                       .quorate = seen.quorate,
@@ -136,7 +138,8 @@ void DiagnosisAgent::measure(const diagnosis::Observation& seen, Duration detect
                       .resent = stats.mcast_retx,
                       .last_token = stats.last_token.value_or(now()),
                       .hold = parts_.configuration.resolved.ring.hold,
-                      .detection = detection},
+                      .detection = detection,
+                      .device_votes = (device & votequorum::kFlagDeviceVotes) != 0},
                      seen.paths);
     const net::LinkStats link = parts_.transport.stats();
     if (std::exchange(send_errors_, link.send_errors) != link.send_errors &&

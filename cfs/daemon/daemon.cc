@@ -25,6 +25,7 @@
 #include "cfs/daemon/shared_store.h"
 #include "cfs/fuse/view_text.h"
 #include "cfs/store/repairing_store.h"
+#include "health/repeats.h"
 #include "totem/host/example_config.h"
 #include "totem/process/read_file.h"
 
@@ -381,12 +382,17 @@ int Daemon::run() {
     }
     const sigset_t signals = our_signals();
     const timespec look{0, std::chrono::nanoseconds(kLook).count()};
+    totem::diagnosis::Stalls stalls;
     while (!stopping_ && !failed_) {
         const int signal = ::sigtimedwait(&signals, nullptr, &look);
         if (signal > 0) {
             on_signal(signal);
         }
         feed_watchdog();
+        if (stalls.on_progress(clock_now(), group_->rounds())) {
+            published_->alerts().raise({Alerts::Cause::kFilesHung, "repeated"},
+                                       clock_now() + totem::diagnosis::Repeats::kGoesOn);
+        }
         serve_files();
     }
     return stop();

@@ -487,6 +487,21 @@ def qnetd_is_dead(t):
     t.systemctl(3, "stop", "corosync-qnetd")
 
 
+@row({1: "qdevice_no_vote/repeated"}, remedy=False, count=2, spare=1)
+def the_device_comes_and_goes(t):
+    def votes():
+        return "qdevice_no_vote" not in map(health_lab.kind_of, ongoing(t.explain(1)))
+    add_device(t)
+    for _ in range(3):
+        t.systemctl(3, "stop", "corosync-qnetd")
+        t.until("the loss of the vote", 1, lambda: not votes())
+        time.sleep(2)  # the fault itself
+        t.systemctl(3, "start", "corosync-qnetd")
+        t.until("the vote", 1, votes)
+        t.lab.wait_writable(t.nodes)
+        time.sleep(2)  # and the time between two
+
+
 @row({2: "qdevice_down", 1: "qdevice_down"}, count=2, spare=1)
 def qdevice_is_stopped(t):
     add_device(t)
@@ -610,6 +625,13 @@ def cfsd_stopped_beside_a_stray_file(t):
 @row({3: "cfsd_hung!", 1: "cfsd_hung"})
 def cfsd_frozen(t):
     signal(t, 3, "STOP", "cfsd")
+
+
+@row({3: "cfsd_hung/repeated", 1: "cfsd_hung/repeated"}, remedy=False)
+def cfsd_stalls_again_and_again(t):
+    for name, seconds in (("STOP", 6), ("CONT", 2)) * 3:
+        signal(t, 3, name, "cfsd")
+        time.sleep(seconds)  # the fault itself
 
 
 @row({1: "read_only/insufficient!"})
@@ -890,6 +912,17 @@ class QuorumReturnsByItself(health_lab.HealthTest):
 
 @harness.long_only
 class Busy(health_lab.HealthTest):
+    def test_a_mount_with_a_waiting_write_is_not_called_hung(self):
+        lab = self.start(3, edit="s/token: 1000/token: 20000/")
+        lab.run(1, "mkdir", "-p", "/etc/pve/nodes")
+        signal(self, 3, "STOP", "totemd")
+        lab.background(1, "mkdir", "/etc/pve/nodes/waits")
+
+        def kinds_while_it_waits():
+            kinds = [health_lab.kind_of(each) for each in ongoing(self.explain(1))]
+            return kinds if any(kind.startswith("writes_") for kind in kinds) else None
+        self.assertNotIn("mount/hung", self.until("the waiting write", 1, kinds_while_it_waits))
+
     def test_a_daemon_that_runs_too_slowly_is_not_called_frozen(self):
         lab = self.start(1, daemons=("totemd",))
         lab.background(1, "strace", "-o", "/dev/null", "-e", "inject=all:delay_exit=200000", "-p",

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "health/checks.h"
+#include "health/margins.h"
 #include "health/notifier.h"
 
 namespace totem::diagnosis::repeats_test {
@@ -50,6 +51,33 @@ TEST(Repeats, ALinkThatFlaps) {
     EXPECT_EQ(listed(facts), "past unsteady_network/ 3");
     facts.present.events.front().time += 600'000;
     EXPECT_EQ(listed(facts), "");
+}
+
+TEST(Repeats, AQuorumDeviceThatComesAndGoes) {
+    Margins margins;
+    Facts facts = after(0, "");
+    const auto at = [&](int second, bool votes) {
+        margins.on_tick({.now = Instant{std::chrono::seconds{second}}, .device_votes = votes}, {});
+        facts.present.events = margins.events();
+        return listed(facts);
+    };
+    for (int turn = 0; turn < 5; ++turn) {
+        EXPECT_EQ(at(20 * turn, turn % 2 == 0), "");
+    }
+    EXPECT_EQ(at(100, false), "qdevice_no_vote/repeated 1");
+    EXPECT_EQ(at(120, true), "qdevice_no_vote/repeated 1");
+    EXPECT_EQ(at(200, true), "past qdevice_no_vote/repeated 1");
+    EXPECT_EQ(at(700, true), "");
+}
+
+TEST(Repeats, ALoopThatStandsStill) {
+    Stalls stalls;
+    std::uint64_t iterations = 0;
+    for (const int second : {100, 101, 113, 114, 130, 131, 140, 141, 900}) {
+        const Instant now{std::chrono::seconds{second}};
+        EXPECT_FALSE(stalls.on_progress(now, iterations));
+        EXPECT_EQ(stalls.on_progress(now, ++iterations), second == 140) << second;
+    }
 }
 
 TEST(Repeats, ANodeThatPausesIsNotReliedOnAndIsNoSlowNetwork) {

@@ -339,6 +339,10 @@ class FactsReader {
              std::ranges::count(files.alerts, "store_damaged", &diagnosis::Report::cause) != 0)) {
             return;
         }
+        // The kernel locks a directory while a change to it waits, as when a node has just died.
+        if (content.facts.fault == "hung" && files.writes.waiting > 0) {
+            return;
+        }
         facts_->host.mount = content.facts;
         if (snapshot_->files.local || facts_->config.lost || config_path_.hung) {
             return;
