@@ -131,24 +131,24 @@ TEST(PartitionSchedules, KeepThePromises) {
 }
 
 // Demands more than is promised: that a node which is cut off can write too.
-class NoWriteTimesOut : public Checker {
+class NoWriteIsHeld : public Checker {
   public:
-    explicit NoWriteTimesOut(Findings& findings) : Checker("planted", findings) {}
+    explicit NoWriteIsHeld(Findings& findings) : Checker("planted", findings) {}
     using Checker::on;
-    void on(const FileAnswered& event) override {
-        if (event.refusal == cfs::Refusal::kUncertain) {
-            violate(event.where, "P1", "a write timed out");
+    void on(const FileStatus& event) override {
+        if (event.status->obstacle == cfs::Obstacle::kNoQuorum && event.status->holding) {
+            violate(event.where, "P1", "writes wait for quorum");
         }
     }
 };
 
 TEST(PartitionSchedules, ShrinkToOnePartition) {
     std::vector<Partition> smallest;
-    EXPECT_FALSE(rc::check("no write times out", [&smallest] {
+    EXPECT_FALSE(rc::check("no write is held", [&smallest] {
         const std::vector<Partition> partitions = *schedules(3);
         const Scenario scenario = scenario_of(1, 3, partitions);
         World world(scenario.options, scenario.schedule);
-        world.recorder().add_checker<NoWriteTimesOut>();
+        world.recorder().add_checker<NoWriteIsHeld>();
         if (world.run().violation) {
             smallest = partitions;  // rapidcheck ends with the smallest that fails
             RC_FAIL("planted");
