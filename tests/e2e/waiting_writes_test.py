@@ -28,7 +28,7 @@ while not os.path.exists('/run/stop'):
     except OSError as error:
         errors.append(time.strftime('%T ') + str(error))
     time.sleep(0.2)
-print(json.dumps([longest, errors]))
+print(json.dumps([max(longest, time.monotonic() - last), errors]))
 """
 
 
@@ -49,8 +49,8 @@ class Writing:
 
 
 class Troubles(Writing, failover_test.FailoverTest):
-    def begin_writing(self, daemons):
-        self.begin(daemons, transport="knet", secauth=True, token=None, realtime=True)
+    def begin_writing(self, daemons, **options):
+        self.begin(daemons, token=None, realtime=True, **options)
         self.addCleanup(self.show_cfsd_logs, self.lab)
         for node in NODES:
             self.start(node)
@@ -58,7 +58,7 @@ class Troubles(Writing, failover_test.FailoverTest):
         self.start_writers(files.MOUNT)
 
     def stall_repeatedly(self, seconds, times):
-        self.begin_writing([OURS] * 3)
+        self.begin_writing([OURS] * 3, transport="knet", secauth=True)
         for _ in range(times):
             moment = harness.now()
             timeline.stall(self.lab, seconds * 1000)
@@ -75,6 +75,7 @@ class Troubles(Writing, failover_test.FailoverTest):
 
     @harness.long_only
     def test_a_node_loses_a_fifth_of_its_frames_beside_a_corosync(self):
+        """On udpu. libknet would keep taking the link down, and then no ring lasts, not even one of corosyncs."""
         self.begin_writing([PEERS, OURS, OURS])
         self.lab.lab("loss", "3", "20")
         time.sleep(120)
