@@ -100,6 +100,8 @@ TEST(FollowQuorum, TheOtherCfsdOrItsDiskHangs) {
     for (std::uint32_t variant = 0; variant < 4; ++variant) {
         const std::uint32_t sound = 1 + variant % 2;
         Following site({1, 2}, true);
+        // As a daemon does; a write's limit grows with the ring's timeouts.
+        site.input(sound, cfs::VotingIs{site.node(sound).voting, false, false, true, 6600ms});
         bool& hangs = variant < 2 ? site.node(3 - sound).paused : site.node(3 - sound).disk_stuck;
         hangs = true;
         const auto ticket = site.make(sound, "a");

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""quorate-move writes and reads the notes of tests/data/move_notes. Shell functions stand in for the host's programs."""
+"""quorate-move writes and reads the notes of tests/data/move_notes. Shell functions stand in for the programs."""
 
 import pathlib
 import shutil
@@ -43,7 +43,8 @@ class Notes(unittest.TestCase):
         self.assertIn("runs 2 of the 3 resources",
                       self.shell("active_resources() { echo 2; }; enter_standby; leave_standby", status=1))
         self.assertIn("attribute --delete", self.shell(
-            'exec 3>&1; standby_attribute() { echo "attribute $1" >&3; }; active_resources() { echo 3; }; leave_standby'))
+            'exec 3>&1; standby_attribute() { echo "attribute $1" >&3; }; '
+            'active_resources() { echo 3; }; leave_standby'))
         self.assertEqual(list(self.state.iterdir()), [])
 
     def test_the_saved_files_are_listed(self):

@@ -92,7 +92,8 @@ class Leave(Writing, machines.MachinesTest):
         lab.succeed(4, "strace", "-o", "/dev/null", "-e", "trace=rmdir", "-e", "inject=rmdir:delay_enter=1000000",
                     "pvecm", "leave")
         for node in NODES:
-            harness.wait_for("three votes", lambda: "Expected votes:   3\n" in lab.attempt(node, "pvecm", "status")[1], 30)
+            harness.wait_for("three votes",
+                             lambda: "Expected votes:   3\n" in lab.attempt(node, "pvecm", "status")[1], 30)
         lab.wait_writable(NODES)
         self.assert_no_write_failed()
         for node in NODES:
