@@ -25,7 +25,13 @@
 
 namespace {
 
-using namespace sim::ask;
+using sim::ask::add_quantities;
+using sim::ask::add_quantity;
+using sim::ask::kRunsMax;
+using sim::ask::parse_loss;
+using sim::ask::parse_positive_time;
+using sim::ask::parse_round_trip;
+using sim::ask::parse_yes_or_no;
 
 constexpr int kBadInput = 2;
 

@@ -392,7 +392,10 @@ ReplyOrError ask_plan(const Setup& setup, const PlanQuestion& question, unsigned
         answer.plots.push_back(std::move(plot));
     }
     judge_plan(plan, answer);
+    const auto advice = std::ssize(answer.verdict) - 1;  // stays the last sentence
     plan.present.watchdog.add_to(answer);
+    std::rotate(answer.verdict.begin() + advice, answer.verdict.begin() + advice + 1,
+                answer.verdict.end());
     for (const Candidate* candidate : {&plan.recommended, &plan.present}) {
         overrule(answer, candidate->two.value_or(Failover{}).violation);
         overrule(answer, candidate->one.violation);

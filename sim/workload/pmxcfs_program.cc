@@ -50,14 +50,15 @@ void PmxcfsProgram::run(Instant now, const totem::client::Input& input, Doors& d
 }
 
 void PmxcfsProgram::hear(Instant now, const totem::client::News& news) {
-    using namespace totem::client;
-    if (const auto* message = std::get_if<Message>(&news); message != nullptr && message->own_tag) {
+    namespace client = totem::client;
+    if (const auto* message = std::get_if<client::Message>(&news);
+        message != nullptr && message->own_tag) {
         finish(now, *message->own_tag, quorate_);
-    } else if (const auto* quorum = std::get_if<QuorumChanged>(&news)) {
+    } else if (const auto* quorum = std::get_if<client::QuorumChanged>(&news)) {
         quorate_ = quorum->notification.quorate;
-    } else if (const auto* refused = std::get_if<SendRefused>(&news)) {
+    } else if (const auto* refused = std::get_if<client::SendRefused>(&news)) {
         finish(now, refused->tag, false);
-    } else if (std::holds_alternative<Expelled>(news)) {
+    } else if (std::holds_alternative<client::Expelled>(news)) {
         fail_all(now);
     }
 }
