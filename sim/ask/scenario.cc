@@ -232,14 +232,16 @@ Json run_json(const Experiment& experiment, const Observation& seen) {
     return json;
 }
 
-// The runs of one file with several seeds. The first that failed, or else the first, is told in
-// full.
+// The runs of one file with several seeds. The first that failed, or else the first with a reset,
+// or else the first, is told in full.
 class Runs {
   public:
     explicit Runs(const Experiment& first) : json_(opening_json("run", first)) {}
 
     void add(const Experiment& experiment, const Observation& seen) {
-        if (seeds_.rows.empty() || (!seen.passed() && failed_ == 0)) {
+        const WatchdogReport watchdog(experiment, seen);
+        const bool first_reset = watchdog.resets() && !std::exchange(resets_, true);
+        if (seeds_.rows.empty() || ((!seen.passed() || first_reset) && failed_ == 0)) {
             answer_ = run_answer(experiment, seen);
             told_ = experiment.seed;
         }
@@ -247,8 +249,7 @@ class Runs {
         const Service service = service_during(seen, {{}, seen.length});
         seeds_.rows.push_back({std::to_string(experiment.seed), seen.passed() ? "passed" : "failed",
                                std::to_string(service.ring_changes), time_or(service.delivery.p99),
-                               time_or(service.writes.p99),
-                               WatchdogReport(experiment, seen).cell()});
+                               time_or(service.writes.p99), watchdog.cell()});
         json_["runs"].push_back(run_json(experiment, seen));
     }
 
@@ -272,6 +273,7 @@ class Runs {
         {"seed", "result", "ring changes", "delivery p99", "write p99", "longest gap"}, {}, 2};
     std::uint64_t told_ = 0;
     std::size_t failed_ = 0;
+    bool resets_ = false;
 };
 
 }  // namespace
