@@ -30,6 +30,12 @@ class Watchdog(GapTest):
         self.assertEqual([gap > 90 for gap in column(answer["ha"], "longest_gap_s")], [False, False, True])
         self.assertIn("would reset no node", self.text(command + " --watchdog 2min"))
 
+    def test_a_reset_with_a_later_seed_reaches_the_verdict(self):
+        self.play(fault("slow-disk", 'nodes = "all"', 'sync = "2s"'), "")
+        gaps = [max(column(run["ha"], "longest_gap_s")) for run in self.json("run story.toml --seeds 8")["runs"]]
+        answer = self.json("run story.toml --seeds 8 --watchdog %dms" % (max(gaps) * 1000))
+        self.assertEqual(answer["grade"], "warning")
+
     def test_time_without_power_is_no_gap(self):
         ha = self.play(fault("power-off", "nodes = 3", 'for = "70s"'), "")
         self.assertLess(max(column(ha, "longest_gap_s")), 20)
@@ -76,6 +82,11 @@ class Comparison(GapTest):
         ha = self.play(fault("network-down", 'for = "4s"', 'every = "10s"', 'until = "80s"'))
         self.assertEqual(ha["comparison"]["failed_writes"], 0)
         self.assertLess(max(column(ha, "longest_gap_s")), 30)
+
+    def test_slow_disks_on_all_nodes_cause_no_series_of_overrides(self):
+        self.play(fault("slow-disk", 'nodes = "all"', 'sync = "3.5s"'))
+        for run in self.json("run story.toml --compare --seeds 10")["runs"]:
+            self.assertLess(max(column(run["ha"], "longest_gap_s")), 45, run["seed"])
 
     def test_a_host_that_freezes_again_and_again_is_not_reset(self):
         for top in ("", "pmxcfs = true"):

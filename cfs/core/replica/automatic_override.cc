@@ -25,9 +25,11 @@ void AutomaticOverride::step(const CurrentEpoch& epoch) {
         waited_ += std::min<totem::Duration>(context_->now() - *from, 2 * options.repeat);
     }
     if (!group_->follows_quorum() || !group_->may_act() || !group_->foreign().empty()) {
+        own_disk_since_.reset();
         return;
     }
     const bool open = epoch && epoch->is_open();
+    watch_own_disk(storage_->busy() && (!open || epoch->stored() <= epoch->turns().durable()));
     if (open) {
         watch_open_epoch(*epoch);
     } else if (epoch && epoch->proposal().voting == group_->voting()) {
@@ -39,6 +41,23 @@ void AutomaticOverride::step(const CurrentEpoch& epoch) {
         context_->wake_at(context_->now() + std::min<totem::Duration>(
                                                 options.repeat, options.override_wait - waited_));
     }
+}
+
+// If all disks are slow, a new epoch only adds syncs. A member may have to finish a running sync
+// before the one that is needed.
+void AutomaticOverride::watch_own_disk(bool awaited) {
+    const Instant now = context_->now();
+    if (awaited) {
+        own_disk_since_ = own_disk_since_.value_or(now);
+    } else if (const auto since = std::exchange(own_disk_since_, std::nullopt)) {
+        const auto took =
+            std::min<totem::Duration>(now - *since, context_->options().override_wait);
+        others_due_ = now + 2 * took;
+    }
+}
+
+bool AutomaticOverride::others_are_late(totem::Duration by) {
+    return !own_disk_since_ && !context_->before(others_due_ + by);
 }
 
 bool AutomaticOverride::has_replica_quorum(const Epoch& epoch) const {
@@ -70,9 +89,9 @@ void AutomaticOverride::watch_open_epoch(const Epoch& epoch) {
     }
     known_ = turns.synced(context_->self()) && all_agree() ? turns.synced() : std::vector<NodeId>{};
     // A member hangs. The next round waits for its Hello for the rest of the time.
-    const ReplicaOptions& options = context_->options();
-    if (waited_ >= options.override_wait - options.votes_wait && !known_.empty() &&
-        group_->voting().expected > 1) {
+    const auto stuck = context_->options().override_wait - context_->options().votes_wait;
+    if (waited_ >= stuck && !known_.empty() && group_->voting().expected > 1 &&
+        others_are_late(stuck)) {
         exchange_->want_next_round();
     }
 }
@@ -82,7 +101,8 @@ void AutomaticOverride::watch_open_epoch(const Epoch& epoch) {
 void AutomaticOverride::watch_proposal(const Epoch& epoch) {
     const ReplicaOptions& options = context_->options();
     regular_failed_ = !context_->before(epoch.last_activity() + options.repeat) || regular_failed_;
-    if (is_allowed() && !context_->before(epoch.last_activity() + options.votes_wait)) {
+    if (is_allowed() && !context_->before(epoch.last_activity() + options.votes_wait) &&
+        others_are_late(options.votes_wait)) {
         exchange_->want_next_round();
     }
 }

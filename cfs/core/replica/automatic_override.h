@@ -15,8 +15,9 @@ namespace cfs::replication {
 
 class AutomaticOverride {
   public:
-    AutomaticOverride(Context& context, const Group& group, Exchange& exchange)
-        : context_(&context), group_(&group), exchange_(&exchange) {}
+    AutomaticOverride(Context& context, const Group& group, const Storage& storage,
+                      Exchange& exchange)
+        : context_(&context), group_(&group), storage_(&storage), exchange_(&exchange) {}
 
     // In each step, before the proposer.
     void step(const CurrentEpoch& epoch);
@@ -33,16 +34,21 @@ class AutomaticOverride {
   private:
     [[nodiscard]] bool all_agree() const;
     [[nodiscard]] bool has_replica_quorum(const Epoch& epoch) const;
+    void watch_own_disk(bool awaited);
+    [[nodiscard]] bool others_are_late(totem::Duration by);
     void watch_open_epoch(const Epoch& epoch);
     void watch_proposal(const Epoch& epoch);
 
     Context* context_;
     const Group* group_;
+    const Storage* storage_;
     Exchange* exchange_;
     // Time with quorum since a replica quorum last did its work. A loss of quorum only pauses it.
     totem::Duration waited_{};
     std::optional<Instant> counted_until_;            // present while that time runs
     std::pair<EpochName, std::uint64_t> progress_{};  // the epoch, and its last durable log index
+    std::optional<Instant> own_disk_since_;  // present while the epoch waits for this disk too
+    Instant others_due_{};                   // disks as slow as this one may need until then
     bool regular_failed_ = false;
     std::vector<NodeId> known_;  // synced in this replica's last epoch before the override
 };

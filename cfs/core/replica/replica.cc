@@ -109,7 +109,7 @@ class Replica::Machine {
     replication::Donor donor_{context_, storage_};
     replication::CatchUp catch_up_{context_, storage_, callers_};
     replication::Exchange exchange_{context_, group_, storage_, epoch_};
-    replication::AutomaticOverride override_{context_, group_, exchange_};
+    replication::AutomaticOverride override_{context_, group_, storage_, exchange_};
     replication::Proposer proposer_{context_, group_, storage_, exchange_, override_};
     replication::Acceptor acceptor_{context_, group_, storage_, exchange_, catch_up_};
     replication::Ordering ordering_{context_, storage_, publisher_, callers_, catch_up_};
