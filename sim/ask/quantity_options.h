@@ -72,11 +72,12 @@ CLI::Option* add_quantities(CLI::App& command, const std::string& form, std::vec
     const std::string name = form.substr(0, form.find(' '));
     const auto set = [&target, name, parse](const std::string& list) {
         std::istringstream in(list + ',');
+        // "0,5%" may mean a half.
+        if (list.starts_with("0,") || in.str().find(",0,") != std::string::npos) {
+            throw CLI::ValidationError(name + ' ' + list,
+                                       "give each value its unit, and write decimals with a point");
+        }
         for (std::string text; std::getline(in, text, ',');) {
-            if (text == "0" && list != text) {  // "0,5%" may mean a half
-                throw CLI::ValidationError(
-                    name + ' ' + list, "give each value its unit, and write decimals with a point");
-            }
             target.push_back(parsed_or_refused(name, text, parse));
         }
     };

@@ -39,8 +39,10 @@ void KnetPorts::start(Instant now, std::uint32_t node, std::uint32_t life) {
         config.nodes.push_back(id_of(other));
     }
     config.incarnation = draw(options_->seed, Purpose::kIncarnation, node, life);
-    ends_[node] = {std::make_unique<totem::knet::Port>(config, pool_, static_cast<Host&>(*this)),
-                   life, std::nullopt};
+    End& end = ends_[node];
+    end.port = std::make_unique<totem::knet::Port>(config, pool_, static_cast<Host&>(*this));
+    end.life = life;
+    end.armed.reset();
     wake(now, node);
 }
 

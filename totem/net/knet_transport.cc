@@ -148,20 +148,21 @@ void KnetTransport::queue(const Datagram& datagram) {
 }
 
 void KnetTransport::queue_packets() {
-    const auto protect = [this](const knet::Packet& plain) {
+    // A packet for several nodes is protected only once.
+    const auto protect = [this](const knet::Packet& plain, FrameRef& packet) {
+        if (!packet.empty()) {
+            return;
+        }
         const auto began = Clock::now();
-        FrameRef packet = sends_->protect(plain.header(), plain.body.bytes(), *pool_);
+        packet = sends_->protect(plain.header(), plain.body.bytes(), *pool_);
         if (!sends_->is_clear()) {
             counters_.encrypted.count(plain.size(), packet.size(), began);
         }
-        return packet;
     };
     protected_.resize(effects_.packets.size());
     for (const knet::Send& send : effects_.sends) {
         for (std::size_t i = send.first; i < send.first + send.count; ++i) {
-            if (protected_[i].empty()) {
-                protected_[i] = protect(effects_.packets[i]);
-            }
+            protect(effects_.packets[i], protected_[i]);
             networks_->queue_packet({.link = send.link, .to = send.to, .body = protected_[i]},
                                     send.carries);
         }
