@@ -915,7 +915,7 @@ class Busy(health_lab.HealthTest):
     def test_a_mount_with_a_waiting_write_is_not_called_hung(self):
         lab = self.start(3, edit="s/token: 1000/token: 20000/")
         lab.run(1, "mkdir", "-p", "/etc/pve/nodes")
-        signal(self, 3, "STOP", "totemd")
+        signal(self, 3, "STOP", "corosync")
         lab.background(1, "mkdir", "/etc/pve/nodes/waits")
 
         def kinds_while_it_waits():
