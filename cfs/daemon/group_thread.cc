@@ -9,9 +9,9 @@
 
 #include <fmt/format.h>
 
-#include "cfs/daemon/history_thread.h"
+#include "cfs/daemon/alerts/override_alerts.h"
+#include "cfs/daemon/history/history_thread.h"
 #include "cfs/daemon/instants.h"
-#include "cfs/daemon/override_alerts.h"
 #include "totem/host/daemon_owner.h"
 
 namespace cfs {

@@ -22,7 +22,7 @@
 #include "cfs/daemon/first_config.h"
 #include "cfs/daemon/host_config.h"
 #include "cfs/daemon/inbox.h"
-#include "cfs/daemon/pmxcfs_watch.h"
+#include "cfs/daemon/pmxcfs/pmxcfs_watch.h"
 #include "cfs/daemon/published.h"
 #include "cfs/daemon/status_log.h"
 #include "cfs/daemon/status_text.h"

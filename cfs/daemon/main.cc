@@ -8,10 +8,10 @@
 #include <utility>
 
 #include "cfs/daemon/asides.h"
+#include "cfs/daemon/control/start_check.h"
 #include "cfs/daemon/daemon.h"
 #include "cfs/daemon/exit_codes.h"
-#include "cfs/daemon/start_check.h"
-#include "cfs/daemon/takeover.h"
+#include "cfs/daemon/pmxcfs/takeover.h"
 #include "totem/host/boot.h"
 #include "totem/process/fatal_error.h"
 #include "totem/process/last_words.h"

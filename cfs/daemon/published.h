@@ -13,8 +13,8 @@
 #include <string>
 
 #include "cfs/core/pmxcfs/state.h"
-#include "cfs/daemon/alerts.h"
-#include "cfs/daemon/shared_status.h"
+#include "cfs/daemon/alerts/alerts.h"
+#include "cfs/daemon/api/shared_status.h"
 #include "cfs/fuse/files.h"
 #include "health/write_watch.h"
 #include "totem/host/follow_quorum.h"

@@ -10,7 +10,7 @@
 
 #include "cfs/control/history.h"
 #include "cfs/core/replica/replica_changes.h"
-#include "cfs/daemon/history_thread.h"
+#include "cfs/daemon/history/history_thread.h"
 #include "tests/cfs/replica.h"
 
 namespace cfs::file_history {

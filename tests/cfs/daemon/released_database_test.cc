@@ -9,9 +9,9 @@
 #include "cfs/control/history.h"
 #include "cfs/core/replica/promise_record.h"
 #include "cfs/daemon/config_copy.h"
-#include "cfs/daemon/file_pages.h"
-#include "cfs/daemon/history_thread.h"
-#include "cfs/daemon/saved_changes.h"
+#include "cfs/daemon/control/file_pages.h"
+#include "cfs/daemon/control/saved_changes.h"
+#include "cfs/daemon/history/history_thread.h"
 #include "cfs/daemon/store_thread.h"
 #include "cfs/store/sqlite_store.h"
 

@@ -19,9 +19,9 @@
 #include <gtest/gtest.h>
 
 #include "cfs/backup/pmxcfs_reader.h"
-#include "cfs/daemon/live_export.h"
+#include "cfs/daemon/pmxcfs/live_export.h"
+#include "cfs/daemon/pmxcfs/takeover.h"
 #include "cfs/daemon/store_thread.h"
-#include "cfs/daemon/takeover.h"
 #include "cfs/store/sqlite_open.h"
 #include "cfs/store/sqlite_store.h"
 #include "tests/cfs/replica.h"

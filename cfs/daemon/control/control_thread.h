@@ -1,0 +1,102 @@
+// ControlThread: answers pvecm (cfs/control/protocol.h), for this node or through another one.
+//
+// It has a thread of its own because it reads the disk, and so that it costs writers nothing.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <future>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "cfs/daemon/config/config_reissue.h"
+#include "cfs/daemon/control/control_peers.h"
+#include "cfs/daemon/control/control_socket.h"
+#include "cfs/daemon/control/saved_changes.h"
+#include "cfs/daemon/control/snapshot_pages.h"
+#include "cfs/daemon/control/start_check.h"
+#include "cfs/daemon/inbox.h"
+#include "cfs/daemon/published.h"
+#include "totem/process/log.h"
+
+namespace cfs {
+
+class ControlThread {
+  public:
+    struct Options {
+        bool local = false;
+        std::string socket_path;
+        std::string door_suffix;
+        std::string corosync_conf;
+        std::string database;  // its path
+        std::string disk;      // that of the database, for people
+        // Called in this thread: the administrator keeps this node's side of a conflict.
+        std::function<void(NodeId, Files::Completion)> keep;
+        // Answers the requests of cfs/control/history.h.
+        std::function<control::Reply(const control::Request&)> history;
+        std::function<bool()> files_lost;  // the tree is empty only because of damage
+    };
+    // `files` and `log` outlive it.
+    ControlThread(Options options, std::unique_ptr<Store> store, Published& files,
+                  totem::process::Log& log);
+    ~ControlThread();
+    ControlThread(const ControlThread&) = delete;
+    ControlThread& operator=(const ControlThread&) = delete;
+    ControlThread(ControlThread&&) = delete;
+    ControlThread& operator=(ControlThread&&) = delete;
+
+    void start();
+    // In any thread: the store has saved divergent changes.
+    void changes_were_saved();
+    void begin_to_stop();
+    // Waits until the thread has ended and released the store; false when that took longer.
+    [[nodiscard]] bool stop(std::chrono::steady_clock::time_point deadline);
+
+  private:
+    struct Wakeup {
+        enum class Kind : std::uint8_t { kSaved, kKept, kStop };
+        Kind kind{};
+        std::uint64_t ticket = 0;  // of a keep request, with its result
+        Done done{};
+    };
+    // A request that another node has to answer.
+    struct Forwarded {
+        std::uint32_t node = 0;
+        Instant deadline{};
+    };
+
+    void run();
+    void wait();
+    void on_request(Instant now, const ControlSocket::Received& received);
+    void on_message(Instant now, const ControlPeers::Message& message);
+    void fail_lost_requests(Instant now);
+    [[nodiscard]] std::string answer(Instant now, const control::Request& request);
+    [[nodiscard]] control::Reply perform(Instant now, const control::Request& request);
+    [[nodiscard]] bool take_wakeups();
+    void keep(std::uint64_t ticket, std::uint32_t node);
+    [[nodiscard]] control::State state(const Status& status) const;
+    [[nodiscard]] std::string name_of(std::uint32_t node) const;
+    void refresh_saved(Instant now);
+    void log(totem::process::Severity severity, const std::string& text);
+
+    const Options options_;
+    std::unique_ptr<Store> store_;
+    Published& files_;
+    totem::process::Log& log_;
+    SavedChanges saved_;
+    std::atomic<bool> saved_is_stale_{true};
+    SnapshotPages snapshots_;
+    NodeStartCheck start_check_;
+    ControlSocket socket_;
+    ControlPeers peers_;
+    std::map<std::uint64_t, Forwarded> forwarded_;  // by ticket
+    ConfigReissue reissue_{options_.corosync_conf, files_, peers_, log_};
+    Inbox<Wakeup> wakeups_;
+    std::future<void> thread_;
+};
+
+}  // namespace cfs

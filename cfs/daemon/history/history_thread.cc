@@ -1,0 +1,186 @@
+#include "cfs/daemon/history/history_thread.h"
+
+#include <algorithm>
+#include <ctime>
+#include <filesystem>
+#include <utility>
+
+#include "cfs/daemon/history/history_requests.h"
+#include "totem/process/process.h"
+
+namespace cfs {
+
+namespace {
+
+// The first change after a pause is stored at once, and further ones at this interval.
+constexpr std::chrono::milliseconds kHistoryInterval{250};
+constexpr std::chrono::minutes kHistoryIdleInterval{10};  // versions also expire without changes
+constexpr std::chrono::seconds kHistoryRetry{5};
+constexpr std::chrono::seconds kHistoryBusyMax{2};
+constexpr std::uint64_t kHistoryQueueBytesMax = std::uint64_t{256} << 20U;
+
+// At most a block is copied besides the bytes that came or went.
+std::uint64_t bytes_kept_alive(const Changed& change) {
+    const std::uint64_t before = change.before ? change.before->content.size() : 0;
+    const std::uint64_t after = change.after ? change.after->content.size() : 0;
+    const std::uint64_t copied = std::min<std::uint64_t>(before, kBlockBytes) + kBlockBytes / 8;
+    return copied + std::max(before, after) - std::min(before, after) +
+           (change.cause.end - change.cause.begin);
+}
+
+}  // namespace
+
+HistoryThread::HistoryThread(Options options, View view)
+    : options_(std::move(options)), tracker_(std::move(view)) {}
+
+// The future waits for the thread.
+HistoryThread::~HistoryThread() { static_cast<void>(stop({})); }
+
+void HistoryThread::start() {
+    if (options_.retention.bytes != 0) {
+        // noexcept: an exception must end the process, not wait unseen in the future.
+        thread_ = std::async(std::launch::async, [this]() noexcept { run(); });
+    }
+}
+
+bool HistoryThread::stop(std::chrono::steady_clock::time_point deadline) {
+    {
+        const std::lock_guard lock(queue_mutex_);
+        stopping_ = true;
+    }
+    wakeup_.notify_one();
+    return !thread_.valid() || thread_.wait_until(deadline) == std::future_status::ready;
+}
+
+void HistoryThread::record(View view, std::vector<Changed> changed) {
+    if (options_.retention.bytes == 0) {
+        return;
+    }
+    std::uint64_t bytes = 0;
+    for (const Changed& change : changed) {
+        bytes += bytes_kept_alive(change);
+    }
+    const std::lock_guard lock(queue_mutex_);
+    queued_bytes_ += bytes;
+    if (queued_bytes_ > kHistoryQueueBytesMax) {
+        std::swap(after_overflow_, view);
+    } else {
+        queue_.push_back({std::move(view), std::move(changed)});
+    }
+    if (std::exchange(idle_, false)) {
+        wakeup_.notify_one();
+    }
+}
+
+control::Reply HistoryThread::answer(const control::Request& request) {
+    if (options_.retention.bytes == 0) {
+        return {"this cfsd keeps no history: it runs with --history-mib 0"};
+    }
+    const std::unique_lock lock(database_mutex_,
+                                std::chrono::system_clock::now() + kHistoryBusyMax);
+    if (!lock) {
+        return {options_.path + " is busy: try again, or ask another node with -node"};
+    }
+    store_queued();
+    if (!database_) {
+        return {"there is no history: " + problem_};
+    }
+    auto reply = answer_from_history(*database_, tracker_.tree(), request, problem_);
+    if (!reply && reply.error().kind == StoreErrorKind::kDamaged) {
+        fail(reply.error());
+    }
+    return reply ? std::move(*reply) : control::Reply{reply.error().text};
+}
+
+void HistoryThread::run() {
+    totem::process::become_helper("cfsd-history");
+    for (bool last = false;;) {
+        {
+            const std::lock_guard lock(database_mutex_);
+            store_queued();
+        }
+        if (last) {
+            return;
+        }
+        std::unique_lock lock(queue_mutex_);
+        wakeup_.wait_for(lock, kHistoryInterval, [this] { return stopping_; });
+        idle_ = queue_.empty() && !after_overflow_;
+        wakeup_.wait_for(lock, kHistoryIdleInterval, [this] { return stopping_ || !idle_; });
+        idle_ = false;
+        last = stopping_;
+    }
+}
+
+void HistoryThread::store_queued() {
+    const bool room = has_room();
+    std::error_code error;
+    if (!database_ && (room || std::filesystem::exists(options_.path, error))) {
+        open();
+    }
+    std::unique_lock lock(queue_mutex_);
+    std::vector<Publication> queue = std::exchange(queue_, {});
+    View newest = std::exchange(after_overflow_, nullptr);
+    queued_bytes_ = 0;
+    lock.unlock();
+    const auto now = static_cast<std::uint64_t>(std::time(nullptr));
+    for (Publication& each : queue) {
+        tracker_.add(std::move(each.view), each.changed, now);
+    }
+    if (newest) {
+        tracker_.jump_to(std::move(newest), now);
+    }
+    const auto changes = tracker_.take(now);
+    if (!room) {
+        set_problem("the disk of " + options_.path + " has less than " +
+                    std::to_string(options_.free_bytes_min >> 20U) + " MiB free");
+    } else if (database_) {
+        const auto failed = database_->store(changes, now);
+        failed ? fail(*failed) : set_problem({});
+    }
+}
+
+bool HistoryThread::has_room() const {
+    std::error_code error;
+    const auto directory = std::filesystem::path(options_.path).parent_path();
+    const auto space = std::filesystem::space(directory, error);
+    return error || space.available >= options_.free_bytes_min;
+}
+
+// Twice, since a damaged database is moved away.
+void HistoryThread::open() {
+    for (int i = 0; i < 2 && !database_ && std::chrono::steady_clock::now() >= open_at_; ++i) {
+        auto opened = file_history::Database::open(options_.path, options_.retention);
+        if (opened) {
+            database_ = std::move(*opened);
+            tracker_.restart_after(database_->last_id_at_open());
+        } else {
+            fail(opened.error());
+        }
+    }
+}
+
+void HistoryThread::fail(const StoreError& error) {
+    database_.reset();
+    std::error_code failed;
+    if (error.kind == StoreErrorKind::kDamaged) {
+        std::filesystem::remove(options_.path + "-wal", failed);
+        std::filesystem::rename(options_.path, options_.path + ".damaged", failed);
+    }
+    if (error.kind == StoreErrorKind::kDamaged && !failed) {
+        options_.warn(error.text + ". It is now " + options_.path +
+                      ".damaged, and the history of files starts anew");
+        return;
+    }
+    open_at_ = std::chrono::steady_clock::now() + kHistoryRetry;
+    set_problem(error.text);
+}
+
+void HistoryThread::set_problem(std::string problem) {
+    if (problem != problem_) {
+        problem_ = std::move(problem);
+        options_.warn(problem_.empty() ? "the history of files is recorded again"
+                                       : "the history of files is not recorded: " + problem_);
+    }
+}
+
+}  // namespace cfs

@@ -1,0 +1,184 @@
+#include "cfs/daemon/pmxcfs/live_export.h"
+
+#include <algorithm>
+#include <chrono>
+#include <filesystem>
+#include <utility>
+
+#include "cfs/backup/pmxcfs_reader.h"
+#include "cfs/backup/pmxcfs_writer.h"
+#include "cfs/backup/tree_stream.h"
+#include "cfs/core/config/config_file.h"
+
+namespace cfs {
+
+using totem::process::Severity;
+
+namespace {
+
+// An export must not take the room that cfs.db needs for the next writes.
+constexpr std::uint64_t kExportReserveBytes = std::uint64_t{16} << 20U;
+constexpr std::uint64_t kExportBytesPerSecond = 8192;
+// The disk's budget is 72 MB an hour, of which 20 minutes' worth can be saved up.
+constexpr std::uint64_t kBudgetBytesPerSecond = 20000;
+constexpr std::chrono::minutes kBudgetSaved{20};
+
+std::uint64_t export_bytes(const TreeView& tree) {
+    return tree.summary().bytes + 128 * tree.summary().inodes;
+}
+
+// Lets a series of changes share one export.
+std::chrono::seconds pause_after_export(const TreeView& tree) {
+    return std::chrono::seconds(
+        std::min<std::uint64_t>(4 + export_bytes(tree) / kExportBytesPerSecond, 50));
+}
+
+std::string cluster_file_of(const TreeView& tree) {
+    const EntryRef file = tree.child(kRootInode, "corosync.conf");
+    return file && !file->is_directory() ? text_of(*file) : std::string();
+}
+
+}  // namespace
+
+LiveExport::LiveExport(CommandLine line, const TreeView& tree, Alerts& alerts, Log log)
+    : line_(std::move(line)),
+      files_(line_),
+      alerts_(&alerts),
+      log_(std::move(log)),
+      first_version_(tree.version()),
+      started_empty_(is_untouched(tree) && files_.has_config_db()) {}
+
+void LiveExport::poll(totem::Instant now, const TreeView& tree, bool last) {
+    const bool intact = files_.stamp() == stamp_;
+    const bool due = last || now >= next_at_ || (!intact && !reported_);
+    if (!due || (fingerprint_.empty() && !files_.wants_export()) ||
+        (started_empty_ && is_untouched(tree) && files_.has_config_db())) {
+        return;
+    }
+    // First, because a large export may outlast the stop.
+    Problem problem = last && intact ? files_.record_stop(tree) : std::nullopt;
+    if (intact && (tree.summary().digest == compared_ || fingerprint_of(tree) == fingerprint_)) {
+        compared_ = tree.summary().digest;
+    } else {
+        problem = problem ? problem : refresh(now, tree);
+        next_at_ = now + pause_after_export(tree);
+        next_at_ = problem ? next_at_ : std::max(next_at_, charge_budget(now));
+    }
+    report(last && !intact && !problem ? files_.record_stop(tree) : problem);
+}
+
+// Charges the export that was just written. Returns when the budget has room for another, which
+// for one that exceeds all that can be saved up is when this one is paid for.
+totem::Instant LiveExport::charge_budget(totem::Instant now) {
+    std::error_code error;
+    const std::uintmax_t bytes = std::filesystem::file_size(files_.config_db(), error);
+    const std::chrono::seconds cost(error ? 0 : bytes / kBudgetBytesPerSecond);
+    paid_until_ = std::max(paid_until_, now) + cost;
+    return paid_until_ - std::max<std::chrono::seconds>(kBudgetSaved - cost, {});
+}
+
+// The record accepts the old file and the new one until the rename is durable.
+LiveExport::Problem LiveExport::refresh(totem::Instant now, const TreeView& tree) {
+    using Found = TakeoverFiles::Found;
+    if (auto none = files_.read_record(); !none && files_.identify(none) == Found::kForeign) {
+        return "it has other files. Stop cfsd, and run cfsd --import-pmxcfs to take them, or cfsd "
+               "--ignore-pmxcfs to keep those of /etc/pve";
+    }
+    files_.remove_drafts();
+    std::error_code error;
+    const auto directory = std::filesystem::path(files_.config_db()).parent_path();
+    const std::uint64_t needed = export_bytes(tree) + kExportReserveBytes;
+    if (std::filesystem::space(directory, error).available < needed) {
+        return directory.string() + " has less than " + std::to_string(needed >> 20U) + " MiB free";
+    }
+    DatabaseDraft draft(files_.config_db());
+    if (const auto failure = draft.write(tree, DatabaseDraft::Purpose::kExport)) {
+        return failure->text;
+    }
+    TakeoverFiles exclusive(line_);
+    Problem problem = exclusive.lock();
+    auto record = files_.read_record();
+    const Found found = files_.identify(record);
+    if (found != Found::kKnown || record->event != "exported" || export_is_newer()) {
+        problem = problem ? problem : save_previous(now, found, tree);
+        record = {"exported", {}, {}, {}};
+    }
+    record->exported = hex_of(draft.digest());
+    problem = problem ? problem : files_.write_record(*record);
+    if (problem) {
+        return problem;
+    }
+    files_.remove_logs();
+    if (const auto failure = draft.publish(true)) {
+        return failure->text;
+    }
+    started_empty_ = false;
+    const std::string stamp = files_.stamp();
+    problem = files_.write_record({"exported", record->exported, stamp, {}});
+    stamp_ = problem ? "" : stamp;
+    fingerprint_ = fingerprint_of(tree);
+    compared_ = tree.summary().digest;
+    return problem;
+}
+
+// If cfs.db was lost or set back, the export of the last run may be the only copy of some files.
+bool LiveExport::export_is_newer() const {
+    if (!fingerprint_.empty()) {
+        return false;
+    }
+    const auto read = read_pmxcfs_database(files_.config_db());
+    return !read || read->state.tree().version() > first_version_;
+}
+
+// A node that has fetched its files again, or has joined another cluster, has lost nothing.
+void LiveExport::warn_of_lost_files(totem::Instant now, const std::string& saved,
+                                    const TreeView& tree) {
+    const auto read = read_pmxcfs_database(saved);
+    if (!read || read->state.tree().version() <= tree.version() ||
+        cluster_file_of(read->state.tree()) != cluster_file_of(tree)) {
+        return;
+    }
+    alerts_->raise({.cause = Alerts::Cause::kFilesReset,
+                    .evidence = "The previous files are in " + saved + "."},
+                   now + std::chrono::hours(24));
+}
+
+LiveExport::Problem LiveExport::save_previous(totem::Instant now, TakeoverFiles::Found found,
+                                              const TreeView& tree) {
+    using Found = TakeoverFiles::Found;
+    std::string saved;
+    Problem problem = files_.move_away(files_.config_db(), saved);
+    if (problem || saved.empty()) {
+        return problem;
+    }
+    if (found != Found::kDamaged && found != Found::kForeign) {
+        log_(Severity::kNotice, "the previous config.db is now " + saved);
+        if (started_empty_) {
+            warn_of_lost_files(now, saved, tree);
+        }
+        return std::nullopt;
+    }
+    const std::string what = found == Found::kDamaged ? "damaged" : "replaced while cfsd ran";
+    log_(Severity::kWarning, "config.db was " + what + ", and is now " + saved);
+    alerts_->raise({.cause = Alerts::Cause::kConfigDbReplaced,
+                    .detail = what,
+                    .evidence = "That file is now " + saved + "."},
+                   now + std::chrono::hours(1));
+    return std::nullopt;
+}
+
+void LiveExport::report(const Problem& problem) {
+    if (std::exchange(reported_, problem) == problem) {
+        return;
+    }
+    if (!problem) {
+        log_(Severity::kNotice, files_.config_db() + " is up to date again");
+        alerts_->clear(Alerts::Cause::kConfigDbStale);
+        return;
+    }
+    log_(Severity::kError, files_.config_db() + " is out of date: " + *problem);
+    alerts_->raise({.cause = Alerts::Cause::kConfigDbStale,
+                    .evidence = "cfsd cannot replace it: " + *problem + "."});
+}
+
+}  // namespace cfs

@@ -1,0 +1,53 @@
+// LiveExport: keeps config.db equal to the tree while cfsd runs, for jobs that back that file up.
+//
+// Each export is a new file that replaces the last by a rename, so a reader has a whole database
+// and holds up nothing. Calls block for as long as the disk does.
+//
+// Source: docs/internals/files.md, "The import of config.db".
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "cfs/daemon/alerts/alerts.h"
+#include "cfs/daemon/pmxcfs/takeover_files.h"
+#include "totem/process/log.h"
+
+namespace cfs {
+
+class LiveExport {
+  public:
+    using Log = std::function<void(totem::process::Severity, const std::string&)>;
+
+    // After take_over(), with the tree at the start. `alerts` outlives it.
+    LiveExport(CommandLine line, const TreeView& tree, Alerts& alerts, Log log);
+
+    // About once a second, and a `last` time at a clean stop.
+    void poll(totem::Instant now, const TreeView& tree, bool last);
+
+  private:
+    using Problem = TakeoverFiles::Problem;
+
+    [[nodiscard]] Problem refresh(totem::Instant now, const TreeView& tree);
+    [[nodiscard]] Problem save_previous(totem::Instant now, TakeoverFiles::Found found,
+                                        const TreeView& tree);
+    [[nodiscard]] totem::Instant charge_budget(totem::Instant now);
+    [[nodiscard]] bool export_is_newer() const;
+    void warn_of_lost_files(totem::Instant now, const std::string& saved, const TreeView& tree);
+    void report(const Problem& problem);
+
+    CommandLine line_;
+    TakeoverFiles files_;
+    Alerts* alerts_;
+    Log log_;
+    std::uint64_t first_version_;  // of the tree at the start
+    bool started_empty_;           // and config.db may be the only copy of the files
+    std::string stamp_;  // of the last export, like the next two; empty: there has been none
+    std::string fingerprint_;
+    Digest compared_;  // the last tree that was found to need no export
+    totem::Instant next_at_{};
+    totem::Instant paid_until_{};  // when the disk's budget has covered all exports so far
+    Problem reported_;
+};
+
+}  // namespace cfs

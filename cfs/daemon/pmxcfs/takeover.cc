@@ -1,0 +1,324 @@
+#include "cfs/daemon/pmxcfs/takeover.h"
+
+#include <cerrno>
+#include <filesystem>
+#include <ostream>
+
+#include "cfs/backup/pmxcfs_reader.h"
+#include "cfs/backup/pmxcfs_writer.h"
+#include "cfs/backup/tree_stream.h"
+#include "cfs/core/config/config_file.h"
+#include "cfs/daemon/pmxcfs/takeover_files.h"
+#include "cfs/daemon/store_thread.h"
+#include "cfs/store/mark_file.h"
+#include "cfs/store/sqlite_store.h"
+#include "totem/process/read_file.h"
+
+namespace cfs {
+
+namespace takeover {
+namespace {
+
+using Found = TakeoverFiles::Found;
+using Problem = TakeoverFiles::Problem;
+
+constexpr const char* kStopCfsd = "cfsd runs on this database: stop it first (systemctl stop cfsd)";
+
+std::string size_text(const TreeView& tree) {
+    return std::to_string(tree.summary().inodes - 1) + " files and directories, " +
+           std::to_string(tree.summary().bytes) + " bytes, version " +
+           std::to_string(tree.version());
+}
+
+// Empty if config.db cannot be read.
+std::string digest_of_config_db(const TakeoverFiles& files) {
+    const auto read = read_pmxcfs_database(files.config_db());
+    return read ? hex_of(read->state.tree().summary().digest) : std::string();
+}
+
+// From before the record is written until the database is in place, the staged file exists. So a
+// record without it means that the import is complete, and any other state can be started anew.
+Problem import(const TakeoverFiles& files, Takeover& result) {
+    if (Problem problem = files.check_unused()) {
+        return problem;
+    }
+    const std::string stamp = files.stamp();
+    auto read = read_pmxcfs_database(files.config_db());
+    if (!read) {
+        return read.error().text +
+               ". Nothing was imported. Repair it, replace it with another node's, or run cfsd "
+               "--ignore-pmxcfs to go on without its files";
+    }
+    const TreeView& tree = read->state.tree();
+    std::string moved_to;
+    Problem problem = files.has_database() ? std::nullopt : files.remove_record();
+    problem = problem ? problem : files.stage(read->state);
+    problem = problem ? problem : files.retire_database(moved_to);
+    problem = problem ? problem
+                      : files.write_record({"imported", hex_of(tree.summary().digest), stamp, {}});
+    problem = problem ? problem : files.install_staged();
+    if (problem) {
+        return "importing " + files.config_db() + " failed: " + *problem;
+    }
+    result.notices.push_back("imported " + files.config_db() + ": " + size_text(tree));
+    if (!moved_to.empty()) {
+        result.notices.push_back("the previous database is now " + moved_to);
+    }
+    result.warnings = std::move(read->notes);
+    if (tree.limits() != Limits{}) {
+        result.warnings.emplace_back(
+            "the limits were raised for these files: see /etc/pve/.limits");
+    }
+    return std::nullopt;
+}
+
+std::string changed_text(const TakeoverFiles& files, const TakeoverRecord& record) {
+    return files.config_db() + " has changed since cfsd " +
+           (record.event.empty() ? "last saw" : record.event) +
+           " it: pmxcfs has run, or it was replaced. Choose, and the same on all nodes: cfsd "
+           "--import-pmxcfs takes its files and moves " +
+           files.database() + " into the backup directory; cfsd --ignore-pmxcfs keeps cfsd's";
+}
+
+// A node that joins has the cluster's corosync.conf on its host only.
+bool is_member(const CommandLine& line, const TreeView& tree) {
+    const EntryRef shared = tree.child(kRootInode, "corosync.conf");
+    const auto host = totem::process::read_file(line.corosync_conf());
+    return shared &&
+           (host ? strange_cluster(text_of(*shared), *host).empty() : host.error() != ENOENT);
+}
+
+// What cfs.db does about a config.db that was deleted or replaced.
+enum class Database : std::uint8_t { kYields, kStays, kInUse };
+
+Database examine_database(const TakeoverFiles& files, const CommandLine& line) {
+    if (!files.has_database()) {
+        const bool lost = files.has_mark() && totem::process::read_file(line.corosync_conf());
+        return lost ? Database::kStays : Database::kYields;
+    }
+    Loaded loaded;
+    const auto store = SqliteStore::open({files.database(), line.backup_directory()}, loaded.state,
+                                         loaded.promise);
+    if (!store) {
+        return store.error().kind == StoreErrorKind::kInUse ? Database::kInUse : Database::kStays;
+    }
+    const TreeView& tree = loaded.state.tree();
+    const bool fresh = is_untouched(tree) && loaded.promise.epoch == 0;
+    return fresh || (files.recorded_stop() == fingerprint_of(tree) && !is_member(line, tree))
+               ? Database::kYields
+               : Database::kStays;
+}
+
+enum class Step : std::uint8_t { kServe, kImport, kReset, kWarn };
+
+Step first_step(const TakeoverFiles& files, const CommandLine& line) {
+    auto record = files.read_record();
+    if (files.has_config_db() && !files.has_database() && (!record || files.has_staged())) {
+        return Step::kImport;
+    }
+    const Found found = files.identify(record);
+    const bool replaced = found == Found::kForeign;
+    if (!replaced && (found != Found::kNothing || files.recorded_stop().empty())) {
+        return Step::kServe;
+    }
+    const Database database = examine_database(files, line);
+    if (database == Database::kYields) {
+        return replaced ? Step::kImport : Step::kReset;
+    }
+    if (!replaced || database == Database::kInUse) {
+        return Step::kServe;
+    }
+    return record ? Step::kImport : Step::kWarn;
+}
+
+Problem reset(const TakeoverFiles& files, Takeover& result) {
+    std::string moved_to;
+    Problem problem = files.retire_database(moved_to);
+    if (!problem && !moved_to.empty()) {
+        result.warnings.push_back(files.config_db() +
+                                  " was deleted, so this node starts without "
+                                  "files. The previous database is now " +
+                                  moved_to);
+    }
+    return problem;
+}
+
+Problem at_start(const TakeoverFiles& files, const CommandLine& line, Takeover& result) {
+    const Step step = first_step(files, line);
+    if (step == Step::kImport) {
+        return import(files, result);
+    }
+    files.remove_staged();
+    const std::string instead = "To use its files instead, stop cfsd and run cfsd --import-pmxcfs";
+    if (step == Step::kWarn) {
+        result.warnings.push_back(files.config_db() + " is not imported, because " +
+                                  files.database() + " exists. " + instead +
+                                  "; cfsd --ignore-pmxcfs ends this warning");
+    } else if (files.has_config_db() && !files.has_database()) {
+        result.warnings.push_back("starting without files: " + files.config_db() +
+                                  " is not imported a second time, and moves to " +
+                                  line.backup_directory() +
+                                  " at the first change. pvecm restore FILE reads it");
+    }
+    return step == Step::kReset ? reset(files, result) : std::nullopt;
+}
+
+Problem import_on_request(const TakeoverFiles& files, const CommandLine& line, Takeover& result) {
+    if (files.has_database()) {
+        // A damaged database is moved away like any other.
+        const auto store = SqliteStore::open({files.database(), line.backup_directory()});
+        if (!store && store.error().kind == StoreErrorKind::kInUse) {
+            return kStopCfsd;
+        }
+    }
+    return import(files, result);
+}
+
+Problem ignore(const TakeoverFiles& files, Takeover& result) {
+    const std::string stamp = files.stamp();
+    result.notices.push_back("cfsd will start without the files of " + files.config_db());
+    Problem problem = files.write_record({"ignored", digest_of_config_db(files), stamp, {}});
+    files.remove_staged();
+    return problem;
+}
+
+Problem check_export_path(const TakeoverFiles& files, const std::string& path) {
+    std::error_code error;
+    if (!std::filesystem::exists(files.database(), error)) {
+        return files.database() + ": there is no such database";
+    }
+    for (const std::string& each : {path, path + "-wal"}) {
+        if (!files.is_config_db(path) && std::filesystem::exists(each, error)) {
+            return each + " exists: name a new file, or " + files.config_db() + " to replace that";
+        }
+    }
+    return std::nullopt;
+}
+
+// The record accepts the export before it appears, so cfsd can start after any interruption.
+Problem publish_export(const TakeoverFiles& files, const std::string& path, const TreeView& tree,
+                       Takeover& result) {
+    DatabaseDraft draft(path);
+    if (const auto failure = draft.write(tree, DatabaseDraft::Purpose::kExport)) {
+        return failure->text;
+    }
+    const bool in_place = files.is_config_db(path);
+    auto record = files.read_record();
+    static_cast<void>(files.identify(record));  // config.db may be the record's `exported`
+    if (!record) {
+        const bool other = files.has_config_db();
+        record = {other ? "ignored" : "exported",
+                  other ? digest_of_config_db(files) : "",
+                  files.stamp(),
+                  {}};
+    }
+    record->exported = hex_of(draft.digest());
+    std::string moved_to;
+    Problem problem = files.write_record(*record);
+    problem = problem || !in_place ? problem : files.move_away(files.config_db(), moved_to);
+    if (problem) {
+        return problem;
+    }
+    if (const auto failure = draft.publish(false)) {
+        return failure->text;
+    }
+    result.notices.push_back("exported to " + path + ": " + size_text(tree));
+    if (!moved_to.empty()) {
+        result.notices.push_back("the previous config.db is now " + moved_to);
+    }
+    return in_place ? files.write_record({"exported", record->exported, files.stamp(), {}})
+                    : std::nullopt;
+}
+
+Problem export_to(const TakeoverFiles& files, const CommandLine& line, Takeover& result) {
+    if (Problem problem = check_export_path(files, line.export_pmxcfs)) {
+        return problem;
+    }
+    auto store = SqliteStore::open({files.database(), line.backup_directory()});
+    if (!store) {
+        return store.error().kind == StoreErrorKind::kInUse ? kStopCfsd : store.error().text;
+    }
+    // If pmxcfs has run since, its files are newer than those that would replace them.
+    if (auto record = files.read_record(); record && files.is_config_db(line.export_pmxcfs) &&
+                                           files.identify(record) == Found::kForeign) {
+        return "nothing was exported: " + changed_text(files, *record) +
+               ", and lets an export replace it";
+    }
+    const auto loaded = load_whole(**store);
+    if (!loaded) {
+        return loaded.error().text;
+    }
+    if (MarkFile(files.database()).shows_loss(loaded->promise, loaded->state.position())) {
+        return files.database() +
+               " has lost changes: let cfsd fetch them from the other nodes, "
+               "or run cfsd --accept-older";
+    }
+    result.warnings = pmxcfs_objections(loaded->state.tree());
+    if (const auto saved = (*store)->asides(); saved && !saved->empty()) {
+        result.warnings.emplace_back("saved divergent changes are not exported: see cfsd --asides");
+    }
+    return publish_export(files, line.export_pmxcfs, loaded->state.tree(), result);
+}
+
+Problem perform(const CommandLine& line, Takeover& result) {
+    TakeoverFiles files(line);
+    const bool exporting = !line.export_pmxcfs.empty();
+    if (!exporting && !files.has_config_db()) {
+        return files.config_db() + ": there is no such database";
+    }
+    Problem problem = files.lock();
+    if (!problem && (!exporting || files.is_config_db(line.export_pmxcfs))) {
+        problem = files.exclude_pmxcfs(result.lock);
+        problem = problem ? problem : files.check_unused();
+        problem = problem ? problem : files.forget_stop();
+    }
+    if (problem) {
+        return problem;
+    }
+    if (exporting) {
+        return export_to(files, line, result);
+    }
+    return line.import_pmxcfs ? import_on_request(files, line, result) : ignore(files, result);
+}
+
+}  // namespace
+}  // namespace takeover
+
+Takeover take_over(const CommandLine& line) {
+    Takeover result;
+    TakeoverFiles files(line);
+    if (files.has_config_db() || files.read_record() || !files.recorded_stop().empty()) {
+        TakeoverFiles::Problem problem = files.lock();
+        problem = problem ? problem : files.exclude_pmxcfs(result.lock);
+        problem = problem ? problem : takeover::at_start(files, line, result);
+        problem = problem ? problem : files.forget_stop();
+        result.refusal = problem.value_or("");
+    }
+    return result;
+}
+
+std::string takeover_refusal(const CommandLine& line) {
+    const TakeoverFiles files(line);
+    if (takeover::first_step(files, line) != takeover::Step::kImport) {
+        return {};
+    }
+    const auto read = read_pmxcfs_database(files.config_db());
+    return read ? "" : read.error().text;
+}
+
+int run_pmxcfs_option(const CommandLine& line, std::ostream& out, std::ostream& err) {
+    Takeover result;
+    if (const auto problem = takeover::perform(line, result)) {
+        err << "cfsd: " << *problem << '\n';
+        return 1;
+    }
+    for (const std::string& text : result.notices) {
+        out << text << '\n';
+    }
+    for (const std::string& text : result.warnings) {
+        err << "cfsd: warning: " << text << '\n';
+    }
+    return 0;
+}
+
+}  // namespace cfs
