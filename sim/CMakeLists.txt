@@ -66,10 +66,10 @@ sim_hide(sim_checkers ${machine_folders} ${runner_folders})
 # The runners, with report/ and ask/.
 quorate_shell(quorate_sim
     world/health_check.cc world/world.cc world/world_files.cc world/world_phases.cc
-    scenario/campaign.cc scenario/fault_table.cc scenario/scenario.cc scenario/shrink.cc scenario/toml_table.cc scenario/units.cc
+    scenario/campaign.cc scenario/seed_file_faults.cc scenario/scenario.cc scenario/shrink.cc scenario/toml_table.cc scenario/units.cc
     scenario/workers.cc
     experiment/cluster.cc experiment/cluster_tables.cc experiment/descriptions.cc experiment/expectations.cc
-    experiment/experiment_file.cc experiment/limits.cc experiment/narration.cc experiment/omissions.cc experiment/run.cc experiment/setup.cc
+    experiment/scenario_file.cc experiment/limits.cc experiment/narration.cc experiment/omissions.cc experiment/run.cc experiment/setup.cc
     experiment/state_log.cc experiment/steady_load.cc experiment/timeline.cc experiment/timeline_tables.cc
     scenario/shares.cc world/moment_traps.cc world/settling.cc world/true_problems.cc
     experiment/experiment.cc experiment/gaps.cc experiment/story.cc experiment/story_text.cc

@@ -14,7 +14,7 @@
 #include "sim/ask/command_line.h"
 #include "sim/ask/commands.h"
 #include "sim/ask/quantity_options.h"
-#include "sim/experiment/experiment_file.h"
+#include "sim/experiment/scenario_file.h"
 #include "sim/experiment/story.h"
 #include "sim/model/timers.h"
 #include "sim/scenario/campaign.h"
@@ -361,7 +361,7 @@ int run_shrink(const sim::Request& request, const std::string& out) {
     if (request.scenario.empty()) {
         return sim::shrink(sim::draw_scenario(request, request.first_seed), out);
     }
-    if (sim::is_experiment_file(request.scenario)) {
+    if (sim::is_scenario_file(request.scenario)) {
         return refuse(request.scenario +
                       ": shrink takes random faults or a seed file, and this is " +
                       "a written scenario");
@@ -408,11 +408,11 @@ int execute(const CLI::App& command, Arguments& arguments, const std::string& li
         return refuse(*error);
     }
     request.seed_given = command.count("--seed") > 0;
-    if (name == "run" && sim::is_experiment_file(request.scenario)) {
+    if (name == "run" && sim::is_scenario_file(request.scenario)) {
         return answer([&] { return run_written_scenario(command, arguments); });
     }
     // With --scenario, a file that cannot be read keeps its released exit status.
-    if (command.count("file") > 0 && !sim::is_experiment_file(request.scenario)) {
+    if (command.count("file") > 0 && !sim::is_scenario_file(request.scenario)) {
         if (const auto seed_file = sim::load_scenario(request.scenario); !seed_file) {
             return refuse(seed_file.error());
         }

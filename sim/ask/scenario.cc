@@ -8,7 +8,7 @@
 #include "sim/ask/reply.h"
 #include "sim/ask/watchdog.h"
 #include "sim/ask/words.h"
-#include "sim/experiment/experiment_file.h"
+#include "sim/experiment/scenario_file.h"
 #include "sim/scenario/units.h"
 
 namespace sim::ask {

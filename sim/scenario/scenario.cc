@@ -13,7 +13,7 @@
 #include "sim/model/network_faults.h"
 #include "sim/model/quorum_rules.h"
 #include "sim/model/timers.h"
-#include "sim/scenario/fault_table.h"
+#include "sim/scenario/seed_file_faults.h"
 #include "sim/scenario/toml_table.h"
 #include "sim/trace/record.h"
 

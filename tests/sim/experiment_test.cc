@@ -10,8 +10,8 @@
 
 #include <gtest/gtest.h>
 
-#include "sim/experiment/experiment_file.h"
 #include "sim/experiment/observation.h"
+#include "sim/experiment/scenario_file.h"
 #include "sim/scenario/units.h"
 
 namespace experiment_test {
@@ -128,12 +128,12 @@ TEST(ExperimentFile, IsReadAsWindowsSavesIt) {
 }
 
 TEST(ExperimentFile, IsToldFromASeedFile) {
-    EXPECT_TRUE(sim::is_experiment_file(write_file("nodes = 3\nlength = '5s'")));
-    EXPECT_TRUE(sim::is_experiment_file(write_file("nodes = 3\n[[fault]]\nat = '5s'")));
-    EXPECT_FALSE(sim::is_experiment_file(write_file("nodes = 3\nseed = 4\n[quorum]")));
+    EXPECT_TRUE(sim::is_scenario_file(write_file("nodes = 3\nlength = '5s'")));
+    EXPECT_TRUE(sim::is_scenario_file(write_file("nodes = 3\n[[fault]]\nat = '5s'")));
+    EXPECT_FALSE(sim::is_scenario_file(write_file("nodes = 3\nseed = 4\n[quorum]")));
     for (const auto& entry :
          std::filesystem::directory_iterator(QUORATE_SOURCE_DIR "/sim/scenarios")) {
-        EXPECT_FALSE(sim::is_experiment_file(entry.path().string())) << entry.path();
+        EXPECT_FALSE(sim::is_scenario_file(entry.path().string())) << entry.path();
     }
 }
 
@@ -145,7 +145,7 @@ TEST(Experiment, ExamplesMeetTheirExpectations) {
             continue;
         }
         ++count;
-        ASSERT_TRUE(sim::is_experiment_file(entry.path().string())) << entry.path();
+        ASSERT_TRUE(sim::is_scenario_file(entry.path().string())) << entry.path();
         const auto experiment = sim::load_experiment(entry.path().string());
         ASSERT_TRUE(experiment) << experiment.error();
         const sim::Observation seen = sim::run_experiment(*experiment);

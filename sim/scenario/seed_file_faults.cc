@@ -1,4 +1,4 @@
-#include "sim/scenario/fault_table.h"
+#include "sim/scenario/seed_file_faults.h"
 
 #include <algorithm>
 #include <array>

@@ -1,4 +1,4 @@
-#include "sim/experiment/experiment_file.h"
+#include "sim/experiment/scenario_file.h"
 
 #include <algorithm>
 #include <limits>
@@ -108,7 +108,7 @@ void read_settings(const TomlTable& root, Experiment& experiment) {
 
 }  // namespace
 
-bool is_experiment_file(const std::string& path) {
+bool is_scenario_file(const std::string& path) {
     TomlFile file(path);
     const TomlTable root = file.root();
     const auto has_any = [&root](std::initializer_list<std::string_view> keys) {
