@@ -9,6 +9,7 @@
 #include <unistd.h>
 #include <utility>
 
+#include "totem/host/durable_file.h"
 #include "totem/net/file_descriptor.h"
 
 namespace pvecm {
@@ -31,11 +32,6 @@ bool write_all(int fd, std::span<const std::byte> bytes) {
         bytes = bytes.subspan(static_cast<std::size_t>(written));
     }
     return true;
-}
-
-bool sync_directory(const std::string& directory) {
-    const FileDescriptor parent(::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-    return parent.get() >= 0 && ::fsync(parent.get()) == 0;
 }
 
 // The file under its passing name; the name is gone when this is.
@@ -83,8 +79,7 @@ std::optional<std::string> create_file(const std::string& path, unsigned mode,
             return "cannot create '" + path + "' - " + reason(errno);
         }
     }
-    if (!sync_directory(directory)) {
-        const int why = errno;
+    if (const int why = totem::host::sync_path(directory)) {
         remove_file(path);
         return "cannot sync directory '" + directory + "' - " + reason(why);
     }
@@ -93,8 +88,7 @@ std::optional<std::string> create_file(const std::string& path, unsigned mode,
 
 void remove_file(const std::string& path) noexcept {
     ::unlink(path.c_str());
-    const auto slash = path.rfind('/');
-    static_cast<void>(sync_directory(slash == std::string::npos ? "." : path.substr(0, slash + 1)));
+    static_cast<void>(totem::host::sync_directory_of(path));
 }
 
 }  // namespace pvecm

@@ -66,12 +66,6 @@ bool read_all(int fd, std::span<std::byte> into, off_t offset) {
 
 }  // namespace
 
-SharedBuffers::File::~File() {
-    if (fd_ >= 0) {
-        ::close(fd_);
-    }
-}
-
 bool SharedBuffers::concerns(std::span<const std::byte> request) const {
     const std::uint32_t id = StructReader(request).u32(0);
     return id == kAllocate || id == kFree || id == kSend;
@@ -100,11 +94,11 @@ SharedBuffers::Served SharedBuffers::allocate(std::span<const std::byte> request
     if (!path.starts_with(kDirectory) || path.find('/', kDirectory.size()) != std::string::npos) {
         return refusal(CsError::kInvalidParam, "its file must be in /dev/shm");
     }
-    File file(::open(path.c_str(), O_RDWR | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
-    const bool opened = file.fd() >= 0;
+    net::FileDescriptor file(::open(path.c_str(), O_RDWR | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
+    const bool opened = file.get() >= 0;
     const bool no_descriptor = !opened && (errno == EMFILE || errno == ENFILE);
     struct stat status {};
-    if ((no_descriptor ? ::lstat(path.c_str(), &status) : ::fstat(file.fd(), &status)) != 0) {
+    if ((no_descriptor ? ::lstat(path.c_str(), &status) : ::fstat(file.get(), &status)) != 0) {
         return refusal(CsError::kNotExist, "its file cannot be opened");
     }
     if (!S_ISREG(status.st_mode) || (status.st_uid != uid && uid != 0)) {
@@ -113,7 +107,7 @@ SharedBuffers::Served SharedBuffers::allocate(std::span<const std::byte> request
     if (::unlink(path.c_str()) != 0) {
         return refusal(CsError::kLibrary, "its file cannot be removed");
     }
-    if (no_descriptor || ipc::is_among_last(file.fd(), kReserve)) {
+    if (no_descriptor || ipc::is_among_last(file.get(), kReserve)) {
         return refusal(CsError::kNoResources, "too many files are open (LimitNOFILE)");
     }
     const std::size_t bytes = std::max(static_cast<std::size_t>(status.st_size), kCountedBytesMin);
@@ -122,7 +116,7 @@ SharedBuffers::Served SharedBuffers::allocate(std::span<const std::byte> request
                                                   std::to_string(kBytesMax >> 20U) + " MiB");
     }
     const std::uint64_t number = last_ + 1;
-    if (::pwrite(file.fd(), &number, sizeof number, kNumberOffset) != sizeof number) {
+    if (::pwrite(file.get(), &number, sizeof number, kNumberOffset) != sizeof number) {
         return refusal(CsError::kLibrary, "its file cannot be written");
     }
     last_ = number;
@@ -147,7 +141,7 @@ std::vector<std::byte> SharedBuffers::message_in(std::uint64_t number) const {
         return outcome(kSend, CsError::kNotExist);
     }
     std::array<std::byte, kMulticastHeadBytes> head{};
-    if (!read_all(at->second.file.fd(), head, kMulticastOffset)) {
+    if (!read_all(at->second.file.get(), head, kMulticastOffset)) {
         return outcome(kSend, CsError::kInvalidParam);
     }
     const std::size_t size = StructReader(head).u32(32);
@@ -159,7 +153,7 @@ std::vector<std::byte> SharedBuffers::message_in(std::uint64_t number) const {
     std::ranges::copy(outcome(kSend, CsError::kOk), message.begin());
     StructWriter(message).u32(8, static_cast<std::uint32_t>(message.size()));
     const auto body = std::span(message).subspan(kMulticastHeadBytes);
-    if (!read_all(at->second.file.fd(), body,
+    if (!read_all(at->second.file.get(), body,
                   kMulticastOffset + static_cast<off_t>(kMulticastHeadBytes))) {
         return outcome(kSend, CsError::kInvalidParam);
     }

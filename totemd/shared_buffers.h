@@ -14,6 +14,7 @@
 
 #include "totem/api/layout.h"
 #include "totem/ipc/service_table.h"
+#include "totem/net/file_descriptor.h"
 
 namespace totem::daemon {
 
@@ -37,22 +38,8 @@ class SharedBuffers final : public ipc::RequestFilter {
     static constexpr std::size_t kFreeBytes = 32;
     static constexpr std::size_t kSendBytes = 24;
 
-    class File {
-      public:
-        explicit File(int fd) noexcept : fd_(fd) {}
-        File(File&& other) noexcept : fd_(std::exchange(other.fd_, -1)) {}
-        File(const File&) = delete;
-        File& operator=(const File&) = delete;
-        File& operator=(File&&) = delete;
-        ~File();
-        [[nodiscard]] int fd() const noexcept { return fd_; }
-
-      private:
-        int fd_;
-    };
-
     struct Buffer {
-        File file;
+        net::FileDescriptor file;
         std::size_t counted_bytes = 0;
     };
 

@@ -13,6 +13,7 @@
 #include "cfs/backup/tree_stream.h"
 #include "cfs/core/tree/access.h"
 #include "cfs/store/sqlite_open.h"
+#include "totem/host/durable_file.h"
 
 namespace cfs {
 
@@ -128,7 +129,7 @@ std::optional<StoreError> DatabaseDraft::publish(bool replace) {
         return sqlite::system_error(path_, "cannot be created");
     }
     ::unlink(std::exchange(draft_, {}).c_str());
-    return sqlite::sync_entry(path_)
+    return totem::host::sync_directory_of(path_) == 0
                ? std::nullopt
                : std::optional(sqlite::system_error(path_, "cannot be synced to disk"));
 }

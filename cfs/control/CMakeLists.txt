@@ -3,5 +3,5 @@ find_package(nlohmann_json REQUIRED)
 quorate_shell(cfs_control
     client.cc protocol.cc
     history.cc shape.cc
-    DEPENDS totem_core)
+    DEPENDS totem_file totem_core)
 target_link_libraries(cfs_control PRIVATE nlohmann_json::nlohmann_json)

@@ -4,6 +4,7 @@
 #include <system_error>
 
 #include "cfs/control/socket.h"
+#include "totem/net/file_descriptor.h"
 
 namespace cfs::control {
 
@@ -33,18 +34,18 @@ totem::Result<Reply, CallError> call(const std::string& socket_path, const Reque
         return totem::Unexpected{
             CallError{Kind::kNoServer, "'" + socket_path + "' cannot be the path of a socket"}};
     }
-    const Socket socket(::socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0));
+    const totem::net::FileDescriptor socket(::socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0));
     const timeval limit{timeout.count(), 0};
     const std::string sent = encode(request);
-    if (socket.fd() < 0 ||
-        ::setsockopt(socket.fd(), SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit) != 0 ||
-        ::setsockopt(socket.fd(), SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit) != 0 ||
-        ::connect(socket.fd(), address->generic(), sizeof address->value) != 0 ||
-        ::send(socket.fd(), sent.data(), sent.size(), MSG_NOSIGNAL) < 0) {
+    if (socket.get() < 0 ||
+        ::setsockopt(socket.get(), SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit) != 0 ||
+        ::setsockopt(socket.get(), SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit) != 0 ||
+        ::connect(socket.get(), address->generic(), sizeof address->value) != 0 ||
+        ::send(socket.get(), sent.data(), sent.size(), MSG_NOSIGNAL) < 0) {
         return call_failed(socket_path, timeout);
     }
     std::string bytes(kReplyBytesMax + 1, '\0');
-    const ssize_t size = ::recv(socket.fd(), bytes.data(), bytes.size(), 0);
+    const ssize_t size = ::recv(socket.get(), bytes.data(), bytes.size(), 0);
     if (size < 0) {
         return call_failed(socket_path, timeout);
     }

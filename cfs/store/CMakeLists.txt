@@ -2,4 +2,4 @@
 quorate_shell(cfs_store
     backups.cc sqlite.cc sqlite_store.cc sqlite_rows.cc sqlite_asides.cc
     sqlite_open.cc journal.cc log_check.cc mark_file.cc replacement.cc repairing_store.cc
-    DEPENDS cfs_core PkgConfig::SQLITE Threads::Threads)
+    DEPENDS totem_file cfs_core PkgConfig::SQLITE Threads::Threads)

@@ -1,6 +1,8 @@
 #include "cfs/store/mark_file.h"
 
 #include <array>
+#include <fcntl.h>
+#include <unistd.h>
 #include <vector>
 
 #include "cfs/core/tree/fields.h"
@@ -18,8 +20,8 @@ constexpr std::size_t kMarkFieldBytes = 29;
 
 std::optional<MarkFile::Content> MarkFile::read() const {
     std::array<std::byte, kMarkFieldBytes + sizeof(std::uint64_t)> bytes{};
-    const sqlite::File file(path_, O_RDONLY);
-    if (::pread(file.fd(), bytes.data(), bytes.size(), 0) != std::ssize(bytes)) {
+    const totem::net::FileDescriptor file(::open(path_.c_str(), O_RDONLY | O_CLOEXEC));
+    if (::pread(file.get(), bytes.data(), bytes.size(), 0) != std::ssize(bytes)) {
         return std::nullopt;
     }
     FieldReader in(bytes);
@@ -45,15 +47,17 @@ bool MarkFile::write(const Content& content) {
     out.u64(content.mark.promise);
     out.position(content.mark.position);
     out.u64(checksum(bytes));
-    const sqlite::File& file =
-        written_ && written_->is_open() ? *written_ : written_.emplace(path_, O_WRONLY | O_CREAT);
-    return file.is_open() &&
-           ::pwrite(file.fd(), bytes.data(), bytes.size(), 0) == std::ssize(bytes);
+    if (!written_.valid()) {
+        written_ =
+            totem::net::FileDescriptor(::open(path_.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
+    }
+    return written_.valid() &&
+           ::pwrite(written_.get(), bytes.data(), bytes.size(), 0) == std::ssize(bytes);
 }
 
 bool MarkFile::sync() const {
-    const sqlite::File file(path_, O_RDONLY);
-    return file.is_open() && ::fdatasync(file.fd()) == 0;
+    const totem::net::FileDescriptor file(::open(path_.c_str(), O_RDONLY | O_CLOEXEC));
+    return file.valid() && ::fdatasync(file.get()) == 0;
 }
 
 }  // namespace cfs

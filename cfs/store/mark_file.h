@@ -5,7 +5,7 @@
 #include <string>
 
 #include "cfs/core/replica/recovery.h"
-#include "cfs/store/file.h"
+#include "totem/net/file_descriptor.h"
 
 namespace cfs {
 
@@ -27,11 +27,11 @@ class MarkFile {
     [[nodiscard]] bool write(const Content& content);
     [[nodiscard]] bool sync() const;
     // write() keeps the file open. After this it opens the path again, which may have been deleted.
-    void close() { written_.reset(); }
+    void close() { written_ = {}; }
 
   private:
     std::string path_;
-    std::optional<sqlite::File> written_;
+    totem::net::FileDescriptor written_;
 };
 
 }  // namespace cfs

@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <condition_variable>
+#include <fcntl.h>
 #include <pthread.h>
 #include <sys/stat.h>
+#include <unistd.h>
 #include <utility>
 
 #include "cfs/store/replacement.h"
@@ -34,11 +36,11 @@ bool extend_log(const std::string& path, std::int64_t size) {
     constexpr std::int64_t kStepBytesMax = 65536;
     // A larger write gets a larger unit of the page cache, which each commit would then dirty.
     static constexpr std::array<char, 4096> kZeros{};
-    const sqlite::File log(path, O_WRONLY | O_APPEND);
+    const totem::net::FileDescriptor log(::open(path.c_str(), O_WRONLY | O_APPEND | O_CLOEXEC));
     const std::int64_t pages =
         std::min(size / 8 + std::ssize(kZeros), kStepBytesMax) / std::ssize(kZeros);
     std::int64_t added = 0;
-    while (added<pages&& ::write(log.fd(), kZeros.data(), kZeros.size())> 0) {
+    while (added<pages&& ::write(log.get(), kZeros.data(), kZeros.size())> 0) {
         ++added;
     }
     return added > 0;
@@ -267,9 +269,9 @@ void RepairingStore::scrub(std::unique_lock<std::mutex>& lock, const std::stop_t
     compare_stamps();
     if (!failed && damage_.empty()) {
         if (!cached_) {
-            cached_.emplace(options_.path, O_RDONLY);
+            cached_.emplace(::open(options_.path.c_str(), O_RDONLY | O_CLOEXEC));
         }
-        ::posix_fadvise(cached_->fd(), 0, 0, POSIX_FADV_DONTNEED);  // read the disk
+        ::posix_fadvise(cached_->get(), 0, 0, POSIX_FADV_DONTNEED);  // read the disk
         const Loaded expected = stored_.load();
         const std::uint64_t repairs = repairs_;
         store_->hold_checkpoints(true);

@@ -20,9 +20,9 @@
 #include <vector>
 
 #include "cfs/core/tree/stored_state.h"
-#include "cfs/store/file.h"
 #include "cfs/store/mark_file.h"
 #include "cfs/store/sqlite_store.h"
+#include "totem/net/file_descriptor.h"
 
 namespace cfs {
 
@@ -85,7 +85,7 @@ class RepairingStore final : public Store {
     MarkFile mark_file_;  // writing and closing it need the mutex
     std::mutex mutex_;
     // The database, for advice to the page cache. Closing it would drop sqlite's lock.
-    std::optional<sqlite::File> cached_;
+    std::optional<totem::net::FileDescriptor> cached_;
     std::unique_ptr<SqliteStore> store_;  // null only with damage_, or before open()
     StoredState stored_;
     StoreMark mark_;  // of stored_

@@ -12,6 +12,7 @@
 #include "cfs/store/backups.h"
 #include "cfs/store/mark_file.h"
 #include "cfs/store/sqlite_open.h"
+#include "totem/host/durable_file.h"
 
 namespace cfs {
 
@@ -78,7 +79,8 @@ Sentence move_to_backups(const SqliteOptions& options) {
         moved =
             moved && (std::rename(from.c_str(), (saved + suffix).c_str()) == 0 || errno == ENOENT);
     }
-    if (!moved || !sqlite::sync_entry(saved) || !sqlite::sync_entry(options.path)) {
+    if (!moved || totem::host::sync_directory_of(saved) != 0 ||
+        totem::host::sync_directory_of(options.path) != 0) {
         return Unexpected{sqlite::system_error(options.path, "cannot be moved to " + saved)};
     }
     ::utimensat(AT_FDCWD, saved.c_str(), nullptr, 0);  // backups are ordered by this time

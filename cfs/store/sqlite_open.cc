@@ -10,11 +10,12 @@
 #include <optional>
 #include <unistd.h>
 
-#include "cfs/store/file.h"
 #include "cfs/store/log_check.h"
 #include "cfs/store/sqlite_rows.h"
 #include "cfs/store/sqlite_store.h"
 #include "totem/core/mutant.h"
+#include "totem/host/durable_file.h"
+#include "totem/net/file_descriptor.h"
 
 namespace cfs::sqlite {
 
@@ -31,11 +32,6 @@ constexpr std::size_t kUserVersionAt = 60;
 constexpr std::size_t kApplicationIdAt = 68;
 // NOLINTNEXTLINE(bugprone-string-constructor): its zero at the end belongs to it
 constexpr std::string_view kMagic{"SQLite format 3", 16};
-
-std::string directory_of(const std::string& path) {
-    const std::string parent = fs::path(path).parent_path().string();
-    return parent.empty() ? "." : parent;
-}
 
 bool means_full(int error) { return error == ENOSPC || error == EDQUOT; }
 
@@ -74,18 +70,18 @@ std::optional<StoreError> check_header(const Header& header, const std::string& 
 
 // Read without sqlite, which might write to what is not ours (recovery, rollback).
 std::optional<StoreError> check_ours(const std::string& path) {
-    const File file(path, O_RDONLY);
-    if (!file.is_open()) {
+    const totem::net::FileDescriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+    if (!file.valid()) {
         return system_error(path, "cannot be read");
     }
     // What another process is writing would look damaged.
     struct flock lock {};
     lock.l_type = F_WRLCK;
-    if (::fcntl(file.fd(), F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK) {
+    if (::fcntl(file.get(), F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK) {
         return StoreError{StoreErrorKind::kInUse, path + ": cannot be opened: database is locked"};
     }
     Header header{};
-    const ssize_t got = ::pread(file.fd(), header.data(), header.size(), 0);
+    const ssize_t got = ::pread(file.get(), header.data(), header.size(), 0);
     if (got < 0) {
         const auto kind = errno == EIO ? StoreErrorKind::kDamaged : StoreErrorKind::kFailed;
         return StoreError{kind, system_error(path, "cannot be read").text};
@@ -152,7 +148,8 @@ std::optional<StoreError> create(const std::string& path) {
     if (!sync_file(fresh)) {
         return system_error(fresh, "cannot be synced to disk");
     }
-    if (std::rename(fresh.c_str(), path.c_str()) != 0 || !sync_entry(path)) {
+    if (std::rename(fresh.c_str(), path.c_str()) != 0 ||
+        totem::host::sync_directory_of(path) != 0) {
         return system_error(path, "cannot be put in place");
     }
     return std::nullopt;
@@ -232,18 +229,14 @@ StoreError system_error(const std::string& path, std::string_view what) {
     return {kind, path + ": " + std::string(what) + ": " + std::strerror(errno)};
 }
 
-bool sync_entry(const std::string& path) {
-    const File directory(directory_of(path), O_RDONLY | O_DIRECTORY);
-    return directory.is_open() && directory.sync();
-}
-
 bool sync_file(const std::string& path) {
-    const File file(path, O_RDONLY);
-    return file.is_open() && file.sync() && sync_entry(path);
+    return totem::host::sync_path(path) == 0 && totem::host::sync_directory_of(path) == 0;
 }
 
 bool create_private_file(const std::string& path) {
-    return File(path, O_RDWR | O_CREAT | O_EXCL).is_open();
+    return totem::net::FileDescriptor(
+               ::open(path.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600))
+        .valid();
 }
 
 totem::Result<Database, StoreError> open_for_writing(const std::string& path, bool accept_cut_log) {
@@ -273,7 +266,8 @@ totem::Result<Database, StoreError> open_for_writing(const std::string& path, bo
     }
     errno = 0;
     // A copy-on-write filesystem needs room even to write the same bytes again.
-    if (const int code = write_log_again(database.get()); code != SQLITE_OK || !sync_entry(path)) {
+    if (const int code = write_log_again(database.get());
+        code != SQLITE_OK || totem::host::sync_directory_of(path) != 0) {
         const bool full = code == SQLITE_FULL || means_full(errno);
         return Unexpected{StoreError{
             full ? StoreErrorKind::kNoSpace : StoreErrorKind::kFailed,

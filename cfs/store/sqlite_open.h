@@ -35,8 +35,6 @@ inline constexpr std::int64_t kLogBytesKept = 8388608;
 [[nodiscard]] bool exists(const std::string& path);
 // An empty file with mode 0600. False, with errno set, if it exists or cannot be created.
 [[nodiscard]] bool create_private_file(const std::string& path);
-// Syncs the directory of `path`, so that a new or renamed file is there after a crash.
-[[nodiscard]] bool sync_entry(const std::string& path);
 // Syncs the file and its directory.
 [[nodiscard]] bool sync_file(const std::string& path);
 // "PATH: WHAT: the text of errno"

@@ -13,13 +13,13 @@
 #include "cfs/store/log_check.h"
 #include "cfs/store/sqlite_open.h"
 #include "cfs/store/sqlite_rows.h"
+#include "totem/host/durable_file.h"
 
 namespace cfs {
 
 namespace {
 
 using sqlite::Database;
-using sqlite::sync_entry;
 using sqlite::sync_file;
 using sqlite::system_error;
 using totem::Result;
@@ -311,7 +311,7 @@ Result<std::string, StoreError> SqliteStore::backup(std::string_view kind) {
     }
     sqlite::Statement copy(database_, "VACUUM INTO ?");
     const bool copied = copy.bind_text(path).run();
-    if (!copied || !sync_file(path) || !sync_entry(directory)) {
+    if (!copied || !sync_file(path) || totem::host::sync_directory_of(directory) != 0) {
         StoreError failure = copied ? system_error(path, "cannot be synced to disk")
                                     : sqlite::error_of(database_, path, "cannot be written");
         ::unlink(path.c_str());

@@ -2,15 +2,14 @@
 
 #include <cerrno>
 #include <ctime>
-#include <fcntl.h>
 #include <span>
 #include <system_error>
 #include <unistd.h>
 #include <utility>
 
 #include "pvecm/new_file.h"
+#include "totem/host/durable_file.h"
 #include "totem/host/example_config.h"
-#include "totem/net/file_descriptor.h"
 #include "totem/process/read_file.h"
 
 namespace pvecm::membership {
@@ -30,9 +29,7 @@ Error path_error(const std::string& verb, const fs::path& path, std::error_code 
 }
 
 Error sync_path(const fs::path& path) {
-    const totem::net::FileDescriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
-    const bool synced = file.valid() && ::fsync(file.get()) == 0;
-    return path_error("sync", path, {synced ? 0 : errno, std::generic_category()});
+    return path_error("sync", path, {totem::host::sync_path(path), std::generic_category()});
 }
 
 Error remove_durably(const fs::path& path) {

@@ -24,7 +24,8 @@ struct Source {
     std::vector<std::string> lines;
 };
 
-// Rooms whose folder is a prefix of the path; the longest wins. `may_include` lists other rooms.
+// Rooms whose folder is a prefix of the path; the longest wins. `may_include` lists other rooms,
+// or single headers of them.
 struct Room {
     std::string folder;
     std::vector<std::string> may_include;
@@ -45,12 +46,13 @@ const std::vector<Room>& rooms() {
         {"totem/client", {"totem/core", "totem/group", "totem/api"}, true},
         {"totem/api", {"totem/core", "totem/link", "totem/group"}, true},
         {"votequorum/api", {"totem/core", "totem/group", "votequorum/core", "totem/api"}, true},
-        {"totem/host", {"totem/config"}},
-        {"totem/process", {"totem/core", "totem/config"}},
+        {"totem/host", {"totem/config", "totem/net/file_descriptor.h"}},
+        {"totem/process", {"totem/core", "totem/config", "totem/net/file_descriptor.h"}},
         {"cfs/core", {"totem/core", "totem/client"}, true},
         {"cfs/core/config", {"totem/core", "totem/config", "cfs/core"}, true},
-        {"cfs/store", {"totem/core", "cfs/core"}},
-        {"cfs/backup", {"totem/core", "cfs/core", "cfs/store"}},
+        {"cfs/store",
+         {"totem/core", "cfs/core", "totem/net/file_descriptor.h", "totem/host/durable_file.h"}},
+        {"cfs/backup", {"totem/core", "cfs/core", "cfs/store", "totem/host/durable_file.h"}},
         {"cfs/history", {"totem/core", "cfs/core", "cfs/store"}},
         {"cfs/fuse", {"totem/core", "cfs/core"}},
         {"cfs/api", {"totem/core", "totem/ipc", "cfs/core"}},
@@ -58,7 +60,7 @@ const std::vector<Room>& rooms() {
          {"totem/core", "totem/config", "totem/host", "totem/process", "totem/client", "totem/ipc",
           "totem/net", "cfs/core", "cfs/store", "cfs/fuse", "cfs/api", "cfs/control", "cfs/backup",
           "cfs/history", "cfs/core/config", "health"}},
-        {"cfs/control", {"totem/core", "health"}},
+        {"cfs/control", {"totem/core", "health", "totem/net/file_descriptor.h"}},
         {"totem/ipc", {"totem/core", "totem/group", "totem/client", "totem/host"}},
         {"totem/net", {"totem/core", "totem/knet"}},
         {"totemd",
@@ -70,7 +72,8 @@ const std::vector<Room>& rooms() {
          {"totem/core", "totem/config", "health", "totem/host", "totem/process", "totemctl/engine",
           "cfs/control", "cfs/core"}},
         {"totemctl/notify",
-         {"totem/core", "totem/host", "totem/process", "health", "cfs/control", "totemctl/health"}},
+         {"totem/core", "totem/host", "totem/process", "health", "cfs/control", "totemctl/health",
+          "totem/net/file_descriptor.h"}},
         {"totemctl",
          {"totem/core", "totem/net", "totem/host", "totemctl/engine", "totemctl/health",
           "totemctl/notify"}},
@@ -289,7 +292,8 @@ TEST(Tidy, ArrowsGoWhereTheyMay) {
             }
             ASSERT_NE(to, nullptr) << source.path << ": " << line;
             const std::set<std::string> allowed(from->may_include.begin(), from->may_include.end());
-            EXPECT_TRUE(allowed.contains(to->folder)) << source.path << " includes " << match[1];
+            EXPECT_TRUE(allowed.contains(to->folder) || allowed.contains(match[1]))
+                << source.path << " includes " << match[1];
         }
     }
 }

@@ -6,6 +6,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "totem/net/file_descriptor.h"
+
 namespace totem::host {
 
 namespace {
@@ -43,15 +45,13 @@ int write_synced(const std::string& path, std::string_view text, const FileAcces
     return error;
 }
 
+int sync_path(const std::string& path) {
+    const net::FileDescriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+    return file.valid() && ::fsync(file.get()) == 0 ? 0 : errno;
+}
+
 int sync_directory_of(const std::string& path) {
-    const std::string directory = path.substr(0, path.rfind('/') + 1) + '.';
-    const int fd = ::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0) {
-        return errno;
-    }
-    const int error = ::fsync(fd) == 0 ? 0 : errno;
-    ::close(fd);
-    return error;
+    return sync_path(path.substr(0, path.rfind('/') + 1) + '.');
 }
 
 int replace_durably(const std::string& path, std::string_view text, const FileAccess& access) {

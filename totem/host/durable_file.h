@@ -17,7 +17,10 @@ struct FileAccess {
 [[nodiscard]] int write_synced(const std::string& path, std::string_view text,
                                const FileAccess& access);
 
-// Makes the creation, renaming or removal of `path` durable.
+// Syncs a file or a directory. A failure is also left in errno.
+[[nodiscard]] int sync_path(const std::string& path);
+
+// Makes the creation, renaming or removal of `path` durable. A failure is also left in errno.
 [[nodiscard]] int sync_directory_of(const std::string& path);
 
 // Writes PATH.new and renames it, so that `path` has either its old content or all of `text`.

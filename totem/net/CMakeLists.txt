@@ -1,7 +1,7 @@
 # Sealing apart from sockets, for the simulator; UDP links with batching above it.
 quorate_shell(totem_seal
-    file_descriptor.cc packet_seal.cc seal_key.cc
-    DEPENDS totem_core PkgConfig::SODIUM)
+    packet_seal.cc seal_key.cc
+    DEPENDS totem_core totem_file PkgConfig::SODIUM)
 quorate_shell(totem_net
     address.cc interface_watch.cc link_sockets.cc networks.cc peer_table.cc ready_set.cc
     receive_batch.cc send_queue.cc udp_link.cc udp_socket.cc

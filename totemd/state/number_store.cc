@@ -11,6 +11,8 @@
 #include <unistd.h>
 #include <utility>
 
+#include "totem/host/durable_file.h"
+#include "totem/net/file_descriptor.h"
 #include "totem/process/process.h"
 
 namespace totem::daemon {
@@ -20,47 +22,21 @@ namespace {
 // So that the first bytes of a number are that number in fewer bytes.
 static_assert(std::endian::native == std::endian::little);
 
-// A descriptor that is closed when it is left.
-class File {
-  public:
-    File(const std::string& path, int flags, unsigned mode = 0)
-        : fd_(::open(path.c_str(), flags | O_CLOEXEC, mode)) {}
-    ~File() {
-        if (fd_ >= 0) {
-            ::close(fd_);
-        }
-    }
-    File(const File&) = delete;
-    File& operator=(const File&) = delete;
-    File(File&&) = delete;
-    File& operator=(File&&) = delete;
-    [[nodiscard]] int fd() const { return fd_; }
-    [[nodiscard]] bool is_open() const { return fd_ >= 0; }
-
-  private:
-    int fd_;
-};
-
 std::string problem(const std::string& doing, const std::string& path) {
     return "Couldn't " + doing + ' ' + path + ": " + std::generic_category().message(errno) + " (" +
            std::to_string(errno) + ")";
 }
 
-bool sync_directory(const std::string& directory) {
-    const File parent(directory, O_RDONLY | O_DIRECTORY);
-    return parent.is_open() && ::fsync(parent.fd()) == 0;
-}
-
 // Needs no free space, except on a copy-on-write file system. The bytes lie within one sector, so a
 // power cut leaves the old number or the new one. True: the number is durable.
 bool overwrite_number(const NumberFile& where, std::uint64_t number) {
-    const File file(where.path(), O_WRONLY);
+    const net::FileDescriptor file(::open(where.path().c_str(), O_WRONLY | O_CLOEXEC));
     const auto size = static_cast<ssize_t>(where.bytes);
     struct stat status {};
     // The directory too: the rename that made this file may not have been synced.
-    return file.is_open() && ::fstat(file.fd(), &status) == 0 && status.st_size == size &&
-           ::pwrite(file.fd(), &number, where.bytes, 0) == size && ::fsync(file.fd()) == 0 &&
-           sync_directory(where.directory);
+    return file.valid() && ::fstat(file.get(), &status) == 0 && status.st_size == size &&
+           ::pwrite(file.get(), &number, where.bytes, 0) == size && ::fsync(file.get()) == 0 &&
+           host::sync_path(where.directory) == 0;
 }
 
 }  // namespace
@@ -71,13 +47,13 @@ NumberFile ring_id_file(const std::string& directory, NodeId self) {
 
 Result<std::uint64_t, std::string> read_number(const NumberFile& where) {
     const std::string path = where.path();
-    const File file(path, O_RDONLY);
+    const net::FileDescriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
     std::array<std::byte, 9> bytes{};  // one more than there should be
     ssize_t size = -1;
-    if (file.is_open()) {
-        size = ::read(file.fd(), bytes.data(), bytes.size());
+    if (file.valid()) {
+        size = ::read(file.get(), bytes.data(), bytes.size());
     }
-    if (size < 0 && (file.is_open() || errno != ENOENT)) {
+    if (size < 0 && (file.valid() || errno != ENOENT)) {
         return Unexpected{problem("read", path)};
     }
     // Anything else is torn, or what a real peer leaves behind when it dies between truncating and
@@ -94,19 +70,20 @@ std::string write_number(const NumberFile& where, std::uint64_t number) {
     const std::string path = where.path();
     const std::string fresh = path + ".new";
     {
-        const File file(fresh, O_WRONLY | O_CREAT | O_TRUNC, 0700);
-        if (!file.is_open()) {
+        const net::FileDescriptor file(
+            ::open(fresh.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0700));
+        if (!file.valid()) {
             return problem("create", fresh);
         }
-        if (::write(file.fd(), &number, where.bytes) != static_cast<ssize_t>(where.bytes) ||
-            ::fsync(file.fd()) != 0) {
+        if (::write(file.get(), &number, where.bytes) != static_cast<ssize_t>(where.bytes) ||
+            ::fsync(file.get()) != 0) {
             return problem("write", fresh);
         }
     }
     if (std::rename(fresh.c_str(), path.c_str()) != 0) {
         return problem("replace", path);
     }
-    if (!sync_directory(where.directory)) {
+    if (host::sync_path(where.directory) != 0) {
         return problem("sync", where.directory);
     }
     return {};

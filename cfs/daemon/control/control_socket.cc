@@ -3,6 +3,7 @@
 #include <cerrno>
 #include <sys/stat.h>
 #include <system_error>
+#include <unistd.h>
 
 #include "cfs/control/protocol.h"
 
@@ -29,11 +30,12 @@ std::string ControlSocket::listen(const std::string& path) {
     if (!address) {
         return path + ": the path is too long for a socket";
     }
-    control::Socket socket(::socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+    totem::net::FileDescriptor socket(
+        ::socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
     ::unlink(path.c_str());
     // No client can connect before listen(), and by then the mode is set.
-    if (socket.fd() < 0 || ::bind(socket.fd(), address->generic(), sizeof address->value) != 0 ||
-        ::chmod(path.c_str(), S_IRUSR | S_IWUSR) != 0 || ::listen(socket.fd(), SOMAXCONN) != 0) {
+    if (socket.get() < 0 || ::bind(socket.get(), address->generic(), sizeof address->value) != 0 ||
+        ::chmod(path.c_str(), S_IRUSR | S_IWUSR) != 0 || ::listen(socket.get(), SOMAXCONN) != 0) {
         return path + ": " + std::generic_category().message(errno);
     }
     path_ = path;
@@ -44,11 +46,11 @@ std::string ControlSocket::listen(const std::string& path) {
 std::vector<pollfd> ControlSocket::descriptors() const {
     std::vector<pollfd> polled;
     if (connections_.size() < kControlConnectionsMax) {
-        polled.push_back({listener_.fd(), POLLIN, 0});
+        polled.push_back({listener_.get(), POLLIN, 0});
     }
     for (const auto& [ticket, connection] : connections_) {
         if (!connection.asked) {
-            polled.push_back({connection.socket.fd(), POLLIN, 0});
+            polled.push_back({connection.socket.get(), POLLIN, 0});
         }
     }
     return polled;
@@ -61,9 +63,9 @@ std::optional<totem::Instant> ControlSocket::wake_at() const {
 
 void ControlSocket::accept(totem::Instant now) {
     while (connections_.size() < kControlConnectionsMax) {
-        control::Socket socket(
-            ::accept4(listener_.fd(), nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK));
-        if (socket.fd() < 0) {
+        totem::net::FileDescriptor socket(
+            ::accept4(listener_.get(), nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK));
+        if (socket.get() < 0) {
             return;
         }
         connections_[next_ticket_++] = {std::move(socket), now + kControlConnectionTimeout};
@@ -79,7 +81,7 @@ std::vector<ControlSocket::Received> ControlSocket::receive(totem::Instant now) 
         }
         // One byte more than allowed, so that the decoder refuses what was cut off here.
         std::string bytes(control::kRequestBytesMax + 1, '\0');
-        const ssize_t size = ::recv(connection.socket.fd(), bytes.data(), bytes.size(), 0);
+        const ssize_t size = ::recv(connection.socket.get(), bytes.data(), bytes.size(), 0);
         if (size > 0) {
             bytes.resize(static_cast<std::size_t>(size));
             received.push_back({ticket, std::move(bytes)});
@@ -95,7 +97,7 @@ std::vector<ControlSocket::Received> ControlSocket::receive(totem::Instant now) 
 void ControlSocket::reply(std::uint64_t ticket, const std::string& bytes) {
     if (const auto connection = connections_.extract(ticket)) {
         // If this fails, the client sees the connection close.
-        ::send(connection.mapped().socket.fd(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
+        ::send(connection.mapped().socket.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
     }
 }
 

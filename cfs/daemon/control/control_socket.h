@@ -11,6 +11,7 @@
 
 #include "cfs/control/socket.h"
 #include "totem/core/types.h"
+#include "totem/net/file_descriptor.h"
 
 namespace cfs {
 
@@ -42,7 +43,7 @@ class ControlSocket {
 
   private:
     struct Connection {
-        control::Socket socket;
+        totem::net::FileDescriptor socket;
         totem::Instant deadline{};
         bool asked = false;
     };
@@ -50,7 +51,7 @@ class ControlSocket {
     void accept(totem::Instant now);
 
     std::string path_;
-    control::Socket listener_;
+    totem::net::FileDescriptor listener_;
     std::map<std::uint64_t, Connection> connections_;  // by ticket, so the oldest first
     std::uint64_t next_ticket_;
 };

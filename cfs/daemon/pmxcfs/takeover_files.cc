@@ -36,12 +36,14 @@ TakeoverFiles::Problem unless(bool done, const std::string& path, std::string_vi
 
 // A missing file is no failure.
 bool move_durably(const std::string& from, const std::string& to) {
-    return !path_exists(from) || (std::rename(from.c_str(), to.c_str()) == 0 &&
-                                  sqlite::sync_entry(to) && sqlite::sync_entry(from));
+    return !path_exists(from) ||
+           (std::rename(from.c_str(), to.c_str()) == 0 && totem::host::sync_directory_of(to) == 0 &&
+            totem::host::sync_directory_of(from) == 0);
 }
 
 TakeoverFiles::Problem unlink_durably(const std::string& path) {
-    return unless(!path_exists(path) || (::unlink(path.c_str()) == 0 && sqlite::sync_entry(path)),
+    return unless(!path_exists(path) ||
+                      (::unlink(path.c_str()) == 0 && totem::host::sync_directory_of(path) == 0),
                   path, "cannot be removed");
 }
 
@@ -224,9 +226,9 @@ TakeoverFiles::Problem TakeoverFiles::stage(State& imported) const {
 }
 
 TakeoverFiles::Problem TakeoverFiles::install_staged() const {
-    return unless(
-        std::rename(staged_.c_str(), database_.c_str()) == 0 && sqlite::sync_entry(database_),
-        database_, "cannot be put in place");
+    return unless(std::rename(staged_.c_str(), database_.c_str()) == 0 &&
+                      totem::host::sync_directory_of(database_) == 0,
+                  database_, "cannot be put in place");
 }
 
 void TakeoverFiles::remove_staged() const {
