@@ -6,7 +6,7 @@ quorate_shell(pvecm_commands
     config_text.cc host_config.cc key_file.cc local_lock.cc lowered_votes.cc network_options.cc new_cluster.cc
     new_file.cc parameters.cc program.cc usage.cc
     cfsd.cc
-    commands/remote.cc remote/remote_host.cc system/child_process.cc
+    commands/remote.cc remote/remote_host.cc system/run_program.cc
     cluster_lock.cc config_change.cc
     proxmox/proxmox.cc remote/login.cc
     commands/conflict.cc conflict/comparison.cc conflict/restore.cc

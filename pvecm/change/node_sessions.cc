@@ -6,6 +6,7 @@
 
 #include "pvecm/change/review.h"
 #include "pvecm/membership/node_directory.h"
+#include "pvecm/system/run_program.h"
 
 namespace pvecm {
 

@@ -8,6 +8,8 @@
 #include "pvecm/change/node_sessions.h"
 #include "pvecm/config_change.h"
 #include "pvecm/new_file.h"
+#include "pvecm/system/run_program.h"
+#include "totem/process/child_process.h"
 
 namespace pvecm {
 
@@ -52,9 +54,10 @@ totem::Result<std::string, std::string> run_on_arbiter(const std::string& host,
     if (!out.valid() || ::pwrite(in.get(), input.data(), input.size(), 0) != std::ssize(input)) {
         return Unexpected<std::string>{"cannot create a temporary file"};
     }
-    auto child = ChildProcess::start({"ssh", "-T", "-o", "ConnectTimeout=10", "-l", "root", "--",
-                                      host, std::string{kScriptHead} + std::string{script}},
-                                     {.in = in.get(), .out = out.get()});
+    auto child = totem::process::ChildProcess::start(
+        {"ssh", "-T", "-o", "ConnectTimeout=10", "-l", "root", "--", host,
+         std::string{kScriptHead} + std::string{script}},
+        {.in = in.get(), .out = out.get()});
     if (!child) {
         return Unexpected{child.error()};
     }

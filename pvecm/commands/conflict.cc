@@ -15,8 +15,8 @@
 #include "pvecm/conflict/comparison.h"
 #include "pvecm/conflict/files_report.h"
 #include "pvecm/conflict/restore.h"
-#include "pvecm/system/wait_until.h"
 #include "pvecm/tree_path.h"
+#include "totem/process/wait_until.h"
 
 namespace pvecm {
 
@@ -171,7 +171,7 @@ bool has_caught_up(const Run& run, std::uint32_t node) {
         const auto reply = run.cfsd.call({std::string(control::kState), node});
         return reply && reply->state.writable;
     };
-    return wait_until(writable, std::chrono::seconds(10));
+    return totem::process::wait_until(writable, std::chrono::seconds(10));
 }
 
 // The nodes of all sides. If removed nodes are waited for, the listed ones are the only side.

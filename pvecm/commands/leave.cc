@@ -13,7 +13,7 @@
 #include "pvecm/membership/node_list.h"
 #include "pvecm/membership/sponsor.h"
 #include "pvecm/new_file.h"
-#include "pvecm/system/wait_until.h"
+#include "totem/process/wait_until.h"
 
 namespace pvecm {
 
@@ -51,7 +51,7 @@ totem::Result<bool, std::string> leave_node_list(Context& context) {
         const auto now = context.cluster.look();
         return !now || now->members.size() == 1;
     };
-    static_cast<void>(wait_until(alone, std::chrono::seconds{20}));
+    static_cast<void>(totem::process::wait_until(alone, std::chrono::seconds{20}));
     return true;
 }
 

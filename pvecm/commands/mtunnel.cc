@@ -16,8 +16,8 @@
 #include "pvecm/commands/all.h"
 #include "pvecm/membership/node_directory.h"
 #include "pvecm/network_options.h"
-#include "pvecm/system/child_process.h"
 #include "totem/net/file_descriptor.h"
+#include "totem/process/child_process.h"
 
 namespace pvecm {
 
@@ -113,7 +113,8 @@ int serve_connection(Context& context, totem::net::FileDescriptor listener,
         return fail_tunnel(context, "cannot accept - " + std::generic_category().message(errno));
     }
     listener = {};
-    auto child = ChildProcess::start(command, {.in = peer.get(), .out = peer.get()});
+    auto child =
+        totem::process::ChildProcess::start(command, {.in = peer.get(), .out = peer.get()});
     if (!child) {
         return fail_tunnel(context, child.error());
     }

@@ -10,9 +10,9 @@
 #include "pvecm/change/staged_change.h"
 #include "pvecm/commands/all.h"
 #include "pvecm/membership/local_state.h"
-#include "pvecm/system/wait_until.h"
 #include "reconfig/change/forecast.h"
 #include "totem/config/quorum_check.h"
+#include "totem/process/wait_until.h"
 
 namespace pvecm {
 
@@ -112,7 +112,7 @@ std::string start_devices(Context& context, NodeSessions& sessions) {
                    return (member.flags & totemctl::kDeviceCastsVote) != 0;
                });
     };
-    return wait_until(votes, std::chrono::seconds{30})
+    return totem::process::wait_until(votes, std::chrono::seconds{30})
                ? std::string{}
                : "The QDevice is configured, but does not vote for every node. Check that TCP port "
                  "5403 is open; corosync-qdevice-tool -s has details";

@@ -12,9 +12,9 @@
 #include "pvecm/commands/all.h"
 #include "pvecm/membership/local_state.h"
 #include "pvecm/new_file.h"
-#include "pvecm/system/wait_until.h"
 #include "totem/config/knet.h"
 #include "totem/net/seal_key.h"
+#include "totem/process/wait_until.h"
 
 namespace pvecm {
 
@@ -176,7 +176,7 @@ Reply answer_key_step(Context& context, const Message& request, Channel& /*calle
         return error ? Reply{Unexpected{error->text}} : Message{};
     }
     if (step == "wait") {
-        return wait_until(done, std::chrono::seconds{30})
+        return totem::process::wait_until(done, std::chrono::seconds{30})
                    ? Reply{Message{}}
                    : Unexpected<std::string>{
                          "totemd has not changed to the new key; its log says why"};

@@ -11,8 +11,8 @@
 #include <system_error>
 #include <unistd.h>
 
-#include "pvecm/system/child_process.h"
 #include "totem/net/file_descriptor.h"
+#include "totem/process/child_process.h"
 
 namespace pvecm {
 
@@ -142,10 +142,11 @@ Cfsd::Result<std::string> unified_diff(const FileContent& from, const FileConten
         !output.valid()) {
         return undo::failure("compare", to.version.path);
     }
-    auto child = ChildProcess::start({"diff", "-u", "--label=" + undo::diff_label(from.version),
-                                      "--label=" + undo::diff_label(to.version),
-                                      undo::path_for_child(first), undo::path_for_child(second)},
-                                     {.out = output.get()});
+    auto child = totem::process::ChildProcess::start(
+        {"diff", "-u", "--label=" + undo::diff_label(from.version),
+         "--label=" + undo::diff_label(to.version), undo::path_for_child(first),
+         undo::path_for_child(second)},
+        {.out = output.get()});
     if (!child) {
         return totem::Unexpected{cfs::control::Error{child.error()}};
     }

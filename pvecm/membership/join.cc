@@ -9,7 +9,7 @@
 #include "pvecm/membership/sponsor.h"
 #include "pvecm/new_file.h"
 #include "pvecm/proxmox/proxmox.h"
-#include "pvecm/system/wait_until.h"
+#include "totem/process/wait_until.h"
 
 namespace pvecm::membership {
 
@@ -228,7 +228,7 @@ Error Join::wait_for_cluster() {
         const auto view = context_.cluster.look();
         return view && view->quorate && is_member(*view, cluster_.member_id);
     };
-    const bool quorate = wait_until(joined, kQuorumTimeout);
+    const bool quorate = totem::process::wait_until(joined, kQuorumTimeout);
     step(quorate ? "OK" : "failed");
     if (!quorate) {
         return "this node did not form a quorate ring with " + options_.host +

@@ -6,7 +6,7 @@
 #include <system_error>
 
 #include "pvecm/cfsd.h"
-#include "pvecm/system/wait_until.h"
+#include "totem/process/wait_until.h"
 
 namespace pvecm::membership {
 
@@ -104,7 +104,7 @@ Error wait_writable(const Context& context) {
         status = cfsd.status();
         return status.writable;
     };
-    if (wait_until(writable, std::chrono::seconds{60})) {
+    if (totem::process::wait_until(writable, std::chrono::seconds{60})) {
         return std::nullopt;
     }
     return cfsd.mount() + " did not become writable: " + status.reason_text;

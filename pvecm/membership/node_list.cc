@@ -7,8 +7,8 @@
 #include "pvecm/change/staged_change.h"
 #include "pvecm/lowered_votes.h"
 #include "pvecm/membership/node_entry.h"
-#include "pvecm/system/wait_until.h"
 #include "totem/host/history.h"
+#include "totem/process/wait_until.h"
 
 namespace pvecm::membership {
 
@@ -54,7 +54,7 @@ Error wait_for_rest(Context& context, std::uint32_t removed) {
         }
         return view->sums.highest_expected <= view->configured_votes;
     };
-    static_cast<void>(wait_until(settled, std::chrono::seconds{15}));
+    static_cast<void>(totem::process::wait_until(settled, std::chrono::seconds{15}));
     if (view && !view->quorate) {
         context.err << "the node is removed, but the cluster has no quorum: see pvecm status\n";
         return std::nullopt;

@@ -9,7 +9,7 @@
 #include "pvecm/change/staged_change.h"
 #include "pvecm/membership/node_list.h"
 #include "pvecm/membership/udp_probe.h"
-#include "pvecm/system/wait_until.h"
+#include "totem/process/wait_until.h"
 
 namespace pvecm::membership {
 
@@ -153,7 +153,7 @@ class Admission {
             const auto view = context_.cluster.look();
             return view && !is_member(*view, placement_.id);
         };
-        if (wait_until(offline, std::chrono::seconds{10})) {
+        if (totem::process::wait_until(offline, std::chrono::seconds{10})) {
             return std::nullopt;
         }
         return "can't add existing node '" + node_.name + "'\nIt is online in this cluster";

@@ -11,8 +11,8 @@
 #include <sys/socket.h>
 #include <system_error>
 
-#include "pvecm/system/wait_until.h"
 #include "totem/net/file_descriptor.h"
+#include "totem/process/wait_until.h"
 
 namespace pvecm::membership {
 
@@ -115,7 +115,7 @@ totem::Result<std::vector<unsigned>, std::string> silent_networks(
     const auto all_confirmed = [&] {
         return std::ranges::count_if(paths, [&](auto& path) { return !path.exchange(token); }) == 0;
     };
-    static_cast<void>(wait_until(all_confirmed, std::chrono::seconds{2}));
+    static_cast<void>(totem::process::wait_until(all_confirmed, std::chrono::seconds{2}));
     std::vector<unsigned> silent;
     for (const ProbedPath& path : paths) {
         if (!path.received()) {

@@ -12,6 +12,7 @@
 #include "pvecm/membership/node_directory.h"
 #include "pvecm/membership/sponsor.h"
 #include "pvecm/offline/journal.h"
+#include "pvecm/system/run_program.h"
 
 namespace pvecm::offline {
 

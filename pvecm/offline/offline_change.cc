@@ -11,9 +11,9 @@
 #include "pvecm/membership/node_entry.h"
 #include "pvecm/membership/sponsor.h"
 #include "pvecm/offline/node_steps.h"
-#include "pvecm/system/wait_until.h"
 #include "reconfig/change/forecast.h"
 #include "totem/host/config_file.h"
+#include "totem/process/wait_until.h"
 
 namespace pvecm::offline {
 
@@ -230,7 +230,7 @@ Error OfflineChange::await(const std::string& step, const Message& request,
         error = on_all(step, request);
         return !error;
     };
-    return wait_until(succeeds, timeout) ? Error{} : error;
+    return totem::process::wait_until(succeeds, timeout) ? Error{} : error;
 }
 
 Error OfflineChange::run() {
@@ -279,7 +279,7 @@ Error OfflineChange::publish() {
         error = write_shared_config(context_, file_.text);
         return !error;
     };
-    return wait_until(written, kFilesTimeout)
+    return totem::process::wait_until(written, kFilesTimeout)
                ? await("files", {{"text", file_.text}}, kFilesTimeout)
                : error;
 }

@@ -7,7 +7,8 @@
 #include <sstream>
 #include <unistd.h>
 
-#include "pvecm/system/child_process.h"
+#include "pvecm/system/run_program.h"
+#include "totem/process/child_process.h"
 
 namespace pvecm {
 
@@ -65,7 +66,7 @@ bool Proxmox::runs_unattended(const Context& context) {
 
 int Proxmox::run(std::vector<std::string> words, std::ostream& err) const {
     words.insert(words.begin(), program_);
-    auto child = ChildProcess::start(std::move(words), {});
+    auto child = totem::process::ChildProcess::start(std::move(words), {});
     if (!child) {
         err << child.error() << '\n';
         return kFailed;

@@ -9,6 +9,8 @@
 #include <system_error>
 #include <utility>
 
+#include "totem/process/child_process.h"
+
 namespace pvecm {
 
 namespace {
@@ -25,7 +27,7 @@ bool is_safe_host(const std::string& host) {
 
 }  // namespace
 
-RemoteHost::RemoteHost(std::string name, ChildProcess child, Channel channel)
+RemoteHost::RemoteHost(std::string name, totem::process::ChildProcess child, Channel channel)
     : name_(std::move(name)), child_(std::move(child)), channel_(std::move(channel)) {}
 
 RemoteHost::~RemoteHost() {
@@ -63,7 +65,7 @@ totem::Result<RemoteHost, std::string> RemoteHost::open(const std::string& name,
     }
     Channel channel(FileDescriptor{ends[0]}, FileDescriptor{::fcntl(ends[0], F_DUPFD_CLOEXEC, 0)});
     FileDescriptor theirs(ends[1]);
-    auto child = ChildProcess::start(
+    auto child = totem::process::ChildProcess::start(
         std::move(command), {.in = ends[1], .out = ends[1], .environment = login.environment()});
     theirs = {};
     if (!child) {

@@ -14,8 +14,8 @@
 #include "pvecm/remote/channel.h"
 #include "pvecm/remote/login.h"
 #include "pvecm/remote/message.h"
-#include "pvecm/system/child_process.h"
 #include "totem/core/result.h"
+#include "totem/process/child_process.h"
 
 namespace pvecm {
 
@@ -47,13 +47,13 @@ class RemoteHost {
     [[nodiscard]] const std::string& name() const { return name_; }
 
   private:
-    RemoteHost(std::string name, ChildProcess child, Channel channel);
+    RemoteHost(std::string name, totem::process::ChildProcess child, Channel channel);
     static totem::Result<RemoteHost, std::string> open(const std::string& name,
                                                        std::vector<std::string> command,
                                                        const Login& login);
 
     std::string name_;
-    ChildProcess child_;
+    totem::process::ChildProcess child_;
     Channel channel_;
 };
 

@@ -9,7 +9,7 @@
 
 #include "pvecm/config_change.h"
 #include "pvecm/new_file.h"
-#include "pvecm/system/child_process.h"
+#include "pvecm/system/run_program.h"
 
 namespace pvecm::report {
 

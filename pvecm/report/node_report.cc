@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "pvecm/report/redaction.h"
-#include "pvecm/system/child_process.h"
+#include "pvecm/system/run_program.h"
 #include "totem/config/load.h"
 #include "totem/process/read_file.h"
 

@@ -12,10 +12,11 @@
 #include <system_error>
 #include <unistd.h>
 
-#include "pvecm/system/child_process.h"
-#include "pvecm/system/wait_until.h"
+#include "pvecm/system/run_program.h"
 #include "totem/host/boot.h"
 #include "totem/net/file_descriptor.h"
+#include "totem/process/child_process.h"
+#include "totem/process/wait_until.h"
 
 namespace pvecm {
 
@@ -147,17 +148,17 @@ std::optional<std::string> start_directly(const DaemonNames& names, const char* 
     const off_t log_start = ::lseek(log.get(), 0, SEEK_END);
     const FileDescriptor nothing(::open("/dev/null", O_RDONLY | O_CLOEXEC));
     ReadinessSocket socket;
-    auto child = ChildProcess::start({path_of(names.program), options},
-                                     {.in = nothing.get(),
-                                      .out = log.get(),
-                                      .err = log.get(),
-                                      .new_session = true,
-                                      .environment = {socket.environment()}});
+    auto child = totem::process::ChildProcess::start({path_of(names.program), options},
+                                                     {.in = nothing.get(),
+                                                      .out = log.get(),
+                                                      .err = log.get(),
+                                                      .new_session = true,
+                                                      .environment = {socket.environment()}});
     if (!child) {
         return child.error();
     }
     const auto settled = [&] { return socket.ready() || child->wait({}).has_value(); };
-    if (!wait_until(settled, kDaemonTimeout) || !socket.ready()) {
+    if (!totem::process::wait_until(settled, kDaemonTimeout) || !socket.ready()) {
         return "starting " + names.program + " failed" + lines_from(log_path, log_start);
     }
     child->detach();
@@ -198,7 +199,7 @@ std::optional<std::string> SystemDaemons::stop(Daemon daemon) {
         return error;
     }
     if (*pid <= 0 || ::kill(*pid, SIGTERM) != 0 ||
-        !wait_until([&] { return has_ended(*pid); }, kDaemonTimeout)) {
+        !totem::process::wait_until([&] { return has_ended(*pid); }, kDaemonTimeout)) {
         return "cannot stop " + names.program + " (process " + std::to_string(*pid) + ')';
     }
     return std::nullopt;

@@ -8,8 +8,10 @@
 #include <functional>
 #include <optional>
 #include <string>
-#include <sys/types.h>
 #include <vector>
+
+#include "totem/net/file_descriptor.h"
+#include "totem/process/child_process.h"
 
 namespace totem::process {
 
@@ -24,21 +26,14 @@ class Probe {
     explicit Probe(const std::function<std::string()>& work);
     // A program and its arguments. One that was installed with this program wins over PATH.
     explicit Probe(const std::vector<std::string>& words);
-    // Kills a child that still runs.
-    ~Probe();
-    Probe(const Probe&) = delete;
-    Probe& operator=(const Probe&) = delete;
-    Probe(Probe&&) = delete;
-    Probe& operator=(Probe&&) = delete;
 
     // Waits until `timeout` after the start. Empty if the child still runs then.
     [[nodiscard]] std::optional<Outcome> wait(std::chrono::milliseconds timeout);
 
   private:
     std::chrono::steady_clock::time_point started_ = std::chrono::steady_clock::now();
-    int output_;
-    pid_t child_;  // valid until there is an outcome
-    std::optional<Outcome> outcome_;
+    net::FileDescriptor output_;
+    Result<ChildProcess, int> child_;  // killed with the probe; the error is an errno
 };
 
 }  // namespace totem::process

@@ -5,18 +5,19 @@
 #include <csignal>
 #include <filesystem>
 #include <iostream>
-#include <spawn.h>
 #include <sys/mman.h>
-#include <sys/wait.h>
 #include <system_error>
 #include <unistd.h>
 
 #include "totem/host/durable_file.h"
+#include "totem/net/file_descriptor.h"
 #include "totemctl/health/files_text.h"
 
 namespace totemctl::notify {
 
 namespace {
+
+using totem::process::ChildProcess;
 
 constexpr const char* kSendmail = "/usr/sbin/sendmail";
 constexpr const char* kTimeLimit = "30";  // seconds
@@ -26,34 +27,25 @@ bool is_leftover(const std::string& name) {
            name.find(".dpkg-") != std::string::npos;
 }
 
-// Returns an errno, or 0. The input is a file, so that a program which does not read it blocks
-// nothing.
-int spawn(std::vector<std::string> words, const std::string& input, pid_t& pid) {
-    std::vector<char*> pointers(words.size() + 1);
-    std::ranges::transform(words, pointers.begin(), [](std::string& word) { return word.data(); });
-    const int file = ::memfd_create("notification", MFD_CLOEXEC);
-    int error = ::pwrite(file, input.data(), input.size(), 0) < 0 ? errno : 0;
-    if (error == 0) {
-        posix_spawn_file_actions_t actions{};
-        ::posix_spawn_file_actions_init(&actions);
-        ::posix_spawn_file_actions_adddup2(&actions, file, STDIN_FILENO);
-        ::posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1);
-        error = ::posix_spawnp(&pid, pointers.front(), &actions, nullptr, pointers.data(), environ);
-        ::posix_spawn_file_actions_destroy(&actions);
+// The input is a file, so that a program which does not read it blocks nothing.
+totem::Result<ChildProcess, int> spawn(const std::vector<std::string>& words,
+                                       const std::string& input) {
+    const totem::net::FileDescriptor file(::memfd_create("notification", MFD_CLOEXEC));
+    if (::pwrite(file.get(), input.data(), input.size(), 0) < 0) {
+        return totem::Unexpected{errno};
     }
-    ::close(file);
-    return error;
+    return ChildProcess::spawn(words, {.in = file.get(), .cleanup = ChildProcess::Cleanup::kNone});
 }
 
 // Of timeout(1).
-std::string failure_text(int status) {
+std::string failure_text(int status, int signal) {
     constexpr int kTimedOut = 124;
-    if (WIFSIGNALED(status) && WTERMSIG(status) != SIGKILL) {
-        return "was ended by signal " + std::to_string(WTERMSIG(status));
+    if (signal != 0 && signal != SIGKILL) {
+        return "was ended by signal " + std::to_string(signal);
     }
-    return WIFSIGNALED(status) || WEXITSTATUS(status) == kTimedOut
+    return signal != 0 || status == kTimedOut
                ? std::string("did not end within ") + kTimeLimit + " s, and was stopped"
-               : "failed with exit status " + std::to_string(WEXITSTATUS(status));
+               : "failed with exit status " + std::to_string(status);
 }
 
 }  // namespace
@@ -94,24 +86,26 @@ void Delivery::start(const std::string& path, const Notification& notification) 
     if (mail) {
         words.insert(words.end(), {"-i", "root"});
     }
-    Child child{health::printable_path(path)};
-    const int error = ::access(path.c_str(), X_OK) != 0
-                          ? errno
-                          : spawn(words, mail ? notification.mail : notification.json, child.pid);
-    if (error == 0) {
-        running_.push_back(child);
+    const std::string shown = health::printable_path(path);
+    const std::string& input = mail ? notification.mail : notification.json;
+    auto child = ::access(path.c_str(), X_OK) == 0 ? spawn(words, input) : totem::Unexpected{errno};
+    if (child) {
+        running_.push_back({shown, std::move(*child)});
     } else {
-        errors_ += child.path + " cannot be run: " + std::generic_category().message(error) +
+        const int error = child.error();
+        errors_ += shown + " cannot be run: " + std::generic_category().message(error) +
                    (error == EACCES ? ". Make it executable, or remove it.\n" : ".\n");
     }
 }
 
 bool Delivery::poll() {
-    std::erase_if(running_, [this](const Child& child) {
-        int status = 0;
-        const bool ended = ::waitpid(child.pid, &status, WNOHANG) != 0;
-        errors_ += ended && status != 0 ? child.path + ' ' + failure_text(status) + ".\n" : "";
-        return ended;
+    std::erase_if(running_, [this](Child& child) {
+        const auto status = child.process.wait({});
+        if (status && *status != 0) {
+            errors_ +=
+                child.path + ' ' + failure_text(*status, child.process.ending_signal()) + ".\n";
+        }
+        return status.has_value();
     });
     if (!running_.empty()) {
         return false;

@@ -2,9 +2,9 @@
 #pragma once
 
 #include <string>
-#include <sys/types.h>
 #include <vector>
 
+#include "totem/process/child_process.h"
 #include "totemctl/notify/message.h"
 
 namespace totemctl::notify {
@@ -28,7 +28,7 @@ class Delivery {
   private:
     struct Child {
         std::string path;
-        pid_t pid = 0;
+        totem::process::ChildProcess process;
     };
 
     void start(const std::string& path, const Notification& notification);

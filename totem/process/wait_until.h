@@ -5,7 +5,7 @@
 #include <chrono>
 #include <thread>
 
-namespace pvecm {
+namespace totem::process {
 
 // Whether `condition` became true within `timeout`. It is tested at least once.
 template <typename Condition>
@@ -22,4 +22,4 @@ template <typename Condition>
     return true;
 }
 
-}  // namespace pvecm
+}  // namespace totem::process
