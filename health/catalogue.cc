@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 
-namespace totem::diagnosis {
+namespace health {
 
 namespace {
 
@@ -63,4 +63,4 @@ std::string_view to_string(Severity severity) {
     return severity == Severity::kMinor ? "minor" : "critical";
 }
 
-}  // namespace totem::diagnosis
+}  // namespace health

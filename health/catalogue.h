@@ -18,7 +18,7 @@
 #include <string>
 #include <string_view>
 
-namespace totem::diagnosis {
+namespace health {
 
 enum class Cause : std::uint8_t {
     kUnlisted,  // reported by a daemon of a newer release
@@ -88,4 +88,4 @@ template <typename Field>
     return text;
 }
 
-}  // namespace totem::diagnosis
+}  // namespace health

@@ -4,7 +4,7 @@
 #include <cstdlib>
 #include <map>
 
-namespace totem::diagnosis {
+namespace health {
 
 namespace {
 
@@ -350,4 +350,4 @@ std::vector<Change> explain_changes(const Records& records, std::size_t count) {
     return changes;
 }
 
-}  // namespace totem::diagnosis
+}  // namespace health

@@ -11,7 +11,7 @@
 #include "health/finding.h"
 #include "health/timeline.h"
 
-namespace totem::diagnosis {
+namespace health {
 
 struct Change {
     Event event;                  // an own kMembership, kStopped, or kQuorum without a ring
@@ -25,4 +25,4 @@ struct Change {
 // Why `peer` is among those that left in the membership `change`.
 [[nodiscard]] Finding explain_departure(const Timeline& timeline, const Event& change, NodeId peer);
 
-}  // namespace totem::diagnosis
+}  // namespace health

@@ -12,7 +12,7 @@
 #include "health/facts.h"
 #include "health/finding.h"
 
-namespace totem::diagnosis {
+namespace health {
 
 using Findings = std::vector<Finding>;
 
@@ -65,4 +65,4 @@ void list_reports(const Facts& facts, Findings& found);
 // own, an override would split the cluster.
 [[nodiscard]] bool missing_may_be_off(const Facts& facts, const Findings& found);
 
-}  // namespace totem::diagnosis
+}  // namespace health

@@ -1,7 +1,7 @@
 // Whether corosync.conf is the same in the cluster's files, on the host and in each ring daemon.
 #include "health/checks.h"
 
-namespace totem::diagnosis {
+namespace health {
 
 namespace {
 
@@ -140,4 +140,4 @@ void check_config(const Facts& facts, Findings& found) {
     }
 }
 
-}  // namespace totem::diagnosis
+}  // namespace health

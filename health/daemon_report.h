@@ -5,9 +5,9 @@
 #include <string>
 #include <string_view>
 
-#include "totem/core/types.h"
+#include "health/types.h"
 
-namespace totem::diagnosis {
+namespace health {
 
 // Why votes that suffice give no quorum: one of the following words, or "none".
 inline constexpr std::string_view kQuorumWaitKey = "stats.diagnosis.quorum_wait";
@@ -25,4 +25,4 @@ inline constexpr std::string_view kSettingsFile = "totemd_settings";
     return "address of node " + std::to_string(raw(node)) + " on network ";
 }
 
-}  // namespace totem::diagnosis
+}  // namespace health

@@ -5,7 +5,7 @@
 #include <charconv>
 #include <limits>
 
-namespace totem::diagnosis {
+namespace health {
 
 namespace {
 
@@ -107,7 +107,7 @@ bool parse_into(std::string_view text, std::string& word) {
 bool parse_into(std::string_view text, Nodes& nodes) {
     while (!text.empty()) {
         NodeId node = kNoNode;
-        if (!parse_into(take_until(text, ','), node) || nodes.size() == kProcessorsMax) {
+        if (!parse_into(take_until(text, ','), node) || nodes.size() == totem::kProcessorsMax) {
             return false;
         }
         insert(nodes, node);
@@ -197,4 +197,4 @@ void insert(Nodes& nodes, NodeId node) {
     }
 }
 
-}  // namespace totem::diagnosis
+}  // namespace health

@@ -10,9 +10,9 @@
 #include <string_view>
 #include <vector>
 
-#include "totem/core/types.h"
+#include "health/types.h"
 
-namespace totem::diagnosis {
+namespace health {
 
 // A duration, or a time since 1970, in milliseconds.
 using Millis = std::int64_t;
@@ -120,4 +120,4 @@ struct Event {
 [[nodiscard]] bool contains(const Nodes& nodes, NodeId node);
 void insert(Nodes& nodes, NodeId node);
 
-}  // namespace totem::diagnosis
+}  // namespace health

@@ -9,7 +9,7 @@
 #include "totem/group/state_hash.h"
 #include "totem/group/struct_io.h"
 
-namespace totem::diagnosis {
+namespace health {
 
 namespace {
 
@@ -31,7 +31,7 @@ bool is_shared(Kind kind) {
 
 }  // namespace
 
-void Exchange::on_configuration(const Configuration& change, group::Outbox& /*out*/) {
+void Exchange::on_configuration(const totem::Configuration& change, totem::group::Outbox& /*out*/) {
     settled_ = false;
     in_flight_ = false;
     alone_ = change.members.size() < 2;
@@ -40,14 +40,14 @@ void Exchange::on_configuration(const Configuration& change, group::Outbox& /*ou
     }
 }
 
-void Exchange::on_sync_complete(group::Outbox& out) {
+void Exchange::on_sync_complete(totem::group::Outbox& out) {
     settled_ = true;
     if (!alone_) {
         out.wake_at(id(), out.now() + kAfterSync);
     }
 }
 
-void Exchange::on_wake(group::Outbox& out) {
+void Exchange::on_wake(totem::group::Outbox& out) {
     if (settled_ && !alone_) {
         queue_events();
         send(out);
@@ -78,7 +78,7 @@ void Exchange::queue_events() {
     queued_up_to_ = own.empty() ? 0 : own.back().id;
 }
 
-void Exchange::send(group::Outbox& out) {
+void Exchange::send(totem::group::Outbox& out) {
     const auto& own = journal_->own();
     if (in_flight_ || own.empty()) {
         return;
@@ -92,20 +92,20 @@ void Exchange::send(group::Outbox& out) {
         return;
     }
     std::array<std::byte, kClockBytes> clock{};
-    group::StructWriter(clock).u64(0, static_cast<std::uint64_t>(journal_->wall(out.now())));
-    const std::array<std::span<const std::byte>, 2> parts{clock, group::as_byte_span(lines)};
+    totem::group::StructWriter(clock).u64(0, static_cast<std::uint64_t>(journal_->wall(out.now())));
+    const std::array<std::span<const std::byte>, 2> parts{clock, totem::group::as_byte_span(lines)};
     // The message is dropped if the ring ends first, so the time in it is never old.
     in_flight_ = out.multicast_in_ring(id(), kEventsFunction, parts);
 }
 
-void Exchange::on_message(NodeId sender, std::uint16_t function, const FrameRef& message,
-                          group::Outbox& out) {
-    constexpr std::size_t kLinesAt = group::kServiceHeaderBytes + kClockBytes;
+void Exchange::on_message(NodeId sender, std::uint16_t function, const totem::FrameRef& message,
+                          totem::group::Outbox& out) {
+    constexpr std::size_t kLinesAt = totem::group::kServiceHeaderBytes + kClockBytes;
     if (function != kEventsFunction || message.size() < kLinesAt ||
         message.size() > kReceivedBytesMax) {
         return;
     }
-    std::vector<Event> events = decode(group::as_text(message.bytes().subspan(kLinesAt)));
+    std::vector<Event> events = decode(totem::group::as_text(message.bytes().subspan(kLinesAt)));
     if (sender == journal_->self()) {
         for (const Event& event : events) {
             pending_.erase(event.id);
@@ -117,7 +117,7 @@ void Exchange::on_message(NodeId sender, std::uint16_t function, const FrameRef&
         return;
     }
     const std::uint64_t clock =
-        group::StructReader(message.bytes()).u64(group::kServiceHeaderBytes);
+        totem::group::StructReader(message.bytes()).u64(totem::group::kServiceHeaderBytes);
     const Millis skew =
         journal_->wall(out.now()) - static_cast<Millis>(std::min<std::uint64_t>(clock, kNumberMax));
     for (Event& event : events) {
@@ -129,7 +129,7 @@ void Exchange::on_message(NodeId sender, std::uint16_t function, const FrameRef&
 }
 
 std::uint64_t Exchange::state_hash() const {
-    group::StateHash hash;
+    totem::group::StateHash hash;
     for (const std::int64_t id : pending_) {
         hash.add(static_cast<std::uint64_t>(id));
     }
@@ -138,4 +138,4 @@ std::uint64_t Exchange::state_hash() const {
     return hash.value();
 }
 
-}  // namespace totem::diagnosis
+}  // namespace health

@@ -13,11 +13,11 @@
 #include "health/journal.h"
 #include "totem/group/service.h"
 
-namespace totem::diagnosis {
+namespace health {
 
-inline constexpr group::ServiceId kDiagnosisService{33};
+inline constexpr totem::group::ServiceId kDiagnosisService{33};
 
-class Exchange final : public group::Service {
+class Exchange final : public totem::group::Service {
   public:
     static constexpr std::chrono::milliseconds kInterval{500};
     // A node that joins gets this many events, and the last kLost event about itself.
@@ -26,23 +26,25 @@ class Exchange final : public group::Service {
     // `journal` must outlive the service.
     explicit Exchange(Journal& journal) : journal_(&journal) {}
 
-    [[nodiscard]] group::ServiceId id() const override { return kDiagnosisService; }
+    [[nodiscard]] totem::group::ServiceId id() const override { return kDiagnosisService; }
     [[nodiscard]] bool synchronises() const override { return false; }
-    void on_configuration(const Configuration& change, group::Outbox& out) override;
-    void sync_begin(const RingId& /*ring*/, std::span<const NodeId> /*transitional*/,
-                    std::span<const NodeId> /*members*/, group::Outbox& /*out*/) override {}
-    group::SyncStep sync_step(group::Outbox& /*out*/) override { return group::SyncStep::kDone; }
-    void sync_activate(group::Outbox& /*out*/) override {}
-    void sync_abort(group::Outbox& /*out*/) override {}
-    void on_sync_complete(group::Outbox& out) override;
-    void on_message(NodeId sender, std::uint16_t function, const FrameRef& message,
-                    group::Outbox& out) override;
-    void on_wake(group::Outbox& out) override;
+    void on_configuration(const totem::Configuration& change, totem::group::Outbox& out) override;
+    void sync_begin(const totem::RingId& /*ring*/, std::span<const NodeId> /*transitional*/,
+                    std::span<const NodeId> /*members*/, totem::group::Outbox& /*out*/) override {}
+    totem::group::SyncStep sync_step(totem::group::Outbox& /*out*/) override {
+        return totem::group::SyncStep::kDone;
+    }
+    void sync_activate(totem::group::Outbox& /*out*/) override {}
+    void sync_abort(totem::group::Outbox& /*out*/) override {}
+    void on_sync_complete(totem::group::Outbox& out) override;
+    void on_message(NodeId sender, std::uint16_t function, const totem::FrameRef& message,
+                    totem::group::Outbox& out) override;
+    void on_wake(totem::group::Outbox& out) override;
     [[nodiscard]] std::uint64_t state_hash() const override;
 
   private:
     void queue_events();
-    void send(group::Outbox& out);
+    void send(totem::group::Outbox& out);
 
     Journal* journal_;
     Nodes joined_;                    // since events were last queued
@@ -53,4 +55,4 @@ class Exchange final : public group::Service {
     bool in_flight_ = false;  // one message at a time leaves the queue to the other services
 };
 
-}  // namespace totem::diagnosis
+}  // namespace health

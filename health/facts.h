@@ -12,7 +12,7 @@
 #include "health/report.h"
 #include "health/write_watch.h"
 
-namespace totem::diagnosis {
+namespace health {
 
 enum class Presence : std::uint8_t { kDown, kNoAnswer, kRunning };
 
@@ -156,4 +156,4 @@ struct Facts {
     }
 };
 
-}  // namespace totem::diagnosis
+}  // namespace health

@@ -4,7 +4,7 @@
 #include "health/checks.h"
 #include "health/timeline.h"
 
-namespace totem::diagnosis {
+namespace health {
 
 namespace {
 
@@ -260,4 +260,4 @@ void list_reports(const Facts& facts, Findings& found) {
     }
 }
 
-}  // namespace totem::diagnosis
+}  // namespace health

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
-namespace totem::diagnosis {
+namespace health {
 
 namespace {
 
@@ -216,4 +216,4 @@ std::vector<Finding> path_findings(const Event& path) {
     return findings;
 }
 
-}  // namespace totem::diagnosis
+}  // namespace health

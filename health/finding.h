@@ -10,7 +10,7 @@
 #include "health/event.h"
 #include "health/report.h"
 
-namespace totem::diagnosis {
+namespace health {
 
 // Evidence that is no event. The cause defines the fields.
 struct Reading {
@@ -63,4 +63,4 @@ void merge(std::vector<Finding>& findings, const Finding& finding);
 // The faults that a kPath event shows, leaving out the silence of the whole peer.
 [[nodiscard]] std::vector<Finding> path_findings(const Event& path);
 
-}  // namespace totem::diagnosis
+}  // namespace health

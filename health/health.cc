@@ -9,7 +9,7 @@
 #include "health/redundancy.h"
 #include "health/timeline.h"
 
-namespace totem::diagnosis {
+namespace health {
 
 namespace {
 
@@ -220,4 +220,4 @@ Health assess(const Facts& facts) {
     return health;
 }
 
-}  // namespace totem::diagnosis
+}  // namespace health

@@ -6,7 +6,7 @@
 #include "health/facts.h"
 #include "health/finding.h"
 
-namespace totem::diagnosis {
+namespace health {
 
 struct Health {
     // Critical ones first and past ones last. A check that could not run is among them, unless
@@ -22,4 +22,4 @@ struct Health {
 
 [[nodiscard]] Health assess(const Facts& facts);
 
-}  // namespace totem::diagnosis
+}  // namespace health

@@ -9,7 +9,7 @@
 
 #include "health/event.h"
 
-namespace totem::diagnosis {
+namespace health {
 
 // A daemon that is meant to run on this host.
 struct DaemonFacts {
@@ -73,4 +73,4 @@ struct HostFacts {
     std::vector<PathFacts> bad_paths{};
 };
 
-}  // namespace totem::diagnosis
+}  // namespace health

@@ -2,7 +2,7 @@
 // them.
 #include "health/checks.h"
 
-namespace totem::diagnosis {
+namespace health {
 
 namespace {
 
@@ -128,4 +128,4 @@ void check_host(const Facts& facts, Findings& found) {
     }
 }
 
-}  // namespace totem::diagnosis
+}  // namespace health

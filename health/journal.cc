@@ -4,7 +4,7 @@
 #include <charconv>
 #include <chrono>
 
-namespace totem::diagnosis {
+namespace health {
 
 namespace {
 
@@ -78,4 +78,4 @@ std::string Journal::text() const {
     return text;
 }
 
-}  // namespace totem::diagnosis
+}  // namespace health

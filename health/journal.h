@@ -13,7 +13,7 @@
 
 #include "health/event.h"
 
-namespace totem::diagnosis {
+namespace health {
 
 // The name of the file in the state directory.
 inline constexpr std::string_view kRecordsFile = "totemd_records";
@@ -81,4 +81,4 @@ class Journal {
 
 [[nodiscard]] Millis to_millis(Duration duration);
 
-}  // namespace totem::diagnosis
+}  // namespace health

@@ -8,7 +8,7 @@
 #include "health/problems.h"
 #include "health/repeats.h"
 
-namespace totem::diagnosis {
+namespace health {
 
 namespace {
 
@@ -252,4 +252,4 @@ Nodes unsteady_members(const Facts& facts) {
     return nodes;
 }
 
-}  // namespace totem::diagnosis
+}  // namespace health

@@ -5,7 +5,7 @@
 #include "health/journal.h"
 #include "health/write_watch.h"
 
-namespace totem::diagnosis {
+namespace health {
 
 void Margins::Streak::extend(Instant now) {
     constexpr std::chrono::seconds kBreak{5};
@@ -14,7 +14,7 @@ void Margins::Streak::extend(Instant now) {
     length.add(now, now - first);
 }
 
-void Margins::on_tick(const Sample& sample, const std::vector<link::PathStatus>& paths) {
+void Margins::on_tick(const Sample& sample, const std::vector<totem::link::PathStatus>& paths) {
     const bool serves = sample.operational && sample.quorate;
     if (served_) {
         gap_.add(sample.now, (serves ? sample.last_token : sample.now) - *served_);
@@ -39,8 +39,8 @@ void Margins::on_tick(const Sample& sample, const std::vector<link::PathStatus>&
     }
     // The ring uses the best path, so a slow spare network does not count.
     std::map<NodeId, Duration> best;
-    for (const link::PathStatus& path : paths) {
-        if (path.round_trip && path.state != link::PathState::kDown) {
+    for (const totem::link::PathStatus& path : paths) {
+        if (path.round_trip && path.state != totem::link::PathState::kDown) {
             Duration& least = best.try_emplace(path.peer, *path.round_trip).first->second;
             least = std::min(least, *path.round_trip);
         }
@@ -81,4 +81,4 @@ std::vector<Event> Margins::events() const {
     return events;
 }
 
-}  // namespace totem::diagnosis
+}  // namespace health

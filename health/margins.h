@@ -11,7 +11,7 @@
 #include "health/repeats.h"
 #include "totem/link/path.h"
 
-namespace totem::diagnosis {
+namespace health {
 
 class Margins {
   public:
@@ -31,7 +31,7 @@ class Margins {
     };
 
     // Twice a second or more often.
-    void on_tick(const Sample& sample, const std::vector<link::PathStatus>& paths);
+    void on_tick(const Sample& sample, const std::vector<totem::link::PathStatus>& paths);
 
     // As kMargin events. One with what = device has the count of lost votes, and the last one's
     // age.
@@ -58,4 +58,4 @@ class Margins {
     std::map<NodeId, Peak> round_trips_;
 };
 
-}  // namespace totem::diagnosis
+}  // namespace health

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 
-namespace totem::diagnosis {
+namespace health {
 
 namespace {
 
@@ -176,4 +176,4 @@ std::vector<Incidents::Sent> Incidents::sent() const {
     return all;
 }
 
-}  // namespace totem::diagnosis
+}  // namespace health

@@ -14,7 +14,7 @@
 
 #include "health/health.h"
 
-namespace totem::diagnosis {
+namespace health {
 
 // One problem of one node or one pair, whichever node has seen it.
 struct Topic {
@@ -94,4 +94,4 @@ class Incidents {
     std::map<Topic, Incident> incidents_;
 };
 
-}  // namespace totem::diagnosis
+}  // namespace health

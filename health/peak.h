@@ -5,9 +5,9 @@
 #include <deque>
 #include <optional>
 
-#include "totem/core/types.h"
+#include "health/types.h"
 
-namespace totem::diagnosis {
+namespace health {
 
 class Peak {
   public:
@@ -51,4 +51,4 @@ class Peak {
     std::deque<Sample> samples_;  // each is later and smaller than the one before
 };
 
-}  // namespace totem::diagnosis
+}  // namespace health

@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <optional>
 
-namespace totem::diagnosis {
+namespace health {
 
 class PingLoss {
   public:
@@ -53,4 +53,4 @@ class PingLoss {
     std::bitset<kWindow> lost_;
 };
 
-}  // namespace totem::diagnosis
+}  // namespace health

@@ -9,7 +9,7 @@
 #include "health/recorder.h"
 #include "health/timeline.h"
 
-namespace totem::diagnosis {
+namespace health {
 
 namespace {
 
@@ -268,4 +268,4 @@ std::vector<Finding> explain_downtime(const Records& records, std::string_view b
     return {{end == "crash" ? Cause::kCrash : Cause::kPowerOff, {records.self}}};
 }
 
-}  // namespace totem::diagnosis
+}  // namespace health

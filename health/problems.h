@@ -7,7 +7,7 @@
 #include "health/finding.h"
 #include "health/journal.h"
 
-namespace totem::diagnosis {
+namespace health {
 
 // A pause or a slow write counts as a problem for this long.
 inline constexpr Millis kRecent = Millis{10} * 60 * 1000;
@@ -25,4 +25,4 @@ struct Situation {
 [[nodiscard]] std::vector<Finding> explain_downtime(const Records& records,
                                                     std::string_view boot_id);
 
-}  // namespace totem::diagnosis
+}  // namespace health

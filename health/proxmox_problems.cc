@@ -3,7 +3,7 @@
 
 #include "health/checks.h"
 
-namespace totem::diagnosis {
+namespace health {
 
 namespace {
 
@@ -46,4 +46,4 @@ void check_pmxcfs(const Facts& facts, Findings& found) {
     });
 }
 
-}  // namespace totem::diagnosis
+}  // namespace health

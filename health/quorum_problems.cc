@@ -3,7 +3,7 @@
 
 #include "health/checks.h"
 
-namespace totem::diagnosis {
+namespace health {
 
 namespace {
 
@@ -109,4 +109,4 @@ void check_quorum(const Facts& facts, Findings& found) {
     check_votes(facts, found);
 }
 
-}  // namespace totem::diagnosis
+}  // namespace health

@@ -5,11 +5,11 @@
 #include <charconv>
 #include <utility>
 
-namespace totem::diagnosis {
+namespace health {
 
 namespace {
 
-using group::Notice;
+using totem::group::Notice;
 
 // Hosts outside the cluster can provoke conditions.
 constexpr std::size_t kConditionsMax = 256;
@@ -27,33 +27,33 @@ std::string hexadecimal(std::uint64_t number) {
             std::to_chars(digits.data(), digits.data() + digits.size(), number, 16).ptr};
 }
 
-std::string ring_name(const RingId& ring) {
+std::string ring_name(const totem::RingId& ring) {
     return hexadecimal(raw(ring.representative)) + '.' + hexadecimal(ring.seq);
 }
 
-std::string withdrawal_name(link::Withdrawal withdrawal) {
-    if (withdrawal == link::Withdrawal::kNone) {
+std::string withdrawal_name(totem::link::Withdrawal withdrawal) {
+    if (withdrawal == totem::link::Withdrawal::kNone) {
         return "none";
     }
-    return withdrawal == link::Withdrawal::kFlapping ? "flapping" : "unresponsive";
+    return withdrawal == totem::link::Withdrawal::kFlapping ? "flapping" : "unresponsive";
 }
 
-std::string gather_name(GatherReason reason) {
-    if (reason == GatherReason::kForced) {
+std::string gather_name(totem::GatherReason reason) {
+    if (reason == totem::GatherReason::kForced) {
         return "requested";
     }
-    return reason == GatherReason::kTokenLostOperational ? "token_lost" : "other";
+    return reason == totem::GatherReason::kTokenLostOperational ? "token_lost" : "other";
 }
 
-std::string failure_name(FailCause cause) {
+std::string failure_name(totem::FailCause cause) {
     switch (cause) {
-        case FailCause::kLeaves:
+        case totem::FailCause::kLeaves:
             return "left";
-        case FailCause::kWithdrawn:
+        case totem::FailCause::kWithdrawn:
             return "withdrawn";
-        case FailCause::kCannotReceive:
+        case totem::FailCause::kCannotReceive:
             return "cannot_receive";
-        case FailCause::kNoConsensus:
+        case totem::FailCause::kNoConsensus:
             return "no_consensus";
         default:
             return "silent";
@@ -61,12 +61,12 @@ std::string failure_name(FailCause cause) {
 }
 
 // A silent peer counts as 100 % loss.
-bool loses_much(const link::DirectionStatus& direction) {
-    return direction.fault == link::Fault::kLossy ||
+bool loses_much(const totem::link::DirectionStatus& direction) {
+    return direction.fault == totem::link::Fault::kLossy ||
            (direction.loss_percent >= 20 && direction.loss_percent < 100);
 }
 
-Event path_event(const link::PathStatus& path) {
+Event path_event(const totem::link::PathStatus& path) {
     const auto unless_zero = [](std::uint32_t mtu) { return mtu == 0 ? Number() : Number(mtu); };
     Event event{.kind = Kind::kPath,
                 .peer = path.peer,
@@ -117,29 +117,30 @@ void Recorder::set_stop_reason(std::string_view reason, NodeId by) {
 
 void Recorder::on_stop() { journal_->record(stopped_); }
 
-void Recorder::on_trace(const Trace& trace) {
-    if (trace.kind == TraceKind::kState && static_cast<State>(trace.b) == State::kGather) {
+void Recorder::on_trace(const totem::Trace& trace) {
+    if (trace.kind == totem::TraceKind::kState &&
+        static_cast<totem::State>(trace.b) == totem::State::kGather) {
         if (!gathering_) {
-            gathering_ = Gathering{journal_->now(), static_cast<GatherReason>(trace.c)};
+            gathering_ = Gathering{journal_->now(), static_cast<totem::GatherReason>(trace.c)};
         }
         quorate_.reset();
-    } else if (trace.kind == TraceKind::kFailed) {
+    } else if (trace.kind == totem::TraceKind::kFailed) {
         // The ring traces a failure before the gathering that it causes.
         if (!gathering_) {
-            gathering_ = Gathering{journal_->now(), GatherReason::kExcluded};
+            gathering_ = Gathering{journal_->now(), totem::GatherReason::kExcluded};
         }
-        gathering_->failed.emplace(trace.peer, static_cast<FailCause>(trace.a));
-    } else if (trace.kind == TraceKind::kRequested) {
+        gathering_->failed.emplace(trace.peer, static_cast<totem::FailCause>(trace.a));
+    } else if (trace.kind == totem::TraceKind::kRequested) {
         ++missed_;
-    } else if (trace.kind == TraceKind::kLeft) {
+    } else if (trace.kind == totem::TraceKind::kLeft) {
         insert(leaving_, trace.peer);
-    } else if (trace.kind == TraceKind::kJoinReceived && contains(members_, trace.peer)) {
+    } else if (trace.kind == totem::TraceKind::kJoinReceived && contains(members_, trace.peer)) {
         joins_[trace.peer] = journal_->now();
-    } else if (trace.kind == TraceKind::kWithdrawn) {
+    } else if (trace.kind == totem::TraceKind::kWithdrawn) {
         journal_->record({.kind = Kind::kWithdrawn,
                           .peer = trace.peer,
-                          .what = withdrawal_name(static_cast<link::Withdrawal>(trace.a))});
-    } else if (trace.kind == TraceKind::kContactLost) {
+                          .what = withdrawal_name(static_cast<totem::link::Withdrawal>(trace.a))});
+    } else if (trace.kind == totem::TraceKind::kContactLost) {
         quorate_.reset();
         journal_->record({.kind = Kind::kContactLost, .count = static_cast<std::int64_t>(trace.a)});
     }
@@ -171,7 +172,8 @@ void Recorder::on_notice(const Notice& notice, const Observation& seen) {
 }
 
 void Recorder::on_membership(const Notice& notice, const Observation& seen) {
-    gathering_ = gathering_.value_or(Gathering{journal_->now(), GatherReason::kJoinOperational});
+    gathering_ =
+        gathering_.value_or(Gathering{journal_->now(), totem::GatherReason::kJoinOperational});
     Event change{.kind = Kind::kMembership,
                  .what = gather_name(gathering_->reason),
                  .text = ring_name(notice.ring),
@@ -190,7 +192,7 @@ void Recorder::on_membership(const Notice& notice, const Observation& seen) {
     insert(members_, journal_->self());
     change.members = members_;
     for (const auto& [node, cause] : gathering_->failed) {
-        if (cause == FailCause::kNoConsensus && !contains(members_, node) &&
+        if (cause == totem::FailCause::kNoConsensus && !contains(members_, node) &&
             !contains(change.left, node)) {
             change.failed.push_back(node);
         }
@@ -226,7 +228,7 @@ Event Recorder::peer_event(NodeId peer, const Observation& seen) const {
                 .peer = peer,
                 .what = "none",
                 .fresh = to_millis(std::max(timers_.base_token / 2, 2 * heartbeat))};
-    for (const link::PathStatus& path : seen.paths) {
+    for (const totem::link::PathStatus& path : seen.paths) {
         if (path.peer == peer && path.heard_at &&
             age(*path.heard_at) < event.heard.value_or(kNumberMax)) {
             event.heard = age(*path.heard_at);
@@ -235,7 +237,7 @@ Event Recorder::peer_event(NodeId peer, const Observation& seen) const {
         }
     }
     const auto& peers = seen.contacts.peers;
-    const auto contact = std::ranges::find(peers, peer, &link::ContactStatus::peer);
+    const auto contact = std::ranges::find(peers, peer, &totem::link::ContactStatus::peer);
     if (contact != peers.end() && contact->capable) {
         event.echoed = age(contact->echoed_at.value_or(started_));
         event.via = contact->via;
@@ -253,15 +255,15 @@ void Recorder::record_quorum(bool quorate, const std::string& ring) {
 }
 
 // The silence of a whole node is recorded as kLost, and first contact is no news.
-void Recorder::on_path_change(const link::PathChange& change) {
-    if (change.status.in.fault != link::Fault::kPeerSilent &&
-        (change.before != link::PathState::kUnknown ||
-         change.status.state != link::PathState::kUp)) {
+void Recorder::on_path_change(const totem::link::PathChange& change) {
+    if (change.status.in.fault != totem::link::Fault::kPeerSilent &&
+        (change.before != totem::link::PathState::kUnknown ||
+         change.status.state != totem::link::PathState::kUp)) {
         journal_->record(path_event(change.status));
     }
 }
 
-void Recorder::on_interface(LinkId link, bool up) {
+void Recorder::on_interface(totem::LinkId link, bool up) {
     if (std::exchange(interfaces_.try_emplace(link, true).first->second, up) != up) {
         journal_->record({.kind = Kind::kInterface,
                           .what = up ? "up" : "down",
@@ -335,7 +337,7 @@ void Recorder::on_tick(const Observation& seen) {
 
 // A state must last, or a lossy path would fill the journal.
 void Recorder::record_relays(const Observation& seen) {
-    for (const link::ContactStatus& contact : seen.contacts.peers) {
+    for (const totem::link::ContactStatus& contact : seen.contacts.peers) {
         const bool relayed = contact.via != kNoNode && contains(members_, contact.peer);
         const Event current = relayed ? relay_of(peer_event(contact.peer, seen)) : Event{};
         Relay& relay = relays_[contact.peer];
@@ -362,7 +364,7 @@ std::vector<Event> Recorder::present(const Observation& seen) const {
          .what = withdrawal_name(seen.contacts.withdrawal)},
         now);
     Nodes peers;
-    for (const link::PathStatus& path : seen.paths) {
+    for (const totem::link::PathStatus& path : seen.paths) {
         insert(peers, path.peer);
         add(path_event(path), now);
     }
@@ -393,4 +395,4 @@ std::vector<Event> Recorder::present(const Observation& seen) const {
     return events;
 }
 
-}  // namespace totem::diagnosis
+}  // namespace health

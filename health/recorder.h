@@ -17,12 +17,12 @@
 #include "totem/group/service.h"
 #include "totem/link/path.h"
 
-namespace totem::diagnosis {
+namespace health {
 
 // The state of the stack at one moment.
 struct Observation {
-    std::vector<link::PathStatus> paths{};
-    link::Contacts contacts{};
+    std::vector<totem::link::PathStatus> paths{};
+    totem::link::Contacts contacts{};
     bool quorate = false;
 };
 
@@ -53,11 +53,11 @@ class Recorder {
     void set_stop_reason(std::string_view reason, NodeId by = kNoNode);
     void on_stop();
 
-    void on_trace(const Trace& trace);
-    [[nodiscard]] static bool needs(const group::Notice& notice);
-    void on_notice(const group::Notice& notice, const Observation& seen);
-    void on_path_change(const link::PathChange& change);
-    void on_interface(LinkId link, bool up);
+    void on_trace(const totem::Trace& trace);
+    [[nodiscard]] static bool needs(const totem::group::Notice& notice);
+    void on_notice(const totem::group::Notice& notice, const Observation& seen);
+    void on_path_change(const totem::link::PathChange& change);
+    void on_interface(totem::LinkId link, bool up);
     // A condition that the host reports again and again while it lasts: kKey, kDuplicateId or
     // kStaleConfig.
     void on_condition(Event event);
@@ -77,8 +77,8 @@ class Recorder {
   private:
     struct Gathering {
         Instant since;
-        GatherReason reason{};
-        std::map<NodeId, FailCause> failed{};
+        totem::GatherReason reason{};
+        std::map<NodeId, totem::FailCause> failed{};
     };
     struct Condition {
         Event event;
@@ -96,7 +96,7 @@ class Recorder {
     };
     using ConditionKey = std::tuple<Kind, NodeId, std::string>;
 
-    void on_membership(const group::Notice& notice, const Observation& seen);
+    void on_membership(const totem::group::Notice& notice, const Observation& seen);
     void record_lost(NodeId peer, const Observation& seen);
     void record_quorum(bool quorate, const std::string& ring);
     void record_relays(const Observation& seen);
@@ -117,7 +117,7 @@ class Recorder {
     std::map<ConditionKey, Condition> conditions_;
     std::map<std::string, Write> writes_;
     std::map<NodeId, Relay> relays_;
-    std::map<LinkId, bool> interfaces_;
+    std::map<totem::LinkId, bool> interfaces_;
 };
 
-}  // namespace totem::diagnosis
+}  // namespace health

@@ -7,7 +7,7 @@
 #include "health/problems.h"
 #include "health/timeline.h"
 
-namespace totem::diagnosis {
+namespace health {
 
 namespace {
 
@@ -254,4 +254,4 @@ Outlook outlook_without(const Facts& facts, NodeId node) {
                : Outlook{Result::kUnsteady, rest.votes(), unsteady};
 }
 
-}  // namespace totem::diagnosis
+}  // namespace health

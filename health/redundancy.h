@@ -7,7 +7,7 @@
 #include "health/facts.h"
 #include "health/finding.h"
 
-namespace totem::diagnosis {
+namespace health {
 
 // Warnings: where the cluster has less redundancy than with everything up. Empty without quorum.
 [[nodiscard]] std::vector<Finding> lost_redundancy(const Facts& facts);
@@ -31,4 +31,4 @@ struct Outlook {
 
 [[nodiscard]] Outlook outlook_without(const Facts& facts, NodeId node);
 
-}  // namespace totem::diagnosis
+}  // namespace health

@@ -10,7 +10,7 @@
 
 #include "health/peak.h"
 
-namespace totem::diagnosis {
+namespace health {
 
 class Repeats {
   public:
@@ -56,4 +56,4 @@ class Stalls {
     Repeats repeats_;
 };
 
-}  // namespace totem::diagnosis
+}  // namespace health

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string>
 
-namespace totem::diagnosis {
+namespace health {
 
 // The sentences are plain text, except that %n stands for the nodes that report the problem.
 struct Report {
@@ -27,4 +27,4 @@ struct Measure {
     std::int64_t value = 0;
 };
 
-}  // namespace totem::diagnosis
+}  // namespace health

@@ -2,7 +2,7 @@
 #include "health/checks.h"
 #include "health/timeline.h"
 
-namespace totem::diagnosis {
+namespace health {
 
 namespace {
 
@@ -124,4 +124,4 @@ bool passes_own_checks(const Facts& facts, const Findings& found) {
     });
 }
 
-}  // namespace totem::diagnosis
+}  // namespace health

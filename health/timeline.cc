@@ -1,6 +1,6 @@
 #include "health/timeline.h"
 
-namespace totem::diagnosis {
+namespace health {
 
 std::vector<const Event*> Timeline::all(const Query& query) const {
     const bool lasts = query.kind == Kind::kPaused || query.kind == Kind::kDisk;
@@ -54,4 +54,4 @@ const Event* Timeline::stuck_write(NodeId node, const Period& period) const {
     return write->text == "waiting" && !restarted ? write : nullptr;
 }
 
-}  // namespace totem::diagnosis
+}  // namespace health

@@ -6,7 +6,7 @@
 
 #include "health/journal.h"
 
-namespace totem::diagnosis {
+namespace health {
 
 // Both ends are included.
 struct Period {
@@ -48,4 +48,4 @@ class Timeline {
     const Records* records_;
 };
 
-}  // namespace totem::diagnosis
+}  // namespace health

@@ -4,7 +4,7 @@
 
 #include "health/journal.h"
 
-namespace totem::diagnosis {
+namespace health {
 
 // HA tries every ten seconds. After a longer silence, nothing shows that writes would have failed.
 Instant WriteWatch::gap_start(Instant tried) const {
@@ -57,4 +57,4 @@ WriteReport WriteWatch::report(Instant now) const {
     return report;
 }
 
-}  // namespace totem::diagnosis
+}  // namespace health

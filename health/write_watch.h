@@ -7,9 +7,9 @@
 #include <optional>
 
 #include "health/peak.h"
-#include "totem/core/types.h"
+#include "health/types.h"
 
-namespace totem::diagnosis {
+namespace health {
 
 // Proxmox VE's HA resets a node that has not written for this long.
 inline constexpr std::chrono::seconds kResetAfter{60};
@@ -58,4 +58,4 @@ class WriteWatch {
     Peak gap_;
 };
 
-}  // namespace totem::diagnosis
+}  // namespace health

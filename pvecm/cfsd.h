@@ -12,10 +12,10 @@
 
 namespace pvecm {
 
-using health::FilesStatus;
-using health::kCfsdNoAnswer;
-using health::kCfsdNotRunning;
-using health::kCfsdUnused;
+using totemctl::health::FilesStatus;
+using totemctl::health::kCfsdNoAnswer;
+using totemctl::health::kCfsdNotRunning;
+using totemctl::health::kCfsdUnused;
 
 class Cfsd {
   public:
@@ -38,7 +38,7 @@ class Cfsd {
                                            const cfs::control::File& file) const;
 
   private:
-    health::Sources paths_;
+    totemctl::health::Sources paths_;
     std::string mount_;
 };
 

@@ -230,7 +230,7 @@ void Daemon::on_notice(const group::Notice& notice) {
             group::ConnectionId{static_cast<std::uint32_t>(notice.a)});
     }
     diagnosis_.on_notice(notice);
-    if (rejoin::changes_ring_state(notice)) {
+    if (reconfig::rejoin::changes_ring_state(notice)) {
         rejoin_.follow_ring();
     }
     if (notice.kind == group::Notice::Kind::kConfigVersionTooOld) {

@@ -21,8 +21,8 @@ namespace totem::daemon {
 
 namespace {
 
-diagnosis::Number version_number(std::uint64_t version) {
-    return static_cast<std::int64_t>(std::min<std::uint64_t>(version, diagnosis::kNumberMax));
+health::Number version_number(std::uint64_t version) {
+    return static_cast<std::int64_t>(std::min<std::uint64_t>(version, health::kNumberMax));
 }
 
 struct NodeVersion {
@@ -30,8 +30,8 @@ struct NodeVersion {
     std::uint64_t version = 0;
 };
 
-diagnosis::Event stale_config(const NodeVersion& older, const NodeVersion& newer, bool removed) {
-    return {.kind = diagnosis::Kind::kStaleConfig,
+health::Event stale_config(const NodeVersion& older, const NodeVersion& newer, bool removed) {
+    return {.kind = health::Kind::kStaleConfig,
             .peer = older.node,
             .via = newer.node,
             .what = removed ? "removed" : "",
@@ -41,27 +41,27 @@ diagnosis::Event stale_config(const NodeVersion& older, const NodeVersion& newer
 
 // What a query shows of a node with a lower version. This node asks no node that it does not list,
 // so only here can it learn that those are a second cluster.
-std::optional<diagnosis::Event> older_node(const rejoin::Reconciler& reconciler, NodeId node,
-                                           const rejoin::Query& query) {
-    const rejoin::Standing& own = reconciler.standing();
-    const rejoin::Standing theirs = query.standing.value_or(rejoin::Standing{});
-    diagnosis::Event event = stale_config(
+std::optional<health::Event> older_node(const reconfig::rejoin::Reconciler& reconciler, NodeId node,
+                                        const reconfig::rejoin::Query& query) {
+    const reconfig::rejoin::Standing& own = reconciler.standing();
+    const reconfig::rejoin::Standing theirs = query.standing.value_or(reconfig::rejoin::Standing{});
+    health::Event event = stale_config(
         {node, query.version}, {reconciler.setup().self, own.file.version}, !own.lists(node));
-    if (!own.lists(node) && own.quorum != rejoin::Quorum::kNone &&
-        theirs.quorum == rejoin::Quorum::kMajority) {
+    if (!own.lists(node) && own.quorum != reconfig::rejoin::Quorum::kNone &&
+        theirs.quorum == reconfig::rejoin::Quorum::kMajority) {
         event.text = "majority";
         return event;
     }
-    const bool rival =
-        rejoin::is_forked_from(own, theirs) && (own.lists(node) || theirs.outvotes(own.members));
+    const bool rival = reconfig::rejoin::is_forked_from(own, theirs) &&
+                       (own.lists(node) || theirs.outvotes(own.members));
     return own.is_edited() || rival ? std::nullopt : std::optional(event);
 }
 
 std::string_view quorum_wait(const votequorum::Ballot* ballot) {
     if (ballot != nullptr && ballot->suspended()) {
-        return diagnosis::kSuspended;
+        return health::kSuspended;
     }
-    return ballot != nullptr && ballot->waiting_for_all() ? diagnosis::kWaitsForAll : "none";
+    return ballot != nullptr && ballot->waiting_for_all() ? health::kWaitsForAll : "none";
 }
 
 }  // namespace
@@ -72,14 +72,14 @@ DiagnosisAgent::DiagnosisAgent(const Parts& parts)
 }
 
 void DiagnosisAgent::open(const std::string& state_directory) {
-    path_ = state_directory + '/' + std::string(diagnosis::kRecordsFile);
-    settings_path_ = state_directory + '/' + std::string(diagnosis::kSettingsFile);
+    path_ = state_directory + '/' + std::string(health::kRecordsFile);
+    settings_path_ = state_directory + '/' + std::string(health::kSettingsFile);
     if (const auto saved = process::read_file(settings_path_)) {
         saved_settings_ = *saved;
     }
     boot_id_ = host::boot_id();
     const auto text = process::read_file(path_);
-    auto records = text ? diagnosis::decode_records(*text) : std::nullopt;
+    auto records = text ? health::decode_records(*text) : std::nullopt;
     if (!records || records->self != journal_.self()) {
         keep_old_ = text || text.error() != ENOENT;
         records.emplace();
@@ -91,14 +91,14 @@ void DiagnosisAgent::open(const std::string& state_directory) {
                         "{}, and 'totemctl explain' starts with no records",
                         path_, RecordsStore::old_path(path_)));
     }
-    for (const diagnosis::Event& event : records->events) {
+    for (const health::Event& event : records->events) {
         journal_.add(event);
     }
     previous_end_ = how_it_ended(*records, boot_id_);
 }
 
 void DiagnosisAgent::start(bool restarted) {
-    recorder().on_start({.kind = diagnosis::Kind::kStarted,
+    recorder().on_start({.kind = health::Kind::kStarted,
                          .what = restarted ? "stop" : previous_end_,
                          .text = boot_id_,
                          .duration = host::uptime().count()});
@@ -114,18 +114,18 @@ void DiagnosisAgent::stop(std::string_view reason) {
     store_.reset();
 }
 
-diagnosis::Recorder& DiagnosisAgent::recorder() {
+health::Recorder& DiagnosisAgent::recorder() {
     journal_.set_clock(now(),
-                       diagnosis::to_millis(std::chrono::system_clock::now().time_since_epoch()));
+                       health::to_millis(std::chrono::system_clock::now().time_since_epoch()));
     return recorder_;
 }
 
-diagnosis::Observation DiagnosisAgent::observe() const {
+health::Observation DiagnosisAgent::observe() const {
     const votequorum::Ballot* ballot = parts_.services.ballot();
     return {parts_.stack.paths(), parts_.stack.contacts(), ballot == nullptr || ballot->quorate()};
 }
 
-void DiagnosisAgent::measure(const diagnosis::Observation& seen, Duration detection) {
+void DiagnosisAgent::measure(const health::Observation& seen, Duration detection) {
     const NodeStats& stats = parts_.stack.node().stats();
     const votequorum::Ballot* ballot = parts_.services.ballot();
     const std::uint32_t device = ballot != nullptr ? ballot->device_flags(journal_.self()) : 0;
@@ -144,14 +144,14 @@ void DiagnosisAgent::measure(const diagnosis::Observation& seen, Duration detect
     const net::LinkStats link = parts_.transport.stats();
     if (std::exchange(send_errors_, link.send_errors) != link.send_errors &&
         link.last_send_error == EPERM) {
-        recorder_.on_condition({.kind = diagnosis::Kind::kFirewall});
+        recorder_.on_condition({.kind = health::Kind::kFirewall});
     }
 }
 
 void DiagnosisAgent::tick() {
     const std::chrono::milliseconds detection{parts_.configuration.resolved.timers.detection};
     const Duration token = parts_.configuration.resolved.ring.token;
-    const diagnosis::Observation seen = observe();
+    const health::Observation seen = observe();
     recorder().on_tick(seen);
     const bool patient = detection.count() == 0 ||
                          (!parts_.stack.fencing_client().empty() && !seen.contacts.fast_exclusion);
@@ -212,7 +212,7 @@ void DiagnosisAgent::on_notice(const group::Notice& notice) {
     if (notice.kind == group::Notice::Kind::kMembershipFormed) {
         note_outdated(notice);
     }
-    if (diagnosis::Recorder::needs(notice)) {
+    if (health::Recorder::needs(notice)) {
         recorder().on_notice(notice, observe());
     }
 }
@@ -241,7 +241,7 @@ void DiagnosisAgent::on_seal_event(const net::SealEvent& event) {
         on_claim(event.node, {});
     } else if (event.kind != Kind::kSessionStarted) {
         recorder().on_condition(
-            {.kind = diagnosis::Kind::kKey,
+            {.kind = health::Kind::kKey,
              .peer = event.node,
              .what = event.kind == Kind::kOtherKey ? "other_key" : "not_sealed"});
     }
@@ -250,19 +250,18 @@ void DiagnosisAgent::on_seal_event(const net::SealEvent& event) {
 void DiagnosisAgent::on_claim(NodeId node, const std::string& source) {
     const auto& nodes = parts_.configuration.resolved.nodes;
     if (std::ranges::find(nodes, node, &config::ResolvedNode::id) != nodes.end()) {
-        recorder().on_condition(
-            {.kind = diagnosis::Kind::kDuplicateId, .peer = node, .text = source});
+        recorder().on_condition({.kind = health::Kind::kDuplicateId, .peer = node, .text = source});
     }
 }
 
 // Such a node sends no heartbeats here, and would otherwise look like one that is off.
-void DiagnosisAgent::note_apart(const rejoin::Reconciler& reconciler) {
+void DiagnosisAgent::note_apart(const reconfig::rejoin::Reconciler& reconciler) {
     const NodeVersion own{journal_.self(), reconciler.setup().version};
     apart_.clear();
     for (const auto& [node, peer] : reconciler.peers()) {
         if (!peer.membership && peer.standing && peer.fresh(now()) &&
-            (peer.refusal != rejoin::Refusal::kNone ||
-             peer.standing->refusal != rejoin::Refusal::kNone)) {
+            (peer.refusal != reconfig::rejoin::Refusal::kNone ||
+             peer.standing->refusal != reconfig::rejoin::Refusal::kNone)) {
             apart_.push_back(stale_config({node, peer.standing->file.version}, own, false));
             apart_.back().what = "apart";
         }
@@ -270,18 +269,19 @@ void DiagnosisAgent::note_apart(const rejoin::Reconciler& reconciler) {
 }
 
 // Without cfsd, members may have their own variants of one version. That is only logged.
-void DiagnosisAgent::on_config_problem(const rejoin::Reconciler& reconciler) {
-    using Kind = rejoin::Notice::Kind;
-    const rejoin::Setup& setup = reconciler.setup();
+void DiagnosisAgent::on_config_problem(const reconfig::rejoin::Reconciler& reconciler) {
+    using Kind = reconfig::rejoin::Notice::Kind;
+    const reconfig::rejoin::Setup& setup = reconciler.setup();
     note_apart(reconciler);
-    const rejoin::Notice problem = reconciler.problem().value_or(rejoin::Notice{});
+    const reconfig::rejoin::Notice problem =
+        reconciler.problem().value_or(reconfig::rejoin::Notice{});
     const bool differs =
         problem.kind == Kind::kDiffers && (setup.managed || problem.version != setup.version);
     const bool rival = problem.kind == Kind::kRival || differs;
     const std::string_view what = problem.both_quorate ? "two_clusters" : "rival";
     for (const std::string_view ended : {"two_clusters", "rival"}) {
         if (!rival || ended != what) {
-            recorder_.end_conditions(diagnosis::Kind::kStaleConfig, ended);
+            recorder_.end_conditions(health::Kind::kStaleConfig, ended);
         }
     }
     if (!rival) {
@@ -290,39 +290,41 @@ void DiagnosisAgent::on_config_problem(const rejoin::Reconciler& reconciler) {
     const NodeVersion own{setup.self, setup.version};
     const NodeVersion other{problem.node, problem.version};
     const bool keeps_own = problem.remedy.from == own.node;
-    diagnosis::Event event = stale_config(keeps_own ? other : own, keeps_own ? own : other, false);
+    health::Event event = stale_config(keeps_own ? other : own, keeps_own ? own : other, false);
     event.what = what;
-    using Action = rejoin::Remedy::Action;
+    using Action = reconfig::rejoin::Remedy::Action;
     const Action action = problem.remedy.action;
     event.text = action == Action::kApply ? "apply" : action == Action::kCopy ? "copy" : "leave";
     recorder().on_condition(std::move(event));
 }
 
-void DiagnosisAgent::on_replaced_edit(const rejoin::Reconciler& reconciler, bool copy_exists) {
+void DiagnosisAgent::on_replaced_edit(const reconfig::rejoin::Reconciler& reconciler,
+                                      bool copy_exists) {
     if (!copy_exists) {
-        recorder_.end_conditions(diagnosis::Kind::kStaleConfig, "replaced");
+        recorder_.end_conditions(health::Kind::kStaleConfig, "replaced");
         return;
     }
     const NodeVersion own{journal_.self(), reconciler.setup().version};
-    diagnosis::Event event = stale_config({own.node, reconciler.origin().replaced}, own, false);
+    health::Event event = stale_config({own.node, reconciler.origin().replaced}, own, false);
     event.what = "replaced";
     recorder().on_condition(std::move(event));
 }
 
 // Members compare their files during every change, and an unconfirmed edit outdates no file.
-void DiagnosisAgent::on_rejoin(const rejoin::Reconciler& reconciler, const rejoin::Endpoint& from,
-                               const rejoin::Message& message) {
-    const rejoin::Setup& setup = reconciler.setup();
+void DiagnosisAgent::on_rejoin(const reconfig::rejoin::Reconciler& reconciler,
+                               const reconfig::rejoin::Endpoint& from,
+                               const reconfig::rejoin::Message& message) {
+    const reconfig::rejoin::Setup& setup = reconciler.setup();
     const bool member = reconciler.standing().has_member(message.sender);
     const NodeVersion own{setup.self, setup.version};
     const NodeId listed = setup.node_at(from);
-    const auto* query = std::get_if<rejoin::Query>(&message.body);
-    if (query != nullptr && query->cluster == rejoin::digest_of(setup.cluster_name)) {
-        const rejoin::ListedNode* entry = setup.find(message.sender);
+    const auto* query = std::get_if<reconfig::rejoin::Query>(&message.body);
+    if (query != nullptr && query->cluster == reconfig::rejoin::digest_of(setup.cluster_name)) {
+        const reconfig::rejoin::ListedNode* entry = setup.find(message.sender);
         // On a multicast network the nodelist need not have addresses.
         const bool elsewhere =
             entry != nullptr && listed != message.sender &&
-            std::ranges::count(entry->endpoints, from.link, &rejoin::Endpoint::link) != 0;
+            std::ranges::count(entry->endpoints, from.link, &reconfig::rejoin::Endpoint::link) != 0;
         const bool older = query->version < own.version && !member;
         if (auto event = older ? older_node(reconciler, message.sender, *query) : std::nullopt) {
             recorder().on_condition(std::move(*event));
@@ -330,17 +332,17 @@ void DiagnosisAgent::on_rejoin(const rejoin::Reconciler& reconciler, const rejoi
             on_claim(message.sender, from.address.to_string());
         }
     }
-    const auto* status = std::get_if<rejoin::Status>(&message.body);
+    const auto* status = std::get_if<reconfig::rejoin::Status>(&message.body);
     if (status == nullptr || listed == kNoNode) {
         return;
     }
     if (status->version > own.version && !member && reconciler.is_outdated()) {
-        const bool removed = status->listing != rejoin::Listing::kListed;
+        const bool removed = status->listing != reconfig::rejoin::Listing::kListed;
         recorder().on_condition(stale_config(own, {listed, status->version}, removed));
     } else if (status->version == own.version &&
-               status->listing == rejoin::Listing::kOtherAddress) {
+               status->listing == reconfig::rejoin::Listing::kOtherAddress) {
         recorder().on_condition(
-            {.kind = diagnosis::Kind::kDuplicateId, .peer = own.node, .what = "listed_elsewhere"});
+            {.kind = health::Kind::kDuplicateId, .peer = own.node, .what = "listed_elsewhere"});
     }
 }
 
@@ -372,27 +374,27 @@ void DiagnosisAgent::save_settings() {
 }
 
 void DiagnosisAgent::fill(group::CmapStore& stats, std::string_view about) {
-    if (about == diagnosis::kKeyPrefix) {
-        diagnosis::Observation seen = observe();
+    if (about == health::kKeyPrefix) {
+        health::Observation seen = observe();
         if (const knet::Port* port = parts_.knet.port()) {
             knet_paths_.complete(*port, seen.paths);
         }
-        std::vector<diagnosis::Event> present = recorder().present(seen);
-        std::vector<diagnosis::Event> more = margins_.events();
+        std::vector<health::Event> present = recorder().present(seen);
+        std::vector<health::Event> more = margins_.events();
         more.insert(more.end(), apart_.begin(), apart_.end());
-        for (diagnosis::Event& event : more) {
+        for (health::Event& event : more) {
             event.node = journal_.self();
             event.time = present.front().time;
             present.push_back(std::move(event));
         }
-        stats.set_internal(diagnosis::kPresentKey, group::CmapValue::text(encode(present)));
-        stats.set_internal(diagnosis::kQuorumWaitKey,
+        stats.set_internal(health::kPresentKey, group::CmapValue::text(encode(present)));
+        stats.set_internal(health::kQuorumWaitKey,
                            group::CmapValue::text(quorum_wait(parts_.services.ballot())));
-        stats.set_internal(diagnosis::kSettingsKey, group::CmapValue::text(settings()));
-        stats.set_internal(diagnosis::kTimersKey, group::CmapValue::text(timers_));
-        stats.set_internal(diagnosis::kRecordsKey, group::CmapValue::text(journal_.text()));
-    } else if (diagnosis::kKeyPrefix.starts_with(about)) {
-        stats.erase_prefix_internal(diagnosis::kKeyPrefix);
+        stats.set_internal(health::kSettingsKey, group::CmapValue::text(settings()));
+        stats.set_internal(health::kTimersKey, group::CmapValue::text(timers_));
+        stats.set_internal(health::kRecordsKey, group::CmapValue::text(journal_.text()));
+    } else if (health::kKeyPrefix.starts_with(about)) {
+        stats.erase_prefix_internal(health::kKeyPrefix);
     }
 }
 

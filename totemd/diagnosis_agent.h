@@ -47,41 +47,42 @@ class DiagnosisAgent {
     void stop(std::string_view reason);
 
     // With the clock set, for events that need no translation.
-    [[nodiscard]] diagnosis::Recorder& recorder();
+    [[nodiscard]] health::Recorder& recorder();
     void on_notice(const group::Notice& notice);
     void on_seal_event(const net::SealEvent& event);
     // A frame from `source` names `node`, which has another address.
     void on_claim(NodeId node, const std::string& source);
     // A message with which nodes compare their configurations.
-    void on_rejoin(const rejoin::Reconciler& reconciler, const rejoin::Endpoint& from,
-                   const rejoin::Message& message);
+    void on_rejoin(const reconfig::rejoin::Reconciler& reconciler,
+                   const reconfig::rejoin::Endpoint& from,
+                   const reconfig::rejoin::Message& message);
     // After each step of the reconciler.
-    void on_config_problem(const rejoin::Reconciler& reconciler);
+    void on_config_problem(const reconfig::rejoin::Reconciler& reconciler);
     // A fetched file has replaced an edit by hand. That is a problem while its copy exists.
-    void on_replaced_edit(const rejoin::Reconciler& reconciler, bool copy_exists);
+    void on_replaced_edit(const reconfig::rejoin::Reconciler& reconciler, bool copy_exists);
     void on_ring_id_write(bool under_way);
 
     // For the log: an exclusion on another member's word becomes kSilent if this node agrees.
     [[nodiscard]] Trace with_own_cause(Trace trace) const;
 
-    // See diagnosis::kKeyPrefix. The values are large, so a listing of all keys removes them.
+    // See health::kKeyPrefix. The values are large, so a listing of all keys removes them.
     void fill(group::CmapStore& stats, std::string_view about);
 
   private:
-    [[nodiscard]] diagnosis::Observation observe() const;
+    [[nodiscard]] health::Observation observe() const;
     void note_outdated(const group::Notice& membership);
-    void note_apart(const rejoin::Reconciler& reconciler);
+    void note_apart(const reconfig::rejoin::Reconciler& reconciler);
     [[nodiscard]] std::string settings() const;
     void save_settings();
-    void measure(const diagnosis::Observation& seen, Duration detection);
+    void measure(const health::Observation& seen, Duration detection);
     void tick();
     void save();
 
     Parts parts_;
-    diagnosis::Journal journal_;
-    diagnosis::Recorder recorder_{journal_};
-    diagnosis::Margins margins_;
-    diagnosis::Exchange exchange_{journal_};
+    health::Journal journal_;
+    health::Recorder recorder_{journal_};
+    health::Margins margins_;
+    health::Exchange exchange_{journal_};
     boost::asio::steady_timer timer_;
     std::string path_;
     std::string boot_id_;
@@ -98,9 +99,9 @@ class DiagnosisAgent {
     int logged_error_ = 0;
     std::string timers_;  // as last logged
     std::optional<Instant> ring_id_since_;
-    diagnosis::Nodes last_joined_;  // in the last membership change, at last_change_
+    health::Nodes last_joined_;  // in the last membership change, at last_change_
     Instant last_change_{};
-    std::vector<diagnosis::Event> apart_;  // as of the reconciler's last step
+    std::vector<health::Event> apart_;  // as of the reconciler's last step
 };
 
 }  // namespace totem::daemon

@@ -36,11 +36,12 @@ std::uint64_t version_in(const std::string& text) {
     return loaded.draft ? loaded.draft->totem.config_version : 0;
 }
 
-void store(const std::string& path, const std::string& present, const rejoin::Fetched& file,
-           rejoin::Installation how, Installed& installed) {
+void store(const std::string& path, const std::string& present,
+           const reconfig::rejoin::Fetched& file, reconfig::rejoin::Installation how,
+           Installed& installed) {
     const std::uint64_t version = version_in(present);
     installed.backup = host::backup_path(path, "totemd");
-    if (how == rejoin::Installation::kSaveAndReplace) {
+    if (how == reconfig::rejoin::Installation::kSaveAndReplace) {
         installed.backup = rival_path(path, version);
         installed.store_error = host::save_config_copy(path, installed.backup, present);
     }
@@ -66,13 +67,14 @@ bool uses_cfsd(const CommandLine& line) {
 
 Result<Installed, std::string> install_fetched(const CommandLine& line,
                                                const Configuration& running,
-                                               const rejoin::Fetched& file) {
+                                               const reconfig::rejoin::Fetched& file) {
     const ConfigurationSource source = source_of(line);
     const auto read = process::read_file(source.path);
     const std::string present = read ? *read : std::string();
     const bool replaced = present != (running.unstored ? running.unstored->on_disk : running.text);
-    const auto how = rejoin::plan_installation({present, version_in(present), replaced}, file);
-    const bool keep = how == rejoin::Installation::kKeep;
+    const auto how =
+        reconfig::rejoin::plan_installation({present, version_in(present), replaced}, file);
+    const bool keep = how == reconfig::rejoin::Installation::kKeep;
     const std::string subject =
         keep && present != file.text ? "the local file is as new, but " : "";
     const auto wanted = load_configuration(source, keep ? present : file.text);

@@ -29,9 +29,10 @@ std::uint64_t random_seed() {
     return seed;
 }
 
-rejoin::ListedNode listed_node(const config::ResolvedConfig& resolved,
-                               const config::ResolvedNode& node) {
-    rejoin::ListedNode listed{node.id, node.name.substr(0, rejoin::kNameMax), {}, node.votes};
+reconfig::rejoin::ListedNode listed_node(const config::ResolvedConfig& resolved,
+                                         const config::ResolvedNode& node) {
+    reconfig::rejoin::ListedNode listed{
+        node.id, node.name.substr(0, reconfig::rejoin::kNameMax), {}, node.votes};
     for (std::size_t i = 0; i < resolved.links.size(); ++i) {
         if (const config::IpAddress& address = node.addresses.at(i); !address.is_unspecified()) {
             listed.endpoints.push_back({resolved.links[i].number, address.without_scope()});
@@ -40,10 +41,10 @@ rejoin::ListedNode listed_node(const config::ResolvedConfig& resolved,
     return listed;
 }
 
-rejoin::Setup setup_of(const Configuration& configuration, const CommandLine& line) {
+reconfig::rejoin::Setup setup_of(const Configuration& configuration, const CommandLine& line) {
     const auto device = vote_options(configuration).device;
     const config::ResolvedConfig& resolved = configuration.resolved;
-    rejoin::Setup setup{
+    reconfig::rejoin::Setup setup{
         .self = resolved.self,
         .cluster_name = configuration.cluster.totem.cluster_name,
         .version = configuration.cluster.totem.config_version,
@@ -76,7 +77,7 @@ std::string RejoinAgent::path_of(Record record) const {
            (record == Record::kConfirmed ? "/totemd_confirmed" : "/totemd_origin");
 }
 
-rejoin::Origin RejoinAgent::read_origin() const {
+reconfig::rejoin::Origin RejoinAgent::read_origin() const {
     const auto read = [this](Record record, const auto& decode) {
         const auto text = process::read_file(path_of(record));
         auto decoded = text ? decode(*text) : std::nullopt;
@@ -88,9 +89,11 @@ rejoin::Origin RejoinAgent::read_origin() const {
         }
         return decoded;
     };
-    const auto confirmed = read(Record::kConfirmed, rejoin::decode_confirmed);
-    const auto rest = [&](std::string_view text) { return rejoin::decode_origin(text, confirmed); };
-    return read(Record::kOrigin, rest).value_or(rejoin::Origin{confirmed});
+    const auto confirmed = read(Record::kConfirmed, reconfig::rejoin::decode_confirmed);
+    const auto rest = [&](std::string_view text) {
+        return reconfig::rejoin::decode_origin(text, confirmed);
+    };
+    return read(Record::kOrigin, rest).value_or(reconfig::rejoin::Origin{confirmed});
 }
 
 void RejoinAgent::write(Record record, std::string text) {
@@ -147,7 +150,7 @@ void RejoinAgent::stop() {
 }
 
 // On a multicast network that the nodelist leaves out, the link has learnt the addresses.
-NodeId RejoinAgent::sender_at(const rejoin::Endpoint& from) const {
+NodeId RejoinAgent::sender_at(const reconfig::rejoin::Endpoint& from) const {
     const NodeId listed = core_.setup().node_at(from);
     const net::UdpLink* link = parts_.udp.find(from.link);
     if (listed != kNoNode || link == nullptr) {
@@ -169,12 +172,12 @@ bool RejoinAgent::intercept(LinkId link, const net::IpAddress& source,
     if (opened) {
         bytes = *opened;
     } else if (!seal_) {
-        bytes = rejoin::unwrap_plain(datagram);
+        bytes = reconfig::rejoin::unwrap_plain(datagram);
     }
     if (bytes.empty() && !core_.filters()) {
         return false;
     }
-    const rejoin::Endpoint from{link, to_config(source)};
+    const reconfig::rejoin::Endpoint from{link, to_config(source)};
     if (bytes.empty()) {
         const auto verdict = core_.on_frame(now(), sender_at(from));
         if (verdict.step) {
@@ -182,26 +185,27 @@ bool RejoinAgent::intercept(LinkId link, const net::IpAddress& source,
         }
         return !verdict.passes;
     }
-    if (const auto message = rejoin::decode(bytes); message && running_) {
+    if (const auto message = reconfig::rejoin::decode(bytes); message && running_) {
         parts_.diagnosis.on_rejoin(core_, from, *message);
-        rejoin::Effects effects;
+        reconfig::rejoin::Effects effects;
         core_.on_message(now(), from, *message, effects);
         step(std::move(effects));
     }
     return true;
 }
 
-void RejoinAgent::step(rejoin::Effects effects) {
+void RejoinAgent::step(reconfig::rejoin::Effects effects) {
     if (!running_) {
         return;
     }
     // cfsd may start for the first time after totemd, or give way to pmxcfs.
     if (core_.setup().managed != uses_cfsd(parts_.command_line)) {
-        rejoin::Setup setup = core_.setup();
+        reconfig::rejoin::Setup setup = core_.setup();
         setup.managed = !setup.managed;
         core_.reconfigure(std::move(setup));
     }
-    const auto ring = rejoin::ring_state_of(core_.setup(), parts_.services.ring_services());
+    const auto ring =
+        reconfig::rejoin::ring_state_of(core_.setup(), parts_.services.ring_services());
     const Instant next = executor_.step(now(), ring, std::move(effects));
     parts_.diagnosis.on_config_problem(core_);
     if (const std::uint64_t version = core_.origin().replaced; version != 0) {
@@ -224,7 +228,7 @@ void RejoinAgent::show_stored_versions() {
         return;
     }
     group::CmapStore& map = parts_.services.map();
-    const auto show = [&map](NodeId node, const rejoin::Standing* standing) {
+    const auto show = [&map](NodeId node, const reconfig::rejoin::Standing* standing) {
         const std::string key = fmt::format("runtime.members.{}.config_stored_version", raw(node));
         if (standing == nullptr || standing->votes_digest == 0 || standing->file.version == 0) {
             map.erase_internal(key);
@@ -240,25 +244,25 @@ void RejoinAgent::show_stored_versions() {
     }
 }
 
-void RejoinAgent::send(const rejoin::Outgoing& outgoing) {
-    const std::vector<std::byte> message = rejoin::encode(outgoing.message);
+void RejoinAgent::send(const reconfig::rejoin::Outgoing& outgoing) {
+    const std::vector<std::byte> message = reconfig::rejoin::encode(outgoing.message);
     parts_.networks.send_to(
         outgoing.to.link, to_net(outgoing.to.address),
-        seal_ ? seal_->seal(message) : rejoin::wrap_plain(core_.setup().self, message));
+        seal_ ? seal_->seal(message) : reconfig::rejoin::wrap_plain(core_.setup().self, message));
 }
 
 // Other hosts can provoke these lines.
-void RejoinAgent::report(const rejoin::Notice& notice) {
+void RejoinAgent::report(const reconfig::rejoin::Notice& notice) {
     const LogLine line =
         rejoin_line(notice, core_.setup(), parts_.command_line.config_path(), has_pvecm_);
-    const std::string text =
-        line_limit_.line(std::chrono::steady_clock::now(), rejoin::digest_of(line.text), line.text);
+    const std::string text = line_limit_.line(std::chrono::steady_clock::now(),
+                                              reconfig::rejoin::digest_of(line.text), line.text);
     if (!text.empty()) {
         parts_.log.write(line.severity, line.subsystem, text);
     }
 }
 
-void RejoinAgent::install(rejoin::Fetched file) {
+void RejoinAgent::install(reconfig::rejoin::Fetched file) {
     installer_ = std::thread([this, running = parts_.configuration, file = std::move(file)] {
         process::become_helper("totemd-install");
         const auto outcome = install_fetched(parts_.command_line, running, file);
@@ -266,14 +270,14 @@ void RejoinAgent::install(rejoin::Fetched file) {
     });
 }
 
-void RejoinAgent::finish(const rejoin::Fetched& file,
+void RejoinAgent::finish(const reconfig::rejoin::Fetched& file,
                          const Result<Installed, std::string>& outcome) {
     installer_.join();
     const std::string path = parts_.command_line.config_path();
     const std::string what = fmt::format("corosync.conf version {}", file.version);
     const std::string from = what + " from " + file.from.address.to_string();
     const bool again = parts_.configuration.unstored && parts_.configuration.text == file.text;
-    using Outcome = rejoin::Executor::Outcome;
+    using Outcome = reconfig::rejoin::Executor::Outcome;
     const Outcome usable = outcome && outcome->unstored ? Outcome::kInMemory : Outcome::kStored;
     if (!executor_.on_installed(now(), file, outcome ? usable : Outcome::kRefused)) {
         return;
@@ -283,7 +287,7 @@ void RejoinAgent::finish(const rejoin::Fetched& file,
             process::Severity::kError, "CFG",
             fmt::format("Cannot use {}: {}. {} is unchanged. This node tries again every {} s",
                         from, outcome.error(), path,
-                        rejoin::Fetcher::kFetchAgain / std::chrono::seconds(1)));
+                        reconfig::rejoin::Fetcher::kFetchAgain / std::chrono::seconds(1)));
         return;
     }
     if (outcome->unstored) {

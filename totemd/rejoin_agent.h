@@ -27,7 +27,7 @@
 
 namespace totem::daemon {
 
-class RejoinAgent final : private rejoin::Executor::Host {
+class RejoinAgent final : private reconfig::rejoin::Executor::Host {
   public:
     // All must outlive the agent.
     struct Parts {
@@ -74,30 +74,31 @@ class RejoinAgent final : private rejoin::Executor::Host {
                                  std::span<const std::byte> datagram);
 
   private:
-    using Record = rejoin::Executor::Record;
+    using Record = reconfig::rejoin::Executor::Record;
 
     [[nodiscard]] std::string path_of(Record record) const;
-    [[nodiscard]] rejoin::Origin read_origin() const;
-    [[nodiscard]] NodeId sender_at(const rejoin::Endpoint& from) const;
-    void step(rejoin::Effects effects);
+    [[nodiscard]] reconfig::rejoin::Origin read_origin() const;
+    [[nodiscard]] NodeId sender_at(const reconfig::rejoin::Endpoint& from) const;
+    void step(reconfig::rejoin::Effects effects);
     void show_stored_versions();
-    void send(const rejoin::Outgoing& outgoing) override;
-    void report(const rejoin::Notice& notice) override;
+    void send(const reconfig::rejoin::Outgoing& outgoing) override;
+    void report(const reconfig::rejoin::Notice& notice) override;
     void write(Record record, std::string text) override;
     void reset_expected() override { parts_.services.reset_expected(); }
     void set_former_votes(const std::optional<votequorum::FormerVotes::Table>& votes) override {
         parts_.services.set_former_votes(votes);
     }
-    void install(rejoin::Fetched file) override;
-    void finish(const rejoin::Fetched& file, const Result<Installed, std::string>& outcome);
+    void install(reconfig::rejoin::Fetched file) override;
+    void finish(const reconfig::rejoin::Fetched& file,
+                const Result<Installed, std::string>& outcome);
 
     [[nodiscard]] static bool whole_stack_installed();
 
     Parts parts_;
     const bool has_pvecm_ = whole_stack_installed();
     const OnInstalled on_installed_;
-    rejoin::Reconciler core_;
-    rejoin::Executor executor_{core_, *this};
+    reconfig::rejoin::Reconciler core_;
+    reconfig::rejoin::Executor executor_{core_, *this};
     std::map<Record, RecordsStore> records_;  // each from its first write on
     std::optional<net::DatagramSeal> seal_;
     boost::asio::steady_timer timer_;

@@ -56,7 +56,7 @@ class Services {
     // Of the ring that stands.
     [[nodiscard]] std::span<const NodeId> members() const noexcept { return cpg_.ring_members(); }
 
-    [[nodiscard]] rejoin::RingServices ring_services() const {
+    [[nodiscard]] reconfig::rejoin::RingServices ring_services() const {
         return {cmap_.members(), map_, ballot()};
     }
 

@@ -28,7 +28,7 @@ std::string settings_text(const Configuration& configuration, std::string_view k
         for (const config::ResolvedNode& node : resolved.nodes) {
             const config::IpAddress& address =
                 node.id == resolved.self ? network.local : node.addresses[i];
-            text += fmt::format("{}{}={}\n", diagnosis::address_setting(node.id), number,
+            text += fmt::format("{}{}={}\n", health::address_setting(node.id), number,
                                 address.without_scope().to_string());
         }
     }

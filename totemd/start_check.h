@@ -9,7 +9,7 @@
 
 namespace totem::daemon {
 
-// See diagnosis::kSettingsKey. `key_id` is empty without a key.
+// See health::kSettingsKey. `key_id` is empty without a key.
 [[nodiscard]] std::string settings_text(const Configuration& configuration,
                                         std::string_view key_id);
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-namespace totem::diagnosis {
+namespace health {
 // NOLINTBEGIN: the library's macro
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(WriteReport, waiting, failures, failed_ago,
                                                 recovered, slow, slow_ago, gap, gap_ago)
@@ -11,7 +11,7 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Report, cause, severity, text, e
                                                 command, variant, condition)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Measure, name, help, value)
 // NOLINTEND
-}  // namespace totem::diagnosis
+}  // namespace health
 
 namespace cfs::control {
 

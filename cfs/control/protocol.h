@@ -75,13 +75,13 @@ struct State {
     Nodes members{};  // of the replicas' group
     Nodes synced{};   // those that have the files of the open epoch
     Nodes lagging{};
-    totem::diagnosis::WriteReport writes{};
+    health::WriteReport writes{};
     std::int64_t storing_ms = 0;  // how long the commit that is under way has taken
     Space space{};
     PmxcfsNodes pmxcfs{};
-    std::vector<std::string> unknown_requests{};     // of the last hour, such as "pve2 call 14"
-    std::vector<totem::diagnosis::Report> alerts{};  // the problems that cfsd has raised
-    std::vector<totem::diagnosis::Measure> measures{};
+    std::vector<std::string> unknown_requests{};  // of the last hour, such as "pve2 call 14"
+    std::vector<health::Report> alerts{};         // the problems that cfsd has raised
+    std::vector<health::Measure> measures{};
     // files_follow_quorum. Release 0.3.0 sends none of these.
     bool follows_quorum = false;
     std::string follows_why{};  // for people

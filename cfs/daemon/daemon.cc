@@ -382,7 +382,7 @@ int Daemon::run() {
     }
     const sigset_t signals = our_signals();
     const timespec look{0, std::chrono::nanoseconds(kLook).count()};
-    totem::diagnosis::Stalls stalls;
+    health::Stalls stalls;
     while (!stopping_ && !failed_) {
         const int signal = ::sigtimedwait(&signals, nullptr, &look);
         if (signal > 0) {
@@ -391,7 +391,7 @@ int Daemon::run() {
         feed_watchdog();
         if (stalls.on_progress(clock_now(), group_->rounds())) {
             published_->alerts().raise({Alerts::Cause::kFilesHung, "repeated"},
-                                       clock_now() + totem::diagnosis::Repeats::kGoesOn);
+                                       clock_now() + health::Repeats::kGoesOn);
         }
         serve_files();
     }

@@ -85,7 +85,7 @@ void Published::submit(Wish wish, Completion completion) {
     }
 }
 
-totem::diagnosis::WriteReport Published::writes() const {
+health::WriteReport Published::writes() const {
     const std::lock_guard lock(writes_mutex_);
     return writes_.report(clock_now());
 }

@@ -49,7 +49,7 @@ class Published final : public Files {
     [[nodiscard]] StatusVersions status_versions() const override;
     [[nodiscard]] SharedStatus& shared_status() const noexcept { return shared_status_; }
     [[nodiscard]] Alerts& alerts() noexcept { return alerts_; }
-    [[nodiscard]] totem::diagnosis::WriteReport writes() const;
+    [[nodiscard]] health::WriteReport writes() const;
     // How long the store has been busy with its present commit.
     [[nodiscard]] totem::Duration storing() const;
     [[nodiscard]] PmxcfsStates pmxcfs() const;
@@ -92,7 +92,7 @@ class Published final : public Files {
     std::map<NodeId, std::string> addresses_;
 
     mutable std::mutex writes_mutex_;
-    mutable totem::diagnosis::WriteWatch writes_;  // by writes_mutex_, as the next
+    mutable health::WriteWatch writes_;  // by writes_mutex_, as the next
     std::uint64_t submitted_ = 0;
 
     mutable SharedStatus shared_status_{node_name_};  // has its own lock

@@ -13,7 +13,7 @@ namespace pvecm {
 
 namespace config = totem::config;
 using config::ConfigEditor;
-using totem::change::Stage;
+using reconfig::change::Stage;
 
 namespace {
 
@@ -61,7 +61,7 @@ Links::Links(Context& context, Verb verb, std::uint8_t link, bool force)
     : context_(context),
       verb_(verb),
       link_(link),
-      spare_(static_cast<std::uint8_t>(totem::change::spare_link(totem::LinkId{link}))),
+      spare_(static_cast<std::uint8_t>(reconfig::change::spare_link(totem::LinkId{link}))),
       interrupted_(StagedChange::was_interrupted(context, link_subject(verb, link))),
       change_(context, link_subject(verb, link)),
       options_{.request = {.force = force}} {}
@@ -255,7 +255,7 @@ Links::Error Links::check_steps_are_live() {
     }
     options_.stages[Stage::kTarget] = target->text;
     const std::string* before = &draft_->text();
-    for (const totem::change::Write& step : change_.steps()) {
+    for (const reconfig::change::Write& step : change_.steps()) {
         const std::string& after = options_.stages.at(step.stage);
         if (const auto review = review_step(context_, *before, after); review.needs_restart()) {
             return report_text({review}, false) +

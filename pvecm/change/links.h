@@ -48,8 +48,8 @@ class Links {
     void ensure_section(Editor& editor, std::uint8_t link) const;
     void drop_link(Editor& editor, std::uint8_t link) const;
     [[nodiscard]] Editor with_spare_link(Editor editor, const Addresses& addresses) const;
-    [[nodiscard]] Error set_stage(totem::change::Stage stage, const Editor& editor);
-    void announce(totem::change::Stage stage) const;
+    [[nodiscard]] Error set_stage(reconfig::change::Stage stage, const Editor& editor);
+    void announce(reconfig::change::Stage stage) const;
 
     Context& context_;
     Verb verb_;

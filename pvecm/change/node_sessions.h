@@ -15,7 +15,7 @@ namespace pvecm {
 struct ClusterNodes {
     totem::config::ClusterConfig config;
     std::vector<totem::config::ResolvedNode> nodes;  // this one first
-    totem::change::Nodes offline;
+    reconfig::change::Nodes offline;
 
     [[nodiscard]] static totem::Result<ClusterNodes, std::string> read(Context& context);
 };

@@ -11,7 +11,7 @@
 
 namespace pvecm {
 
-namespace change = totem::change;
+namespace change = reconfig::change;
 namespace config = totem::config;
 
 namespace {

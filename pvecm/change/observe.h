@@ -10,10 +10,10 @@
 namespace pvecm {
 
 // It has no nodes if the file has no nodelist, or if this node cannot resolve it.
-[[nodiscard]] totem::change::Layout layout_of(Context& context, const std::string& text);
+[[nodiscard]] reconfig::change::Layout layout_of(Context& context, const std::string& text);
 
 // `running` is the configuration in use.
-[[nodiscard]] totem::Result<totem::change::Observation, std::string> observe(
+[[nodiscard]] totem::Result<reconfig::change::Observation, std::string> observe(
     Context& context, const totem::config::ClusterConfig& running);
 
 // Whether this node's cfsd runs in local mode, where it ignores the cluster.

@@ -7,7 +7,7 @@ namespace pvecm {
 
 namespace {
 
-using totem::change::Obstacle;
+using reconfig::change::Obstacle;
 
 std::string share_text(const Obstacle& obstacle) {
     return "only " + std::to_string(obstacle.votes) + " of " +
@@ -37,7 +37,7 @@ std::string absent_nodes_text(const Obstacle& obstacle, const std::string& who) 
 
 }  // namespace
 
-std::string names_text(const totem::change::Nodes& nodes, const NodeNames& names) {
+std::string names_text(const reconfig::change::Nodes& nodes, const NodeNames& names) {
     std::string text;
     for (const totem::NodeId node : nodes) {
         text += text.empty() ? "" : ", ";
@@ -47,7 +47,7 @@ std::string names_text(const totem::change::Nodes& nodes, const NodeNames& names
 }
 
 std::string obstacle_text(const Context& context, const Obstacle& obstacle,
-                          const totem::change::Request& request, const NodeNames& names) {
+                          const reconfig::change::Request& request, const NodeNames& names) {
     using Kind = Obstacle::Kind;
     const std::string who = names_text(obstacle.nodes, names);
     const std::string first = who.substr(0, who.find(','));

@@ -12,12 +12,12 @@ namespace pvecm {
 using NodeNames = std::map<totem::NodeId, std::string>;
 
 // "pve2, pve3"
-[[nodiscard]] std::string names_text(const totem::change::Nodes& nodes, const NodeNames& names);
+[[nodiscard]] std::string names_text(const reconfig::change::Nodes& nodes, const NodeNames& names);
 
 // For stderr, without the last line end.
 [[nodiscard]] std::string obstacle_text(const Context& context,
-                                        const totem::change::Obstacle& obstacle,
-                                        const totem::change::Request& request,
+                                        const reconfig::change::Obstacle& obstacle,
+                                        const reconfig::change::Request& request,
                                         const NodeNames& names);
 
 }  // namespace pvecm

@@ -14,7 +14,7 @@
 
 namespace pvecm {
 
-namespace change = totem::change;
+namespace change = reconfig::change;
 using change::Obstacle;
 using totem::Unexpected;
 

@@ -32,15 +32,15 @@ class StagedChange {
 
     struct Options {
         // plan() fills in `from`, `version` and `to`.
-        totem::change::Request request = {};
+        reconfig::change::Request request = {};
         // The file that the nodes run, if that may not be the cluster's file.
         std::optional<std::string> base = {};
         // The text of each stage that a change of links can pass.
-        std::map<totem::change::Stage, std::string> stages = {};
+        std::map<reconfig::change::Stage, std::string> stages = {};
         // Longer than cfsd takes to repeat a reload that a node has missed.
         std::chrono::seconds reload_timeout{30};
         // Called when a step is about to be written, and when it has been.
-        std::function<void(totem::change::Stage)> before_write = {};
+        std::function<void(reconfig::change::Stage)> before_write = {};
         std::function<void()> after_write = {};
     };
 
@@ -73,7 +73,7 @@ class StagedChange {
     // The last version that run() has written.
     [[nodiscard]] const std::optional<WrittenConfig>& written() const { return written_; }
     // The steps that are still to come.
-    [[nodiscard]] const std::vector<totem::change::Write>& steps() const {
+    [[nodiscard]] const std::vector<reconfig::change::Write>& steps() const {
         return change_->steps();
     }
 
@@ -82,12 +82,14 @@ class StagedChange {
     // Takes or renews the lock, and checks that no other change has written the file.
     [[nodiscard]] Error hold_lock();
     // Observes and waits until the action is a Write or Done.
-    [[nodiscard]] totem::Result<totem::change::Action, std::string> await_action();
-    [[nodiscard]] std::chrono::milliseconds timeout_for(totem::change::Obstacle::Kind kind) const;
-    [[nodiscard]] Error set_expected(std::uint32_t votes, const totem::change::Observation& seen);
+    [[nodiscard]] totem::Result<reconfig::change::Action, std::string> await_action();
+    [[nodiscard]] std::chrono::milliseconds timeout_for(
+        reconfig::change::Obstacle::Kind kind) const;
+    [[nodiscard]] Error set_expected(std::uint32_t votes,
+                                     const reconfig::change::Observation& seen);
     [[nodiscard]] Error run_steps();
     void name_nodes_left_behind() const;
-    [[nodiscard]] Error write(totem::change::Stage stage);
+    [[nodiscard]] Error write(reconfig::change::Stage stage);
 
     Context& context_;
     std::string subject_;
@@ -96,7 +98,7 @@ class StagedChange {
     bool lock_is_taken_ = false;  // by another change
 
     Options options_;
-    std::optional<totem::change::Change> change_;
+    std::optional<reconfig::change::Change> change_;
     totem::config::ClusterConfig running_;
     NodeNames names_;
     std::string file_name_;

@@ -12,13 +12,13 @@ namespace pvecm {
 
 namespace {
 
-health::Snapshot take_snapshot(Context& context) {
-    return health::SnapshotSource(sources_of(context)).take();
+totemctl::health::Snapshot take_snapshot(Context& context) {
+    return totemctl::health::SnapshotSource(sources_of(context)).take();
 }
 
 int run_explain(Context& context, const Values& values) {
     constexpr std::uint32_t kChangesShown = 10;
-    const health::Snapshot snapshot = take_snapshot(context);
+    const totemctl::health::Snapshot snapshot = take_snapshot(context);
     // A host without corosync.conf may have lost it, or have trouble with its own files.
     const bool troubled = snapshot.facts.config.lost ||
                           (!snapshot.facts.replicas.empty() && snapshot.health.level() != 0);
@@ -35,13 +35,14 @@ int run_explain(Context& context, const Values& values) {
         context.err << verdict->note;
         return verdict->exit_status;
     }
-    const auto write = values.flag("json") ? health::explanation_json : health::explanation_text;
+    const auto write = values.flag("json") ? totemctl::health::explanation_json
+                                           : totemctl::health::explanation_text;
     context.out << write(snapshot, values.number("last", kChangesShown));
     return snapshot.exit_status();
 }
 
 int run_health(Context& context, const Values& /*values*/) {
-    const health::Verdict verdict = health_verdict(take_snapshot(context));
+    const totemctl::health::Verdict verdict = health_verdict(take_snapshot(context));
     context.out << verdict.text;
     return verdict.exit_status;
 }
@@ -52,7 +53,7 @@ int run_metrics(Context& context, const Values& values) {
     const std::string* path = values.find("output");
     if (path == nullptr) {
         context.out << text;
-    } else if (const auto error = health::replace_metrics_file(*path, text)) {
+    } else if (const auto error = totemctl::health::replace_metrics_file(*path, text)) {
         context.err << *error << '\n';
         return kFailed;
     }

@@ -235,7 +235,7 @@ std::string unlist_device(Context& context, const Values& values, const std::str
         not_running({seen->self}, draft.config().totem.config_version, *seen).empty();
     if (!offline.empty() && !has_quorum(layout, *seen) && !lowered) {
         error = confirm_others_are_off(context, values, offline);
-        options.request.off = totem::change::without(layout.ids(), seen->online(layout.ids()));
+        options.request.off = reconfig::change::without(layout.ids(), seen->online(layout.ids()));
     }
     if (error.empty() && !options.request.written && !seen->quorate && !seen->device_voting &&
         seen->members.size() == 1) {

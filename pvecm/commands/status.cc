@@ -77,10 +77,11 @@ int run_watch(Context& context, const Values& values) {
 }
 
 // It waits for a ring that is synchronising, as corosync-quorumtool does.
-Looked look_with_problems(Context& context, health::Snapshot& snapshot) {
+Looked look_with_problems(Context& context, totemctl::health::Snapshot& snapshot) {
     return look(context, [&]() -> totem::Result<View, ClusterError> {
         constexpr std::chrono::seconds kTimeout{12};
-        snapshot = health::SnapshotSource(sources_of(context), {.ring_timeout = kTimeout}).take();
+        snapshot = totemctl::health::SnapshotSource(sources_of(context), {.ring_timeout = kTimeout})
+                       .take();
         if (snapshot.ring.view) {
             return *snapshot.ring.view;
         }
@@ -100,7 +101,7 @@ int run_status(Context& context, const Values& values) {
     if (!values.flag("json")) {
         print_cluster_information(context);
     }
-    health::Snapshot snapshot;
+    totemctl::health::Snapshot snapshot;
     const Looked looked = look_with_problems(context, snapshot);
     const bool known = looked.view && looked.view->votequorum;
     if (looked.view && !known) {

@@ -12,11 +12,10 @@ namespace pvecm {
 namespace {
 
 // What is still missing; empty if nothing is. A node without a cluster needs only its files.
-std::string missing_for_quorum(const health::Snapshot& snapshot) {
-    if (const totem::diagnosis::Finding* problem = snapshot.health.blocker()) {
-        const health::Sentences say(snapshot);
-        return problem->cause == totem::diagnosis::Cause::kNoQuorum ? "no quorum"
-                                                                    : say.problem(*problem);
+std::string missing_for_quorum(const totemctl::health::Snapshot& snapshot) {
+    if (const health::Finding* problem = snapshot.health.blocker()) {
+        const totemctl::health::Sentences say(snapshot);
+        return problem->cause == health::Cause::kNoQuorum ? "no quorum" : say.problem(*problem);
     }
     // A short exchange between the replicas is no problem, but writes wait for it.
     const FilesStatus& files = snapshot.files;
@@ -29,8 +28,8 @@ int run_wait_quorum(Context& context, const Values& values) {
     const std::chrono::seconds timeout{values.number("timeout")};
     const auto deadline =
         values.find("timeout") != nullptr ? Clock::now() + timeout : Clock::time_point::max();
-    health::SnapshotSource source(sources_of(context),
-                                  {.ask_members = false, .check_starts = false});
+    totemctl::health::SnapshotSource source(sources_of(context),
+                                            {.ask_members = false, .check_starts = false});
     for (std::string shown;; std::this_thread::sleep_for(kPause)) {
         const std::string missing = missing_for_quorum(source.take());
         if (missing.empty()) {

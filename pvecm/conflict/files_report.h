@@ -8,11 +8,11 @@
 
 namespace pvecm {
 
-using health::file_time_text;
-using health::json_output;
-using health::named_nodes_json;
-using health::printable_path;
-using health::saved_set_text;
+using totemctl::health::file_time_text;
+using totemctl::health::json_output;
+using totemctl::health::named_nodes_json;
+using totemctl::health::printable_path;
+using totemctl::health::saved_set_text;
 
 [[nodiscard]] inline std::string follow_quorum_line(bool on, const std::string& why) {
     return std::string("files_follow_quorum: ") + (on ? "yes" : "no") + " (" + why + ")\n";

@@ -7,8 +7,8 @@
 
 namespace pvecm {
 
-health::Sources paths_of(const Context& context) {
-    health::Sources sources;
+totemctl::health::Sources paths_of(const Context& context) {
+    totemctl::health::Sources sources;
     sources.config_path = context.config.path();
     sources.shared_config_path = context.shared_config_path;
     sources.cfsd_socket = context.cfsd_socket;
@@ -17,13 +17,13 @@ health::Sources paths_of(const Context& context) {
     return sources;
 }
 
-health::Sources sources_of(Context& context) {
-    health::Sources sources = paths_of(context);
+totemctl::health::Sources sources_of(Context& context) {
+    totemctl::health::Sources sources = paths_of(context);
     Cluster* cluster = &context.cluster;
-    sources.look = [cluster]() -> totem::Result<View, health::RingError> {
+    sources.look = [cluster]() -> totem::Result<View, totemctl::health::RingError> {
         auto view = cluster->look();
         if (!view) {
-            return totem::Unexpected{health::RingError{view.error().text}};
+            return totem::Unexpected{totemctl::health::RingError{view.error().text}};
         }
         return std::move(*view);
     };

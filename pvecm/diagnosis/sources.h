@@ -6,12 +6,10 @@
 
 namespace pvecm {
 
-namespace health = totemctl::health;
-
 // Only the paths, which is enough to ask cfsd.
-[[nodiscard]] health::Sources paths_of(const Context& context);
+[[nodiscard]] totemctl::health::Sources paths_of(const Context& context);
 // `context` must outlive the result.
-[[nodiscard]] health::Sources sources_of(Context& context);
+[[nodiscard]] totemctl::health::Sources sources_of(Context& context);
 
 // Writes the error if this node has no corosync.conf.
 [[nodiscard]] bool require_cluster(Context& context);

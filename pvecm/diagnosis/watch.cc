@@ -19,9 +19,8 @@ namespace pvecm {
 
 namespace {
 
-namespace diagnosis = totem::diagnosis;
-using health::Sentences;
-using health::Snapshot;
+using totemctl::health::Sentences;
+using totemctl::health::Snapshot;
 using Row = std::vector<std::string>;
 
 std::string aligned(const std::vector<Row>& rows) {
@@ -42,7 +41,7 @@ std::string aligned(const std::vector<Row>& rows) {
     return text;
 }
 
-std::string path_cell(const diagnosis::Event& path, bool figures) {
+std::string path_cell(const health::Event& path, bool figures) {
     std::string text = path.what;
     if (figures && path.latency_us) {
         std::array<char, 32> latency{};
@@ -54,7 +53,7 @@ std::string path_cell(const diagnosis::Event& path, bool figures) {
         text += ", loss " + std::to_string(path.loss_in.value_or(0)) + " % in, " +
                 std::to_string(path.loss_out.value_or(0)) + " % out";
     }
-    if (const diagnosis::Number mtu = path.mtu_in ? path.mtu_in : path.mtu_out) {
+    if (const health::Number mtu = path.mtu_in ? path.mtu_in : path.mtu_out) {
         text += ", MTU " + std::to_string(*mtu);
     }
     return text;
@@ -64,24 +63,24 @@ std::string state_cell(const Snapshot& snapshot, totem::NodeId node, bool figure
     if (node == snapshot.facts.self) {
         return "this node";
     }
-    std::string text = diagnosis::contains(snapshot.facts.members(), node) ? "member" : "missing";
-    const diagnosis::Event* peer = snapshot.peer(node);
+    std::string text = health::contains(snapshot.facts.members(), node) ? "member" : "missing";
+    const health::Event* peer = snapshot.peer(node);
     if (peer != nullptr && peer->via != totem::kNoNode) {
         text += ", through " + Sentences(snapshot).name(peer->via);
     } else if (peer != nullptr && figures && peer->heard && !hears(*peer)) {
-        text += ", silent for " + health::seconds_text(*peer->heard);
+        text += ", silent for " + totemctl::health::seconds_text(*peer->heard);
     }
     return text;
 }
 
 std::string node_table(const Snapshot& snapshot, bool figures) {
     std::vector<Row> rows{{"Id", "Name", "State"}};
-    for (const diagnosis::NodeFacts& each : snapshot.facts.nodes) {
+    for (const health::NodeFacts& each : snapshot.facts.nodes) {
         const totem::NodeId node = each.id;
         Row row{std::to_string(totem::raw(node)), Sentences(snapshot).name(node),
                 state_cell(snapshot, node, figures)};
         Row heading(rows.front().begin(), rows.front().begin() + 3);
-        for (const diagnosis::Event* path : snapshot.paths(node)) {
+        for (const health::Event* path : snapshot.paths(node)) {
             row.push_back(path_cell(*path, figures));
             heading.push_back("Network " + std::to_string(path->network.value_or(0)));
         }
@@ -94,12 +93,13 @@ std::string node_table(const Snapshot& snapshot, bool figures) {
 }
 
 // A pause or a write that is over comes with its time.
-std::string problem_lines(const Sentences& say, const diagnosis::Finding& finding) {
-    std::string text =
-        "Problem: " +
-        say.cause(finding, finding.past ? health::Tense::kPast : health::Tense::kPresent) + '\n';
-    for (const diagnosis::Event& event : finding.evidence) {
-        if (event.kind == diagnosis::Kind::kPaused || event.text == "done") {
+std::string problem_lines(const Sentences& say, const health::Finding& finding) {
+    std::string text = "Problem: " +
+                       say.cause(finding, finding.past ? totemctl::health::Tense::kPast
+                                                       : totemctl::health::Tense::kPresent) +
+                       '\n';
+    for (const health::Event& event : finding.evidence) {
+        if (event.kind == health::Kind::kPaused || event.text == "done") {
             text += "  - " + say.event(event) + '\n';
         }
     }
@@ -134,16 +134,16 @@ bool wait_for_next_view() {
 
 }  // namespace
 
-std::string watch_view(const health::Snapshot& snapshot, bool figures) {
+std::string watch_view(const totemctl::health::Snapshot& snapshot, bool figures) {
     const Sentences say(snapshot);
     std::string text = say.quorum() + '\n';
-    if (const std::string line = health::files_sentence(snapshot.files); !line.empty()) {
+    if (const std::string line = totemctl::health::files_sentence(snapshot.files); !line.empty()) {
         text += line + '\n';
     }
-    for (const diagnosis::Finding& finding : snapshot.health.problems) {
+    for (const health::Finding& finding : snapshot.health.problems) {
         text += problem_lines(say, finding);
     }
-    for (const diagnosis::Finding& finding : snapshot.health.warnings) {
+    for (const health::Finding& finding : snapshot.health.warnings) {
         text += "Warning: " + say.problem(finding) + '\n';
     }
     if (snapshot.ring.view) {
@@ -154,7 +154,7 @@ std::string watch_view(const health::Snapshot& snapshot, bool figures) {
 }
 
 int watch_status(Context& context, std::optional<std::uint32_t> count) {
-    health::SnapshotSource source(sources_of(context));
+    totemctl::health::SnapshotSource source(sources_of(context));
     std::string shown;
     for (std::uint32_t views = 0;;) {
         const Snapshot snapshot = source.take();

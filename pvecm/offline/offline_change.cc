@@ -17,7 +17,7 @@
 
 namespace pvecm::offline {
 
-namespace change = totem::change;
+namespace change = reconfig::change;
 namespace config = totem::config;
 
 namespace {

@@ -6,7 +6,7 @@
 #include "reconfig/change/forecast.h"
 #include "totem/core/check.h"
 
-namespace totem::change {
+namespace reconfig::change {
 
 namespace {
 
@@ -180,7 +180,8 @@ Check Change::check_result(const Observation& seen) const {
             return Obstacle{Kind::kNeedsDevice, missing};
         }
         const bool overridden =
-            seen.lowered_to != 0 && totem::Votes{votes, seen.lowered_to}.is_majority(Tie::kLoses);
+            seen.lowered_to != 0 &&
+            totem::Votes{votes, seen.lowered_to}.is_majority(totem::Tie::kLoses);
         if (!overridden && (votes == 0 || !only_off_nodes_missing(to, seen))) {
             const Kind kind =
                 result == Forecast::kWaitsForAll ? Kind::kWaitsForAll : Kind::kLosesQuorum;
@@ -249,4 +250,4 @@ bool Change::only_off_nodes_missing(const Layout& layout, const Observation& see
     return !missing.empty() && without(missing, request_.off).empty();
 }
 
-}  // namespace totem::change
+}  // namespace reconfig::change

@@ -22,7 +22,7 @@
 
 #include "reconfig/change/rules.h"
 
-namespace totem::change {
+namespace reconfig::change {
 
 struct Request {
     Layout from = {};           // of the cluster's file
@@ -116,4 +116,4 @@ class Change {
     bool override_set_ = false;
 };
 
-}  // namespace totem::change
+}  // namespace reconfig::change

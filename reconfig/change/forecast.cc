@@ -5,7 +5,7 @@
 #include "totem/core/check.h"
 #include "votequorum/core/ballot.h"
 
-namespace totem::change {
+namespace reconfig::change {
 
 namespace {
 
@@ -98,4 +98,4 @@ bool can_override(const Layout& layout, const Observation& seen, NodeId joining)
     return !members.empty() && overridden_ballot(layout, seen, members.front(), members).quorate();
 }
 
-}  // namespace totem::change
+}  // namespace reconfig::change

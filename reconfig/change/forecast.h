@@ -4,7 +4,7 @@
 
 #include "reconfig/change/rules.h"
 
-namespace totem::change {
+namespace reconfig::change {
 
 enum class Forecast : std::uint8_t {
     kQuorate,
@@ -21,4 +21,4 @@ enum class Forecast : std::uint8_t {
 // Whether lowering the expected votes gives quorum to the members and `joining`.
 [[nodiscard]] bool can_override(const Layout& layout, const Observation& seen, NodeId joining);
 
-}  // namespace totem::change
+}  // namespace reconfig::change

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace totem::change {
+namespace reconfig::change {
 
 namespace {
 
@@ -30,8 +30,9 @@ std::uint64_t Layout::votes_of(const Nodes& some) const {
     return votes;
 }
 
-Tie Layout::tie_of(const Nodes& replicas) const {
-    return tie_wins_if(device_votes == 0 && std::ranges::count(replicas, tie_break_node()) != 0);
+totem::Tie Layout::tie_of(const Nodes& replicas) const {
+    return totem::tie_wins_if(device_votes == 0 &&
+                              std::ranges::count(replicas, tie_break_node()) != 0);
 }
 
 std::uint64_t Layout::expected() const {
@@ -107,4 +108,4 @@ Nodes without(Nodes nodes, const Nodes& others) {
     return nodes;
 }
 
-}  // namespace totem::change
+}  // namespace reconfig::change

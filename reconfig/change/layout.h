@@ -10,7 +10,11 @@
 #include "totem/core/types.h"
 #include "totem/core/votes.h"
 
-namespace totem::change {
+namespace reconfig::change {
+
+using totem::kNoNode;
+using totem::LinkId;
+using totem::NodeId;
 
 using Nodes = std::vector<NodeId>;  // ascending
 
@@ -37,7 +41,7 @@ struct Layout {
         return {votes_of(some), node_votes()};
     }
     // For writing files: a half needs the tie-break node, and no quorum device.
-    [[nodiscard]] Tie tie_of(const Nodes& replicas) const;
+    [[nodiscard]] totem::Tie tie_of(const Nodes& replicas) const;
     // The votes that are expected without an override, the device's included.
     [[nodiscard]] std::uint64_t expected() const;
     [[nodiscard]] std::set<LinkId> links() const;
@@ -62,4 +66,4 @@ struct Layout {
 
 [[nodiscard]] Nodes without(Nodes nodes, const Nodes& others);
 
-}  // namespace totem::change
+}  // namespace reconfig::change

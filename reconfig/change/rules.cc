@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace totem::change {
+namespace reconfig::change {
 
 namespace {
 
@@ -73,13 +73,13 @@ Check check_old_majority(const Layout& from, const Layout& to, const Observation
     const Nodes removed = without(from.ids(), stay);
     // Started again with their old file, they would be a second cluster.
     const bool removes_majority =
-        from.share_of(without(removed, {seen.self})).is_majority(Tie::kLoses);
+        from.share_of(without(removed, {seen.self})).is_majority(totem::Tie::kLoses);
     if (seen.online(removed).empty() || (to.nodes.size() == 1 && !removes_majority) ||
-        from.share_of(replicas_among(stay, seen)).is_majority(Tie::kLoses)) {
+        from.share_of(replicas_among(stay, seen)).is_majority(totem::Tie::kLoses)) {
         return std::nullopt;
     }
     const Nodes online = seen.online(stay);
-    if (from.share_of(online).is_majority(Tie::kLoses)) {
+    if (from.share_of(online).is_majority(totem::Tie::kLoses)) {
         return Obstacle{Kind::kTooFewReplicas, without(online, replicas_among(stay, seen))};
     }
     return Obstacle{Kind::kRemovesTooMany, without(stay, online), from.votes_of(online),
@@ -130,10 +130,10 @@ Check check_ready(const Layout& from, std::uint64_t version, const Layout& to,
         return check_all_can_return(from, version, to, seen);
     }
     const Nodes stored = without(seen.online(from.ids()), not_stored(from.ids(), version, seen));
-    if (same_votes(from, to) || from.share_of(stored).is_majority(Tie::kLoses)) {
+    if (same_votes(from, to) || from.share_of(stored).is_majority(totem::Tie::kLoses)) {
         return std::nullopt;
     }
     return blocked_by(Kind::kNotStored, not_stored(stay, version, seen));
 }
 
-}  // namespace totem::change
+}  // namespace reconfig::change

@@ -9,7 +9,7 @@
 
 #include "reconfig/change/layout.h"
 
-namespace totem::change {
+namespace reconfig::change {
 
 // A member of the ring.
 struct Member {
@@ -97,4 +97,4 @@ using Check = std::optional<Obstacle>;
 [[nodiscard]] Check check_ready(const Layout& from, std::uint64_t version, const Layout& to,
                                 const Observation& seen);
 
-}  // namespace totem::change
+}  // namespace reconfig::change

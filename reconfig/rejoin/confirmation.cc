@@ -5,7 +5,7 @@
 
 #include "totem/core/mutant.h"
 
-namespace totem::rejoin {
+namespace reconfig::rejoin {
 
 namespace {
 
@@ -109,4 +109,4 @@ Confirmed record_of(const Setup& setup, const FileId& file) {
     return record;
 }
 
-}  // namespace totem::rejoin
+}  // namespace reconfig::rejoin

@@ -6,7 +6,7 @@
 #include "reconfig/rejoin/peers.h"
 #include "reconfig/rejoin/setup.h"
 
-namespace totem::rejoin {
+namespace reconfig::rejoin {
 
 struct Candidate {
     const Setup& setup;
@@ -37,4 +37,4 @@ struct Candidate {
 
 [[nodiscard]] Confirmed record_of(const Setup& setup, const FileId& file);
 
-}  // namespace totem::rejoin
+}  // namespace reconfig::rejoin

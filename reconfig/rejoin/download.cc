@@ -1,6 +1,6 @@
 #include "reconfig/rejoin/download.h"
 
-namespace totem::rejoin {
+namespace reconfig::rejoin {
 
 Download::Download(Instant now, const Endpoint& donor, const FileId& file, std::uint32_t size)
     : file_{donor, file.version, {}},
@@ -33,4 +33,4 @@ const Fetched* Download::result() const {
     return file_.text.size() == size_ && digest_of(file_.text) == digest_ ? &file_ : nullptr;
 }
 
-}  // namespace totem::rejoin
+}  // namespace reconfig::rejoin

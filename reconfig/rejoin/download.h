@@ -8,7 +8,7 @@
 
 #include "reconfig/rejoin/setup.h"
 
-namespace totem::rejoin {
+namespace reconfig::rejoin {
 
 class Download {
   public:
@@ -39,4 +39,4 @@ class Download {
     Instant progress_at_;
 };
 
-}  // namespace totem::rejoin
+}  // namespace reconfig::rejoin

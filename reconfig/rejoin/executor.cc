@@ -4,7 +4,7 @@
 
 #include "totem/core/check.h"
 
-namespace totem::rejoin {
+namespace reconfig::rejoin {
 
 Installation plan_installation(const HostFile& present, const Fetched& file) {
     const bool as_new = present.version >= file.version;
@@ -71,4 +71,4 @@ bool Executor::on_installed(Instant now, const Fetched& file, Outcome outcome) {
     return true;
 }
 
-}  // namespace totem::rejoin
+}  // namespace reconfig::rejoin

@@ -10,7 +10,7 @@
 
 #include "reconfig/rejoin/reconciler.h"
 
-namespace totem::rejoin {
+namespace reconfig::rejoin {
 
 // The host's corosync.conf, at the moment when a fetched one is to replace it.
 struct HostFile {
@@ -70,4 +70,4 @@ class Executor {
     Instant store_again_at_{};
 };
 
-}  // namespace totem::rejoin
+}  // namespace reconfig::rejoin

@@ -1,6 +1,6 @@
 #include "reconfig/rejoin/fetcher.h"
 
-namespace totem::rejoin {
+namespace reconfig::rejoin {
 
 Fetcher::Progress Fetcher::step(Instant now, const Peer* donor) {
     Progress progress;
@@ -42,4 +42,4 @@ void Fetcher::on_piece(Instant now, const Endpoint& from, const Piece& piece) {
     }
 }
 
-}  // namespace totem::rejoin
+}  // namespace reconfig::rejoin

@@ -9,7 +9,7 @@
 #include "reconfig/rejoin/download.h"
 #include "reconfig/rejoin/peers.h"
 
-namespace totem::rejoin {
+namespace reconfig::rejoin {
 
 class Fetcher {
   public:
@@ -42,4 +42,4 @@ class Fetcher {
     std::optional<std::uint64_t> refused_;
 };
 
-}  // namespace totem::rejoin
+}  // namespace reconfig::rejoin

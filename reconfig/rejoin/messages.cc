@@ -6,7 +6,7 @@
 
 #include "totem/core/byte_io.h"
 
-namespace totem::rejoin {
+namespace reconfig::rejoin {
 
 namespace {
 
@@ -17,8 +17,8 @@ constexpr std::size_t kStandingBytes = 52;
 constexpr std::size_t kListedBytes = 5;
 constexpr std::size_t kForkBytes = 16;
 constexpr std::size_t kMessageMax = kHeadBytes + kStatusBytes + kStandingBytes +
-                                    (4 + kListedBytes) * kProcessorsMax + 1 +
-                                    kForkBytes * kForksMax + kProcessorsMax;
+                                    (4 + kListedBytes) * totem::kProcessorsMax + 1 +
+                                    kForkBytes * kForksMax + totem::kProcessorsMax;
 
 constexpr std::uint8_t kFlagManaged = 1;
 constexpr std::uint8_t kFlagStored = 2;
@@ -33,14 +33,14 @@ constexpr std::size_t kPlainSenderAt = 5;
 constexpr std::size_t kPlainRingAt = 13;
 constexpr std::size_t kPlainBytes = 25;
 
-void write_text(ByteWriter& out, const std::string& text) {
+void write_text(totem::ByteWriter& out, const std::string& text) {
     out.u16(static_cast<std::uint16_t>(text.size()));
     for (const char c : text) {
         out.u8(static_cast<std::uint8_t>(c));
     }
 }
 
-bool read_text(ByteReader& in, std::size_t most, std::string& text) {
+bool read_text(totem::ByteReader& in, std::size_t most, std::string& text) {
     const std::size_t size = in.u16();
     if (size > most || size > in.left()) {
         return false;
@@ -51,7 +51,7 @@ bool read_text(ByteReader& in, std::size_t most, std::string& text) {
     return true;
 }
 
-void write(ByteWriter& out, const std::optional<Standing>& standing) {
+void write(totem::ByteWriter& out, const std::optional<Standing>& standing) {
     if (!standing) {
         return;
     }
@@ -82,7 +82,7 @@ void write(ByteWriter& out, const std::optional<Standing>& standing) {
 }
 
 // Release 78ee305 sends none of this. It knows no drafts, so each of its edits counts as forced.
-bool read_forks(ByteReader& in, std::uint8_t flags, Standing& standing) {
+bool read_forks(totem::ByteReader& in, std::uint8_t flags, Standing& standing) {
     if ((flags & kFlagForks) == 0) {
         standing.forced = !standing.is_confirmed();
         return true;
@@ -104,7 +104,7 @@ bool read_forks(ByteReader& in, std::uint8_t flags, Standing& standing) {
 }
 
 // A message of release 94bb336 ends before the standing.
-bool read(ByteReader& in, std::optional<Standing>& found) {
+bool read(totem::ByteReader& in, std::optional<Standing>& found) {
     if (in.left() == 0) {
         return true;
     }
@@ -125,7 +125,7 @@ bool read(ByteReader& in, std::optional<Standing>& found) {
     standing.refusal = static_cast<Refusal>((flags >> kRefusalShift) & 3U);
     const std::size_t count = in.u16();
     if (standing.quorum > Quorum::kMajority || standing.refusal > Refusal::kInReturn ||
-        count > kProcessorsMax || kListedBytes * count > in.left()) {
+        count > totem::kProcessorsMax || kListedBytes * count > in.left()) {
         return false;
     }
     while (standing.listed.size() < count) {
@@ -139,14 +139,14 @@ bool read(ByteReader& in, std::optional<Standing>& found) {
            read_forks(in, flags, standing);
 }
 
-void write(ByteWriter& out, const Query& query) {
+void write(totem::ByteWriter& out, const Query& query) {
     out.u64(query.cluster);
     out.u64(query.version);
     write_text(out, query.name);
     write(out, query.standing);
 }
 
-void write(ByteWriter& out, const Status& status) {
+void write(totem::ByteWriter& out, const Status& status) {
     out.u64(status.version);
     out.u8(status.donor ? 1 : 0);
     out.u8(static_cast<std::uint8_t>(status.listing));
@@ -159,19 +159,19 @@ void write(ByteWriter& out, const Status& status) {
     write(out, status.standing);
 }
 
-void write(ByteWriter& out, const PieceRequest& request) {
+void write(totem::ByteWriter& out, const PieceRequest& request) {
     out.u64(request.digest);
     out.u32(request.offset);
     write_text(out, request.name);
 }
 
-void write(ByteWriter& out, const Piece& piece) {
+void write(totem::ByteWriter& out, const Piece& piece) {
     out.u64(piece.digest);
     out.u32(piece.offset);
     write_text(out, piece.text);
 }
 
-bool read(ByteReader& in, Query& query) {
+bool read(totem::ByteReader& in, Query& query) {
     if (in.left() < 18) {
         return false;
     }
@@ -180,7 +180,7 @@ bool read(ByteReader& in, Query& query) {
     return read_text(in, kNameMax, query.name) && read(in, query.standing);
 }
 
-bool read(ByteReader& in, Status& status) {
+bool read(totem::ByteReader& in, Status& status) {
     if (in.left() < kStatusBytes) {
         return false;
     }
@@ -190,7 +190,8 @@ bool read(ByteReader& in, Status& status) {
     status.size = in.u32();
     status.digest = in.u64();
     const std::size_t count = in.u16();
-    if (status.listing > Listing::kOtherName || count > kProcessorsMax || 4 * count > in.left()) {
+    if (status.listing > Listing::kOtherName || count > totem::kProcessorsMax ||
+        4 * count > in.left()) {
         return false;
     }
     while (status.members.size() < count) {
@@ -199,7 +200,7 @@ bool read(ByteReader& in, Status& status) {
     return read(in, status.standing);
 }
 
-bool read(ByteReader& in, PieceRequest& request) {
+bool read(totem::ByteReader& in, PieceRequest& request) {
     if (in.left() < 14) {
         return false;
     }
@@ -208,7 +209,7 @@ bool read(ByteReader& in, PieceRequest& request) {
     return read_text(in, kNameMax, request.name);
 }
 
-bool read(ByteReader& in, Piece& piece) {
+bool read(totem::ByteReader& in, Piece& piece) {
     if (in.left() < 14) {
         return false;
     }
@@ -217,7 +218,7 @@ bool read(ByteReader& in, Piece& piece) {
     return read_text(in, kPieceMax, piece.text);
 }
 
-bool read_body(ByteReader& in, std::uint8_t type, Message& message) {
+bool read_body(totem::ByteReader& in, std::uint8_t type, Message& message) {
     switch (type) {
         case 0:
             return read(in, message.body.emplace<0>());
@@ -236,7 +237,7 @@ bool read_body(ByteReader& in, std::uint8_t type, Message& message) {
 
 std::vector<std::byte> encode(const Message& message) {
     std::vector<std::byte> bytes(kMessageMax);
-    ByteWriter out(bytes);
+    totem::ByteWriter out(bytes);
     out.u8(kFormat);
     out.u8(static_cast<std::uint8_t>(message.body.index()));
     out.node(message.sender);
@@ -247,7 +248,7 @@ std::vector<std::byte> encode(const Message& message) {
 }
 
 std::optional<Message> decode(std::span<const std::byte> bytes) {
-    ByteReader in(bytes);
+    totem::ByteReader in(bytes);
     if (in.left() < kHeadBytes || in.u8() != kFormat) {
         return std::nullopt;
     }
@@ -264,7 +265,7 @@ std::optional<Message> decode(std::span<const std::byte> bytes) {
 std::vector<std::byte> wrap_plain(NodeId sender, std::span<const std::byte> message) {
     std::vector<std::byte> frame(kPlainBytes + message.size());
     std::ranges::copy(kPlainStart, frame.begin());
-    ByteWriter(std::span(frame).subspan(kPlainSenderAt)).node(sender);
+    totem::ByteWriter(std::span(frame).subspan(kPlainSenderAt)).node(sender);
     std::ranges::copy(message, std::span(frame).subspan(kPlainBytes).begin());
     return frame;
 }
@@ -272,10 +273,10 @@ std::vector<std::byte> wrap_plain(NodeId sender, std::span<const std::byte> mess
 std::span<const std::byte> unwrap_plain(std::span<const std::byte> frame) {
     if (frame.size() <= kPlainBytes ||
         !std::ranges::equal(frame.first(kPlainStart.size()), kPlainStart) ||
-        ByteReader(frame.subspan(kPlainRingAt)).ring() != RingId{}) {
+        totem::ByteReader(frame.subspan(kPlainRingAt)).ring() != totem::RingId{}) {
         return {};
     }
     return frame.subspan(kPlainBytes);
 }
 
-}  // namespace totem::rejoin
+}  // namespace reconfig::rejoin

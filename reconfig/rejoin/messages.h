@@ -12,9 +12,9 @@
 #include <vector>
 
 #include "reconfig/rejoin/standing.h"
-#include "totem/core/types.h"
+#include "reconfig/rejoin/types.h"
 
-namespace totem::rejoin {
+namespace reconfig::rejoin {
 
 inline constexpr std::size_t kTextMax = std::size_t{256} << 10U;
 // A sealed piece fits the smallest frame that the link layer falls back to.
@@ -86,4 +86,4 @@ struct Message {
 // The message in such a frame; empty for any other frame.
 [[nodiscard]] std::span<const std::byte> unwrap_plain(std::span<const std::byte> frame);
 
-}  // namespace totem::rejoin
+}  // namespace reconfig::rejoin

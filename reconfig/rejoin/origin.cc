@@ -6,7 +6,7 @@
 #include <limits>
 #include <span>
 
-namespace totem::rejoin {
+namespace reconfig::rejoin {
 
 namespace {
 
@@ -135,4 +135,4 @@ std::optional<Origin> decode_origin(std::string_view text, const std::optional<C
     return text == line("end of origin") ? std::optional(origin) : std::nullopt;
 }
 
-}  // namespace totem::rejoin
+}  // namespace reconfig::rejoin

@@ -9,7 +9,7 @@
 
 #include "reconfig/rejoin/setup.h"
 
-namespace totem::rejoin {
+namespace reconfig::rejoin {
 
 struct Origin {
     // The last confirmed file. After a fork, the votes of the forced file confirm it.
@@ -39,4 +39,4 @@ struct Origin {
 [[nodiscard]] std::optional<Origin> decode_origin(std::string_view text,
                                                   const std::optional<Confirmed>& record);
 
-}  // namespace totem::rejoin
+}  // namespace reconfig::rejoin

@@ -9,12 +9,12 @@
 #include "totem/core/check.h"
 #include "totem/core/hash.h"
 
-namespace totem::rejoin {
+namespace reconfig::rejoin {
 
 namespace {
 
 std::uint64_t votes_digest(const Confirmed& file) {
-    Hasher hasher;
+    totem::Hasher hasher;
     for (const auto& [node, votes] : file.votes) {
         hasher.add(node);
         hasher.add(std::uint64_t{votes});
@@ -218,4 +218,4 @@ void OwnFile::update_standing() {
     });
 }
 
-}  // namespace totem::rejoin
+}  // namespace reconfig::rejoin

@@ -7,7 +7,7 @@
 #include "reconfig/rejoin/origin.h"
 #include "reconfig/rejoin/peers.h"
 
-namespace totem::rejoin {
+namespace reconfig::rejoin {
 
 class OwnFile {
   public:
@@ -45,4 +45,4 @@ class OwnFile {
     bool rolled_back_ = false;         // the running file is older than one that was confirmed
 };
 
-}  // namespace totem::rejoin
+}  // namespace reconfig::rejoin

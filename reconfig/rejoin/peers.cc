@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace totem::rejoin {
+namespace reconfig::rejoin {
 
 namespace {
 
@@ -81,4 +81,4 @@ void Peer::on_asked(Instant now) {
     asked = now;
 }
 
-}  // namespace totem::rejoin
+}  // namespace reconfig::rejoin

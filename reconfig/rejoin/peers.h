@@ -11,7 +11,7 @@
 
 #include "reconfig/rejoin/setup.h"
 
-namespace totem::rejoin {
+namespace reconfig::rejoin {
 
 inline constexpr Duration kAskEvery = std::chrono::milliseconds(500);
 inline constexpr Duration kAskSoon = std::chrono::milliseconds(50);
@@ -60,4 +60,4 @@ struct Peer {
 
 using Peers = std::map<NodeId, Peer>;
 
-}  // namespace totem::rejoin
+}  // namespace reconfig::rejoin

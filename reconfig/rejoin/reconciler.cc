@@ -7,7 +7,7 @@
 #include "reconfig/rejoin/confirmation.h"
 #include "reconfig/rejoin/rules.h"
 
-namespace totem::rejoin {
+namespace reconfig::rejoin {
 
 namespace {
 
@@ -314,4 +314,4 @@ Instant Reconciler::ask(Instant now, Effects& out) {
     return finding_ ? std::min(next, now + kAskEvery) : next;
 }
 
-}  // namespace totem::rejoin
+}  // namespace reconfig::rejoin

@@ -15,7 +15,7 @@
 #include "reconfig/rejoin/responder.h"
 #include "reconfig/rejoin/setup.h"
 
-namespace totem::rejoin {
+namespace reconfig::rejoin {
 
 class Rules;
 
@@ -117,4 +117,4 @@ class Reconciler {
     bool reported_ = false;
 };
 
-}  // namespace totem::rejoin
+}  // namespace reconfig::rejoin

@@ -4,7 +4,7 @@
 
 #include "totem/core/check.h"
 
-namespace totem::rejoin {
+namespace reconfig::rejoin {
 
 namespace {
 
@@ -55,4 +55,4 @@ Relation relate(const Standing& own, const Standing& theirs) {
     return earlier ? Relation::kEarlier : Relation::kUnordered;
 }
 
-}  // namespace totem::rejoin
+}  // namespace reconfig::rejoin

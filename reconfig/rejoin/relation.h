@@ -5,7 +5,7 @@
 
 #include "reconfig/rejoin/standing.h"
 
-namespace totem::rejoin {
+namespace reconfig::rejoin {
 
 // What the other node's file is to this node's.
 enum class Relation : std::uint8_t {
@@ -21,4 +21,4 @@ enum class Relation : std::uint8_t {
 // Whether a forced change lies behind the file of `one` that the file of `other` does not build on.
 [[nodiscard]] bool is_forked_from(const Standing& one, const Standing& other);
 
-}  // namespace totem::rejoin
+}  // namespace reconfig::rejoin

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-namespace totem::rejoin {
+namespace reconfig::rejoin {
 
 void Responder::answer(const Request& request, const Standing& own, Effects& out) {
     if (const auto* query = std::get_if<Query>(&request.message.body)) {
@@ -78,4 +78,4 @@ void Responder::on_piece_request(const Request& request, const PieceRequest& wan
     out.send.push_back({request.from, {setup_->self, request.message.nonce, std::move(piece)}});
 }
 
-}  // namespace totem::rejoin
+}  // namespace reconfig::rejoin

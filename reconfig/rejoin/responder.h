@@ -10,7 +10,7 @@
 
 #include "reconfig/rejoin/setup.h"
 
-namespace totem::rejoin {
+namespace reconfig::rejoin {
 
 class Responder {
   public:
@@ -42,4 +42,4 @@ class Responder {
     std::map<NodeId, unsigned> answered_;  // in this period; kNoNode counts unlisted addresses
 };
 
-}  // namespace totem::rejoin
+}  // namespace reconfig::rejoin

@@ -5,7 +5,7 @@
 
 #include "totem/core/votes.h"
 
-namespace totem::rejoin {
+namespace reconfig::rejoin {
 
 namespace {
 
@@ -34,7 +34,7 @@ Votes votes_without_provider(const Setup& setup, const RingState& ring) {
         votes.configured += node.votes;
         votes.present += ring.find(node.id) != nullptr ? node.votes : 0;
     }
-    votes.quorate = totem::Votes{votes.present, votes.configured}.is_majority(Tie::kLoses);
+    votes.quorate = totem::Votes{votes.present, votes.configured}.is_majority(totem::Tie::kLoses);
     return votes;
 }
 
@@ -56,10 +56,10 @@ RingState ring_state_of(const Setup& setup, const RingServices& services) {
     return ring;
 }
 
-bool changes_ring_state(const group::Notice& notice) {
-    using Kind = group::Notice::Kind;
+bool changes_ring_state(const totem::group::Notice& notice) {
+    using Kind = totem::group::Notice::Kind;
     return notice.kind == Kind::kMembershipFormed || notice.kind == Kind::kSyncCompleted ||
            notice.kind == Kind::kQuorumGained || notice.kind == Kind::kQuorumLost;
 }
 
-}  // namespace totem::rejoin
+}  // namespace reconfig::rejoin

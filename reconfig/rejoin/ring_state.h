@@ -9,11 +9,11 @@
 #include "totem/group/service.h"
 #include "votequorum/core/ballot.h"
 
-namespace totem::rejoin {
+namespace reconfig::rejoin {
 
 struct RingServices {
     std::span<const NodeId> members;  // ascending
-    const group::CmapStore& map;
+    const totem::group::CmapStore& map;
     const votequorum::Ballot* ballot = nullptr;  // null without a quorum provider
 };
 
@@ -21,6 +21,6 @@ struct RingServices {
 
 // Whether the state may differ after a step with this notice. Overrides and a device's vote can
 // change it without one, so the host also reads it every second or two.
-[[nodiscard]] bool changes_ring_state(const group::Notice& notice);
+[[nodiscard]] bool changes_ring_state(const totem::group::Notice& notice);
 
-}  // namespace totem::rejoin
+}  // namespace reconfig::rejoin

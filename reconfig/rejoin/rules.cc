@@ -7,7 +7,7 @@
 #include "totem/core/mutant.h"
 #include "totem/core/votes.h"
 
-namespace totem::rejoin {
+namespace reconfig::rejoin {
 
 namespace {
 
@@ -161,8 +161,9 @@ bool Rules::fits(const Standing& theirs) const {
     const auto barred = [](const Standing& side, const Standing& other) {
         const totem::Votes together{side.members.size() + other.members.size(),
                                     std::max(side.listed.size(), other.listed.size())};
-        const bool rolling = !side.managed && side.quorum == Quorum::kNone &&
-                             (other.quorum != Quorum::kNone || together.is_majority(Tie::kLoses));
+        const bool rolling =
+            !side.managed && side.quorum == Quorum::kNone &&
+            (other.quorum != Quorum::kNone || together.is_majority(totem::Tie::kLoses));
         // A node without a record has an edit of its own if it is not behind a confirmed file.
         const bool own_work = side.managed && !side.is_confirmed() && other.is_confirmed() &&
                               side.file.version >= other.file.version;
@@ -394,4 +395,4 @@ std::optional<Notice> Rules::difference() const {
     return found;
 }
 
-}  // namespace totem::rejoin
+}  // namespace reconfig::rejoin

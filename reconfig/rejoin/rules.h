@@ -11,7 +11,7 @@
 #include "reconfig/rejoin/peers.h"
 #include "reconfig/rejoin/setup.h"
 
-namespace totem::rejoin {
+namespace reconfig::rejoin {
 
 class Rules {
   public:
@@ -66,4 +66,4 @@ class Rules {
     std::vector<Outsider> refusing_;
 };
 
-}  // namespace totem::rejoin
+}  // namespace reconfig::rejoin

@@ -5,7 +5,7 @@
 #include "totem/core/hash.h"
 #include "totem/core/votes.h"
 
-namespace totem::rejoin {
+namespace reconfig::rejoin {
 
 const ListedNode* Setup::find(NodeId id) const {
     const auto found = std::ranges::find(nodes, id, &ListedNode::id);
@@ -25,7 +25,7 @@ std::string Setup::own_name() const {
 }
 
 std::uint64_t digest_of(std::string_view text) {
-    Hasher hasher;
+    totem::Hasher hasher;
     for (const char c : text) {
         hasher.add(std::uint64_t{static_cast<unsigned char>(c)});
     }
@@ -37,8 +37,9 @@ Quorum quorum_of(const Votes& votes) {
     if (!votes.quorate) {
         return Quorum::kNone;
     }
-    const bool by_file = totem::Votes{votes.present, votes.configured}.is_majority(Tie::kLoses) ||
-                         (votes.expected >= votes.configured && !votes.two_node);
+    const bool by_file =
+        totem::Votes{votes.present, votes.configured}.is_majority(totem::Tie::kLoses) ||
+        (votes.expected >= votes.configured && !votes.two_node);
     return by_file && !votes.raised ? Quorum::kMajority : Quorum::kOverride;
 }
 
@@ -47,4 +48,4 @@ const RingMember* RingState::find(NodeId id) const {
     return found == members.end() || found->id != id ? nullptr : &*found;
 }
 
-}  // namespace totem::rejoin
+}  // namespace reconfig::rejoin

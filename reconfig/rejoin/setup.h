@@ -10,17 +10,17 @@
 #include <vector>
 
 #include "reconfig/rejoin/messages.h"
+#include "reconfig/rejoin/types.h"
 #include "totem/config/address.h"
-#include "totem/core/types.h"
 #include "votequorum/core/former_votes.h"
 #include "votequorum/core/tie_breaker.h"
 
-namespace totem::rejoin {
+namespace reconfig::rejoin {
 
 // An address, without a scope, on one of the ring's networks.
 struct Endpoint {
-    LinkId link{};
-    config::IpAddress address;
+    totem::LinkId link{};
+    totem::config::IpAddress address;
 
     friend constexpr auto operator<=>(const Endpoint&, const Endpoint&) noexcept = default;
 };
@@ -160,4 +160,4 @@ struct Effects {
     bool former_votes_changed = false;  // votequorum is to be told Reconciler::former_votes()
 };
 
-}  // namespace totem::rejoin
+}  // namespace reconfig::rejoin

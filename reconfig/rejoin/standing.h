@@ -7,9 +7,9 @@
 #include <cstdint>
 #include <vector>
 
-#include "totem/core/types.h"
+#include "reconfig/rejoin/types.h"
 
-namespace totem::rejoin {
+namespace reconfig::rejoin {
 
 // Identifies one text of corosync.conf.
 struct FileId {
@@ -81,4 +81,4 @@ struct Standing {
     friend bool operator==(const Standing&, const Standing&) = default;
 };
 
-}  // namespace totem::rejoin
+}  // namespace reconfig::rejoin

@@ -14,7 +14,7 @@ namespace sim {
 
 namespace {
 
-namespace change = totem::change;
+namespace change = reconfig::change;
 
 change::Layout layout_of(const Options& options, const ClusterConfig& config) {
     change::Layout layout{.device_votes = config.device_votes,
@@ -92,7 +92,7 @@ bool ConfigEditor::can_write(std::uint32_t index) const {
 bool ConfigEditor::overridden(std::uint32_t index) const {
     const auto& setup = node(index).config_host()->core()->setup();
     return ring_state_of(setup, node(index).stack()->ring_services()).quorum ==
-           totem::rejoin::Quorum::kOverride;
+           reconfig::rejoin::Quorum::kOverride;
 }
 
 std::string ConfigEditor::shared_text(std::uint32_t index) const {
@@ -103,7 +103,7 @@ std::string ConfigEditor::shared_text(std::uint32_t index) const {
 
 change::Observation ConfigEditor::observe(std::uint32_t index) const {
     const SimNode& found = node(index);
-    const totem::rejoin::Reconciler& core = *found.config_host()->core();
+    const reconfig::rejoin::Reconciler& core = *found.config_host()->core();
     const auto ring = ring_state_of(core.setup(), found.stack()->ring_services());
     const votequorum::Ballot& ballot = found.stack()->votes().ballot();
     const std::uint32_t expected = found.stack()->highest_expected();
@@ -117,7 +117,7 @@ change::Observation ConfigEditor::observe(std::uint32_t index) const {
         .wait_for_all = ballot.options().wait_for_all,
         .auto_tie_breaker = ballot.options().tie_breaker.on()};
     const cfs::Replica* replica = found.files() != nullptr ? found.files()->replica() : nullptr;
-    for (const totem::rejoin::RingMember& member : ring.members) {
+    for (const reconfig::rejoin::RingMember& member : ring.members) {
         change::Member& entry = seen.members[member.id];
         entry.running = member.version;
         entry.links = {totem::LinkId{0}};

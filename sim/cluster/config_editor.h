@@ -45,7 +45,7 @@ class ConfigEditor {
         Instant give_up_at{};
     };
     struct Run {
-        totem::change::Change change;
+        reconfig::change::Change change;
         std::uint32_t on = 0;
         std::uint32_t life = 0;
         ClusterConfig origin;
@@ -57,11 +57,11 @@ class ConfigEditor {
     [[nodiscard]] bool overridden(std::uint32_t index) const;
     // The cluster's file, as that node has it.
     [[nodiscard]] std::string shared_text(std::uint32_t index) const;
-    [[nodiscard]] totem::change::Observation observe(std::uint32_t index) const;
+    [[nodiscard]] reconfig::change::Observation observe(std::uint32_t index) const;
     // Gives `config` the next version.
     void write(Instant now, std::uint32_t index, ClusterConfig& config);
     void edit_by_hand(Instant now, const fault::EditByHand& edit, std::uint32_t index);
-    void judge(Instant now, const Run& run, const totem::change::Action& action) const;
+    void judge(Instant now, const Run& run, const reconfig::change::Action& action) const;
     // Both return true when the edit is over.
     [[nodiscard]] bool start(Instant now, const Edit& edit);
     [[nodiscard]] bool proceed(Instant now, const Edit& edit, Run& run);

@@ -9,7 +9,7 @@ namespace sim {
 
 namespace {
 
-using totem::rejoin::Remedy;
+using reconfig::rejoin::Remedy;
 
 // Longer than any timer of cfsd that could still change a file.
 constexpr std::chrono::seconds kAgreedFor{2};
@@ -46,7 +46,7 @@ NodeMask ConfigRepair::running() const {
 std::optional<std::uint32_t> ConfigRepair::reference() const {
     const auto rank = [this](std::uint32_t index) {
         const auto& standing = node(index).config_host()->core()->standing();
-        const bool majority = standing.quorum == totem::rejoin::Quorum::kMajority;
+        const bool majority = standing.quorum == reconfig::rejoin::Quorum::kMajority;
         return std::tuple(majority, majority && standing.is_confirmed() && standing.forks.empty(),
                           standing.confirmed.version, standing.file.version);
     };

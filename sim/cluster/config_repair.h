@@ -35,7 +35,7 @@ class ConfigRepair {
     [[nodiscard]] bool agree(std::uint32_t reference) const;
     void complete_cluster(Instant now, std::uint32_t reference);
     [[nodiscard]] bool run_command(Instant now, std::uint32_t index);
-    void run(Instant now, const totem::rejoin::Remedy& remedy);
+    void run(Instant now, const reconfig::rejoin::Remedy& remedy);
 
     Surroundings world_;
     const SimNodes* nodes_;

@@ -21,23 +21,23 @@ struct PlanTruth {
 };
 
 // What is wrong with the decision, or null.
-[[nodiscard]] inline const char* wrong_decision(const totem::change::Action& action,
+[[nodiscard]] inline const char* wrong_decision(const reconfig::change::Action& action,
                                                 const PlanTruth& truth) {
     const ClusterConfig& from = truth.from;
     const ClusterConfig& to = truth.to;
     const NodeMask staying = from.listed & to.listed;
-    if (std::holds_alternative<totem::change::Refuse>(action)) {
+    if (std::holds_alternative<reconfig::change::Refuse>(action)) {
         const bool harmless = truth.quorate && (staying & ~truth.members) == 0 &&
                               2 * from.votes_of(staying) > from.total() &&
                               2 * to.votes_of(staying) > to.total();
         return harmless ? "refused a change although all nodes that stay are members" : nullptr;
     }
-    if (std::holds_alternative<totem::change::Done>(action)) {
+    if (std::holds_alternative<reconfig::change::Done>(action)) {
         return staying != to.listed && truth.outdated != 0
                    ? "started a node that a member does not list yet"
                    : nullptr;
     }
-    if (!std::holds_alternative<totem::change::Write>(action) || from.same_votes(to)) {
+    if (!std::holds_alternative<reconfig::change::Write>(action) || from.same_votes(to)) {
         return nullptr;
     }
     const std::uint32_t votes = to.votes_of(truth.members | ~from.listed) + to.device_votes;

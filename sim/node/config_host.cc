@@ -12,7 +12,7 @@ namespace sim {
 
 namespace {
 
-namespace rejoin = totem::rejoin;
+namespace rejoin = reconfig::rejoin;
 
 // As in totemd.
 constexpr std::chrono::milliseconds kRingReadEvery{1500};

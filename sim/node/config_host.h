@@ -15,7 +15,7 @@
 
 namespace sim {
 
-class ConfigHost final : private totem::rejoin::Executor::Host {
+class ConfigHost final : private reconfig::rejoin::Executor::Host {
   public:
     // `clock` and `files` must outlive it.
     ConfigHost(const Surroundings& world, std::uint32_t node, const NodeClock& clock,
@@ -46,24 +46,24 @@ class ConfigHost final : private totem::rejoin::Executor::Host {
     [[nodiscard]] std::optional<HostCommand> on_event(const Event& event);
 
     // Null while the daemon is not running.
-    [[nodiscard]] const totem::rejoin::Reconciler* core() const noexcept { return core_.get(); }
+    [[nodiscard]] const reconfig::rejoin::Reconciler* core() const noexcept { return core_.get(); }
 
   private:
-    using Record = totem::rejoin::Executor::Record;
+    using Record = reconfig::rejoin::Executor::Record;
     enum class Due : std::uint8_t { kStep, kInstall, kCommand };
 
-    [[nodiscard]] totem::rejoin::Setup setup() const;
+    [[nodiscard]] reconfig::rejoin::Setup setup() const;
     void plan(Instant at, Due what, std::uint32_t value = 0);
-    void step(Instant now, totem::rejoin::Effects effects);
+    void step(Instant now, reconfig::rejoin::Effects effects);
     [[nodiscard]] std::optional<HostCommand> finish_install(Instant now);
 
-    void send(const totem::rejoin::Outgoing& outgoing) override;
+    void send(const reconfig::rejoin::Outgoing& outgoing) override;
     // The simulated administrator reads Reconciler::problem() instead of a log.
-    void report(const totem::rejoin::Notice& /*notice*/) override {}
+    void report(const reconfig::rejoin::Notice& /*notice*/) override {}
     void write(Record record, std::string text) override;
     void reset_expected() override;
     void set_former_votes(const std::optional<votequorum::FormerVotes::Table>& votes) override;
-    void install(totem::rejoin::Fetched file) override;
+    void install(reconfig::rejoin::Fetched file) override;
 
     Surroundings world_;
     std::uint32_t node_;
@@ -77,14 +77,14 @@ class ConfigHost final : private totem::rejoin::Executor::Host {
 
     std::uint32_t life_ = 0;
     const StackMachine* machine_ = nullptr;
-    std::unique_ptr<totem::rejoin::Reconciler> core_;
-    std::unique_ptr<totem::rejoin::Executor> executor_;
+    std::unique_ptr<reconfig::rejoin::Reconciler> core_;
+    std::unique_ptr<reconfig::rejoin::Executor> executor_;
     Instant now_{};  // of the present step
     std::string running_;
     std::string on_disk_at_load_;
     std::optional<std::string> in_memory_;  // stands in for `on_disk_` until that changes
     std::map<Record, std::string> unwritten_;
-    totem::rejoin::Fetched fetched_;  // the last one to be installed
+    reconfig::rejoin::Fetched fetched_;  // the last one to be installed
     std::optional<Instant> step_at_;
     std::uint64_t draws_ = 0;
 };

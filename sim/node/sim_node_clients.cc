@@ -197,7 +197,7 @@ void SimNode::notice(const Notice& notice) {
     if (!dying_) {
         services_.on_notice(where(), notice, configuration_ ? configuration_->members : 0);
     }
-    if (!dying_ && config_host_ != nullptr && totem::rejoin::changes_ring_state(notice)) {
+    if (!dying_ && config_host_ != nullptr && reconfig::rejoin::changes_ring_state(notice)) {
         config_host_->follow_ring(now_);
     }
 }

@@ -52,7 +52,7 @@ class StackMachine : public Machine {
 
     [[nodiscard]] const totem::group::Stack& stack() const noexcept { return stack_; }
     [[nodiscard]] const votequorum::VoteQuorum& votes() const noexcept { return votes_; }
-    [[nodiscard]] totem::rejoin::RingServices ring_services() const {
+    [[nodiscard]] reconfig::rejoin::RingServices ring_services() const {
         return {cmap_.members(), store_, &votes_.ballot()};
     }
     // As loaded last.

@@ -16,24 +16,22 @@ namespace sim {
 
 namespace {
 
-namespace diagnosis = totem::diagnosis;
-
 constexpr std::chrono::seconds kFailingFor{10};
 constexpr std::chrono::milliseconds kCheckEvery{500};
 
-diagnosis::Device device_of(const votequorum::Ballot& ballot, NodeId node) {
+health::Device device_of(const votequorum::Ballot& ballot, NodeId node) {
     const std::uint32_t flags = ballot.device_flags(node);
     if (!ballot.options().device) {
-        return diagnosis::Device::kNone;
+        return health::Device::kNone;
     }
     if ((flags & votequorum::kFlagDeviceAlive) == 0) {
-        return diagnosis::Device::kDown;
+        return health::Device::kDown;
     }
-    return (flags & votequorum::kFlagDeviceVotes) != 0 ? diagnosis::Device::kVotes
-                                                       : diagnosis::Device::kNoVote;
+    return (flags & votequorum::kFlagDeviceVotes) != 0 ? health::Device::kVotes
+                                                       : health::Device::kNoVote;
 }
 
-void add_votes(const StackMachine& machine, NodeMask members, diagnosis::Facts& facts) {
+void add_votes(const StackMachine& machine, NodeMask members, health::Facts& facts) {
     const votequorum::Ballot& ballot = machine.votes().ballot();
     const ClusterConfig& config = machine.config();
     for (std::uint32_t node = 0; node < kNodesMax; ++node) {
@@ -61,20 +59,20 @@ void add_votes(const StackMachine& machine, NodeMask members, diagnosis::Facts& 
 }
 
 // The newest heartbeat stands in for the node's clock.
-diagnosis::Records present_of(const StackMachine& machine, NodeId self) {
-    const diagnosis::Observation seen{machine.stack().paths(), machine.stack().contacts()};
+health::Records present_of(const StackMachine& machine, NodeId self) {
+    const health::Observation seen{machine.stack().paths(), machine.stack().contacts()};
     Instant now{};
     for (const totem::link::PathStatus& path : seen.paths) {
         now = std::max(now, path.heard_at.value_or(now));
     }
-    diagnosis::Journal journal(self);
-    journal.set_clock(now, diagnosis::to_millis(now.time_since_epoch()));
-    return {self, diagnosis::Recorder(journal).present(seen)};
+    health::Journal journal(self);
+    journal.set_clock(now, health::to_millis(now.time_since_epoch()));
+    return {self, health::Recorder(journal).present(seen)};
 }
 
 // A path that has failed repeatedly is reported for up to 16 s after it has begun to work again.
-bool may_be_held_down(const Options& options, const diagnosis::Finding& finding) {
-    using diagnosis::Cause;
+bool may_be_held_down(const Options& options, const health::Finding& finding) {
+    using health::Cause;
     constexpr std::chrono::seconds kHoldDownMax{16};
     constexpr std::array kOfPaths{Cause::kInterfaceDown, Cause::kNetworkCut, Cause::kOneWay,
                                   Cause::kLoss,          Cause::kLatency,    Cause::kNoMulticast,
@@ -84,9 +82,9 @@ bool may_be_held_down(const Options& options, const diagnosis::Finding& finding)
 }
 
 // The causes that are not past, such as "cfsd_down 3, no_quorum 1".
-std::string ongoing(const std::vector<diagnosis::Finding>& findings) {
+std::string ongoing(const std::vector<health::Finding>& findings) {
     std::string text;
-    for (const diagnosis::Finding& finding : findings) {
+    for (const health::Finding& finding : findings) {
         if (!finding.past) {
             text.append(text.empty() ? "" : ", ").append(to_string(finding.cause));
             text += (finding.variant.empty() ? " of " : '/' + finding.variant + " of ") +
@@ -97,9 +95,9 @@ std::string ongoing(const std::vector<diagnosis::Finding>& findings) {
 }
 
 // A node whose reboot is called safe, although the writable replicas would be too few without it.
-std::optional<NodeId> unsafe_reboot(const diagnosis::Facts& facts, const SimNodes& nodes) {
+std::optional<NodeId> unsafe_reboot(const health::Facts& facts, const SimNodes& nodes) {
     const SimNode& host = *nodes[totem::raw(facts.self) - 1];
-    if (facts.ring != diagnosis::Presence::kRunning || host.files() == nullptr) {
+    if (facts.ring != health::Presence::kRunning || host.files() == nullptr) {
         return std::nullopt;
     }
     const ClusterConfig& config = host.stack()->config();
@@ -111,7 +109,7 @@ std::optional<NodeId> unsafe_reboot(const diagnosis::Facts& facts, const SimNode
     NodeMask working = 0;
     for (const NodeId id : facts.members()) {
         const cfs::Replica* const replica = nodes[totem::raw(id) - 1]->files()->replica();
-        const bool in_group = diagnosis::contains(facts.replicas.front().members, id);
+        const bool in_group = health::contains(facts.replicas.front().members, id);
         working |=
             (replica == nullptr ? in_group : replica->writable()) ? mask_of_ids({&id, 1}) : 0;
     }
@@ -119,7 +117,7 @@ std::optional<NodeId> unsafe_reboot(const diagnosis::Facts& facts, const SimNode
         const NodeMask rest = working & ~mask_of_ids({&id, 1});
         const std::uint32_t tie = count_of(rest & mask_of(host.stack()->tie_break()));
         if (2 * config.votes_of(rest) + tie <= config.total() &&
-            outlook_without(facts, id).result == diagnosis::Outlook::Result::kSafe) {
+            outlook_without(facts, id).result == health::Outlook::Result::kSafe) {
             return id;
         }
     }
@@ -129,7 +127,7 @@ std::optional<NodeId> unsafe_reboot(const diagnosis::Facts& facts, const SimNode
 }  // namespace
 
 void HealthCheck::on(const Started& event) {
-    records_.push_back({.kind = diagnosis::Kind::kStarted});
+    records_.push_back({.kind = health::Kind::kStarted});
     records_.back().node = id_of(event.where.node);
 }
 
@@ -137,10 +135,10 @@ void HealthCheck::on(const ContactChanged& event) {
     if (event.kind != totem::TraceKind::kRelayed) {
         return;
     }
-    diagnosis::Event relay{.kind = diagnosis::Kind::kRelay, .peer = event.peer};
+    health::Event relay{.kind = health::Kind::kRelay, .peer = event.peer};
     relay.node = id_of(event.where.node);
     relay.via = NodeId{static_cast<std::uint32_t>(event.value)};
-    std::erase_if(records_, [&relay](const diagnosis::Event& old) {
+    std::erase_if(records_, [&relay](const health::Event& old) {
         return old.node == relay.node && old.peer == relay.peer;
     });
     records_.push_back(relay);
@@ -167,7 +165,7 @@ void HealthCheck::on(const FileAnswered& event) {
 
 void HealthCheck::on(const FileRead& event) {
     const Writer& writer = writers_[event.where.node];
-    if (writer.watch.report(event.where.at).waiting >= diagnosis::to_millis(kFailingFor)) {
+    if (writer.watch.report(event.where.at).waiting >= health::to_millis(kFailingFor)) {
         check_failing(event.where, false);
     }
 }
@@ -184,7 +182,7 @@ void HealthCheck::check_failing(const Where& where, bool refused) {
     const std::string since = "writes have failed on " + members_text(mask_of(where.node)) +
                               " for " + text(where.at - *writer.failing_since);
     // The step that refused may already have begun the next exchange.
-    const diagnosis::Facts own = facts_of(where.node, where.at);
+    const health::Facts own = facts_of(where.node, where.at);
     if (refused && own.replicas.front().reason != "exchange" && assess(own).blocker() == nullptr) {
         violate(where, "D1", since + ", and its list does not say why");
     }
@@ -216,7 +214,7 @@ void HealthCheck::check_entries(Instant now, NodeMask nodes) {
         if (options_->layer != Layer::kStack || (nodes & mask_of(node)) == 0 || !applies("D3")) {
             continue;
         }
-        const diagnosis::Facts facts = facts_of(node, now);
+        const health::Facts facts = facts_of(node, now);
         const Where where{now, node, (*nodes_)[node]->life()};
         if (const auto wrong = wrong_entry(assess(facts), node, *nodes_, *options_)) {
             violate(where, "D3", *wrong);
@@ -258,15 +256,15 @@ void HealthCheck::on(const Settled& event) {
     // A node without the link layer is one of an older release.
     const bool mixed = (event.members & ~options_->networks.link_layer) != 0;
     for (const std::uint32_t node : members) {
-        diagnosis::Facts facts = facts_of(node, event.where.at);
+        health::Facts facts = facts_of(node, event.where.at);
         facts.records = {facts.self, records_};
         std::erase_if(facts.records.events,
                       [node](const auto& each) { return each.node == id_of(node); });
-        diagnosis::Health health = assess(facts);
+        health::Health health = assess(facts);
         health.problems.insert(health.problems.end(), health.warnings.begin(),
                                health.warnings.end());
-        std::erase_if(health.problems, [&](const diagnosis::Finding& finding) {
-            return (mixed && finding.cause == diagnosis::Cause::kMixedReleases) ||
+        std::erase_if(health.problems, [&](const health::Finding& finding) {
+            return (mixed && finding.cause == health::Cause::kMixedReleases) ||
                    (recovering && may_be_held_down(*options_, finding));
         });
         if (const std::string listed = ongoing(health.problems); !listed.empty()) {
@@ -276,16 +274,16 @@ void HealthCheck::on(const Settled& event) {
     }
 }
 
-diagnosis::ReplicaFacts HealthCheck::replica_of(std::uint32_t node, Instant now) const {
+health::ReplicaFacts HealthCheck::replica_of(std::uint32_t node, Instant now) const {
     SimNode& host = *(*nodes_)[node];
     const cfs::Replica* replica = host.files()->replica();
     if (replica == nullptr || host.client(kCfsd).paused()) {
         return {id_of(node),
-                replica == nullptr ? diagnosis::Presence::kDown : diagnosis::Presence::kNoAnswer};
+                replica == nullptr ? health::Presence::kDown : health::Presence::kNoAnswer};
     }
     const cfs::Status& status = replica->status();
     return {.node = id_of(node),
-            .presence = diagnosis::Presence::kRunning,
+            .presence = health::Presence::kRunning,
             .reason = word_of(status.obstacle),
             .waiting_for = status.waiting_for,
             .members = status.members,
@@ -294,23 +292,23 @@ diagnosis::ReplicaFacts HealthCheck::replica_of(std::uint32_t node, Instant now)
             .writes = writers_[node].watch.report(now)};
 }
 
-diagnosis::Facts HealthCheck::facts_of(std::uint32_t node, Instant now) const {
+health::Facts HealthCheck::facts_of(std::uint32_t node, Instant now) const {
     const SimNode& host = *(*nodes_)[node];
-    diagnosis::Facts facts{.self = id_of(node)};
+    health::Facts facts{.self = id_of(node)};
     if (host.files() != nullptr) {
         facts.replicas.push_back(replica_of(node, now));
     }
     if (!host.alive() || host.paused() || !host.configuration()) {
-        facts.ring = host.alive() ? diagnosis::Presence::kNoAnswer : diagnosis::Presence::kDown;
+        facts.ring = host.alive() ? health::Presence::kNoAnswer : health::Presence::kDown;
         return facts;
     }
-    facts.ring = diagnosis::Presence::kRunning;
+    facts.ring = health::Presence::kRunning;
     facts.recording = true;
     facts.present = present_of(*host.stack(), facts.self);
     const NodeMask members = host.configuration()->members;
     add_votes(*host.stack(), members, facts);
     const bool asks = !facts.replicas.empty() &&
-                      facts.replicas.front().presence == diagnosis::Presence::kRunning &&
+                      facts.replicas.front().presence == health::Presence::kRunning &&
                       facts.replicas.front().reason != "starting";
     for (std::uint32_t other = 0; asks && other < options_->nodes; ++other) {
         if (other != node && (members & mask_of(other)) != 0) {

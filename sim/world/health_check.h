@@ -39,7 +39,7 @@ class HealthCheck : public Checker {
 
   private:
     struct Writer {
-        totem::diagnosis::WriteWatch watch;              // as in cfsd
+        health::WriteWatch watch;                        // as in cfsd
         std::map<std::uint64_t, std::uint64_t> waiting;  // the watch's ticket by the caller's
         std::uint64_t submitted = 0;
         std::optional<Instant> failing_since;  // the first write after the last that succeeded
@@ -51,13 +51,13 @@ class HealthCheck : public Checker {
     void check_entries(Instant now, NodeMask nodes);
     // It has quorum with the configured votes, and can write.
     [[nodiscard]] bool works(std::uint32_t node) const;
-    [[nodiscard]] totem::diagnosis::Facts facts_of(std::uint32_t node, Instant now) const;
-    [[nodiscard]] totem::diagnosis::ReplicaFacts replica_of(std::uint32_t node, Instant now) const;
+    [[nodiscard]] health::Facts facts_of(std::uint32_t node, Instant now) const;
+    [[nodiscard]] health::ReplicaFacts replica_of(std::uint32_t node, Instant now) const;
 
     const Options* options_;
     const SimNodes* nodes_;
     std::vector<Writer> writers_;
-    std::vector<totem::diagnosis::Event> records_;
+    std::vector<health::Event> records_;
 };
 
 }  // namespace sim

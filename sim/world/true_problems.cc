@@ -9,7 +9,7 @@ namespace sim {
 
 namespace {
 
-using totem::diagnosis::Cause;
+using health::Cause;
 
 // The nodes that the entries of one cause must name, and the further ones that they may.
 struct TrueEntry {
@@ -81,8 +81,8 @@ void add_true_files(const SimNodes& nodes, NodeMask self, NodeMask members,
     entries.push_back({Cause::kReadOnly, read_only & asked, starting | no_quorum});
 }
 
-std::optional<std::string> compare_entry(const totem::diagnosis::Health& list,
-                                         const TrueEntry& entry, NodeMask self) {
+std::optional<std::string> compare_entry(const health::Health& list, const TrueEntry& entry,
+                                         NodeMask self) {
     const std::string cause{to_string(entry.cause)};
     NodeMask named = 0;
     for (const auto& finding :
@@ -92,7 +92,7 @@ std::optional<std::string> compare_entry(const totem::diagnosis::Health& list,
         }
         const NodeMask nodes = mask_of_ids(finding.nodes);
         named |= nodes;
-        const bool critical = finding.severity == totem::diagnosis::Severity::kCritical;
+        const bool critical = finding.severity == health::Severity::kCritical;
         if (critical != (entry.critical && (nodes & self) != 0)) {
             return "its list has " + cause + " with the wrong severity";
         }
@@ -108,7 +108,7 @@ std::optional<std::string> compare_entry(const totem::diagnosis::Health& list,
 
 }  // namespace
 
-std::optional<std::string> wrong_entry(const totem::diagnosis::Health& list, std::uint32_t self,
+std::optional<std::string> wrong_entry(const health::Health& list, std::uint32_t self,
                                        const SimNodes& nodes, const Options& options) {
     const SimNode& host = *nodes[self];
     const NodeMask own = mask_of(self);

@@ -12,8 +12,7 @@
 namespace sim {
 
 // Names the first entry of `list` that is missing or false. `self` is the node that made it.
-[[nodiscard]] std::optional<std::string> wrong_entry(const totem::diagnosis::Health& list,
-                                                     std::uint32_t self, const SimNodes& nodes,
-                                                     const Options& options);
+[[nodiscard]] std::optional<std::string> wrong_entry(const health::Health& list, std::uint32_t self,
+                                                     const SimNodes& nodes, const Options& options);
 
 }  // namespace sim

@@ -7,7 +7,7 @@
 #include "health/recorder.h"
 #include "tests/totem/api/fake_outbox.h"
 
-namespace totem::diagnosis {
+namespace health {
 namespace {
 
 using namespace std::chrono_literals;
@@ -311,8 +311,8 @@ struct RecorderTest : testing::Test {
         return text;
     }
     void form(const Nodes& joined, const Nodes& left, const Observation& observation = {}) {
-        group::Notice notice;
-        notice.kind = group::Notice::Kind::kMembershipFormed;
+        totem::group::Notice notice;
+        notice.kind = totem::group::Notice::Kind::kMembershipFormed;
         notice.ring = {kOne, 0x2a};
         notice.nodes = joined;
         notice.others = left;
@@ -329,16 +329,16 @@ TEST_F(RecorderTest, NotesWhoWasLastHeardWhere) {
     form({kOne, kTwo, kThree}, {});
     news();
     pass(10s);
-    Observation observation{.paths = std::vector<link::PathStatus>(2)};
+    Observation observation{.paths = std::vector<totem::link::PathStatus>(2)};
     observation.paths[0].peer = observation.paths[1].peer = kThree;
     observation.paths[0].heard_at = now - 9s;
     observation.paths[1].heard_at = now - 3s;
-    observation.paths[1].link = LinkId{1};
-    link::ContactStatus& contact = observation.contacts.peers.emplace_back();
+    observation.paths[1].link = totem::LinkId{1};
+    totem::link::ContactStatus& contact = observation.contacts.peers.emplace_back();
     contact.peer = kThree;
     contact.capable = true;
     contact.echoed_at = now - 4s;
-    recorder.on_trace({.kind = TraceKind::kLeft, .peer = kTwo, .ring = {}});
+    recorder.on_trace({.kind = totem::TraceKind::kLeft, .peer = kTwo, .ring = {}});
     form({}, {kTwo, kThree}, observation);
     EXPECT_EQ(
         news(),
@@ -377,7 +377,7 @@ TEST_F(RecorderTest, RecordsOnlySlowWritesAndALastingConditionOnce) {
 
 struct ExchangeTest : testing::Test {
     void form(const Nodes& joined) {
-        Configuration change;
+        totem::Configuration change;
         change.members = {kOne, kTwo};
         change.joined = joined;
         sender.on_configuration(change, out);
@@ -386,7 +386,7 @@ struct ExchangeTest : testing::Test {
     }
     void deliver() {
         while (!out.sent.empty()) {
-            const FrameRef message = pool.copy(out.sent.back().bytes);
+            const totem::FrameRef message = pool.copy(out.sent.back().bytes);
             out.sent.pop_back();
             receiver.on_message(kOne, 0, message, out);
             sender.on_message(kOne, 0, message, out);
@@ -396,7 +396,7 @@ struct ExchangeTest : testing::Test {
         return decode_records(theirs.text()).value().events;
     }
 
-    FramePool pool;
+    totem::FramePool pool;
     doors_test::FakeOutbox out{pool};
     Journal ours{kOne};
     Journal theirs{kTwo};
@@ -439,10 +439,10 @@ TEST_F(ExchangeTest, SendsOneMessageAtATimeAndAgainAfterItsRingEnded) {
 TEST_F(ExchangeTest, IgnoresShortMessagesAndEventsInAnotherNodesName) {
     for (const std::string& body :
          {std::string(20, '\xff'), std::string(24, '\xff') + "paused 2 1 1\nmembership 1 1 1\n"}) {
-        receiver.on_message(kOne, 0, pool.copy(group::as_byte_span(body)), out);
+        receiver.on_message(kOne, 0, pool.copy(totem::group::as_byte_span(body)), out);
     }
     EXPECT_TRUE(received().empty());
 }
 
 }  // namespace
-}  // namespace totem::diagnosis
+}  // namespace health

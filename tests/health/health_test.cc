@@ -9,7 +9,7 @@
 #include "health/ping_loss.h"
 #include "health/redundancy.h"
 
-namespace totem::diagnosis::health_test {
+namespace health::health_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -341,7 +341,7 @@ class MeasuredRing : public testing::Test {
   protected:
     // Without a rotation, no token comes.
     void run(Duration time, std::optional<Duration> rotation, Duration round_trip = 1ms) {
-        std::vector<link::PathStatus> paths(2);
+        std::vector<totem::link::PathStatus> paths(2);
         paths[0].peer = paths[1].peer = NodeId{3};
         paths[0].round_trip = round_trip;
         paths[1].round_trip = 900ms;
@@ -471,4 +471,4 @@ TEST(Health, EvidenceOfAnOwnFaultRulesOutAnOverride) {
 }
 
 }  // namespace
-}  // namespace totem::diagnosis::health_test
+}  // namespace health::health_test

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace totem::diagnosis::notifier_test {
+namespace health::notifier_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -138,4 +138,4 @@ TEST(Topics, BothEndsOfAPathHaveTheSameOneButAGraverProblemIsNew) {
 }
 
 }  // namespace
-}  // namespace totem::diagnosis::notifier_test
+}  // namespace health::notifier_test

@@ -5,7 +5,7 @@
 #include "health/margins.h"
 #include "health/notifier.h"
 
-namespace totem::diagnosis::repeats_test {
+namespace health::repeats_test {
 namespace {
 
 // Node 1 of three has recorded `events` every 20 s, and is asked 5 s after the last time.
@@ -115,4 +115,4 @@ TEST(Repeats, SlowWritesAreOneTopicWhicheverNodesMakeThem) {
 }
 
 }  // namespace
-}  // namespace totem::diagnosis::repeats_test
+}  // namespace health::repeats_test

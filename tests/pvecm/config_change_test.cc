@@ -61,7 +61,7 @@ TEST_F(PvecmConfigChange, WritesUnderTheLockWithAHigherVersion) {
 
 // As when all nodes are there, and the vote of a quorum device is missing.
 TEST_F(PvecmConfigChange, ARefusalHasNoEmptyListOfMissingNodes) {
-    using totem::change::Obstacle;
+    using reconfig::change::Obstacle;
     EXPECT_EQ(pvecm::obstacle_text(context, {.kind = Obstacle::Kind::kNoQuorum}, {}, {}),
               "cluster not ready - no quorum?\nRepeat the command when the cluster has quorum");
 }

@@ -30,17 +30,16 @@ void split(Program& program) {
 }
 
 TEST(Explain, ADaemonThatAnswersSlowlyIsNotFrozen) {
-    namespace health = totemctl::health;
-    health::Sources sources;
+    totemctl::health::Sources sources;
     sources.look = [] { return view_of({1}, 1, 9); };
     sources.keys = [](const std::string& /*prefix*/) {
         std::this_thread::sleep_for(std::chrono::milliseconds{250});
-        return health::Keys{};
+        return totemctl::health::Keys{};
     };
     sources.ring_runs = [] { return true; };
     sources.whole_stack = false;
     sources.config_path = sources.var_lib = "/nonexistent";
-    health::SnapshotSource source(sources, {.ring_timeout = std::chrono::seconds{1}});
+    totemctl::health::SnapshotSource source(sources, {.ring_timeout = std::chrono::seconds{1}});
     EXPECT_TRUE(source.take().ring.view.has_value());
 }
 

@@ -34,7 +34,7 @@ TEST(FilesReport, FollowsTheClassicStatusAndKeepsItsExitStatus) {
 TEST(FilesReport, LeavesOutSetsWithoutFiles) {
     pvecm::health::Snapshot snapshot;
     snapshot.files = {.writable = true, .saved = {{"abc", 0, 0, {2}}, {"def", 0, 1, {2}}}};
-    snapshot.health.problems = {{totem::diagnosis::Cause::kSavedChanges}};
+    snapshot.health.problems = {{health::Cause::kSavedChanges}};
     const std::string text = status_blocks(snapshot);
     EXPECT_NE(text.find("Set def:          1 file on node 2"), std::string::npos) << text;
     EXPECT_EQ(text.find("abc"), std::string::npos);

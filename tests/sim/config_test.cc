@@ -28,7 +28,8 @@ class Files : public Checker {
     void on(const ConfigLoaded& event) override { loaded.at(event.where.node) = event; }
     void on(const QuorumInput& event) override {
         // A removed node that is switched on again is told to leave.
-        constexpr auto kLeave = static_cast<std::uint32_t>(totem::rejoin::Remedy::Action::kLeave);
+        constexpr auto kLeave =
+            static_cast<std::uint32_t>(reconfig::rejoin::Remedy::Action::kLeave);
         commands += event.kind == Kind::kRemedy && event.value != kLeave ? 1 : 0;
         fetched |= event.kind == Kind::kFetched ? mask_of(event.where.node) : 0;
     }

@@ -11,7 +11,7 @@
 namespace sim::decisions_test {
 namespace {
 
-namespace change = totem::change;
+namespace change = reconfig::change;
 
 TEST(Decisions, AFileIsConfirmedOnlyOnEnoughDisks) {
     for (const std::uint32_t disks : {1U, 2U}) {
@@ -46,19 +46,19 @@ TEST(Decisions, ThePlannerKeepsQuorumAndRefusesNothingHarmless) {
 }
 
 TEST(Decisions, AListOfProblemsHasTheTrueEntries) {
-    using totem::diagnosis::Cause;
+    using health::Cause;
     const Options options = draw_options(1, 1, std::chrono::seconds{10}, "calm", Layer::kStack);
     EventQueue queue;
     Recorder recorder(Seq{0}, 1);
     Wire wire(options, queue);
     SimNodes off;
     off.push_back(std::make_unique<SimNode>(Surroundings{options, queue, wire, recorder}, 0));
-    totem::diagnosis::Health list;
+    health::Health list;
     const auto verdict = [&] { return wrong_entry(list, 0, off, options).value_or(""); };
     EXPECT_EQ(verdict(), "its list lacks totemd_down of (1)");
     list.problems.push_back({Cause::kRingDown, {id_of(0)}});
     EXPECT_EQ(verdict(), "its list has totemd_down with the wrong severity");
-    list.problems.back().severity = totem::diagnosis::Severity::kCritical;
+    list.problems.back().severity = health::Severity::kCritical;
     EXPECT_EQ(verdict(), "");
     list.problems.push_back({Cause::kRingHung, {id_of(1)}});
     EXPECT_EQ(verdict(), "its list falsely has totemd_hung of (2)");

@@ -20,7 +20,7 @@ std::string conf_text(int version, const std::string& totem = "cluster_name: lab
            "\n}\n}\n";
 }
 
-rejoin::Fetched fetched(const std::string& text) {
+reconfig::rejoin::Fetched fetched(const std::string& text) {
     return {.from = {}, .version = 2, .text = text, .may_restart = true};
 }
 

@@ -12,7 +12,7 @@ namespace totemctl::health {
 
 namespace {
 
-std::vector<diagnosis::Change> newest_changes(const Snapshot& snapshot, std::size_t count) {
+std::vector<::health::Change> newest_changes(const Snapshot& snapshot, std::size_t count) {
     auto changes = explain_changes(snapshot.facts.records, count);
     std::reverse(changes.begin(), changes.end());
     return changes;
@@ -30,15 +30,15 @@ std::string records_note(const Snapshot& snapshot) {
 }
 
 std::string timers_note(const Snapshot& snapshot) {
-    const auto found = snapshot.ring.keys.find(std::string(diagnosis::kTimersKey));
+    const auto found = snapshot.ring.keys.find(std::string(::health::kTimersKey));
     return found == snapshot.ring.keys.end() ? "" : found->second + '.';
 }
 
 // A large cluster has a sighting by every node; --json has them all.
-std::string finding_text(const Sentences& say, const diagnosis::Finding& finding, Tense tense) {
+std::string finding_text(const Sentences& say, const ::health::Finding& finding, Tense tense) {
     constexpr std::size_t kEvidenceMax = 6;
     Lines evidence = say.readings(finding);
-    for (const diagnosis::Event& event : finding.evidence) {
+    for (const ::health::Event& event : finding.evidence) {
         evidence.push_back(say.event(event));
     }
     if (evidence.size() > kEvidenceMax) {
@@ -58,15 +58,15 @@ std::string finding_text(const Sentences& say, const diagnosis::Finding& finding
 }
 
 std::string section(const Sentences& say, const std::string& title,
-                    const std::vector<diagnosis::Finding>& findings) {
+                    const std::vector<::health::Finding>& findings) {
     std::string text = findings.empty() ? "" : heading(title);
-    for (const diagnosis::Finding& finding : findings) {
+    for (const ::health::Finding& finding : findings) {
         text += finding_text(say, finding, Tense::kPresent);
     }
     return text;
 }
 
-nlohmann::ordered_json nodes_json(const Snapshot& snapshot, const diagnosis::Nodes& nodes) {
+nlohmann::ordered_json nodes_json(const Snapshot& snapshot, const ::health::Nodes& nodes) {
     auto list = nlohmann::ordered_json::array();
     for (const totem::NodeId node : nodes) {
         const auto name = snapshot.names.find(node);
@@ -76,7 +76,7 @@ nlohmann::ordered_json nodes_json(const Snapshot& snapshot, const diagnosis::Nod
     return list;
 }
 
-nlohmann::ordered_json evidence_json(const Sentences& say, const diagnosis::Event& event) {
+nlohmann::ordered_json evidence_json(const Sentences& say, const ::health::Event& event) {
     nlohmann::ordered_json json{
         {"kind", to_string(event.kind)}, {"node", totem::raw(event.node)}, {"time_ms", event.time}};
     if (event.peer != totem::kNoNode) {
@@ -92,13 +92,13 @@ nlohmann::ordered_json evidence_json(const Sentences& say, const diagnosis::Even
     return json;
 }
 
-nlohmann::ordered_json remedy_json(const Sentences& say, const diagnosis::Finding& finding) {
+nlohmann::ordered_json remedy_json(const Sentences& say, const ::health::Finding& finding) {
     using Json = nlohmann::ordered_json;
     if (finding.remedy.empty()) {
         return {};
     }
     Json steps = Json::array();
-    for (const diagnosis::Step& step : finding.remedy) {
+    for (const ::health::Step& step : finding.remedy) {
         steps.push_back({{"node", step.node == totem::kNoNode ? Json() : Json(raw(step.node))},
                          {"host", say.place(step)},
                          {"command", step.command}});
@@ -107,12 +107,12 @@ nlohmann::ordered_json remedy_json(const Sentences& say, const diagnosis::Findin
 }
 
 nlohmann::ordered_json findings_json(const Snapshot& snapshot,
-                                     const std::vector<diagnosis::Finding>& findings, Tense tense) {
+                                     const std::vector<::health::Finding>& findings, Tense tense) {
     const Sentences say(snapshot);
     auto list = nlohmann::ordered_json::array();
-    for (const diagnosis::Finding& finding : findings) {
+    for (const ::health::Finding& finding : findings) {
         auto evidence = nlohmann::ordered_json::array();
-        for (const diagnosis::Event& event : finding.evidence) {
+        for (const ::health::Event& event : finding.evidence) {
             evidence.push_back(evidence_json(say, event));
         }
         nlohmann::ordered_json json{
@@ -134,10 +134,10 @@ nlohmann::ordered_json findings_json(const Snapshot& snapshot,
     return list;
 }
 
-nlohmann::ordered_json change_json(const Snapshot& snapshot, const diagnosis::Change& change) {
+nlohmann::ordered_json change_json(const Snapshot& snapshot, const ::health::Change& change) {
     using Json = nlohmann::ordered_json;
-    const diagnosis::Event& event = change.event;
-    const bool ring = event.kind == diagnosis::Kind::kMembership;
+    const ::health::Event& event = change.event;
+    const bool ring = event.kind == ::health::Kind::kMembership;
     return {{"kind", to_string(event.kind)},
             {"time_ms", event.time},
             {"ring_id", ring ? Json(event.text) : Json()},
@@ -151,11 +151,11 @@ nlohmann::ordered_json change_json(const Snapshot& snapshot, const diagnosis::Ch
 
 }  // namespace
 
-std::string problem_text(const Snapshot& snapshot, const diagnosis::Finding& finding) {
+std::string problem_text(const Snapshot& snapshot, const ::health::Finding& finding) {
     return finding_text(Sentences(snapshot), finding, Tense::kPresent);
 }
 
-nlohmann::ordered_json problem_json(const Snapshot& snapshot, const diagnosis::Finding& finding) {
+nlohmann::ordered_json problem_json(const Snapshot& snapshot, const ::health::Finding& finding) {
     return findings_json(snapshot, {finding}, Tense::kPresent).front();
 }
 
@@ -174,7 +174,7 @@ std::string explanation_text(const Snapshot& snapshot, std::size_t count) {
     const Sentences say(snapshot);
     std::string text;
     const bool full =
-        snapshot.files.writable && has(snapshot.health.problems, diagnosis::Cause::kFilesFull);
+        snapshot.files.writable && has(snapshot.health.problems, ::health::Cause::kFilesFull);
     const std::string files = full ? "/etc/pve is full." : files_sentence(snapshot.files);
     for (const std::string& line :
          {say.quorum(), files, timers_note(snapshot), records_note(snapshot)}) {
@@ -189,9 +189,9 @@ std::string explanation_text(const Snapshot& snapshot, std::size_t count) {
     } else if (count > 0) {
         text += "No membership change is on record.\n";
     }
-    for (const diagnosis::Change& change : changes) {
+    for (const ::health::Change& change : changes) {
         text += '\n' + moment_text(change.event.time) + "  " + say.change(change) + '\n';
-        for (const diagnosis::Finding& finding : change.findings) {
+        for (const ::health::Finding& finding : change.findings) {
             text += finding_text(say, finding, Tense::kPast);
         }
     }
@@ -200,10 +200,10 @@ std::string explanation_text(const Snapshot& snapshot, std::size_t count) {
 
 std::string explanation_json(const Snapshot& snapshot, std::size_t count) {
     auto changes = nlohmann::ordered_json::array();
-    for (const diagnosis::Change& change : newest_changes(snapshot, count)) {
+    for (const ::health::Change& change : newest_changes(snapshot, count)) {
         changes.push_back(change_json(snapshot, change));
     }
-    const bool frozen = snapshot.facts.ring == diagnosis::Presence::kNoAnswer;
+    const bool frozen = snapshot.facts.ring == ::health::Presence::kNoAnswer;
     const char* absent = frozen ? "no_answer" : "not_running";
     nlohmann::ordered_json json{{"daemon", snapshot.ring.view ? "running" : absent},
                                 {"quorate", snapshot.facts.votes.quorate},

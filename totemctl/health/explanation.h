@@ -16,9 +16,9 @@ namespace totemctl::health {
 [[nodiscard]] nlohmann::ordered_json health_json(const Snapshot& snapshot);
 
 // One problem or warning, as those two show it.
-[[nodiscard]] std::string problem_text(const Snapshot& snapshot, const diagnosis::Finding& finding);
+[[nodiscard]] std::string problem_text(const Snapshot& snapshot, const ::health::Finding& finding);
 [[nodiscard]] nlohmann::ordered_json problem_json(const Snapshot& snapshot,
-                                                  const diagnosis::Finding& finding);
+                                                  const ::health::Finding& finding);
 
 // "/etc/pve is writable.", or why not. Empty if this node does not use cfsd.
 [[nodiscard]] std::string files_sentence(const FilesStatus& files);

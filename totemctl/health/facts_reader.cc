@@ -24,12 +24,12 @@ namespace totemctl::health {
 namespace {
 
 namespace fs = std::filesystem;
-using diagnosis::Presence;
+using ::health::Presence;
 using totem::NodeId;
 using totem::config::ClusterConfig;
 
 std::int64_t bounded(std::uint64_t number) {
-    return static_cast<std::int64_t>(std::min<std::uint64_t>(number, diagnosis::kNumberMax));
+    return static_cast<std::int64_t>(std::min<std::uint64_t>(number, ::health::kNumberMax));
 }
 
 std::string key_text(const Keys& keys, const std::string& key) {
@@ -44,20 +44,20 @@ std::int64_t key_number(const Keys& keys, const std::string& key) {
     return bounded(number);
 }
 
-diagnosis::Nodes node_ids(const cfs::control::Nodes& numbers) {
-    diagnosis::Nodes nodes;
+::health::Nodes node_ids(const cfs::control::Nodes& numbers) {
+    ::health::Nodes nodes;
     for (const std::uint32_t number : numbers) {
-        diagnosis::insert(nodes, NodeId{number});
+        ::health::insert(nodes, NodeId{number});
     }
     return nodes;
 }
 
-diagnosis::Device device_of(const Member& member) {
+::health::Device device_of(const Member& member) {
     if ((member.flags & kDeviceRegistered) == 0 || (member.flags & kDeviceAlive) == 0) {
-        return diagnosis::Device::kDown;
+        return ::health::Device::kDown;
     }
-    return (member.flags & kDeviceCastsVote) != 0 ? diagnosis::Device::kVotes
-                                                  : diagnosis::Device::kNoVote;
+    return (member.flags & kDeviceCastsVote) != 0 ? ::health::Device::kVotes
+                                                  : ::health::Device::kNoVote;
 }
 
 class FactsReader {
@@ -118,8 +118,8 @@ class FactsReader {
 
     void read_records() {
         auto records =
-            diagnosis::decode_records(key_text(keys(), std::string(diagnosis::kRecordsKey)));
-        auto present = diagnosis::decode(key_text(keys(), std::string(diagnosis::kPresentKey)));
+            ::health::decode_records(key_text(keys(), std::string(::health::kRecordsKey)));
+        auto present = ::health::decode(key_text(keys(), std::string(::health::kPresentKey)));
         if (records && !present.empty()) {
             facts_->present = {records->self, std::move(present)};
             facts_->records = std::move(*records);
@@ -131,7 +131,7 @@ class FactsReader {
                 snapshot_->names.emplace(NodeId{node.nodeid}, node.name);
             }
         }
-        const std::string path = state_directory() + '/' + std::string(diagnosis::kRecordsFile);
+        const std::string path = state_directory() + '/' + std::string(::health::kRecordsFile);
         if (state_path_.hung) {
             snapshot_->records_problem = path + ": its disk does not answer";
             return;
@@ -141,7 +141,7 @@ class FactsReader {
             const bool absent = content.error() == ENOENT;
             snapshot_->records_problem =
                 absent ? "" : path + ": " + totem::process::read_file_problem(content.error());
-        } else if (auto stored = diagnosis::decode_records(*content)) {
+        } else if (auto stored = ::health::decode_records(*content)) {
             facts_->records = std::move(*stored);
         } else {
             snapshot_->records_problem = path + ": not a records file that this version can read";
@@ -175,20 +175,20 @@ class FactsReader {
             return "runtime.members." + std::to_string(totem::raw(node)) + name;
         };
         facts_->pmxcfs_denied = keys().contains(key(view.self, ".pmxcfs_denied"));
-        std::map<NodeId, diagnosis::NodeFacts> nodes;
+        std::map<NodeId, ::health::NodeFacts> nodes;
         for (const ListedNode& node : view.listed) {
             nodes[node.id] = {node.id, node.address, node.votes};
             snapshot_->names[node.id] = node.name;
         }
         for (const Member& member : view.members) {
-            diagnosis::NodeFacts& node = nodes[member.id];
+            ::health::NodeFacts& node = nodes[member.id];
             node.id = member.id;
             node.address = member.addresses.empty() ? node.address : member.addresses.front();
             node.votes = view.votequorum ? member.votes : node.votes;
             node.member = true;
             node.device = view.votequorum && keys().contains("quorum.device.model")
                               ? device_of(member)
-                              : diagnosis::Device::kNone;
+                              : ::health::Device::kNone;
             node.version = key_number(keys(), key(member.id, ".config_version"));
             node.old_release = keys().contains(key(view.self, ".config_stored_version")) &&
                                !keys().contains(key(member.id, ".config_stored_version")) &&
@@ -224,10 +224,10 @@ class FactsReader {
                                      key_number(keys(), "quorum.expected_votes_tracking") != 0,
                          .tie_breaker = (flags & kAutoTieBreaker) != 0,
                          .tie_break = tie_break()};
-        const std::string wait = key_text(keys(), std::string(diagnosis::kQuorumWaitKey));
-        facts_->votes.suspended = wait == diagnosis::kSuspended;
+        const std::string wait = key_text(keys(), std::string(::health::kQuorumWaitKey));
+        facts_->votes.suspended = wait == ::health::kSuspended;
         facts_->votes.waiting_for_all =
-            wait == diagnosis::kWaitsForAll ||
+            wait == ::health::kWaitsForAll ||
             key_number(keys(), "runtime.votequorum.wait_for_all_status") != 0;
         if (keys().contains("quorum.device.model")) {
             facts_->votes.device = keys().contains("quorum.device.votes")
@@ -259,8 +259,8 @@ class FactsReader {
 
     // A provider that was added to the file takes effect only at a restart.
     void read_host_config() {
-        using Provider = diagnosis::ConfigFacts::Provider;
-        diagnosis::ConfigFacts& config = facts_->config;
+        using Provider = ::health::ConfigFacts::Provider;
+        ::health::ConfigFacts& config = facts_->config;
         config.path = sources_->config_path;
         config.backup_path = totem::host::backup_path(config.path, "cfsd");
         std::error_code error;
@@ -316,7 +316,7 @@ class FactsReader {
         }
         add_replica(facts_->self, snapshot_->files);
         for (const auto& [node, status] : snapshot_->member_files) {
-            if (diagnosis::contains(facts_->members(), NodeId{node})) {
+            if (::health::contains(facts_->members(), NodeId{node})) {
                 add_replica(NodeId{node}, status);
             }
         }
@@ -324,7 +324,7 @@ class FactsReader {
             const bool reported = set.files > 0 && !set.outdated;
             facts_->changes_undone = facts_->changes_undone || (reported && !set.foreign);
             for (const std::uint32_t node : reported ? set.nodes : cfs::control::Nodes{}) {
-                diagnosis::insert(facts_->saved_on, node == 0 ? facts_->self : NodeId{node});
+                ::health::insert(facts_->saved_on, node == 0 ? facts_->self : NodeId{node});
             }
         }
     }
@@ -336,7 +336,7 @@ class FactsReader {
         const FilesStatus& files = snapshot_->files;
         if ((content.facts.fault == "detached" || content.facts.fault == "hung") &&
             (files.reason == "damaged" ||
-             std::ranges::count(files.alerts, "store_damaged", &diagnosis::Report::cause) != 0)) {
+             std::ranges::count(files.alerts, "store_damaged", &::health::Report::cause) != 0)) {
             return;
         }
         // The kernel locks a directory while a change to it waits, as when a node has just died.
@@ -349,7 +349,7 @@ class FactsReader {
         }
         facts_->locks = content.locks;
         const std::string& shared = content.config;
-        diagnosis::ConfigFacts& config = facts_->config;
+        ::health::ConfigFacts& config = facts_->config;
         config.differs = facts_->ring == Presence::kRunning && !shared.empty() && shared != text_;
         if (!config.differs) {
             return;
@@ -375,7 +375,7 @@ class FactsReader {
                 {path, state.hung ? "" : std::generic_category().message(state.write_error)});
         }
         const std::int64_t free = state.lacks_inodes ? 0 : state.free;
-        const auto same = [&](const diagnosis::DiskFacts& disk) {
+        const auto same = [&](const ::health::DiskFacts& disk) {
             return disk.node == facts_->self && disk.size == state.size &&
                    std::abs(disk.free - free) <= std::min(kDrift, state.size / 100);
         };
@@ -411,7 +411,7 @@ class FactsReader {
     }
 
     void read_host() {
-        diagnosis::HostFacts& host = facts_->host;
+        ::health::HostFacts& host = facts_->host;
         const std::string name = totem::host::host_name();
         host.name = name.substr(0, name.find('.'));
         if (const auto listed = snapshot_->names.find(facts_->self);
@@ -431,16 +431,16 @@ class FactsReader {
 
     void read_settings() {
         facts_->host.running =
-            parse_settings(key_text(keys(), std::string(diagnosis::kSettingsKey)));
+            parse_settings(key_text(keys(), std::string(::health::kSettingsKey)));
         if (!state_path_.hung) {
             facts_->host.joined = parse_settings(
-                text_or_empty(state_directory() + '/' + std::string(diagnosis::kSettingsFile)));
+                text_or_empty(state_directory() + '/' + std::string(::health::kSettingsFile)));
         }
     }
 
     const Sources* sources_;
     Snapshot* snapshot_;
-    diagnosis::Facts* facts_;
+    ::health::Facts* facts_;
     PathState config_path_;  // of its directory
     std::string text_;       // of the host's corosync.conf, as are the next two
     totem::config::LoadResult loaded_;

@@ -1,4 +1,4 @@
-// Turns the daemons' answers, and what this host's files and disks show, into diagnosis::Facts.
+// Turns the daemons' answers, and what this host's files and disks show, into ::health::Facts.
 #pragma once
 
 #include "totemctl/health/snapshot.h"

@@ -80,8 +80,8 @@ FilesStatus probe_status(const Sources& sources) {
 // The member has read its clock between `asked` and now.
 void compare_clocks(std::int64_t asked, FilesStatus& member) {
     constexpr std::int64_t kSecondsMax = 10;  // as for a join
-    const auto clock = std::ranges::find(member.measures, control::kClockMeasure,
-                                         &totem::diagnosis::Measure::name);
+    const auto clock =
+        std::ranges::find(member.measures, control::kClockMeasure, &::health::Measure::name);
     if (clock == member.measures.end() || clock->value < 0) {
         return;
     }
@@ -89,9 +89,9 @@ void compare_clocks(std::int64_t asked, FilesStatus& member) {
         clock->value - std::clamp(clock->value, asked, std::max(asked, control::wall_seconds()));
     if (std::abs(ahead) > kSecondsMax) {
         member.alerts.push_back(
-            totem::diagnosis::report_of({.cause = totem::diagnosis::Cause::kClock,
-                                         .evidence = "it is " + std::to_string(std::abs(ahead)) +
-                                                     (ahead > 0 ? " s ahead." : " s behind.")}));
+            ::health::report_of({.cause = ::health::Cause::kClock,
+                                 .evidence = "it is " + std::to_string(std::abs(ahead)) +
+                                             (ahead > 0 ? " s ahead." : " s behind.")}));
     }
 }
 

@@ -91,7 +91,7 @@ void add_quorum_metrics(const Snapshot& snapshot, const View& view, Exposition& 
         out.add({"votes_expected", "Votes that are expected."}, view.sums.expected);
         out.add({"votes_needed", "Votes that make a quorum."}, view.sums.threshold);
     }
-    for (const diagnosis::NodeFacts& node : snapshot.facts.nodes) {
+    for (const ::health::NodeFacts& node : snapshot.facts.nodes) {
         out.add({"node_member", "1 if the node is in the ring of this node."}, node.member,
                 node_labels(snapshot, node.id));
     }
@@ -117,7 +117,7 @@ void add_ring_counters(const Keys& statistics, Exposition& out) {
     }
 }
 
-void add_path_metrics(const diagnosis::Event& path, const std::string& node, Exposition& out) {
+void add_path_metrics(const ::health::Event& path, const std::string& node, Exposition& out) {
     const std::string labels =
         node + ',' + label("network", std::to_string(path.network.value_or(0)));
     for (const std::string_view state : {"up", "degraded", "down", "unknown"}) {
@@ -134,7 +134,7 @@ void add_path_metrics(const diagnosis::Event& path, const std::string& node, Exp
             out.add({"path_loss_ratio", "Share of the last 64 heartbeats that were lost."},
                     scaled((in ? path.loss_in : path.loss_out).value_or(0), 100), directed);
         }
-        if (const diagnosis::Number mtu = in ? path.mtu_in : path.mtu_out) {
+        if (const ::health::Number mtu = in ? path.mtu_in : path.mtu_out) {
             out.add({"path_mtu_bytes", "Largest packet that passes, if full-size ones do not."},
                     *mtu, directed);
         }
@@ -143,10 +143,10 @@ void add_path_metrics(const diagnosis::Event& path, const std::string& node, Exp
 
 void add_peer_metrics(const Snapshot& snapshot, totem::NodeId node, Exposition& out) {
     const std::string labels = node_labels(snapshot, node);
-    for (const diagnosis::Event* path : snapshot.paths(node)) {
+    for (const ::health::Event* path : snapshot.paths(node)) {
         add_path_metrics(*path, labels, out);
     }
-    const diagnosis::Event* peer = snapshot.peer(node);
+    const ::health::Event* peer = snapshot.peer(node);
     if (peer != nullptr && peer->heard) {
         out.add({"node_last_heard_seconds", "Time since the node was last heard."},
                 scaled(*peer->heard, 1e3), labels);
@@ -156,8 +156,8 @@ void add_peer_metrics(const Snapshot& snapshot, totem::NodeId node, Exposition& 
 }
 
 void add_margin_metrics(const Snapshot& snapshot, Exposition& out) {
-    const diagnosis::Facts& facts = snapshot.facts;
-    for (const auto* margin : diagnosis::Timeline(facts.present).all({diagnosis::Kind::kMargin})) {
+    const ::health::Facts& facts = snapshot.facts;
+    for (const auto* margin : ::health::Timeline(facts.present).all({::health::Kind::kMargin})) {
         const double longest = scaled(margin->duration.value_or(0), 1e3);
         if (margin->what == "gap") {
             out.add({"ring_gap_max_seconds", "Longest time without a quorate ring, in 10 minutes."},
@@ -172,13 +172,13 @@ void add_margin_metrics(const Snapshot& snapshot, Exposition& out) {
         }
     }
     auto exclusions = recent_exclusions(facts);
-    for (const diagnosis::NodeFacts& node : facts.nodes) {
+    for (const ::health::NodeFacts& node : facts.nodes) {
         out.add({"node_exclusions", "How often the node dropped out of the ring, in 10 minutes."},
                 exclusions[node.id].size(), node_labels(snapshot, node.id));
     }
 }
 
-void add_finding(const Snapshot& snapshot, const Metric& metric, const diagnosis::Finding& finding,
+void add_finding(const Snapshot& snapshot, const Metric& metric, const ::health::Finding& finding,
                  Exposition& out) {
     for (const totem::NodeId node : finding.nodes) {
         out.add(metric, 1,
@@ -187,13 +187,13 @@ void add_finding(const Snapshot& snapshot, const Metric& metric, const diagnosis
 }
 
 void add_problem_metrics(const Snapshot& snapshot, Exposition& out) {
-    const diagnosis::Health& health = snapshot.health;
+    const ::health::Health& health = snapshot.health;
     out.add(
         {"health", "0 if all is well, 1 with a warning or minor problem, 2 with a critical one."},
         health.level());
     out.add({"problems", "Problems that 'pvecm explain' lists now."}, health.problems.size());
     out.add({"warnings", "Warnings that 'pvecm explain' lists now."}, health.warnings.size());
-    for (const diagnosis::Finding& finding : health.problems) {
+    for (const ::health::Finding& finding : health.problems) {
         add_finding(snapshot,
                     {"problem", "1 for each cause and node that 'pvecm explain' lists now."},
                     finding, out);
@@ -202,11 +202,11 @@ void add_problem_metrics(const Snapshot& snapshot, Exposition& out) {
                         finding, out);
         }
     }
-    for (const diagnosis::Finding& finding : health.warnings) {
+    for (const ::health::Finding& finding : health.warnings) {
         add_finding(snapshot, {"warning", "1 for each cause and node of a warning."}, finding, out);
     }
-    const diagnosis::Timeline timeline(snapshot.facts.records);
-    const auto* change = timeline.last({diagnosis::Kind::kMembership, timeline.self()});
+    const ::health::Timeline timeline(snapshot.facts.records);
+    const auto* change = timeline.last({::health::Kind::kMembership, timeline.self()});
     if (change != nullptr && snapshot.facts.recording) {
         out.add({"last_membership_change_timestamp_seconds", "When the current ring formed."},
                 scaled(change->time, 1e3));
@@ -223,12 +223,12 @@ void add_files_metrics(const FilesStatus& files, Exposition& out) {
             std::ranges::count_if(files.saved, [](const auto& set) { return set.files > 0; }));
     out.add({"files_gap_max_seconds", "Longest time without a successful write, in 10 minutes."},
             scaled(files.writes.gap, 1e3));
-    for (const diagnosis::Measure& measure : files.measures) {
+    for (const ::health::Measure& measure : files.measures) {
         out.add({measure.name, measure.help}, measure.value);
     }
 }
 
-void add_room_metrics(const diagnosis::MountFacts& mount, Exposition& out) {
+void add_room_metrics(const ::health::MountFacts& mount, Exposition& out) {
     out.add({"files_used_bytes", "Size of all files in /etc/pve."}, mount.bytes);
     out.add({"files_limit_bytes", "Limit of that size."}, mount.bytes_max);
     out.add({"files_used_inodes", "Files and directories in /etc/pve."}, mount.files);
@@ -246,7 +246,7 @@ std::string metrics_text(const Snapshot& snapshot) {
         add_quorum_metrics(snapshot, *snapshot.ring.view, out);
     }
     add_ring_counters(snapshot.ring.keys, out);
-    for (const diagnosis::NodeFacts& node : snapshot.facts.nodes) {
+    for (const ::health::NodeFacts& node : snapshot.facts.nodes) {
         add_peer_metrics(snapshot, node.id, out);
     }
     add_margin_metrics(snapshot, out);

@@ -12,11 +12,11 @@
 #include "totem/process/read_file.h"
 
 // NOLINTBEGIN: the library's macros
-namespace totem::diagnosis {
+namespace health {
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(MountFacts, fault, path, bytes, bytes_max, files, files_max,
                                    lacks_config, served_name, has_nodes, node_directories)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(LockFacts, path, age)
-}  // namespace totem::diagnosis
+}  // namespace health
 namespace totemctl::health {
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(MountContent, facts, locks, config, config_age)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(PathState, hung, write_error, free, size, lacks_inodes)
@@ -27,7 +27,7 @@ namespace totemctl::health {
 
 namespace {
 
-using totem::diagnosis::MountFacts;
+using ::health::MountFacts;
 
 template <typename Value, typename Read>
 Value read_or(Value without_answer, Read read) {
@@ -129,7 +129,7 @@ PathState probe_path(const std::string& path) {
     });
 }
 
-totem::diagnosis::Millis age_of(const std::string& path) {
+::health::Millis age_of(const std::string& path) {
     std::error_code error;
     const auto written = std::filesystem::last_write_time(path, error);
     return error ? -1

@@ -19,10 +19,10 @@ inline constexpr std::chrono::seconds kProbeTimeout{3};
 }
 
 struct MountContent {
-    totem::diagnosis::MountFacts facts{};
-    std::vector<totem::diagnosis::LockFacts> locks{};
+    ::health::MountFacts facts{};
+    std::vector<::health::LockFacts> locks{};
     std::string config{};  // the cluster's corosync.conf
-    totem::diagnosis::Millis config_age = 0;
+    ::health::Millis config_age = 0;
 };
 
 // For a node whose cfsd has answered.
@@ -39,7 +39,7 @@ struct PathState {
 [[nodiscard]] PathState probe_path(const std::string& path);
 
 // Negative if there is no such file.
-[[nodiscard]] totem::diagnosis::Millis age_of(const std::string& path);
+[[nodiscard]] ::health::Millis age_of(const std::string& path);
 [[nodiscard]] std::string text_or_empty(const std::string& path);
 
 }  // namespace totemctl::health

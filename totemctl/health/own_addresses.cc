@@ -60,11 +60,9 @@ int route_error(const std::string& own, const std::string& peer) {
 }
 
 // `own` is this node's address on the network.
-void check_routes_from(const std::string& own, const std::string& network,
-                       totem::diagnosis::Facts& facts) {
-    for (const totem::diagnosis::NodeFacts& node : facts.nodes) {
-        const auto peer =
-            facts.host.running.find(totem::diagnosis::address_setting(node.id) + network);
+void check_routes_from(const std::string& own, const std::string& network, ::health::Facts& facts) {
+    for (const ::health::NodeFacts& node : facts.nodes) {
+        const auto peer = facts.host.running.find(::health::address_setting(node.id) + network);
         if (node.id == facts.self || peer == facts.host.running.end()) {
             continue;
         }
@@ -78,10 +76,10 @@ void check_routes_from(const std::string& own, const std::string& network,
 
 }  // namespace
 
-void check_own_addresses(totem::diagnosis::Facts& facts) {
-    using totem::diagnosis::Event;
+void check_own_addresses(::health::Facts& facts) {
+    using ::health::Event;
     const auto addresses = host_addresses();
-    const std::string prefix = totem::diagnosis::address_setting(facts.self);
+    const std::string prefix = ::health::address_setting(facts.self);
     std::vector<Event>& events = facts.present.events;
     std::ptrdiff_t working = 0;  // networks
     for (const auto& [name, address] : facts.host.running) {
@@ -93,7 +91,7 @@ void check_own_addresses(totem::diagnosis::Facts& facts) {
         std::int64_t network = 0;
         std::from_chars(name.data() + prefix.size(), name.data() + name.size(), network);
         const auto found = addresses.find(address);
-        const Event seen{.kind = totem::diagnosis::Kind::kInterface,
+        const Event seen{.kind = ::health::Kind::kInterface,
                          .node = facts.self,
                          .time = events.front().time,
                          .what = found != addresses.end() && found->second ? "up" : "down",
@@ -113,9 +111,9 @@ void check_own_addresses(totem::diagnosis::Facts& facts) {
         }
     }
     auto& routes = facts.host.no_routes;
-    for (totem::diagnosis::RouteFacts& route : routes) {
+    for (::health::RouteFacts& route : routes) {
         route.on_all_networks =
-            std::ranges::count(routes, route.peer, &totem::diagnosis::RouteFacts::peer) == working;
+            std::ranges::count(routes, route.peer, &::health::RouteFacts::peer) == working;
     }
 }
 

@@ -7,6 +7,6 @@ namespace totemctl::health {
 
 // Completes the interface events in facts.present and fills in facts.host.no_routes, from
 // facts.host.running.
-void check_own_addresses(totem::diagnosis::Facts& facts);
+void check_own_addresses(::health::Facts& facts);
 
 }  // namespace totemctl::health

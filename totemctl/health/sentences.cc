@@ -11,27 +11,27 @@ namespace totemctl::health {
 
 namespace {
 
-using diagnosis::Cause;
-using diagnosis::Event;
-using diagnosis::Kind;
+using ::health::Cause;
+using ::health::Event;
+using ::health::Kind;
 
 // If one node has the same trouble with several, that node is the suspect.
-bool blames_other_end(const diagnosis::Finding& finding) {
+bool blames_other_end(const ::health::Finding& finding) {
     return finding.nodes.size() > 1 && finding.others.size() == 1 &&
-           problem_of(finding).is(diagnosis::kBetween);
+           problem_of(finding).is(::health::kBetween);
 }
 
-std::string number_text(const diagnosis::Number& number) {
+std::string number_text(const ::health::Number& number) {
     return std::to_string(number.value_or(0));
 }
 
-std::string clock_text(diagnosis::Millis time) {
+std::string clock_text(::health::Millis time) {
     const std::string moment = moment_text(time);
     return moment.substr(moment.find(' ') + 1);
 }
 
-std::string direction_text(const std::string& fault, const diagnosis::Number& loss,
-                           const diagnosis::Number& mtu) {
+std::string direction_text(const std::string& fault, const ::health::Number& loss,
+                           const ::health::Number& mtu) {
     if (fault == "dead") {
         return "nothing arrives";
     }
@@ -63,7 +63,7 @@ std::string disk_text(const Event& disk) {
            seconds_text(disk.duration.value_or(0)) + ", at " + clock_text(disk.time) + '.';
 }
 
-std::string missing_votes_reason(const diagnosis::VoteFacts& votes) {
+std::string missing_votes_reason(const ::health::VoteFacts& votes) {
     if (votes.suspended) {
         return " Quorum is suspended until contact with the members returns.";
     }
@@ -86,7 +86,7 @@ std::string capitalized(std::string text) {
     return text;
 }
 
-std::string reading_field(char field, const diagnosis::Reading& reading) {
+std::string reading_field(char field, const ::health::Reading& reading) {
     switch (field) {
         case 'v':
             return std::to_string(reading.value);
@@ -103,12 +103,12 @@ std::string reading_field(char field, const diagnosis::Reading& reading) {
 
 }  // namespace
 
-std::string moment_text(diagnosis::Millis time) {
-    const auto millis = static_cast<std::uint64_t>(std::max<diagnosis::Millis>(time, 0));
+std::string moment_text(::health::Millis time) {
+    const auto millis = static_cast<std::uint64_t>(std::max<::health::Millis>(time, 0));
     return file_time_text(millis / 1000) + '.' + std::to_string(millis % 1000 / 100);
 }
 
-std::string seconds_text(diagnosis::Millis duration) {
+std::string seconds_text(::health::Millis duration) {
     return std::to_string(duration / 1000) + '.' + std::to_string(duration % 1000 / 100) + " s";
 }
 
@@ -122,7 +122,7 @@ std::string Sentences::name(totem::NodeId node) const {
     return node == snapshot_->facts.self ? "this node" : "node " + std::to_string(totem::raw(node));
 }
 
-std::string Sentences::names(const diagnosis::Nodes& nodes) const {
+std::string Sentences::names(const ::health::Nodes& nodes) const {
     std::string text;
     for (const totem::NodeId node : nodes) {
         if (!text.empty()) {
@@ -135,7 +135,7 @@ std::string Sentences::names(const diagnosis::Nodes& nodes) const {
 
 std::string Sentences::quorum() const {
     const Snapshot& snapshot = *snapshot_;
-    if (snapshot.facts.ring == diagnosis::Presence::kNoAnswer) {
+    if (snapshot.facts.ring == ::health::Presence::kNoAnswer) {
         return "totemd does not answer.";
     }
     if (!snapshot.ring.view) {
@@ -155,7 +155,7 @@ std::string Sentences::quorum() const {
     return text + (view.quorate ? "" : missing_votes_reason(snapshot.facts.votes));
 }
 
-std::string Sentences::change(const diagnosis::Change& change) const {
+std::string Sentences::change(const ::health::Change& change) const {
     const Event& event = change.event;
     if (event.kind == Kind::kStopped) {
         return name(event.node) + " stopped.";
@@ -174,51 +174,51 @@ std::string Sentences::change(const diagnosis::Change& change) const {
     return text + '.';
 }
 
-std::string Sentences::filled(std::string_view pattern, const diagnosis::Finding& finding,
+std::string Sentences::filled(std::string_view pattern, const ::health::Finding& finding,
                               Tense tense) const {
     const auto field = [&](char letter) {
         if (letter == 't' || letter == 'd') {
             return letter == 't' ? tool() : finding.detail;
         }
         const bool first = (letter == 'n') != blames_other_end(finding);
-        const diagnosis::Nodes& nodes = first ? finding.nodes : finding.others;
+        const ::health::Nodes& nodes = first ? finding.nodes : finding.others;
         return (letter == 'e' && nodes.size() > 1 ? "each of " : "") +
                (nodes.empty() ? "the other nodes" : names(nodes));
     };
-    return capitalized(printable_path(diagnosis::fill(pattern, tense == Tense::kPresent, field)));
+    return capitalized(printable_path(::health::fill(pattern, tense == Tense::kPresent, field)));
 }
 
-std::string Sentences::cause(const diagnosis::Finding& finding, Tense tense) const {
+std::string Sentences::cause(const ::health::Finding& finding, Tense tense) const {
     return filled(problem_of(finding).text, finding, tense);
 }
 
-std::string Sentences::problem(const diagnosis::Finding& finding) const {
+std::string Sentences::problem(const ::health::Finding& finding) const {
     return finding.past ? "Past: " + cause(finding, Tense::kPast) : cause(finding, Tense::kPresent);
 }
 
-std::string Sentences::advice(const diagnosis::Finding& finding) const {
+std::string Sentences::advice(const ::health::Finding& finding) const {
     return filled(problem_of(finding).advice, finding);
 }
 
 // Starting a daemon is always right, whatever the wording says of an override.
-std::string Sentences::condition(const diagnosis::Finding& finding) const {
+std::string Sentences::condition(const ::health::Finding& finding) const {
     const bool starts = finding.cause == Cause::kReadOnly && !finding.remedy.empty() &&
                         finding.remedy.front().command.ends_with("systemctl start cfsd");
     return starts ? "" : filled(problem_of(finding).condition, finding);
 }
 
-std::string Sentences::place(const diagnosis::Step& step) const {
+std::string Sentences::place(const ::health::Step& step) const {
     return step.host.empty() ? name(step.node) : printable_path(step.host);
 }
 
-Lines Sentences::what_to_do(const diagnosis::Finding& finding) const {
+Lines Sentences::what_to_do(const ::health::Finding& finding) const {
     Lines lines;
     if (std::string text = advice(finding); !text.empty()) {
         lines.push_back(std::move(text));
     }
     const std::string when = condition(finding);
     std::string start = when.empty() ? "To mend it, run on " : when + ", run on ";
-    for (const diagnosis::Step& step : finding.remedy) {
+    for (const ::health::Step& step : finding.remedy) {
         lines.push_back(std::exchange(start, "Then run on ") + place(step) + ": " +
                         printable_path(step.command));
     }
@@ -226,10 +226,10 @@ Lines Sentences::what_to_do(const diagnosis::Finding& finding) const {
 }
 
 // A reading's text may have several lines.
-Lines Sentences::readings(const diagnosis::Finding& finding) const {
+Lines Sentences::readings(const ::health::Finding& finding) const {
     std::string text;
-    for (const diagnosis::Reading& reading : finding.readings) {
-        text += diagnosis::fill(problem_of(finding).reading, true, [&](char field) {
+    for (const ::health::Reading& reading : finding.readings) {
+        text += ::health::fill(problem_of(finding).reading, true, [&](char field) {
             return field == 'n' ? name(reading.node) : reading_field(field, reading);
         });
         text += '\n';

@@ -24,40 +24,40 @@ class Sentences {
     // "pve1", or "node 1" if it has no name. Control characters are escaped.
     [[nodiscard]] std::string name(totem::NodeId node) const;
     // "pve1, pve2 and pve3"
-    [[nodiscard]] std::string names(const diagnosis::Nodes& nodes) const;
+    [[nodiscard]] std::string names(const ::health::Nodes& nodes) const;
 
     // Whether this node has quorum, and if not, why.
     [[nodiscard]] std::string quorum() const;
-    [[nodiscard]] std::string change(const diagnosis::Change& change) const;
-    [[nodiscard]] std::string cause(const diagnosis::Finding& finding, Tense tense) const;
+    [[nodiscard]] std::string change(const ::health::Change& change) const;
+    [[nodiscard]] std::string cause(const ::health::Finding& finding, Tense tense) const;
     // A finding of the list, in its own tense.
-    [[nodiscard]] std::string problem(const diagnosis::Finding& finding) const;
+    [[nodiscard]] std::string problem(const ::health::Finding& finding) const;
     // What to look at; empty if there is nothing to add to the remedy.
-    [[nodiscard]] std::string advice(const diagnosis::Finding& finding) const;
+    [[nodiscard]] std::string advice(const ::health::Finding& finding) const;
     // When the remedy is right; empty if it always is.
-    [[nodiscard]] std::string condition(const diagnosis::Finding& finding) const;
+    [[nodiscard]] std::string condition(const ::health::Finding& finding) const;
     // The advice, and then the remedy with one command at the end of each line.
-    [[nodiscard]] Lines what_to_do(const diagnosis::Finding& finding) const;
-    [[nodiscard]] Lines readings(const diagnosis::Finding& finding) const;
+    [[nodiscard]] Lines what_to_do(const ::health::Finding& finding) const;
+    [[nodiscard]] Lines readings(const ::health::Finding& finding) const;
     // Where a step is to be run.
-    [[nodiscard]] std::string place(const diagnosis::Step& step) const;
+    [[nodiscard]] std::string place(const ::health::Step& step) const;
     // Empty if the event adds nothing to its finding.
-    [[nodiscard]] std::string event(const diagnosis::Event& event) const;
+    [[nodiscard]] std::string event(const ::health::Event& event) const;
 
   private:
-    [[nodiscard]] std::string filled(std::string_view pattern, const diagnosis::Finding& finding,
+    [[nodiscard]] std::string filled(std::string_view pattern, const ::health::Finding& finding,
                                      Tense tense = Tense::kPresent) const;
-    [[nodiscard]] std::string contact(const diagnosis::Event& event) const;
-    [[nodiscard]] std::string path(const diagnosis::Event& event) const;
-    [[nodiscard]] std::string stop(const diagnosis::Event& event) const;
-    [[nodiscard]] std::string misconfiguration(const diagnosis::Event& event) const;
+    [[nodiscard]] std::string contact(const ::health::Event& event) const;
+    [[nodiscard]] std::string path(const ::health::Event& event) const;
+    [[nodiscard]] std::string stop(const ::health::Event& event) const;
+    [[nodiscard]] std::string misconfiguration(const ::health::Event& event) const;
 
     const Snapshot* snapshot_;
 };
 
 // Local time: "2026-12-18 12:03:11.2".
-[[nodiscard]] std::string moment_text(diagnosis::Millis time);
+[[nodiscard]] std::string moment_text(::health::Millis time);
 // "3.4 s"
-[[nodiscard]] std::string seconds_text(diagnosis::Millis duration);
+[[nodiscard]] std::string seconds_text(::health::Millis duration);
 
 }  // namespace totemctl::health

@@ -24,9 +24,9 @@ namespace {
 Keys ask_for_records(const Sources& sources) {
     constexpr int kAttempts = 3;
     for (int attempt = 0; attempt < kAttempts; ++attempt) {
-        Keys keys = sources.keys(std::string(diagnosis::kKeyPrefix));
-        if (keys.contains(std::string(diagnosis::kRecordsKey)) &&
-            keys.contains(std::string(diagnosis::kPresentKey))) {
+        Keys keys = sources.keys(std::string(::health::kKeyPrefix));
+        if (keys.contains(std::string(::health::kRecordsKey)) &&
+            keys.contains(std::string(::health::kPresentKey))) {
             return keys;
         }
     }
@@ -64,12 +64,12 @@ int finish_program(int status) {
     return status;
 }
 
-const diagnosis::Event* Snapshot::peer(totem::NodeId node) const {
-    return diagnosis::Timeline(facts.present).first({diagnosis::Kind::kPeer, facts.self, node});
+const ::health::Event* Snapshot::peer(totem::NodeId node) const {
+    return ::health::Timeline(facts.present).first({::health::Kind::kPeer, facts.self, node});
 }
 
-std::vector<const diagnosis::Event*> Snapshot::paths(totem::NodeId node) const {
-    return diagnosis::Timeline(facts.present).all({diagnosis::Kind::kPath, facts.self, node});
+std::vector<const ::health::Event*> Snapshot::paths(totem::NodeId node) const {
+    return ::health::Timeline(facts.present).all({::health::Kind::kPath, facts.self, node});
 }
 
 int Snapshot::exit_status() const {
@@ -118,7 +118,7 @@ void SnapshotSource::ask_members(Snapshot& snapshot) const {
 
 void SnapshotSource::check_starts(Snapshot& snapshot) {
     const auto now = std::chrono::steady_clock::now();
-    diagnosis::HostFacts& host = snapshot.facts.host;
+    ::health::HostFacts& host = snapshot.facts.host;
     const bool all_run = snapshot.ring.view && snapshot.files.reason != kCfsdNotRunning;
     if (all_run && now < next_check_ && host.running == checked_.running) {
         host.daemons = checked_.daemons;
@@ -163,16 +163,16 @@ Snapshot SnapshotSource::take() {
     // A busy daemon, or a full /dev/shm, keeps out only new clients.
     const bool serves_cfsd =
         snapshot.facts.host.ring_is_busy ||
-        std::ranges::count(snapshot.health.problems, "no-room", &diagnosis::Finding::variant) != 0;
+        std::ranges::count(snapshot.health.problems, "no-room", &::health::Finding::variant) != 0;
     // cfsd knows only that it has no ring, and cannot tell a frozen daemon from an idle one.
-    if (snapshot.facts.ring == diagnosis::Presence::kNoAnswer && files.writable && !serves_cfsd) {
+    if (snapshot.facts.ring == ::health::Presence::kNoAnswer && files.writable && !serves_cfsd) {
         files.writable = false;
         files.reason = kRingNoAnswer;
     }
     if (!snapshot.ring.view && is_answer(files) && snapshot.facts.config.exists &&
         (files.reason == "starting" || files.reason == "no-quorum" ||
          files.reason == kRingNoAnswer)) {
-        const bool down = snapshot.facts.ring == diagnosis::Presence::kDown;
+        const bool down = snapshot.facts.ring == ::health::Presence::kDown;
         files.reason_text = down ? "totemd is not running" : "totemd does not answer";
     }
     return snapshot;

@@ -14,8 +14,6 @@
 
 namespace totemctl::health {
 
-namespace diagnosis = totem::diagnosis;
-
 // The names of the nodelist, as the file has them.
 using NodeNames = std::map<totem::NodeId, std::string>;
 
@@ -33,12 +31,12 @@ struct Snapshot {
     std::string cfsd_socket;
     NodeNames names;
     std::string records_problem;  // why their file cannot be read; empty if it can, or is absent
-    diagnosis::Facts facts;
-    diagnosis::Health health;
+    ::health::Facts facts;
+    ::health::Health health;
 
     // Null if the present state has no such event.
-    [[nodiscard]] const diagnosis::Event* peer(totem::NodeId node) const;
-    [[nodiscard]] std::vector<const diagnosis::Event*> paths(totem::NodeId node) const;
+    [[nodiscard]] const ::health::Event* peer(totem::NodeId node) const;
+    [[nodiscard]] std::vector<const ::health::Event*> paths(totem::NodeId node) const;
     // Of `pvecm status`: 0 with quorum, 2 without, and 1 if the ring daemon does not answer.
     [[nodiscard]] int exit_status() const;
 };
@@ -69,7 +67,7 @@ class SnapshotSource {
     Sources sources_;
     Options options_;
     std::future<RingAnswer> pending_;  // valid while the daemon owes an answer
-    diagnosis::HostFacts checked_;     // by the last start checks
+    ::health::HostFacts checked_;      // by the last start checks
     std::chrono::steady_clock::time_point next_check_;
 };
 

@@ -16,8 +16,8 @@ namespace totemctl::health {
 
 namespace {
 
-using totem::diagnosis::DaemonFacts;
-using totem::diagnosis::Settings;
+using ::health::DaemonFacts;
+using ::health::Settings;
 using totem::process::Probe;
 using Words = std::vector<std::string>;
 
@@ -63,9 +63,8 @@ void read_properties(const Sources& sources, Settings unit, DaemonFacts& daemon)
     std::int64_t started_us = 0;
     std::istringstream(unit["NRestarts"]) >> daemon.restarts;
     std::istringstream(unit["ExecMainStartTimestampMonotonic"]) >> started_us;
-    daemon.started_ago =
-        totem::diagnosis::to_millis(std::chrono::steady_clock::now().time_since_epoch() -
-                                    std::chrono::microseconds(started_us));
+    daemon.started_ago = ::health::to_millis(std::chrono::steady_clock::now().time_since_epoch() -
+                                             std::chrono::microseconds(started_us));
     // The records tell more about a signal.
     if (const std::string& result = unit["Result"];
         !result.empty() && result != "success" && result != "signal") {
@@ -154,10 +153,9 @@ bool ring_process_runs() {
     return after.find("State:\tR") != std::string::npos || switches(before) != switches(after);
 }
 
-void probe_starts(const Sources& sources, totem::diagnosis::Facts& facts) {
-    totem::diagnosis::HostFacts& host = facts.host;
-    const bool may_be_corosync =
-        facts.ring == totem::diagnosis::Presence::kRunning && !facts.recording;
+void probe_starts(const Sources& sources, ::health::Facts& facts) {
+    ::health::HostFacts& host = facts.host;
+    const bool may_be_corosync = facts.ring == ::health::Presence::kRunning && !facts.recording;
     if (facts.config.exists && !may_be_corosync) {
         DaemonFacts& ring = host.daemons.emplace_back(probe_unit(sources, "totemd"));
         host.next = parse_settings(run_start_check(ring_options(), ring));

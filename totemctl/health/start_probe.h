@@ -9,10 +9,10 @@
 namespace totemctl::health {
 
 // Fills `daemons`, `next` and `name_at_boot` of facts.host, after the rest of `facts` is known.
-void probe_starts(const Sources& sources, totem::diagnosis::Facts& facts);
+void probe_starts(const Sources& sources, ::health::Facts& facts);
 
 // Lines of NAME=VALUE.
-[[nodiscard]] totem::diagnosis::Settings parse_settings(const std::string& text);
+[[nodiscard]] ::health::Settings parse_settings(const std::string& text);
 
 // Whether the main thread of the ring daemon gets the processor, or waits only for that.
 [[nodiscard]] bool ring_process_runs();

@@ -9,8 +9,8 @@ namespace totemctl::health {
 
 namespace {
 
-using diagnosis::Cause;
-using diagnosis::Finding;
+using ::health::Cause;
+using ::health::Finding;
 
 bool is_unwritable(const FilesStatus& files) {
     return !files.writable && files.reason != kCfsdUnused;
@@ -23,7 +23,7 @@ const Finding* own_files_problem(const Snapshot& snapshot) {
     const auto& problems = snapshot.health.problems;
     const auto found = std::ranges::find_if(problems, [&](const Finding& finding) {
         return std::ranges::count(kCauses, finding.cause) != 0 &&
-               diagnosis::contains(finding.nodes, snapshot.facts.self);
+               ::health::contains(finding.nodes, snapshot.facts.self);
     });
     return found == problems.end() ? nullptr : &*found;
 }

@@ -19,11 +19,11 @@ namespace totemctl::health {
 
 namespace {
 
-using Result = diagnosis::Outlook::Result;
+using Result = ::health::Outlook::Result;
 
-std::string loss_of_quorum(const Snapshot& snapshot, const diagnosis::Outlook& outlook) {
+std::string loss_of_quorum(const Snapshot& snapshot, const ::health::Outlook& outlook) {
     const Sentences say(snapshot);
-    const diagnosis::Facts& facts = snapshot.facts;
+    const ::health::Facts& facts = snapshot.facts;
     if (!facts.votes.quorate) {
         return say.quorum();
     }
@@ -35,7 +35,7 @@ std::string loss_of_quorum(const Snapshot& snapshot, const diagnosis::Outlook& o
            (facts.missing().empty() ? "" : " Missing: " + say.names(facts.missing()) + '.');
 }
 
-std::string outlook_text(const Snapshot& snapshot, const diagnosis::Outlook& outlook) {
+std::string outlook_text(const Snapshot& snapshot, const ::health::Outlook& outlook) {
     const Sentences say(snapshot);
     const std::string keep = snapshot.facts.replicas.empty()
                                  ? "quorum."
@@ -61,30 +61,30 @@ std::string outlook_text(const Snapshot& snapshot, const diagnosis::Outlook& out
         case Result::kUnknown:
             break;
     }
-    const diagnosis::Finding* blocker = snapshot.health.blocker();
+    const ::health::Finding* blocker = snapshot.health.blocker();
     return (blocker != nullptr ? say.problem(*blocker) : "This node cannot ask the others.") +
            " Ask on another node.";
 }
 
 // A name wins over an id.
-const diagnosis::NodeFacts* node_called(const Snapshot& snapshot, const std::string& word) {
+const ::health::NodeFacts* node_called(const Snapshot& snapshot, const std::string& word) {
     for (const auto& [id, name] : snapshot.names) {
         if (name == word && !word.empty() && snapshot.facts.find(id) != nullptr) {
             return snapshot.facts.find(id);
         }
     }
     const auto& nodes = snapshot.facts.nodes;
-    const auto found = std::ranges::find_if(nodes, [&word](const diagnosis::NodeFacts& node) {
+    const auto found = std::ranges::find_if(nodes, [&word](const ::health::NodeFacts& node) {
         return std::to_string(raw(node.id)) == word || (node.address == word && !word.empty());
     });
     return found == nodes.end() ? nullptr : &*found;
 }
 
 // Whether the cfsd of both nodes has just answered, and is of a release that has the start check.
-bool can_check_start(const diagnosis::Facts& facts, totem::NodeId node) {
-    return std::ranges::count_if(facts.replicas, [&](const diagnosis::ReplicaFacts& replica) {
+bool can_check_start(const ::health::Facts& facts, totem::NodeId node) {
+    return std::ranges::count_if(facts.replicas, [&](const ::health::ReplicaFacts& replica) {
                return (replica.node == node || replica.node == facts.self) &&
-                      replica.presence == diagnosis::Presence::kRunning &&
+                      replica.presence == ::health::Presence::kRunning &&
                       replica.release == facts.release;
            }) == 2;
 }
@@ -118,7 +118,7 @@ Verdict member_start_verdict(const Snapshot& snapshot, totem::NodeId node) {
 
 // The text is only the reason.
 Verdict judge_reboot(const Snapshot& snapshot, totem::NodeId node) {
-    const diagnosis::Outlook outlook = outlook_without(snapshot.facts, node);
+    const ::health::Outlook outlook = outlook_without(snapshot.facts, node);
     Verdict verdict;
     if (outlook.result == Result::kSafe) {
         verdict = node == snapshot.facts.self ? start_verdict(snapshot)
@@ -137,7 +137,7 @@ Verdict judge_reboot(const Snapshot& snapshot, totem::NodeId node) {
 Verdict start_verdict(const Snapshot& snapshot) {
     const Sentences say(snapshot);
     Lines lines;
-    for (const diagnosis::Finding& finding : reboot_obstacles(snapshot.facts)) {
+    for (const ::health::Finding& finding : reboot_obstacles(snapshot.facts)) {
         lines.push_back(say.problem(finding));
         const Lines readings = say.readings(finding);
         lines.insert(lines.end(), readings.begin(), readings.end());
@@ -148,7 +148,7 @@ Verdict start_verdict(const Snapshot& snapshot) {
 Verdict health_verdict(const Snapshot& snapshot) {
     constexpr std::array kLevels{"OK: ", "WARNING: ", "CRITICAL: "};
     const Sentences say(snapshot);
-    const diagnosis::Health& health = snapshot.health;
+    const ::health::Health& health = snapshot.health;
     const std::size_t count = health.problems.size() + health.warnings.size();
     std::string text;
     if (count == 0) {
@@ -171,10 +171,10 @@ Verdict health_verdict(const Snapshot& snapshot) {
 totem::Result<Verdict, std::string> reboot_verdict(const Snapshot& snapshot,
                                                    const std::string& node, bool json) {
     const Sentences say(snapshot);
-    const diagnosis::NodeFacts* found = node_called(snapshot, node);
+    const ::health::NodeFacts* found = node_called(snapshot, node);
     if (found == nullptr && snapshot.ring.view) {
-        diagnosis::Nodes all;
-        for (const diagnosis::NodeFacts& each : snapshot.facts.nodes) {
+        ::health::Nodes all;
+        for (const ::health::NodeFacts& each : snapshot.facts.nodes) {
             all.push_back(each.id);
         }
         return totem::Unexpected{"--without '" + printable_path(node) +

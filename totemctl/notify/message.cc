@@ -87,7 +87,7 @@ std::string headline(const Json& begun, const Json& ended) {
 
 }  // namespace
 
-std::string record_of(const health::Snapshot& snapshot, const totem::diagnosis::Finding& finding) {
+std::string record_of(const health::Snapshot& snapshot, const ::health::Finding& finding) {
     Json json = health::problem_json(snapshot, finding);
     json["seen_by"] = health::printable_path(totem::host::host_name());
     json["details"] = health::problem_text(snapshot, finding);

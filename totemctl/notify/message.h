@@ -17,7 +17,7 @@ struct Notification {
 // A problem as JSON text, which can be passed between nodes: the finding of `explain --json`, with
 // `seen_by` and `details`.
 [[nodiscard]] std::string record_of(const health::Snapshot& snapshot,
-                                    const totem::diagnosis::Finding& finding);
+                                    const ::health::Finding& finding);
 
 // Lists of records.
 struct News {

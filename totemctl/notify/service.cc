@@ -11,12 +11,12 @@
 #include "totemctl/notify/delivery.h"
 #include "totemctl/notify/peers.h"
 
-namespace totem::diagnosis {
+namespace health {
 // NOLINTBEGIN: the library's macros
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Topic, name, first, second)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Incidents::Sent, topic, messages, absent, record)
 // NOLINTEND
-}  // namespace totem::diagnosis
+}  // namespace health
 
 namespace totemctl::notify {
 
@@ -25,7 +25,7 @@ namespace {
 // A finding that is news on one node.
 struct Sighting {
     int rank = 0;  // its severity
-    std::set<totem::diagnosis::Topic> topics{};
+    std::set<::health::Topic> topics{};
     std::string record{};
 };
 
@@ -33,7 +33,7 @@ struct Sighting {
 struct Announcement {
     bool starting = false;
     std::vector<Sighting> sightings{};
-    std::vector<totem::diagnosis::Incidents::Sent> sent{};
+    std::vector<::health::Incidents::Sent> sent{};
 };
 
 // NOLINTBEGIN: the library's macros
@@ -41,9 +41,9 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Sighting, rank, topics, record)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Announcement, starting, sightings, sent)
 // NOLINTEND
 
+using ::health::Incidents;
+using ::health::Topic;
 using totem::NodeId;
-using totem::diagnosis::Incidents;
-using totem::diagnosis::Topic;
 
 totem::Instant instant_now() {
     return totem::Instant(std::chrono::steady_clock::now().time_since_epoch());
@@ -127,24 +127,24 @@ class Service {
         bool sends = true;  // this node does
         std::vector<Sighting> sightings{};
         Incidents::Present present{};
-        totem::diagnosis::Nodes away{};
+        ::health::Nodes away{};
     };
 
     Side join_views(totem::Instant now, const health::Snapshot& snapshot, const Announcement& own) {
-        const totem::diagnosis::Facts& facts = snapshot.facts;
+        const ::health::Facts& facts = snapshot.facts;
         Side side{.sightings = own.sightings, .away = excuses_.excused()};
         const auto mark_away = [&side](NodeId node, bool away) {
             if (away) {
-                totem::diagnosis::insert(side.away, node);
+                ::health::insert(side.away, node);
             }
         };
         for (const auto& [node, name] : snapshot.names) {
-            mark_away(node, !totem::diagnosis::contains(facts.members(), node));
+            mark_away(node, !::health::contains(facts.members(), node));
         }
         mark_away(facts.self, own.starting);
         for (const auto& [node, bytes] : peers_.announcements()) {
             const auto peer = decode_announcement(bytes);
-            if (!peer || !totem::diagnosis::contains(facts.members(), node)) {
+            if (!peer || !::health::contains(facts.members(), node)) {
                 continue;
             }
             side.sends = side.sends && facts.self < node;
@@ -165,7 +165,7 @@ class Service {
 
     health::SnapshotSource source_;
     Peers peers_;
-    totem::diagnosis::Excuses excuses_{instant_now()};
+    ::health::Excuses excuses_{instant_now()};
     Incidents incidents_;
     std::vector<Delivery> deliveries_;
 };

@@ -21,7 +21,7 @@ class KnetPaths {
 
   private:
     Instant sampled_{};
-    std::map<std::pair<NodeId, LinkId>, diagnosis::PingLoss> losses_;
+    std::map<std::pair<NodeId, LinkId>, health::PingLoss> losses_;
 };
 
 }  // namespace totem::daemon

@@ -8,20 +8,20 @@ namespace totem::daemon {
 
 namespace {
 
-std::string listing_text(rejoin::Listing listing, NodeId node) {
-    if (listing == rejoin::Listing::kAbsent) {
+std::string listing_text(reconfig::rejoin::Listing listing, NodeId node) {
+    if (listing == reconfig::rejoin::Listing::kAbsent) {
         return fmt::format("has no node {}", raw(node));
     }
     return fmt::format("gives node {} another {}", raw(node),
-                       listing == rejoin::Listing::kOtherName ? "name" : "address");
+                       listing == reconfig::rejoin::Listing::kOtherName ? "name" : "address");
 }
 
 std::string leave_command(bool has_pvecm) {
     return has_pvecm ? "pvecm leave" : "systemctl disable --now corosync";
 }
 
-std::string removed_text(const rejoin::Notice& notice, NodeId self, const std::string& path,
-                         bool has_pvecm) {
+std::string removed_text(const reconfig::rejoin::Notice& notice, NodeId self,
+                         const std::string& path, bool has_pvecm) {
     std::string text = fmt::format(
         "This node was removed from the cluster: corosync.conf version {} on node {} ({}) {}. It "
         "stays out of the ring, and has no vote there. Run '{}' here",
@@ -31,7 +31,7 @@ std::string removed_text(const rejoin::Notice& notice, NodeId self, const std::s
         text += ", and then 'pvecm add " + notice.endpoint.address.to_string() +
                 "' if it is to join again";
     }
-    if (notice.listing != rejoin::Listing::kAbsent) {
+    if (notice.listing != reconfig::rejoin::Listing::kAbsent) {
         text += ". If that entry means this machine, run instead: " +
                 copy_command(notice.endpoint.address.to_string(), path);
     }
@@ -48,7 +48,7 @@ std::string copy_command(const std::string& host, const std::string& path) {
 
 namespace {
 
-std::string rival_text(const rejoin::Notice& notice) {
+std::string rival_text(const reconfig::rejoin::Notice& notice) {
     const std::string text = "The files have other nodes or votes, so the two rings stay apart";
     if (notice.both_quorate) {
         return text + ". Both have quorum";
@@ -56,18 +56,20 @@ std::string rival_text(const rejoin::Notice& notice) {
     return notice.waits ? text + ". This node forms no second cluster beside that ring" : text;
 }
 
-std::string remedy_text(const rejoin::Notice& notice, const rejoin::Setup& setup,
-                        const std::string& path, bool has_pvecm) {
-    const rejoin::Remedy& remedy = notice.remedy;
+std::string remedy_text(const reconfig::rejoin::Notice& notice,
+                        const reconfig::rejoin::Setup& setup, const std::string& path,
+                        bool has_pvecm) {
+    const reconfig::rejoin::Remedy& remedy = notice.remedy;
     const bool keeps_own = remedy.from == setup.self;
     const auto& own = setup.find(setup.self)->endpoints;
     const std::string copy = copy_command(
         (keeps_own && !own.empty() ? own.front() : notice.endpoint).address.to_string(), path);
     const std::string start = fmt::format(
         "To keep the file of node {}, run on node {}: ", raw(remedy.from), raw(remedy.on));
-    if (remedy.action != rejoin::Remedy::Action::kApply) {
-        return start +
-               (remedy.action == rejoin::Remedy::Action::kCopy ? copy : leave_command(has_pvecm));
+    if (remedy.action != reconfig::rejoin::Remedy::Action::kApply) {
+        return start + (remedy.action == reconfig::rejoin::Remedy::Action::kCopy
+                            ? copy
+                            : leave_command(has_pvecm));
     }
     return fmt::format(
         "{}pvecm config apply {} (or, if /etc/pve is read-only there, on node {}: {})", start, path,
@@ -76,9 +78,9 @@ std::string remedy_text(const rejoin::Notice& notice, const rejoin::Setup& setup
 
 }  // namespace
 
-LogLine rejoin_line(const rejoin::Notice& notice, const rejoin::Setup& setup,
+LogLine rejoin_line(const reconfig::rejoin::Notice& notice, const reconfig::rejoin::Setup& setup,
                     const std::string& path, bool has_pvecm) {
-    using Kind = rejoin::Notice::Kind;
+    using Kind = reconfig::rejoin::Notice::Kind;
     using process::Severity;
     const std::string address = notice.endpoint.address.to_string();
     const std::string versions =
@@ -103,8 +105,8 @@ LogLine rejoin_line(const rejoin::Notice& notice, const rejoin::Setup& setup,
         case Kind::kNotSealed:
             return by_hand("Without secauth the file is not sent");
         case Kind::kTooLarge:
-            return by_hand(
-                fmt::format("A file of more than {} KiB is not sent", rejoin::kTextMax / 1024));
+            return by_hand(fmt::format("A file of more than {} KiB is not sent",
+                                       reconfig::rejoin::kTextMax / 1024));
         case Kind::kUnusable:
             return {Severity::kError, "CFG",
                     outdated + ". This host cannot use that file; an earlier line says why"};

@@ -9,8 +9,9 @@
 namespace totem::daemon {
 
 // `path` is that of this host's corosync.conf. The package quorate-totemd has no pvecm.
-[[nodiscard]] LogLine rejoin_line(const rejoin::Notice& notice, const rejoin::Setup& setup,
-                                  const std::string& path, bool has_pvecm);
+[[nodiscard]] LogLine rejoin_line(const reconfig::rejoin::Notice& notice,
+                                  const reconfig::rejoin::Setup& setup, const std::string& path,
+                                  bool has_pvecm);
 
 // The command that replaces the file at `path` with that of the node at `host`.
 [[nodiscard]] std::string copy_command(const std::string& host, const std::string& path);

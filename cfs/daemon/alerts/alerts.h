@@ -14,13 +14,12 @@ namespace cfs {
 
 class Alerts {
   public:
-    using Cause = totem::diagnosis::Cause;
-    using Report = totem::diagnosis::Report;
-    using Measure = totem::diagnosis::Measure;
+    using Cause = health::Cause;
+    using Report = health::Report;
+    using Measure = health::Measure;
 
     // A problem of health/catalogue.h. It replaces the one with the same cause.
-    void raise(const totem::diagnosis::Raised& problem,
-               totem::Instant until = totem::Instant::max()) {
+    void raise(const health::Raised& problem, totem::Instant until = totem::Instant::max()) {
         const std::scoped_lock lock(mutex_);
         alerts_[problem.cause] = {report_of(problem), until};
     }

@@ -3,7 +3,7 @@
 #include "health/problems.h"
 #include "tests/fuzz/target.h"
 
-namespace totem::diagnosis::fuzzing {
+namespace health::fuzzing {
 
 namespace {
 
@@ -71,8 +71,8 @@ Buffers seeds() {
 
 }  // namespace
 
-}  // namespace totem::diagnosis::fuzzing
+}  // namespace health::fuzzing
 
 fuzz::Target fuzz::diagnosis_target() {
-    return {"diagnosis", totem::diagnosis::fuzzing::run, totem::diagnosis::fuzzing::seeds};
+    return {"diagnosis", health::fuzzing::run, health::fuzzing::seeds};
 }

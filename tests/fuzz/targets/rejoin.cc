@@ -4,7 +4,7 @@
 #include "reconfig/rejoin/reconciler.h"
 #include "tests/fuzz/target.h"
 
-namespace totem::rejoin::fuzzing {
+namespace reconfig::rejoin::fuzzing {
 
 namespace {
 
@@ -16,7 +16,7 @@ using fuzz::data_file;
 using fuzz::joined;
 using fuzz::split;
 
-Endpoint endpoint_of(NodeId node) { return {{}, config::IpAddress::v4(raw(node))}; }
+Endpoint endpoint_of(NodeId node) { return {{}, totem::config::IpAddress::v4(raw(node))}; }
 
 Setup setup_of(std::uint64_t version) {
     Setup setup{NodeId{1}, "fuzz", version, true, "version " + std::to_string(version),
@@ -93,8 +93,8 @@ Buffers seeds() {
 
 }  // namespace
 
-}  // namespace totem::rejoin::fuzzing
+}  // namespace reconfig::rejoin::fuzzing
 
 fuzz::Target fuzz::rejoin_target() {
-    return {"rejoin", totem::rejoin::fuzzing::run, totem::rejoin::fuzzing::seeds};
+    return {"rejoin", reconfig::rejoin::fuzzing::run, reconfig::rejoin::fuzzing::seeds};
 }

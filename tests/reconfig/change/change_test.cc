@@ -5,7 +5,7 @@
 
 #include "reconfig/change/forecast.h"
 
-namespace totem::change {
+namespace reconfig::change {
 namespace {
 
 using Kind = Obstacle::Kind;
@@ -373,4 +373,4 @@ TEST_F(PlannedChange, ARepeatedCommandTakesBackAnInterruptedOnesAddresses) {
 }
 
 }  // namespace
-}  // namespace totem::change
+}  // namespace reconfig::change

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace totem::rejoin::explorer {
+namespace reconfig::rejoin::explorer {
 
 namespace {
 
@@ -463,4 +463,4 @@ void Cluster::check_finding(unsigned node) {
            "two nodes name opposite commands");
 }
 
-}  // namespace totem::rejoin::explorer
+}  // namespace reconfig::rejoin::explorer

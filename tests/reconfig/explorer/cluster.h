@@ -8,7 +8,7 @@
 
 #include "tests/reconfig/explorer/cores.h"
 
-namespace totem::rejoin::explorer {
+namespace reconfig::rejoin::explorer {
 
 struct Node {
     CoreNo core = 0;
@@ -118,4 +118,4 @@ class Cluster {
     const char* violation_ = nullptr;
 };
 
-}  // namespace totem::rejoin::explorer
+}  // namespace reconfig::rejoin::explorer

@@ -5,7 +5,7 @@
 #include "reconfig/rejoin/executor.h"
 #include "totem/core/check.h"
 
-namespace totem::rejoin::explorer {
+namespace reconfig::rejoin::explorer {
 
 const std::vector<unsigned>& each(unsigned nodes) {
     static const auto lists = [] {
@@ -158,4 +158,4 @@ const Decision& Cores::step(const View& view) {
     return known != steps_.end() ? known->second : steps_.emplace(view, decide(view)).first->second;
 }
 
-}  // namespace totem::rejoin::explorer
+}  // namespace reconfig::rejoin::explorer

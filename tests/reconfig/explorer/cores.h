@@ -12,7 +12,7 @@
 
 #include "reconfig/rejoin/rules.h"
 
-namespace totem::rejoin::explorer {
+namespace reconfig::rejoin::explorer {
 
 inline constexpr unsigned kNodesMax = 4;
 using Mask = std::uint8_t;     // bit 0 is node 1
@@ -120,4 +120,4 @@ class Cores {
     std::unordered_map<View, Decision, ByteHash> steps_;
 };
 
-}  // namespace totem::rejoin::explorer
+}  // namespace reconfig::rejoin::explorer

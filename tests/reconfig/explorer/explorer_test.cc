@@ -6,7 +6,7 @@
 
 #include "tests/reconfig/explorer/search.h"
 
-namespace totem::rejoin::explorer {
+namespace reconfig::rejoin::explorer {
 namespace {
 
 constexpr unsigned kAnyLength = 100;
@@ -40,4 +40,4 @@ TEST(ConfigExplorer, FourNodesAndOneEdit) { expect_no_story({4}, {1, full() ? 6U
 TEST(ConfigExplorer, FourNodesAndTwoEdits) { expect_no_story({4}, {2, full() ? 5U : 3U}); }
 
 }  // namespace
-}  // namespace totem::rejoin::explorer
+}  // namespace reconfig::rejoin::explorer

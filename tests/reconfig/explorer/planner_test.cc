@@ -7,7 +7,7 @@
 
 #include "reconfig/change/change.h"
 
-namespace totem::change {
+namespace reconfig::change {
 namespace {
 
 // Bit 0 stands for node 1.
@@ -92,4 +92,4 @@ TEST(PlannerExplorer, TakesALinkAwayOnlyIfTheOtherReachesEveryNode) {
 }
 
 }  // namespace
-}  // namespace totem::change
+}  // namespace reconfig::change

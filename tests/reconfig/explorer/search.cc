@@ -4,7 +4,7 @@
 
 #include "tests/reconfig/explorer/cluster.h"
 
-namespace totem::rejoin::explorer {
+namespace reconfig::rejoin::explorer {
 
 namespace {
 
@@ -96,4 +96,4 @@ class Search {
 
 Result explore(const Site& site, const Bounds& bounds) { return Search(site).run(bounds); }
 
-}  // namespace totem::rejoin::explorer
+}  // namespace reconfig::rejoin::explorer

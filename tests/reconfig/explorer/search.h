@@ -7,7 +7,7 @@
 
 #include "tests/reconfig/explorer/cores.h"
 
-namespace totem::rejoin::explorer {
+namespace reconfig::rejoin::explorer {
 
 struct Bounds {
     unsigned edits = 0;
@@ -22,4 +22,4 @@ struct Result {
 
 [[nodiscard]] Result explore(const Site& site, const Bounds& bounds);
 
-}  // namespace totem::rejoin::explorer
+}  // namespace reconfig::rejoin::explorer

@@ -8,7 +8,7 @@
 
 #include "reconfig/rejoin/origin.h"
 
-namespace totem::rejoin {
+namespace reconfig::rejoin {
 namespace {
 
 TEST(ConfirmedRecord, Format1IsReadAndAnyPartOfItIsRefused) {
@@ -84,4 +84,4 @@ TEST(QuorumOfARing, IsAMajorityOnlyByTheVotesOfTheFile) {
 }
 
 }  // namespace
-}  // namespace totem::rejoin
+}  // namespace reconfig::rejoin

@@ -1,7 +1,7 @@
 // Forced files and drafts: who takes them, who waits, and who ignores them.
 #include "tests/reconfig/rejoin/rejoin_fixture.h"
 
-namespace totem::rejoin::testing {
+namespace reconfig::rejoin::testing {
 namespace {
 
 class Forced : public Rejoin {
@@ -147,4 +147,4 @@ TEST_F(Forced, TheVotesOfARemovedNodeConfirmNothing) {
 }
 
 }  // namespace
-}  // namespace totem::rejoin::testing
+}  // namespace reconfig::rejoin::testing

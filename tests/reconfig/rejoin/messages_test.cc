@@ -5,11 +5,11 @@
 
 #include "totem/core/codec.h"
 
-namespace totem::rejoin {
+namespace reconfig::rejoin {
 namespace {
 
 std::vector<Message> samples() {
-    const std::vector<NodeId> most(kProcessorsMax, NodeId{9});
+    const std::vector<NodeId> most(totem::kProcessorsMax, NodeId{9});
     return {{NodeId{3}, 77, Query{1, 2, std::string(kNameMax, 'n')}},
             {NodeId{1}, 78, Status{5, true, Listing::kOtherName, 900, 4, most}},
             {NodeId{3}, 79, PieceRequest{4, 384, "pve3"}},
@@ -18,7 +18,7 @@ std::vector<Message> samples() {
 
 std::vector<Message> with_standings() {
     Standing standing{{5, 6}, {4, 3}, 7, 4, Quorum::kOverride, true, false, Refusal::kInReturn};
-    for (std::uint32_t id = 1; id <= kProcessorsMax; ++id) {
+    for (std::uint32_t id = 1; id <= totem::kProcessorsMax; ++id) {
         standing.listed.push_back(NodeId{id});
     }
     standing.members = {NodeId{2}, NodeId{9}};
@@ -75,14 +75,14 @@ TEST(RejoinMessages, AreRefusedBeyondTheirLimits) {
 TEST(RejoinMessages, WithoutSecauthAreAHoldCancelOfNoRing) {
     const auto message = encode(samples().front());
     const auto frame = wrap_plain(NodeId{3}, message);
-    const auto as_ring_frame = decode_hold_cancel(frame);
+    const auto as_ring_frame = totem::decode_hold_cancel(frame);
     ASSERT_TRUE(as_ring_frame);
     EXPECT_EQ(as_ring_frame->from, NodeId{3});
-    EXPECT_EQ(as_ring_frame->ring, RingId{});
+    EXPECT_EQ(as_ring_frame->ring, totem::RingId{});
     EXPECT_TRUE(std::ranges::equal(unwrap_plain(frame), message));
 
     auto of_a_ring = frame;
-    of_a_ring.at(kFrameHeaderBytes) = std::byte{1};
+    of_a_ring.at(totem::kFrameHeaderBytes) = std::byte{1};
     EXPECT_TRUE(unwrap_plain(of_a_ring).empty());
 }
 
@@ -93,4 +93,4 @@ TEST(RejoinMessages, AStandingThatListsANodeTwiceIsRefused) {
 }
 
 }  // namespace
-}  // namespace totem::rejoin
+}  // namespace reconfig::rejoin

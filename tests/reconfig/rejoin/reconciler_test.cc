@@ -2,7 +2,7 @@
 #include "reconfig/rejoin/confirmation.h"
 #include "tests/reconfig/rejoin/rejoin_fixture.h"
 
-namespace totem::rejoin::testing {
+namespace reconfig::rejoin::testing {
 namespace {
 
 TEST_F(Rejoin, AHealthyRingConfirmsItsFileAndThenSendsNothing) {
@@ -478,4 +478,4 @@ TEST_F(Rejoin, AnotherClusterDoesNotAnswerAndHasNoUseForTheRecord) {
 }
 
 }  // namespace
-}  // namespace totem::rejoin::testing
+}  // namespace reconfig::rejoin::testing

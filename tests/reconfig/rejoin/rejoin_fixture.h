@@ -10,7 +10,7 @@
 
 #include "reconfig/rejoin/reconciler.h"
 
-namespace totem::rejoin::testing {
+namespace reconfig::rejoin::testing {
 
 using std::chrono_literals::operator""h;
 using std::chrono_literals::operator""s;
@@ -20,7 +20,7 @@ using Action = Remedy::Action;
 using Ids = std::vector<std::uint32_t>;
 
 inline Endpoint at(std::uint32_t host, std::uint8_t link = 0) {
-    return {LinkId{link}, config::IpAddress::v4(0x0A000000U + link * 256U + host)};
+    return {totem::LinkId{link}, totem::config::IpAddress::v4(0x0A000000U + link * 256U + host)};
 }
 
 inline Setup file(std::uint64_t version, const Ids& ids = {1, 2, 3}, const std::string& edit = "") {
@@ -162,4 +162,4 @@ class Rejoin : public ::testing::Test {
     std::size_t sent = 0;
 };
 
-}  // namespace totem::rejoin::testing
+}  // namespace reconfig::rejoin::testing
