@@ -17,9 +17,10 @@ if(QUORATE_CCACHE)
         CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 ${QUORATE_CCACHE})
 endif()
 
-# Files of a room are compiled some at a time as one, which takes less than half as long when all is new.
+# The files of a target are compiled as one. Each further unit would spend about five seconds on the same headers.
 # Off where every file must be compiled by itself, as for clang-tidy.
 option(CMAKE_UNITY_BUILD "Compile files of a room together" ON)
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
 # Only with Debian 12's compilers: the new warnings of another must not stop a user's build.
 set(reference_compiler OFF)
 if("${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" MATCHES "^(GNU 12|Clang 14)\\.")
@@ -31,6 +32,10 @@ add_library(quorate_options INTERFACE)
 # Lines for a backtrace, and no more: all that a debugger could show takes a quarter of the compiler's time.
 target_compile_options(quorate_options INTERFACE
     -g1 -Wall -Wextra -Wpedantic -Wconversion -Wshadow $<$<BOOL:${QUORATE_WERROR}>:-Werror>)
+if("${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" MATCHES "^GNU 12\\.")
+    # It sees overlaps in "text" + std::string that are not there (GCC bug 105329).
+    target_compile_options(quorate_options INTERFACE -Wno-restrict)
+endif()
 target_include_directories(quorate_options INTERFACE ${CMAKE_SOURCE_DIR})
 # Unity builds include sources by absolute path. In __FILE__ that would make every clone miss the cache.
 target_compile_options(quorate_options INTERFACE -ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
@@ -56,6 +61,11 @@ function(quorate_shell name)
     target_include_directories(${name} PUBLIC ${CMAKE_SOURCE_DIR})
     # g++ takes files that are compiled as one for headers, where an unnamed namespace would be a mistake.
     target_compile_options(${name} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
+endfunction()
+
+# quorate_compile_alone(SOURCES...): for files with a private name that another file of the target has too.
+function(quorate_compile_alone)
+    set_source_files_properties(${ARGN} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 endfunction()
 
 option(QUORATE_COVERAGE "Count the lines of the cores that run, for gcov" OFF)

@@ -36,3 +36,4 @@ target_link_libraries(pvecm_commands PUBLIC pvecm_channel)
 
 add_executable(pvecm main.cc client_doors.cc system_host.cc system/system_daemons.cc)
 target_link_libraries(pvecm PRIVATE pvecm_commands totem_host quorate_options)
+target_compile_options(pvecm PRIVATE -Og)

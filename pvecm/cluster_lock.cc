@@ -85,7 +85,7 @@ bool read_only(const std::string& directory) {
     return ::stat(directory.c_str(), &status) == 0 && (status.st_mode & S_IWUSR) == 0;
 }
 
-std::string reason(int error) {
+std::string lock_error_text(int error) {
     if (error == EEXIST) {
         return "got lock request timeout";
     }
@@ -127,7 +127,8 @@ totem::Result<ClusterLock, std::string> ClusterLock::take(const Place& place,
         error = EACCES;
     }
     if (error != 0) {
-        return totem::Unexpected{"error with cfs lock '" + place.name + "': " + reason(error)};
+        return totem::Unexpected{"error with cfs lock '" + place.name +
+                                 "': " + lock_error_text(error)};
     }
     return ClusterLock{std::move(*local), place};
 }

@@ -82,5 +82,5 @@ add_subdirectory(ask)
 add_executable(totem-sim main.cc)
 target_link_libraries(totem-sim PRIVATE sim_ask quorate_sim quorate_options)
 target_compile_definitions(totem-sim PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
-# g++ 12 sees overlaps in "text" + std::string that are not there (GCC bug 105329).
-target_compile_options(totem-sim PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-restrict>)
+# No simulated event runs this code.
+target_compile_options(totem-sim PRIVATE -O1)

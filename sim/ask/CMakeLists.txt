@@ -5,5 +5,5 @@ quorate_shell(sim_ask
     DEPENDS quorate_sim sim_report totem_config)
 find_package(nlohmann_json REQUIRED)
 target_link_libraries(sim_ask PRIVATE nlohmann_json::nlohmann_json)
-# g++ 12 sees overlaps in "text" + std::string that are not there (GCC bug 105329).
-target_compile_options(sim_ask PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-restrict>)
+# No simulated event runs this code.
+target_compile_options(sim_ask PRIVATE -O1)

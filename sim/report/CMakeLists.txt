@@ -14,5 +14,5 @@ quorate_shell(sim_report html.cc text.cc ${CMAKE_CURRENT_BINARY_DIR}/assets.cc)
 target_compile_definitions(sim_report PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 find_package(nlohmann_json REQUIRED)
 target_link_libraries(sim_report PRIVATE nlohmann_json::nlohmann_json)
-# g++ 12 sees overlaps in "text" + std::string that are not there (GCC bug 105329).
-target_compile_options(sim_report PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-restrict>)
+# No simulated event runs this code.
+target_compile_options(sim_report PRIVATE -O1)

@@ -44,7 +44,6 @@ add_library(cfs_replica_with_mutants OBJECT ${replica_sources})
 target_link_libraries(cfs_replica_with_mutants PRIVATE quorate_test_options)
 target_compile_definitions(cfs_replica_with_mutants PRIVATE QUORATE_MUTANTS)
 target_compile_options(cfs_replica_with_mutants PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
-set_target_properties(cfs_replica_with_mutants PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 quorate_test(cfs_replica_mutants_test
     replica_mutants_test.cc other_cluster_test.cc replica_schedule.cc cluster.cc cluster_checks.cc
     diverged_test.cc lost_changes_test.cc

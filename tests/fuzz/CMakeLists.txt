@@ -14,7 +14,6 @@ target_link_libraries(fuzz_targets
         GTest::gtest nlohmann_json::nlohmann_json quorate_options)
 target_compile_definitions(fuzz_targets PRIVATE QUORATE_SOURCE_DIR=".")
 target_compile_options(fuzz_targets PRIVATE -O1 $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
-set_target_properties(fuzz_targets PROPERTIES UNITY_BUILD_BATCH_SIZE 6)
 quorate_test(fuzz_seeds_test seeds_test.cc DEPENDS fuzz_targets)
 add_executable(fuzz_parsers EXCLUDE_FROM_ALL libfuzzer.cc)
 target_link_libraries(fuzz_parsers PRIVATE fuzz_targets quorate_test_options)

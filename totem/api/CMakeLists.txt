@@ -2,5 +2,4 @@
 quorate_core(totem_doors
     layout.cc cfg_door.cc cmap_door.cc cpg_door.cc cpg_events.cc
     DEPENDS totem_group)
-# Each door names its requests and replies alike.
-set_target_properties(totem_doors PROPERTIES UNITY_BUILD OFF)
+quorate_compile_alone(cfg_door.cc cmap_door.cc)

@@ -25,3 +25,6 @@ quorate_core(totem_config
     differences.cc editor.cc review.cc
     knet.cc
     DEPENDS totem_core)
+quorate_compile_alone(timers.cc)
+# It runs at a start and at a reload.
+target_compile_options(totem_config PRIVATE -O1)

@@ -4,6 +4,4 @@ quorate_core(totem_group
     capabilities.cc group_layer.cc messages.cc multiplexer.cc packer.cc reassembly.cc send_lane.cc
     key_rotation.cc stack.cc stack_outbox.cc sync.cc
     DEPENDS totem_core totem_link)
-# Each service names its functions and sizes alike.
-set_source_files_properties(cfg_service.cc cmap_service.cc cmap_store.cc cpg_service.cc
-    PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+quorate_compile_alone(cfg_service.cc cmap_service.cc)

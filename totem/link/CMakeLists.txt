@@ -4,3 +4,4 @@ quorate_core(totem_link
     token_flow.cc contact_table.cc failure_detector.cc leases.cc probation.cc relay.cc
     rider_codec.cc riders.cc token_carrier.cc
     DEPENDS totem_core)
+quorate_compile_alone(contact_table.cc rider_codec.cc)

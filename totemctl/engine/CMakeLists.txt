@@ -10,3 +10,4 @@ pkg_check_modules(ENGINE_DOORS REQUIRED IMPORTED_TARGET
 target_link_libraries(totemctl_engine PRIVATE PkgConfig::ENGINE_DOORS)
 find_package(nlohmann_json REQUIRED)
 target_link_libraries(totemctl_engine PRIVATE nlohmann_json::nlohmann_json)
+target_compile_options(totemctl_engine PRIVATE -Og)

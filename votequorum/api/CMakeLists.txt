@@ -2,4 +2,4 @@
 quorate_core(votequorum_doors
     quorum_door.cc votequorum_door.cc pmxcfs_denial.cc
     DEPENDS votequorum_core totem_doors)
-set_target_properties(votequorum_doors PROPERTIES UNITY_BUILD OFF)  # as totem_doors
+quorate_compile_alone(quorum_door.cc)
