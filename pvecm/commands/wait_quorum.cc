@@ -23,11 +23,11 @@ std::string missing_for_quorum(const totemctl::health::Snapshot& snapshot) {
 }
 
 int run_wait_quorum(Context& context, const Values& values) {
-    using Clock = std::chrono::steady_clock;
     constexpr std::chrono::milliseconds kPause{200};
     const std::chrono::seconds timeout{values.number("timeout")};
-    const auto deadline =
-        values.find("timeout") != nullptr ? Clock::now() + timeout : Clock::time_point::max();
+    const auto deadline = values.find("timeout") != nullptr
+                              ? std::chrono::steady_clock::now() + timeout
+                              : std::chrono::steady_clock::time_point::max();
     totemctl::health::SnapshotSource source(sources_of(context),
                                             {.ask_members = false, .check_starts = false});
     for (std::string shown;; std::this_thread::sleep_for(kPause)) {
@@ -35,7 +35,7 @@ int run_wait_quorum(Context& context, const Values& values) {
         if (missing.empty()) {
             return kDone;
         }
-        if (Clock::now() >= deadline) {
+        if (std::chrono::steady_clock::now() >= deadline) {
             context.err << "gave up after " << timeout.count() << " s: " << missing << '\n';
             return kNotQuorate;
         }
