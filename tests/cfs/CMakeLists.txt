@@ -11,13 +11,10 @@ find_package(rapidcheck REQUIRED)
 quorate_test(cfs_model_test tree_model_test.cc DEPENDS cfs_core rapidcheck)
 set_tests_properties(cfs_model_test PROPERTIES ENVIRONMENT "RC_PARAMS=seed=20261122 max_success=300")
 # Stores: one suite for all of them.
-quorate_test(cfs_memory_store_test
-    store/memory_store_test.cc store/store_contract.cc
-    DEPENDS cfs_core)
-quorate_test(cfs_sqlite_store_test
-    store/sqlite_store_test.cc store/store_contract.cc store/recording_vfs.cc
+quorate_test(cfs_store_test
+    store/memory_store_test.cc store/store_contract.cc store/sqlite_store_test.cc store/recording_vfs.cc
+    store/repairing_store_test.cc
     DEPENDS cfs_store)
-quorate_test(cfs_repairing_store_test store/repairing_store_test.cc DEPENDS cfs_store)
 # One replica catches up with another.
 quorate_test(cfs_transfer_test
     transfer_codec_test.cc transfer_test.cc transfer_safety_test.cc transfer_pacing_test.cc
@@ -27,12 +24,11 @@ add_library(cfs_test_cluster STATIC cluster.cc cluster_checks.cc)
 target_link_libraries(cfs_test_cluster PUBLIC cfs_core PRIVATE GTest::gtest quorate_test_options)
 target_precompile_headers(cfs_test_cluster REUSE_FROM quorate_test_pch)
 quorate_test(cfs_replica_test
-    replica_test.cc replica_catch_up_test.cc replica_disk_test.cc replica_refusal_test.cc
-    replica_votes_test.cc other_cluster_test.cc earlier_votes_test.cc messages_test.cc replica_gathering_test.cc
-    diverged_test.cc lost_changes_test.cc two_node_test.cc
-    imported_test.cc replica_slow_donor_test.cc lost_database_test.cc replica_resend_test.cc write_hold_test.cc
+    replica_test.cc replica_catch_up_test.cc replica_disk_test.cc replica_refusal_test.cc replica_votes_test.cc
+    other_cluster_test.cc earlier_votes_test.cc messages_test.cc replica_gathering_test.cc diverged_test.cc
+    lost_changes_test.cc two_node_test.cc imported_test.cc replica_slow_donor_test.cc lost_database_test.cc
+    replica_resend_test.cc write_hold_test.cc sides_test.cc follow_quorum_test.cc
     DEPENDS cfs_test_cluster)
-quorate_test(cfs_sides_test sides_test.cc follow_quorum_test.cc DEPENDS cfs_test_cluster)
 quorate_test(cfs_replica_random_test
     replica_random_test.cc replica_schedule.cc
     DEPENDS cfs_test_cluster)
@@ -71,7 +67,8 @@ quorate_test(cfs_fuse_mount_test
     DEPENDS cfs_fake_files)
 add_dependencies(cfs_fuse_mount_test cfs_fake_mount)
 set_tests_properties(cfs_fuse_mount_test PROPERTIES LABELS lab TIMEOUT 300)
-# The pve2 service, and what it replicates in memory.
-quorate_test(cfs_api_test request_handler_test.cc status_test.cc DEPENDS cfs_api)
-quorate_test(cfs_control_test control/protocol_test.cc DEPENDS cfs_control)
+# The pve2 service, and what it replicates in memory; the control protocol.
+quorate_test(cfs_api_test
+    request_handler_test.cc status_test.cc control/protocol_test.cc
+    DEPENDS cfs_api cfs_control)
 quorate_test(cfs_install_timer_test install_timer_test.cc config_file_test.cc DEPENDS cfs_config)

@@ -32,7 +32,7 @@ TEST(FilesReport, FollowsTheClassicStatusAndKeepsItsExitStatus) {
 }
 
 TEST(FilesReport, LeavesOutSetsWithoutFiles) {
-    pvecm::health::Snapshot snapshot;
+    totemctl::health::Snapshot snapshot;
     snapshot.files = {.writable = true, .saved = {{"abc", 0, 0, {2}}, {"def", 0, 1, {2}}}};
     snapshot.health.problems = {{health::Cause::kSavedChanges}};
     const std::string text = status_blocks(snapshot);

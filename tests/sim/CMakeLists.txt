@@ -3,21 +3,18 @@ quorate_test(sim_parts_test
     coverage_test.cc event_queue_test.cc frame_rules_test.cc network_test.cc networks_test.cc node_clock_test.cc scenario_test.cc
     fault_kinds_test.cc
     DEPENDS quorate_sim)
-quorate_test(sim_store_disk_test
-    store_disk_test.cc ../cfs/store/store_contract.cc
-    DEPENDS quorate_sim cfs_core)
 quorate_test(sim_checkers_test
-    checkers_test.cc file_checkers_test.cc file_content_test.cc file_liveness_test.cc quorum_checker_test.cc token_checkers_test.cc
-    file_sides_test.cc lease_checker_test.cc
-    status_checker_test.cc
-    link_checkers_test.cc promise_checkers_test.cc
-    DEPENDS quorate_sim)
+    store_disk_test.cc ../cfs/store/store_contract.cc checkers_test.cc file_checkers_test.cc file_content_test.cc
+    file_liveness_test.cc quorum_checker_test.cc token_checkers_test.cc file_sides_test.cc lease_checker_test.cc
+    status_checker_test.cc link_checkers_test.cc promise_checkers_test.cc
+    DEPENDS quorate_sim cfs_core)
 quorate_test(sim_world_test
     world_test.cc
     device_files_test.cc config_test.cc situations_test.cc
     DEPENDS quorate_sim)
-quorate_test(sim_campaign_test timers_test.cc shares_test.cc decisions_test.cc DEPENDS quorate_sim)
-quorate_test(sim_experiment_test experiment_test.cc story_test.cc DEPENDS quorate_sim)
+quorate_test(sim_experiment_test
+    timers_test.cc shares_test.cc decisions_test.cc experiment_test.cc story_test.cc ask_test.cc
+    DEPENDS sim_ask)
 
 # Schedules of faults as values. Each run of rapidcheck draws a new seed; here it is fixed, so that
 # ctest gives the same verdict twice; without the variable the program tries new ones.
@@ -38,7 +35,6 @@ set_tests_properties(sim_compare_compilers PROPERTIES LABELS slow TIMEOUT 3600)
 add_test(NAME sim_enforce COMMAND totem-sim run --faults calm --nodes 2 --seconds 10 --seeds 100 --enforce)
 set_tests_properties(sim_enforce PROPERTIES PASS_REGULAR_EXPRESSION "seeds 101, .*too few seeds")
 
-quorate_test(sim_ask_test ask_test.cc DEPENDS sim_ask)
 # report_test.py needs Chromium, and is the stage long-report of ./check.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME sim_commands COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/commands_test.py -v)

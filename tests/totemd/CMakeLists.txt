@@ -1,18 +1,10 @@
 # Targets of this room.
-quorate_test(daemon_ring_id_test number_store_test.cc DEPENDS totem_daemon_lib)
+quorate_test(daemon_threads_test
+    number_store_test.cc slow_work_test.cc driver_test.cc
+    DEPENDS totem_daemon_lib Boost::headers totem_ipc totem_net)
 quorate_test(ipc_shared_buffers_test shared_buffers_test.cc DEPENDS totem_daemon_lib totem_ipc)
-quorate_test(daemon_released_files_test released_files_test.cc DEPENDS totem_daemon_lib totem_seal)
-quorate_test(daemon_text_test text_test.cc DEPENDS totem_daemon_lib)
-quorate_test(daemon_ring_number_test ring_number_memo_test.cc DEPENDS totem_daemon_lib)
-quorate_test(daemon_slow_work_test slow_work_test.cc DEPENDS totem_daemon_lib Boost::headers)
-quorate_test(daemon_flight_recorder_test flight_recorder_test.cc DEPENDS totem_daemon_lib)
-quorate_test(daemon_link_config_test link_config_test.cc DEPENDS totem_daemon_lib totem_net Boost::headers)
-quorate_test(daemon_link_watch_test link_watch_test.cc DEPENDS totem_daemon_lib totem_net Boost::headers)
-quorate_test(daemon_duplicate_id_test duplicate_id_watch_test.cc DEPENDS totem_daemon_lib totem_net Boost::headers)
-quorate_test(daemon_anticipation_test anticipation_test.cc DEPENDS totem_daemon_lib)
-quorate_test(daemon_driver_test driver_test.cc DEPENDS totem_daemon_lib totem_ipc totem_net Boost::headers)
-quorate_test(daemon_preflight_test preflight_test.cc fetched_config_test.cc DEPENDS totem_daemon_lib Boost::headers)
-quorate_test(daemon_client_statistics_test client_statistics_test.cc DEPENDS totem_daemon_lib fmt::fmt)
-quorate_test(daemon_path_statistics_test path_statistics_test.cc DEPENDS totem_daemon_lib)
-quorate_test(daemon_resource_monitor_test resource_monitor_test.cc DEPENDS totem_daemon_lib)
-quorate_test(daemon_pause_report_test pause_report_test.cc DEPENDS totem_daemon_lib)
+quorate_test(daemon_parts_test
+    released_files_test.cc text_test.cc ring_number_memo_test.cc flight_recorder_test.cc link_config_test.cc
+    link_watch_test.cc duplicate_id_watch_test.cc anticipation_test.cc preflight_test.cc fetched_config_test.cc
+    client_statistics_test.cc path_statistics_test.cc resource_monitor_test.cc pause_report_test.cc
+    DEPENDS totem_daemon_lib totem_seal totem_net Boost::headers fmt::fmt)

@@ -1,17 +1,9 @@
 # Targets of this room.
 quorate_test(totem_codec_test codec_test.cc DEPENDS totem_core)
-quorate_test(totem_frame_pool_test frame_pool_test.cc DEPENDS totem_core)
-quorate_test(totem_receive_window_test receive_window_test.cc votes_test.cc DEPENDS totem_core)
-quorate_test(totem_ring_forming_test ring_forming_test.cc DEPENDS totem_core)
+quorate_test(totem_core_test
+    frame_pool_test.cc receive_window_test.cc votes_test.cc ring_forming_test.cc membership_test.cc rules_test.cc
+    ring_faults_test.cc retransmission_test.cc token_copies_test.cc disk_faults_test.cc stray_joins_test.cc
+    recovery_test.cc invariants_test.cc protocol_script_test.cc paper_test.cc small_mtu_test.cc
+    DEPENDS totem_core)
 quorate_test(totem_evs_chaos_test evs_chaos_test.cc DEPENDS totem_core)
 quorate_test(totem_steady_state_test steady_state_test.cc DEPENDS totem_core)
-quorate_test(totem_membership_test membership_test.cc DEPENDS totem_core)
-quorate_test(totem_rules_test rules_test.cc DEPENDS totem_core)
-quorate_test(totem_ring_faults_test ring_faults_test.cc retransmission_test.cc token_copies_test.cc DEPENDS totem_core)
-quorate_test(totem_disk_faults_test disk_faults_test.cc DEPENDS totem_core)
-quorate_test(totem_stray_joins_test stray_joins_test.cc DEPENDS totem_core)
-quorate_test(totem_recovery_test recovery_test.cc DEPENDS totem_core)
-quorate_test(totem_invariants_test invariants_test.cc DEPENDS totem_core)
-quorate_test(totem_protocol_script_test protocol_script_test.cc DEPENDS totem_core)
-quorate_test(totem_paper_test paper_test.cc DEPENDS totem_core)
-quorate_test(totem_small_mtu_test small_mtu_test.cc DEPENDS totem_core)
