@@ -49,29 +49,6 @@ class Process(harness.LabTest):
                            stdout=harness.subprocess.PIPE, stderr=harness.subprocess.STDOUT)
         return done.returncode, done.stdout
 
-    def test_a_key_that_everybody_can_read(self):
-        """Proxmox VE leaves it so on each node that it joins."""
-        key = "/etc/corosync/authkey"
-        cluster = self.machine(transport="knet", secauth=True)
-        cluster.run(1, "chmod", "644", key)
-        status, said = self.status(cluster, "-t")
-        self.assertEqual(status, 0, said)
-        self.assertIn("(mode 0644). totemd removes their access when it starts", said)
-        self.assertEqual(cluster.run(1, "stat", "-c", "%a", key), "644\n")
-        cluster.start()
-        cluster.wait_members([1], 10)
-        cluster.wait_log(1, "(mode 0644). Removed their access")
-        self.assertEqual(cluster.run(1, "stat", "-c", "%a", key), "600\n")
-
-    def test_packets_carry_the_dscp(self):
-        for options, field in ({}, "tos:0xb8"), ({"ipv6": True, "transport": "udp"}, "tclass:0xb8"):
-            cluster = self.machine(totem="ip_dscp: ef", **options)
-            cluster.start()
-            cluster.wait_members([1], 10)
-            sockets = cluster.run(1, "ss", "-Huan", "--tos").splitlines()
-            self.assertEqual({field in line and "class_id:0x6" in line for line in sockets}, {True}, sockets)
-            cluster.close()
-
     def change(self, cluster, old, new):
         text = cluster.conf()
         self.assertIn(old, text)
@@ -260,16 +237,42 @@ class Signals(Process):
             cluster.close()
 
 
+class Settings(Process):
+    def test_a_key_that_everybody_can_read(self):
+        """Proxmox VE leaves it so on each node that it joins."""
+        key = "/etc/corosync/authkey"
+        cluster = self.machine(transport="knet", secauth=True)
+        cluster.run(1, "chmod", "644", key)
+        status, said = self.status(cluster, "-t")
+        self.assertEqual(status, 0, said)
+        self.assertIn("(mode 0644). totemd removes their access when it starts", said)
+        self.assertEqual(cluster.run(1, "stat", "-c", "%a", key), "644\n")
+        cluster.start()
+        cluster.wait_members([1], 10)
+        cluster.wait_log(1, "(mode 0644). Removed their access")
+        self.assertEqual(cluster.run(1, "stat", "-c", "%a", key), "600\n")
+
+    def test_packets_carry_the_dscp(self):
+        for options, field in ({}, "tos:0xb8"), ({"ipv6": True, "transport": "udp"}, "tclass:0xb8"):
+            cluster = self.machine(totem="ip_dscp: ef", **options)
+            cluster.start()
+            cluster.wait_members([1], 10)
+            sockets = cluster.run(1, "ss", "-Huan", "--tos").splitlines()
+            self.assertEqual({field in line and "class_id:0x6" in line for line in sockets}, {True}, sockets)
+            cluster.close()
+
+
 class Clients(Process):
     def test_no_memory_to_share_with_them(self):
         """As in a container with a small /dev/shm: the client hears an error, the log says why."""
         cluster = self.machine()
         cluster.start()
         cluster.wait_members((1,), 10)
-        cluster.run(1, "mount", "-o", "remount,size=1m", "/dev/shm")
+        # A new one, because the old one cannot shrink until the last client's buffers are freed.
+        cluster.run(1, "mount", "-t", "tmpfs", "-o", "size=1m", "tmpfs", "/dev/shm")
         self.assertIn("CS_ERR_NO_SPACE", cluster.tool(1, "corosync-cmapctl"))
         wait_for("the reason", lambda: "/dev/shm has no room" in cluster.log(1), 5)
-        cluster.run(1, "mount", "-o", "remount,size=64m", "/dev/shm")
+        cluster.run(1, "umount", "--lazy", "/dev/shm")
         self.assertIn("totem.version", cluster.tool(1, "corosync-cmapctl"))
 
 
