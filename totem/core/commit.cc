@@ -79,8 +79,11 @@ void Machine::send_commit_token() {
                     .a = token.memb_index});
     timers_.cancel(TimerId::kTokenLoss);
     if (state_ == State::kCommit) {
-        // A large ring or a slow network needs longer: the next attempt gets that.
-        const Duration patience = Duration(config().commit) * (1 + failed_commits_);
+        // A large ring or a slow network needs longer: the next attempt gets that, and the next
+        // ring.
+        const Duration patience =
+            std::max(Duration(config().commit) * (1 + failed_commits_), commit_rotation_ * 3 / 2);
+        commit_sent_at_ = context_.now;
         start(TimerId::kCommit, std::min<Duration>(patience, config().token));
     } else {
         start(TimerId::kTokenLoss, config().token);
@@ -117,6 +120,9 @@ void Machine::on_commit_token(const FrameRef& frame) {
     *commit_ = *token;
     if (first_pass) {
         return enter_commit();
+    }
+    if (token->addresses.size() > 1) {
+        commit_rotation_ = context_.now - commit_sent_at_;
     }
     enter_recovery();
 }

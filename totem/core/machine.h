@@ -169,6 +169,8 @@ class Machine {
     std::optional<Instant> disk_awaited_since_;  // outside of a ring, for the next one's number
     bool ring_started_ = false;                  // the representative originated the regular token
     std::uint32_t failed_commits_ = 0;           // in a row, since the last ring that was installed
+    Instant commit_sent_at_{};
+    Duration commit_rotation_{};  // in the last ring with other members
     DeafNodes deaf_;
     UnreachableNodes unreachable_;
     NodeList to_exclude_;  // at the first token visit of this RECOVERY

@@ -50,6 +50,20 @@ TEST(RingForming, ASlowNetworkFormsOneRing) {
     EXPECT_TRUE(ring.form({1, 2, 3}, seconds(10)));
 }
 
+TEST(RingForming, TheNextRingOnASlowNetworkNeedsOneAttempt) {
+    MiniRing::Options options;
+    options.latency = milliseconds(110);
+    MiniRing ring(options);
+    ring.start_all(3);
+    ASSERT_TRUE(ring.form({1, 2, 3}, seconds(10)));
+    ring.run_for(seconds(2));
+    const auto before = ring.node(1).stats().commit_entered;
+    ring.input(1, totem::ForceGather{});
+    ring.run_for(seconds(10));
+    EXPECT_TRUE(ring.form({1, 2, 3}));
+    EXPECT_EQ(ring.node(1).stats().commit_entered, before + 1);
+}
+
 // A firewall that lets out and not in: each merge_detect of that node would make the others gather.
 class DeafNode : public ::testing::Test {
   protected:
