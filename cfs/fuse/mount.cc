@@ -102,6 +102,7 @@ void Mount::run() {
     RequestWait wait;
     std::array<pollfd, 2> polled{{{fuse_session_fd(session_), POLLIN, 0}, {wake_, POLLIN, 0}}};
     while (fuse_session_exited(session_) == 0) {
+        server_->virtual_files.answer_quorum_checks();
         const int ready = wait(polled, server_->submitter.pending().let_killed_go());
         if (ready == 0) {
             continue;

@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "cfs/core/replica/quorum_check.h"
 #include "cfs/fuse/view_text.h"
 
 namespace cfs {
@@ -85,10 +86,32 @@ void VirtualFiles::lookup(fuse_req_t request, const ViewEntry& file) {
 void VirtualFiles::get_attributes(fuse_req_t request, const ViewEntry& file,
                                   const fuse_file_info* info) {
     struct stat attributes = attributes_of(file);
+    if (file.kind == ViewKind::kLocal && check_waits(attributes, {})) {
+        checks_.push_back(
+            {context_.submitter.pending().add(request), file, std::chrono::steady_clock::now()});
+        return;
+    }
     if (const auto open = open_.find(info != nullptr ? info->fh : 0); open != open_.end()) {
         attributes.st_size = static_cast<off_t>(open->second.size());
     }
     fuse_reply_attr(request, &attributes, 0);
+}
+
+bool VirtualFiles::check_waits(const struct stat& link, std::chrono::nanoseconds waited) const {
+    const bool writable = (link.st_mode & S_IWUSR) != 0;
+    return quorum_check_waits(writable, writable || takes_writes(context_.files.status()), waited);
+}
+
+void VirtualFiles::answer_quorum_checks() {
+    std::erase_if(checks_, [this](const QuorumCheck& check) {
+        const struct stat link = attributes_of(check.link);
+        if (check_waits(link, std::chrono::steady_clock::now() - check.since)) {
+            return false;
+        }
+        context_.submitter.pending().answer(
+            check.ticket, [&link](fuse_req_t request) { fuse_reply_attr(request, &link, 0); });
+        return true;
+    });
 }
 
 void VirtualFiles::set_attributes(fuse_req_t request, const ViewEntry& file,

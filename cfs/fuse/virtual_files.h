@@ -1,6 +1,7 @@
 // Requests about the virtual files and links of the root (views.h), and what they show.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -28,6 +29,8 @@ class VirtualFiles {
     void lookup(fuse_req_t request, const ViewEntry& file);
     // `info` is null unless it is asked through a descriptor.
     void get_attributes(fuse_req_t request, const ViewEntry& file, const fuse_file_info* info);
+    // Those that need not wait any longer. While any waits, Pending keeps the loop turning.
+    void answer_quorum_checks();
     void set_attributes(fuse_req_t request, const ViewEntry& file, const WantedAttributes& wanted);
     void open(fuse_req_t request, const ViewEntry& file, fuse_file_info info);
     void read(fuse_req_t request, const fuse_file_info& info, std::size_t size,
@@ -44,6 +47,13 @@ class VirtualFiles {
     [[nodiscard]] std::string text(ViewKind kind);
 
   private:
+    struct QuorumCheck {
+        Ticket ticket{};
+        ViewEntry link;
+        std::chrono::steady_clock::time_point since;
+    };
+
+    [[nodiscard]] bool check_waits(const struct stat& link, std::chrono::nanoseconds waited) const;
     [[nodiscard]] std::shared_ptr<const std::string> guest_list();
     [[nodiscard]] struct stat attributes_of(const ViewEntry& file);
     void write_limits(fuse_req_t request, std::string_view text, std::uint64_t offset);
@@ -51,6 +61,7 @@ class VirtualFiles {
     RequestContext context_;
     const std::uint64_t started_;
     std::map<std::uint64_t, std::string> open_;  // by handle: the text at the time of the open
+    std::vector<QuorumCheck> checks_;
     HandleBudget budget_;
     std::uint64_t last_handle_ = 0;
 

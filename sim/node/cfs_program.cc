@@ -288,11 +288,14 @@ void CfsProgram::perform(const GroupWhere& at, Doors& doors) {
 
 // As cfs/daemon/published.cc: an exchange leaves the modes as they were.
 void CfsProgram::watch_modes(const Where& where) {
-    const cfs::Obstacle obstacle = member_->replica().status().obstacle;
-    if (!member_->replica().status().keeps_modes()) {
+    const cfs::Status& status = member_->replica().status();
+    const cfs::Obstacle obstacle = status.obstacle;
+    if (!status.keeps_modes()) {
         writable_ = obstacle == cfs::Obstacle::kNone || obstacle == cfs::Obstacle::kDiskFull;
     }
     const Instant end = writable_ ? member_->client().lease_end() : Instant{};
+    accepting_ = cfs::takes_writes(status);
+    ha_.see(clock_.local(where.at) < end, accepting_);
     if (std::exchange(writable_until_, end) != end) {
         recorder_->tell_checkers(
             FilesWritable{where, end == Instant::max() ? end : clock_.world(end)});
@@ -404,7 +407,8 @@ void CfsProgram::let_callers_act(const Where& where) {
         recorder_->publish(FileAsked{where, act->ticket, act->wish});
         inputs_.emplace_back(cfs::Submit{act->ticket, act->ticket, act->wish->change});
     }
-    if (const auto ticket = ha_.act(where.at, clock_.local(where.at) < writable_until_)) {
+    if (const auto ticket =
+            ha_.act(where.at, clock_.local(where.at) < writable_until_, accepting_)) {
         const auto [act, last] = request_for(ha_.path(), *ticket, *readers_tree_, shown_);
         ha_.set_last(last);
         recorder_->publish(FileAsked{where, act.ticket, act.wish});

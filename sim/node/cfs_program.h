@@ -119,6 +119,7 @@ class CfsProgram final : public Program {
     FileVotes votes_;         // the same, as told to the recorder
     bool automatic_ = false;  // the recorder has been told of an automatic override since
     bool writable_ = false;   // as the mount shows it while the lease lasts
+    bool accepting_ = false;  // a write is not refused at once
     Instant writable_until_{};
     std::size_t vote_changes_ = 0;  // since the last commit began
     // What the first `batches` of the disk's log amount to.

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "cfs/core/replica/quorum_check.h"
 #include "sim/trace/file_record.h"
 
 namespace sim {
@@ -27,20 +28,32 @@ class HaAgent {
     void begin(Instant first_round) { due_ = first_round; }
     // The file daemon has started. Each round without it has failed.
     void on_restart(Instant now) {
-        waits_ = locked_ = false;
+        waits_ = locked_ = checks_ = false;
         while (due_ && *due_ < now) {
             *due_ += kRetry;
         }
     }
-    [[nodiscard]] std::optional<Instant> due() const { return waits_ ? std::nullopt : due_; }
+    [[nodiscard]] std::optional<Instant> due() const {
+        if (checks_) {
+            return *due_ + cfs::kQuorumCheckWaitMax;
+        }
+        return waits_ ? std::nullopt : due_;
+    }
+    // What the mount shows now. A check for quorum that waits may have its answer.
+    void see(bool writable, bool accepting) {
+        checks_ = checks_ && cfs::quorum_check_waits(writable, accepting, {});
+    }
 
     // The ticket for a request about path(), if one is due.
-    [[nodiscard]] std::optional<std::uint64_t> act(Instant now, bool quorate) {
+    [[nodiscard]] std::optional<std::uint64_t> act(Instant now, bool quorate,
+                                                   bool accepting = false) {
         if (now < due().value_or(Instant::max())) {
             return std::nullopt;
         }
+        checks_ = !locked_ &&
+                  cfs::quorum_check_waits(quorate, accepting, checks_ ? now - *due_ : Duration{});
         if (!locked_ && !quorate) {
-            due_ = now + kRetry;
+            due_ = checks_ ? now : now + kRetry;
             return std::nullopt;
         }
         waits_ = last_ = true;
@@ -78,6 +91,7 @@ class HaAgent {
     std::uint64_t ticket_;        // of the last request
     std::optional<Instant> due_;  // absent: it does not run
     bool waits_ = false;          // for a reply
+    bool checks_ = false;         // its check for quorum has waited since due_
     bool locked_ = false;         // in this round, so the status comes next
     bool last_ = true;
     std::vector<Instant> writes_;

@@ -72,6 +72,13 @@ TEST(TransferPacing, ASlowLineIsWellUsedAndNeverHoldsMoreThan20Ms) {
     }
 }
 
+TEST(TransferPacing, OnALongLineTheHistoryComesBesideTheTree) {
+    PacedTransfer transfer;
+    transfer.latency = 500ms;
+    transfer.exchange();
+    EXPECT_EQ(transfer.pacer.ask(transfer.now).size(), 2U);
+}
+
 TEST(TransferPacing, AFastLineGetsSeveralWholeRepliesAtOnce) {
     PacedTransfer transfer;
     transfer.bytes_per_ms = 125'000;

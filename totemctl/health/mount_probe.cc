@@ -1,5 +1,6 @@
 #include "totemctl/health/mount_probe.h"
 
+#include <array>
 #include <cerrno>
 #include <fstream>
 #include <nlohmann/json.hpp>
@@ -7,6 +8,8 @@
 #include <sys/statvfs.h>
 #include <sys/xattr.h>
 #include <unistd.h>
+
+#include <climits>
 
 #include "totem/process/probe.h"
 #include "totem/process/read_file.h"
@@ -69,6 +72,9 @@ MountFacts read_tree(const std::string& mount) {
     if (::access((mount + "/.status").c_str(), F_OK) != 0) {
         return {"covered", mount};
     }
+    // std::filesystem would lstat() the link first, which waits while writes do.
+    std::array<char, PATH_MAX> local{};
+    const bool linked = ::readlink((mount + "/local").c_str(), local.data(), local.size() - 1) > 0;
     std::error_code error;
     MountFacts facts{
         .fault = (room.f_flag & ST_RDONLY) != 0 ? "read-only" : "",
@@ -77,7 +83,7 @@ MountFacts read_tree(const std::string& mount) {
         .bytes_max = static_cast<std::int64_t>(room.f_blocks * room.f_frsize),
         .files = static_cast<std::int64_t>(room.f_files - room.f_ffree),
         .files_max = static_cast<std::int64_t>(room.f_files),
-        .served_name = std::filesystem::read_symlink(mount + "/local", error).filename().string(),
+        .served_name = linked ? std::filesystem::path(local.data()).filename().string() : "",
         .has_nodes = std::filesystem::exists(mount + "/nodes", error)};
     for (std::filesystem::directory_iterator at(mount + "/nodes", error), end; at != end;
          at.increment(error)) {

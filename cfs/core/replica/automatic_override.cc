@@ -4,6 +4,12 @@
 
 namespace cfs::replication {
 
+namespace {
+
+constexpr int kRoundTripsPerWrite = 3;
+
+}  // namespace
+
 bool AutomaticOverride::is_due() const {
     return group_->follows_quorum() && group_->foreign().empty() && group_->voting().expected > 1 &&
            waited_ >= context_->options().override_wait;
@@ -20,6 +26,7 @@ bool AutomaticOverride::is_allowed() const {
 
 void AutomaticOverride::step(const CurrentEpoch& epoch) {
     const ReplicaOptions& options = context_->options();
+    ends_at_ = epoch && epoch->is_open() ? ends_at_ : std::nullopt;
     if (const auto from = std::exchange(counted_until_, std::nullopt)) {
         // A longer step is a pause of this process, which says nothing about the others.
         waited_ += std::min<totem::Duration>(context_->now() - *from, 2 * options.repeat);
@@ -36,10 +43,12 @@ void AutomaticOverride::step(const CurrentEpoch& epoch) {
         watch_proposal(*epoch);
     }
     const bool waits = !open || epoch->turns().durable() < epoch->turns().received();
-    if (waits && waited_ < options.override_wait) {
+    const totem::Duration most =
+        options.override_wait + kRoundTripsPerWrite * context_->round_trip();
+    if (waits && waited_ < most) {
         counted_until_ = context_->now();
-        context_->wake_at(context_->now() + std::min<totem::Duration>(
-                                                options.repeat, options.override_wait - waited_));
+        context_->wake_at(context_->now() +
+                          std::min<totem::Duration>(options.repeat, most - waited_));
     }
 }
 
@@ -75,7 +84,11 @@ bool AutomaticOverride::has_replica_quorum(const Epoch& epoch) const {
 void AutomaticOverride::watch_open_epoch(const Epoch& epoch) {
     const Turns& turns = epoch.turns();
     if (exchange_->is_automatic_override(epoch)) {
-        if (!exchange_->next_round_wanted() && has_replica_quorum(epoch)) {
+        // First the writes that a slow member has held get their turn. The next epoch may be late.
+        if (!ends_at_ && has_replica_quorum(epoch)) {
+            ends_at_ = context_->now() + context_->options().repeat;
+        }
+        if (!exchange_->next_round_wanted() && ends_at_ && !context_->before(*ends_at_)) {
             waited_ = {};
             regular_failed_ = false;
             exchange_->want_next_round();
@@ -90,8 +103,8 @@ void AutomaticOverride::watch_open_epoch(const Epoch& epoch) {
     known_ = turns.synced(context_->self()) && all_agree() ? turns.synced() : std::vector<NodeId>{};
     // A member hangs. The next round waits for its Hello for the rest of the time.
     const auto stuck = context_->options().override_wait - context_->options().votes_wait;
-    if (waited_ >= stuck && !known_.empty() && group_->voting().expected > 1 &&
-        others_are_late(stuck)) {
+    if (waited_ >= stuck + kRoundTripsPerWrite * context_->round_trip() && !known_.empty() &&
+        group_->voting().expected > 1 && others_are_late(stuck)) {
         exchange_->want_next_round();
     }
 }
@@ -101,7 +114,8 @@ void AutomaticOverride::watch_open_epoch(const Epoch& epoch) {
 void AutomaticOverride::watch_proposal(const Epoch& epoch) {
     const ReplicaOptions& options = context_->options();
     regular_failed_ = !context_->before(epoch.last_activity() + options.repeat) || regular_failed_;
-    if (is_allowed() && !context_->before(epoch.last_activity() + options.votes_wait) &&
+    if (is_allowed() &&
+        !context_->before(epoch.last_activity() + options.votes_wait + context_->round_trip()) &&
         others_are_late(options.votes_wait)) {
         exchange_->want_next_round();
     }

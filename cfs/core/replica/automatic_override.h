@@ -49,6 +49,7 @@ class AutomaticOverride {
     std::pair<EpochName, std::uint64_t> progress_{};  // the epoch, and its last durable log index
     std::optional<Instant> own_disk_since_;  // present while the epoch waits for this disk too
     Instant others_due_{};                   // disks as slow as this one may need until then
+    std::optional<Instant> ends_at_;         // of the override, once a replica quorum is back
     bool regular_failed_ = false;
     std::vector<NodeId> known_;  // synced in this replica's last epoch before the override
 };

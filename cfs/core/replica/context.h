@@ -9,6 +9,7 @@
 
 #include "cfs/core/replica/messages.h"
 #include "cfs/core/replica/replica.h"
+#include "cfs/core/replica/ring_delay.h"
 
 namespace cfs::replication {
 
@@ -60,7 +61,14 @@ class Context {
         wake_at(now_ + options_.repeat);
         return true;
     }
-    void send(const Message& message) { out_->multicasts.push_back(encode(message)); }
+    void send(const Message& message) {
+        out_->multicasts.push_back(encode(message));
+        ring_delay_.sent(now_);
+    }
+    void own_message_returned() { ring_delay_.returned(now_); }
+    void view_changed() { ring_delay_ = {}; }
+    // What the ring may add to a request and its reply.
+    [[nodiscard]] totem::Duration round_trip() const { return 2 * ring_delay_.value(now_); }
 
     void notify(Notice::Kind kind, NodeId node, std::uint64_t number = 0, std::string detail = {}) {
         out_->notices.push_back({kind, node, number, std::move(detail)});
@@ -78,6 +86,7 @@ class Context {
     ReplicaOptions options_;
     Instant now_;
     ReplicaEffects* out_ = nullptr;
+    RingDelay ring_delay_;
     std::optional<Instant> awaited_;
     std::optional<Instant> malformed_at_;
     std::uint64_t malformed_count_ = 0;

@@ -233,7 +233,7 @@ void Exchange::ask_for_next_round() {
         const std::uint32_t least = needs_every_member(*group_) ? kDoublingsIfAllAreNeeded : 0;
         const auto timeout =
             options.donor_wait * (1U << std::clamp(round_.number, least, kRoundDoublingsMax));
-        if (!context_->waits_until(epoch->last_activity() + timeout)) {
+        if (!context_->waits_until(epoch->last_activity() + timeout + context_->round_trip())) {
             want_next_round();
         }
     }

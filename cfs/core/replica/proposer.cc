@@ -23,14 +23,15 @@ std::vector<NodeId> Proposer::awaited_by_half() const {
 
 // After an override or a device half, a late member may have written too. Going on without it would
 // decide the conflict against it.
-std::chrono::milliseconds Proposer::wait_for_hellos() const {
+totem::Duration Proposer::wait_for_hellos() const {
     const RoundFacts& facts = exchange_->facts();
     const bool overridden = override_->is_due() ||
                             (facts.asked != totem::kNoNode && !facts.heard.contains(facts.asked)) ||
                             std::ranges::any_of(facts.heard, [](const auto& each) {
                                 return each.second.history.lineage.ends_in_override();
                             });
-    return overridden ? context_->options().votes_wait : context_->options().hello_wait;
+    return overridden ? context_->options().votes_wait + context_->round_trip()
+                      : context_->options().hello_wait;
 }
 
 // No replica quorum can open an epoch, and this replica has the newest files within reach.
@@ -125,7 +126,9 @@ void Proposer::propose(const std::vector<NodeId>& silent) {
     std::erase_if(rest, [&](NodeId node) { return std::ranges::count(silent, node) != 0; });
     if (!election.may_open(rest)) {
         // Perhaps only a silent member's promise binds the rest. They start again without it.
-        if (group_->voting().sufficient(rest)) {
+        // But on a long line its proposal may still be on the way.
+        if (group_->voting().sufficient(rest) &&
+            !context_->waits_until(*round_.ready_since + context_->options().donor_wait)) {
             exchange_->want_next_round();
         }
         return;

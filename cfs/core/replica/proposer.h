@@ -2,7 +2,6 @@
 // replica's history wins or the winners before it stay silent.
 #pragma once
 
-#include <chrono>
 #include <optional>
 #include <set>
 #include <string>
@@ -41,7 +40,7 @@ class Proposer {
         bool conflict_logged = false;
     };
 
-    [[nodiscard]] std::chrono::milliseconds wait_for_hellos() const;
+    [[nodiscard]] totem::Duration wait_for_hellos() const;
     [[nodiscard]] bool must_override() const;
     [[nodiscard]] bool ready();
     void log_conflict();

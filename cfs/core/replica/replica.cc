@@ -252,6 +252,7 @@ void Replica::Machine::on(const View& input) {
     }
     end_epoch();
     group_.enter(input, storage_.record().newcomer);
+    context_.view_changed();
     override_.view_changed();
     exchange_.begin_round(0);
 }
@@ -267,6 +268,9 @@ void Replica::Machine::on(const Delivered& input) {
     const NodeId sender = input.sender.node;
     if (newer_record_ || group_.newer_format() || !group_.nodes().contains(sender)) {
         return;
+    }
+    if (sender == context_.self()) {
+        context_.own_message_returned();
     }
     const auto message = decode_message(input.bytes);
     if (!message) {

@@ -149,7 +149,12 @@ void Storage::commit() {
         return;
     }
     update_record();
-    if (unstored_ || (record_changed_ && promised_ != 0)) {
+    // That the epoch has opened is stored with the proposer's first operation, which saves a sync.
+    const CurrentEpoch& epoch = *epoch_;
+    const bool operation_follows = epoch && epoch->promise() == Epoch::PromiseState::kStored &&
+                                   epoch->applied() == 0 &&
+                                   epoch->proposal().parent.position.epoch != 0;
+    if (unstored_ || (record_changed_ && promised_ != 0 && !operation_follows)) {
         hand_over(state_.take_batch(), {});
     } else if (*epoch_) {
         (*epoch_)->nothing_to_store();

@@ -13,11 +13,15 @@ std::size_t TransferPacer::in_flight() const {
         requests_, [](const auto& each) { return each.second.asked_at.has_value(); }));
 }
 
-// A window holds one piece of its own size, or several whole replies.
+// A window holds one piece of its own size, or several whole replies. But on a long line a small
+// transfer takes round trips rather than bandwidth, so at first the history comes beside the tree.
 TransferPacer::Messages TransferPacer::ask(totem::Instant now) {
-    const std::size_t places = TOTEM_MUTANT(transfer_ignores_line)
-                                   ? kQuestionsUnderWay
-                                   : (window_.bytes() + kTransferDataMax - 1) / kTransferDataMax;
+    constexpr auto kLongLine = 10 * TransferWindow::kDelay;
+    const bool small =
+        in_pieces_ && last_round_trip_ >= kLongLine && fetched_bytes() < 2 * TransferWindow::kFirst;
+    const std::size_t in_window = (window_.bytes() + kTransferDataMax - 1) / kTransferDataMax;
+    const std::size_t places =
+        TOTEM_MUTANT(transfer_ignores_line) ? kQuestionsUnderWay : in_window + (small ? 1 : 0);
     Messages fresh;
     receiver_.ask(fresh, places);
     for (std::vector<std::byte>& bytes : fresh) {

@@ -79,6 +79,7 @@ void FakeFiles::exchange() {
 Status FakeFiles::status() const {
     Status status;
     status.obstacle = writable() ? Obstacle::kNone : Obstacle::kNoQuorum;
+    status.holding = !writable() && accepting();
     status.epoch = 4;
     status.members = {kHere, kElsewhere};
     status.synced = {kHere};

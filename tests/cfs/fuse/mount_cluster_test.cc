@@ -93,6 +93,22 @@ TEST_F(MountCluster, ANonBlockingChangeDoesNotWaitForQuorum) {
     EXPECT_EQ(get(at("f")), "text");
 }
 
+TEST_F(MountCluster, ACheckForQuorumWaitsWhileWritesDo) {
+    mkdirs("nodes/n1");
+    put(at("local/x"), "text");
+    for (const bool returns : {true, false}) {
+        files.set_writable(false);
+        files.exchange();
+        auto check = std::async(std::launch::async, [&] { return mode_of(at("local")); });
+        EXPECT_EQ(get(at("local/x")), "text");
+        EXPECT_EQ(check.wait_for(std::chrono::milliseconds{200}), std::future_status::timeout);
+        files.set_writable(returns);
+        EXPECT_EQ(check.wait_for(std::chrono::seconds{5}), std::future_status::ready);
+        EXPECT_EQ(check.get(), returns ? 0755U : 0555U);
+        files.release();
+    }
+}
+
 TEST_F(MountCluster, ModesShowAtOnceWhetherAnythingCanBeWritten) {
     mkdirs("priv");
     put(at("f"), "text");
