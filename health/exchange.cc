@@ -25,8 +25,7 @@ constexpr Millis kSkewMin = 1000;
 // Every node sees the other kinds by itself.
 bool is_shared(Kind kind) {
     return kind != Kind::kMembership && kind != Kind::kQuorum && kind != Kind::kPath &&
-           kind != Kind::kContactLost && kind != Kind::kKilled && kind != Kind::kMargin &&
-           kind != Kind::kPeer;
+           kind != Kind::kKilled && kind != Kind::kMargin && kind != Kind::kPeer;
 }
 
 }  // namespace

@@ -131,6 +131,26 @@ void note_exclusions(const Timeline& timeline, const Event& change,
     }
 }
 
+// A node that keeps falling silent loses quorum each time, although it is no longer excluded.
+void note_lapses(const Facts& facts, std::map<NodeId, std::vector<Millis>>& times) {
+    const Timeline timeline(facts.records);
+    const auto changes_members = [](const Event* change) {
+        return !change->left.empty() || !change->joined.empty();
+    };
+    for (const Event* lapse :
+         timeline.all({Kind::kContactLost, kNoNode, kNoNode, {now_of(facts) - kRecent}})) {
+        const Period period = around(*lapse);
+        const Event* before =
+            timeline.last({Kind::kMembership, facts.self, kNoNode, {0, lapse->time}});
+        if ((before == nullptr || contains(before->members, lapse->node)) &&
+            std::ranges::none_of(timeline.all({Kind::kMembership, facts.self, kNoNode, period}),
+                                 changes_members)) {
+            std::vector<Millis>& list = times[lapse->node];
+            list.insert(std::ranges::upper_bound(list, lapse->time), lapse->time);
+        }
+    }
+}
+
 void check_exclusions(const Facts& facts, Findings& found) {
     auto exclusions = recent_exclusions(facts);
     std::erase_if(exclusions, [&facts](const auto& entry) {
@@ -210,6 +230,7 @@ std::map<NodeId, std::vector<Millis>> recent_exclusions(const Facts& facts) {
          timeline.all({Kind::kMembership, facts.self, kNoNode, {now - kRecent, now}})) {
         note_exclusions(timeline, *change, times);
     }
+    note_lapses(facts, times);
     return times;
 }
 

@@ -329,6 +329,8 @@ void Recorder::on_tick(const Observation& seen) {
     }
     if (quorate_ && *quorate_ != seen.quorate) {
         record_quorum(seen.quorate, {});
+    } else if (seen.quorate && !gathering_) {
+        quorate_ = true;  // a lease may return without a new ring
     }
     record_relays(seen);
     std::erase_if(conditions_,
@@ -359,10 +361,7 @@ std::vector<Event> Recorder::present(const Observation& seen) const {
         events.push_back(std::move(event));
     };
     const Instant now = journal_->now();
-    add({.kind = Kind::kWithdrawn,
-         .peer = journal_->self(),
-         .what = withdrawal_name(seen.contacts.withdrawal)},
-        now);
+    add({.kind = Kind::kWithdrawn, .peer = journal_->self(), .what = "none"}, now);
     Nodes peers;
     for (const totem::link::PathStatus& path : seen.paths) {
         insert(peers, path.peer);

@@ -19,7 +19,6 @@
 #include "sim/checkers/file_replies.h"
 #include "sim/checkers/file_sides.h"
 #include "sim/checkers/file_transfer.h"
-#include "sim/checkers/flapping.h"
 #include "sim/checkers/gauges.h"
 #include "sim/checkers/groups.h"
 #include "sim/checkers/lasting_override.h"
@@ -80,9 +79,6 @@ inline void add_promise_checkers(Recorder& recorder, const Options& options) {
     if (!runs_config(options) && options.quorum.downscale_to == 0 && !options.quorum.tracks_votes &&
         options.quorum.device_votes == 0) {
         recorder.add_checker<LastingOverride>(options.nodes);
-    }
-    if (options.profile == "exclusion") {
-        recorder.add_checker<Flapping>(options);
     }
     if (has_slow_line(options)) {
         recorder.add_checker<SlowLineService>();

@@ -33,17 +33,7 @@ void Components::on(const Started& event) {
 void Components::on(const Failed& event) {
     advance(event.where.at);
     alive_ &= ~mask_of(event.where.node);
-    withdrawn_ &= alive_;
     changed_at_ = event.where.at;
-}
-
-void Components::on(const ContactChanged& event) {
-    advance(event.where.at);
-    if (const auto withdrawn = event.withdraws()) {
-        const NodeMask node = mask_of(event.where.node);
-        withdrawn_ = *withdrawn ? withdrawn_ | node : withdrawn_ & ~node;
-        backs_off_ = backs_off_ || *withdrawn;
-    }
 }
 
 void Components::on(const StateChanged& event) {
@@ -113,7 +103,7 @@ void Components::follow_change(Instant at) {
         return;
     }
     // A part that only a new link holds together may split first, and then has to merge.
-    const bool fast = options_.networks.detection.count() != 0 && withdrawn_ == 0 && near &&
+    const bool fast = options_.networks.detection.count() != 0 && near &&
                       components_of(lasting, alive_ & ~paused_) == components_;
     if (since_ == Since::kNothing && split && fast) {
         since_ = Since::kSplit;
@@ -122,7 +112,6 @@ void Components::follow_change(Instant at) {
         since_ = stall ? Since::kStall : Since::kAnything;
     }
     disturbed_at_ = at;
-    backs_off_ = withdrawn_ != 0;
     deaf_ = false;
 }
 
@@ -135,9 +124,7 @@ void Components::advance(Instant now) {
         follow_change(*std::exchange(changed_at_, std::nullopt));
     }
     const Duration bound =
-        since_ == Since::kSplit && !deaf_
-            ? exclusion_bound(options_)
-            : formation_bound_ + (backs_off_ ? readmission_bound(options_) : Duration{});
+        since_ == Since::kSplit && !deaf_ ? exclusion_bound(options_) : formation_bound_;
     if (since_ != Since::kNothing && !changed_at_ && now > disturbed_at_ + bound) {
         check_settled(now);
     }
@@ -165,8 +152,7 @@ void Components::check_settled(Instant now) {
         }
         const std::uint32_t lowest = count_of(~component & (component - 1));
         if (!node.operational || node.members != component || !(node.ring == nodes_[lowest].ring)) {
-            const bool withdrew = !fast && (withdrawn_ & component) != 0;
-            violate(Where{now, index, 0}, withdrew ? "L12" : property,
+            violate(Where{now, index, 0}, property,
                     "not in one operational ring of " + members_text(component) + ", " +
                         text(now - disturbed_at_) + " after these were left connected");
         }

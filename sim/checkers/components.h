@@ -19,7 +19,6 @@ class Components : public Checker {
     void on(const ReachChanged& event) override;
     void on(const Started& event) override;
     void on(const Failed& event) override;
-    void on(const ContactChanged& event) override;
     void on(const StateChanged& event) override;
     void on(const Configured& event) override;
     void on(const QuorumView& event) override;
@@ -54,15 +53,13 @@ class Components : public Checker {
     Graph graph_before_;  // until the last change is processed
     NodeMask alive_ = 0;
     NodeMask paused_ = 0;
-    NodeMask withdrawn_ = 0;
     std::optional<Instant> changed_at_;  // several changes at one instant count as one
     std::vector<NodeMask> components_;
     std::vector<NodeMask> settled_;  // the components when the rings were last right
     Duration formation_bound_;       // for `graph_`
     Since since_ = Since::kAnything;
     Instant disturbed_at_{};
-    bool backs_off_ = false;  // a node has been withdrawn since then
-    bool deaf_ = false;       // a node has failed to receive since then
+    bool deaf_ = false;  // a node has failed to receive since then
 };
 
 }  // namespace sim

@@ -11,15 +11,6 @@ void ConfigConvergence::on(const Failed& event) {
     on_cause(event.where);
 }
 
-// A node that has withdrawn during the faults comes back after its back-off.
-void ConfigConvergence::on(const ContactChanged& event) {
-    if (const auto withdraws = event.withdraws()) {
-        if (std::exchange(nodes_[event.where.node].withdrawn, *withdraws) && !*withdraws) {
-            on_cause(event.where);
-        }
-    }
-}
-
 void ConfigConvergence::on(const ConfigLoaded& event) {
     nodes_[event.where.node].version = event.config.version;
     nodes_[event.where.node].file = nodes_[event.where.node].last_file = event.config.identity();

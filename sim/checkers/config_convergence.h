@@ -23,7 +23,6 @@ class ConfigConvergence : public Checker {
     using Checker::on;
     void on(const Started& event) override { on_cause(event.where); }
     void on(const Failed& event) override;
-    void on(const ContactChanged& event) override;
     void on(const ConfigLoaded& event) override;
     void on(const QuorumInput& event) override;
     void on(const QuorumView& event) override;
@@ -35,8 +34,7 @@ class ConfigConvergence : public Checker {
         NodeMask members = 0;
         NodeMask listed = 0;
         std::uint32_t version = 0;
-        std::uint64_t file = 0;  // ClusterConfig::identity()
-        bool withdrawn = false;
+        std::uint64_t file = 0;       // ClusterConfig::identity()
         std::uint64_t last_file = 0;  // `file`, also while it is off
     };
 

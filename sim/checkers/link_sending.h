@@ -1,5 +1,5 @@
 // N7: whatever state the networks are in, a node sends the ring's frames somewhere, alone or with
-// the token of their visit, unless it has withdrawn, and does not spin. N13: a node without the
+// the token of their visit, and does not spin. N13: a node without the
 // link layer is never sent one of its frames, nor a token with riders.
 #pragma once
 
@@ -35,11 +35,7 @@ class LinkSending : public Checker {
             check_sent(event.where);
         }
         node.spoke = kind;
-        node.unsent = (link_layer_ & mask_of(event.where.node)) != 0 && !node.withdrawn;
-    }
-    void on(const ContactChanged& event) override {
-        Node& node = nodes_[event.where.node];
-        node.withdrawn = event.withdraws().value_or(node.withdrawn);
+        node.unsent = (link_layer_ & mask_of(event.where.node)) != 0;
     }
     void on(const DatagramSent& event) override {
         Node& node = nodes_[event.where.node];
@@ -73,7 +69,6 @@ class LinkSending : public Checker {
         bool unsent = false;        // the ring's last frame has not been put on any network
         totem::FrameType spoke{};   // the type of that frame
         std::uint32_t waiting = 0;  // messages before it that have not either, and must ride
-        bool withdrawn = false;
         Instant counted_since{};
         std::uint32_t wakes = 0;
     };

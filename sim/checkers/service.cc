@@ -16,9 +16,14 @@ constexpr milliseconds kReportWait{10};
 constexpr std::size_t kWritesInMedian = 24;
 // A replica waits so long for the verdict on a new ring.
 constexpr milliseconds kVerdictWait{200};
-// A node is out for 15 s at most, and then stays for 30 s. Its clock may be a tenth off.
-constexpr milliseconds kLongestWithdrawal{13600};
-constexpr milliseconds kStay{33400};
+
+// Reports that have to pass it come later than a write waits for them.
+bool has_slow_member(const Schedule& faults, const Options& options) {
+    return std::ranges::any_of(faults, [&options](const Fault& fault) {
+        const auto* const slow = fault.as<fault::Latency>();
+        return slow != nullptr && (!slow->paths.network || options.networks.count == 1);
+    });
+}
 
 }  // namespace
 
@@ -53,40 +58,28 @@ void Service::on(const FaultChanged& event) {
                    text(event.where.at.time_since_epoch()) + ": " + explain(*event.fault);
 }
 
-bool Service::has_slow_member() const {
-    return std::ranges::any_of(faults_, [this](const Fault& fault) {
-        const auto* const slow = fault.as<fault::Latency>();
-        return slow != nullptr && (!slow->paths.network || options_.networks.count == 1);
-    });
+// Contact with a node that has come back twice may count as flapping, for ten detection times. Only
+// Totem's timers exclude it then.
+bool Service::may_flap(NodeMask nodes, Instant at) const {
+    for (std::uint32_t index = 0; index < nodes_.size(); ++index) {
+        const Node& node = nodes_[index];
+        if ((nodes & mask_of(index)) != 0 && node.returns >= 2 &&
+            at - node.returned_at <= flapping_memory(options_)) {
+            return true;
+        }
+    }
+    return false;
 }
 
-void Service::on(const ContactChanged& event) {
-    const auto withdraws = event.withdraws();
-    if (!withdraws) {
-        return;
+void Service::note_returns(Instant at) {
+    for (std::uint32_t index = 0; index < nodes_.size(); ++index) {
+        Node& node = nodes_[index];
+        if (!transition_.keeps_ring && (promise_.served & mask_of(index)) == 0) {
+            const bool again = since_ - node.returned_at <= flapping_memory(options_);
+            node.returns = again ? node.returns + 1 : 1;
+            node.returned_at = at;
+        }
     }
-    const Instant at = event.where.at;
-    const Instant before = std::exchange(nodes_[event.where.node].withdrawn_at, at);
-    if (*withdraws) {
-        return;
-    }
-    if (!has_slow_member()) {
-        stays_until_ = at + kStay;
-    } else if (at - before >= kLongestWithdrawal) {  // otherwise the others need it
-        advance(at);
-        changed_at_ = at;
-        stays_until_ = at + kStay;
-    }
-}
-
-// A node withdraws when it has been isolated three times, each within ten detection times of the
-// last.
-Duration Service::note_return(Node& node, Instant at) const {
-    if (!node.isolations.empty() && since_ - node.isolations.back() > readmission_bound(options_)) {
-        node.isolations.clear();
-    }
-    node.isolations.push_back(at);
-    return node.isolations.size() < 3 ? Duration{} : readmission_bound(options_);
 }
 
 // Only the part of a limit that is there for the loss may be exceeded, not another fault's pause.
@@ -105,26 +98,19 @@ void Service::follow_change(Instant at) {
     }
     lossy_ = std::ranges::any_of(faults_, &Fault::is<fault::Loss>);
     Promise next = promise_for(options_, faults_);
+    if (may_flap(~next.served, at)) {
+        next = promise_for(options_, faults_, Exclusion::kByTimers);
+    }
     if (options_.quorum.device_votes != 0 && promise_.served == 0 && !faults_.empty()) {
         next.served = 0;  // either half may have got the device's vote
-    }
-    slowed_ = has_slow_member() && (slowed_ || at < stays_until_);
-    if (slowed_) {
-        const Transition any{std::nullopt, recovery_bound(options_) + readmission_bound(options_)};
-        next = promise_ = {.begin = any, .end = any};
     }
     // Only a stall ends before the cluster has adapted to it.
     const bool ends = !began_ && (at >= steady_at_ || (faults_.empty() && masked_));
     const bool begins = !ended_ && at >= steady_at_;
     transition_ = begins ? next.begin : Transition{std::nullopt, recovery_bound(options_)};
     transition_ = ends ? promise_.end : transition_;
-    Duration withdrawal{};
-    for (std::uint32_t index = 0; index < nodes_.size(); ++index) {
-        if (!transition_.keeps_ring && (promise_.served & mask_of(index)) == 0) {
-            withdrawal = std::max(withdrawal, note_return(nodes_[index], at));
-        }
-    }
-    steady_at_ = std::max(ends ? at : steady_at_, at + transition_.lasts + withdrawal);
+    note_returns(at);
+    steady_at_ = std::max(ends ? at : steady_at_, at + transition_.lasts);
     expect_service(next.served);
     promise_ = next;
     promise_.refusing = transition_.pause ? next.refusing : 0;
@@ -207,7 +193,8 @@ void Service::on(const FileAnswered& event) {
     }
     if (event.refusal != cfs::Refusal::kNone) {
         violate(event.where, "L13", "a write failed" + circumstances());
-    } else if (request.mapped() >= steady_at_ && (served & ~node.awaited) != 0) {
+    } else if (request.mapped() >= steady_at_ && (served & ~node.awaited) != 0 &&
+               !has_slow_member(faults_, options_)) {
         violate(event.where, "L15",
                 "writes do not wait for " + members_text(served & ~node.awaited) + circumstances());
     } else if (request.mapped() >= steady_at_ ||

@@ -12,7 +12,6 @@
 
 #include "sim/model/promise.h"
 #include "sim/trace/checker.h"
-#include "sim/trace/link_record.h"
 #include "sim/trace/promise_record.h"
 
 namespace sim {
@@ -24,7 +23,6 @@ class Service : public Checker {
     using Checker::on;
     void on(const FaultChanged& event) override;
     void on(const Configured& event) override;
-    void on(const ContactChanged& event) override;
     void on(const FileAsked& event) override;
     void on(const FileAnswered& event) override;
     void on(const FileStatus& event) override;
@@ -38,17 +36,16 @@ class Service : public Checker {
         std::uint64_t fetched = 0;               // bytes, while it catches up
         NodeMask awaited = 0;  // the replicas that its writes wait for, by its status
         Instant writable_until{};
-        std::deque<Instant> isolations;  // the last three
-        Instant withdrawn_at{};
+        int returns = 0;  // each soon after the one before
+        Instant returned_at{};
     };
 
     // Takes in the faults that changed before `now`, and checks the deadlines.
     void advance(Instant now);
     void follow_change(Instant at);
-    [[nodiscard]] bool has_slow_member() const;
     void expect_service(NodeMask served);
-    // How much longer `node` may stay away, as it may have withdrawn.
-    [[nodiscard]] Duration note_return(Node& node, Instant at) const;
+    [[nodiscard]] bool may_flap(NodeMask nodes, Instant at) const;
+    void note_returns(Instant at);
     [[nodiscard]] NodeMask served_at(Instant at) const;
     // Under random loss, a small excess is only noted, for the campaign to judge.
     [[nodiscard]] bool exceeds(Duration took, Duration limit);
@@ -65,12 +62,10 @@ class Service : public Checker {
     bool ended_ = false;
     std::string last_change_ = "the start";
     Promise promise_;
-    bool lossy_ = false;     // the promise is for a time of random loss
-    bool late_ = false;      // a write has exceeded a limit in that time
-    bool masked_ = false;    // the last fault hit a steady cluster, and keeps its ring
-    bool slowed_ = false;    // a member is slow, and may not withdraw
-    Instant stays_until_{};  // a node that has returned does not withdraw before
-    Instant since_{};        // of promise_
+    bool lossy_ = false;   // the promise is for a time of random loss
+    bool late_ = false;    // a write has exceeded a limit in that time
+    bool masked_ = false;  // the last fault hit a steady cluster, and keeps its ring
+    Instant since_{};      // of promise_
     Transition transition_;
     Instant steady_at_{};         // when the transition is over
     std::deque<Duration> times_;  // of the last writes since then

@@ -180,12 +180,8 @@ Duration exclusion_bound(const Options& options) {
            rotations(options, options.nodes, 8);
 }
 
-// The longest back-off is 8 detection times. A clock may be a tenth slow, and contact takes a few
-// heartbeats to come back.
-Duration readmission_bound(const Options& options) {
-    const auto detection = options.networks.detection;
-    return 10 * Duration{detection.count() != 0 ? detection : options.ring.token};
-}
+// Ten detection times. A clock may be a tenth slow, and contact takes some heartbeats to come back.
+Duration flapping_memory(const Options& options) { return 12 * options.networks.detection; }
 
 // How long a phase after a heal lasts: rings merge one by one, services synchronise, clients come
 // back. Much longer than rings may take.

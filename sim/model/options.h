@@ -127,8 +127,8 @@ struct Options {
 // Longest time from the split of a settled ring until each part is a ring, with fast exclusion
 // (L10).
 [[nodiscard]] Duration exclusion_bound(const Options& options);
-// Longest time for which a node stays withdrawn once its links are clean (L12).
-[[nodiscard]] Duration readmission_bound(const Options& options);
+// For so long after a short lapse of contact, the next one counts as flapping.
+[[nodiscard]] Duration flapping_memory(const Options& options);
 // Longest time for a phase after a heal, without that for the files.
 [[nodiscard]] Duration phase_bound(const Options& options);
 // How long the administrator of the config profiles waits before each command: longer than a node

@@ -127,7 +127,7 @@ FaultKind draw_silence(Draws& draws, const Options& options, bool stall) {
     return cut;
 }
 
-// One node is cut off again and again, so that it withdraws. Returns when it must be back.
+// One node is cut off again and again. Returns when that is forgotten.
 Duration add_flapping(Draws& draws, const Options& options, Duration at, Schedule& schedule) {
     const NodeMask node = mask_of(draws.below(options.nodes));
     const Duration away = options.networks.detection * 3 / 2;
@@ -135,7 +135,7 @@ Duration add_flapping(Draws& draws, const Options& options, Duration at, Schedul
         schedule.push_back({at, away, fault::Cut{{node, all_nodes(options.nodes) & ~node}, true}});
         at += away + microseconds{options.networks.detection} * draws.between(5, 30) / 10;
     }
-    return at + readmission_bound(options);
+    return at + flapping_memory(options);
 }
 
 // Each one hits a settled ring of all nodes.

@@ -31,8 +31,9 @@ Duration rotation(const Options& options) {
 
 class Promises {
   public:
-    Promises(const Options& options, Duration lasts)
+    Promises(const Options& options, Duration lasts, Exclusion exclusion)
         : options_(&options),
+          exclusion_(exclusion),
           lasts_(lasts),
           everybody_(all_nodes(options.nodes)),
           fast_(options.networks.detection.count() != 0),
@@ -116,22 +117,21 @@ class Promises {
         promise.slowdown = 3;
         return promise;
     }
-    // A member whose round trip is a seventh of the detection time withdraws.
+    // A slow member stays, and slows all writes.
     Promise operator()(const fault::Latency& slow) const {
         if (spares_a_network(slow.paths.network)) {
             Promise promise = other_network();
             promise.begin.pause = promise.end.pause = kPathFailover + slow.delay;
             return promise;
         }
-        Promise promise = none();
-        const NodeMask rest = everybody_ & ~one_end(slow.paths);
-        if (fast_ && rest != everybody_ && is_majority(rest) && slow.delay >= contact_ / 5 &&
-            slow.delay <= contact_ / 4) {
-            promise.served = rest;
-            promise.begin.lasts = 4 * contact_;
-            promise.end.lasts += readmission_bound(*options_);
+        if (!fast_ || one_end(slow.paths) == 0 || slow.delay > contact_ / 4) {
+            return none();
         }
-        return promise;
+        const Transition both{std::nullopt, 4 * contact_};
+        return {.served = everybody_,
+                .slowdown = 1 + static_cast<int>(8 * slow.delay / usual_write(*options_)),
+                .begin = both,
+                .end = both};
     }
 
     // All of `faults` are cuts on every network.
@@ -147,7 +147,7 @@ class Promises {
 
     // The cluster has adapted to `first`, and then a node, its cfsd or its device client stops.
     [[nodiscard]] Promise both(const Fault& first, const Fault& second) const {
-        const Promise before = std::visit(Promises(*options_, first.lasts), first.kind);
+        const Promise before = std::visit(Promises(*options_, first.lasts, exclusion_), first.kind);
         if (second.is<fault::DeviceCrash>() && has_device() && before.served == second.nodes()) {
             // The half that has survived needs the vote, which ends with the device's timeout.
             Promise promise = none();
@@ -163,16 +163,12 @@ class Promises {
         }
         Promise promise = std::visit(*this, second.kind);
         const auto* const slow = first.as<fault::Latency>();
-        if (slow != nullptr && before.served != everybody_ && !second.is<fault::ClientCrash>() &&
-            !is_majority(promise.served & before.served)) {
-            // A node stays withdrawn only while the others have quorum without it, which a device
-            // may give them.
+        if (slow != nullptr && !spares_a_network(slow->paths.network)) {
             const Transition again{std::nullopt, recovery_bound(*options_) + 10 * slow->delay};
-            return {
-                .served = has_device() ? promise.served & before.served : promise.served,
-                .slowdown = static_cast<int>(8 * slow->delay / usual_write(*options_)),
-                .begin = again,
-                .end = {std::nullopt, recovery_bound(*options_) + readmission_bound(*options_)}};
+            return {.served = promise.served,
+                    .slowdown = before.slowdown,
+                    .begin = again,
+                    .end = again};
         }
         promise.served &= before.served;
         if (!before.begin.keeps_ring || !is_majority(promise.served)) {
@@ -213,8 +209,9 @@ class Promises {
         return 2 * options_->ring.join + 12 * rotation(*options_) + exchange() + device;
     }
     [[nodiscard]] Duration silence() const {
-        return ring_change() + (fast_ ? contact_ * 23 / 20
-                                      : Duration{options_->ring.token + options_->ring.consensus});
+        return ring_change() + (fast_ && exclusion_ != Exclusion::kByTimers
+                                    ? contact_ * 23 / 20
+                                    : Duration{options_->ring.token + options_->ring.consensus});
     }
 
     [[nodiscard]] Promise masked(Duration pause, Duration lasts) const {
@@ -299,6 +296,7 @@ class Promises {
     }
 
     const Options* options_;
+    Exclusion exclusion_;
     Duration lasts_;
     NodeMask everybody_;
     bool fast_;         // exclusion
@@ -312,8 +310,8 @@ bool has_promises(const Options& options) {
            options.networks.link_layer == all_nodes(options.nodes);
 }
 
-Promise promise_for(const Options& options, const Schedule& faults) {
-    const Promises promises(options, faults.empty() ? Duration{} : faults.back().lasts);
+Promise promise_for(const Options& options, const Schedule& faults, Exclusion exclusion) {
+    const Promises promises(options, faults.empty() ? Duration{} : faults.back().lasts, exclusion);
     if (faults.size() <= 1) {
         return faults.empty() ? promises.healthy() : std::visit(promises, faults.front().kind);
     }

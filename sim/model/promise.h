@@ -12,6 +12,9 @@
 
 namespace sim {
 
+// Whether fast exclusion, if it is on, applies to a node that falls silent.
+enum class Exclusion : bool { kAsConfigured, kByTimers };
+
 // What writers may notice when faults begin or end.
 struct Transition {
     // The longest time for which a write on a served node waits. Absent: nothing is promised until
@@ -35,11 +38,12 @@ struct Promise {
 [[nodiscard]] bool has_promises(const Options& options);
 // For the faults that last now, in the order in which they began. Its transitions are those of the
 // last one. Without a promise, no node is served.
-[[nodiscard]] Promise promise_for(const Options& options, const Schedule& faults);
+[[nodiscard]] Promise promise_for(const Options& options, const Schedule& faults,
+                                  Exclusion exclusion = Exclusion::kAsConfigured);
 
 // A bound for the median time of a write in a healthy cluster.
 [[nodiscard]] Duration usual_write(const Options& options);
-// After so long a cluster has recovered from any faults, except that a node may be withdrawn.
+// After so long a cluster has recovered from any faults.
 [[nodiscard]] Duration recovery_bound(const Options& options);
 
 }  // namespace sim

@@ -24,7 +24,7 @@ constexpr totem::TraceMask kTraces =
     totem::trace_bit(totem::TraceKind::kState) | totem::trace_bit(totem::TraceKind::kReleased) |
     totem::trace_bit(totem::TraceKind::kOriginated) |
     totem::trace_bit(totem::TraceKind::kTokenReceived) |
-    totem::trace_bit(totem::TraceKind::kRelayed) | totem::trace_bit(totem::TraceKind::kWithdrawn) |
+    totem::trace_bit(totem::TraceKind::kRelayed) | totem::trace_bit(totem::TraceKind::kFlapping) |
     totem::trace_bit(totem::TraceKind::kContactLost);
 
 }  // namespace
@@ -125,7 +125,6 @@ void SimNode::stop(Instant now) {
     snapshot_.reset();
     frame_trace_.reset();
     idle_ = {};
-    withdrawn_until_ = std::min(withdrawn_until_, now);
     backlog_most_ = 0;
     services_.reset();
     inbox_.clear();

@@ -107,8 +107,6 @@ class SimNode {
     // Rings that it installed, over all lives.
     [[nodiscard]] std::uint64_t installs() const noexcept { return installs_; }
     [[nodiscard]] std::uint64_t steps() const noexcept { return steps_; }
-    // When its last withdrawal ended; Instant::max() while it lasts.
-    [[nodiscard]] Instant withdrawn_until() const noexcept { return withdrawn_until_; }
     // Frames that it keeps.
     [[nodiscard]] std::size_t frames() const noexcept { return pool_.live(); }
 
@@ -243,7 +241,6 @@ class SimNode {
     std::uint64_t installs_ = 0;
     std::uint64_t moves_ = 0;  // changes of its state
     Instant now_{};
-    Instant withdrawn_until_{};
     std::optional<Configured> configuration_;
     Idle idle_;                     // as published last
     std::size_t backlog_most_ = 0;  // in this life

@@ -69,13 +69,9 @@ void SimNode::trace_early(const totem::Trace& trace) {
     if (trace.kind == Kind::kOriginated) {
         const Seq seq{static_cast<std::uint32_t>(trace.a)};
         world_.recorder.publish(Originated{.where = where(), .ring = trace.ring, .seq = seq});
-    } else if (trace.kind == Kind::kRelayed || trace.kind == Kind::kWithdrawn ||
+    } else if (trace.kind == Kind::kRelayed || trace.kind == Kind::kFlapping ||
                trace.kind == Kind::kContactLost) {
-        const ContactChanged event{where(), trace.kind, trace.peer, trace.a};
-        if (const auto withdraws = event.withdraws()) {
-            withdrawn_until_ = *withdraws ? Instant::max() : now_;
-        }
-        world_.recorder.publish(event);
+        world_.recorder.publish(ContactChanged{where(), trace.kind, trace.peer, trace.a});
     }
 }
 

@@ -25,18 +25,12 @@ struct ReachChanged {
     Graph graph;
     NodeMask paused = 0;
 };
-// A node's link layer traced kRelayed, kWithdrawn or kContactLost.
+// A node's link layer traced kRelayed, kFlapping or kContactLost.
 struct ContactChanged {
     Where where;
     totem::TraceKind kind{};
     NodeId peer = totem::kNoNode;
     std::uint64_t value = 0;  // the trace's `a`
-
-    // Whether the node itself withdraws or returns; nothing if this is about something else.
-    [[nodiscard]] std::optional<bool> withdraws() const {
-        const bool own = kind == totem::TraceKind::kWithdrawn && peer == id_of(where.node);
-        return own ? std::optional(value != 0) : std::nullopt;
-    }
 };
 // A node's link layer reported a new state of a path.
 struct PathReported {

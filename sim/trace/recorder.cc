@@ -19,7 +19,7 @@ constexpr const char* kGathers =
     "a join changed the candidates|join received|join received|join received|start or interface "
     "change|"
     "forced by the administrator|ring number stored|too much to recover|"
-    "a member is silent or withdrawn|contact is back after quorum was given up}";
+    "a member is silent}";
 
 // Sets of up to 64 nodes, and all other numbers, stay as they are.
 std::uint64_t fold(NodeMask wide) {
@@ -237,9 +237,8 @@ Recorder::Line Recorder::line(const ContactChanged& e) {
     if (e.kind == totem::TraceKind::kRelayed) {
         sentence = e.value != 0 ? "reaches node {a} through node {b}"
                                 : "needs no relay to node {a}, or has none";
-    } else if (e.kind == totem::TraceKind::kWithdrawn) {
-        sentence =
-            "notes that node {a} {b:is back|withdraws as unresponsive|withdraws as flapping}";
+    } else if (e.kind == totem::TraceKind::kFlapping) {
+        sentence = "notes that contact with node {a} {b:is steady|flaps}";
     }
     return {sentence, e.where, {}, raw(e.peer), e.value, 0};
 }

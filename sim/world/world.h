@@ -84,8 +84,6 @@ class World {
     // From then on there is no load, so that everything sent has arrived at the end.
     [[nodiscard]] Duration quiet_at() const;
     void enter(Phase phase);
-    // When the last of the connected nodes ended its withdrawal, or now if one has not (L12).
-    [[nodiscard]] Instant readmitted();
     void begin_lasting_cuts();
     void note_heal(NodeMask core, Instant at);
     void heal(NodeMask core);
@@ -122,7 +120,6 @@ class World {
     NodeMask dead_ = 0;                              // for good
     std::deque<std::pair<Duration, Phase>> phases_;  // still to come, as planned
     Duration postponed_{};                           // all of them; negative if earlier
-    Instant waited_until_{};                         // for withdrawals since the last heal
     std::uint64_t power_cuts_ = 0;
     std::uint64_t ended_by_cuts_ = 0;  // cfsds
     std::uint64_t rings_after_heal_ = 0;

@@ -50,11 +50,9 @@ bool World::has_settled() {
 
 void World::on_phase() {
     // The time that a heal may take counts from when all nodes have one corosync.conf.
-    if (const Instant agreed = faults_.converged_at(now_); healed_ && agreed > waited_until_) {
-        postponed_ += agreed - waited_until_;
+    if (const Instant agreed = faults_.converged_at(now_); healed_ && agreed > healed_at_) {
+        postponed_ += agreed - healed_at_;
         note_heal(core_, agreed);
-    } else if (const Instant back = healed_ ? readmitted() : waited_until_; back > waited_until_) {
-        postponed_ += back - std::exchange(waited_until_, back);
     } else if (now_ >= after(phases_.front().first + postponed_) || has_settled()) {
         postponed_ = now_.time_since_epoch() - phases_.front().first;
         const Phase phase = phases_.front().second;
@@ -62,24 +60,6 @@ void World::on_phase() {
         enter(phase);
     }
     plan_next_phase();
-}
-
-Instant World::readmitted() {
-    Instant last = healed_at_;
-    for (std::uint32_t node = 0; node < options_.nodes; ++node) {
-        if ((core_ & mask_of(node)) == 0 || core_ == mask_of(node)) {
-            continue;
-        }
-        const Instant back = std::min(nodes_[node]->withdrawn_until(), now_);
-        last = std::max(last, back);
-        if (back - healed_at_ > readmission_bound(options_)) {
-            recorder_.report({"liveness",
-                              "L12",
-                              "still withdrawn " + text(back - healed_at_) + " after the heal",
-                              {now_, node, nodes_[node]->life()}});
-        }
-    }
-    return last;
 }
 
 // A node that an administrator has removed may have been the only bridge.
@@ -145,7 +125,7 @@ bool World::messages_move() {
 void World::note_heal(NodeMask core, Instant at) {
     dead_ |= all_nodes(options_.nodes) & ~faults_.listed();
     core_ = core & ~dead_;
-    healed_at_ = waited_until_ = at;
+    healed_at_ = at;
     settling_.disturb(now_);
     stragglers_.clear();
     installs_.clear();
@@ -182,8 +162,7 @@ void World::check_churn() {
 }
 
 // L1: the last of the set installed its ring in time. L1 assumes that nobody outside the set is
-// heard and no frame is late, which holds once the queues from before the heal have run empty, and
-// that no node is withdrawn.
+// heard and no frame is late, which holds once the queues from before the heal have run empty.
 void World::check_speed(std::uint32_t node, NodeMask members) {
     Instant formed = healed_at_;
     for (std::uint32_t member = 0; member < options_.nodes; ++member) {
@@ -198,7 +177,6 @@ void World::check_speed(std::uint32_t node, NodeMask members) {
             stable = arrival.at;
         }
     }
-    stable = members == core_ ? std::max(stable, std::min(readmitted(), formed)) : stable;
     const Duration took = formed - stable;
     const Duration bound = formation_bound(options_);
     const auto tenths = static_cast<std::size_t>(10 * took / bound);

@@ -264,15 +264,17 @@ class LossyMember(FailoverTest):
         self.cut(20, "loss", "5", "10")
         self.traffic.finish()
 
-    def test_a_member_with_heavy_loss_stays_out_is_named_and_returns(self):
-        self.begin(FIVE)
-        healthy = [1, 2, 3, 4]
-        self.lab.lab("loss", "5", "65")
-        self.lab.wait_log(1, "Node 5 stays out of the ring", 60)
-        self.lab.wait_members(healthy, 15)
-        self.assert_no_change(lambda: None, 8, nodes=healthy)
-        self.lab.wait_log(5, "This node may join the ring again", 15)  # although the loss goes on
-        self.heal()
+    def test_a_member_that_keeps_falling_silent_is_named_and_stays(self):
+        self.begin(FIVE, token=None, transport="knet", secauth=True)
+        for _ in range(2):
+            self.assert_fast_failover(5)
+            self.heal()
+        self.lab.wait_log(1, "Contact with node 5 keeps breaking off")
+        self.assert_no_change(lambda: timeline.silence(self.lab, 5), 1.3 * self.base_token(), nodes=[1, 2, 3, 4])
+        self.lab.lab("heal")
+        self.lab.wait_members(self.lab.nodes(), 15)
+        self.lab.wait_log(1, "Fast exclusion applies to node 5 again", 60)
+        self.assert_fast_failover(5)
 
 
 if __name__ == "__main__":

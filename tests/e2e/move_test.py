@@ -164,7 +164,7 @@ class Move(move_cluster.MoveTest):
         self.assertLessEqual(len(plain), 5)
         self.assertFalse(plain & {"write-quorum", "pve8to9", "tie-breaker", "device-votes"})
         self.start_service(2, "pacemaker")
-        self.assertEqual(plain - self.differences("quorate-totemd"), {"fast-exclusion", "withdrawal"})
+        self.assertEqual(plain - self.differences("quorate-totemd"), {"fast-exclusion"})
         for node in lab.nodes():
             lab.shell(node, "sed -i -e '/transport:/a fast_exclusion: yes' -e '/provider:/a auto_tie_breaker: 1' "
                       + machines.CONF)

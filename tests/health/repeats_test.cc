@@ -53,6 +53,12 @@ TEST(Repeats, ALinkThatFlaps) {
     EXPECT_EQ(listed(facts), "");
 }
 
+TEST(Repeats, ANodeThatKeepsLosingItsLeaseWithoutBeingExcluded) {
+    const std::string lapse = "contact_lost 3 1 1 count=1\n";
+    EXPECT_EQ(listed(after(1, lapse)), "");
+    EXPECT_EQ(listed(after(3, lapse)), "unsteady/ 3");
+}
+
 TEST(Repeats, AQuorumDeviceThatComesAndGoes) {
     Margins margins;
     Facts facts = after(0, "");

@@ -19,11 +19,6 @@ def fast_exclusion(nodes, seconds):
     return Allowed("fast-exclusion", nodes, {QUORUM: 1, MEMBER: 1, QUORATE: seconds + 7, JOINED: seconds + 7})
 
 
-def withdrawal(node, times, seconds):
-    """The node may drop out so many times, and is back eight tokens after a fault of so many seconds."""
-    return Allowed("withdrawal", (node,), {QUORUM: times, MEMBER: times, QUORATE: seconds + 30, JOINED: seconds + 30})
-
-
 def lease_wait(nodes, token=3):
     return Allowed("lease-wait", nodes, {QUORATE: 1.1 * token + 5})
 
@@ -153,7 +148,7 @@ NETWORKS = [
     Story("very_lossy_node_under_dlm", File("udpu", THREE, "token_retransmits_before_loss_const: 40"), boot(THREE),
           unnoticed(THREE, ("outage", "loss 3 50", 20), logs="Retransmit List"), fencing=DLM),
     Story("flapping_link", File("udpu", THREE), boot(THREE),
-          unnoticed(THREE, flaps("partition 1,2 3", 1.5, 1, 7), delays=1, allowed=withdrawal(3, 1, 20))),
+          unnoticed(THREE, flaps("partition 1,2 3", 1.5, 1, 7), delays=1)),
     Story("flapping_link_under_pacemaker", File("udpu", THREE), boot(THREE),
           unnoticed(THREE, flaps("partition 1,2 3", 4, 2, 4), delays=3), fencing=PACEMAKER),
     Story("flapping_switch", File("udpu", THREE), boot(THREE),

@@ -34,7 +34,7 @@ class Table(unittest.TestCase):
         for story in STORIES:
             for scene in story.scenes:
                 if story.groups and scene.allowed:
-                    self.assertNotIn(scene.allowed.entry, ("fast-exclusion", "withdrawal"), story.name)
+                    self.assertNotEqual(scene.allowed.entry, "fast-exclusion", story.name)
 
 
 class Twins(unittest.TestCase):

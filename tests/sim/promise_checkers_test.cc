@@ -7,7 +7,6 @@
 #include <gtest/gtest.h>
 
 #include "sim/checkers/file_replies.h"
-#include "sim/checkers/flapping.h"
 #include "sim/checkers/lasting_override.h"
 #include "sim/checkers/lock_expiry.h"
 #include "sim/checkers/path_use.h"
@@ -315,33 +314,6 @@ TEST(LastingOverride, AReloadOfTheSameVotesKeepsIt) {
         cluster.tell(QuorumView{cluster.at(0), expected == 1, false, {}, {}, 0b001, expected});
         EXPECT_EQ(cluster.verdict(), expected == 1 ? "" : "Q9");
     }
-}
-
-TEST(Flapping, ANodeWithdrawsAtItsThirdIsolation) {
-    for (const int isolations : {2, 3}) {
-        Cluster cluster;
-        cluster.check<Flapping>(Cluster::options());
-        for (int left = isolations; left > 0; --left) {
-            cluster.tell(Configured{cluster.at(2), true, {}, 0b111});
-            cluster.begin(kThirdCutOff);
-            cluster.wait(2s);
-            cluster.tell(Configured{cluster.at(2), true, {}, 0b100});
-            cluster.end();
-        }
-        EXPECT_EQ(cluster.verdict(), isolations == 2 ? "" : "L17");
-    }
-}
-
-TEST(Flapping, NeitherOfTwoMembersWithdraws) {
-    Cluster cluster;
-    cluster.check<Flapping>(Cluster::options());
-    for (int left = 3; left > 0; --left) {
-        cluster.tell(Configured{cluster.at(2), true, {}, 0b110});
-        cluster.begin(kThirdCutOff);
-        cluster.tell(Configured{cluster.at(2), true, {}, 0b100});
-        cluster.end();
-    }
-    EXPECT_EQ(cluster.verdict(), "");
 }
 
 // Network 1 is dead from node 1 to node 2, and both report that as `reported`.

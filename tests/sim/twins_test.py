@@ -83,6 +83,21 @@ class Comparison(GapTest):
         self.assertEqual(ha["comparison"]["failed_writes"], 0)
         self.assertLess(max(column(ha, "longest_gap_s")), 30)
 
+    def test_a_host_that_checks_its_quorum_whenever_it_wakes_gets_to_write(self):
+        ha = self.play(fault("freeze", "nodes = 1", 'for = "9s"', 'every = "13s"'))
+        self.assertLess(max(column(ha, "longest_gap_s")), 30)
+
+    def test_a_node_that_loses_nearly_everything_does_not_stop_the_others(self):
+        for loss in ("80%", "90%"):
+            ha = self.play(fault("degrade", "between = [[3], [1, 2]]", 'loss = "%s"' % loss), "")
+            self.assertLess(max(column(ha, "longest_gap_s")[:2]), 45, loss)
+
+    def test_stories_that_once_reset_a_node(self):
+        for seed, trouble in ((46, "a slow member"), (74, "pauses just above the lease"),
+                              (153, "a flapping node on a long line"), (680, "one of two disks is slow"),
+                              (5072, "a slow ring, on which all replicas work")):
+            self.assertEqual(self.json("twins --seeds 1 --seed %d" % seed)["failed"], 0, trouble)
+
     def test_slow_disks_on_all_nodes_cause_no_series_of_overrides(self):
         self.play(fault("slow-disk", 'nodes = "all"', 'sync = "3.5s"'))
         for run in self.json("run story.toml --compare --seeds 10")["runs"]:

@@ -217,8 +217,9 @@ TEST(NoticeText, contact) {
               "No direct contact with node 3: relaying frames through node 2");
     EXPECT_EQ(text(TraceKind::kRelayed, 3, 0), "Frames to node 3 are no longer relayed");
     EXPECT_EQ(text(TraceKind::kRelayed, 3, 2), "");
-    EXPECT_TRUE(text(TraceKind::kWithdrawn, 1, 1, 8'000'000'000)
-                    .starts_with("This node stays out of the ring for at least 8 s: most"));
+    EXPECT_TRUE(
+        text(TraceKind::kWithdrawn, 3, 1).starts_with("Node 3 stays out of the ring: most"));
+    EXPECT_TRUE(text(TraceKind::kFlapping, 3, 1).starts_with("Contact with node 3 keeps"));
     EXPECT_EQ(text(TraceKind::kWithdrawn, 3, 0), "Node 3 may join the ring again");
     EXPECT_TRUE(text(TraceKind::kContactLost, 0, 1).starts_with("Lost contact with a quorum"));
 }

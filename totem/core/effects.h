@@ -61,9 +61,7 @@ struct Persisted {
     std::uint64_t ring_seq = 0;
 };
 // Ask for the ring to be gathered anew (an administrator's force_gather).
-struct ForceGather {
-    GatherReason reason = GatherReason::kForced;
-};
+struct ForceGather {};
 // Go on without these nodes, and do not wait for the token or consensus timeout.
 struct Exclude {
     std::vector<NodeId> nodes;

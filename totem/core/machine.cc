@@ -138,9 +138,9 @@ void Machine::on(const Reconfigure& input) {
     context_.config.first_seq = before.first_seq;
 }
 
-void Machine::on(const ForceGather& input) {
+void Machine::on(const ForceGather& /*input*/) {
     if (started_) {
-        enter_gather(input.reason);
+        enter_gather(GatherReason::kForced);
     }
 }
 

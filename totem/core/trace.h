@@ -34,7 +34,6 @@ enum class GatherReason : std::uint8_t {
     kNumberStored = 17,  // ours: the next ring can form, which waited for this node's disk
     kRecoveryFull = 18,  // ours: more to recover than one ring can carry
     kExcluded = 19,      // ours: the link layer found a member silent, or withdrawn
-    kQuorumLapsed = 20,  // ours: quorum was given up for lack of contact, and contact is back
 };
 
 enum class TraceKind : std::uint8_t {
@@ -64,10 +63,10 @@ enum class TraceKind : std::uint8_t {
     kNumberRefused,  // peer = sender of a frame with ring number a, which cannot be
     kPaused,  // the process did not run: a step was late by a, more than the b that is allowed; ns
     // Of the link layer:
-    kRelayed,    // frames to peer also go through node a; a = 0: no longer
-    kWithdrawn,  // peer, maybe this node, stays out of the ring; a = link::Withdrawal, b = at least
-                 // so many ns (this node only); a = 0: it is back
+    kRelayed,      // frames to peer also go through node a; a = 0: no longer
+    kWithdrawn,    // peer stays out of the ring; a = link::Withdrawal, or 0: it is back
     kContactLost,  // quorum is given up: only a members, this node included, are in contact
+    kFlapping,     // a = 1: only Totem's timers exclude peer; a = 0: no longer
 };
 
 enum class FailCause : std::uint8_t {

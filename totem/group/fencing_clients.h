@@ -35,7 +35,6 @@ namespace totem::group {
 }
 
 [[nodiscard]] inline link::Config under_fencing(link::Config config) {
-    config.may_withdraw = false;
     if (!config.detection_explicit) {
         config.detection = {};
     }

@@ -51,9 +51,6 @@ class GroupLayer {
     [[nodiscard]] std::string_view fencing_client() const noexcept {
         return outbox_.fencing_client();
     }
-    [[nodiscard]] bool keeps_quorum(std::span<const NodeId> members) const {
-        return multiplexer_.keeps_quorum(members);
-    }
     [[nodiscard]] bool stranded_with(std::span<const NodeId> members) const {
         return multiplexer_.stranded_with(members);
     }

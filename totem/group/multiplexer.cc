@@ -90,11 +90,6 @@ void Multiplexer::hold_barrier(Instant until, Instant bound_until) {
     }
 }
 
-bool Multiplexer::keeps_quorum(std::span<const NodeId> members) const {
-    return std::ranges::all_of(
-        services_, [members](const Service* service) { return service->keeps_quorum(members); });
-}
-
 bool Multiplexer::stranded_with(std::span<const NodeId> members) const {
     return std::ranges::any_of(
         services_, [members](const Service* service) { return service->stranded_with(members); });

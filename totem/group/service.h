@@ -137,7 +137,7 @@ class Outbox {
     // Calls on_wake() of the caller's service not before `when`; one per service, the last one
     // counts.
     virtual void wake_at(ServiceId service, Instant when) = 0;
-    // Quorum was given up until the next ring, because only so many members, this node included,
+    // Quorum was given up for the time being, because only so many members, this node included,
     // still support it with a grant.
     virtual void lease_ended(std::size_t /*supporters*/) {}
     // A client that fences has joined its process group, on any member. `name` is a literal.
@@ -194,11 +194,8 @@ class Service {
     [[nodiscard]] virtual bool may_be_quorate(std::span<const NodeId> /*members*/) const {
         return false;
     }
-    // False if this node would not be quorate with only these members (ascending) left.
-    [[nodiscard]] virtual bool keeps_quorum(std::span<const NodeId> /*members*/) const {
-        return true;
-    }
-    // True if it would lose quorum then, and might need an administrator to regain it.
+    // True if this node would lose quorum with only these members (ascending) left, and might need
+    // an administrator to regain it.
     [[nodiscard]] virtual bool stranded_with(std::span<const NodeId> /*members*/) const {
         return false;
     }

@@ -22,9 +22,6 @@ struct Stack::Parts final : link::QuorumTest {
           layer(config, frames),
           node(config, frames, layer.source(), mask) {}
 
-    [[nodiscard]] bool keeps_quorum(std::span<const NodeId> members) const override {
-        return layer.keeps_quorum(members);
-    }
     [[nodiscard]] bool stranded_with(std::span<const NodeId> members) const override {
         return layer.stranded_with(members);
     }
@@ -50,6 +47,7 @@ struct Stack::Parts final : link::QuorumTest {
     bool running = false;    // between Start and Leave
     bool announced = false;  // the ring knows that the source is not empty
     bool taken = true;
+    bool fenced = false;  // the link layer has been configured for a client that fences
 };
 
 void Stack::Parts::set_networks(Instant now, const link::Config& config, StackEffects& out) {
@@ -132,7 +130,6 @@ void Stack::Parts::follow_leases(Instant now, StackEffects& out) {
     }
     if (const auto supporters = layer.take_lease_ended()) {
         trace({.kind = TraceKind::kContactLost, .ring = {}, .a = *supporters}, out);
-        link->set_needs_ring(node.state() == State::kOperational);
     }
     if (layer.synchronising()) {
         layer.hold_barrier(leases.barrier_at(now), leases.inherited_until());
@@ -152,7 +149,6 @@ void Stack::Parts::deliver(Instant now, const Delivery& delivery, StackEffects& 
             return;
         }
     } else if (change->kind == Configuration::Kind::kRegular) {
-        link->set_needs_ring(false);
         link->leases().on_ring(now, change->ring.seq, change->members, out.ring.datagrams);
     }
     follow_leases(now, out);
@@ -253,7 +249,7 @@ void Stack::step(Instant now, const StackInput& input, StackEffects& out) {
     } else if (const auto* networks = std::get_if<SetNetworks>(&input)) {
         parts_->set_networks(now, networks->config, out);
     }
-    if (parts_->link && parts_->link->config().may_withdraw && !layer.fencing_client().empty()) {
+    if (parts_->link && !layer.fencing_client().empty() && !std::exchange(parts_->fenced, true)) {
         parts_->set_networks(now, parts_->link->config(), out);
     }
     parts_->follow_leases(now, out);

@@ -36,7 +36,6 @@ struct Config {
     // Fast exclusion: `token` as the file has it, without the share per node. 0: off.
     std::chrono::milliseconds detection{0};
     bool detection_explicit = false;  // the file asks for it, so it stays under clients that fence
-    bool may_withdraw = true;         // from the ring (probation.h)
     std::size_t frame_max = 1472;     // the largest data frame that the ring sends
     // The transport is knet. It fragments large frames, and a peer may choose its links by pings.
     bool knet = false;

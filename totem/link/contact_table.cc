@@ -15,6 +15,7 @@ constexpr std::size_t kGoodLateMax = 3;
 constexpr std::size_t kRepairUnits = 6;  // more than one echo can keep punctual
 constexpr int kExtraHeartbeatsMax = 2;   // a greeting and an answer
 constexpr unsigned kPoorHops = 3;        // what a poor path adds to the length of a route
+constexpr int kFlapsWithin = 10;         // contact timeouts
 
 std::uint64_t nanoseconds(Duration duration) {
     return static_cast<std::uint64_t>(duration.count());
@@ -41,8 +42,12 @@ bool was_repaired(const std::bitset<Contact::kHistory>& late, std::size_t timeou
     return true;
 }
 
-void keep_later(std::optional<Instant>& known, Instant at) {
-    known = std::max(known.value_or(at), at);
+template <typename Value>
+void trace_change(Value& reported, Value value, Trace trace, std::vector<Trace>& traces) {
+    if (std::exchange(reported, value) != value) {
+        trace.a = static_cast<std::uint64_t>(value);
+        traces.push_back(trace);
+    }
 }
 
 }  // namespace
@@ -52,11 +57,6 @@ bool Contact::good() const noexcept {
 }
 
 bool Contact::poor() const noexcept { return late.any() && late.count() > kHistory / 4 && !good(); }
-
-bool Contact::reliable() const noexcept {
-    return observed >= kGoodWindow && good() && late.count() <= kHistory / 8 &&
-           withdrawal == Withdrawal::kNone;
-}
 
 ContactTable::ContactTable(Instant now, const Settings& settings)
     : settings_(&settings), ticked_at_(now) {}
@@ -114,7 +114,7 @@ void ContactTable::on_introduction(Instant now, const Introduction& introduction
     contact->differs = introduction.marked && introduction.fingerprint != own_.fingerprint;
 }
 
-bool ContactTable::on_heartbeat(Instant now, const Heartbeat& heartbeat) {
+bool ContactTable::on_heartbeat(Instant now, std::size_t network, const Heartbeat& heartbeat) {
     Contact* contact = entry(heartbeat.origin.from);
     if (contact == nullptr) {
         return false;
@@ -124,10 +124,19 @@ bool ContactTable::on_heartbeat(Instant now, const Heartbeat& heartbeat) {
     contact->capable = true;
     contact->left = false;
     contact->differs = report.fingerprint != own_.fingerprint;
+    HeavyLoss& loss = contact->loss.at(network);
+    loss.on_heartbeat(heartbeat.origin);
+    if (loss.present() && settings_->config.detection.count() != 0) {
+        return news;
+    }
     // The echo of a late copy, from a slower network, would make the peer look late.
     const bool overtaken = heartbeat.origin.incarnation == contact->their_incarnation &&
                            heartbeat.sent_at <= contact->their_time &&
                            now - contact->their_time_at <= settings_->timing.recent;
+    if (heartbeat.origin.incarnation != contact->their_incarnation) {
+        contact->short_lapses = 0;  // and the lapse of a restart does not count
+        contact->lapse_ended_at = now;
+    }
     if (!overtaken) {
         contact->their_incarnation = heartbeat.origin.incarnation;
         contact->their_time = heartbeat.sent_at;
@@ -142,11 +151,30 @@ bool ContactTable::on_heartbeat(Instant now, const Heartbeat& heartbeat) {
         return news;  // a copy, overtaken, or its sender no longer hears this node
     }
     contact->echoed_at = echoed;
-    keep_later(contact->confirmed_at, echoed);
+    confirm(now, *contact, echoed);
     contact->withdrawal = report.withdrawal;
-    contact->steady = report.steady;
     const bool comparable = !contact->differs && report.gossip.size() == contacts_.size();
     return (comparable && take_gossip(now, *contact, report)) || news;
+}
+
+// Heartbeats that have waited in a queue end one lapse in several steps.
+void ContactTable::confirm(Instant now, Contact& contact, Instant at) const {
+    const Instant before = contact.confirmed_at.value_or(at);
+    contact.confirmed_at = std::max(before, at);
+    const Duration timeout = settings_->timing.contact;
+    if (at <= before || now - contact.lapse_ended_at < timeout) {
+        return;
+    }
+    if (before - contact.lapse_ended_at > timeout * kFlapsWithin) {
+        contact.short_lapses = 0;
+    }
+    const Config& config = settings_->config;
+    const Duration token_and_consensus = config.token * 11 / 5;
+    if (config.detection.count() != 0 && now - before >= timeout &&
+        now - before < token_and_consensus) {
+        contact.short_lapses += contact.flaps() ? 0 : 1;
+        contact.lapse_ended_at = now;
+    }
 }
 
 // A route is as old as its oldest part: the path to `from`, or the rest.
@@ -164,7 +192,7 @@ bool ContactTable::take_gossip(Instant now, const Contact& from, const ContactRe
             continue;
         }
         indirect = indirect || !recent(now, contact);
-        keep_later(contact.confirmed_at, at);
+        confirm(now, contact, at);
         contact.capable = true;
         contact.left = false;
         contact.differs = contact.differs && contact.their_time_at > at;
@@ -200,42 +228,29 @@ void ContactTable::tick(Instant now, std::vector<Trace>& traces) {
             (contact.reported_via != kNoNode || contact.poor() ||
              (contact.echoed_at && *contact.confirmed_at - *contact.echoed_at > timing.recent &&
               now - *contact.echoed_at < timing.contact));
-        const NodeId via = proven ? relay : kNoNode;
-        if (std::exchange(contact.reported_via, via) != via) {
-            traces.push_back(
-                {.kind = TraceKind::kRelayed, .peer = contact.node, .ring = {}, .a = raw(via)});
-        }
+        const auto about = [&contact](TraceKind kind) { return Trace{kind, contact.node, {}}; };
+        trace_change(contact.reported_via, proven ? relay : kNoNode, about(TraceKind::kRelayed),
+                     traces);
+        trace_change(contact.reported_withdrawal, contact.withdrawal, about(TraceKind::kWithdrawn),
+                     traces);
+        trace_change(contact.reported_flapping, contact.flaps(), about(TraceKind::kFlapping),
+                     traces);
     }
 }
 
-// The units in which this node was paused count too, so that it can tell when it is the slow one.
+// The units in which this node was paused count too.
 void ContactTable::record_lateness(Instant now, std::size_t units, Contact& contact) const {
     if (!contact.judged() || lapsed(now, contact)) {
         contact.late.reset();
-        contact.observed = 0;
         return;
     }
     const Timing& timing = settings_->timing;
-    contact.observed += units;
     contact.late <<= units;
     for (std::size_t ago = 0; ago < std::min(units, Contact::kHistory); ++ago) {
         const Instant then = now - timing.unit * static_cast<Duration::rep>(ago);
-        contact.late[ago] = contact.lossy || !echoed_within(timing.recent * 7 / 9, then, contact);
+        contact.late[ago] = !echoed_within(timing.recent * 7 / 9, then, contact);
     }
     if (was_repaired(contact.late, static_cast<std::size_t>(timing.contact / timing.unit))) {
-        contact.late.reset();
-        contact.observed = kRepairUnits;
-    }
-}
-
-void ContactTable::set_lossy(NodeId peer, bool lossy) {
-    if (Contact* contact = entry(peer)) {
-        contact->lossy = lossy;
-    }
-}
-
-void ContactTable::forget_lateness() {
-    for (Contact& contact : contacts_) {
         contact.late.reset();
     }
 }
@@ -284,15 +299,8 @@ std::vector<ContactStatus> ContactTable::status() const {
 
 // ---- reporting to peers -------------------------------------------------------------------------
 
-void ContactTable::announce(Withdrawal withdrawal, bool steady) {
-    if (std::exchange(own_.withdrawal, withdrawal) != withdrawal) {
-        gossip_at_.reset();
-    }
-    own_.steady = steady;
-}
-
 Gossip ContactTable::gossip_of(Instant now, const Contact& contact) const {
-    if (!contact.judged() || !contact.confirmed_at || own_.withdrawal != Withdrawal::kNone) {
+    if (!contact.judged() || !contact.confirmed_at) {
         return {};
     }
     const Duration unit = settings_->timing.unit;
@@ -322,7 +330,6 @@ ContactReport ContactTable::report(Instant now, NodeId peer) {
         report.echoed_incarnation = contact->their_incarnation;
         report.echoed_time = contact->their_time;
         report.held_us = static_cast<std::uint32_t>(std::min<Duration::rep>(held, UINT32_MAX));
-        report.steady = report.steady && !contact->reliable();
         report.wants_answer = wants_answer(now, *contact);
     }
     // Poison reverse, as in RFC 2453: a route through the peer is no route for the peer.

@@ -7,6 +7,7 @@
 // contact with no other expires everywhere at about the same time.
 #pragma once
 
+#include <array>
 #include <bitset>
 #include <cstddef>
 #include <cstdint>
@@ -17,6 +18,7 @@
 #include "totem/core/trace.h"
 #include "totem/link/config.h"
 #include "totem/link/frames.h"
+#include "totem/link/heavy_loss.h"
 #include "totem/link/path.h"
 
 namespace totem::link {
@@ -36,11 +38,15 @@ struct Contact {
     Instant their_time_at{};
     int extra_heartbeats = 0;  // sent outside a round, in this interval
 
-    std::optional<Instant> echoed_at;     // direct contact
-    std::optional<Instant> confirmed_at;  // direct or not; never before echoed_at
-    std::bitset<kHistory> late;           // bit i: the echo was overdue, i units ago
-    bool lossy = false;                   // counts as late, though some echoes come in time
-    std::size_t observed = 0;             // units since contact began
+    std::optional<Instant> echoed_at;            // direct contact
+    std::optional<Instant> confirmed_at;         // direct or not; never before echoed_at
+    std::bitset<kHistory> late;                  // bit i: the echo was overdue, i units ago
+    std::array<HeavyLoss, kNetworksMax> loss{};  // from it, on each network
+
+    // Lapses that Totem's timers would have ridden out, each soon after the one before.
+    int short_lapses = 0;
+    Instant lapse_ended_at{};
+    bool reported_flapping = false;
 
     NodeId via = kNoNode;  // offers the shortest route
     std::uint8_t via_hops = 0;
@@ -48,7 +54,7 @@ struct Contact {
     NodeId reported_via = kNoNode;
 
     Withdrawal withdrawal = Withdrawal::kNone;
-    bool steady = false;  // it is quorate with reliable members, without this node
+    Withdrawal reported_withdrawal = Withdrawal::kNone;
 
     // It runs by the same rules, so its silence has a meaning.
     [[nodiscard]] bool judged() const noexcept { return capable && !differs; }
@@ -56,8 +62,8 @@ struct Contact {
     [[nodiscard]] bool good() const noexcept;
     // Echoes have been late for a quarter of the time, and still are.
     [[nodiscard]] bool poor() const noexcept;
-    // It has been good for a while, so the ring can count on it.
-    [[nodiscard]] bool reliable() const noexcept;
+    // Excluding it quickly has only cost two changes of the ring each time.
+    [[nodiscard]] bool flaps() const noexcept { return short_lapses >= 2; }
 };
 
 class ContactTable {
@@ -69,13 +75,9 @@ class ContactTable {
 
     void on_introduction(Instant now, const Introduction& introduction);
     // `heartbeat` has a contact report. True: a peer may be newly capable, or have another route.
-    bool on_heartbeat(Instant now, const Heartbeat& heartbeat);
-    // In each round. Records which echoes are late, and traces changes of routes.
+    bool on_heartbeat(Instant now, std::size_t network, const Heartbeat& heartbeat);
+    // In each round. Records which echoes are late, and traces what has changed.
     void tick(Instant now, std::vector<Trace>& traces);
-    void set_lossy(NodeId peer, bool lossy);
-    void forget_lateness();
-    // What this node's heartbeats say of itself.
-    void announce(Withdrawal withdrawal, bool steady);
 
     [[nodiscard]] std::uint32_t fingerprint() const noexcept { return own_.fingerprint; }
     // For a heartbeat to `peer`.
@@ -98,6 +100,7 @@ class ContactTable {
 
   private:
     [[nodiscard]] Contact* entry(NodeId node);
+    void confirm(Instant now, Contact& contact, Instant at) const;
     bool take_gossip(Instant now, const Contact& from, const ContactReport& report);
     [[nodiscard]] Gossip gossip_of(Instant now, const Contact& contact) const;
     void record_lateness(Instant now, std::size_t units, Contact& contact) const;

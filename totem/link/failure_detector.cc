@@ -7,9 +7,9 @@
 
 namespace totem::link {
 
-FailureDetector::FailureDetector(const Settings& settings, ContactTable& table,
+FailureDetector::FailureDetector(const Settings& settings, const ContactTable& table,
                                  const QuorumTest& votes)
-    : settings_(&settings), table_(&table), votes_(&votes), probation_(settings, table) {}
+    : settings_(&settings), table_(&table), votes_(&votes) {}
 
 void FailureDetector::set_candidates(Instant now, std::span<const NodeId> nodes) {
     std::vector<Candidate> candidates;
@@ -45,23 +45,26 @@ bool FailureDetector::in_force(std::span<const NodeId> members) const {
 void FailureDetector::review(Instant now, std::span<const NodeId> members, bool leased,
                              Decisions& out) {
     review_at_.reset();
-    const bool on = in_force(members);
-    probation_.review(now, on && settings_->config.may_withdraw, out.traces);
-    table_->announce(probation_.withdrawal(), on && steady());
+    if (!in_force(members)) {
+        return;
+    }
     Findings findings;
-    for (const Contact& contact : table_->contacts()) {
-        if (on && contact.judged()) {
-            judge(now, contact, findings);
-        } else if (contact.node != settings_->config.self) {
-            ++findings.in_contact;
-        }
+    for (const Candidate& candidate : candidates_) {
+        judge(now, candidate, findings);
     }
     if (leased && stranded_without(findings.silent)) {
         // It may be a stall, so Totem's timers decide. After one, contacts return one by one.
         excused_until_ = std::max(excused_until_, now + settings_->timing.contact / 2);
         findings.overdue = false;
     }
-    decide(now, std::move(findings), out);
+    // All silent candidates go at once: the two intervals of waiting have let them all lapse. A
+    // node that is cut off must not accuse them one by one, in case its first join gets through.
+    if (findings.overdue) {
+        out.for_ring.emplace_back(Exclude{std::move(findings.silent), FailCause::kSilent});
+    }
+    if (!findings.withdrawn.empty()) {
+        out.for_ring.emplace_back(Exclude{std::move(findings.withdrawn), FailCause::kWithdrawn});
+    }
 }
 
 bool FailureDetector::reached(Instant now, Instant when) {
@@ -71,55 +74,28 @@ bool FailureDetector::reached(Instant now, Instant when) {
 
 // A join can name a node before the news of contact with it has come this far. So a new candidate
 // has half of the timeout to be confirmed.
-void FailureDetector::judge(Instant now, const Contact& contact, Findings& findings) {
+void FailureDetector::judge(Instant now, const Candidate& candidate, Findings& findings) {
+    const Contact* contact = table_->find(candidate.node);
+    if (contact == nullptr || !contact->judged()) {
+        return;
+    }
     const Timing& timing = settings_->timing;
-    const auto found = std::ranges::lower_bound(candidates_, contact.node, {}, &Candidate::node);
-    const bool candidate = found != candidates_.end() && found->node == contact.node;
-    const Instant grace = candidate ? found->since + timing.contact / 2 : now;
+    const Instant grace = candidate.since + timing.contact / 2;
     const Duration timeout =
         TOTEM_MUTANT(excluded_too_early) ? timing.contact * 3 / 4 : timing.contact;
-    const Instant lapse = contact.confirmed_at ? *contact.confirmed_at + timeout : grace;
-    if (probation_.withdrawal() != Withdrawal::kNone) {
-        if (candidate) {
-            findings.silent.push_back(contact.node);
-            findings.overdue = true;
-        }
-    } else if (!reached(now, std::max(lapse, grace))) {
-        ++findings.in_contact;
-        findings.doubtful = findings.doubtful || (candidate && lapse - now < timing.contact / 2);
-        if (candidate && contact.withdrawal != Withdrawal::kNone &&
-            contact.echoed_at >= found->since) {
-            findings.withdrawn.push_back(contact.node);
-        }
-    } else if (candidate) {
-        findings.silent.push_back(contact.node);
+    const Instant lapse = contact->confirmed_at ? *contact->confirmed_at + timeout : grace;
+    if (reached(now, std::max(lapse, grace))) {
+        findings.silent.push_back(candidate.node);
         const Duration wait = TOTEM_MUTANT(excluded_too_late) ? timing.contact : 2 * timing.unit;
         const Instant due = std::max({lapse + wait, grace, excused_until_});
-        findings.overdue = reached(now, due) || findings.overdue;
-    }
-}
-
-// All silent candidates go at once: the two intervals of waiting have let them all lapse. A node
-// that is cut off must not accuse them one by one, in case its first join gets through.
-void FailureDetector::decide(Instant now, Findings findings, Decisions& out) {
-    if (needs_ring_ && findings.silent.empty() && !findings.doubtful) {
-        needs_ring_ = false;
-        out.for_ring.emplace_back(ForceGather{GatherReason::kQuorumLapsed});
-    }
-    if (findings.overdue) {
-        if (findings.in_contact == 0 && findings.silent.size() > 1 &&
-            settings_->config.may_withdraw) {
-            probation_.on_isolated(now, out.traces);
-        }
-        out.for_ring.emplace_back(Exclude{std::move(findings.silent), FailCause::kSilent});
-    }
-    if (!findings.withdrawn.empty()) {
-        out.for_ring.emplace_back(Exclude{std::move(findings.withdrawn), FailCause::kWithdrawn});
+        findings.overdue = (!contact->flaps() && reached(now, due)) || findings.overdue;
+    } else if (contact->withdrawal != Withdrawal::kNone && contact->echoed_at >= candidate.since) {
+        findings.withdrawn.push_back(candidate.node);
     }
 }
 
 bool FailureDetector::stranded_without(std::span<const NodeId> silent) const {
-    if (silent.empty() || probation_.withdrawal() != Withdrawal::kNone) {
+    if (silent.empty()) {
         return false;
     }
     std::vector<NodeId> rest;
@@ -129,23 +105,6 @@ bool FailureDetector::stranded_without(std::span<const NodeId> silent) const {
         }
     }
     return votes_->stranded_with(rest);
-}
-
-// Only a peer in trouble reads this, so the votes are not counted while there is none.
-bool FailureDetector::steady() const {
-    const auto in_trouble = [](const Contact& contact) {
-        return contact.poor() || contact.withdrawal != Withdrawal::kNone;
-    };
-    if (std::ranges::none_of(table_->contacts(), in_trouble)) {
-        return false;
-    }
-    std::vector<NodeId> reliable;
-    for (const Contact& contact : table_->contacts()) {
-        if (contact.reliable() || contact.node == settings_->config.self) {
-            reliable.push_back(contact.node);
-        }
-    }
-    return reliable.size() > 1 && votes_->keeps_quorum(reliable);
 }
 
 }  // namespace totem::link

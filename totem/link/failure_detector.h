@@ -1,5 +1,5 @@
 // FailureDetector: decides from the contact table whom the ring excludes without waiting for
-// Totem's own timers, and when a node whose lease has ended asks for a new ring.
+// Totem's own timers.
 //
 // It only makes exclusion quick. That an excluded node has given up quorum is up to leases.h.
 #pragma once
@@ -10,7 +10,6 @@
 
 #include "totem/core/effects.h"
 #include "totem/link/contact_table.h"
-#include "totem/link/probation.h"
 
 namespace totem::link {
 
@@ -23,9 +22,8 @@ class QuorumTest {
     QuorumTest& operator=(QuorumTest&&) = delete;
     virtual ~QuorumTest() = default;
 
-    // Whether this node would be quorate with only these members (ascending) left.
-    [[nodiscard]] virtual bool keeps_quorum(std::span<const NodeId> members) const = 0;
-    // Whether it would lose quorum then, and might need an administrator to regain it.
+    // Whether this node would lose quorum with only these members (ascending) left, and might need
+    // an administrator to regain it.
     [[nodiscard]] virtual bool stranded_with(std::span<const NodeId> /*members*/) const {
         return false;
     }
@@ -39,12 +37,10 @@ struct Decisions {
 class FailureDetector {
   public:
     // All must outlive the detector.
-    FailureDetector(const Settings& settings, ContactTable& table, const QuorumTest& votes);
+    FailureDetector(const Settings& settings, const ContactTable& table, const QuorumTest& votes);
 
     // The nodes (ascending) with which this one forms a ring, or has formed one.
     void set_candidates(Instant now, std::span<const NodeId> nodes);
-    // Whether quorum was given up, and no new configuration is on its way.
-    void set_needs_ring(bool needs) noexcept { needs_ring_ = needs; }
     // With new timers, old contact proves nothing.
     void on_new_settings(Instant now);
     void on_own_pause(Instant now, Duration length);
@@ -56,7 +52,6 @@ class FailureDetector {
 
     // Fast exclusion is on at all of `members`, with the same node list and timers.
     [[nodiscard]] bool in_force(std::span<const NodeId> members) const;
-    [[nodiscard]] Withdrawal withdrawal() const noexcept { return probation_.withdrawal(); }
 
   private:
     struct Candidate {
@@ -65,27 +60,21 @@ class FailureDetector {
     };
     // What one review finds; all lists ascend.
     struct Findings {
-        std::size_t in_contact = 0;     // other nodes
         std::vector<NodeId> silent;     // candidates
-        std::vector<NodeId> withdrawn;  // candidates
+        std::vector<NodeId> withdrawn;  // candidates of an older release
         bool overdue = false;           // one of `silent` is to be excluded now
-        bool doubtful = false;          // a candidate is silent, or may soon be
     };
 
-    void judge(Instant now, const Contact& contact, Findings& findings);
-    void decide(Instant now, Findings findings, Decisions& out);
+    void judge(Instant now, const Candidate& candidate, Findings& findings);
     [[nodiscard]] bool stranded_without(std::span<const NodeId> silent) const;
-    [[nodiscard]] bool steady() const;
     // True if `when` has come; otherwise there will be a review then.
     bool reached(Instant now, Instant when);
 
     const Settings* settings_;
-    ContactTable* table_;
+    const ContactTable* table_;
     const QuorumTest* votes_;
-    Probation probation_;
     std::vector<Candidate> candidates_;
     Instant excused_until_{};  // after a pause or a stall, no node is excluded before then
-    bool needs_ring_ = false;
     std::optional<Instant> review_at_;
 };
 

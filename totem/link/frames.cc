@@ -29,7 +29,6 @@ constexpr std::size_t kMergeDetectBodyBytes = 12;  // these two: behind the send
 constexpr std::size_t kJoinBodyBytes = 16;
 
 constexpr unsigned kAnswerBit = 1;
-constexpr unsigned kSteadyBit = 2;
 constexpr unsigned kBoundedBit = 2;  // in a lease report
 
 constexpr unsigned kUrgentBit = 1;
@@ -105,8 +104,7 @@ void write_contact(ByteWriter& out, const ContactReport& report) {
     out.u64(report.echoed_incarnation);
     out.u64(report.echoed_time);
     out.u32(report.held_us);
-    out.u8(static_cast<std::uint8_t>((report.wants_answer ? kAnswerBit : 0) |
-                                     (report.steady ? kSteadyBit : 0)));
+    out.u8(static_cast<std::uint8_t>(report.wants_answer ? kAnswerBit : 0));
     out.u8(static_cast<std::uint8_t>(report.withdrawal));
     out.u16(static_cast<std::uint16_t>(report.gossip.size()));
     for (const Gossip gossip : report.gossip) {
@@ -122,7 +120,6 @@ bool read_contact(ByteReader& in, ContactReport& report) {
     report.held_us = in.u32();
     const unsigned flags = in.u8();
     report.wants_answer = (flags & kAnswerBit) != 0;
-    report.steady = (flags & kSteadyBit) != 0;
     report.withdrawal = std::min(Withdrawal{in.u8()}, Withdrawal::kFlapping);
     const std::size_t count = in.u16();
     if (count > kGossipNodesMax || in.left() < count) {

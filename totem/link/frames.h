@@ -89,7 +89,6 @@ struct ContactReport {
     std::uint64_t echoed_time = 0;
     std::uint32_t held_us = 0;  // since it came
     bool wants_answer = false;  // the sender has had no echo for long: please answer now
-    bool steady = false;        // the sender is quorate with reliable members, without the receiver
     Withdrawal withdrawal = Withdrawal::kNone;
     FixedVector<Gossip, kGossipNodesMax> gossip;  // in the order of the node ids
 

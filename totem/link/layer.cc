@@ -108,8 +108,6 @@ void Layer::send(Instant now, const Datagram& datagram, Effects& out) {
     }
     if (datagram.to == settings_.config.self) {
         out.datagrams.push_back(datagram);
-    } else if (withdrawn() && claimed_sender(first_bytes(datagram)) != kNoNode) {  // but a leave
-        return;
     } else if (*type == FrameType::kData) {
         send_data(datagram, out);
         relay_.send(datagram, out.datagrams);
@@ -171,7 +169,6 @@ void Layer::follow_membership(Instant now, FrameType type, Bytes frame, Effects&
         NodeList candidates = join->proc.minus(join->failed);
         candidates.sort();
         detector_.set_candidates(now, candidates.view());
-        detector_.set_needs_ring(false);
         leases_.set_candidates(candidates.view());
         admission_.on_failed(now, join->failed.view());
         return;
@@ -218,9 +215,6 @@ void Layer::receive_ring_frame(Instant now, const Received& received, Effects& o
         on_introduction(now, *introduction, out);
     }
     const NodeId sender = received.source != kNoNode ? received.source : claimed_sender(bytes);
-    if (withdrawn() && sender != settings_.config.self) {
-        return;
-    }
     if (all_capable_ && !TOTEM_MUTANT(one_way_peer_admitted) && !admission_.admits(now, sender) &&
         !(introduction && introduction->leaves)) {
         if (introduction) {
@@ -324,7 +318,7 @@ void Layer::receive_link_frame(Instant now, LinkFrameType type, const Received& 
 void Layer::receive_carried(Instant now, const Received& received, Effects& out) {
     std::optional<Received> inner = received;
     if (peek_link_type(received.frame.bytes()) == LinkFrameType::kEnvelope) {
-        inner = withdrawn() ? std::nullopt : relay_.receive(now, received, out.datagrams);
+        inner = relay_.receive(now, received, out.datagrams);
     }
     if (inner && peek_link_type(inner->frame.bytes()) == LinkFrameType::kLease) {
         leases_.receive(now, *inner, out.datagrams);
@@ -349,7 +343,7 @@ bool Layer::on_heartbeat(Instant now, Peer& peer, std::size_t network, const Hea
     if (heartbeat.origin.round != 0 && heartbeat.contact->fingerprint == table_.fingerprint()) {
         prober_.on_round_of(now, peer.node());
     }
-    const bool news = table_.on_heartbeat(now, heartbeat);
+    const bool news = table_.on_heartbeat(now, network, heartbeat);
     // An answer at once makes contact in one round trip, after a start or a stall.
     const bool answers =
         heartbeat.contact->wants_answer || table_.wants_answer(now, *table_.find(peer.node()));
@@ -385,10 +379,6 @@ void Layer::wake(Instant now, Effects& out) {
         detector_.on_own_pause(now, now - *round_at_);
     }
     if (round) {
-        // On several networks heartbeats have copies and hurry, which hides loss from the table.
-        for (const Peer& peer : peers_) {
-            table_.set_lossy(peer.node(), peer.networks().size() > 1 && peer.lossy_everywhere());
-        }
         table_.tick(now, out.decisions.traces);
         admission_.release(now, out.frames);
     }
@@ -434,7 +424,7 @@ void Layer::replan(Instant now, Effects& out, std::size_t first) {
 }
 
 void Layer::schedule(Instant now) {
-    bool monitored = withdrawn();  // it is in a round that the node returns
+    bool monitored = false;
     bool fast = false;
     Duration skew{};
     peers_at_.reset();
@@ -458,9 +448,7 @@ std::optional<Instant> Layer::deadline() const {
                    carrier_.deadline());
 }
 
-Contacts Layer::contacts() const {
-    return {detector_.in_force(members_), detector_.withdrawal(), table_.status()};
-}
+Contacts Layer::contacts() const { return {detector_.in_force(members_), table_.status()}; }
 
 std::vector<PathStatus> Layer::paths() const {
     std::vector<PathStatus> paths;

@@ -62,8 +62,6 @@ class Layer {
     [[nodiscard]] Leases& leases() noexcept { return leases_; }
     // The owner says on which ring frames may ride, and offers those of each step before send().
     [[nodiscard]] Riders& riders() noexcept { return carrier_.riders(); }
-    // Whether quorum was given up for lack of grants, so that only a new ring brings it back.
-    void set_needs_ring(bool needs) noexcept { detector_.set_needs_ring(needs); }
 
     [[nodiscard]] const Config& config() const noexcept { return settings_.config; }
     [[nodiscard]] bool any_interface_up() const;
@@ -74,7 +72,6 @@ class Layer {
   private:
     [[nodiscard]] Peer* find_peer(NodeId node);
     [[nodiscard]] bool monitors(const Peer& peer) const;
-    [[nodiscard]] bool withdrawn() const { return detector_.withdrawal() != Withdrawal::kNone; }
     void follow_membership(Instant now, FrameType type, Bytes frame, Effects& out);
     void send_data(const Datagram& datagram, Effects& out);
     void greet_silent_peers(const Datagram& datagram, Effects& out);

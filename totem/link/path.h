@@ -58,7 +58,7 @@ struct PathChange {
     PathStatus status;
 };
 
-// Why a node stays out of the ring although it could join. The values travel in heartbeats.
+// Why a node of release 0.3.0 or earlier stays out of the ring. The values travel in heartbeats.
 enum class Withdrawal : std::uint8_t {
     kNone = 0,
     kUnresponsive = 1,  // its heartbeats and their echoes are mostly lost or late, with every peer
@@ -79,9 +79,8 @@ struct ContactStatus {
 };
 
 struct Contacts {
-    bool fast_exclusion = false;                // on here, and at every member of the ring
-    Withdrawal withdrawal = Withdrawal::kNone;  // of this node
-    std::vector<ContactStatus> peers;           // ascending
+    bool fast_exclusion = false;       // on here, and at every member of the ring
+    std::vector<ContactStatus> peers;  // ascending
 };
 
 // Stable lower-case names, for statistics and JSON.

@@ -334,18 +334,6 @@ bool Peer::has_news() const {
     return false;
 }
 
-// One burst makes no path faulty, however much it has lost. A host that was paused has such a gap
-// where its sockets were full.
-bool Peer::lossy_everywhere() const {
-    const auto heavy = [](Fault fault, std::uint8_t loss_percent) {
-        return fault != Fault::kNone && loss_percent >= 45;
-    };
-    return reachable() && std::ranges::all_of(paths_, [&heavy](const Path& path) {
-               return !path.at_peer || heavy(path.unicast.fault(), path.unicast.loss_percent()) ||
-                      heavy(path.out.fault, path.out.loss_percent);
-           });
-}
-
 bool Peer::in_doubt() const {
     return std::ranges::any_of(paths_, [this](const Path& path) {
         return path.unicast.in_doubt() || (paths_.size() > 1 && path.multicast.in_doubt()) ||

@@ -58,8 +58,6 @@ class Peer {
     [[nodiscard]] bool reachable() const noexcept { return !silent_ && reported_; }
     // The peer sends beacons, and reports on those of this node.
     [[nodiscard]] bool beacons() const noexcept;
-    // Every network loses about half of the heartbeats, or more, in one direction at least.
-    [[nodiscard]] bool lossy_everywhere() const;
     // The peer's last report about frames from this node.
     [[nodiscard]] const Report& outbound(std::size_t network) const { return paths_[network].out; }
     // How much later than the first a network in use has lately delivered the same round.

@@ -14,7 +14,7 @@ namespace totem::daemon {
 namespace {
 
 // In the order of TraceKind.
-constexpr std::array<std::string_view, 27> kNames{"state",
+constexpr std::array<std::string_view, 28> kNames{"state",
                                                   "frame rejected",
                                                   "token received",
                                                   "token sent",
@@ -40,8 +40,9 @@ constexpr std::array<std::string_view, 27> kNames{"state",
                                                   "paused",
                                                   "relayed",
                                                   "withdrawn",
-                                                  "contact lost"};
-static_assert(kNames.size() == static_cast<std::size_t>(TraceKind::kContactLost) + 1);
+                                                  "contact lost",
+                                                  "flapping"};
+static_assert(kNames.size() == static_cast<std::size_t>(TraceKind::kFlapping) + 1);
 
 }  // namespace
 

@@ -161,7 +161,7 @@ LogLine to_line(const Trace& trace, const RingConfig& config) {
                                 "limit: dropped. Is its ring id file damaged?",
                                 raw(trace.peer), trace.a)};
         default:
-            return contact_line(trace, config.self);
+            return contact_line(trace);
     }
 }
 
@@ -426,7 +426,7 @@ TraceMask traces_for_log() noexcept {
            trace_bit(TraceKind::kRequested) | trace_bit(TraceKind::kPaused) |
            trace_bit(TraceKind::kNumberRefused) | trace_bit(TraceKind::kFrameRejected) |
            trace_bit(TraceKind::kRelayed) | trace_bit(TraceKind::kWithdrawn) |
-           trace_bit(TraceKind::kContactLost);
+           trace_bit(TraceKind::kFlapping) | trace_bit(TraceKind::kContactLost);
 }
 
 }  // namespace totem::daemon

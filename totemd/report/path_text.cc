@@ -53,21 +53,29 @@ LogLine relay_line(const Trace& trace) {
                         raw(trace.peer), trace.a)};
 }
 
-LogLine withdrawal_line(const Trace& trace, NodeId self) {
-    const std::string who =
-        trace.peer == self ? "This node" : fmt::format("Node {}", raw(trace.peer));
+LogLine withdrawal_line(const Trace& trace) {
     const auto reason = static_cast<link::Withdrawal>(trace.a);
     if (reason == link::Withdrawal::kNone) {
-        return {Severity::kNotice, "TOTEM", who + " may join the ring again"};
+        return {Severity::kNotice, "TOTEM",
+                fmt::format("Node {} may join the ring again", raw(trace.peer))};
     }
-    const std::string time =
-        trace.b == 0 ? ""
-                     : fmt::format(" for at least {:.0f} s", static_cast<double>(trace.b) / 1e9);
     return {Severity::kWarning, "TOTEM",
-            fmt::format("{} stays out of the ring{}: {}. Check its network and its load", who, time,
+            fmt::format("Node {} stays out of the ring: {}. Check its network and its load",
+                        raw(trace.peer),
                         reason == link::Withdrawal::kFlapping
                             ? "it has lost contact with all other nodes several times"
                             : "most of its heartbeats are lost or late")};
+}
+
+LogLine flapping_line(const Trace& trace) {
+    if (trace.a == 0) {
+        return {Severity::kNotice, "TOTEM",
+                fmt::format("Fast exclusion applies to node {} again", raw(trace.peer))};
+    }
+    return {Severity::kWarning, "TOTEM",
+            fmt::format("Contact with node {} keeps breaking off for seconds. Until it is steady, "
+                        "only the token and consensus timeouts exclude that node",
+                        raw(trace.peer))};
 }
 
 }  // namespace
@@ -103,12 +111,14 @@ LogLine path_line(const link::PathChange& change, bool member) {
                     static_cast<unsigned>(path.link), to_string(path.state), path_reason(path))};
 }
 
-LogLine contact_line(const Trace& trace, NodeId self) {
+LogLine contact_line(const Trace& trace) {
     switch (trace.kind) {
         case TraceKind::kRelayed:
             return relay_line(trace);
         case TraceKind::kWithdrawn:
-            return withdrawal_line(trace, self);
+            return withdrawal_line(trace);
+        case TraceKind::kFlapping:
+            return flapping_line(trace);
         case TraceKind::kContactLost:
             return {Severity::kWarning, "TOTEM",
                     fmt::format("Lost contact with a quorum. Members in contact, including this "

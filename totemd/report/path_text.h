@@ -15,8 +15,8 @@ namespace totem::daemon {
 [[nodiscard]] std::string path_reason(const link::PathStatus& path);
 // `member`: the peer is in the ring. The silence of a node that has left is no cause for a warning.
 [[nodiscard]] LogLine path_line(const link::PathChange& change, bool member);
-// For kRelayed, kWithdrawn and kContactLost; empty text for other traces.
-[[nodiscard]] LogLine contact_line(const Trace& trace, NodeId self);
+// For kRelayed, kWithdrawn, kFlapping and kContactLost; empty text for other traces.
+[[nodiscard]] LogLine contact_line(const Trace& trace);
 
 [[nodiscard]] const char* transport_text(config::Transport transport);
 

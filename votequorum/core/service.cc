@@ -137,10 +137,11 @@ void VoteQuorum::on_adrift(Outbox& out) {
 }
 
 void VoteQuorum::decide(Report report, Outbox& out) {
-    lose_lease(out);
-    const bool settled = phase_ == Phase::kSettled && !adrift_;
+    follow_lease(out);
+    const bool suspended = adrift_ || lease_lapsed_;
+    const bool settled = phase_ == Phase::kSettled && !suspended;
     const bool was_waiting = ballot_.waiting_for_all();
-    const auto denied = adrift_ ? Ballot::Gain::kSuspended : Ballot::Gain::kForbidden;
+    const auto denied = suspended ? Ballot::Gain::kSuspended : Ballot::Gain::kForbidden;
     const bool may_gain =
         settled && (ballot_.quorate() || (!counts_by_replaced_file() && lease_.awaited().empty()));
     const auto gain = may_gain ? Ballot::Gain::kAllowed : denied;
@@ -485,6 +486,7 @@ std::uint64_t VoteQuorum::state_hash() const {
     }
     hasher.add(own_votes_).add(told_expected_).add(more_told_).add(std::uint64_t{rings_});
     hasher.add(adrift_ ? 1U : 0U).add(barrier_sent_ ? 1U : 0U).add(somebody_went_ ? 1U : 0U);
+    hasher.add(lease_lapsed_ ? 1U : 0U);
     hasher.add(static_cast<std::uint64_t>(presence_));
     hasher.add(window_ends_ ? static_cast<std::uint64_t>(window_ends_->time_since_epoch().count())
                             : 0);

@@ -162,8 +162,11 @@ class VoteQuorum final : public totem::group::Service {
     void on_adrift(totem::group::Outbox& out) override;
     void on_grants(std::span<const totem::link::Grant> grants, totem::group::Outbox& out) override {
         lease_.set(grants);
-        if (lose_lease(out)) {
+        if (follow_lease(out)) {
             decide(Report::kChanges, out);
+            if (ballot_.quorate() && !window_ends_) {
+                open_window(out);
+            }
         }
         quorum_.on_lease_changed(out);
     }
@@ -177,9 +180,6 @@ class VoteQuorum final : public totem::group::Service {
     // that is left out keeps quorum without any grant, so waiting would gain nothing.
     [[nodiscard]] bool may_be_quorate(std::span<const totem::NodeId> members) const override {
         return members.size() > 1 || (lease_.quorate_alone() && !ballot_.two_node());
-    }
-    [[nodiscard]] bool keeps_quorum(std::span<const totem::NodeId> members) const override {
-        return ballot_.quorate_with(members);
     }
     [[nodiscard]] bool stranded_with(std::span<const totem::NodeId> members) const override {
         return ballot_.stranded_with(members);
@@ -241,16 +241,18 @@ class VoteQuorum final : public totem::group::Service {
                              totem::group::Outbox& out) const;
     void tell_of_more_votes(totem::group::Outbox& out);
     void tell_of_adrift(totem::group::Outbox& out) const;
-    // True: the lease does not cover what decide() would find, so this node is adrift from now on.
-    bool lose_lease(totem::group::Outbox& out) {
-        const bool settled = phase_ == Phase::kSettled;
-        if (adrift_ ||
-            lease_.covers(out.now(), settled ? Ballot::Gain::kAllowed : Ballot::Gain::kForbidden)) {
+    // Quorum is suspended while the lease does not cover what decide() would find. True: a change.
+    bool follow_lease(totem::group::Outbox& out) {
+        const auto gain =
+            phase_ == Phase::kSettled ? Ballot::Gain::kAllowed : Ballot::Gain::kForbidden;
+        const bool lapsed = !adrift_ && !lease_.covers(out.now(), gain);
+        if (std::exchange(lease_lapsed_, lapsed) == lapsed) {
             return false;
         }
-        adrift_ = true;
-        tell_of_adrift(out);
-        out.lease_ended(lease_.supporters(out.now()));
+        if (lapsed) {
+            tell_of_adrift(out);
+            out.lease_ended(lease_.supporters(out.now()));
+        }
         return true;
     }
     void tell_of_waiting(totem::group::Outbox& out) const;
@@ -263,6 +265,7 @@ class VoteQuorum final : public totem::group::Service {
     Phase phase_ = Phase::kChanging;
     Presence presence_ = Presence::kStaying;
     bool adrift_ = false;
+    bool lease_lapsed_ = false;
     totem::RingId ring_;
     std::vector<totem::NodeId> members_;
 

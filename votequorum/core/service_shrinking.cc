@@ -18,7 +18,7 @@ void VoteQuorum::open_window(Outbox& out) {
 
 void VoteQuorum::close_window(Outbox& out) {
     window_ends_.reset();
-    somebody_went_ = ballot_.suspended();  // the next ring opens the window again
+    somebody_went_ = ballot_.suspended();  // the window opens again with the quorum
     if (!ballot_.quorate() || !ballot_.last_man_standing()) {
         return;
     }

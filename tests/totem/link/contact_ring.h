@@ -11,7 +11,6 @@
 namespace link_test {
 
 using totem::TraceKind;
-using totem::link::Withdrawal;
 using Nodes = std::set<unsigned>;
 
 inline constexpr std::chrono::milliseconds kTimeout = 1000ms;
@@ -55,7 +54,6 @@ class Ring : public Fabric {
         }
         return calm;
     }
-    Withdrawal withdrawal(unsigned node) { return at(node).layer->contacts().withdrawal; }
     bool receives(unsigned node, const totem::FrameRef& frame) {
         return std::ranges::any_of(at(node).frames, [&frame](const totem::Received& received) {
             return std::ranges::equal(received.frame.bytes(), frame.bytes());

@@ -75,15 +75,13 @@ TEST(Exclusion, AStallOfTheNetworkOrOfOneHostBelowEightTenthsChangesNothing) {
     }
 }
 
-TEST(Exclusion, APausedNodeAccusesNobodyAndGathersToRegainQuorum) {
+TEST(Exclusion, APausedNodeAccusesNobody) {
     Ring ring(3);
     ring.at(3).running = false;
     ring.run(3 * kTimeout);
     ring.at(3).running = true;
-    ring.at(3).layer->set_needs_ring(true);
     ring.run(2 * kTimeout);
-    ASSERT_EQ(ring.at(3).inputs.size(), 1U);
-    EXPECT_TRUE(std::holds_alternative<totem::ForceGather>(ring.at(3).inputs.front().second));
+    EXPECT_TRUE(ring.at(3).inputs.empty());
 }
 
 TEST(Exclusion, IsOffWhenSwitchedOffOrAMemberHasOtherSettings) {

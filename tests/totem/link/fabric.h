@@ -42,10 +42,6 @@ class Fabric {
     static constexpr totem::RingId kRing{NodeId{1}, 8};
 
     struct Member final : totem::link::QuorumTest {
-        [[nodiscard]] bool keeps_quorum(std::span<const NodeId> members) const override {
-            return 2 * members.size() > config.nodes.size();
-        }
-
         totem::link::Config config;
         std::unique_ptr<totem::link::Layer> layer;
         std::vector<totem::Received> frames;  // given to the ring
@@ -53,7 +49,6 @@ class Fabric {
         std::vector<totem::Trace> traces;
         std::vector<std::pair<Instant, totem::Input>> inputs;  // given to the ring
         totem::NodeList failed;
-        bool joins = true;  // after it is told to exclude nodes
         bool running = true;
     };
 
@@ -187,7 +182,7 @@ class Fabric {
   private:
     // What the ring does when it is told to exclude nodes; the join goes nowhere.
     void join_without(unsigned node, const totem::Exclude* exclude) {
-        if (exclude != nullptr && at(node).joins) {
+        if (exclude != nullptr) {
             at(node).failed.insert_all(totem::NodeList(exclude->nodes));
             send(node, node,
                  encode(pool_,

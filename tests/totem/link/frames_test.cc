@@ -42,12 +42,12 @@ TEST(Frames, AHeartbeatHasTheDocumentedBytes) {
 TEST(Frames, AContactReportAnEnvelopeAndTheMarkHaveTheDocumentedBytes) {
     totem::FramePool pool;
     totem::link::Heartbeat heartbeat;
-    heartbeat.contact = {1, 2, 3, 4, true, true, totem::link::Withdrawal::kFlapping, {}};
+    heartbeat.contact = {1, 2, 3, 4, true, totem::link::Withdrawal::kFlapping, {}};
     heartbeat.contact->gossip.push_back({});
     heartbeat.contact->gossip.push_back({5, 2});
     const totem::FrameRef frame = encode(pool, heartbeat);
     EXPECT_EQ(hex(frame.slice(66, frame.size() - 66)),
-              "010000000200000000000000030000000000000004000000030202001f45");
+              "010000000200000000000000030000000000000004000000010202001f45");
     EXPECT_EQ(totem::link::decode_heartbeat(frame.bytes()), heartbeat);
     EXPECT_FALSE(totem::link::decode_heartbeat(frame.bytes().first(frame.size() - 1)));
 
