@@ -264,7 +264,7 @@ class Sbd(FencedCluster):
 class FilesCluster(Cluster):
     """The whole stack, as pvecm makes it."""
 
-    create_options = ""
+    create_options = "-transport knet"
 
     def install(self):
         self.everywhere("systemctl -q enable --no-reload cfsd; sync; systemctl start cfsd")
