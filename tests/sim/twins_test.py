@@ -92,6 +92,10 @@ class Comparison(GapTest):
             ha = self.play(fault("degrade", "between = [[3], [1, 2]]", 'loss = "%s"' % loss), "")
             self.assertLess(max(column(ha, "longest_gap_s")[:2]), 45, loss)
 
+    def test_a_cluster_is_founded_on_a_long_line(self):
+        self.assertIn("All nodes are one ring and can write",
+                      self.text("partition --nodes 3 --split 1,2/3 --latency 300ms --seeds 1"))
+
     def test_stories_that_once_reset_a_node(self):
         for seed, trouble in ((46, "a slow member"), (74, "pauses just above the lease"),
                               (153, "a flapping node on a long line"), (680, "one of two disks is slow"),
