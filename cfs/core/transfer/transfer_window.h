@@ -24,7 +24,8 @@ class TransferWindow {
     // A reply came `round_trip` after its request, with about `load` bytes in flight.
     void measured(totem::Duration round_trip, std::size_t load) {
         shortest_ = std::min(shortest_, round_trip);
-        const totem::Duration aim = std::max<totem::Duration>(kDelay, shortest_);
+        idle_ = std::min(idle_, round_trip);
+        const totem::Duration aim = std::max<totem::Duration>(kDelay, idle_);
         const totem::Duration delay = std::clamp(round_trip - shortest_, aim / 2, aim * 2);
         const auto scaled = [&](std::size_t bytes) {
             return bytes * static_cast<std::size_t>(aim.count()) /
@@ -49,7 +50,8 @@ class TransferWindow {
   private:
     std::size_t bytes_ = kFirst;
     totem::Duration shortest_ = totem::Duration::max();
-    bool shared_ = false;  // since the last measurement
+    totem::Duration idle_ = totem::Duration::max();  // the same, but never raised
+    bool shared_ = false;                            // since the last measurement
 };
 
 }  // namespace cfs
