@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <set>
 
+#include "cfs/core/tree/ha_status.h"
+
 namespace pvecm {
 
 namespace {
@@ -51,6 +53,10 @@ class RestorePlanner {
         const bool above =
             std::ranges::any_of(paths, [&](const auto& each) { return contains(path, each); });
         if ((!chosen && !above) || contains("/priv/lock", path) || (!saved && scope_->keep_new)) {
+            return;
+        }
+        // HA would act on an old status, which may put a guest on a node that it has left.
+        if (saved && now && cfs::is_ha_status(path) && !above) {
             return;
         }
         if (saved && now && saved->type != now->type) {

@@ -14,7 +14,8 @@ struct RestoreScope {
     bool keep_new = false;           // remove nothing that the backup lacks
 };
 
-// The files to write and to remove, each directory before its content. Locks are left alone.
+// The files to write and to remove, each directory before its content. Locks are left alone, and
+// HA's status files are replaced only if they are named.
 [[nodiscard]] std::vector<SavedFile> plan_restore(const cfs::TreeView& backup,
                                                   const cfs::TreeView& current,
                                                   const RestoreScope& scope);

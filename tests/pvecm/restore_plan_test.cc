@@ -17,6 +17,8 @@ Steps steps(const RestoreScope& scope) {
         each->put("same", "same");
         each->put("edited", each == &now ? "new" : "old");
         each->put("hidden", "");
+        each->mkdirs("ha");
+        each->put("ha/manager_status", each == &now ? "new" : "old");
         each->mkdirs(each == &now ? "priv/lock/held" : "priv/lock/released");
     }
     backup.apply(cfs::SetOwnerOnly{backup.inode("hidden"), true});
@@ -43,6 +45,11 @@ TEST(RestorePlan, CoversEveryDifferenceButLocks) {
 TEST(RestorePlan, APathBringsOnlyItsDirectories) {
     EXPECT_EQ(steps({{"/gone/deep", "/same"}}),
               (Steps{"missing /gone", "missing /gone/deep", "missing /gone/deep/file"}));
+}
+
+TEST(RestorePlan, HaStatusIsReplacedOnlyIfItIsNamed) {
+    EXPECT_EQ(steps({{"/ha"}}), Steps{});
+    EXPECT_EQ(steps({{"/ha/manager_status"}}), Steps{"differs /ha/manager_status"});
 }
 
 TEST(RestorePlan, KeepNewRemovesNothing) {
