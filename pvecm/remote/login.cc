@@ -239,6 +239,10 @@ std::string Login::remedy(const std::string& said) const {
                "no key): ssh-copy-id root@" +
                host_;
     }
+    if (host_key && !options_.known_hosts.empty()) {
+        return "If the node was reinstalled, delete " + options_.known_hosts +
+               ", which holds its old host key";
+    }
     return "Check that 'ssh root@" + host_ + " pvecm help add' works";
 }
 
