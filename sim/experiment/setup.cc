@@ -273,7 +273,8 @@ Options world_options(const Experiment& experiment) {
                     .reconnect = totem::client::GroupClientOptions{}.reconnect,
                     .judges_frames = false,
                     .chooses_sides = false,
-                    .pmxcfs = cluster.pmxcfs};
+                    .pmxcfs = cluster.pmxcfs,
+                    .slow_disks_vary = false};
     set_quorum(experiment, options);
     return options;
 }

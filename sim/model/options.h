@@ -79,6 +79,7 @@ struct HostOptions {
     bool judges_frames = true;                // by frame_rules.h, at two state hashes a frame
     bool chooses_sides = true;                // an administrator ends each conflict of the files
     bool pmxcfs = false;                      // its model runs as the client kCfsd
+    bool slow_disks_vary = true;  // otherwise each of their syncs takes the fault's time
 };
 
 struct Options {

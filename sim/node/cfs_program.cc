@@ -268,8 +268,11 @@ void CfsProgram::perform(const GroupWhere& at, Doors& doors) {
     }
     if (effects.commit) {
         const std::uint64_t h = next_draw();
+        const bool exact =
+            !options_->host.slow_disks_vary && disk_latency_ != options_->files.disk_latency;
         const Duration sync =
-            sample({disk_latency_ / 2, disk_latency_ / 2, Tail::kExponential}, mix(h));
+            exact ? disk_latency_
+                  : sample({disk_latency_ / 2, disk_latency_ / 2, Tail::kExponential}, mix(h));
         vote_changes_ = 0;
         disk_.commit(at.where.at, std::move(*effects.commit), {disk_latency_ / 8, sync});
     }
