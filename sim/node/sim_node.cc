@@ -68,11 +68,15 @@ void SimNode::make_machine() {
         machine_ = std::move(ring);
         return;
     }
+    const bool is_totemd = (world_.options.networks.link_layer & mask_of(index_)) != 0;
+    if (!is_totemd) {
+        config.slow_rotation = {};
+    }
     auto stack =
         std::make_unique<StackMachine>(config, world_.options, host_files_, pool_, kTraces);
     stack_machine_ = stack.get();
     machine_ = std::move(stack);
-    if ((world_.options.networks.link_layer & mask_of(index_)) != 0) {
+    if (is_totemd) {
         networks_ =
             std::make_unique<NodeNetworks>(world_.options, config, life_, world_.wire.network());
         if (config_host_ != nullptr) {

@@ -99,13 +99,21 @@ class Comparison(GapTest):
     def test_stories_that_once_reset_a_node(self):
         for seed, trouble in ((46, "a slow member"), (74, "pauses just above the lease"),
                               (153, "a flapping node on a long line"), (680, "one of two disks is slow"),
-                              (5072, "a slow ring, on which all replicas work")):
+                              (5072, "a slow ring, on which all replicas work"),
+                              (20388, "a long line, and a small ring without it in between"),
+                              (33, "a node catches up over a long line"), (20745, "lost messages on a long line")):
             self.assertEqual(self.json("twins --seeds 1 --seed %d" % seed)["failed"], 0, trouble)
 
     def test_slow_disks_on_all_nodes_cause_no_series_of_overrides(self):
         self.play(fault("slow-disk", 'nodes = "all"', 'sync = "3.5s"'))
         for run in self.json("run story.toml --compare --seeds 10")["runs"]:
             self.assertLess(max(column(run["ha"], "longest_gap_s")), 45, run["seed"])
+
+    def test_each_sync_of_a_slow_disk_takes_the_given_time(self):
+        self.write("story.toml", CLUSTER % "" + fault("slow-disk", 'nodes = "all"', 'sync = "20ms"'))
+        writes = self.json("run story.toml")["runs"][0]["service"]["writes"]
+        self.assertAlmostEqual(writes["p50_ms"], 23.5, delta=1)  # with the write and the ring
+        self.assertLess(writes["p99_ms"], 50)  # a write may wait for another's sync
 
     def test_a_host_that_freezes_again_and_again_is_not_reset(self):
         for top in ("", "pmxcfs = true"):

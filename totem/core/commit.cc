@@ -121,8 +121,10 @@ void Machine::on_commit_token(const FrameRef& frame) {
     if (first_pass) {
         return enter_commit();
     }
-    if (token->addresses.size() > 1) {
-        commit_rotation_ = context_.now - commit_sent_at_;
+    const Duration rotation = context_.now - commit_sent_at_;
+    if (token->addresses.size() >= commit_members_ || rotation > commit_rotation_) {
+        commit_rotation_ = rotation;
+        commit_members_ = token->addresses.size();
     }
     enter_recovery();
 }

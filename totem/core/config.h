@@ -12,6 +12,9 @@
 
 namespace totem {
 
+// A ring whose token needs this long saves rotations rather than frames.
+inline constexpr std::chrono::milliseconds kSlowRotation{100};
+
 struct RingConfig {
     NodeId self = kNoNode;
 
@@ -25,6 +28,9 @@ struct RingConfig {
     // for the whole token timeout.
     std::chrono::milliseconds commit{300};
     std::chrono::milliseconds send_join{0};  // most random delay before a join; 0 = none
+    // A gap that outlasts so long a rotation is requested without waiting for miss_count_const.
+    // 0: never, as in corosync.
+    std::chrono::milliseconds slow_rotation{kSlowRotation};
 
     std::uint32_t fail_recv_const = 2500;      // token visits with a stuck aru before exclusion
     std::uint32_t seqno_unchanged_const = 30;  // idle token visits before the token is held

@@ -124,6 +124,7 @@ class Machine {
     void store(const FrameRef& frame, const DataHeader& header, const NodeList& members,
                Ordering& messages);
     void on_hold_cancel(const FrameRef& frame);
+    [[nodiscard]] std::uint32_t misses_before_request() const;
     void count_visit(const OrfToken& token);
 
     // change.cc
@@ -170,7 +171,9 @@ class Machine {
     bool ring_started_ = false;                  // the representative originated the regular token
     std::uint32_t failed_commits_ = 0;           // in a row, since the last ring that was installed
     Instant commit_sent_at_{};
-    Duration commit_rotation_{};  // in the last ring with other members
+    // Of a commit token, among so many members. A smaller ring may lack the slow one.
+    Duration commit_rotation_{};
+    std::size_t commit_members_ = 0;
     DeafNodes deaf_;
     UnreachableNodes unreachable_;
     NodeList to_exclude_;  // at the first token visit of this RECOVERY

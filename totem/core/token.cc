@@ -37,7 +37,6 @@ void Machine::on_token(const FrameRef& frame) {
     if (!plausible(*token)) {
         return refuse(frame.bytes(), FrameRefusal::kImplausible);
     }
-    count_visit(*token);
     visit(*token);
 }
 
@@ -72,7 +71,16 @@ void Machine::count_visit(const OrfToken& token) {
                     .c = token.aru.value});
 }
 
+// A multicast may come after the token, but not by a whole slow rotation.
+std::uint32_t Machine::misses_before_request() const {
+    const Duration rotation = context_.now - context_.stats.last_token.value_or(context_.now);
+    const bool slow = config().slow_rotation.count() != 0 && rotation >= config().slow_rotation;
+    return slow ? std::min(config().miss_count_const, 2U) : config().miss_count_const;
+}
+
 void Machine::visit(OrfToken& token) {
+    const std::uint32_t misses = misses_before_request();
+    count_visit(token);
     watch_idle(token);
     const bool operational = state_ == State::kOperational;
     current().token_received(token.aru);
@@ -81,7 +89,7 @@ void Machine::visit(OrfToken& token) {
     const std::size_t backlog = operational ? context_.source->backlog() : recovery_.backlog();
     std::uint32_t allowed = flow_.allowance(config(), token, backlog);
     const std::uint32_t again = retransmit(token, allowed);
-    current().request_gaps(token, config().miss_count_const, [this](Seq seq) {
+    current().request_gaps(token, misses, [this](Seq seq) {
         context_.trace({.kind = TraceKind::kRequested, .ring = ring_, .a = seq.value});
     });
     const std::uint32_t fresh = originate(token, allowed - again);

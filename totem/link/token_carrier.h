@@ -19,7 +19,8 @@ class TokenCarrier {
     // All must outlive the carrier.
     TokenCarrier(const Settings& settings, Router& router, Relay& relay, FramePool& pool);
 
-    // `all_capable`: every member runs the link layer. Otherwise a token neither waits nor repeats.
+    // `all_capable`: every member runs the link layer. Otherwise a token is not repeated, and does
+    // not wait for its messages.
     void plan(std::span<const NodeId> members, bool all_capable);
     // How much later than the first a network has lately delivered, to any peer.
     void set_skew(Duration skew) noexcept { skew_ = skew; }
@@ -49,6 +50,7 @@ class TokenCarrier {
     void receive_data(const Received& received, const DataHeader& header,
                       std::vector<Received>& frames);
     [[nodiscard]] Duration longest_wait() const;
+    [[nodiscard]] std::optional<Duration> pause_for(Instant now, const OrfToken& token) const;
 
     const Settings* settings_;
     Router* router_;
@@ -57,6 +59,8 @@ class TokenCarrier {
     TokenGate gate_;
     TokenRepeater repeater_;
     SentToken last_;
+    Instant last_sent_at_{};
+    SentToken last_busy_;  // the last one that had new messages
     bool all_capable_ = false;
     Duration::rep members_ = 1;
     Duration skew_{};
