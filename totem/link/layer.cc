@@ -1,6 +1,7 @@
 #include "totem/link/layer.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "totem/core/check.h"
@@ -410,12 +411,14 @@ void Layer::update(Instant now, Peer& peer, bool timers, Effects& out) {
 void Layer::replan(Instant now, Effects& out, std::size_t first) {
     router_.plan(peers_, members_);
     relay_.plan(now);
-    all_capable_ =
-        settings_.config.implies_layer() || std::ranges::all_of(members_, [this](NodeId node) {
-            const Contact* contact = table_.find(node);
-            return node == settings_.config.self || (contact != nullptr && contact->capable);
-        });
-    carrier_.plan(members_, all_capable_);
+    std::vector<NodeId> capable;
+    std::ranges::copy_if(members_, std::back_inserter(capable), [this](NodeId node) {
+        const Contact* contact = table_.find(node);
+        return settings_.config.implies_layer() || node == settings_.config.self ||
+               (contact != nullptr && contact->capable);
+    });
+    all_capable_ = capable.size() == members_.size();
+    carrier_.plan(members_, std::move(capable));
     for (PathChange& change : std::span(out.changes).subspan(first)) {
         PathStatus& status = change.status;
         status.in_use = router_.in_use(status.peer)[*settings_.config.index_of(status.link)];

@@ -35,13 +35,18 @@ TokenCarrier::TokenCarrier(const Settings& settings, Router& router, Relay& rela
       relay_(&relay),
       riders_(settings, router, relay, pool) {}
 
-void TokenCarrier::plan(std::span<const NodeId> members, bool all_capable) {
+void TokenCarrier::plan(std::span<const NodeId> members, std::vector<NodeId> capable) {
     riders_.plan(members);
     members_ = static_cast<Duration::rep>(std::max<std::size_t>(members.size(), 1));
-    all_capable_ = all_capable;
-    if (!all_capable) {
+    capable_ = std::move(capable);
+    all_capable_ = capable_.size() == members.size();
+    if (!successor_takes_copies()) {
         repeater_.stop();
     }
+}
+
+bool TokenCarrier::successor_takes_copies() const {
+    return all_capable_ || std::ranges::count(capable_, successor_) != 0;
 }
 
 bool TokenCarrier::send(Instant now, const Datagram& datagram, std::vector<Datagram>& out) {
@@ -55,17 +60,19 @@ bool TokenCarrier::send(Instant now, const Datagram& datagram, std::vector<Datag
         return !token->rtr.empty();
     }
     last_sent_at_ = now;
+    successor_ = datagram.to;
     if (!(sent.ring == last_busy_.ring) || !(sent.seq == last_busy_.seq)) {
         last_busy_ = sent;
     }
     const Datagram loaded = riders_.load(now, datagram, *token, out);
     router_->send_token(loaded, out);
-    if (all_capable_) {
+    if (successor_takes_copies()) {
         router_->copy_token_if_lossy(loaded, out);
     }
     gate_.on_sent(sent);  // a reload may add a network before the token returns
     relay_->send(loaded, out);
-    if (all_capable_ && (config.redundant() || !TOTEM_MUTANT(repeats_need_two_networks))) {
+    if (successor_takes_copies() &&
+        (config.redundant() || !TOTEM_MUTANT(repeats_need_two_networks))) {
         const bool representative = token->ring.representative == config.self;
         repeater_.on_sent(now, sent, {datagram}, {representative, settings_->timing.contact / 10});
     }
@@ -112,9 +119,7 @@ void TokenCarrier::receive(Instant now, const Received& received, std::vector<Re
     for (const Rider& rider : riders_.unload(received.frame, *token)) {
         receive_data({received.link, rider.frame, received.source}, rider.header, frames);
     }
-    if (all_capable_) {
-        repeater_.on_token(now, *token);
-    }
+    repeater_.on_token(now, *token);
     if (const auto pause = pause_for(now, *token)) {
         gate_.pause(received, now + *pause);
     } else if (all_capable_ && settings_->config.redundant()) {
@@ -127,8 +132,8 @@ void TokenCarrier::receive(Instant now, const Received& received, std::vector<Re
 void TokenCarrier::receive_data(const Received& received, const DataHeader& header,
                                 std::vector<Received>& frames) {
     frames.push_back(received);
+    repeater_.on_data(header);
     if (all_capable_) {
-        repeater_.on_data(header);
         pass_up(gate_.on_data(header), frames);
     }
 }

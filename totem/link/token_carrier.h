@@ -19,9 +19,9 @@ class TokenCarrier {
     // All must outlive the carrier.
     TokenCarrier(const Settings& settings, Router& router, Relay& relay, FramePool& pool);
 
-    // `all_capable`: every member runs the link layer. Otherwise a token is not repeated, and does
-    // not wait for its messages.
-    void plan(std::span<const NodeId> members, bool all_capable);
+    // `capable`: the members that run the link layer. Only they get copies of a token, which would
+    // make a corosync free messages too early. A token waits for its messages only if all do.
+    void plan(std::span<const NodeId> members, std::vector<NodeId> capable);
     // How much later than the first a network has lately delivered, to any peer.
     void set_skew(Duration skew) noexcept { skew_ = skew; }
     // The ring is over.
@@ -49,6 +49,7 @@ class TokenCarrier {
   private:
     void receive_data(const Received& received, const DataHeader& header,
                       std::vector<Received>& frames);
+    [[nodiscard]] bool successor_takes_copies() const;
     [[nodiscard]] Duration longest_wait() const;
     [[nodiscard]] std::optional<Duration> pause_for(Instant now, const OrfToken& token) const;
 
@@ -61,6 +62,8 @@ class TokenCarrier {
     SentToken last_;
     Instant last_sent_at_{};
     SentToken last_busy_;  // the last one that had new messages
+    NodeId successor_ = kNoNode;
+    std::vector<NodeId> capable_;
     bool all_capable_ = false;
     Duration::rep members_ = 1;
     Duration skew_{};

@@ -296,6 +296,21 @@ TEST(Routing, ATokenIsSentTwiceWhileAPathInUseHasLatelyLostAHeartbeat) {
     EXPECT_EQ(ring_frames(fabric, 2)[0] + ring_frames(fabric, 2)[1], 1);
 }
 
+TEST(Repeats, InAMixedRingGoToATotemdAndNeverToACorosync) {
+    Fabric fabric(3, 1);
+    fabric.at(3).running = false;
+    fabric.form_ring(false);
+    fabric.introduce(1);
+    fabric.introduce(2);
+    fabric.settle();
+    fabric.delay_of = dropping([](const Packet& p) { return p.of_ring(); });
+    fabric.send(1, 2, fabric.token(1, 1));
+    fabric.send(2, 3, fabric.token(2, 1));
+    fabric.run(50ms);
+    EXPECT_GT(ring_frames(fabric, 2)[0], 1);
+    EXPECT_EQ(ring_frames(fabric, 3)[0], 1);
+}
+
 TEST(Repeats, StayWithinAFewRotationsWhenTwoOfThreeHaveALoss) {
     Fabric fabric(2, 1);
     fabric.form_ring(true);
