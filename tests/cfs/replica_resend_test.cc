@@ -32,6 +32,21 @@ TEST_F(ReplicaResend, ASlowLineGetsNoCopies) {
     }
 }
 
+TEST_F(ReplicaResend, ARingThatStandsStillGetsFewCopies) {
+    for (const std::uint32_t id : {1U, 2U, 3U}) {
+        cluster.node(id).deaf = true;
+    }
+    const std::size_t before = cluster.multicasts;
+    const auto ticket = cluster.make(1, "a");
+    cluster.run(milliseconds{9000});
+    EXPECT_EQ(cluster.multicasts - before, 4U);  // at once, and after 1, 3 and 7 s
+    for (const std::uint32_t id : {1U, 2U, 3U}) {
+        cluster.node(id).deaf = false;
+    }
+    cluster.run(milliseconds{100});
+    EXPECT_TRUE(cluster.done(ticket));
+}
+
 TEST_F(ReplicaResend, ALostOneIsResentWhileLaterOnesArrive) {
     const auto ticket = submit_held();
     for (int i = 0; i < 6; ++i) {

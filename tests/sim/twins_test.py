@@ -101,7 +101,8 @@ class Comparison(GapTest):
                               (153, "a flapping node on a long line"), (680, "one of two disks is slow"),
                               (5072, "a slow ring, on which all replicas work"),
                               (20388, "a long line, and a small ring without it in between"),
-                              (33, "a node catches up over a long line"), (20745, "lost messages on a long line")):
+                              (33, "a node catches up over a long line"), (20745, "lost messages on a long line"),
+                              (30480, "copies of operations clog a narrow line")):
             self.assertEqual(self.json("twins --seeds 1 --seed %d" % seed)["failed"], 0, trouble)
 
     def test_slow_disks_on_all_nodes_cause_no_series_of_overrides(self):

@@ -157,7 +157,8 @@ Instant Callers::send_time(const PendingOperation& pending, std::size_t bytes) c
                              ? std::max(*pending.out, last_delivered_at_)
                              : *pending.out;
     const auto repeats = static_cast<int>(1 + bytes / kBytesPerRepeat);
-    return from + std::min(options.repeat * repeats, options.uncertain / 2);
+    return std::max<Instant>(from + std::min(options.repeat * repeats, options.uncertain / 2),
+                             context_->resend_time(*pending.out));
 }
 
 // In the order of asking; none while they gather.

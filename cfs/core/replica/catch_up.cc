@@ -68,7 +68,6 @@ std::optional<NodeId> CatchUp::next_donor(const Epoch& epoch) const {
 }
 
 void CatchUp::step(Epoch& epoch) {
-    const ReplicaOptions& options = context_->options();
     if (transfer_ && !transfer_->receiver().done() && context_->now() >= donor_deadline(epoch)) {
         ++timeouts_;
         give_up_donor("no reply");
@@ -80,11 +79,11 @@ void CatchUp::step(Epoch& epoch) {
         adopt(epoch);
         return;
     }
-    if (context_->now() >= asked_at_ + options.repeat) {
+    if (context_->now() >= context_->resend_time(asked_at_)) {
         send(transfer_->ask_again());
     }
     context_->waits_until(donor_deadline(epoch));
-    context_->wake_at(asked_at_ + options.repeat);
+    context_->wake_at(context_->resend_time(asked_at_));
 }
 
 bool CatchUp::begin_transfer(const Epoch& epoch) {

@@ -1,6 +1,7 @@
 // Context: the options, the time and the effects of the current step, for all parts of a replica.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <optional>
@@ -52,9 +53,15 @@ class Context {
     }
     [[nodiscard]] const std::optional<Instant>& awaited() const noexcept { return awaited_; }
 
+    // When to send a message again. The ring daemon keeps every copy while the ring stands still,
+    // and all of them would be ahead of the next epoch. So the wait doubles until one comes back.
+    [[nodiscard]] Instant resend_time(Instant sent) const {
+        return sent + std::min<totem::Duration>(options_.repeat + ring_delay_.stalled_at(sent),
+                                                options_.uncertain);
+    }
     // Whether it is time to send the message, for the first time or again. It then counts as sent.
     [[nodiscard]] bool due(Resend& message) {
-        if (message.back || (message.at && before(*message.at + options_.repeat))) {
+        if (message.back || (message.at && before(resend_time(*message.at)))) {
             return false;
         }
         message.at = now_;

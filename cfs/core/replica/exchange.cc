@@ -238,7 +238,7 @@ void Exchange::ask_for_next_round() {
         }
     }
     if (!round_.restart_wanted ||
-        (restarted_at_ && context_->before(*restarted_at_ + options.repeat))) {
+        (restarted_at_ && context_->before(context_->resend_time(*restarted_at_)))) {
         return;
     }
     restarted_at_ = context_->now();

@@ -25,6 +25,10 @@ class RingDelay {
     [[nodiscard]] totem::Duration value(totem::Instant now) const {
         return std::min(std::max(remembered(now), now - sent_at_.value_or(now)), kMost);
     }
+    // How long no message had come back at `then`. Zero if one has come back since.
+    [[nodiscard]] totem::Duration stalled_at(totem::Instant then) const {
+        return then - std::min(then, sent_at_.value_or(then));
+    }
 
   private:
     static constexpr totem::Duration kMost = std::chrono::seconds{3};
