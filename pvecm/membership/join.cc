@@ -9,6 +9,7 @@
 #include "pvecm/membership/sponsor.h"
 #include "pvecm/new_file.h"
 #include "pvecm/proxmox/proxmox.h"
+#include "totem/host/history.h"
 #include "totem/process/wait_until.h"
 
 namespace pvecm::membership {
@@ -18,6 +19,17 @@ namespace {
 constexpr std::chrono::seconds kQuorumTimeout{45};
 // Longer than the member waits for its locks, a reload and writable files.
 constexpr std::chrono::minutes kMemberTimeout{4};
+
+// Makes this host read a file without a transport line as knet, like the members.
+Error record_knet(const Context& context, const totem::config::ClusterConfig& config) {
+    const std::string& configured = config.system.state_dir;
+    const std::string directory = configured.empty() ? context.var_lib + "/corosync" : configured;
+    std::error_code ignored;  // the write reports it
+    std::filesystem::create_directories(directory, ignored);
+    const std::string problem =
+        totem::host::record_history(directory, totem::config::History::kCorosync3);
+    return problem.empty() ? Error{} : problem;
+}
 
 }  // namespace
 
@@ -204,6 +216,9 @@ Error Join::install(const Message& files) {
         error = state.back_up(journal_.text("backup"));
         error = error ? error : state.remove_configuration();
         error = error ? error : state.remove_database();
+    }
+    if (!error && offer_.has("assumes_knet")) {
+        error = record_knet(context_, cluster_.file.config);
     }
     if (error) {
         return error;

@@ -195,6 +195,11 @@ std::string ignored_priorities(const ClusterConfig& config, const NewNode& node)
     return lines.str();
 }
 
+bool assumes_knet(const ClusterConfig& config) {
+    return config.totem.transport == totem::config::Transport::kKnet &&
+           config.find("totem.transport") == nullptr;
+}
+
 void add_entry(ConfigEditor& editor, const ClusterConfig& config, const NewNode& node,
                std::uint32_t id) {
     const std::uint32_t votes = node.votes.value_or(1);
@@ -205,9 +210,7 @@ void add_entry(ConfigEditor& editor, const ClusterConfig& config, const NewNode&
         keys.push_back({"ring" + std::to_string(network) + "_addr", text});
     }
     editor.add_node(keys);
-    // What a missing line means depends on the state directory, and the new node has another one.
-    if (config.totem.transport == totem::config::Transport::kKnet &&
-        config.find("totem.transport") == nullptr) {
+    if (assumes_knet(config)) {
         editor.set("totem.transport", "knet");
     }
     adjust_quorum(editor, config, votes);

@@ -35,6 +35,10 @@ struct Placement {
 [[nodiscard]] std::string ignored_priorities(const totem::config::ClusterConfig& config,
                                              const NewNode& node);
 
+// Whether the file runs on knet without a transport line. What a missing line means depends on the
+// state directory, and a joining node has another one.
+[[nodiscard]] bool assumes_knet(const totem::config::ClusterConfig& config);
+
 // Both also adjust quorum.expected_votes and quorum.two_node, where the file has them.
 void add_entry(totem::config::ConfigEditor& editor, const totem::config::ClusterConfig& config,
                const NewNode& node, std::uint32_t id);

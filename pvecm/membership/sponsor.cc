@@ -79,9 +79,18 @@ class Admission {
         if (error) {
             return Unexpected{*error};
         }
-        return Message{{"config", text_},
-                       {"nodeid", std::to_string(placement_.id)},
-                       {"listed", placement_.listed ? "1" : "0"}};
+        Message offer{{"config", text_},
+                      {"nodeid", std::to_string(placement_.id)},
+                      {"listed", placement_.listed ? "1" : "0"}};
+        if (placement_.listed && assumes_knet(file->config)) {
+            // The node only checks itself against this text. It installs that of commit().
+            totem::config::ConfigEditor editor{text_, "corosync.conf"};
+            editor.set("totem.transport", "knet");
+            const auto with_line = editor.text();
+            offer.set("config", with_line ? *with_line : text_);
+            offer.set("assumes_knet", "1");
+        }
+        return offer;
     }
 
     [[nodiscard]] Reply probe(const std::string& token) {

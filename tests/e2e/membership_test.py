@@ -128,6 +128,28 @@ class Life(Membership):
         self.assert_cluster(lab, [1, 2])
         self.assertEqual(lab.shell(1, "cat /etc/pve/kept /etc/pve/alone"), "shared\nalone\n")
 
+    def test_reinstallation_when_only_the_state_directory_says_knet(self):
+        """The file dates from corosync 2, and corosync 3 ran it. Without quorum, it cannot be changed."""
+        lab = self.machines(2, networks=2)
+        nodes = "".join("node {\n name: nodeN\n nodeid: N\n ring0_addr: 10.99.0.N\n ring1_addr: 10.99.1.N\n}\n"
+                        .replace("N", node) for node in "12")
+        text = ("totem {\n version: 2\n cluster_name: lab\n config_version: 1\n secauth: off\n rrp_mode: passive\n"
+                " interface {\n ringnumber: 0\n bindnetaddr: 10.99.0.0\n }\n}\n"
+                "quorum {\n provider: corosync_votequorum\n}\nnodelist {\n%s}\n" % nodes)
+        for node in (1, 2):
+            lab.write(node, CONF, text)
+            lab.write(node, "/var/lib/corosync/totemd_reads_as", "corosync 3\n")
+            lab.start_daemons(node)
+        lab.wait_writable([1, 2])
+        wait_for("the shared file", lambda: lab.attempt(1, "test", "-e", SHARED_CONF)[0] == 0, 10)
+        lab.pvecm(1, "updatecerts")
+        lab.stop_daemons(2)
+        lab.wait_members([1], 20, quorate=False)
+        lab.shell(2, "rm -r /etc/corosync/* /var/lib/corosync /var/lib/pve-cluster")
+        status, _, err = lab.attempt(2, "pvecm", "add", "node1", "-force", *lab.links(2))
+        self.assertEqual((status, err), (0, ""))
+        self.assert_cluster(lab, [1, 2])
+
     @harness.long_only
     def test_two_joins_at_once_reinstallation_and_cold_start(self):
         lab = self.machines(3)
