@@ -169,7 +169,17 @@ class Restoration {
         const auto is_configuration = [](const SavedFile& step) {
             return step.file.path == "/corosync.conf";
         };
-        if (std::erase_if(plan_, is_configuration) != 0) {
+        const auto found = std::ranges::find_if(plan_, is_configuration);
+        if (found == plan_.end()) {
+            return;
+        }
+        const bool deleted = found->current == SavedFile::kMissing && context_->config.exists();
+        std::erase_if(plan_, is_configuration);
+        if (deleted) {
+            context_->err << "corosync.conf is missing, and is not restored because the backup's "
+                             "may be outdated. Copy this node's file: cp "
+                          << context_->config.path() << ' ' << context_->shared_config_path << '\n';
+        } else {
             context_->err << "corosync.conf differs from the backup's, and stays as it is. To go "
                              "back, extract it with -to and use pvecm config apply.\n";
         }

@@ -150,6 +150,17 @@ class Life(Membership):
         self.assertEqual((status, err), (0, ""))
         self.assert_cluster(lab, [1, 2])
 
+    def test_restore_says_how_to_get_a_deleted_configuration_back(self):
+        lab = self.machines(1)
+        lab.form()
+        lab.shell(1, "pvecm backup /run/backup.db; rm " + SHARED_CONF)
+        status, _, err = lab.attempt(1, "pvecm", "restore", "/run/backup.db", "-yes")
+        self.assertEqual(status, 0, err)
+        remedy = "cp %s %s" % (CONF, SHARED_CONF)
+        self.assertIn(remedy, err)
+        lab.shell(1, remedy)
+        self.assert_cluster(lab, [1])
+
     @harness.long_only
     def test_two_joins_at_once_reinstallation_and_cold_start(self):
         lab = self.machines(3)
