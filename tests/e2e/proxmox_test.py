@@ -110,6 +110,20 @@ class ProxmoxNodes(machines.MachinesTest):
         self.assertEqual(lab.pvecm(1, "expected", "1"), "")
         lab.wait_writable([1])
 
+    def test_the_file_with_a_stale_host_key_is_named(self):
+        lab = self.proxmox(2)
+        lab.form()
+        stale = "/etc/pve/nodes/node2/ssh_known_hosts"
+        lab.shell(1, "ssh-keygen -q -t ed25519 -N '' -f /run/old; echo node2 $(cat /run/old.pub) >" + stale)
+        # The administrator has accepted the new key, under the address.
+        lab.shell(1, "sed -i 's/^node?,//' /etc/ssh/known_hosts")
+        status, _, err = lab.attempt(1, "pvecm", "preflight", "10.99.0.2")
+        self.assertEqual(status, 255)
+        self.assertIn("delete %s, which holds its old host key" % stale, err)
+        lab.shell(1, "rm " + stale)
+        status, _, err = lab.attempt(1, "pvecm", "preflight", "10.99.0.2")
+        self.assertIn(status, (0, 1), err)  # a busy machine may fail the limit of the round trip
+
     def test_while_pmxcfs_is_in_charge_proxmox_runs_its_own_commands(self):
         lab = self.proxmox(1)
         lab.write(1, TOOLS + "/pvecm.distrib", '#!/bin/sh\nprintf "%s," "$@"; cat; exit 7\n', "755")
