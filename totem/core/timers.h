@@ -37,11 +37,14 @@ class Timers {
             timer.at.reset();
         }
     }
-    // Gives every running timer its whole period again, after a pause of the process.
+    // After a pause of the process, gives every running timer its whole period again. A further
+    // pause only postpones it, or it would never run out on a host that keeps freezing.
     void restart_all(Instant now) {
+        const Duration pause = now - earliest().value_or(now);
         for (Slot& timer : slots_) {
             if (timer.at) {
-                timer.at = now + timer.period;
+                timer.at = timer.restarted ? *timer.at + pause : now + timer.period;
+                timer.restarted = true;
             }
         }
     }
@@ -81,6 +84,7 @@ class Timers {
     struct Slot {
         std::optional<Instant> at;
         Duration period{};
+        bool restarted = false;
     };
     [[nodiscard]] static std::size_t index(TimerId id) { return static_cast<std::size_t>(id); }
     [[nodiscard]] Slot& slot(TimerId id) { return slots_.at(index(id)); }

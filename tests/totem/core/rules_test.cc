@@ -301,6 +301,17 @@ TEST(Timers, AfterAPauseAllRunningOnesStartAgain) {
     EXPECT_FALSE(timers.running(TimerId::kJoin));
 }
 
+TEST(Timers, RunOutOnAHostThatKeepsFreezing) {
+    Timers timers;
+    timers.start(TimerId::kTokenLoss, kStart, milliseconds(300));
+    timers.restart_all(kStart + milliseconds(1000));
+    // The host runs for 200 ms, until another timer would be due, and freezes again.
+    timers.start(TimerId::kTokenRetransmit, kStart + milliseconds(1150), milliseconds(50));
+    timers.restart_all(kStart + milliseconds(2000));
+    timers.cancel(TimerId::kTokenRetransmit);
+    EXPECT_EQ(timers.earliest(), kStart + milliseconds(2100));
+}
+
 // ---- the safe line ------------------------------------------------------------------------------
 
 class SafeLine : public ::testing::Test {
