@@ -244,7 +244,7 @@ class Latency(SimulatorTest):
             length = "12s"
             workload.messages = "2000/s"
             link = [{network = 1, bandwidth = "1Mbit"}]
-            expect = [{that = "write-p99", at_most = "20ms"}]""")
+            expect = [{that = "write-p99", at_most = "10ms"}]""")
         text = re.sub(r"ring0_addr: 10.0.(.*)", r"\g<0>\nring1_addr: 10.1.\1", conf("abc", totem="transport: udpu"))
         for priority, status in (1, 1), (20, 0):
             self.write("corosync.conf", text.replace("linknumber: 0", "knet_link_priority: %d" % priority))

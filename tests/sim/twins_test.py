@@ -102,13 +102,20 @@ class Comparison(GapTest):
                               (5072, "a slow ring, on which all replicas work"),
                               (20388, "a long line, and a small ring without it in between"),
                               (33, "a node catches up over a long line"), (20745, "lost messages on a long line"),
-                              (30480, "copies of operations clog a narrow line")):
+                              (30480, "copies of operations clog a narrow line"),
+                              (30177, "a flapping node never stays long enough for a ring")):
             self.assertEqual(self.json("twins --seeds 1 --seed %d" % seed)["failed"], 0, trouble)
 
     def test_slow_disks_on_all_nodes_cause_no_series_of_overrides(self):
         self.play(fault("slow-disk", 'nodes = "all"', 'sync = "3.5s"'))
         for run in self.json("run story.toml --compare --seeds 10")["runs"]:
             self.assertLess(max(column(run["ha"], "longest_gap_s")), 45, run["seed"])
+
+    def test_heartbeats_do_not_clog_narrow_links(self):
+        self.write("story.toml", 'length = "120s"\nnodes = 3\nnetworks = 2\n'
+                   '[totem]\ntransport = "knet"\nsecauth = true\n[workload]\nmessages = "2/s"\nwrites = "0.5/s"\n'
+                   '[[fault]]\nkind = "degrade"\nat = "5s"\nfor = "100s"\nbandwidth = "256kbit"\n')
+        self.assertLess(max(column(self.json("run story.toml")["runs"][0]["ha"], "longest_gap_s")), 20)
 
     def test_each_sync_of_a_slow_disk_takes_the_given_time(self):
         self.write("story.toml", CLUSTER % "" + fault("slow-disk", 'nodes = "all"', 'sync = "20ms"'))

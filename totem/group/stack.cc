@@ -25,6 +25,7 @@ struct Stack::Parts final : link::QuorumTest {
     [[nodiscard]] bool stranded_with(std::span<const NodeId> members) const override {
         return layer.stranded_with(members);
     }
+    [[nodiscard]] bool synchronising() const override { return layer.synchronising(); }
     void set_networks(Instant now, const link::Config& config, StackEffects& out);
     void on_input(Instant now, const Input& input, StackEffects& out);
     void take_link_effects(Instant now, StackEffects& out);

@@ -439,6 +439,7 @@ void Layer::schedule(Instant now) {
         peers_at_ = earlier(peers_at_, peer.deadline());
     }
     prober_.choose_pacer(peers_);
+    prober_.set_slow(std::ranges::all_of(peers_, &Peer::answers_slowly));
     // A round that is overdue stays so: wake() tells a pause of this node by it.
     const Instant earliest = std::min(now, round_at_.value_or(now));
     round_at_ =

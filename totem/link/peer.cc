@@ -350,6 +350,13 @@ bool Peer::wants_fast_rounds(Instant now) const {
     return !silent_ && (asks_to_hurry_ || in_doubt() || overdue(now));
 }
 
+bool Peer::answers_slowly() const {
+    return silent_ || std::ranges::all_of(std::span(paths_).first(networks().size()),
+                                          [this](const Path& path) {
+                                              return path.round_trip >= settings_->timing.interval;
+                                          });
+}
+
 // ---- reporting to the administrator -------------------------------------------------------------
 
 std::optional<PathStatus> Peer::verdict(std::size_t network) const {

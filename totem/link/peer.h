@@ -48,6 +48,8 @@ class Peer {
     [[nodiscard]] bool has_news() const;
     // This node should send rounds at the fast rate.
     [[nodiscard]] bool wants_fast_rounds(Instant now) const;
+    // It is silent, or a round trip takes an interval or more on every network.
+    [[nodiscard]] bool answers_slowly() const;
 
     [[nodiscard]] NodeId node() const noexcept { return node_; }
     [[nodiscard]] bool by_pings() const noexcept { return by_pings_; }

@@ -14,6 +14,9 @@ Datagram datagram_of(LinkId link, NodeId to, FrameRef frame) {
 }  // namespace
 
 void Prober::suspect(bool ask_peers) {
+    if (slow_) {
+        return;
+    }
     suspected_ = true;
     ask_peers_ = ask_peers_ || ask_peers;
 }
@@ -50,8 +53,8 @@ Instant Prober::next_round(bool fast) const {
     const Timing& timing = settings_->timing;
     const bool leads = pacer_ == settings_->config.self;
     const Duration interval = leads ? timing.interval * 63 / 64 : timing.interval;
-    return last_round_ ? *last_round_ + (fast || suspected_ || paced_ ? timing.fast : interval)
-                       : Instant{};
+    const bool early = (fast && !slow_) || suspected_ || paced_;
+    return last_round_ ? *last_round_ + (early ? timing.fast : interval) : Instant{};
 }
 
 Origin Prober::origin(std::uint64_t round) const {

@@ -25,6 +25,9 @@ class Prober {
     // The ring has lost a frame: send a round with probes as soon as the rate limit allows.
     // `ask_peers` makes the peers do the same, which tests the other direction.
     void suspect(bool ask_peers);
+    // If all peers answer slowly, early rounds tell nothing sooner, and may be what fills the
+    // queues.
+    void set_slow(bool slow) noexcept { slow_ = slow; }
     // On knet, all nodes send their rounds with those of the pacer: the lowest node that they hear.
     void choose_pacer(std::span<const Peer> peers);
     void on_round_of(Instant now, NodeId peer);
@@ -55,6 +58,7 @@ class Prober {
     NodeId pacer_ = kNoNode;
     bool paced_ = false;      // the pacer's round has made the next one due
     bool suspected_ = false;  // for the next round
+    bool slow_ = false;
     bool ask_peers_ = false;
     bool urgent_ = false;  // of the present round
     bool with_probes_ = false;

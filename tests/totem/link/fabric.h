@@ -50,6 +50,9 @@ class Fabric {
         std::vector<std::pair<Instant, totem::Input>> inputs;  // given to the ring
         totem::NodeList failed;
         bool running = true;
+        bool ring_serves = true;
+
+        [[nodiscard]] bool synchronising() const override { return !ring_serves; }
     };
 
     Fabric(unsigned nodes, unsigned networks, bool multicast = false) : members_(nodes) {
