@@ -25,7 +25,9 @@ struct Stack::Parts final : link::QuorumTest {
     [[nodiscard]] bool stranded_with(std::span<const NodeId> members) const override {
         return layer.stranded_with(members);
     }
-    [[nodiscard]] bool synchronising() const override { return layer.synchronising(); }
+    [[nodiscard]] bool ring_ended_unused() const override {
+        return layer.synchronising() && node.state() == State::kGather;
+    }
     void set_networks(Instant now, const link::Config& config, StackEffects& out);
     void on_input(Instant now, const Input& input, StackEffects& out);
     void take_link_effects(Instant now, StackEffects& out);

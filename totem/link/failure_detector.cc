@@ -89,7 +89,7 @@ void FailureDetector::judge(Instant now, const Candidate& candidate, Findings& f
         const Duration wait = TOTEM_MUTANT(excluded_too_late) ? timing.contact : 2 * timing.unit;
         const Instant due = std::max({lapse + wait, grace, excused_until_});
         // Waiting for a peer whose returns are too short for a ring would only stop the others too.
-        const bool awaited = contact->flaps() && !votes_->synchronising();
+        const bool awaited = contact->flaps() && !votes_->ring_ended_unused();
         findings.overdue = (!awaited && reached(now, due)) || findings.overdue;
     } else if (contact->withdrawal != Withdrawal::kNone && contact->echoed_at >= candidate.since) {
         findings.withdrawn.push_back(candidate.node);

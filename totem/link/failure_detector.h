@@ -27,8 +27,8 @@ class QuorumTest {
     [[nodiscard]] virtual bool stranded_with(std::span<const NodeId> /*members*/) const {
         return false;
     }
-    // Whether the last ring has not yet got far enough to serve clients.
-    [[nodiscard]] virtual bool synchronising() const { return false; }
+    // Whether the last ring has ended before it could serve clients.
+    [[nodiscard]] virtual bool ring_ended_unused() const { return false; }
 };
 
 struct Decisions {

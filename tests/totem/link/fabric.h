@@ -52,7 +52,7 @@ class Fabric {
         bool running = true;
         bool ring_serves = true;
 
-        [[nodiscard]] bool synchronising() const override { return !ring_serves; }
+        [[nodiscard]] bool ring_ended_unused() const override { return !ring_serves; }
     };
 
     Fabric(unsigned nodes, unsigned networks, bool multicast = false) : members_(nodes) {
