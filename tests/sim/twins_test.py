@@ -103,7 +103,8 @@ class Comparison(GapTest):
                               (20388, "a long line, and a small ring without it in between"),
                               (33, "a node catches up over a long line"), (20745, "lost messages on a long line"),
                               (30480, "copies of operations clog a narrow line"),
-                              (30177, "a flapping node never stays long enough for a ring")):
+                              (30177, "a flapping node never stays long enough for a ring"),
+                              (70422, "slow disks outlast the wait for an epoch")):
             self.assertEqual(self.json("twins --seeds 1 --seed %d" % seed)["failed"], 0, trouble)
 
     def test_slow_disks_on_all_nodes_cause_no_series_of_overrides(self):

@@ -31,12 +31,15 @@ void AutomaticOverride::step(const CurrentEpoch& epoch) {
         // A longer step is a pause of this process, which says nothing about the others.
         waited_ += std::min<totem::Duration>(context_->now() - *from, 2 * options.repeat);
     }
-    if (!group_->follows_quorum() || !group_->may_act() || !group_->foreign().empty()) {
+    if (!group_->may_act() || !group_->foreign().empty()) {
         own_disk_since_.reset();
         return;
     }
     const bool open = epoch && epoch->is_open();
     watch_own_disk(storage_->busy() && (!open || epoch->stored() <= epoch->turns().durable()));
+    if (!group_->follows_quorum()) {
+        return;
+    }
     if (open) {
         watch_open_epoch(*epoch);
     } else if (epoch && epoch->proposal().voting == group_->voting()) {

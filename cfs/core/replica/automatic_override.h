@@ -30,12 +30,13 @@ class AutomaticOverride {
     [[nodiscard]] bool is_allowed() const;
     // In this view, members that looked like a replica quorum have not opened their epoch.
     [[nodiscard]] bool regular_failed() const noexcept { return regular_failed_; }
+    // Disks as slow as this one would have finished at least `by` ago.
+    [[nodiscard]] bool others_are_late(totem::Duration by);
 
   private:
     [[nodiscard]] bool all_agree() const;
     [[nodiscard]] bool has_replica_quorum(const Epoch& epoch) const;
     void watch_own_disk(bool awaited);
-    [[nodiscard]] bool others_are_late(totem::Duration by);
     void watch_open_epoch(const Epoch& epoch);
     void watch_proposal(const Epoch& epoch);
 

@@ -223,7 +223,7 @@ void Exchange::votes_changed() {
     round_.restart_wanted = round_.hello.at.has_value();
 }
 
-void Exchange::ask_for_next_round() {
+void Exchange::ask_for_next_round(bool promises_late) {
     if (!group_->may_act() || !round_.hello.back || !group_->listed(context_->self())) {
         return;
     }
@@ -233,7 +233,8 @@ void Exchange::ask_for_next_round() {
         const std::uint32_t least = needs_every_member(*group_) ? kDoublingsIfAllAreNeeded : 0;
         const auto timeout =
             options.donor_wait * (1U << std::clamp(round_.number, least, kRoundDoublingsMax));
-        if (!context_->waits_until(epoch->last_activity() + timeout + context_->round_trip())) {
+        if (!context_->waits_until(epoch->last_activity() + timeout + context_->round_trip()) &&
+            promises_late) {
             want_next_round();
         }
     }

@@ -31,7 +31,8 @@ class Exchange {
     void send_hello();
     // This round cannot lead anywhere.
     void want_next_round() { round_.restart_wanted = true; }
-    void ask_for_next_round();
+    // `promises_late`: slow disks do not explain why a proposed epoch has not opened.
+    void ask_for_next_round(bool promises_late);
 
     [[nodiscard]] StageName name() const noexcept { return round_.name; }
     [[nodiscard]] Instant since() const noexcept { return round_.since; }

@@ -160,7 +160,7 @@ void Replica::Machine::agree_on_epoch() {
     } else {
         proposer_.step();
     }
-    exchange_.ask_for_next_round();
+    exchange_.ask_for_next_round(epoch_ && !epoch_->is_open() && override_.others_are_late({}));
 }
 
 void Replica::Machine::run_epoch() {
