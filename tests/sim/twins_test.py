@@ -1,9 +1,11 @@
 """HA's gaps, the model of corosync and pmxcfs, and generated stories. Needs no root."""
 
 import unittest
+from pathlib import Path
 
 from commands_test import SimulatorTest, with_device
 
+STORIES = sorted(Path(__file__).parent.glob("stories/*.toml"))
 CLUSTER = 'nodes = 3\nlength = "100s"\n%s\n[totem]\ntransport = "knet"\n[workload]\nmessages = "0/s"\nwrites = "1/s"\n'
 
 
@@ -97,15 +99,12 @@ class Comparison(GapTest):
                       self.text("partition --nodes 3 --split 1,2/3 --latency 300ms --seeds 1"))
 
     def test_stories_that_once_reset_a_node(self):
-        for seed, trouble in ((46, "a slow member"), (74, "pauses just above the lease"),
-                              (153, "a flapping node on a long line"), (680, "one of two disks is slow"),
-                              (5072, "a slow ring, on which all replicas work"),
-                              (20388, "a long line, and a small ring without it in between"),
-                              (33, "a node catches up over a long line"), (20745, "lost messages on a long line"),
-                              (30480, "copies of operations clog a narrow line"),
-                              (30177, "a flapping node never stays long enough for a ring"),
-                              (70422, "slow disks outlast the wait for an epoch")):
-            self.assertEqual(self.json("twins --seeds 1 --seed %d" % seed)["failed"], 0, trouble)
+        self.assertTrue(STORIES)
+        for story in STORIES:
+            with self.subTest(story.name):
+                self.write("story.toml", story.read_text())
+                ha = self.json("run story.toml --compare")["runs"][0]["ha"]
+                self.assertNotEqual(ha["comparison"]["result"], "failed", ha)
 
     def test_slow_disks_on_all_nodes_cause_no_series_of_overrides(self):
         self.play(fault("slow-disk", 'nodes = "all"', 'sync = "3.5s"'))

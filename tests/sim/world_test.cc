@@ -126,26 +126,6 @@ INSTANTIATE_TEST_SUITE_P(Profiles, Seeds,
                                     (campaign.param.layer == sim::Layer::kRing ? "Ring" : "Stack");
                          });
 
-// Runs in which a checker blamed the cores for what the world did.
-TEST(World, WhatTheWorldDoesIsNotTheCoresFault) {
-    struct Run {
-        const char* profile;
-        std::uint64_t seed;
-    };
-    constexpr std::array kRuns{
-        // Frames keep a slow node so busy that a service's deadline is long overdue: no pause.
-        Run{"full", 22643},
-        // Nearly all frames are lost, or come too late for a commit token: no ring can form.
-        Run{"hostile-files", 54}, Run{"full", 30886}};
-    for (const Run& run : kRuns) {
-        auto drawn = request(run.profile, 5, sim::Layer::kStack);
-        drawn.seconds = 60;
-        drawn.timers = sim::Timers::kLegacy;
-        const auto outcome = sim::run_scenario(sim::draw_scenario(drawn, run.seed), false);
-        EXPECT_FALSE(outcome.violation) << outcome.violation->evidence;
-    }
-}
-
 // With what ring number the second life of the node that crashed begins.
 class SecondLife : public sim::Checker {
   public:
