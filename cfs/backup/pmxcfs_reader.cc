@@ -217,6 +217,9 @@ class PmxcfsReader {
         if (failure) {
             return totem::Unexpected{*failure};
         }
+        if (rows.empty() && has_table("quorate_backup")) {
+            return totem::Unexpected{damaged("it is a backup, but all its rows are gone")};
+        }
         if (rows.empty()) {
             return PmxcfsDatabase{};
         }
@@ -229,6 +232,9 @@ class PmxcfsReader {
         auto state = imported_state(tree.take_entries());
         if (!state) {
             return totem::Unexpected{damaged(to_string(state.error()))};
+        }
+        if (const Problem problem = overlong_path(state->tree())) {
+            return totem::Unexpected{damaged(*problem)};
         }
         const bool altered = fails_checksum(state->tree());
         return PmxcfsDatabase{std::move(*state), std::move(notes), altered};
@@ -357,6 +363,24 @@ totem::Result<PmxcfsDatabase, StoreError> read_pmxcfs_database(const std::string
         return totem::Unexpected{
             StoreError{StoreErrorKind::kFailed, path + ": its files do not fit into memory"}};
     }
+}
+
+std::optional<std::string> overlong_path(const TreeView& tree) {
+    constexpr std::size_t kPathBytesMax = 4096;
+    std::map<Inode, std::size_t> lengths{{kRootInode, 0}};
+    Problem problem;
+    tree.visit_below(kRootInode, [&](const EntryRef& entry) {
+        const std::size_t length = lengths.at(entry->parent) + 1 + entry->name.size();
+        if (entry->is_directory()) {
+            lengths.emplace(entry->inode, length);
+        }
+        if (length > kPathBytesMax && !problem) {
+            problem = "a path may have 4096 bytes, and that of inode " +
+                      std::to_string(raw(entry->inode)) + " is longer. It begins with " +
+                      quoted_name(tree.path_of(entry->inode).substr(0, 60));
+        }
+    });
+    return problem;
 }
 
 std::string quoted_name(std::string_view name) {

@@ -3,6 +3,7 @@
 // Source: docs/internals/files.md, "The backup format".
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -21,6 +22,10 @@ struct PmxcfsDatabase {
 // process writes to it. The error for a damaged database names the row.
 [[nodiscard]] totem::Result<PmxcfsDatabase, StoreError> read_pmxcfs_database(
     const std::string& path);
+
+// Names a path that is too long for system calls, if the tree has one. The reader refuses such a
+// tree, so its callers may recurse over directories and build every path.
+[[nodiscard]] std::optional<std::string> overlong_path(const TreeView& tree);
 
 // In double quotes, with escapes for control characters.
 [[nodiscard]] std::string quoted_name(std::string_view name);

@@ -56,6 +56,10 @@ Cfsd::Result<cfs::State> fetch_tree(const Cfsd& cfsd) {
         return totem::Unexpected{control::Error{
             "cfsd sent an invalid snapshot: run the same version of pvecm and cfsd"}};
     }
+    if (const auto problem = cfs::overlong_path(state->tree())) {
+        return totem::Unexpected{
+            control::Error{cfsd.mount() + ": " + *problem + ". Move or remove it first"}};
+    }
     return std::move(*state);
 }
 
@@ -156,6 +160,11 @@ class Restoration {
         if (to_ == nullptr) {
             leave_out_ring_configuration();
         }
+        if (is_emptied()) {
+            return fail(*context_, values_->text("file") +
+                                       ": it holds no files, so nothing was restored. Use another "
+                                       "backup, or another node's config.db");
+        }
         if (values_->flag("dry-run") || plan_.empty()) {
             return show_plan();
         }
@@ -164,6 +173,18 @@ class Restoration {
     }
 
   private:
+    // A config.db has no checksum. One without any file must not empty the cluster.
+    [[nodiscard]] bool is_emptied() const {
+        bool has_file = false;
+        backup_->visit_entries(cfs::kRootInode, [&](const cfs::EntryRef& entry) {
+            has_file = !entry->is_directory();
+            return !has_file;
+        });
+        const bool removes = std::ranges::any_of(
+            plan_, [](const SavedFile& step) { return step.file.type == control::kRemoved; });
+        return !has_file && (removes || !backup_->has_children(cfs::kRootInode));
+    }
+
     // An old node list would be refused for its version, or break the cluster.
     void leave_out_ring_configuration() {
         const auto is_configuration = [](const SavedFile& step) {

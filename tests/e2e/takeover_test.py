@@ -16,6 +16,16 @@ CONFIG_DB = STATE + "/config.db"
 GUEST = "nodes/node1/qemu-server/100.conf"
 LISTING = ("cd /etc/pve && find . -mindepth 1 ! -type l ! -path './.*' -printf '%p %m\\n' | sort && "
            "find . -type f ! -path './.*' -exec sha256sum {} + | sort")
+NO_CHECKSUM = "DROP TABLE quorate_backup; "
+NESTED = ("WITH RECURSIVE n(i) AS (SELECT 1000 UNION ALL SELECT i + 1 FROM n WHERE i < 101000) "
+          "INSERT INTO tree SELECT i, iif(i = 1000, 0, i - 1), i, 1, 1, 4, 'd', NULL FROM n")
+# What is done to a backup, and what the refusal says.
+DAMAGE = [("DELETE FROM tree", "all its rows are gone"),
+          ("DELETE FROM tree WHERE inode != 0", "do not match its checksum"),
+          ("DELETE FROM tree WHERE inode != 0; UPDATE tree SET version = version + 1", "holds no files"),
+          (NO_CHECKSUM + "DELETE FROM tree", "holds no files"),
+          (NO_CHECKSUM + "DELETE FROM tree WHERE inode != 0 AND type = 8", "holds no files"),
+          (NESTED, "a path may have 4096 bytes")]
 
 
 class Takeover(files.FilesTest):
@@ -81,6 +91,21 @@ class Takeover(files.FilesTest):
         self.pvecm(1, "restore", "/run/backup.db", "qemu-server/100.conf", "-to", "/run/extracted")
         self.assertEqual(self.shell(1, "cat /run/extracted/" + GUEST), "memory: 512\n")
 
+    def refuse_damaged_backups(self):
+        before = self.shell(1, LISTING)
+        for sql, error in DAMAGE:
+            self.shell(1, "mkdir -p /run/bad; cp /run/backup.db /run/bad/config.db")
+            self.lab.run(1, "python3", "-c", "import sqlite3, sys; "
+                         "sqlite3.connect('/run/bad/config.db').executescript(sys.argv[1])", sql)
+            self.assertIn(error, self.pvecm(1, "restore", "/run/bad/config.db", "-yes", status=255))
+            self.assertEqual(self.shell(1, LISTING), before)
+        self.assertIn(error, self.shell(1, "! %s --database /run/bad/cfs.db --import-pmxcfs 2>&1" % files.CFSD))
+
+        self.shell(1, "mkdir -p /etc/pve/deep" + ("/" + "d" * 200) * 21)
+        for words in ("backup", "/run/deep.db"), ("restore", "/run/backup.db", "-yes"):
+            self.assertIn('It begins with "/deep/ddd', self.pvecm(1, *words, status=1))
+        self.shell(1, "rm -r /etc/pve/deep")
+
     def catch_up_without_a_copy(self):
         self.stop(3)
         self.write(1, "missed", "x")
@@ -111,6 +136,7 @@ class Takeover(files.FilesTest):
     def test_there_and_back(self):
         self.take_over()
         self.back_up_and_restore()
+        self.refuse_damaged_backups()
         self.catch_up_without_a_copy()
         self.hand_back_and_return()
 
