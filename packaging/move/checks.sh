@@ -128,21 +128,30 @@ excludes_fast() {
     ! any fences yes && [[ $(option consensus) == ?(0) ]] && option token_coefficient | awk '$1 >= 650 {exit 1}'
 }
 
+waits_briefly_for_disks() {
+    [[ ! $(option files_disk_wait) ]] || return 1
+    case $(option files_follow_quorum) in
+        '') any proxmox yes ;;
+        no) return 1 ;;
+    esac
+}
+
 applies() { # applies CONDITIONS: the column "with" of "What differs" in docs/admin/migration.md
     case $1 in
         *,*) applies "${1%%, *}" && applies "${1#*, }" ;;
         totemd) ;;
         cfsd) [[ $package == quorate ]] ;;
         Proxmox) any proxmox yes ;;
+        'default disk wait') waits_briefly_for_disks ;;
         'fast exclusion') excludes_fast ;;
         \`*\`) [[ $(option "${1//\`/}") != ?(0) ]] ;;
         *) die "$payload/share/quorate/differences: unknown condition '$1'" ;;
     esac
 }
 
-# An installation leaves out the differences that all nodes have already.
-is_news() { # is_news CONDITIONS
-    [[ $command == check ]] || any package '?(corosync)' ||
+# An installation leaves out the differences that all nodes have already, as their installed package lists them.
+is_news() { # is_news CONDITIONS ID
+    [[ $command == check ]] || any package '?(corosync)' || any differences "!(?(* )$2 *)" ||
         { [[ $1 == cfsd* ]] && { any package quorate-totemd || any files pmxcfs; }; }
 }
 
@@ -150,7 +159,7 @@ describe_differences() {
     local id conditions text
     [[ -e $payload/share/quorate/differences && ${#problems[@]} == 0 ]] || return 0
     while IFS=$'\t' read -r id conditions text; do
-        ! applies "$conditions" || ! is_news "$conditions" || remark "[$id] $text"
+        ! applies "$conditions" || ! is_news "$conditions" "$id" || remark "[$id] $text"
     done <"$payload/share/quorate/differences"
 }
 

@@ -70,6 +70,7 @@ facts() {
     sed -nE 's/^(Quorate|Nodes|Expected votes|Total votes|Quorum): +(\w+).*/\1=\2/p; s/^Ring ID: */ring=/p
         s/^ +[0-9]+ +([0-9]+) .*\(local\)$/votes=\1/p' <<<"$quorum"
     echo "conf=$(sha256sum "$conf" 2>/dev/null)"
+    echo "differences=$(cut -f 1 /usr/share/quorate/differences 2>/dev/null | tr '\n' ' ')"
     key_facts
     service_facts
     [[ ! -e $state/saved-files ]] || echo saved_files=yes

@@ -10,7 +10,10 @@ restart_proxmox() {
     done
 }
 
-serve_with_pmxcfs() { keep_pmxcfs && unlock_mount_point && systemctl daemon-reload && systemctl start pve-cluster; }
+serve_with_pmxcfs() {
+    systemctl reset-failed cfsd 2>/dev/null # it counts as failed if its stop took too long
+    keep_pmxcfs && unlock_mount_point && systemctl daemon-reload && systemctl start pve-cluster
+}
 # This also starts the ring daemon, which a cluster of cfsd may have stopped because of pmxcfs.
 serve_with_cfsd() {
     release_pmxcfs && systemctl daemon-reload || return
@@ -26,15 +29,28 @@ save_own_files() {
         note saved-files "$directory"
 }
 
+# Proxmox VE makes these by itself. A node's own keys would break the logins and certificates of the whole cluster.
+is_generated() { # is_generated PATH
+    case $1 in
+        priv/lock/* | nodes/*/lrm_status* | ha/manager_status* | corosync.conf) ;;
+        authkey.pub* | priv/authkey.key | pve-www.key | pve-root-ca.pem | priv/pve-root-ca.*) ;;
+        nodes/*/pve-ssl.* | nodes/*/ssh_known_hosts | priv/known_hosts) ;;
+        *) return 1 ;;
+    esac
+}
+
 # Lists the saved files that /etc/pve does not have, those of guests first.
 list_dropped_files() {
     [[ -e $state/saved-files ]] || return 0
     local directory path moved guests=() others=()
     directory=$(<"$state/saved-files")
     while IFS= read -r -d '' path; do
-        [[ $path != @(priv/lock/*|nodes/*/lrm_status*|ha/manager_status*|corosync.conf) ]] || continue
+        ! is_generated "$path" || continue
         ! cmp -s "$directory/$path" "/etc/pve/$path" || continue
-        if [[ -e /etc/pve/$path ]]; then
+        if [[ $path == priv/authorized_keys ]]; then
+            ! grep -qsvxFf "/etc/pve/$path" "$directory/$path" ||
+                others+=("differs: $path (do not copy it, but append the lines that you need)")
+        elif [[ -e /etc/pve/$path ]]; then
             others+=("differs: $path")
         elif [[ $path != nodes/*/@(qemu-server|lxc)/*.conf ]]; then
             others+=("missing: $path")
@@ -157,6 +173,7 @@ takeover_option() { # takeover_option [HAS_FETCHED_THE_KEY]
 switch_this_node() { # switch_this_node TO
     local node=${nodes[0]} joins=no new_key=no
     ! catches_up || joins=yes
+    pause_notifier
     any Quorate Yes || [[ ! -e $conf ]] || ! fetch_key_pair "$1" || new_key=yes
     step "$node" "switch_to_$1" $joins "$(takeover_option $new_key)" ||
         die "$node could not change to $1. Fix that, and run this again."
@@ -175,6 +192,7 @@ switch_all_nodes() { # switch_all_nodes TO
     [[ $1 == cfsd ]] || from=cfsd
     ! any replica_quorum yes || joins=yes
     ! any files "?($from)" || stop_ha_everywhere
+    everywhere on pause_notifier
     if [[ $1 == cfsd ]] && nodes_are_absent && ! why_no_lockout >/dev/null; then
         echo "Changing the cluster's key, which locks out ${absent[*]}."
         change_key cfsd

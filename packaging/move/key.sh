@@ -93,7 +93,7 @@ fetch_key_pair() { # fetch_key_pair pmxcfs|cfsd
     own=$(base64 -w 0 "$(key_file)" 2>/dev/null) && [[ $(active_key) != "$1" ]] || return 1
     for node in "${!address[@]}"; do
         if ! connect "$node"; then
-            echo "Cannot ask $node whether the key has changed: $(tail -n 1 "$work/ssh.log" | tr -d '\r')"
+            echo "Cannot ask $node whether the key has changed: root cannot log in $login_errors"
             continue
         fi
         pair=$(on "$node" print_key_pair)

@@ -53,6 +53,7 @@ to_knet() {
     which=$(having pacemaker yes) && problem "$which: Pacemaker runs, and would fence the nodes. Stop it first."
     which=$(having dlm yes) && problem "$which: dlm_controld runs. Unmount GFS2, and stop it first."
     report
+    everywhere on pause_notifier
     if [[ $(option transport) != knet ]]; then # otherwise an earlier run was interrupted
         prepare_knet
         everywhere step install_new_conf "$new_conf" || die "${failed[*]} could not store $conf. Copy it there, and run this again."

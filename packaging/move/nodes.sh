@@ -4,31 +4,36 @@
 
 nodes=()  # those that take part; the first is this one
 absent=() # those that --without leaves out
-declare -A address=()
+declare -A ring_addresses=() # of each other node
+declare -A address=()        # of each other node, for ssh
 
-# Prints the name and the first address of each node of corosync.conf.
+# Prints the name and the addresses of each node of corosync.conf.
 listed_nodes() {
     awk '{ sub(/\r$/, "") }
         function value() { sub(/^[^:]*:[ \t]*/, ""); return $1 }
-        /^[ \t]*node[ \t:]*[{]/ { inside = 1; name = at = ""; link = 8; next }
+        /^[ \t]*node[ \t:]*[{]/ { inside = 1; name = ""; split("", at); next }
         !inside { next }
         /^[ \t]*name[ \t]*:/ { name = value(); next }
-        /^[ \t]*ring[0-7]_addr[ \t]*:/ && substr($1, 5, 1) + 0 < link { link = substr($1, 5, 1) + 0; at = value(); next }
-        /^[ \t]*[}]/ { inside = 0; print (name != "" ? name : at), (at != "" ? at : name) }' "$conf"
+        /^[ \t]*ring[0-7]_addr[ \t]*:/ { link = substr($1, 5, 1); at[link] = value(); next }
+        /^[ \t]*[}]/ {
+            inside = 0; all = ""
+            for (link = 0; link < 8; link++) if (link in at) { all = all " " at[link]; if (name == "") name = at[link] }
+            print name (all != "" ? all : " " name)
+        }' "$conf"
 }
 
 # Fills `address` for the other nodes, also while the ring daemon is down.
 find_nodes() {
-    local host name at own position=0 found='' others=()
+    local host name at more own position=0 found='' others=()
     host=$(uname -n | cut -d. -f1)
     nodes=("$host")
     [[ -e $conf ]] || return 0
     own=$(cmap nodelist.local_node_pos)
-    while read -r name at; do
+    while read -r name at more; do
         if [[ $own == "$position" || (! $own && " $host 127.0.0.1 $(hostname -I) " == *" "@("${name%%.*}"|"$at")" "*) ]]; then
             nodes[0]=$name found=yes
         else
-            address[$name]=$at
+            address[$name]=$at ring_addresses[$name]="$at $more"
             if [[ " ${without[*]} " == *" $name "* ]]; then absent+=("$name"); else others+=("$name"); fi
         fi
         position=$((position + 1))
@@ -42,14 +47,69 @@ find_nodes() {
     nodes+=("${others[@]}")
 }
 
+resolve() { bounded getent ahosts "$@" | awk '!seen[$1]++ {print $1}'; }
+
+# Prints where to try ssh, in the order of pvecm. Proxmox's firewall admits ssh only at the address in .members. The name
+# stands in for that address if it can, since ssh's host keys and settings usually go by name.
+login_targets() { # login_targets NODE
+    local managed named
+    managed=$(bounded grep -F "\"$1\": {" /etc/pve/.members | sed -nE 's/.*"ip": "([0-9a-fA-F.:]+)".*/\1/p')
+    named=$(resolve "$1" | grep -vE '^(127\.|::1$)')
+    ! grep -qxF "$managed" <<<"$named" || managed=
+    awk '{ for (i = 1; i <= NF; i++) if (!seen[$i]++) print $i }' <<<"$managed ${named:+$1} ${ring_addresses[$1]}"
+}
+
 # One connection to each node, which stays open while /etc/pve, and with it root's keys, is away.
-connect() { # connect NODE
+open_connection() { # open_connection NODE
     local options=(-o ConnectTimeout=10 -o ServerAliveInterval=10 -o ControlPersist=600)
     local known=/etc/pve/nodes/$1/ssh_known_hosts
     [[ -t 0 ]] || options+=(-o BatchMode=yes)
     [[ ! -s $known ]] || options+=(-o "HostKeyAlias=$1" -o "UserKnownHostsFile=$known")
+    echo "no answer" >"$work/ssh.log"
     timeout --foreground 60 \
-        ssh -nM -S "$work/${address[$1]}" -E "$work/ssh.log" "${options[@]}" "root@${address[$1]}" true &>/dev/null
+        ssh -nM -S "$work/ssh-$1" -E "$work/ssh.log" "${options[@]}" "root@${address[$1]}" true &>/dev/null
+}
+close_connection() { [[ ! -S $work/ssh-$1 ]] || ssh -q -S "$work/ssh-$1" -O exit "${address[$1]}" 2>/dev/null; }
+
+# A name may stand for another machine by now.
+is_that_node() { # is_that_node NODE
+    local listed
+    read -ra listed <<<"${ring_addresses[$1]}"
+    [[ " ${listed[*]} " == *" ${address[$1]} "* ]] ||
+        grep -qxFf <(resolve "${listed[@]}") <(run_on "$1" 'hostname -I' </dev/null | tr ' ' '\n')
+}
+
+# If it fails, `login_errors` has each attempt, and `denied_at` a target at which ssh has answered.
+connect() { # connect NODE
+    local at why unreachable=' '
+    login_errors='' denied_at=''
+    for at in $(login_targets "$1"); do
+        [[ $unreachable != *" $at "* ]] || continue
+        address[$1]=$at
+        if open_connection "$1"; then
+            is_that_node "$1" && return
+            close_connection "$1"
+            why="that machine has none of the node's ring addresses"
+        else
+            why=$(tail -n 1 "$work/ssh.log" | tr -d '\r')
+            [[ $why != *'connect to host'* ]] || unreachable+="$(resolve "$at" | tr '\n' ' ')"
+            [[ $why != *@(Permission denied|Host key)* ]] || denied_at=${denied_at:-$at}
+        fi
+        login_errors+="${login_errors:+, nor }at $at (${why#ssh: connect to host * })"
+    done
+    return 1
+}
+
+login_remedy() { # login_remedy NODE
+    if [[ $denied_at ]]; then
+        echo "Run: ssh-copy-id root@$denied_at"
+    elif bounded corosync-quorumtool -l | awk -v node="$1" '$NF == node {found = 1} END {exit !found}'; then
+        echo "The node is a member, so check that its sshd runs, and that its firewall admits ssh from this node."
+    elif [[ $command == to-knet ]]; then
+        echo "Start the node."
+    else
+        echo "Start the node. If it is off and must stay off, add: --without $1"
+    fi
 }
 
 # An interrupted run may have left the node in the step that unmounts /etc/pve for a moment.
@@ -58,15 +118,13 @@ connect_patiently() { # connect_patiently NODE
 }
 
 connect_all() {
-    local node remedy reached=("${nodes[0]}")
+    local node reached=("${nodes[0]}")
     for node in "${nodes[@]:1}"; do
         if connect_patiently "$node"; then
             reached+=("$node")
             continue
         fi
-        remedy="Start the node, or run: ssh-copy-id root@${address[$node]}"
-        [[ $command == to-knet ]] || remedy+=". If it is off and must stay off, add: --without $node"
-        problem "$node: root cannot log in at ${address[$node]} ($(tail -n 1 "$work/ssh.log" | tr -d '\r')). $remedy"
+        problem "$node: root cannot log in $login_errors. $(login_remedy "$node")"
         unreached+=("$node")
     done
     nodes=("${reached[@]}")
@@ -74,9 +132,9 @@ connect_all() {
 unreached=()
 
 disconnect() {
-    local at
-    for at in "${address[@]}"; do
-        [[ ! -S $work/$at ]] || ssh -q -S "$work/$at" -O exit "$at" 2>/dev/null
+    local node
+    for node in "${!address[@]}"; do
+        close_connection "$node"
     done
 }
 
@@ -84,7 +142,7 @@ disconnect() {
 run_on() { # run_on NODE TEXT
     if [[ ${address[$1]-} ]]; then
         # In a session of its own, since ssh ends at a hangup even if that is ignored.
-        setsid -w ssh -S "$work/${address[$1]}" -o BatchMode=yes -o ConnectTimeout=10 "root@${address[$1]}" \
+        setsid -w ssh -S "$work/ssh-$1" -o BatchMode=yes -o ConnectTimeout=10 "root@${address[$1]}" \
             "echo quorate-move-begins; $2" | stdbuf -oL sed '0,/quorate-move-begins$/d'
     else
         env --default-signal=PIPE bash -c "$2"
@@ -92,7 +150,7 @@ run_on() { # run_on NODE TEXT
 }
 
 definitions() {
-    declare -p LC_ALL PATH conf control state log "${!pmxcfs_@}"
+    declare -p LC_ALL PATH conf control state log run_lock step_lock "${!pmxcfs_@}"
     echo 'set -o pipefail; shopt -s extglob; umask 022; cd /'
     declare -f
 }
@@ -125,7 +183,7 @@ everywhere() { # everywhere on|step|FUNCTION [ARGUMENT...]
     ((${#failed[@]} == 0))
 }
 
-step_lock=/run/quorate-move.step
+run_lock=/run/quorate-move.lock step_lock=/run/quorate-move.step
 
 # Keeps other runs off the node while this one lives, and waits for a step that an interrupted run has left there.
 lock() { # lock NODE
@@ -133,7 +191,7 @@ lock() { # lock NODE
     exec {answers}< <(
         exec 2>/dev/null
         while kill -0 $$ && echo; do sleep 0.5; done |
-            { run_on "$1" "flock -w 5 /run/quorate-move.lock bash -c 'echo locked; while read -t 30; do :; done'" || echo no; }
+            { run_on "$1" "flock -w 5 $run_lock bash -c 'echo locked; while read -t 30; do :; done'" || echo no; }
     )
     read -r -u "$answers" answer
     [[ $answer == locked ]] || die "$1: another quorate-move is at work. Wait until it has ended."

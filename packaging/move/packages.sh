@@ -109,6 +109,16 @@ fetch_packages() { # fetch_packages TARGET
     keep_installed_package && { [[ ! -e $state/previous.deb ]] || sync "$state/previous.deb"; }
 }
 
+# A package that is only removed leaves the links that enabled its units. Purging 0.1.0 would disable corosync.
+purge_quorate() {
+    local name said
+    for name in quorate quorate-totemd; do
+        [[ $(dpkg-query -W -f='${db:Status-Status} ${Version}' $name 2>/dev/null) != 'config-files '!(0.1.0) ]] ||
+            said=$(dpkg --purge $name 2>&1) || { echo "$said" && return 1; }
+    done
+    systemctl reset-failed cfsd.service 2>/dev/null || true
+}
+
 exchange_package() { # exchange_package TARGET
     local said lost
     # After an interruption, dpkg and apt first have to finish what they began.

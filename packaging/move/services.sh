@@ -1,10 +1,16 @@
 # shellcheck shell=bash disable=SC2034,SC2154 # the parts of quorate-move share their variables
 # Stops what would reset or fence a node during its turn, and restores it: Proxmox VE's HA, and Pacemaker.
+# It also pauses the notifications.
+
+ha_status() { bounded cat /etc/pve/ha/manager_status; }
+
+# Its units still run then, but all watchdogs are closed. No guest has a state of that name.
+ha_is_disarmed() { [[ $(ha_status | tr -d ' \n') == *'"state":"disarmed"'* ]]; }
 
 service_facts() {
     ! runs dlm || echo dlm=yes
     ! runs pacemaker sbd dlm || echo fences=yes
-    ! runs pve-ha-lrm pve-ha-crm || echo ha_runs=yes
+    if ha_is_disarmed; then echo ha_disarmed=yes; elif runs pve-ha-lrm pve-ha-crm; then echo ha_runs=yes; fi
     ! bounded grep -q '^[a-z]' /etc/pve/ha/resources.cfg || echo ha_resources=yes
     ! compgen -G "$state/stopped.pve-ha-*" >/dev/null || echo ha_stopped=yes
     ! compgen -G '/sys/kernel/dlm/*' >/dev/null || echo lockspaces=yes
@@ -53,6 +59,15 @@ start_ha() {
     start_units pve-ha-crm pve-ha-lrm
 }
 
+# The restarts are planned. A transient unit starts the notifier again when this command has ended or was killed.
+pause_notifier() {
+    runs quorate-notify || return 0
+    runs quorate-notify-resume || systemd-run --quiet --collect --unit=quorate-notify-resume \
+        --description="Start the notifications again after quorate-move" sh -c "flock $run_lock true; flock $step_lock true
+            ! systemctl cat quorate-notify >/dev/null 2>&1 || systemctl start quorate-notify" || return
+    systemctl stop quorate-notify
+}
+
 standby_attribute() { bounded crm_attribute --type nodes --node "$(bounded crm_node --name)" --name standby "$@"; }
 active_resources() { bounded crm_mon --output-as=xml | grep -c '<resource .*active="true"'; }
 resources_settle() {
@@ -91,11 +106,44 @@ no_lockspace_is_in_use() {
 
 # ---- on all nodes ----------------------------------------------------------------------------------
 
+# Prints what HA has yet to take over from nodes that are off, and fails if there is nothing.
+pending_recovery() {
+    local off status
+    mapfile -t off < <(bounded sed -nE 's/^ *"([^"]+)": .*"online": 0.*/\1/p' /etc/pve/.members)
+    off+=("${absent[@]}")
+    ((${#off[@]})) && armed_nodes >/dev/null && status=$(ha_status) && [[ $status ]] || return 1
+    perl -MJSON::PP -e '
+        my %off = map { $_ => 1 } @ARGV;
+        my $status = decode_json(join "", <STDIN>);
+        my $guests = $status->{service_status} // {};
+        my @pending = grep {
+            my $guest = $guests->{$_};
+            $off{$guest->{node}} ? $guest->{state} !~ /^(stopped|freeze|error|ignored)$/
+                                 : $guest->{state} eq "started" && !$guest->{running}
+        } sort keys %$guests;
+        push @pending, "its manager" if %$guests && $off{$status->{master_node}};
+        print join(", ", @pending);
+        exit !@pending' -- "${off[@]}" <<<"$status"
+}
+has_recovered() { ! pending=$(pending_recovery); }
+is_recovering() { ! has_recovered && files_are_writable; } # without quorum it recovers nothing
+
+# If HA stopped now, those guests would stay down until the end of the move.
+wait_for_recovery() {
+    local pending
+    is_recovering || return 0
+    echo "A node is off. Waiting until HA has recovered $pending, which takes two to three minutes."
+    within 360 has_recovered || stop_here "After six minutes, HA has not recovered $pending: see ha-manager status. If no" \
+        "node can run a guest, use: ha-manager set ID --state disabled. Then run this again."
+    echo "HA has finished its recovery."
+}
+
 ha_is_stopped=no
 
 stop_ha_everywhere() {
     any ha_runs yes || any ha_stopped yes || return 0
     [[ $ha_is_stopped == no ]] || return 0
+    wait_for_recovery
     echo "Stopping HA on all nodes."
     ha_is_stopped=yes
     everywhere step stop_unit pve-ha-lrm && everywhere step stop_unit pve-ha-crm && return

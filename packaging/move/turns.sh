@@ -155,9 +155,9 @@ check_turns() {
     ((${#absent[@]} == 0)) || remark "Left out: ${absent[*]}. Start no node until this command has ended."
 }
 
-# HA cannot stop on a node without quorum, and has no watchdog there.
+# HA cannot stop on a node without quorum, and has no watchdog there. Nor has it one while it is disarmed.
 ha_during_turn() { # ha_during_turn NODE
-    if [[ ${fact[$1.Quorate]-} == No && ! ${fact[$1.unfinished]-} ]]; then
+    if [[ ${fact[$1.ha_disarmed]-} || (${fact[$1.Quorate]-} == No && ! ${fact[$1.unfinished]-}) ]]; then
         echo leave
     elif [[ $ha_is_stopped == yes || $(having ha_stopped yes) == *,* ]]; then # also by an interrupted run
         echo stop
@@ -167,9 +167,10 @@ ha_during_turn() { # ha_during_turn NODE
 }
 
 show_plan() {
-    local node steps all=no
+    local node steps pending all=no
     ! needed_nodes >/dev/null || ! { any ha_runs yes || any ha_stopped yes; } || all=yes
     echo "Plan:"
+    ! is_recovering || echo "  first: wait until HA has recovered $pending"
     [[ $package != corosync ]] || ! leaves_cfsd || describe_switch pmxcfs
     [[ $all == no ]] || echo "  all nodes: stop HA until the end"
     for node in "${turns[@]}"; do
@@ -233,6 +234,7 @@ all_are_sound() { everywhere keeps_its_bar; }
 # Since the plan was made, a node may have left or HA may have been started.
 check_next_turn() { # check_next_turn NODE
     [[ ! ${fact[$1.unfinished]-} ]] || return 0
+    [[ $ha_is_stopped == yes ]] || wait_for_recovery
     all_are_sound || stop_here "The cluster has changed. On ${failed[0]}, $(tail -n 1 "$work/lack-${failed[0]}")." \
         "Mend that, and run this again."
     gather
@@ -258,6 +260,7 @@ take_turns() {
     for node in "${turns[@]}"; do
         number=$((number + 1))
         check_next_turn "$node"
+        everywhere on pause_notifier # each time, since the package starts it
         echo "$node: turn $number of ${#turns[@]}"
         step "$node" take_turn "$target" "$package${version:+ $version}" "${bar[$node]}" "$(ha_during_turn "$node")"
         case $? in
@@ -343,6 +346,7 @@ go_back() {
         take_turns
     fi
     start_ha_everywhere
+    everywhere step purge_quorate || die "${failed[*]} could not purge Quorate. Run this again."
     ((${#absent[@]})) || [[ $only_this == yes ]] || everywhere on forget_key_pair
     everywhere on forget_move
     conclude "corosync is installed on ${nodes[*]}."

@@ -132,3 +132,5 @@ class MoveTest(booted_machines.BootedTest):
         for node in self.lab.nodes():
             self.assertEqual(self.lab.shell(node, "dpkg --audit; find /var/lib /var/cache /run -maxdepth 1 -type d "
                                                   "-name 'quorate-move*' -printf '%p: ' -exec ls {} +"), "")
+            self.assertNotRegex(self.lab.shell(node, "systemctl --failed; find /etc/systemd/system -xtype l"),
+                                "cfsd|totemd|quorate")

@@ -209,7 +209,7 @@ class Move(move_cluster.MoveTest):
         for problem in ("node1: pve-cluster is stopped", "node1: totemd refuses the configuration: .*sctp",
                         "node2: the key differs", "node2: /etc/corosync/corosync.conf differs",
                         "node3: a member without Proxmox VE", "node3: apt would also remove picky",
-                        "node4: root cannot log in at 10.99.0.4 .*refused"):
+                        "node4: root cannot log in at node4 .*refused.*check that its sshd runs"):
             self.assertRegex(said, "(?mi)^Problem: " + problem)
         lab.shell(2, "systemctl kill -s STOP corosync")
         lab.wait_members([1, 3, 4], 60)

@@ -27,6 +27,14 @@ sqlite3.connect("/var/lib/pve-cluster/config.db").executescript(
     "UPDATE tree SET name = '222.conf' WHERE name = '200.conf'; UPDATE tree SET version = 100000 WHERE inode = 0")
 """
 NO_TOTEMD = "[Service]\nExecStartPre=test ! -e /usr/sbin/totemd\n"
+# As Proxmox's firewall, it admits ssh only on a network that the ring does not use.
+FIREWALL = """
+ip address add 10.99.9.{0}/24 dev $(ip -o route show 10.99.0.0/24 | cut -d ' ' -f 3)
+echo "$(sed s/10.99.0/10.99.9/ /etc/hosts)" >/etc/hosts
+nft 'add table ip pve; add chain ip pve input {{ type filter hook input priority 0; }}'
+nft 'add rule ip pve input ip daddr != 10.99.9.0/24 tcp dport 22 drop'
+"""
+MANAGER = '{"master_node":"node1","service_status":{"vm:300":{"node":"node%d","running":1,"state":"started"}}}'
 DROP_IN = "/etc/systemd/system/corosync.service.d"
 
 
@@ -69,6 +77,43 @@ class Proxmox(move_cluster.MoveTest):
         self.assertIn("HA would reboot the others", self.move(install + " --local", status=1))
         self.assertIn("all nodes: stop HA until the end", self.move(install))
         self.back_under_writes(self.go_back_without_a_terminal)
+
+    def test_behind_a_firewall_and_with_notifications(self):
+        lab = self.proxmox_with_ha(2)
+        for node in lab.nodes():
+            lab.shell(node, FIREWALL.format(node))
+        self.assertIn("files_disk_wait: 50", self.move(self.unpack("quorate")))
+        for node in lab.nodes():
+            lab.write(node, "/etc/quorate/notify.d/keep", "#!/bin/sh\ncat >>/root/messages\n", "755")
+            self.assertIn("are off", lab.pvecm(node, "notify", "status"))
+            lab.shell(node, "pvecm notify on; pvecm notify test; mkdir /etc/systemd/system/cfsd.service.d")
+            self.assertRegex(lab.pvecm(node, "notify", "status"), "(?s)are on.*notify.d/keep")
+        # Its cfsd takes long enough for a message, and its stop fails.
+        lab.write(2, "/etc/systemd/system/cfsd.service.d/slow.conf",
+                  "[Service]\nExecStartPre=sleep 35\nExecStopPost=false\n")
+        self.move("quorate-move to-cfsd")
+        for node in lab.nodes():
+            lab.wait_unit(node, "quorate-notify")
+        # Only .members leads to node2 now.
+        lab.shell(1, 'echo "$(grep -v node2 /etc/hosts)" >/etc/hosts')
+        self.assertIn("node2: included", lab.pvecm(1, "report", "/root/report.tar.gz"))
+        lab.pvecm(1, "rotate-key")
+        self.move("quorate-move back")
+        self.assert_nothing_is_left()
+        for node in lab.nodes():
+            self.assertNotIn("CRITICAL", lab.shell(node, "cat /root/messages"))
+            lab.shell(node, "systemctl is-enabled corosync; test -s " + machines.CONF)
+
+    def test_ha_first_recovers_the_guest_of_a_dead_node(self):
+        lab = self.proxmox_with_ha(3)
+        self.switch_off(3)
+        lab.write(1, "/etc/pve/ha/manager_status", MANAGER % 3)
+        child = lab.background(1, "bash", "-c", self.unpack("quorate") + " --cfsd --without node3 --yes")
+        self.assertIn("Waiting until HA has recovered vm:300",
+                      next(line for line in child.stdout if re.search("Waiting until|topping HA", line)))
+        self.assert_ha_runs([1, 2])
+        lab.write(1, "/etc/pve/ha/manager_status", MANAGER % 1)
+        self.assertRegex(child.communicate(timeout=600)[0], "(?s)HA has finished.*Stopping HA.*is installed on")
 
     def go_back_without_a_terminal(self):
         lab = self.lab

@@ -1,0 +1,124 @@
+#!/usr/bin/env python3
+"""What quorate-move decides about logins, HA, saved files and differences. Shell functions stand in for programs."""
+
+import json
+import pathlib
+import subprocess
+import tempfile
+import unittest
+
+SOURCE = pathlib.Path(__file__).resolve().parents[2]
+HOST = """
+set -uo pipefail
+for part in packaging/move/*.sh; do . <(sed "s|/etc/pve|$1|g" "$part"); done
+state=$1 work=$1 payload=$1 conf=$1/corosync.conf command=install package=quorate only_this=no without=() nodes=(n1)
+bounded() { "$@" 2>/dev/null; }
+runs() { [[ $1 == pve-ha-* ]]; }
+stop_here() { echo "stopped: $*" && exit; }
+"""
+NODE = "node {\r\n ring1_addr: 10.1.0.%d\r\n name: n%d\r\n ring0_addr: 10.0.0.%d\r\n}\r\n"
+LOGIN = """
+cmap() { echo 0; }
+getent() { shift; printf '%s STREAM\\n' "${@/n2/$dns}"; }
+corosync-quorumtool() { echo "2 1 $member"; }
+open_connection() { echo "$error" >"$work/ssh.log"; [[ " $open " == *" ${address[$1]} "* ]]; }
+run_on() { echo "$far_end "; }
+find_nodes; connect_all
+echo "${problems[*]:-${address[n2]}}"
+"""
+HA = """
+while IFS== read -r name value; do fact[n1.$name]=$value; done < <(service_facts)
+files_are_writable() { true; }
+everywhere() { echo "$*"; }
+"""
+
+
+class Decisions(unittest.TestCase):
+    def setUp(self):
+        self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def write(self, path, text):
+        (self.root / path).parent.mkdir(parents=True, exist_ok=True)
+        (self.root / path).write_text(text)
+
+    def shell(self, script):
+        done = subprocess.run(["bash", "-O", "extglob", "-c", HOST + script, "test", self.root], cwd=SOURCE,
+                              capture_output=True, text=True, timeout=60)
+        self.assertEqual(done.stderr, "", done.stdout)
+        return done.stdout.strip()
+
+    def login(self, settings):
+        self.write("corosync.conf", NODE % (1, 1, 1) + NODE % (2, 2, 2))
+        self.write(".members", '  "n2": { "id": 2, "online": 1, "ip": "192.0.2.2"}\n')
+        return self.shell("dns=192.0.2.7 member=n2 open= far_end=10.0.0.2 "
+                          "error='ssh: connect to host x port 22: Connection timed out' " + settings + LOGIN)
+
+    def test_the_order_of_logins(self):
+        order = ["192.0.2.2", "n2", "10.0.0.2", "10.1.0.2"]
+        for first, target in enumerate(order):
+            self.assertEqual(self.login("open='%s'" % " ".join(order[first:])), target)
+        self.assertEqual(self.login("open='n2 10.1.0.2' far_end=10.0.0.9"), "10.1.0.2")
+        self.assertEqual(self.login("open=10.0.0.2 dns=10.0.0.2 error='Host key verification failed.'"), "10.0.0.2")
+        self.assertNotIn("10.0.0.2", self.login("dns=10.0.0.2"), "one timeout for each address")
+
+    def test_the_remedy_fits_the_failed_login(self):
+        self.assertRegex(self.login(""), r"at 192.0.2.2 \(port 22: Connection timed out\), nor at n2 .*its firewall")
+        self.assertNotRegex(self.login(""), "Start|--without|ssh-copy-id")
+        self.assertIn("--without n2", self.login("member=n1"))
+        self.assertIn("ssh-copy-id root@192.0.2.2", self.login("error='Permission denied (publickey).'"))
+
+    def manager(self, guest, master="n1", path="ha/manager_status", **more):
+        self.write("ha/resources.cfg", "vm: 100\n")
+        self.write(path, json.dumps({"master_node": master, "service_status": {"vm:100": guest}, **more}))
+
+    def test_ha_stops_only_after_its_recovery(self):
+        running = {"node": "n1", "state": "started", "running": 1}
+        stop = HA + "absent=(n3); sleep() { %s; }; stop_ha_everywhere"
+        for guest, master, what in (({**running, "node": "n3"}, "n1", "vm:100"), (running, "n3", "its manager"),
+                                    ({"node": "n3", "state": "fence"}, "n1", "vm:100"),
+                                    ({"node": "n1", "state": "started"}, "n1", "vm:100")):
+            self.manager(guest, master)
+            self.assertRegex(self.shell(stop % "SECONDS=$((SECONDS + 400))"), r"\A.*\nstopped: .*%s.*\Z" % what)
+            self.manager(running, path="next")
+            self.assertRegex(self.shell(stop % "mv $work/next $work/ha/manager_status"),
+                             "Waiting until HA has recovered %s.*\n.*finished.*\nStopping HA" % what)
+        for state in "stopped", "freeze", "error":
+            self.manager({"node": "n3", "state": state})
+            self.assertRegex(self.shell(stop % "exit"), r"\AStopping HA")
+
+    def test_disarmed_ha_is_left_alone(self):
+        script = HA + 'check_ha_is_stopped; echo "${#problems[@]} $(ha_during_turn n1)"; stop_ha_everywhere'
+        self.manager({"node": "n1", "state": "freeze"}, disarm={"mode": "freeze", "state": "disarmed"})
+        self.assertEqual(self.shell(script), "0 leave")
+        self.manager({"node": "n1", "state": "freeze"}, disarm={"mode": "freeze", "state": "disarming"})
+        self.assertIn("1 restart\nStopping HA", self.shell(script))
+
+    def test_a_stock_nodes_keys_are_not_offered(self):
+        for name in ("authkey.pub priv/authkey.key pve-www.key pve-root-ca.pem priv/pve-root-ca.key storage.cfg "
+                     "priv/pve-root-ca.srl nodes/n2/pve-ssl.key nodes/n2/pveproxy-ssl.key priv/authorized_keys").split():
+            self.write("saved/" + name, "own\n")
+        self.write("priv/authorized_keys", "other\nown\n")
+        self.write("saved-files", str(self.root / "saved"))
+        self.assertEqual(self.shell("list_dropped_files").splitlines()[1:-1],
+                         ["  missing: nodes/n2/pveproxy-ssl.key", "  missing: storage.cfg"])
+
+    def test_the_disk_wait_is_announced_to_those_who_get_it(self):
+        table = subprocess.check_output([SOURCE / "packaging/list-differences"], text=True)
+        self.write("share/quorate/differences", table)
+        ids = "".join(line.split()[0] + " " for line in table.splitlines())
+
+        def notes(conf="", more=""):
+            self.write("corosync.conf", conf)
+            return self.shell("fact=([n1.package]=quorate [n1.files]=cfsd [n1.proxmox]=yes [n1.differences]='%s')\n%s\n"
+                              "describe_differences; report" % (ids.replace("disk-wait ", ""), more))
+        self.assertRegex(notes(), r"\ANote: \[disk-wait\] .*quorum \{ files_disk_wait: 50 \}.*\Z")
+        self.assertIn("[disk-wait]", notes(more="fact[n1.package]=corosync fact[n1.differences]="))
+        self.assertIn("[disk-wait]", notes("files_follow_quorum: yes", "fact[n1.proxmox]="))
+        for conf in "files_follow_quorum: no", "files_disk_wait: 0":
+            self.assertEqual(notes(conf), "")
+        for more in "fact[n1.proxmox]=", "package=quorate-totemd", "fact[n1.differences]='%s'" % ids:
+            self.assertEqual(notes(more=more), "")
+
+
+if __name__ == "__main__":
+    unittest.main()
