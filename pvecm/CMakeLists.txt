@@ -8,7 +8,7 @@ quorate_shell(pvecm_commands
     cfsd.cc
     commands/remote.cc remote/remote_host.cc system/run_program.cc
     cluster_lock.cc config_change.cc
-    proxmox/proxmox.cc remote/login.cc
+    proxmox/proxmox.cc remote/login.cc remote/node_login.cc
     commands/conflict.cc conflict/comparison.cc conflict/restore.cc
     commands/preflight.cc preflight/agent.cc preflight/networks.cc preflight/prober.cc preflight/session.cc preflight/verdict.cc
     commands/add.cc commands/delnode.cc commands/leave.cc commands/updatecerts.cc

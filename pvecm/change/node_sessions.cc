@@ -1,12 +1,9 @@
 #include "pvecm/change/node_sessions.h"
 
 #include <algorithm>
-#include <chrono>
-#include <filesystem>
 
 #include "pvecm/change/review.h"
-#include "pvecm/membership/node_directory.h"
-#include "pvecm/system/run_program.h"
+#include "pvecm/remote/node_login.h"
 
 namespace pvecm {
 
@@ -16,14 +13,17 @@ using totem::Unexpected;
 
 namespace {
 
-Result<std::string, std::string> ssh_target(Host& host, const config::ResolvedNode& node,
-                                            const std::string& network) {
+Result<std::vector<std::string>, std::string> ssh_targets(Context& context,
+                                                          const config::ResolvedNode& node,
+                                                          const std::string& network) {
     if (network.empty()) {
-        const auto found =
-            node.name.empty() ? std::vector<config::IpAddress>{} : host.look_up(node.name);
-        const bool named =
-            std::ranges::any_of(found, [](const auto& one) { return !one.is_loopback(); });
-        return named ? node.name : node.address.to_string();
+        std::vector<std::string> addresses;
+        for (const config::IpAddress& address : node.addresses) {
+            if (!address.is_unspecified()) {
+                addresses.push_back(address.to_string());
+            }
+        }
+        return login_targets(context, node.name, addresses);
     }
     const auto slash = std::min(network.find('/'), network.size() - 1);
     const auto subnet = config::IpAddress::parse(network.substr(0, slash));
@@ -37,17 +37,7 @@ Result<std::string, std::string> ssh_target(Host& host, const config::ResolvedNo
     if (found == node.addresses.end()) {
         return Unexpected{"node " + label_of(node) + " has no ring address in " + network};
     }
-    return found->to_string();
-}
-
-totem::Result<RemoteHost, std::string> log_in(const Context& context,
-                                              const config::ResolvedNode& node,
-                                              const std::string& target) {
-    auto host = RemoteHost::connect(target, login_options(context, node.name));
-    if (!host && target != label_of(node)) {
-        return Unexpected{"node " + label_of(node) + ": " + host.error()};
-    }
-    return host;
+    return std::vector{found->to_string()};
 }
 
 }  // namespace
@@ -63,15 +53,6 @@ Result<config::ClusterConfig, std::string> installed_config(Context& context) {
         return Unexpected{to_string(loaded.problems.front())};
     }
     return std::move(*loaded.config);
-}
-
-Login::Options login_options(const Context& context, const std::string& node_name) {
-    const std::string file = membership::node_directory(context, node_name) / "ssh_known_hosts";
-    // A child reads it, since that hangs if cfsd does.
-    if (!is_node_name(node_name) || !run_to_end({"cat", file}, std::chrono::seconds{3})) {
-        return {};
-    }
-    return {.known_hosts = file, .alias = node_name};
 }
 
 std::string node_name_of(Context& context, const std::string& target) {
@@ -99,23 +80,7 @@ std::string node_name_of(Context& context, const std::string& target) {
 
 Result<RemoteHost, std::string> log_in_anywhere(Context& context,
                                                 const config::ResolvedNode& node) {
-    std::vector<std::string> targets{ssh_target(context.host, node, {}).value()};
-    const auto tried =
-        targets.front() == node.name ? context.host.look_up(node.name) : std::vector{node.address};
-    for (const config::IpAddress& address : node.addresses) {
-        if (!address.is_unspecified() && std::ranges::count(tried, address) == 0) {
-            targets.push_back(address.to_string());
-        }
-    }
-    std::string errors;
-    for (const std::string& target : targets) {
-        auto host = log_in(context, node, target);
-        if (host) {
-            return host;
-        }
-        errors += (errors.empty() ? "" : "\n") + host.error();
-    }
-    return Unexpected{errors};
+    return log_in_to_node(context, label_of(node), ssh_targets(context, node, {}).value());
 }
 
 Result<ClusterNodes, std::string> ClusterNodes::read(Context& context) {
@@ -149,20 +114,27 @@ Result<NodeSessions, std::string> NodeSessions::open(Context& context, const Clu
                                                      const std::string& network) {
     NodeSessions sessions;
     for (const config::ResolvedNode& node : cluster.nodes) {
-        const auto target = ssh_target(context.host, node, network);
-        if (!target) {
-            return Unexpected{target.error()};
+        const auto targets = ssh_targets(context, node, network);
+        if (!targets) {
+            return Unexpected{targets.error()};
         }
-        auto host = sessions.hosts_.empty() ? RemoteHost::local(label_of(node))
-                                            : log_in(context, node, *target);
-        const Reply identity = host ? host->call("node-identity") : Unexpected{host.error()};
-        if (!identity) {
-            return Unexpected{identity.error()};
-        }
-        if (identity->text("cluster") != cluster.config.totem.cluster_name ||
-            identity->number("id") != raw(node.id)) {
-            return Unexpected{"ssh to " + *target + " reaches a machine that is not node " +
-                              label_of(node) + " of this cluster"};
+        const auto check = [&](RemoteHost& reached) -> std::optional<std::string> {
+            const Reply identity = reached.call("node-identity");
+            if (!identity) {
+                return identity.error();
+            }
+            if (identity->text("cluster") != cluster.config.totem.cluster_name ||
+                identity->number("id") != raw(node.id)) {
+                return "ssh to " + reached.name() + " reaches a machine that is not node " +
+                       label_of(node) + " of this cluster";
+            }
+            return std::nullopt;
+        };
+        auto host = sessions.hosts_.empty()
+                        ? RemoteHost::local(label_of(node))
+                        : log_in_to_node(context, label_of(node), *targets, check);
+        if (!host) {
+            return Unexpected{host.error()};
         }
         sessions.hosts_.push_back(std::move(*host));
     }

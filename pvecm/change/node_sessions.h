@@ -24,19 +24,17 @@ struct ClusterNodes {
 [[nodiscard]] totem::Result<totem::config::ClusterConfig, std::string> installed_config(
     Context& context);
 
-// Lets ssh use the host key that Proxmox VE 8.2 and later keep in the directory of that node.
-[[nodiscard]] Login::Options login_options(const Context& context, const std::string& node_name);
 // The name of the listed node that a host name or address stands for; otherwise `target` itself.
 [[nodiscard]] std::string node_name_of(Context& context, const std::string& target);
 
-// Tries the node's name and then each of its addresses, since the name may stand for an old one.
+// Tries each of the node's login_targets().
 [[nodiscard]] totem::Result<RemoteHost, std::string> log_in_anywhere(
     Context& context, const totem::config::ResolvedNode& node);
 
 class NodeSessions {
   public:
     // Logs in with the caller's ssh: to a node's address in `network` (a CIDR) if that is given,
-    // otherwise to its name if that resolves, otherwise to its first address.
+    // otherwise to the first of its login_targets() that leads to it.
     [[nodiscard]] static totem::Result<NodeSessions, std::string> open(
         Context& context, const ClusterNodes& cluster, const std::string& network = {});
 

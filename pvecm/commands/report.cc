@@ -5,19 +5,18 @@
 #include <chrono>
 #include <ctime>
 #include <filesystem>
+#include <iterator>
 #include <map>
 #include <ostream>
-#include <set>
 #include <string>
 #include <system_error>
 #include <utility>
 #include <vector>
 
-#include "pvecm/change/node_sessions.h"
 #include "pvecm/commands/all.h"
 #include "pvecm/config_change.h"
 #include "pvecm/membership/node_directory.h"
-#include "pvecm/remote/remote_host.h"
+#include "pvecm/remote/node_login.h"
 #include "pvecm/report/archive.h"
 #include "totem/config/load.h"
 
@@ -40,30 +39,23 @@ std::string file_name_of(std::string name) {
     return name.empty() || name.starts_with('.') ? '_' + name : name;
 }
 
-// A node's name, if that resolves, and then its other addresses. None for this node.
+// None for this node.
 std::vector<std::string> targets_of(Context& context, const totem::config::NodeConfig& node) {
-    std::vector<std::string> names{node.name};
-    for (const auto& address : node.addresses) {
-        names.push_back(address.text);
-    }
+    std::vector<std::string> addresses;
+    std::ranges::transform(node.addresses, std::back_inserter(addresses),
+                           &totem::config::RingAddress::text);
     const auto interfaces = context.host.facts_for({}).interfaces;
-    std::vector<std::string> targets;
-    std::set<std::string> seen;
-    for (const std::string& name : names) {
+    const auto is_local = [&](const std::string& name) {
         const auto numeric = IpAddress::parse(name);
         const auto found = numeric ? std::vector{*numeric} : context.host.look_up(name);
-        if (name == membership::local_node_name(context) ||
-            std::ranges::any_of(interfaces, [&](const auto& own) {
-                return std::ranges::count(found, own.address) != 0;
-            })) {
-            return {};
-        }
-        if (!found.empty() && seen.insert(found.front().to_string()).second) {
-            targets.push_back(name);
-        }
-    }
-    // If nothing resolves, ssh may know the name as an alias.
-    return targets.empty() ? std::vector{names.back()} : targets;
+        return name == membership::local_node_name(context) ||
+               std::ranges::any_of(interfaces, [&](const auto& own) {
+                   return std::ranges::count(found, own.address) != 0;
+               });
+    };
+    return is_local(node.name) || std::ranges::any_of(addresses, is_local)
+               ? std::vector<std::string>{}
+               : login_targets(context, node.name, addresses);
 }
 
 class Collection {
@@ -93,7 +85,7 @@ class Collection {
         const std::string self = membership::local_node_name(*context_);
         ask(self, RemoteHost::local(self));
         for (const Peer& peer : peers) {
-            ask(peer.name, log_in(peer));
+            ask(peer.name, log_in_to_node(*context_, peer.name, peer.targets));
         }
         for (auto& [name, host] : asked_) {
             store(name, host.receive());
@@ -107,16 +99,6 @@ class Collection {
 
   private:
     using Session = totem::Result<RemoteHost, std::string>;
-
-    [[nodiscard]] Session log_in(const Peer& peer) const {
-        const Login::Options options = login_options(*context_, peer.name);
-        for (std::size_t i = 0;; ++i) {
-            Session host = RemoteHost::connect(peer.targets[i], options);
-            if (host || i + 1 == peer.targets.size()) {
-                return host;
-            }
-        }
-    }
 
     void ask(const std::string& name, Session host) {
         if (const auto error = host ? host->send("report") : host.error()) {

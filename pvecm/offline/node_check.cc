@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
+#include <nlohmann/json.hpp>
 #include <set>
 #include <sstream>
 #include <system_error>
@@ -47,6 +48,15 @@ bool may_have_ha_resources(const Context& context) {
     return !tree_file(context, ".members");
 }
 
+// Its programs still run then, but all watchdogs are closed.
+bool ha_is_disarmed(const Context& context) {
+    using Json = nlohmann::json;
+    const Json status =
+        Json::parse(tree_file(context, "ha/manager_status").value_or(""), nullptr, false);
+    const Json::json_pointer state("/disarm/state");
+    return status.contains(state) && status[state] == "disarmed";
+}
+
 Error check_nothing_fences(const Context& context) {
     const std::set<std::string> programs = running_programs();
     for (const char* name : {"pacemakerd", "sbd", "dlm_controld"}) {
@@ -55,7 +65,7 @@ Error check_nothing_fences(const Context& context) {
         }
     }
     if ((programs.contains("pve-ha-lrm") || programs.contains("pve-ha-crm")) &&
-        may_have_ha_resources(context)) {
+        may_have_ha_resources(context) && !ha_is_disarmed(context)) {
         return "HA runs, and would reboot the nodes. Run systemctl stop pve-ha-lrm on all nodes, "
                "then systemctl stop pve-ha-crm on all";
     }

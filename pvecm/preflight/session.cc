@@ -8,6 +8,7 @@
 
 #include "pvecm/change/node_sessions.h"
 #include "pvecm/preflight/agent.h"
+#include "pvecm/remote/node_login.h"
 
 namespace pvecm::preflight {
 
@@ -17,14 +18,30 @@ constexpr unsigned kRounds = 8;
 // A probe that takes longer counts as lost.
 constexpr std::chrono::milliseconds kLastArrival{250};
 
+// A machine that is not in the node list has only its name.
+std::vector<std::string> targets_of_name(Context& context, const std::string& name) {
+    std::vector<std::string> addresses;
+    if (const auto installed = installed_config(context)) {
+        const auto node =
+            std::ranges::find(installed->nodes, name, &totem::config::NodeConfig::name);
+        if (node != installed->nodes.end()) {
+            std::ranges::transform(node->addresses, std::back_inserter(addresses),
+                                   &totem::config::RingAddress::text);
+        }
+    }
+    return login_targets(context, name, addresses);
+}
+
 }  // namespace
 
 std::optional<std::string> Session::connect(Context& context,
                                             const std::vector<std::string>& peers) {
     auto error = add(RemoteHost::local(context.host.host_name()));
     for (auto peer = peers.begin(); !error && peer != peers.end(); ++peer) {
-        error =
-            add(RemoteHost::connect(*peer, login_options(context, node_name_of(context, *peer))));
+        // An address is taken as typed, since the administrator may be avoiding a bad network.
+        const std::string name = node_name_of(context, *peer);
+        error = add(log_in_to_node(
+            context, name, name == *peer ? targets_of_name(context, name) : std::vector{*peer}));
     }
     if (!error && hosts_.size() < 2) {
         return "name at least one machine other than this one";

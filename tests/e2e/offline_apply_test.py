@@ -216,6 +216,9 @@ class Refused(OfflineTest):
             pid = lab.shell(2, "ln -s /bin/sleep %s/%s; %s 600 >/dev/null 2>&1 & echo $!" % (TOOLS, program, program))
             self.assert_refused(pattern)
             lab.run(2, "kill", pid.strip())
+        # Disarmed HA is no reason, so the next refusals name other ones.
+        lab.shell(2, """echo '{"disarm":{"state":"disarmed"}}' >/etc/pve/ha/manager_status""")
+        lab.shell(2, "pve-ha-lrm 600 >/dev/null 2>&1 &")
         changes.fill_disk(lab, 2)
         self.assert_refused("node2: .*No space left")
         changes.free_disk(lab, 2)

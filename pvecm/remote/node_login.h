@@ -1,0 +1,28 @@
+// Finds a node of the cluster for ssh. packaging/move/nodes.sh tries the same order.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "pvecm/command.h"
+#include "pvecm/remote/remote_host.h"
+
+namespace pvecm {
+
+// First the node's address in /etc/pve/.members, the only one at which Proxmox's firewall admits
+// ssh. Then its name, and then its ring `addresses`. The name replaces the addresses that it
+// resolves to, since ssh's host keys and settings usually go by name.
+[[nodiscard]] std::vector<std::string> login_targets(Context& context, const std::string& name,
+                                                     const std::vector<std::string>& addresses);
+
+// Returns an error if the session is with another machine than the one that is wanted.
+using HostCheck = std::function<std::optional<std::string>(RemoteHost&)>;
+
+// Tries one target after the other. The error has each attempt.
+[[nodiscard]] totem::Result<RemoteHost, std::string> log_in_to_node(
+    const Context& context, const std::string& name, const std::vector<std::string>& targets,
+    const HostCheck& check = {});
+
+}  // namespace pvecm
