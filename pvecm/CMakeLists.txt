@@ -4,7 +4,7 @@ quorate_shell(pvecm_commands
     commands/all.cc commands/create.cc commands/expected.cc commands/help.cc commands/keygen.cc
     commands/look.cc commands/nodes.cc commands/status.cc
     config_text.cc host_config.cc key_file.cc local_lock.cc lowered_votes.cc network_options.cc new_cluster.cc
-    new_file.cc parameters.cc program.cc usage.cc
+    new_file.cc parameters.cc program.cc usage.cc help_index.cc screen.cc
     cfsd.cc
     commands/remote.cc remote/remote_host.cc system/run_program.cc
     cluster_lock.cc config_change.cc
@@ -21,7 +21,7 @@ quorate_shell(pvecm_commands
     backup/restore_plan.cc commands/backup.cc tree_path.cc
     commands/report.cc report/archive.cc report/node_report.cc report/redaction.cc
     commands/history.cc history/file_history.cc history/undo.cc
-    commands/explain.cc diagnosis/sources.cc diagnosis/watch.cc
+    commands/explain.cc diagnosis/sources.cc diagnosis/views.cc diagnosis/watch.cc
     offline/journal.cc offline/node_check.cc offline/node_steps.cc offline/offline_change.cc
     DEPENDS cfs_backup cfs_control reconfig_change totem_config totem_core health_core totem_host totem_net totem_process totem_seal totemctl_engine totemctl_health totemctl_notify)
 # It waits for ssh and the cluster, not for the processor, and compiles in half the time so.

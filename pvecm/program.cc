@@ -7,6 +7,7 @@
 #include <ostream>
 #include <system_error>
 
+#include "pvecm/help_index.h"
 #include "pvecm/proxmox/proxmox.h"
 #include "pvecm/usage.h"
 
@@ -31,9 +32,17 @@ bool pmxcfs_is_in_charge(const Context& context) {
     return std::filesystem::read_symlink(context.units + "/cfsd.service", ignored) == "/dev/null";
 }
 
-int complain(Context& context, const std::string& error) {
-    context.err << "ERROR: " << error << '\n' << usage_of_all();
+int complain(Context& context, const std::string& error, const Names& nearest) {
+    context.err << "ERROR: " << error << (nearest.empty() ? "\n" : "\nDid you mean:\n");
+    for (const std::string_view name : nearest) {
+        context.err << summary_line(name);
+    }
+    context.err << "'pvecm help' lists all commands.\n";
     return kFailed;
+}
+
+bool is_help_option(const std::string& word) {
+    return word == "-h" || word == "-help" || word == "--help";
 }
 
 std::string_view first_word(const Command& command) {
@@ -70,11 +79,14 @@ std::string not_found(const std::string& typed, const Names& names) {
 int complain_of_group(Context& context, const FoundCommands& found,
                       std::span<const std::string> words) {
     const std::string group{first_word(*found.commands.front())};
+    Names all;
+    std::ranges::transform(found.commands, std::back_inserter(all), &Command::name);
     if (words.size() < 2 || words[1].starts_with('-')) {
-        return complain(context, "incomplete command 'pvecm " + group + '\'');
+        return complain(context, "incomplete command 'pvecm " + group + '\'', all);
     }
-    return complain(context, not_found(group + ' ' + words[1],
-                                       matching(found.commands, second_word, words[1])));
+    return complain(
+        context, not_found(group + ' ' + words[1], matching(found.commands, second_word, words[1])),
+        all);
 }
 
 }  // namespace
@@ -89,14 +101,17 @@ FoundCommands find_commands(Context& context, std::span<const std::string> words
         names = first;
     }
     if (names.size() != 1) {
-        complain(context, not_found(words.front(), names));
+        complain(context, not_found(words.front(), names),
+                 names.empty() ? nearest_commands(words.front()) : Names{});
         return {};
     }
     std::erase_if(found, [&](const Command* one) { return first_word(*one) != names.front(); });
     if (words.size() < 2 || second_word(*found.front()).empty()) {
         return {found, 1};
     }
-    names = matching(found, second_word, words[1]);
+    // Scripts may abbreviate the older `qdevice setup` so.
+    const bool setup = names.front() == "qdevice" && words[1] == "s";
+    names = setup ? Names{"setup"} : matching(found, second_word, words[1]);
     if (names.size() != 1) {
         return {found, 1};
     }
@@ -104,18 +119,42 @@ FoundCommands find_commands(Context& context, std::span<const std::string> words
     return {found, 2};
 }
 
+std::string help_text(const FoundCommands& found, bool verbose) {
+    const Command& first = *found.commands.front();
+    if (found.commands.size() == 1) {
+        return long_usage(first);
+    }
+    std::string text =
+        "USAGE: pvecm " + std::string{first_word(first)} + " <COMMAND> [ARGS] [OPTIONS]\n\n";
+    for (const Command* command : found.commands) {
+        text +=
+            verbose && !command->hidden ? long_usage(*command) + '\n' : summary_line(command->name);
+    }
+    return text;
+}
+
 int run_program(Context& context, std::span<const std::string> words) {
     if (words.empty()) {
-        return complain(context, "no command specified");
+        context.err << "ERROR: no command specified\n" << usage_of_all();
+        return kFailed;
+    }
+    if (words.front() == "--version" || words.front() == "-version" || words.front() == "version") {
+        context.out << "Quorate pvecm " QUORATE_RELEASE "\n";
+        return kDone;
     }
     const std::array<std::string, 1> help{"help"};
-    const bool asks = words.front() == "-h" || words.front() == "--help";
-    const FoundCommands found =
-        find_commands(context, asks ? std::span<const std::string>{help} : words);
+    const FoundCommands found = find_commands(
+        context, is_help_option(words.front()) ? std::span<const std::string>{help} : words);
     if (found.commands.empty()) {
         return kFailed;
     }
     const Command& command = *found.commands.front();
+    const auto values = read_words(command.parameters, words.subspan(found.words));
+    // No command has such an option. So if the words are valid, "-h" is an option's value.
+    if (!values && std::any_of(words.begin(), std::ranges::find(words, "--"), is_help_option)) {
+        context.out << help_text(found, false);
+        return kDone;
+    }
     if (found.words == 1 && !second_word(command).empty()) {
         return complain_of_group(context, found, words);
     }
@@ -133,7 +172,6 @@ int run_program(Context& context, std::span<const std::string> words) {
             return kFailed;
         }
     }
-    const auto values = read_words(command.parameters, words.subspan(found.words));
     if (!values) {
         context.err << values.error().text << '\n' << short_usage(command) << "\n\n";
         return kFailed;

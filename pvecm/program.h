@@ -23,7 +23,10 @@ struct FoundCommands {
 };
 
 // `words` is not empty. If its first word is unknown or ambiguous, the result has no command, and
-// `context.err` has the error and the usage.
+// `context.err` has the error and the nearest commands.
 [[nodiscard]] FoundCommands find_commands(Context& context, std::span<const std::string> words);
+
+// One command in full. A group gets a line for each subcommand, unless `verbose`.
+[[nodiscard]] std::string help_text(const FoundCommands& found, bool verbose);
 
 }  // namespace pvecm

@@ -1,5 +1,8 @@
 #include "pvecm/usage.h"
 
+#include "pvecm/help_index.h"
+#include "pvecm/screen.h"
+
 namespace pvecm {
 
 namespace {
@@ -22,9 +25,16 @@ std::string type_text(const Parameter& parameter) {
     return "<string>";
 }
 
+std::string paragraph(std::string_view words, std::size_t indent) {
+    std::string text;
+    for (const std::string& line : wrapped(std::string(indent, ' ').append(words), 79, indent)) {
+        text += line + '\n';
+    }
+    return text;
+}
+
 std::string described(const std::string& head, const Parameter& parameter) {
-    return "\n  " + head + ' ' + type_text(parameter) + "\n      " +
-           std::string{parameter.description} + '\n';
+    return "\n  " + head + ' ' + type_text(parameter) + '\n' + paragraph(parameter.description, 6);
 }
 
 }  // namespace
@@ -45,22 +55,37 @@ std::string short_usage(const Command& command) {
 
 std::string long_usage(const Command& command) {
     std::string text =
-        "USAGE: " + short_usage(command) + "\n\n  " + std::string{command.description} + '\n';
+        "USAGE: " + short_usage(command) + "\n\n" + paragraph(command.description, 2);
     for (const Parameter& argument : command.parameters.arguments) {
         text += described('<' + std::string{argument.name} + '>', argument);
     }
     for (const Parameter& option : command.parameters.options) {
         text += described('-' + std::string{option.name}, option);
     }
+    if (const HelpEntry* entry = help_entry(command.name)) {
+        text += "\nExample:\n  pvecm " + std::string{entry->name} +
+                (entry->example.empty() ? "" : " ") + std::string{entry->example} + '\n';
+    }
     return text;
 }
 
+std::string summary_line(std::string_view name) {
+    constexpr std::size_t kSummaryColumn = 20;
+    const HelpEntry* entry = help_entry(name);
+    std::string text = "  " + std::string{name};
+    text.resize(kSummaryColumn, ' ');
+    return entry == nullptr ? "" : text.append(entry->summary) + '\n';
+}
+
 std::string usage_of_all() {
-    std::string text = "USAGE: pvecm <COMMAND> [ARGS] [OPTIONS]\n\n";
-    for (const Command& command : commands()) {
-        text += command.hidden ? "" : "       " + short_usage(command) + '\n';
+    std::string text = "USAGE: pvecm <COMMAND> [ARGS] [OPTIONS]\n";
+    for (const HelpGroup& group : help_groups()) {
+        text += '\n' + std::string{group.title} + ":\n";
+        for (const HelpEntry& entry : group.entries) {
+            text += summary_line(entry.name);
+        }
     }
-    return text;
+    return text + "\nEvery command takes --help, and 'pvecm --version' prints the version.\n";
 }
 
 }  // namespace pvecm

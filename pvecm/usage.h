@@ -11,9 +11,11 @@ namespace pvecm {
 
 // "pvecm create <clustername> [OPTIONS]"
 [[nodiscard]] std::string short_usage(const Command& command);
-// With what the command does and every parameter, a block of lines.
+// With what the command does, every parameter and an example, a block of lines.
 [[nodiscard]] std::string long_usage(const Command& command);
-// One line for each command below a heading.
+// The command's line in lists. Empty if it is hidden.
+[[nodiscard]] std::string summary_line(std::string_view name);
+// Those lines, grouped by task.
 [[nodiscard]] std::string usage_of_all();
 
 }  // namespace pvecm

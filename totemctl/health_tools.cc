@@ -158,7 +158,7 @@ int run_metrics(Arguments& arguments) {
 }
 
 int run_notify(Arguments& arguments) {
-    const std::string help = "usage: " + arguments.name() + " on|off|test|run";
+    const std::string help = "usage: " + arguments.name() + " on|off|status|test|run";
     const std::array<option, 2> longs{{{"help", no_argument, nullptr, 'h'}}};
     const int found = arguments.next("h", longs.data());
     if (found == 'h') {
@@ -166,7 +166,7 @@ int run_notify(Arguments& arguments) {
         return kDone;
     }
     const std::string verb = found == -1 ? joined(arguments.rest()) : "";
-    if (verb != "on" && verb != "off" && verb != "test" && verb != "run") {
+    if (verb != "on" && verb != "off" && verb != "status" && verb != "test" && verb != "run") {
         return misused(help);
     }
     if (::geteuid() != 0) {
@@ -174,6 +174,9 @@ int run_notify(Arguments& arguments) {
     }
     if (verb == "run") {
         notify::run_service(host_sources());
+    }
+    if (verb == "status") {
+        return notify::show_status() ? kDone : kMisused;
     }
     const auto switch_it = verb == "on" ? notify::turn_on : notify::turn_off;
     return (verb == "test" ? notify::send_test() : switch_it()) ? kDone : kMisused;

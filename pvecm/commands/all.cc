@@ -20,6 +20,8 @@ std::span<const Command> commands() {
         list.push_back(link_move_command());
         list.push_back(link_priority_command());
         list.push_back(link_remove_command());
+        list.push_back(link_status_command());
+        list.push_back(qdevice_status_command());
         list.push_back(qdevice_remove_command());
         list.push_back(qdevice_setup_command());
         list.push_back(rotate_key_command());

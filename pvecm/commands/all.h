@@ -21,6 +21,8 @@ namespace pvecm {
 [[nodiscard]] Command link_move_command();
 [[nodiscard]] Command link_priority_command();
 [[nodiscard]] Command link_remove_command();
+[[nodiscard]] Command link_status_command();
+[[nodiscard]] Command qdevice_status_command();
 [[nodiscard]] Command qdevice_remove_command();
 [[nodiscard]] Command qdevice_setup_command();
 [[nodiscard]] Command rotate_key_command();

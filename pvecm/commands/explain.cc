@@ -1,9 +1,10 @@
 // Views of the list of problems: `pvecm explain` for people, `pvecm health` for monitoring plugins,
-// and `pvecm metrics` for Prometheus.
+// `pvecm metrics` for Prometheus, and `pvecm link status` and `qdevice status` for one part.
 #include <ostream>
 
 #include "pvecm/commands/all.h"
 #include "pvecm/diagnosis/sources.h"
+#include "pvecm/diagnosis/views.h"
 #include "totemctl/health/explanation.h"
 #include "totemctl/health/metrics.h"
 #include "totemctl/health/verdicts.h"
@@ -60,7 +61,38 @@ int run_metrics(Context& context, const Values& values) {
     return kDone;
 }
 
+template <ScreenLines (*Show)(const totemctl::health::Snapshot&)>
+int run_view(Context& context, const Values& /*values*/) {
+    if (!require_cluster(context)) {
+        return kFailed;
+    }
+    const totemctl::health::Snapshot snapshot = take_snapshot(context);
+    if (!snapshot.ring.view) {
+        context.err << "the ring daemon does not run or does not answer: see pvecm explain\n";
+        return kRefused;
+    }
+    // The terminal wraps the lines, so that a command in them can be copied.
+    context.out << Screen{.colour = Screen::of_stdout(context.terminal).colour}.printed(
+        Show(snapshot));
+    return kDone;
+}
+
 }  // namespace
+
+Command link_status_command() {
+    return {"link status",
+            "Show state, round trip and loss of each link from this node, and what to do about a "
+            "bad one.",
+            {},
+            run_view<links_view>};
+}
+
+Command qdevice_status_command() {
+    return {"qdevice status",
+            "Show for which members the quorum device votes, and what to do if it does not.",
+            {},
+            run_view<device_view>};
+}
 
 Command explain_command() {
     return {"explain",

@@ -11,16 +11,6 @@ namespace pvecm {
 
 namespace {
 
-// Hidden commands are shown only if they are asked for by name.
-void show(Context& context, const FoundCommands& found, bool verbose) {
-    for (const Command* command : found.commands) {
-        if (!command->hidden || found.commands.size() == 1) {
-            context.out << (verbose ? long_usage(*command)
-                                    : "USAGE: " + short_usage(*command) + '\n');
-        }
-    }
-}
-
 int run_help(Context& context, const Values& values) {
     const bool verbose = values.flag("verbose");
     for (std::span<const std::string> words = values.rest(); !words.empty();) {
@@ -28,8 +18,8 @@ int run_help(Context& context, const Values& values) {
         if (found.commands.empty()) {
             return kFailed;
         }
-        show(context, found, verbose);
         words = words.subspan(found.words);
+        context.out << help_text(found, verbose) << (words.empty() ? "" : "\n");
     }
     if (!values.rest().empty()) {
         return kDone;
@@ -47,7 +37,8 @@ Command help_command() {
     return {.name = "help",
             .description = "Show how commands are called.",
             .parameters = {.arguments = {},
-                           .options = {{"verbose", Format::kFlag, "Describe every parameter."}},
+                           .options = {{"verbose", Format::kFlag,
+                                        "Describe every listed command in full."}},
                            .rest = "command"},
             .run = run_help,
             .needs_root = false};

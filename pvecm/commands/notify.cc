@@ -1,4 +1,4 @@
-// `pvecm notify on`, `off` and `test`.
+// `pvecm notify on`, `off`, `status` and `test`.
 #include "pvecm/commands/all.h"
 #include "totemctl/notify/commands.h"
 
@@ -21,6 +21,10 @@ std::vector<Command> notify_commands() {
          {},
          run_notify<notify::turn_on>},
         {"notify off", "Stop the notifications of this node.", {}, run_notify<notify::turn_off>},
+        {"notify status",
+         "Show whether this node sends notifications, to whom, and what failed last.",
+         {},
+         run_notify<notify::show_status>},
         {"notify test",
          "Send a test message, and report what fails.",
          {},

@@ -10,6 +10,7 @@
 #include "pvecm/commands/look.h"
 #include "pvecm/config_change.h"
 #include "pvecm/conflict/files_report.h"
+#include "pvecm/diagnosis/views.h"
 #include "pvecm/diagnosis/watch.h"
 #include "pvecm/lowered_votes.h"
 #include "totem/host/history.h"
@@ -123,6 +124,9 @@ int run_status(Context& context, const Values& values) {
                         << lowered_votes_text(*looked.view);
         }
         context.out << follow_quorum_text(snapshot.files) << status_blocks(snapshot);
+        if (context.terminal) {
+            context.out << Screen::of_stdout(true).printed(summary_view(snapshot));
+        }
     }
     if (!known) {
         return kRefused;

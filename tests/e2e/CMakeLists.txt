@@ -26,6 +26,7 @@ quorate_lab_test(e2e_forced_config ${CMAKE_CURRENT_SOURCE_DIR}/forced_config_tes
 quorate_lab_test(e2e_preflight ${CMAKE_CURRENT_SOURCE_DIR}/preflight_test.py)
 quorate_lab_test(e2e_stall ${CMAKE_CURRENT_SOURCE_DIR}/stall_test.py)
 quorate_lab_test(e2e_explain ${CMAKE_CURRENT_SOURCE_DIR}/explain_test.py)
+quorate_lab_test(e2e_terminal ${CMAKE_CURRENT_SOURCE_DIR}/terminal_test.py)
 quorate_lab_test(e2e_health ${CMAKE_CURRENT_SOURCE_DIR}/health_test.py)
 quorate_lab_test(e2e_notify ${CMAKE_CURRENT_SOURCE_DIR}/notify_test.py)
 quorate_lab_test(e2e_outcomes ${CMAKE_CURRENT_SOURCE_DIR}/outcomes_test.py)
@@ -84,6 +85,7 @@ set_tests_properties(interop_mixed_ring e2e_networks PROPERTIES COST 3)
 set_tests_properties(interop_tools interop_tools_situations e2e_load e2e_admin e2e_cfsd_chaos e2e_cfsd_two_node PROPERTIES COST 2)
 add_test(NAME e2e_write_history COMMAND ${Python3_EXECUTABLE}
     ${CMAKE_CURRENT_SOURCE_DIR}/write_history_test.py -v)
+add_test(NAME move_decisions COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/move_decisions_test.py -v)
 add_test(NAME move_notes COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/move_notes_test.py -v)
 foreach(judge traces frames twin_judge)
     add_test(NAME interop_${judge}
@@ -92,7 +94,7 @@ endforeach()
 add_test(NAME unpack_peer COMMAND ${CMAKE_SOURCE_DIR}/packaging/unpack_peer_test)
 add_test(NAME planted_lint COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/.ci/lint_test.py -v)
 # These need nothing built.
-set_tests_properties(e2e_write_history interop_traces interop_frames interop_twin_judge unpack_peer planted_lint move_notes
+set_tests_properties(e2e_write_history interop_traces interop_frames interop_twin_judge unpack_peer planted_lint move_notes move_decisions
     PROPERTIES LABELS standalone)
 # What is installed, not a lab: it needs no namespaces.
 add_test(NAME install COMMAND ${CMAKE_SOURCE_DIR}/packaging/install_test ${CMAKE_BINARY_DIR})

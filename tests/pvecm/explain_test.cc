@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include "pvecm/diagnosis/views.h"
 #include "tests/pvecm/fakes.h"
 #include "totemctl/health/snapshot.h"
 
@@ -168,6 +169,50 @@ TEST(Watch, PrintsPlainViewsWithoutATerminal) {
     EXPECT_EQ(program.out.find('\x1b'), std::string::npos);
     EXPECT_EQ(program.run({"status", "--watch", "--json"}), 255);
     EXPECT_EQ(program.run({"status", "--count", "1"}), 255);
+}
+
+TEST(Watch, FitsTheScreenWithEightLossyLinksAndADiskThatIsBehind) {
+    totemctl::health::Snapshot snapshot;
+    snapshot.ring.view = view_of({1, 2}, 2, 9);
+    snapshot.facts.self = snapshot.facts.present.self = totem::NodeId{1};
+    snapshot.facts.nodes = {{.id = totem::NodeId{1}, .member = true},
+                            {.id = totem::NodeId{2}, .member = true}};
+    std::string paths;
+    for (int link = 0; link < 8; ++link) {
+        paths += "path 1 0 9 peer=2 what=degraded loss_in=25 loss_out=30 latency_us=250 network=" +
+                 std::to_string(link) + '\n';
+    }
+    snapshot.facts.present.events = health::decode(paths);
+    snapshot.health.warnings = {health::finding_of(
+        totem::NodeId{2}, {.cause = "disk_behind", .text = std::string(200, 'x')})};
+    const std::string text =
+        pvecm::Screen{.width = 79}.printed(pvecm::watch_view(snapshot, true, 79));
+    expect_in(text, {"this node\n", "member, disk behind\n",
+                     "Network 7  degraded 0.25 ms, loss 25 % in, 30 % out\n"});
+    std::istringstream lines(text);
+    for (std::string line; std::getline(lines, line);) {
+        EXPECT_LE(line.size(), 79U) << line;
+    }
+}
+
+TEST(QdeviceStatus, ShowsEachMembersVote) {
+    totemctl::health::Snapshot snapshot;
+    snapshot.facts.votes.device = 1;
+    snapshot.facts.votes.device_host = "192.0.2.9";
+    snapshot.facts.nodes = {
+        {.id = totem::NodeId{1}, .member = true, .device = health::Device::kVotes},
+        {.id = totem::NodeId{2}, .member = true, .device = health::Device::kNoVote},
+        {.id = totem::NodeId{3}}};
+    expect_in(pvecm::Screen{}.printed(pvecm::device_view(snapshot)),
+              {"at 192.0.2.9 has 1 vote.", "node 1  votes\n", "node 2  gives no vote\n",
+               "node 3  unknown"});
+    Program program;
+    EXPECT_EQ(program.run({"qdevice", "status"}), 255);
+    program.configured();
+    EXPECT_EQ(program.run({"qdevice", "status"}), 0);
+    expect_in(program.out, {"has no quorum device"});
+    program.cluster.down = "no daemon";
+    EXPECT_EQ(program.run({"qdevice", "status"}), 1);
 }
 
 }  // namespace

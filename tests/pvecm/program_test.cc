@@ -8,13 +8,69 @@ namespace {
 
 using pvecm_test::Program;
 
+std::vector<std::string> split_at(char separator, const std::string& text) {
+    std::istringstream stream(text);
+    std::vector<std::string> parts;
+    for (std::string part; std::getline(stream, part, separator);) {
+        parts.push_back(part);
+    }
+    return parts;
+}
+
 TEST(PvecmProgram, UsageListsEveryCommandThatIsNotHidden) {
     const std::string usage = pvecm::usage_of_all();
-    EXPECT_TRUE(usage.starts_with("USAGE: pvecm <COMMAND> [ARGS] [OPTIONS]\n\n       pvecm "));
-    EXPECT_NE(usage.find("\n       pvecm create <clustername> [OPTIONS]\n"), std::string::npos);
+    EXPECT_TRUE(usage.starts_with("USAGE: pvecm <COMMAND> [ARGS] [OPTIONS]\n\nSee what is"));
     for (const pvecm::Command& command : pvecm::commands()) {
-        const bool listed = usage.find(' ' + short_usage(command) + '\n') != std::string::npos;
+        const bool listed =
+            usage.find("\n  " + std::string(command.name) + "  ") != std::string::npos;
         EXPECT_NE(listed, command.hidden) << command.name;
+    }
+    Program program;
+    EXPECT_EQ(program.run({"help", "-verbose"}), 0);
+    for (const std::string& line : split_at('\n', program.out)) {
+        EXPECT_LT(line.size(), 80U) << line;
+    }
+}
+
+TEST(PvecmProgram, EachCommandHasHelpWithAValidExample) {
+    Program program;
+    program.host.root = false;
+    for (const pvecm::Command& command : pvecm::commands()) {
+        const std::string name(command.name);
+        for (const char* option : {" -h", " --help", " x --help"}) {
+            ASSERT_EQ(program.run(split_at(' ', name + option)), 0) << name << option;
+            EXPECT_TRUE(program.out.starts_with("USAGE: pvecm " + name)) << program.out;
+        }
+        if (!command.hidden) {
+            const std::string example = split_at('\n', program.out).back();
+            const std::string start = "  pvecm " + name + ' ';
+            ASSERT_TRUE((example + ' ').starts_with(start)) << example;
+            EXPECT_TRUE(
+                read_words(command.parameters, split_at(' ', (example + ' ').substr(start.size()))))
+                << example;
+        }
+    }
+    for (const char* line :
+         {"mtunnel -run-command -- df -h", "restore file -to -h", "qdevice s host"}) {
+        EXPECT_EQ(program.run(split_at(' ', line)), 255);
+        EXPECT_EQ(program.err, "please run as root\n") << line;
+    }
+    EXPECT_EQ(program.run({"link", "--help"}), 0);
+    EXPECT_NE(program.out.find("\n  link status  "), std::string::npos);
+    EXPECT_EQ(program.run({"--version"}), 0);
+    EXPECT_TRUE(program.out.starts_with("Quorate pvecm "));
+}
+
+TEST(PvecmProgram, AMistakeGetsAFewLinesWithTheNearestCommands) {
+    const std::map<std::string, std::string> meant{
+        {"stauts", "status"},     {"link", "link status"},   {"links", "link status"},
+        {"link ad0", "link add"}, {"apply", "config apply"}, {"undo", "revert"},
+        {"join", "add"},          {"mail", "notify on"}};
+    Program program;
+    for (const auto& [typed, command] : meant) {
+        EXPECT_EQ(program.run(split_at(' ', typed)), 255);
+        EXPECT_NE(program.err.find("\n  " + command + "  "), std::string::npos) << program.err;
+        EXPECT_LE(split_at('\n', program.err).size(), 8U) << program.err;
     }
 }
 
@@ -59,7 +115,7 @@ TEST(PvecmProgram, NoOrWrongCommand) {
     EXPECT_EQ(program.err, std::string{"ERROR: no command specified\n"} + pvecm::usage_of_all());
     EXPECT_EQ(program.run({"foo"}), 255);
     EXPECT_EQ(program.err,
-              std::string{"ERROR: unknown command 'pvecm foo'\n"} + pvecm::usage_of_all());
+              "ERROR: unknown command 'pvecm foo'\n'pvecm help' lists all commands.\n");
     EXPECT_EQ(program.run({""}), 255);
     EXPECT_EQ(program.out, "");
 }
@@ -91,8 +147,8 @@ TEST(PvecmProgram, Help) {
         EXPECT_EQ(program.out, pvecm::usage_of_all());
     }
     EXPECT_EQ(program.run({"help", "cr", "keygen"}), 0);
-    EXPECT_EQ(program.out,
-              "USAGE: pvecm create <clustername> [OPTIONS]\nUSAGE: pvecm keygen <filename>\n");
+    EXPECT_TRUE(program.out.starts_with("USAGE: pvecm create <clustername> [OPTIONS]\n"));
+    EXPECT_NE(program.out.find("\nUSAGE: pvecm keygen <filename>\n"), std::string::npos);
     EXPECT_EQ(program.run({"help", "expected", "--verbose"}), 0);
     EXPECT_EQ(program.out,
               "USAGE: pvecm expected <expected> [OPTIONS]\n"
@@ -103,7 +159,10 @@ TEST(PvecmProgram, Help) {
               "      Expected number of votes.\n"
               "\n"
               "  -yes <boolean>\n"
-              "      Do not ask for confirmation when nodes are missing.\n");
+              "      Do not ask for confirmation when nodes are missing.\n"
+              "\n"
+              "Example:\n"
+              "  pvecm expected 1\n");
     EXPECT_EQ(program.run({"help", "foo"}), 255);
 }
 

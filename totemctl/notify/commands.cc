@@ -1,5 +1,6 @@
 #include "totemctl/notify/commands.h"
 
+#include <fstream>
 #include <iostream>
 #include <thread>
 #include <unistd.h>
@@ -24,6 +25,29 @@ bool switch_unit(const char* verb) {
             .wait(std::chrono::seconds(50));
     std::cerr << (outcome ? outcome->output : "systemctl does not answer\n");
     return outcome && outcome->status == 0;
+}
+
+std::string unit_state() {
+    if (::access("/run/systemd/system", F_OK) != 0) {
+        return "systemd is not running. Notifications are on while 'totemctl notify run' runs.";
+    }
+    const auto ask = [](const char* question) {
+        return totem::process::Probe(
+                   std::vector<std::string>{"systemctl", question, "quorate-notify"})
+            .wait(std::chrono::seconds(10));
+    };
+    const auto active = ask("is-active");
+    const auto enabled = ask("is-enabled");
+    if (!active || !enabled) {
+        return "systemctl does not answer, so it is not known whether notifications are on.";
+    }
+    if (active->status == 0) {
+        return enabled->status == 0 ? "Notifications are on for this node."
+                                    : "Notifications are on for this node, until it reboots.";
+    }
+    return enabled->status == 0
+               ? "Notifications are enabled, but do not run: see systemctl status quorate-notify"
+               : "Notifications are off for this node. To turn them on: totemctl notify on";
 }
 
 void list_recipients() {
@@ -55,6 +79,17 @@ bool turn_off() {
     }
     ::unlink(health::kNotifyErrorsFile);
     std::cout << "Notifications are off for this node.\n";
+    return true;
+}
+
+bool show_status() {
+    std::cout << unit_state() << '\n'
+              << (recipients().empty() ? no_recipient_text() : "Recipients:\n");
+    list_recipients();
+    std::ifstream errors(health::kNotifyErrorsFile);
+    for (std::string line; std::getline(errors, line);) {
+        std::cout << "The last message failed: " << line << '\n';
+    }
     return true;
 }
 

@@ -1,0 +1,298 @@
+#include "pvecm/diagnosis/views.h"
+
+#include <algorithm>
+#include <array>
+#include <cstdio>
+#include <iterator>
+#include <map>
+
+#include "totemctl/engine/quorum_text.h"
+#include "totemctl/health/explanation.h"
+#include "totemctl/health/files_text.h"
+#include "totemctl/health/sentences.h"
+
+namespace pvecm {
+
+namespace {
+
+using totemctl::health::files_sentence;
+using totemctl::health::Sentences;
+using totemctl::health::Snapshot;
+
+// The problems and warnings that are not over, and for which `wanted` holds.
+template <typename Wanted>
+std::vector<const health::Finding*> lasting(const Snapshot& snapshot, const Wanted& wanted) {
+    std::vector<const health::Finding*> found;
+    for (const auto* list : {&snapshot.health.problems, &snapshot.health.warnings}) {
+        for (const health::Finding& finding : *list) {
+            if (!finding.past && wanted(finding)) {
+                found.push_back(&finding);
+            }
+        }
+    }
+    return found;
+}
+
+bool disk_is_behind(const Snapshot& snapshot, totem::NodeId node) {
+    const auto is_behind = [node](const health::Finding& finding) {
+        return problem_of(finding).name == "disk_behind" && health::contains(finding.nodes, node);
+    };
+    return !lasting(snapshot, is_behind).empty();
+}
+
+// A path that works is marked only if health complains of it: a distant backup link is no trouble.
+Tone path_tone(const Snapshot& snapshot, const health::Event& path) {
+    if (path.what == "down") {
+        return Tone::kTrouble;
+    }
+    const auto cites = [&path](const health::Finding& finding) {
+        return std::ranges::count(finding.evidence, path) != 0;
+    };
+    return lasting(snapshot, cites).empty() ? Tone::kPlain : Tone::kWarning;
+}
+
+Tone files_tone(const totemctl::health::FilesStatus& files) {
+    return files.writable || files.reason == totemctl::health::kCfsdUnused ? Tone::kPlain
+                                                                           : Tone::kTrouble;
+}
+
+std::string path_cell(const health::Event& path, bool figures) {
+    std::string text = path.what;
+    if (figures && path.latency_us) {
+        std::array<char, 32> latency{};
+        std::snprintf(latency.data(), latency.size(), " %.2f ms",
+                      static_cast<double>(*path.latency_us) / 1000);
+        text += latency.data();
+    }
+    if (figures && path.what != "down" && std::max(path.loss_in, path.loss_out) > 0) {
+        text += ", loss " + std::to_string(path.loss_in.value_or(0)) + " % in, " +
+                std::to_string(path.loss_out.value_or(0)) + " % out";
+    }
+    if (const health::Number mtu = path.mtu_in ? path.mtu_in : path.mtu_out) {
+        text += ", MTU " + std::to_string(*mtu);
+    }
+    return text;
+}
+
+std::string state_cell(const Snapshot& snapshot, totem::NodeId node, bool figures) {
+    const std::string disk = disk_is_behind(snapshot, node) ? ", disk behind" : "";
+    if (node == snapshot.facts.self) {
+        return "this node" + disk;
+    }
+    std::string text = health::contains(snapshot.facts.members(), node) ? "member" : "missing";
+    const health::Event* peer = snapshot.peer(node);
+    if (peer != nullptr && peer->via != totem::kNoNode) {
+        text += ", through " + Sentences(snapshot).name(peer->via);
+    } else if (peer != nullptr && figures && peer->heard && !hears(*peer)) {
+        text += ", silent for " + totemctl::health::seconds_text(*peer->heard);
+    }
+    return text + disk;
+}
+
+TableRow node_row(const Snapshot& snapshot, const health::NodeFacts& node, bool figures) {
+    const Tone disk = disk_is_behind(snapshot, node.id) ? Tone::kWarning : Tone::kPlain;
+    return {{std::to_string(totem::raw(node.id)), Sentences(snapshot).name(node.id),
+             state_cell(snapshot, node.id, figures)},
+            node.member ? disk : Tone::kTrouble};
+}
+
+std::string network_title(const health::Event& path) {
+    return "Network " + std::to_string(path.network.value_or(0));
+}
+
+ScreenLines wide_table(const Snapshot& snapshot, bool figures) {
+    const TableRow titles{{"Id", "Name", "State"}};
+    std::vector<TableRow> rows{titles};
+    for (const health::NodeFacts& node : snapshot.facts.nodes) {
+        TableRow row = node_row(snapshot, node, figures);
+        TableRow heading = titles;
+        for (const health::Event* path : snapshot.paths(node.id)) {
+            row.cells.push_back(path_cell(*path, figures));
+            row.tone = std::max(row.tone, path_tone(snapshot, *path));
+            heading.cells.push_back(network_title(*path));
+        }
+        if (heading.cells.size() > rows.front().cells.size()) {
+            rows.front() = heading;
+        }
+        rows.push_back(std::move(row));
+    }
+    return aligned(rows);
+}
+
+ScreenLines narrow_table(const Snapshot& snapshot, bool figures) {
+    std::vector<TableRow> rows{{{"Id", "Name", "State"}}};
+    for (const health::NodeFacts& node : snapshot.facts.nodes) {
+        rows.push_back(node_row(snapshot, node, figures));
+        for (const health::Event* path : snapshot.paths(node.id)) {
+            rows.push_back({{"", "  " + network_title(*path), path_cell(*path, figures)},
+                            path_tone(snapshot, *path)});
+        }
+    }
+    return aligned(rows);
+}
+
+// A pause or a write that is over comes with its time.
+void add_problem(ScreenLines& lines, const Sentences& say, const health::Finding& finding) {
+    using totemctl::health::Tense;
+    lines.push_back(
+        {"Problem: " + say.cause(finding, finding.past ? Tense::kPast : Tense::kPresent),
+         finding.past ? Tone::kWarning : Tone::kTrouble});
+    for (const health::Event& event : finding.evidence) {
+        if (event.kind == health::Kind::kPaused || event.text == "done") {
+            lines.push_back({"  - " + say.event(event)});
+        }
+    }
+}
+
+void add_remedies(ScreenLines& lines, const Sentences& say,
+                  const std::vector<const health::Finding*>& findings) {
+    for (const health::Finding* finding : findings) {
+        lines.push_back({""});
+        lines.push_back({say.problem(*finding), Tone::kWarning});
+        for (const std::string& line : say.what_to_do(*finding)) {
+            lines.push_back({"  " + line});
+        }
+    }
+}
+
+// Such as "0 up; 1 down to pve3". A node that is off says nothing about the links.
+ScreenLine links_summary(const Snapshot& snapshot) {
+    std::map<std::int64_t, std::map<std::string, health::Nodes>> links;
+    Tone worst = Tone::kPlain;
+    for (const totem::NodeId node : snapshot.facts.members()) {
+        for (const health::Event* path : snapshot.paths(node)) {
+            const Tone tone = path_tone(snapshot, *path);
+            auto& states = links[path->network.value_or(0)];
+            if (tone != Tone::kPlain || path->what == "unknown") {
+                states[tone == Tone::kWarning ? "degraded" : path->what].push_back(node);
+            }
+            worst = std::max(worst, tone);
+        }
+    }
+    std::string text;
+    for (const auto& [link, states] : links) {
+        std::string faults;
+        for (const auto& [state, nodes] : states) {
+            faults +=
+                (faults.empty() ? " " : ", ") + state + " to " + Sentences(snapshot).names(nodes);
+        }
+        text += (text.empty() ? "link " : "; link ") + std::to_string(link) +
+                (faults.empty() ? " up" : faults);
+    }
+    if (text.empty()) {
+        text = snapshot.facts.members().size() == 1 ? "no other member" : "not measured";
+    }
+    return {"Links:   " + text, worst};
+}
+
+bool concerns_links(const health::Finding& finding) {
+    using health::Cause;
+    constexpr std::array kCauses{
+        Cause::kInterfaceDown, Cause::kNoRoute,        Cause::kFirewall,    Cause::kNetworkCut,
+        Cause::kOneWay,        Cause::kLoss,           Cause::kMtu,         Cause::kLatency,
+        Cause::kNoMulticast,   Cause::kNetworkMissing, Cause::kLastNetwork, Cause::kUnsteadyNetwork,
+        Cause::kSlowRoundTrip, Cause::kFlapping,       Cause::kSilent,      Cause::kIsolated};
+    return std::ranges::count(kCauses, finding.cause) != 0;
+}
+
+std::string device_cell(health::Device device) {
+    switch (device) {
+        case health::Device::kVotes:
+            return "votes";
+        case health::Device::kNoVote:
+            return "gives no vote";
+        case health::Device::kDown:
+        case health::Device::kNone:
+            break;
+    }
+    return "corosync-qdevice does not run, or does not answer";
+}
+
+}  // namespace
+
+ScreenLines watch_view(const Snapshot& snapshot, bool figures, std::size_t width) {
+    const Sentences say(snapshot);
+    ScreenLines lines{{say.quorum(), snapshot.exit_status() == 0 ? Tone::kPlain : Tone::kTrouble}};
+    if (const std::string line = files_sentence(snapshot.files); !line.empty()) {
+        lines.push_back({line, files_tone(snapshot.files)});
+    }
+    for (const health::Finding& finding : snapshot.health.problems) {
+        add_problem(lines, say, finding);
+    }
+    for (const health::Finding& finding : snapshot.health.warnings) {
+        lines.push_back({"Warning: " + say.problem(finding), Tone::kWarning});
+    }
+    if (snapshot.ring.view) {
+        lines.push_back({""});
+        lines.push_back({"Ring " + totemctl::ring_text(snapshot.ring.view->ring)});
+        const ScreenLines wide = wide_table(snapshot, figures);
+        const bool fits = std::ranges::all_of(
+            wide, [width](const ScreenLine& line) { return line.text.size() <= width; });
+        std::ranges::copy(fits ? wide : narrow_table(snapshot, figures), std::back_inserter(lines));
+    }
+    return lines;
+}
+
+ScreenLines summary_view(const Snapshot& snapshot) {
+    constexpr std::array kLevels{"OK", "WARNING; see 'pvecm explain'",
+                                 "CRITICAL; see 'pvecm explain'"};
+    const auto level = static_cast<std::size_t>(snapshot.health.level());
+    const std::string files = files_sentence(snapshot.files);
+    return {
+        {""},
+        links_summary(snapshot),
+        {"Files:   " + (files.empty() ? "cfsd is not in use" : files), files_tone(snapshot.files)},
+        {std::string("Health:  ") + kLevels.at(level), static_cast<Tone>(level)},
+        {"For a live view, run: pvecm status -watch"}};
+}
+
+ScreenLines links_view(const Snapshot& snapshot) {
+    const Sentences say(snapshot);
+    std::vector<TableRow> rows{
+        {{"Link", "To", "State, as " + say.name(snapshot.facts.self) + " sees it"}}};
+    for (const health::NodeFacts& node : snapshot.facts.nodes) {
+        for (const health::Event* path : snapshot.paths(node.id)) {
+            rows.push_back({{std::to_string(path->network.value_or(0)), say.name(node.id),
+                             path_cell(*path, true) + (node.member ? "" : " (no member)")},
+                            path_tone(snapshot, *path)});
+        }
+    }
+    std::stable_sort(rows.begin() + 1, rows.end(), [](const TableRow& a, const TableRow& b) {
+        return a.cells.front() < b.cells.front();
+    });
+    ScreenLines lines = aligned(rows);
+    if (rows.size() == 1) {
+        lines.front().text = "No link to another node is measured. See: corosync-cfgtool -s";
+    }
+    add_remedies(lines, say, lasting(snapshot, concerns_links));
+    return lines;
+}
+
+ScreenLines device_view(const Snapshot& snapshot) {
+    const health::VoteFacts& votes = snapshot.facts.votes;
+    if (votes.device == 0 && votes.device_host.empty()) {
+        return {{"This cluster has no quorum device. To add one: pvecm qdevice setup ADDRESS"}};
+    }
+    const Sentences say(snapshot);
+    const std::string place = votes.device_host.empty()
+                                  ? ""
+                                  : " at " + totemctl::health::printable_path(votes.device_host);
+    ScreenLines lines{{"The quorum device" + place + " has " + std::to_string(votes.device) +
+                       (votes.device == 1 ? " vote." : " votes.")},
+                      {say.quorum()},
+                      {""}};
+    std::vector<TableRow> rows{{{"Node", "Device"}}};
+    for (const health::NodeFacts& node : snapshot.facts.nodes) {
+        rows.push_back(
+            {{say.name(node.id), node.member ? device_cell(node.device) : "unknown (no member)"},
+             node.device == health::Device::kVotes ? Tone::kPlain : Tone::kTrouble});
+    }
+    std::ranges::copy(aligned(rows), std::back_inserter(lines));
+    add_remedies(lines, say, lasting(snapshot, [](const health::Finding& finding) {
+                     return finding.cause == health::Cause::kDeviceDown ||
+                            finding.cause == health::Cause::kDeviceNoVote;
+                 }));
+    return lines;
+}
+
+}  // namespace pvecm

@@ -1,0 +1,18 @@
+// The state at a glance: what `status -watch`, `link status` and `qdevice status` show, and the
+// last lines of `status` on a terminal.
+#pragma once
+
+#include "pvecm/screen.h"
+#include "totemctl/health/snapshot.h"
+
+namespace pvecm {
+
+// `figures`: with round trips, loss and ages, which change all the time. A table that is wider than
+// `width` gets a row for each path.
+[[nodiscard]] ScreenLines watch_view(const totemctl::health::Snapshot& snapshot, bool figures,
+                                     std::size_t width);
+[[nodiscard]] ScreenLines summary_view(const totemctl::health::Snapshot& snapshot);
+[[nodiscard]] ScreenLines links_view(const totemctl::health::Snapshot& snapshot);
+[[nodiscard]] ScreenLines device_view(const totemctl::health::Snapshot& snapshot);
+
+}  // namespace pvecm

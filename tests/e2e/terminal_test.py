@@ -1,0 +1,58 @@
+#!/usr/bin/env python3
+"""pvecm status, its live view and link status in a real terminal of 80 columns."""
+
+import os
+import re
+import unittest
+
+import harness
+from harness import wait_for
+
+PVECM = os.path.join(harness.BIN, "pvecm")
+RED = r"\x1b\[31m"
+
+
+class Terminal(harness.LabTest):
+    def tmux(self, *words):
+        return self.lab.run(1, "env", "-u", "NO_COLOR", "SHELL=/bin/sh", "tmux", "-f", "/dev/null",
+                            "-S", "/run/terminal-test", *words)
+
+    def open(self, name, command, width=80):
+        self.tmux("new-session", "-d", "-s", name, "-x", str(width), "-y", "24", command + "; exec sleep 600")
+        self.addCleanup(self.tmux, "kill-session", "-t", name)
+
+    def screen(self, name, pattern):
+        """Once it shows the pattern: with its colours, and with the lines joined that the terminal has wrapped."""
+        def capture():
+            return self.tmux("capture-pane", "-peJ", "-t", name)
+        try:
+            return wait_for(pattern, lambda: re.search(pattern, capture()), 30).string
+        finally:
+            print(capture().rstrip())
+
+    def test_a_bad_link_is_found(self):
+        lab = self.lab = self.cluster([harness.OURS] * 3, transport="knet", secauth=True, token=None, networks=2)
+        lab.start()
+        lab.wait_members(lab.nodes(), 30)
+        self.open("live", PVECM + " status -watch")
+        self.assertNotRegex(self.screen("live", r"(\d +node[23] +member( +up \S+ ms){2} *\n){2}"), RED + r"\d")
+        self.open("sound", PVECM + " status")
+        self.screen("sound", r"Links: +link 0 up; link 1 up *\nFiles: .*\n.*Health: .*\n.*pvecm status -watch\s*$")
+        self.assertNotRegex(lab.run(1, PVECM, "status"), "Links:|-watch")
+
+        lab.lab("network", "1", "cut", "1", "3")
+        self.screen("live", RED + r"3 +node3 +member +up .* down")
+        self.open("plain", "NO_COLOR=1 %s status -watch" % PVECM)
+        plain = self.screen("plain", r"(?s)Problem: .*node3 +member +up .* down")
+        self.assertNotIn("\x1b", plain)
+        self.assertLessEqual(max(map(len, plain.splitlines())), 80)
+        self.open("narrow", "NO_COLOR=1 %s status -watch" % PVECM, 36)
+        self.assertLessEqual(max(map(len, self.screen("narrow", "Network 1 +down").splitlines())), 36)
+        self.open("cut", PVECM + " status")
+        self.screen("cut", RED + r"Links: +link 0 up; link 1 down to node3(?s:.*)Health: +WARNING")
+        self.open("links", PVECM + " link status")
+        self.screen("links", r"1 +node2 +up .*\n" + RED + r"1 +node3 +down(?s:.*)do not reach node3")
+
+
+if __name__ == "__main__":
+    unittest.main()
