@@ -250,6 +250,7 @@ void judge_speed(const Sweep& sweep, report::Answer& answer) {
 void judge_gaps(const Sweep& sweep, report::Answer& answer) {
     const auto rows = static_cast<std::size_t>(std::ranges::count_if(
         sweep.cells, [](const Cell& cell) { return cell.watchdog.resets(); }));
+    add_assumption(sweep.runs[0].cluster, sweep.runs[0].follows_quorum(), answer);
     answer.verdict.push_back(
         "HA writes every 10 s. Its watchdog of " + duration_text(sweep.runs[0].watchdog) +
         " would reset " +

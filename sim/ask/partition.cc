@@ -274,13 +274,13 @@ ReplyOrError run_partition(const std::vector<Experiment>& experiments, unsigned 
     const Experiment& first = experiments.front();
     report::Answer answer;
     std::vector<Partition> runs;
-    WatchdogReport watchdog;
+    std::vector<WatchdogReport> watchdogs;
     const auto take = [&](std::size_t index, const Observation& seen) {
         runs.push_back(partition_of(experiments[index], seen));
         if (index == 0) {
             add_picture(answer, first, seen);
-            watchdog = {first, seen};
         }
+        watchdogs.emplace_back(experiments[index], seen);
     };
     if (auto error = run_all(experiments, jobs, take)) {
         return totem::Unexpected{std::move(*error)};
@@ -293,11 +293,12 @@ ReplyOrError run_partition(const std::vector<Experiment>& experiments, unsigned 
     judge_partition(runs[0], answer);
     judge_seeds(runs, answer);
     if (!runs[0].trouble) {
-        watchdog.add_to(answer);
+        watchdogs[0].add_to(answer);
+        WatchdogReport::compare_seeds(watchdogs, answer);
     }
     judge_provider(first.cluster, answer);
     Json json = partition_json(first, runs);
-    json["ha"] = watchdog.json();
+    json["ha"] = watchdogs[0].json();
     return make_reply(std::move(answer), std::move(json));
 }
 

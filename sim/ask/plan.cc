@@ -130,15 +130,19 @@ report::Section recommendation_section(const Plan& plan) {
         .code = "token: " + std::to_string(timers.token) +
                 "\ntoken_coefficient: " + std::to_string(timers.token_coefficient) +
                 "\ntoken_retransmits_before_loss_const: " + retransmits +
-                "\nfast_exclusion: yes\n"};
+                "\nfast_exclusion: " + (timers.fast_exclusion ? "yes\n" : "no\n")};
     section.paragraphs = {
         "Why this token: a host may stall for " + duration_text(plan.question.pause) +
             " (--pause), which must neither exclude it nor let the token time out.",
-        "Why fast exclusion: a silent node is then excluded after that token time, whatever the "
-        "size "
-        "of the cluster. Without the line, a large token_coefficient would switch it off. Leave "
-        "the line out under Pacemaker, sbd or dlm: they cannot undo the loss of quorum that a "
-        "stall then causes.",
+        !timers.fast_exclusion ? "Fast exclusion stays off, as you asked."
+                               : "Why fast exclusion: a silent node is then excluded after that "
+                                 "token time, whatever the "
+                                 "size "
+                                 "of the cluster. Without the line, a large token_coefficient "
+                                 "would switch it off. Leave "
+                                 "the line out under Pacemaker, sbd or dlm: they cannot undo the "
+                                 "loss of quorum that a "
+                                 "stall then causes.",
         "Why this coefficient, which is added for each node beyond two: the token goes round in " +
             duration_text(plan.rotation.time) + ". Two such rotations, with " +
             duration_text(kSchedulingAllowance) +
@@ -326,7 +330,7 @@ Json plan_json(const Plan& plan) {
     json["set"] = {{"token", timers.token},
                    {"token_coefficient", timers.token_coefficient},
                    {"token_retransmits_before_loss_const", timers.token_retransmits_before_loss},
-                   {"fast_exclusion", "yes"}};
+                   {"fast_exclusion", timers.fast_exclusion ? "yes" : "no"}};
     json["keep"] = keeps_settings(plan);
     json["remove"] = lines_to_remove(plan);
     json["present"] = candidate_json(plan, plan.present);
@@ -372,6 +376,8 @@ ReplyOrError ask_plan(const Setup& setup, const PlanQuestion& question, unsigned
     plan.present.experiment = plan.recommended.experiment = *base;
     plan.recommended.experiment.cluster.totem.timers =
         recommended_timers(base->cluster, plan.rotation, question.pause);
+    plan.recommended.experiment.cluster.totem.timers.fast_exclusion =
+        setup.fast_exclusion.value_or(true);
     report::Answer answer;
     if (auto error = try_candidates(plan, answer, jobs)) {
         return totem::Unexpected{std::move(*error)};
@@ -393,7 +399,14 @@ ReplyOrError ask_plan(const Setup& setup, const PlanQuestion& question, unsigned
     }
     judge_plan(plan, answer);
     const auto advice = std::ssize(answer.verdict) - 1;  // stays the last sentence
-    plan.present.watchdog.add_to(answer);
+    if (plan.watchdog() < kWatchdog && plan.fits(plan.present) && plan.present.watchdog.resets()) {
+        answer.verdict.push_back(
+            "This assumes that the watchdog is fed at least every " +
+            duration_text(plan.watchdog() - plan.budget()) +
+            ". It is no verdict on Proxmox VE's HA, which feeds a watchdog of 60 s every 10 s.");
+    } else {
+        plan.present.watchdog.add_to(answer);
+    }
     std::rotate(answer.verdict.begin() + advice, answer.verdict.begin() + advice + 1,
                 answer.verdict.end());
     for (const Candidate* candidate : {&plan.recommended, &plan.present}) {

@@ -183,7 +183,8 @@ void judge_run(const Observation& seen, report::Answer& answer) {
     }
 }
 
-report::Answer run_answer(const Experiment& experiment, const Observation& seen) {
+report::Answer run_answer(const Experiment& experiment, const Observation& seen,
+                          const WatchdogReport& watchdog) {
     report::Answer answer;
     answer.title = experiment.title;
     answer.setup = setup_sentences(experiment, /*in_scenario=*/true);
@@ -197,18 +198,19 @@ report::Answer run_answer(const Experiment& experiment, const Observation& seen)
     judge_run(seen, answer);
     add_picture(answer, experiment, seen);
     if (!seen.violation) {
-        WatchdogReport(experiment, seen).add_to(answer);
+        watchdog.add_to(answer);
     }
     return answer;
 }
 
-Json run_json(const Experiment& experiment, const Observation& seen) {
+Json run_json(const Experiment& experiment, const Observation& seen,
+              const WatchdogReport& watchdog) {
     Json json{{"seed", experiment.seed},
               {"passed", seen.passed()},
               {"formed", seen.formed},
               {"length_s", seconds_json(seen.length)},
               {"service", service_json(service_during(seen, {{}, seen.length}))},
-              {"ha", WatchdogReport(experiment, seen).json()},
+              {"ha", watchdog.json()},
               {"violation", nullptr},
               {"expectations", Json::array()}};
     if (seen.violation) {
@@ -232,17 +234,26 @@ Json run_json(const Experiment& experiment, const Observation& seen) {
     return json;
 }
 
+bool is_chancy(const Incident& incident) {
+    using Kind = Incident::Kind;
+    return incident.every || incident.kind == Kind::kFlap || incident.kind == Kind::kDegrade ||
+           incident.kind == Kind::kDiskStall;
+}
+
 // The runs of one file with several seeds. The first that failed, or else the first with a reset,
 // or else the first, is told in full.
 class Runs {
   public:
-    explicit Runs(const Experiment& first) : json_(opening_json("run", first)) {}
+    explicit Runs(const Experiment& first)
+        : json_(opening_json("run", first)),
+          by_chance_(first.workload.runs_ha() && std::ranges::any_of(first.timeline, is_chancy)) {}
 
     void add(const Experiment& experiment, const Observation& seen) {
-        const WatchdogReport watchdog(experiment, seen);
+        WatchdogReport& watchdog = watchdogs_.emplace_back(experiment, seen);
+        watchdog.follow_resets(experiment, seen);
         const bool first_reset = watchdog.resets() && !std::exchange(resets_, true);
         if (seeds_.rows.empty() || ((!seen.passed() || first_reset) && failed_ == 0)) {
-            answer_ = run_answer(experiment, seen);
+            answer_ = run_answer(experiment, seen, watchdog);
             told_ = experiment.seed;
         }
         failed_ += seen.passed() ? 0U : 1U;
@@ -250,7 +261,7 @@ class Runs {
         seeds_.rows.push_back({std::to_string(experiment.seed), seen.passed() ? "passed" : "failed",
                                std::to_string(service.ring_changes), time_or(service.delivery.p99),
                                time_or(service.writes.p99), watchdog.cell()});
-        json_["runs"].push_back(run_json(experiment, seen));
+        json_["runs"].push_back(run_json(experiment, seen, watchdog));
     }
 
     Reply reply() {
@@ -262,12 +273,19 @@ class Runs {
                                        ? "All " + counted(runs, "run") + " passed."
                                        : std::to_string(failed_) + " of " + counted(runs, "run") +
                                              " failed, first seed " + std::to_string(told_) + '.');
+            WatchdogReport::compare_seeds(watchdogs_, answer_);
+        } else if (by_chance_) {
+            answer_.verdict.emplace_back(
+                "This is one seed. Where faults repeat, links are poor or disks stall, the verdict "
+                "on HA can differ between seeds: try --seeds 10.");
         }
         return make_reply(std::move(answer_), std::move(json_));
     }
 
   private:
     Json json_;
+    bool by_chance_;
+    std::vector<WatchdogReport> watchdogs_;
     report::Answer answer_;
     report::Table seeds_{
         {"seed", "result", "ring changes", "delivery p99", "write p99", "longest gap"}, {}, 2};

@@ -1,4 +1,5 @@
 // `totem-sim twins`: generated stories, each on Quorate and on a model of corosync and pmxcfs.
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <filesystem>
@@ -20,9 +21,27 @@ Standing story_standing(const Experiment& story, const Observation& seen) {
     return trouble_with(seen) ? Standing::kFailed : compare_with_peer(story, seen).standing;
 }
 
+// What other seeds of the same story must bear out: that it fails, or else on which stack alone a
+// node is reset. Empty if neither.
+std::string claim_of(const Experiment& story, const Observation& seen) {
+    if (story_standing(story, seen) == Standing::kFailed) {
+        return "fails";
+    }
+    const WatchdogReport watchdog(story, seen);
+    const NodeList ours = watchdog.reset_nodes();
+    const NodeList peer = watchdog.peer_reset_nodes();
+    if (!std::ranges::includes(peer, ours)) {
+        return "resets a node only on Quorate";
+    }
+    return ours == peer ? "" : "resets a node only on the model";
+}
+
 class StoryResults {
   public:
     void add(const Experiment& story, const Observation& seen);
+    // Plays each story that has a claim with other seeds. The result is an error.
+    [[nodiscard]] std::optional<std::string> repeat(const std::vector<Experiment>& stories,
+                                                    unsigned jobs);
     // Writes each failed story there, shrunk. The result is an error.
     [[nodiscard]] std::optional<std::string> save(const std::filesystem::path& directory);
     [[nodiscard]] Reply reply(std::uint64_t first_seed);
@@ -32,8 +51,17 @@ class StoryResults {
         return counts_.at(static_cast<std::size_t>(standing));
     }
 
+    struct Claim {
+        std::size_t story = 0;
+        std::string text{};
+        std::size_t recurs = 0;  // with so many of the other seeds
+    };
+    static constexpr std::size_t kOtherSeeds = 3;
+    void add_claims(report::Answer& answer);
+
     std::array<std::size_t, 4> counts_{};
     std::vector<Experiment> failed_;
+    std::vector<Claim> claims_;
     Json stories_ = Json::array();
     report::Section section_{
         .heading = "Stories that end worse",
@@ -54,6 +82,9 @@ void StoryResults::add(const Experiment& story, const Observation& seen) {
     for (const Incident& incident : story.timeline) {
         entry["troubles"].push_back(describe(incident, story.cluster));
     }
+    if (std::string claim = claim_of(story, seen); !claim.empty()) {
+        claims_.push_back({stories_.size(), std::move(claim)});
+    }
     stories_.push_back(std::move(entry));
     if (standing >= Standing::kWorse) {
         const Comparison found = compare_with_peer(story, seen);
@@ -68,6 +99,43 @@ void StoryResults::add(const Experiment& story, const Observation& seen) {
     if (standing == Standing::kFailed) {
         failed_.push_back(story);
     }
+}
+
+std::optional<std::string> StoryResults::repeat(const std::vector<Experiment>& stories,
+                                                unsigned jobs) {
+    std::vector<Experiment> runs;
+    for (const Claim& claim : claims_) {
+        for (std::size_t step = 1; step <= kOtherSeeds; ++step) {
+            runs.emplace_back(stories[claim.story]).seed += step;
+        }
+    }
+    const auto take = [&](std::size_t index, const Observation& seen) {
+        Claim& claim = claims_[index / kOtherSeeds];
+        claim.recurs += claim_of(runs[index], seen) == claim.text ? 1U : 0U;
+    };
+    return runs.empty() ? std::nullopt : run_all(runs, jobs, take);
+}
+
+void StoryResults::add_claims(report::Answer& answer) {
+    if (claims_.empty()) {
+        return;
+    }
+    report::Section section{.heading = "Stories that were played again with other seeds",
+                            .table = {{"seed", "the story", "recurs in"}, {}, 2}};
+    std::size_t unsure = 0;
+    for (const Claim& claim : claims_) {
+        Json& story = stories_[claim.story];
+        story["other_seeds"] = {
+            {"verdict", claim.text}, {"runs", kOtherSeeds}, {"recurs", claim.recurs}};
+        section.table.rows.push_back(
+            {story["seed"].dump(), claim.text,
+             std::to_string(claim.recurs) + " of " + std::to_string(kOtherSeeds)});
+        unsure += claim.recurs < kOtherSeeds ? 1U : 0U;
+    }
+    answer.sections.push_back(std::move(section));
+    answer.verdict.push_back(
+        "Stories that fail, or reset a node on only one stack: " + std::to_string(claims_.size()) +
+        ". The verdict differs between seeds in " + std::to_string(unsure) + " of them.");
 }
 
 std::optional<std::string> StoryResults::save(const std::filesystem::path& directory) {
@@ -101,9 +169,10 @@ Reply StoryResults::reply(std::uint64_t first_seed) {
         parts.push_back(std::to_string(count(each)) + ' ' + to_string(each));
     }
     answer.verdict = {"Results: " + listed(parts) + '.'};
+    add_claims(answer);
     if (!section_.table.rows.empty()) {
         answer.grade = failed_.empty() ? report::Grade::kWarning : report::Grade::kBad;
-        answer.sections = {section_};
+        answer.sections.insert(answer.sections.begin(), section_);
         answer.verdict.emplace_back(
             "To see a story, save it with --seed N --print and the same --nodes, and play it with "
             "totem-sim run FILE "
@@ -128,6 +197,9 @@ ReplyOrError ask_twins(const TwinsQuestion& question, unsigned jobs) {
     auto error = run_all(stories, jobs, [&](std::size_t index, const Observation& seen) {
         results.add(stories[index], seen);
     });
+    if (!error) {
+        error = results.repeat(stories, jobs);
+    }
     if (!error && !question.out.empty()) {
         error = results.save(question.out);
     }

@@ -1,6 +1,7 @@
 #include "sim/ask/watchdog.h"
 
 #include <algorithm>
+#include <map>
 #include <nlohmann/json.hpp>
 #include <utility>
 
@@ -14,6 +15,7 @@ namespace {
 
 bool is_reset(const Gap& gap) { return gap.reset_at.has_value(); }
 bool will_be_reset(const Gap& gap) { return !gap.reset_at && gap.stuck; }
+bool is_reset_in_turn(const Gap& gap) { return gap.reset_follows; }
 
 NodeList nodes_whose(const std::vector<Gap>& gaps, bool (*test)(const Gap&)) {
     NodeList nodes;
@@ -26,7 +28,8 @@ NodeList nodes_whose(const std::vector<Gap>& gaps, bool (*test)(const Gap&)) {
 }
 
 void add_gap_cells(const Gap& gap, std::vector<std::string>& row) {
-    const char* const later = gap.stuck ? "if this lasts" : "no";
+    const char* const in_turn = gap.reset_follows ? "after the others" : "no";
+    const char* const later = gap.stuck ? "if this lasts" : in_turn;
     row.push_back(duration_text(gap.longest));
     row.push_back(gap.reset_at ? duration_text(*gap.reset_at) + " into the run" : later);
 }
@@ -35,17 +38,70 @@ void add_gap_fields(const Gap& gap, const std::string& prefix, Json& node) {
     node[prefix + "longest_gap_s"] = seconds_json(gap.longest);
     node[prefix + "reset_at_s"] = seconds_json(gap.reset_at);
     node[prefix + "stuck"] = gap.stuck;
+    if (gap.reset_follows) {
+        node[prefix + "reset_follows"] = true;
+    }
 }
 
 }  // namespace
 
+void add_assumption(const Cluster& cluster, bool follows_quorum, report::Answer& answer) {
+    if (!cluster.pmxcfs) {
+        answer.verdict.emplace_back(
+            follows_quorum
+                ? "For HA, this assumes files_follow_quorum: yes, as under Proxmox VE."
+                : "For HA, this assumes files_follow_quorum: no; under Proxmox VE it is yes.");
+    }
+}
+
 WatchdogReport::WatchdogReport(const Experiment& experiment, const Observation& seen)
     : cluster_(experiment.cluster),
       watchdog_(experiment.watchdog),
+      follows_quorum_(experiment.follows_quorum()),
       ours_(gaps_of(experiment, seen)) {
     if (seen.peer != nullptr) {
         peer_ = gaps_of(experiment, *seen.peer);
         comparison_ = compare_with_peer(experiment, seen);
+    }
+}
+
+void WatchdogReport::follow_resets(const Experiment& experiment, const Observation& seen) {
+    if (seen.violation) {
+        return;
+    }
+    add_following_resets(experiment, seen, ours_);
+    if (seen.peer != nullptr) {
+        add_following_resets(peer_of(experiment), *seen.peer, peer_);
+    }
+}
+
+NodeList WatchdogReport::reset_nodes() const { return nodes_whose(ours_, is_reset); }
+NodeList WatchdogReport::peer_reset_nodes() const { return nodes_whose(peer_, is_reset); }
+
+void WatchdogReport::compare_seeds(const std::vector<WatchdogReport>& runs,
+                                   report::Answer& answer) {
+    for (const auto& [gaps, stack] :
+         {std::pair{&WatchdogReport::ours_, "Quorate"}, {&WatchdogReport::peer_, "the model"}}) {
+        std::map<NodeList, std::size_t> seeds;  // by the nodes that are reset
+        for (const WatchdogReport& run : runs) {
+            if (!(run.*gaps).empty()) {
+                ++seeds[nodes_whose(run.*gaps, is_reset)];
+            }
+        }
+        if (seeds.size() < 2) {
+            continue;
+        }
+        std::string text;
+        for (const auto& [nodes, count] : seeds) {
+            text.append(text.empty() ? "" : "; ")
+                .append(nodes.empty() ? "no node" : runs.front().cluster_.describe(nodes))
+                .append(" with " + counted(count, "seed"));
+        }
+        answer.verdict.push_back("The verdict differs between seeds. On " + std::string(stack) +
+                                 ", HA resets " + text + '.');
+        if (gaps == &WatchdogReport::ours_) {
+            answer.grade = std::max(answer.grade, report::Grade::kWarning);
+        }
     }
 }
 
@@ -71,6 +127,10 @@ std::string WatchdogReport::resets_text(const std::vector<Gap>& gaps) const {
     if (!stuck.empty()) {
         text += (reset.empty() ? "" : ", and also ") + cluster_.describe(stuck) +
                 " if the state at the end lasts";
+    }
+    if (const NodeList next = nodes_whose(gaps, is_reset_in_turn); !next.empty()) {
+        text += ". That would cost " + cluster_.describe(next) +
+                " the quorum to write, and so cause a reset there too";
     }
     return "would reset " + (text.empty() ? "no node" : text) + '.';
 }
@@ -120,8 +180,9 @@ void WatchdogReport::add_to(report::Answer& answer) const {
         return;
     }
     report::Section section{
-        .heading = "Proxmox VE's HA, which writes every 10 s while its node has power",
+        .heading = "Proxmox VE's HA, which renews its locks every 10 s while its node has power",
         .table = table()};
+    add_assumption(cluster_, follows_quorum_, answer);
     answer.verdict.push_back("HA's watchdog of " + duration_text(watchdog_) + ' ' +
                              resets_text(ours_));
     // A round comes every 10 s, and a retry after 5 s.

@@ -13,11 +13,17 @@ namespace sim::ask {
 inline constexpr const char* kPeerIsModel =
     "The figures for corosync and pmxcfs come from a model, not from their code.";
 
+// Adds to a verdict on HA which files_follow_quorum it assumes.
+void add_assumption(const Cluster& cluster, bool follows_quorum, report::Answer& answer);
+
 class WatchdogReport {
   public:
     // Of a run without HA, about which it says nothing.
     WatchdogReport() = default;
     WatchdogReport(const Experiment& experiment, const Observation& seen);
+
+    // With the constructor's arguments. It may cost a further run on each stack.
+    void follow_resets(const Experiment& experiment, const Observation& seen);
 
     // Adds a section and a chart, and to the verdict the nodes that would be reset.
     void add_to(report::Answer& answer) const;
@@ -28,6 +34,12 @@ class WatchdogReport {
     [[nodiscard]] std::string cell() const { return cell_of(ours_); }
     [[nodiscard]] std::string peer_cell() const { return cell_of(peer_); }
     [[nodiscard]] bool resets() const;
+    // Those that are reset within the run.
+    [[nodiscard]] NodeList reset_nodes() const;
+    [[nodiscard]] NodeList peer_reset_nodes() const;
+
+    // Of runs that differ only in their seed: adds to the verdict where they disagree.
+    static void compare_seeds(const std::vector<WatchdogReport>& runs, report::Answer& answer);
 
   private:
     [[nodiscard]] std::string cell_of(const std::vector<Gap>& gaps) const;
@@ -37,6 +49,7 @@ class WatchdogReport {
 
     Cluster cluster_;
     Duration watchdog_{};
+    bool follows_quorum_ = false;
     std::vector<Gap> ours_;
     std::vector<Gap> peer_;  // empty without a comparison
     Comparison comparison_;

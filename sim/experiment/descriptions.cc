@@ -71,6 +71,8 @@ std::string incident_text(const Incident& incident, const Cluster& cluster) {
             return "cfsd hangs on " + nodes;
         case Kind::kSlowDisk:
             return "disk of " + nodes + " takes " + duration_text(incident.period);
+        case Kind::kDiskStall:
+            return "disk of " + nodes + " stalls";
         case Kind::kDiskFull:
             return "disk of " + nodes + " full";
         case Kind::kDeviceDown:

@@ -86,6 +86,7 @@ struct Incident {
         kHang,           // nodes: only totemd stands still
         kHangCfsd,       // nodes
         kSlowDisk,       // nodes, period: of one sync
+        kDiskStall,      // nodes: no sync ends
         kDiskFull,       // nodes
         kDeviceDown,     // the quorum device's arbiter
         kDeviceCut,      // nodes: they cannot reach the arbiter

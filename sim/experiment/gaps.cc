@@ -28,9 +28,10 @@ void add_outages(const Incident& incident, Duration length, PowerAndWrites& mark
     }
 }
 
-Gap gap_of(const Experiment& experiment, const Observation& seen, std::uint32_t node) {
+PowerAndWrites marks_of(const Experiment& experiment, const Observation& seen, std::uint32_t node,
+                        const std::vector<Duration>& renewals) {
     PowerAndWrites marks;
-    for (const Duration at : seen.ha_writes[node]) {
+    for (const Duration at : renewals) {
         marks.emplace(at, 0);
     }
     for (const Incident& incident : experiment.timeline) {
@@ -40,6 +41,28 @@ Gap gap_of(const Experiment& experiment, const Observation& seen, std::uint32_t 
     }
     marks.erase(marks.lower_bound(seen.length), marks.end());
     marks.emplace(seen.length, 0);
+    return marks;
+}
+
+// The manager's watchdog runs only from a renewal until it gives up its lock.
+void add_managers_gaps(const Experiment& experiment, const Observation& seen, Gap& gap) {
+    PowerAndWrites marks = marks_of(experiment, seen, seen.manager, seen.manager_renewals);
+    for (const Duration at : seen.manager_losses) {
+        marks.emplace(at, 0);
+    }
+    for (const Duration since : seen.manager_renewals) {
+        const auto next = marks.upper_bound(since);
+        const Duration length = next == marks.end() ? Duration{} : next->first - since;
+        gap.longest = std::max(gap.longest, length);
+        if (length >= experiment.watchdog) {
+            gap.reset_at =
+                std::min(gap.reset_at.value_or(seen.length), since + experiment.watchdog);
+        }
+    }
+}
+
+Gap gap_of(const Experiment& experiment, const Observation& seen, std::uint32_t node) {
+    const PowerAndWrites marks = marks_of(experiment, seen, node, seen.ha_writes[node]);
     Gap gap;
     Duration since{};
     int outages = 0;
@@ -53,6 +76,9 @@ Gap gap_of(const Experiment& experiment, const Observation& seen, std::uint32_t 
         outages += change;
         watched = change == 0 && outages == 0;
         since = at;
+    }
+    if (node == seen.manager) {
+        add_managers_gaps(experiment, seen, gap);
     }
     return gap;
 }
@@ -86,6 +112,38 @@ std::vector<Gap> gaps_of(const Experiment& experiment, const Observation& seen) 
         gaps.push_back(gap_of(experiment, seen, node));
     }
     return gaps;
+}
+
+void add_following_resets(const Experiment& experiment, const Observation& seen,
+                          std::vector<Gap>& gaps) {
+    const auto spared = [&](std::uint32_t node) {
+        return !gaps[node].reset_at && !gaps[node].stuck;
+    };
+    Experiment again = experiment;
+    again.compare = false;
+    again.cluster.files_follow_quorum = experiment.follows_quorum();
+    again.expectations.clear();
+    for (Incident& incident : again.timeline) {
+        incident.until = std::min(incident.until.value_or(seen.length), seen.length);
+    }
+    bool matters = false;
+    for (std::uint32_t node = 0; node < gaps.size(); ++node) {
+        if (const auto at = gaps[node].reset_at) {
+            again.timeline.push_back({.kind = Incident::Kind::kPowerOff,
+                                      .at = *at,
+                                      .lasts = 2 * experiment.watchdog,
+                                      .nodes = {node}});
+            again.length = std::max(again.length, *at + experiment.watchdog * 5 / 4);
+        }
+        matters = matters || spared(node);
+    }
+    if (!matters || again.timeline.size() == experiment.timeline.size()) {
+        return;
+    }
+    const std::vector<Gap> then = gaps_of(again, run_experiment(again));
+    for (std::uint32_t node = 0; node < gaps.size(); ++node) {
+        gaps[node].reset_follows = spared(node) && then[node].reset_at;
+    }
 }
 
 Comparison compare_with_peer(const Experiment& experiment, const Observation& seen) {

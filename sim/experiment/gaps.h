@@ -1,5 +1,5 @@
-// Each node's longest gap, which is a time without a successful write of its HA, and how a run
-// compares with the same one on corosync and pmxcfs.
+// Each node's longest gap, which is the time between two renewals of a lock of its HA, and how a
+// run compares with the same one on corosync and pmxcfs.
 #pragma once
 
 #include <chrono>
@@ -16,11 +16,17 @@ struct Gap {
     Duration longest{};
     // After a boot, the watchdog runs only from HA's first write.
     std::optional<Duration> reset_at{};
-    bool stuck = false;  // when the run ends, the watchdog runs and the node cannot write
+    bool stuck = false;          // when the run ends, the watchdog runs and the node cannot write
+    bool reset_follows = false;  // see add_following_resets()
 };
 
 // By node; empty if no HA ran.
 [[nodiscard]] std::vector<Gap> gaps_of(const Experiment& experiment, const Observation& seen);
+
+// A reset takes its node's vote away. Where that may matter, this plays the experiment again with
+// those nodes losing power, and marks the others that are then reset too.
+void add_following_resets(const Experiment& experiment, const Observation& seen,
+                          std::vector<Gap>& gaps);
 
 // In the order of how bad they are.
 enum class Standing : std::uint8_t {

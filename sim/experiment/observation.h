@@ -79,8 +79,12 @@ struct Observation {
     std::uint64_t frames = 0;  // datagrams, one for each receiver, forming included
     std::uint64_t events = 0;
     std::uint64_t trace_hash = 0;
-    // By node: when each successful write of its HA returned. Empty if no HA ran.
+    // By node: when HA's agent renewed its lock. Empty if no HA ran.
     std::vector<std::vector<Duration>> ha_writes{};
+    // HA's manager: its node, its renewals, and when it gave up its lock and closed its watchdog.
+    std::uint32_t manager = 0;
+    std::vector<Duration> manager_renewals{};
+    std::vector<Duration> manager_losses{};
     std::shared_ptr<const Observation> peer{};  // with Experiment::compare
 
     // No violation, and every expectation is met.

@@ -38,7 +38,7 @@ bool is_left_out(const config::Key& key, const config::ClusterConfig& file) {
                file.find("quorum.device.heuristics.mode")->text != "off";
     }
     if (name == "totem.link_mode") {
-        return file.networks.size() > 1;
+        return file.networks.size() > 1 && file.totem.transport != config::Transport::kKnet;
     }
     const std::string word = name.substr(name.rfind('.') + 1).insert(0, 1, ' ') + ' ';
     return (name.starts_with("totem.") || name.starts_with("quorum.")) &&

@@ -158,8 +158,8 @@ Observation ExperimentRun::run(const RunHooks& hooks) {
         samples_->add(node, *nodes_[node]->pmxcfs(), now_);
     }
     samples_->finish(now_, observation_);
-    observation_.ha_writes = load_.ha_writes(started);
-    discount_failed_writes(observation_);
+    load_.add_renewals(started, observation_);
+    discount_waiting_writes(observation_);
     for (const Incident& incident : experiment_->timeline) {
         observation_.spans.push_back(span_of(incident, *experiment_));
     }

@@ -31,12 +31,12 @@ class SampleLog : public Checker {
         sample.own = event.own ? sample.latency : sample.own;
     }
     void on(const FileAsked& event) override {
-        if (!HaAgent::owns(event.ticket)) {
+        if (!HaService::owns(event.ticket)) {
             open_[event.ticket] = {event.where.node, since_start(event.where)};
         }
     }
     void on(const FileAnswered& event) override {
-        if (HaAgent::owns(event.ticket)) {
+        if (HaService::owns(event.ticket)) {
             return;
         }
         const WriteSample sample = ended(open_.at(event.ticket), event.where);

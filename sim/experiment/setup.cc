@@ -274,7 +274,8 @@ Options world_options(const Experiment& experiment) {
                     .judges_frames = false,
                     .chooses_sides = false,
                     .pmxcfs = cluster.pmxcfs,
-                    .slow_disks_vary = false};
+                    .slow_disks_vary = false,
+                    .libknet_tick = std::chrono::milliseconds{200}};
     set_quorum(experiment, options);
     return options;
 }

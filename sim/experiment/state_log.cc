@@ -40,22 +40,46 @@ States::iterator split_at(States& states, Duration at) {
     return std::exchange(state.at, at) == at ? std::prev(next) : states.insert(next, state);
 }
 
+void mark_unwritable(const WriteSample& write, Observation& seen) {
+    States& states = seen.nodes[write.node];
+    const Duration until = write.at + write.latency;
+    if (until < seen.length) {
+        split_at(states, until);
+    }
+    for (auto state = split_at(states, write.at); state != states.end() && state->at < until;
+         ++state) {
+        state->writable = false;
+    }
+}
+
+// How long the write waited while its node seemed writable.
+Duration unexplained_wait(const WriteSample& write, const States& states) {
+    const Duration until = write.at + write.latency;
+    Duration sum{};
+    auto next = std::ranges::upper_bound(states, write.at, {}, &NodeState::at);
+    for (Duration at = write.at; at < until;) {
+        const Duration end = next == states.end() ? until : std::min(next->at, until);
+        sum += std::prev(next)->writable ? end - at : Duration{};
+        at = end;
+        std::ranges::advance(next, 1, states.end());
+    }
+    return sum;
+}
+
 }  // namespace
 
-void discount_failed_writes(Observation& seen) {
-    for (const WriteSample& write : seen.failed_writes) {
-        if (write.latency < std::chrono::seconds{1}) {
-            continue;  // it was refused, and the states say why
-        }
-        States& states = seen.nodes[write.node];
-        const Duration until = write.at + write.latency;
-        if (until < seen.length) {
-            split_at(states, until);
-        }
-        for (auto state = split_at(states, write.at); state != states.end() && state->at < until;
-             ++state) {
-            state->writable = false;
-        }
+void discount_waiting_writes(Observation& seen) {
+    constexpr Duration kNoticed = std::chrono::seconds{1};
+    std::vector<WriteSample> waiting;
+    // A quicker one was refused, and the states say why.
+    std::ranges::copy_if(seen.failed_writes, std::back_inserter(waiting),
+                         [&](const WriteSample& write) { return write.latency >= kNoticed; });
+    const auto quickest = std::ranges::min_element(seen.writes, {}, &WriteSample::latency);
+    std::ranges::copy_if(seen.writes, std::back_inserter(waiting), [&](const WriteSample& write) {
+        return unexplained_wait(write, seen.nodes[write.node]) >= kNoticed + 4 * quickest->latency;
+    });
+    for (const WriteSample& write : waiting) {
+        mark_unwritable(write, seen);
     }
 }
 

@@ -65,8 +65,8 @@ class StateLog : public Checker {
     std::vector<std::vector<NodeState>> states_;
 };
 
-// A node was not writable while a write of its own waited in vain, even if its cfsd saw no
-// obstacle, as beside slow disks.
-void discount_failed_writes(Observation& seen);
+// A node was not writable while a write of its own waited in vain, or far longer than the links
+// explain, even if its cfsd saw no obstacle. That happens beside a slow disk or a hung cfsd.
+void discount_waiting_writes(Observation& seen);
 
 }  // namespace sim

@@ -32,21 +32,46 @@ void SteadyLoad::start(Instant now) {
     if (workload_.files && workload_.writes_in_flight == 0) {
         plan_next(now, kWrite);
     }
+    // The agents take turns. Successive seeds shift them by the golden ratio of a round.
+    constexpr Duration kRound = HaService::kRound;
+    const std::chrono::milliseconds shift{(world_.options.seed - 1) % 10'000 * 6181};
     for (std::uint32_t index = 0; workload_.runs_ha() && index < nodes_->size(); ++index) {
         SimNode& node = *(*nodes_)[index];
-        node.ha().begin(now + Duration{HaAgent::kPause} * index / std::ssize(*nodes_));
+        node.ha().agent.begin(now + (shift + kRound * index / std::ssize(*nodes_)) % kRound);
+        if (index == manager()) {
+            node.ha().manager.begin(now + (shift + kRound / 7) % kRound);
+        }
         node.client(kCfsd).poke(now);
     }
 }
 
-std::vector<std::vector<Duration>> SteadyLoad::ha_writes(Instant started) const {
-    std::vector<std::vector<Duration>> writes(workload_.runs_ha() ? nodes_->size() : 0);
-    for (std::size_t index = 0; index < writes.size(); ++index) {
-        for (const Instant at : (*nodes_)[index]->ha().writes()) {
-            writes[index].push_back(at - started);
-        }
+std::uint32_t SteadyLoad::manager() const {
+    std::uint32_t node = 0;
+    while (node + 1 < nodes_->size() && (world_.options.quorum.unlisted & mask_of(node)) != 0) {
+        ++node;
     }
-    return writes;
+    return node;
+}
+
+void SteadyLoad::add_renewals(Instant started, Observation& seen) const {
+    if (!workload_.runs_ha()) {
+        return;
+    }
+    const auto since_start = [started](const std::vector<Instant>& instants) {
+        std::vector<Duration> times;
+        times.reserve(instants.size());
+        for (const Instant at : instants) {
+            times.push_back(at - started);
+        }
+        return times;
+    };
+    for (const auto& node : *nodes_) {
+        seen.ha_writes.push_back(since_start(node->ha().agent.renewals()));
+    }
+    seen.manager = manager();
+    const HaService& service = (*nodes_)[seen.manager]->ha().manager;
+    seen.manager_renewals = since_start(service.renewals());
+    seen.manager_losses = since_start(service.losses());
 }
 
 void SteadyLoad::plan_next(Instant now, Kind kind) {

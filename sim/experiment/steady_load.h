@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "sim/experiment/experiment.h"
+#include "sim/experiment/observation.h"
 #include "sim/node/sim_node.h"
 
 namespace sim {
@@ -20,10 +20,13 @@ class SteadyLoad {
     void on_event(const Event& event);
     // After the node's clients have run: a flood replaces the messages that were delivered.
     void refill(Instant now, std::uint32_t index);
-    // For Observation::ha_writes.
-    [[nodiscard]] std::vector<std::vector<Duration>> ha_writes(Instant started) const;
+    // Fills in the fields about HA.
+    void add_renewals(Instant started, Observation& seen) const;
 
   private:
+    // The first node that is in the cluster from the start.
+    [[nodiscard]] std::uint32_t manager() const;
+
     enum Kind : std::uint32_t { kMessage, kWrite };
 
     void plan_next(Instant now, Kind kind);

@@ -101,7 +101,7 @@ Incident StoryDraws::restart() {
 }
 
 Incident StoryDraws::trouble() {
-    switch (draws_.below(10)) {
+    switch (draws_.below(11)) {
         case 0:
             return on_link(Kind::kCut);
         case 1:
@@ -126,6 +126,9 @@ Incident StoryDraws::trouble() {
         case 8:
             return {.kind = draws_.chance(500) ? Kind::kHang : Kind::kHangCfsd,
                     .nodes = one_node()};
+        case 9:
+            return {.kind = Kind::kDiskStall,
+                    .nodes = draws_.chance(400) ? cluster_.everybody() : one_node()};
         default:
             return restart();
     }
@@ -138,6 +141,13 @@ void StoryDraws::set_rhythm(Incident& trouble) {
         (kind >= Kind::kPowerOff && kind <= Kind::kKillCfsd) || kind == Kind::kDeviceDown;
     trouble.at = up_to(24'000);
     const Duration whole = std::chrono::seconds{draws_.between(120, 300)};
+    if (kind == Kind::kDiskStall) {
+        const Duration stall = up_to(1000 * one_of(15, 60, 120, 120));
+        trouble.lasts = stall;
+        trouble.every = stall + up_to(1000 * one_of(4, 60));
+        trouble.until = trouble.at + std::max(whole - stall, stall);
+        return;
+    }
     if (draws_.chance(gradual ? 500 : 100)) {
         trouble.lasts = whole;
         return;

@@ -37,9 +37,13 @@ Timeline::Timeline(const Surroundings& world, const SimNodes& nodes, const Exper
 }
 
 void Timeline::add_steps(const Incident& incident) {
+    const Fault times{.at = incident.at, .lasts = incident.lasts.value_or(2 * experiment_->length)};
+    if (incident.kind == Incident::Kind::kDiskStall) {
+        steps_.push_back({times});
+        steps_.back().stalls = mask_or_all(incident.nodes, nodes_->size());
+        return;
+    }
     if (incident.kind == Incident::Kind::kDegrade) {
-        const Fault times{.at = incident.at,
-                          .lasts = incident.lasts.value_or(2 * experiment_->length)};
         steps_.push_back({times, rules_.size() - 1, incident.quality});
         return;
     }
@@ -75,6 +79,13 @@ void Timeline::switch_step(Instant now, Step& step, bool active) {
         links_.set_paths(paths_of(experiment_->cluster, rules_));
         return;
     }
+    if (step.stalls != 0) {
+        for (const std::uint32_t node : active ? nodes_of_mask(step.stalls) : NodeList{}) {
+            (*nodes_)[node]->stall_disk_until(now + end_of_stall(node, step.fault.at) -
+                                              step.fault.at);
+        }
+        return;
+    }
     if (active) {
         injector_.begin(now, step.fault);
         return;
@@ -87,6 +98,19 @@ void Timeline::switch_step(Instant now, Step& step, bool active) {
             (*nodes_)[node]->set_disk_latency(experiment_->hardware.disk);
         }
     }
+}
+
+// Stalls that overlap are one.
+Duration Timeline::end_of_stall(std::uint32_t node, Duration at) const {
+    const auto covers = [&](const Step& step) {
+        return (step.stalls & mask_of(node)) != 0 && step.fault.at <= at &&
+               at < step.fault.at + step.fault.lasts;
+    };
+    for (auto step = steps_.begin();
+         (step = std::ranges::find_if(steps_, covers)) != steps_.end();) {
+        at = step->fault.at + step->fault.lasts;
+    }
+    return at;
 }
 
 // Faults of other kinds are counted where they act.

@@ -32,6 +32,7 @@ class Timeline {
         Fault fault;                        // of a kDegrade, only its times
         std::optional<std::size_t> rule{};  // of a kDegrade: its place in rules_
         LinkQuality quality{};
+        NodeMask stalls = 0;  // not 0: these disks stall, and `fault` has only the times
         bool active = false;
     };
 
@@ -39,6 +40,7 @@ class Timeline {
     void switch_step(Instant now, Step& step, bool active);
     // The nodes that other faults keep in the state that `fault` caused.
     [[nodiscard]] NodeMask still_held(const Fault& fault) const;
+    [[nodiscard]] Duration end_of_stall(std::uint32_t node, Duration at) const;
 
     Surroundings world_;
     const SimNodes* nodes_;

@@ -20,7 +20,7 @@ struct IncidentForm {
     std::string_view keys;  // besides kind, name and at
 };
 
-constexpr std::array<IncidentForm, 22> kIncidentForms = {{
+constexpr std::array<IncidentForm, 23> kIncidentForms = {{
     {"partition", Incident::Kind::kPartition, "for, sides, network"},
     {"cut", Incident::Kind::kCut, "for, between, from, to, network"},
     {"degrade", Incident::Kind::kDegrade,
@@ -38,6 +38,7 @@ constexpr std::array<IncidentForm, 22> kIncidentForms = {{
     {"hang", Incident::Kind::kHang, "for, nodes"},
     {"hang-cfsd", Incident::Kind::kHangCfsd, "for, nodes"},
     {"slow-disk", Incident::Kind::kSlowDisk, "for, nodes, sync"},
+    {"disk-stall", Incident::Kind::kDiskStall, "for, nodes"},
     {"disk-full", Incident::Kind::kDiskFull, "for, nodes"},
     {"device-down", Incident::Kind::kDeviceDown, "for"},
     {"device-cut", Incident::Kind::kDeviceCut, "for, nodes"},

@@ -80,6 +80,7 @@ struct HostOptions {
     bool chooses_sides = true;                // an administrator ends each conflict of the files
     bool pmxcfs = false;                      // its model runs as the client kCfsd
     bool slow_disks_vary = true;  // otherwise each of their syncs takes the fault's time
+    Duration libknet_tick{1};     // a corosync's ping interval is rounded up to a multiple of this
 };
 
 struct Options {

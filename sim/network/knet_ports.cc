@@ -5,6 +5,7 @@
 
 #include "sim/model/random.h"
 #include "sim/trace/record.h"
+#include "totem/core/byte_io.h"
 #include "totem/core/carriage.h"
 #include "totem/core/copy_bytes.h"
 
@@ -15,6 +16,12 @@ namespace {
 const totem::knet::Config& knet_of(const Options& options) {
     TOTEM_CHECK(options.networks.knet.has_value());
     return *options.networks.knet;
+}
+
+std::optional<totem::knet::Ping> ping_in(totem::Bytes packet) {
+    const auto header = totem::knet::decode(packet);
+    const auto* const ping = header ? std::get_if<totem::knet::Ping>(&header->content) : nullptr;
+    return ping != nullptr ? std::optional(*ping) : std::nullopt;
 }
 
 }  // namespace
@@ -33,7 +40,8 @@ std::size_t KnetPorts::wire_bytes(std::size_t plain) const {
 }
 
 void KnetPorts::start(Instant now, std::uint32_t node, std::uint32_t life) {
-    totem::knet::Config config = *config_;
+    totem::knet::Config config = is_corosync(node) ? libknet_.config() : *config_;
+    libknet_.start(now, node);
     config.self = id_of(node);
     for (std::uint32_t other = 0; other < options_->nodes; ++other) {
         config.nodes.push_back(id_of(other));
@@ -58,12 +66,16 @@ void KnetPorts::wake(Instant now, std::uint32_t node) {
     collect(now, node, std::nullopt);
 }
 
-// Pings to a paused node wait in its socket, and their late answers keep or bring the link up.
-std::optional<std::uint32_t> KnetPorts::libknet_link(Instant now, std::uint32_t from,
-                                                     std::uint32_t to) {
-    return libknet_.choose(now, from, to, [&](Direction path) {
-        return ends_[to].port != nullptr && network_->passes(path) &&
-               network_->passes(path.reversed());
+// After the port has taken `packet`. It may ping in return, which libknet never does.
+void KnetPorts::ping_like_libknet(Instant now, Direction path, totem::Bytes packet) {
+    if (const auto ping = ping_in(packet); ping && ping->answer) {
+        const Instant sent{
+            Duration{static_cast<Duration::rep>(totem::ByteReader(ping->stamp).u64())}};
+        libknet_.on_pong(now, path.reversed(), now - sent);
+    }
+    std::erase_if(effects_.sends, [this](const totem::knet::Send& send) {
+        const auto ping = ping_in(effects_.packets[send.first].header());
+        return ping && !ping->answer;
     });
 }
 
@@ -74,7 +86,7 @@ void KnetPorts::send(Instant now, std::uint32_t node, totem::FrameType kind,
         totem::Datagram copy = datagram;
         copy.to = id_of(to);
         const bool wanted = datagram.to == totem::kNoNode ? to != node : datagram.to == copy.to;
-        if (const auto link = wanted ? libknet_link(now, node, to) : std::nullopt) {
+        if (const auto link = wanted ? libknet_.choose(now, node, to) : std::nullopt) {
             copy.link = static_cast<totem::LinkId>(*link);
             port.send(now, copy, effects_);
         }
@@ -97,9 +109,12 @@ void KnetPorts::send(Instant now, std::uint32_t node, totem::FrameType kind,
 totem::FrameRef KnetPorts::receive(Instant now, Direction path, totem::Bytes packet) {
     auto arrival = ends_[path.to].port->receive(now, static_cast<totem::LinkId>(path.network),
                                                 id_of(path.from), pool_.copy(packet), effects_);
+    if (is_corosync(path.to)) {
+        ping_like_libknet(now, path, packet);
+    }
     collect(now, path.to, std::nullopt);
     const bool taken =
-        arrival.frame.empty() || !is_corosync(path.to) || libknet_link(now, path.to, path.from);
+        arrival.frame.empty() || !is_corosync(path.to) || libknet_.choose(now, path.to, path.from);
     return taken ? std::move(arrival.frame) : totem::FrameRef{};
 }
 

@@ -61,8 +61,7 @@ class KnetPorts final : private totem::knet::Host {
     [[nodiscard]] bool is_corosync(std::uint32_t node) const {
         return (options_->networks.link_layer & mask_of(node)) == 0;
     }
-    [[nodiscard]] std::optional<std::uint32_t> libknet_link(Instant now, std::uint32_t from,
-                                                            std::uint32_t to);
+    void ping_like_libknet(Instant now, Direction path, totem::Bytes packet);
     void collect(Instant now, std::uint32_t node, std::optional<totem::FrameType> kind);
 
     const Options* options_;

@@ -2,7 +2,7 @@
 //
 // A link goes down when no ping has been answered for its timeout, and needs one answer more than
 // knet_pong_count to come back. When it goes down its timeout is multiplied by ten, and that factor
-// falls by one each second. The model's pings are no frames, and none is lost by chance.
+// falls by one each second. Pings and answers are packets, so they are late or lost like any other.
 #pragma once
 
 #include <algorithm>
@@ -13,7 +13,6 @@
 
 #include "sim/model/network_state.h"
 #include "sim/model/options.h"
-#include "sim/model/random.h"
 #include "totem/core/types.h"
 #include "totem/knet/config.h"
 
@@ -21,26 +20,50 @@ namespace sim {
 
 class LibknetLinks {
   public:
-    // `config` must outlive this. All links begin up, each at its own point of the cycle.
-    LibknetLinks(const Options& options, const totem::knet::Config& config)
-        : config_(&config), links_(options.networks.count, options.nodes) {
-        for (const Direction path : all_directions(options.networks.count, options.nodes)) {
-            const totem::knet::LinkConfig& own = config.links[path.network];
-            const std::uint64_t h = draw(options.seed, Purpose::kBoot, path.from, path.network + 1);
-            links_[path] = {
-                totem::Instant{own.ping_interval * below(h, 1000) / 1000}, {}, own.pong_count + 1U};
+    LibknetLinks(const Options& options, totem::knet::Config config)
+        : config_(std::move(config)),
+          nodes_(options.nodes),
+          links_(options.networks.count, options.nodes) {
+        const Duration tick = options.host.libknet_tick;
+        for (totem::knet::LinkConfig& link : config_.links) {
+            link.ping_interval += (tick - link.ping_interval % tick) % tick;
+            // The file may give a timeout below the interval.
+            link.ping_timeout = std::max(link.ping_timeout, link.ping_interval * 5 / 4);
         }
     }
 
+    // For the port that sends the pings.
+    [[nodiscard]] const totem::knet::Config& config() const noexcept { return config_; }
+
+    // A corosync begins with all its links up.
+    void start(totem::Instant now, std::uint32_t node) {
+        for (std::uint32_t network = 0; network < config_.links.size(); ++network) {
+            for (std::uint32_t to = 0; to < nodes_; ++to) {
+                links_[{network, node, to}] = {now, config_.links[network].pong_count + 1U};
+            }
+        }
+    }
+
+    // `path.from` gets the answer to a ping. One that is too late keeps a link up, but does not
+    // count towards its return.
+    void on_pong(totem::Instant now, Direction path, Duration round_trip) {
+        Link& link = links_[path];
+        if (const totem::Instant end = expiry(path); now > end) {
+            link.down_at = end;
+            link.pongs = 0;
+        }
+        link.answered_at = now;
+        link.pongs += round_trip <= config_.links[path.network].ping_timeout ? 1U : 0U;
+    }
+
     // The best link that is up. Without one, libknet neither sends to the node nor takes its data.
-    // `answers(path)` says whether a ping and its answer would pass now.
-    template <typename Answers>
     [[nodiscard]] std::optional<std::uint32_t> choose(totem::Instant now, std::uint32_t from,
-                                                      std::uint32_t to, const Answers& answers) {
+                                                      std::uint32_t to) const {
         std::optional<std::uint32_t> best;
-        for (std::uint32_t network = 0; network < config_->links.size(); ++network) {
-            if (up(now, {network, from, to}, answers) &&
-                (!best || config_->precedence(network) > config_->precedence(*best))) {
+        for (std::uint32_t network = 0; network < config_.links.size(); ++network) {
+            const Direction path{network, from, to};
+            if (links_[path].pongs > config_.links[network].pong_count && now <= expiry(path) &&
+                (!best || config_.precedence(network) > config_.precedence(*best))) {
                 best = network;
             }
         }
@@ -49,16 +72,16 @@ class LibknetLinks {
 
   private:
     struct Link {
-        totem::Instant next_ping{};
         totem::Instant answered_at{};
         std::uint32_t pongs = 0;  // since it last went down
-        bool answered = true;     // the last ping
         std::optional<totem::Instant> down_at{};
     };
 
     // When the link goes down, unless another ping is answered.
-    [[nodiscard]] static totem::Instant expiry(const Link& link, Duration timeout) {
+    [[nodiscard]] totem::Instant expiry(Direction path) const {
         constexpr int kBackoff = 10;
+        const Link& link = links_[path];
+        const Duration timeout = config_.links[path.network].ping_timeout;
         totem::Instant end = totem::Instant::max();
         for (int factor = 1; link.down_at && factor <= kBackoff; ++factor) {
             const totem::Instant from = *link.down_at + std::chrono::seconds{kBackoff - factor};
@@ -67,29 +90,8 @@ class LibknetLinks {
         return link.down_at ? end : link.answered_at + timeout;
     }
 
-    // The pings since the last call fare as the newest one does, if the one before them did too.
-    template <typename Answers>
-    [[nodiscard]] bool up(totem::Instant now, Direction path, const Answers& answers) {
-        const totem::knet::LinkConfig& own = config_->links[path.network];
-        // The file may give a timeout below the interval.
-        const Duration timeout = std::max(own.ping_timeout, own.ping_interval);
-        Link& link = links_[path];
-        if (now >= link.next_ping) {
-            const auto skipped = (now - link.next_ping) / own.ping_interval;
-            const totem::Instant ping = link.next_ping + skipped * own.ping_interval;
-            const bool steady = std::exchange(link.answered, answers(path));
-            link.next_ping = ping + own.ping_interval;
-            if (link.answered) {
-                const bool lapsed = !steady && ping > expiry(link, timeout);
-                link.down_at = lapsed ? expiry(link, timeout) : link.down_at;
-                link.pongs = lapsed ? 1 : link.pongs + 1 + static_cast<std::uint32_t>(skipped);
-                link.answered_at = ping;
-            }
-        }
-        return link.pongs > own.pong_count && now <= expiry(link, timeout);
-    }
-
-    const totem::knet::Config* config_;
+    totem::knet::Config config_;
+    std::uint32_t nodes_;
     PerDirection<Link> links_;
 };
 

@@ -53,6 +53,13 @@ class Neighbours {
         return entry.valid();
     }
 
+    // The sender's interface has no carrier. Linux then drops its entries at once.
+    void evict(totem::Instant now, Direction path) {
+        if (Entry& entry = entries_[path]; entry.valid()) {
+            entry = {entry.lifetime, now, true, kProbes + 1};
+        }
+    }
+
   private:
     // base_reachable_time_ms, delay_first_probe_time, retrans_time_ms and ucast_solicit of arp(7).
     static constexpr Duration kBaseLifetime = std::chrono::seconds{30};

@@ -182,6 +182,9 @@ PacketNetwork::Fate PacketNetwork::send(Instant now, Direction path, const Frame
     const bool filtered = multicast_ && frame.for_all && link.multicast_cuts > 0;
     // A one-way cut is taken for a firewall, which lets ARP pass.
     const auto answers = [&] { return passes(path) || passes(path.reversed()); };
+    if (neighbours_ && !interface_up(path.from, path.network)) {
+        neighbours_->evict(now, path);
+    }
     const bool known =
         !neighbours_ || (multicast_ && frame.for_all) || neighbours_->knows(now, path, answers);
     if (!known || !queue(now, path, frame.bytes, delay) || !passes(path) || too_large || filtered) {

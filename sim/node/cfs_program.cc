@@ -7,6 +7,7 @@
 #include <utility>
 #include <variant>
 
+#include "cfs/core/replica/quorum_check.h"
 #include "cfs/core/replica/replica_changes.h"
 #include "sim/model/profile.h"
 #include "sim/model/quorum_rules.h"
@@ -410,12 +411,12 @@ void CfsProgram::let_callers_act(const Where& where) {
         recorder_->publish(FileAsked{where, act->ticket, act->wish});
         inputs_.emplace_back(cfs::Submit{act->ticket, act->ticket, act->wish->change});
     }
-    if (const auto ticket =
-            ha_.act(where.at, clock_.local(where.at) < writable_until_, accepting_)) {
-        const auto [act, last] = request_for(ha_.path(), *ticket, *readers_tree_, shown_);
-        ha_.set_last(last);
-        recorder_->publish(FileAsked{where, act.ticket, act.wish});
-        inputs_.emplace_back(cfs::Submit{act.ticket, act.ticket, act.wish->change});
+    for (HaService* service : ha_.services()) {
+        if (service->act(where.at, clock_.local(where.at) < writable_until_, accepting_)) {
+            const auto act = service->request(*readers_tree_, shown_);
+            recorder_->publish(FileAsked{where, act.ticket, act.wish});
+            inputs_.emplace_back(cfs::Submit{act.ticket, act.ticket, act.wish->change});
+        }
     }
     while (const auto act = churner_.act()) {
         recorder_->publish(FileAsked{where, act->ticket, act->wish});

@@ -28,8 +28,8 @@ void RingIdFile::begin_write(const Where& where, std::uint64_t ring_seq) {
     // Writes of one file follow each other.
     const std::uint64_t h = draw(world_.options.seed, Purpose::kDisk,
                                  (std::uint64_t{where.node} << 32U) | where.life, ++writes_);
-    free_at_ =
-        std::max(free_at_, where.at) + sample({latency_ / 2, latency_ / 10, Tail::kExponential}, h);
+    free_at_ = std::max({free_at_, where.at, stalled_until_}) +
+               sample({latency_ / 2, latency_ / 10, Tail::kExponential}, h);
     writing_.push_back(ring_seq);
     plan_end({free_at_, where.node, where.life}, ring_seq);
 }

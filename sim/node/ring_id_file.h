@@ -36,6 +36,7 @@ class RingIdFile {
     void heal(const Where& where);
 
     void set_latency(Duration latency) { latency_ = latency; }
+    void stall_until(Instant end) { stalled_until_ = end; }
     void set_wall_clock_back(std::uint32_t ms) { clock_back_ += std::uint64_t{ms} * 1000; }
 
   private:
@@ -50,6 +51,7 @@ class RingIdFile {
     Duration latency_ = kLatency;
     std::uint64_t writes_ = 0;
     Instant free_at_{};
+    Instant stalled_until_{};
     std::vector<std::uint64_t> writing_;  // not yet on the disk
 };
 

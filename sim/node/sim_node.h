@@ -76,6 +76,7 @@ class SimNode {
 
     void set_service(Duration service) { service_ = service; }
     void set_disk_latency(Duration latency);
+    void stall_disk_until(Instant end);
     void jump_clock(Instant now, Duration ahead);
     void set_clock_back(std::uint32_t ms);  // the wall clock
     void force_gather(Instant now);

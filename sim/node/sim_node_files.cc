@@ -28,7 +28,7 @@ void SimNode::make_clients() {
             }
             program = std::move(files);
         } else if (world_.options.host.pmxcfs && index == kCfsd) {
-            auto model = std::make_unique<PmxcfsProgram>(index_);
+            auto model = std::make_unique<PmxcfsProgram>(world_.options.seed, index_);
             pmxcfs_ = model.get();
             program = std::move(model);
         } else if (index == 0 && runs_status(world_.options.profile)) {
@@ -79,6 +79,20 @@ void SimNode::set_disk_latency(Duration latency) {
     ring_ids_.set_latency(latency);
     if (files_ != nullptr) {
         files_->set_disk_latency(latency);
+    } else if (pmxcfs_ != nullptr) {
+        pmxcfs_->set_disk_latency(latency);
+    }
+}
+
+void SimNode::stall_disk_until(Instant end) {
+    // corosync does not sync its ring id.
+    if ((world_.options.networks.link_layer & mask_of(index_)) != 0) {
+        ring_ids_.stall_until(end);
+    }
+    if (files_ != nullptr) {
+        files_->disk().stall_until(end);
+    } else if (pmxcfs_ != nullptr) {
+        pmxcfs_->stall_until(end);
     }
 }
 

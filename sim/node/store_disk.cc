@@ -68,7 +68,7 @@ std::optional<StoreDisk::Answer> StoreDisk::settle(Instant now) {
         }
         log_.push_back(commit_->batch);
         commit_->written = true;
-        due_ = *due_ + commit_->sync;
+        due_ = std::max(*due_, stalled_until_) + commit_->sync;
     }
     return std::nullopt;
 }

@@ -44,6 +44,8 @@ class StoreDisk {
     void set_full(bool full) noexcept { full_ = full; }
     // It has room and does not fail; what is under way is soon done.
     void heal(Instant now);
+    // A sync that would begin before `end` begins then.
+    void stall_until(Instant end) noexcept { stalled_until_ = end; }
     // The next sync fails; whether the batch is there all the same is drawn by `h`.
     void fail_once(std::uint64_t h) noexcept { failure_ = h; }
     // The next commit that succeeds has rewritten the database from memory.
@@ -79,6 +81,7 @@ class StoreDisk {
     std::vector<std::uint64_t> dropped_;
     std::optional<Commit> commit_;
     std::optional<Instant> due_;
+    Instant stalled_until_{};
     bool full_ = false;
     bool broken_ = false;
     bool damaged_ = false;

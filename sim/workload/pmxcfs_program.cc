@@ -1,9 +1,15 @@
 #include "sim/workload/pmxcfs_program.h"
 
+#include <algorithm>
 #include <utility>
 #include <variant>
 
+#include "sim/model/random.h"
+
 namespace sim {
+
+PmxcfsProgram::PmxcfsProgram(std::uint64_t seed, std::uint32_t node)
+    : ha_(node), changes_(below(draw(seed, Purpose::kFileDisk, node), kChangesPerCheckpoint)) {}
 
 void PmxcfsProgram::start(const GroupWhere& at) {
     client_ = std::make_unique<totem::client::GroupClient>(
@@ -12,6 +18,8 @@ void PmxcfsProgram::start(const GroupWhere& at) {
 }
 
 void PmxcfsProgram::crash(const GroupWhere& at) {
+    checkpoint_ends_ = {};
+    replies_.clear();
     fail_all(at.where.at);
     client_.reset();
     effects_.clear();
@@ -25,17 +33,24 @@ void PmxcfsProgram::step(const GroupWhere& at, const totem::client::Input& input
     if (!std::holds_alternative<totem::client::Wake>(input)) {
         return;
     }
+    for (const auto& [ticket, done] : std::exchange(replies_, {})) {
+        finish(now, ticket, done);
+    }
     for (const std::uint32_t bytes : std::exchange(queued_, {})) {
         writes_.push_back({now});
         write(now, writes_.size() - 1, bytes, doors);
     }
-    if (const auto ticket = ha_.act(now, writable())) {
-        write(now, *ticket, kStatusBytes, doors);
+    for (HaService* service : ha_.services()) {
+        if (const auto ticket = service->act(now, writable(), false)) {
+            write(now, *ticket, kStatusBytes, doors);
+        }
     }
 }
 
 std::optional<Instant> PmxcfsProgram::deadline() const {
-    return queued_.empty() ? totem::earlier(effects_.wake_at, ha_.due()) : Instant{};
+    const auto reply = replies_.empty() ? std::nullopt : std::optional(checkpoint_ends_);
+    return queued_.empty() ? totem::earlier(totem::earlier(effects_.wake_at, reply), ha_.due())
+                           : Instant{};
 }
 
 void PmxcfsProgram::run(Instant now, const totem::client::Input& input, Doors& doors) {
@@ -51,9 +66,14 @@ void PmxcfsProgram::run(Instant now, const totem::client::Input& input, Doors& d
 
 void PmxcfsProgram::hear(Instant now, const totem::client::News& news) {
     namespace client = totem::client;
-    if (const auto* message = std::get_if<client::Message>(&news);
-        message != nullptr && message->own_tag) {
-        finish(now, *message->own_tag, quorate_);
+    if (const auto* message = std::get_if<client::Message>(&news)) {
+        if (++changes_ % kChangesPerCheckpoint == 0) {
+            checkpoint_ends_ =
+                std::max({now, checkpoint_ends_, stalled_until_}) + kSyncsPerCheckpoint * sync_;
+        }
+        if (message->own_tag) {
+            finish(now, *message->own_tag, quorate_);
+        }
     } else if (const auto* quorum = std::get_if<client::QuorumChanged>(&news)) {
         quorate_ = quorum->notification.quorate;
     } else if (const auto* refused = std::get_if<client::SendRefused>(&news)) {
@@ -74,6 +94,10 @@ void PmxcfsProgram::write(Instant now, std::uint64_t ticket, std::uint32_t bytes
 }
 
 void PmxcfsProgram::finish(Instant now, std::uint64_t ticket, bool done) {
+    if (now < checkpoint_ends_) {
+        replies_.emplace_back(ticket, done);
+        return;
+    }
     if (std::erase(open_, ticket) == 0) {
         return;
     }
@@ -86,8 +110,8 @@ void PmxcfsProgram::finish(Instant now, std::uint64_t ticket, bool done) {
 }
 
 void PmxcfsProgram::fail_all(Instant now) {
-    while (!open_.empty()) {
-        finish(now, open_.back(), false);
+    for (const std::uint64_t ticket : std::vector(open_)) {
+        finish(now, ticket, false);
     }
 }
 

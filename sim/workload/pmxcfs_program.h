@@ -1,12 +1,14 @@
-// PmxcfsProgram: a model of pmxcfs, for comparisons. It keeps no files and needs no disk.
+// PmxcfsProgram: a model of pmxcfs, for comparisons. It keeps no files.
 //
 // A write fails at once without quorum. Otherwise it is one message to the group, and succeeds if
-// the node is still quorate when that comes back. It waits for this without a limit.
+// the node is still quorate when that comes back. It waits for this without a limit. It syncs only
+// at a checkpoint of SQLite's log, and answers no request meanwhile.
 #pragma once
 
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "sim/workload/ha_agent.h"
@@ -22,7 +24,7 @@ class PmxcfsProgram final : public Program {
         bool done = false;
     };
 
-    explicit PmxcfsProgram(std::uint32_t node) : ha_(node) {}
+    PmxcfsProgram(std::uint64_t seed, std::uint32_t node);
 
     void start(const GroupWhere& at) override;
     void crash(const GroupWhere& at) override;
@@ -39,8 +41,14 @@ class PmxcfsProgram final : public Program {
     void submit(std::uint32_t bytes) { queued_.push_back(bytes); }
     [[nodiscard]] const std::vector<Write>& writes() const noexcept { return writes_; }
     [[nodiscard]] HaAgent& ha() noexcept { return ha_; }
+    void set_disk_latency(Duration latency) { sync_ = latency; }
+    void stall_until(Instant end) { stalled_until_ = end; }
 
   private:
+    // A checkpoint comes after 1000 pages, and a small change writes two or three.
+    static constexpr std::uint32_t kChangesPerCheckpoint = 400;
+    static constexpr int kSyncsPerCheckpoint = 3;
+
     void run(Instant now, const totem::client::Input& input, Doors& doors);
     void hear(Instant now, const totem::client::News& news);
     // A ticket is HA's, or else a place in writes_.
@@ -53,6 +61,11 @@ class PmxcfsProgram final : public Program {
     totem::client::Effects effects_;  // of the last step
     HaAgent ha_;
     bool quorate_ = false;  // as the ring daemon said last
+    std::uint32_t changes_;
+    Duration sync_{};
+    Instant stalled_until_{};
+    Instant checkpoint_ends_{};
+    std::vector<std::pair<std::uint64_t, bool>> replies_;  // that wait for it: ticket and success
     std::vector<std::uint32_t> queued_;
     std::vector<std::uint64_t> open_;  // tickets
     std::vector<Write> writes_;

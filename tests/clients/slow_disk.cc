@@ -2,6 +2,7 @@
 // below the directory $SLOW_DISK while the file $SLOW_DISK_SWITCH exists, until as many
 // milliseconds after its writing as it says. With $SLOW_DISK_READS also the opening of what is only
 // read. Apart from that, each sync takes as many milliseconds as the file $SLOW_DISK_SYNC says.
+#include <algorithm>
 #include <cstdarg>
 #include <cstdio>
 #include <cstdlib>
@@ -34,9 +35,12 @@ int milliseconds_in(const char* file_setting) {
     return ms;
 }
 
+// A new number also applies to the syncs that are under way.
 void delay_sync() {
-    if (const int ms = milliseconds_in("SLOW_DISK_SYNC"); ms > 0) {
-        ::usleep(static_cast<unsigned>(ms) * 1000);
+    constexpr int kStepMs = 50;
+    for (int waited = 0, ms = 0; waited < (ms = milliseconds_in("SLOW_DISK_SYNC"));
+         waited += kStepMs) {
+        ::usleep(static_cast<unsigned>(std::min(ms - waited, kStepMs)) * 1000);
     }
 }
 

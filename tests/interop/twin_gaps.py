@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Plays a scenario file of totem-sim on Quorate and on Debian's corosync at once, and compares each node's longest
-time without a successful write. Needs root. Exits with 1 if the story fails, and with 2 if it cannot be played."""
+time between two renewals of a lock of HA. Needs root.
+Exits with 1 if the story fails, and with 2 if it cannot be played."""
 
 import argparse
 import contextlib
@@ -74,7 +75,7 @@ class Lab(twin_runner.Lab):
         links = len(scenario.networks)
         quorum = ["files_follow_quorum: " + ("yes" if scenario.files_follow_quorum else "no")]
         quorum += [DEVICE % (links, len(scenario.nodes) + 1)] * scenario.device
-        totem = ["config_version: 1", *("%s: %d" % timer for timer in scenario.timers.items())]
+        totem = ["config_version: 1", *("%s: %s" % timer for timer in scenario.timers.items())]
         file = twin_runner.File(scenario.transport, scenario.nodes, ", ".join(totem), ", ".join(quorum), links)
         super().__init__(twin_runner.Story("", file, spare_machines=scenario.device, networks=links + scenario.device),
                          daemon)
@@ -106,7 +107,7 @@ class Lab(twin_runner.Lab):
             if self.scenario.device:
                 self.launch_device(node, "qdevice", "usr/sbin/corosync-qdevice -f")
             ours = self.daemon == harness.OURS and node not in self.scenario.corosync
-            self.launch(node, "daemon", *([*disk, self.program(node, "totemd")] if ours else self.peer_command), "-f")
+            self.launch(node, "daemon", *disk, *([self.program(node, "totemd")] if ours else self.peer_command), "-f")
             cfsd = [*disk, self.program(node, "cfsd"), "-f"]
             self.launch(node, "files", *(cfsd if self.files == "cfsd" else [*HA, "serve"]))
         self.wait_members(nodes, 60)
@@ -140,7 +141,16 @@ class Lab(twin_runner.Lab):
     def set_disks(self, faults):
         for node in self.scenario.nodes:
             seconds = max((fault.sync for fault in faults if node in fault.nodes), default=0)
-            Path(self.path(node, SYNC_TIME)).write_text("%d" % (1000 * seconds))
+            draft = Path(self.path(node, SYNC_TIME + ".new"))  # an empty file would end a stall
+            draft.write_text("%d" % (1000 * seconds))
+            draft.replace(self.path(node, SYNC_TIME))
+
+    def empty_run(self, faults):
+        """A machine without power loses what the daemons keep in /run."""
+        for node in {node for fault in faults if fault.kind == "power-off" for node in fault.nodes}:
+            for pattern in ("totemd.*", "cfsd.*"):
+                for path in Path(self.path(node, "/run")).glob(pattern):
+                    path.unlink(missing_ok=True)
 
     def play(self, zero):
         scenario, self.zero = self.scenario, zero
@@ -151,8 +161,10 @@ class Lab(twin_runner.Lab):
             self.set_links(-1)
         count = len(scenario.nodes)
         for index, node in enumerate(scenario.nodes):
-            self.launch(node, "ha", *HA, "run", self.files, str(zero + 10 * index / count),
-                        *(str(rate / count) for rate in scenario.rates))
+            # The same moments as in the simulator. The first node is also the manager.
+            turns = [index / count] + [1 / 7] * (index == 0)
+            self.launch(node, "ha", *HA, "run", self.files, *(str(rate / count) for rate in scenario.rates),
+                        *(str(zero + ((scenario.seed - 1) % 10000 * 6.181 + 10 * turn) % 10) for turn in turns))
         for moment in scenario.moments():
             self.wait(max(0, zero + moment - harness.now()))
             faults = scenario.active(moment)
@@ -161,6 +173,7 @@ class Lab(twin_runner.Lab):
             self.set_disks(faults)
             for process in self.processes:
                 process.suffer(faults)
+            self.empty_run(faults)
             self.lateness = max(self.lateness, harness.now() - zero - moment)
         self.wait(max(0, zero + scenario.length - harness.now()))
         assert all(child.poll() is None for child in self.children), "the relay has ended"
@@ -173,8 +186,10 @@ class Lab(twin_runner.Lab):
         return [float(words[0]) - self.zero for words in lines if words[1:2] == [event]]
 
     def gap(self, node):
-        return twin_judge.longest_gap(self.times(node, "wrote"), self.scenario.length,
-                                      self.scenario.without_power(node))
+        length, off = self.scenario.length, self.scenario.without_power(node)
+        closed = self.times(node, "manager-lost") + [start for start, _ in off]
+        return max(twin_judge.longest_gap(self.times(node, "agent-renewed"), length, off),
+                   twin_judge.managers_gap(self.times(node, "manager-renewed"), length, closed))
 
 
 def play(scenario, logs=None):

@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import twin_gaps
 from twin_gaps import harness
-from twin_judge import longest_gap, verdict
+from twin_judge import longest_gap, managers_gap, verdict
 from twin_relay import Lines
 from twin_scenario import Scenario, Unplayable
 
@@ -46,6 +46,10 @@ class Parts(unittest.TestCase):
         self.assertEqual(longest_gap([5, 15, 70], 60), 45)
         self.assertEqual(longest_gap([5, 92], 100, [(10, 80), (20, 30)]), 12)
 
+    def test_a_manager_that_has_given_up_its_lock_has_no_gap(self):
+        self.assertEqual(managers_gap([5, 72], 80, []), 67)
+        self.assertEqual(managers_gap([5, 72], 80, [21]), 16)
+
     def test_the_worst_node_decides(self):
         self.assertEqual([verdict([(10, 30), pair]) for pair in [(45, 34), (55, 35), (44, 25)]],
                          ["fails", "worse", "better"])
@@ -79,9 +83,13 @@ class Played(unittest.TestCase):
                     self.assert_gaps(gaps[1], 30, each.length - 2)
 
     @harness.long_only
-    def test_slow_disks_delay_cfsd(self):
-        gaps = twin_gaps.play(scenario('kind = "slow-disk", nodes = "all", sync = "3s", at = "5s"'))
-        self.assertGreater(gaps[1][0], 12.9)
+    def test_slow_disks_delay_only_a_cfsd_that_waits_for_them(self):
+        for fault in ('kind = "slow-disk", sync = "4s"', 'kind = "disk-stall", for = "30s"'):
+            story = scenario(fault + ', nodes = "all", at = "5s"')
+            story.files_follow_quorum = False
+            ours, peers = twin_gaps.play(story)[1]
+            self.assert_gaps([ours], 30, 59.9)
+            self.assert_gaps([peers], 9.9, 12)
 
 
 if __name__ == "__main__":

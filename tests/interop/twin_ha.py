@@ -2,11 +2,12 @@
 
     twin_ha.py serve
         Stands in for pmxcfs: a write is a cpg message, and succeeds if it returns to a quorate sender.
+        Like pmxcfs, it syncs no write. Unlike pmxcfs, it has no checkpoints either.
     twin_ha.py prepare cfsd|pmxcfs
         Ends when the node can write.
-    twin_ha.py run cfsd|pmxcfs START MESSAGES WRITES
-        Behaves like Proxmox's HA from the monotonic time START on, beside so many messages and writes a second.
-        Each line of its output is the time and one event: wrote | no-quorum | failed REASON
+    twin_ha.py run cfsd|pmxcfs MESSAGES WRITES AGENT [MANAGER]
+        Runs the services of Proxmox's HA from these monotonic times on, beside so many messages and writes a second.
+        Each line of its output is the time and one event: SERVICE-renewed | SERVICE-lost | failed REASON
 """
 
 import contextlib
@@ -27,6 +28,8 @@ HOST = socket.gethostname()
 ADDRESS = "\0twin-pmxcfs"
 ASK_QUORUM, YES, NO = b"?", b"y", b"n"
 ROUND, RETRY = 10, 5
+HOME, LOCKS, HA = "/etc/pve/nodes/%s/" % HOST, "/etc/pve/priv/lock/", "/etc/pve/ha/"
+OUTPUT = threading.Lock()
 
 
 def send(group, message):
@@ -93,60 +96,98 @@ class Pmxcfs:
     def check_quorum(self):
         self.ask(ASK_QUORUM)
 
-    def renew_lock(self):
-        self.ask(b"utime")
+    def lock(self, name):
+        self.ask(b"mkdir or utime")
 
-    def write_status(self):
-        self.ask(b"create", bytes(600), b"rename")
+    def unlock(self, name):
+        self.ask(b"rmdir")
+
+    def replace(self, path, size):
+        self.ask(*filter(None, (b"create", bytes(size), b"rename")))
 
     def write_load(self):
         self.ask(bytes(1024))
 
 
 class Cfsd:
-    HOME, LOCK = "/etc/pve/nodes/" + HOST, "/etc/pve/priv/lock/ha_agent_%s_lock" % HOST
-
-    def write(self, name, size):
-        with open(os.open(self.HOME + name, os.O_WRONLY | os.O_CREAT), "wb") as file:
+    def write(self, path, size):
+        with open(os.open(path, os.O_WRONLY | os.O_CREAT), "wb") as file:
             file.write(random.randbytes(size))
 
     def prepare(self):
         self.check_quorum()
-        for directory in (self.HOME, self.LOCK):
+        for directory in (HOME, LOCKS, HA):
             os.makedirs(directory, exist_ok=True)
 
     def check_quorum(self):
         if not os.lstat("/etc/pve/local").st_mode & stat.S_IWUSR:
             raise PermissionError("no quorum")
 
-    def renew_lock(self):
-        os.utime(self.LOCK, (0, time.time()))
+    def lock(self, name):
+        if os.path.isdir(LOCKS + name):
+            os.utime(LOCKS + name, (0, time.time()))
+        else:
+            os.mkdir(LOCKS + name)
 
-    def write_status(self):
-        self.write("/lrm_status.tmp.1", 600)
-        os.rename(self.HOME + "/lrm_status.tmp.1", self.HOME + "/lrm_status")
+    def unlock(self, name):
+        os.rmdir(LOCKS + name)
+
+    def replace(self, path, size):
+        self.write(path + ".tmp.1", size)
+        os.rename(path + ".tmp.1", path)
 
     def write_load(self):
-        self.write("/load", 1024)
+        self.write(HOME + "load", 1024)
 
 
-def ha_round(files):
+def log(*words):
+    with OUTPUT:
+        report(*words)
+
+
+def succeeds(work, *arguments):
     try:
-        files.check_quorum()
-    except OSError:
-        report("no-quorum")
-        return RETRY
-    try:
-        for write in (files.renew_lock, files.write_status):
-            write()
-            report("wrote")
+        work(*arguments)
     except OSError as error:
-        report("failed", error)
-        return RETRY
-    return ROUND
+        log("failed", error)
+        return False
+    return True
 
 
-def run(files, start, messages, writes):
+def quorate(files):
+    with contextlib.suppress(OSError):
+        files.check_quorum()
+        return True
+    return False
+
+
+def agent(files):
+    files.replace(HOME + "lrm_status", 600)
+
+
+def manager(files):
+    files.lock("domain-ha")
+    files.replace(HA + "crm_commands", 0)
+    files.unlock("domain-ha")
+    files.replace(HA + "manager_status", 3000)
+
+
+def service(files, work, lock, due):
+    """As sim/workload/ha_service.h describes it."""
+    held = True
+    while True:
+        time.sleep(max(0, due - time.monotonic()))
+        if held or quorate(files):
+            give_up = time.monotonic() + RETRY
+            while not (held := succeeds(files.lock, lock)) and time.monotonic() < give_up:
+                time.sleep(1)
+            log(work.__name__ + ("-renewed" if held else "-lost"))
+        due = time.monotonic() + (ROUND if held else RETRY)
+        if held and quorate(files):
+            succeeds(work, files)
+
+
+def run(files, messages, writes, agent_start, manager_start=None):
     def send_messages(session):
         group = session.join("load", pointers(None, None))
         while True:
@@ -163,9 +204,9 @@ def run(files, start, messages, writes):
         threading.Thread(target=reconnecting, args=[send_messages], daemon=True).start()
     if writes:
         threading.Thread(target=write_files, daemon=True).start()
-    time.sleep(max(0, start - time.monotonic()))
-    while True:
-        time.sleep(ha_round(files))
+    if manager_start:
+        threading.Thread(target=service, args=[files, manager, "ha_manager_lock", manager_start], daemon=True).start()
+    service(files, agent, "ha_agent_%s_lock" % HOST, agent_start)
 
 
 def main(command, daemon=None, *numbers):

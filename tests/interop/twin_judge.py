@@ -147,6 +147,12 @@ def longest_gap(writes, length, without_power=()):
     return longest
 
 
+def managers_gap(renewals, length, closed):
+    """The manager's watchdog runs only from a renewal until it is `closed`."""
+    ends = [*renewals, *closed, length]
+    return max((min(end for end in ends if end > time) - time for time in renewals if time < length), default=0)
+
+
 def verdict(gaps):
     """Of a story, from each node's longest gaps on Quorate and on corosync. Proxmox's HA resets a node at 60 s."""
     if any(ours >= 45 and theirs < 35 for ours, theirs in gaps):

@@ -14,7 +14,7 @@ BITS = {prefix + unit: 1000 ** power
 QUALITY = {"latency": TIME, "jitter": TIME, "loss": {"%": 0.01}, "bandwidth": BITS}
 ENDS = ("between", "from", "to", "network")
 KINDS = {"cut": ENDS, "degrade": (*ENDS, *QUALITY), "network-down": ("network",), "device-down": (),
-         "interface-down": ("nodes", "network"), "slow-disk": ("nodes", "sync"),
+         "interface-down": ("nodes", "network"), "slow-disk": ("nodes", "sync"), "disk-stall": ("nodes",),
          **dict.fromkeys(("freeze", "hang", "hang-cfsd", "power-off", "stop", "kill", "kill-cfsd"), ("nodes",))}
 
 
@@ -70,6 +70,8 @@ class Fault:
         self.networks = [table.choice("network", scenario.networks)] if "network" in values else scenario.networks
         self.nodes = table.nodes("nodes", scenario.nodes, values.get("nodes")) if "nodes" in KINDS[self.kind] else ()
         self.sync = table.amount("sync", TIME) if self.kind == "slow-disk" else 0
+        if self.kind == "disk-stall":
+            self.sync = scenario.length  # the end of the fault also ends the syncs that wait
         self.quality = {key: table.amount(key, units) for key, units in QUALITY.items() if key in values}
         self.lines = {}  # by path: a name for the line whose bandwidth it shares
         if self.kind in ("cut", "degrade", "network-down"):
@@ -104,17 +106,20 @@ class Scenario:
         top = Table("", tomllib.loads(text), ("title", "seed", "length", "nodes", "networks", "corosync", "pmxcfs",
                                               "totem", "quorum", "workload", "fault"))
         self.length = top.amount("length", TIME)
+        self.seed = top.choice("seed", range(2 ** 63), 1)
         self.nodes = range(1, top.choice("nodes", range(2, 10)) + 1)
         self.networks = range(top.choice("networks", range(1, 9), 1))
         self.corosync = top.nodes("corosync", self.nodes, top.values.get("corosync", []))
         self.pmxcfs = top.flag("pmxcfs")
-        totem = top.table("totem", "transport", "secauth", "token", "token_coefficient")
+        totem = top.table("totem", "transport", "secauth", "token", "token_coefficient", "fast_exclusion")
         self.transport = totem.choice("transport", ("knet", "udpu"), "udpu")
         if totem.flag("secauth") != (self.transport == "knet"):
             totem.refuse("secauth", "true with knet and false with udpu")
         if self.transport != "knet" and len(self.networks) > 1:
             totem.refuse("transport", "knet for several networks")
         self.timers = {key: totem.choice(key, range(100001)) for key in totem.values if key.startswith("token")}
+        if "fast_exclusion" in totem.values:
+            self.timers["fast_exclusion"] = "yes" if totem.flag("fast_exclusion") else "no"
         quorum = top.table("quorum", "files_follow_quorum", "device")
         self.files_follow_quorum = quorum.flag("files_follow_quorum")
         self.device = quorum.choice("device", ("ffsplit", "none"), "none") != "none"

@@ -181,6 +181,17 @@ TEST(Neighbours, OnlyALongCutCostsTheAddressAndForAtMostASecond) {
     EXPECT_GT(sum / 50, 300ms);
 }
 
+TEST(Neighbours, AfterALossOfCarrierTheHostWaitsForItsNextRequest) {
+    Neighbours neighbours(1, 1, 2);
+    const auto knows = [&](Duration at) {
+        return neighbours.knows(totem::Instant{at}, {0, 0, 1}, [&] { return at >= 2200ms; });
+    };
+    neighbours.evict({}, {0, 0, 1});
+    EXPECT_FALSE(knows(2100ms));
+    EXPECT_FALSE(knows(2900ms));
+    EXPECT_TRUE(knows(3s));
+}
+
 TEST(Workers, ResultsComeInOrderAndStopWhenAsked) {
     std::atomic<bool> second_done = false;
     std::vector<std::uint64_t> taken;

@@ -25,7 +25,7 @@ TEST(Story, EverySeedCanBeRunAndAllKindsAndSizesOccur) {
             kinds.insert(trouble.kind);
         }
     }
-    EXPECT_EQ(kinds.size(), 13U);
+    EXPECT_EQ(kinds.size(), 14U);
     EXPECT_EQ(sizes.size(), 7U);
 }
 
@@ -61,6 +61,17 @@ TEST(Story, IsJudgedByTheGapsOfBothRuns) {
     EXPECT_EQ(standing(44, 24), sim::Standing::kWorse);
     EXPECT_EQ(standing(44, 25), sim::Standing::kSame);
     EXPECT_EQ(standing(10, 30), sim::Standing::kBetter);
+}
+
+TEST(Gaps, TheManagersWatchdogRunsUntilItGivesUpItsLock) {
+    const sim::Experiment experiment{.cluster = sim::default_cluster(1)};
+    sim::Observation seen{.length = seconds{80},
+                          .ha_writes = {{seconds{20}, seconds{40}, seconds{60}}},
+                          .manager_renewals = {seconds{5}, seconds{72}}};
+    seen.nodes.emplace_back(1);
+    EXPECT_EQ(sim::gaps_of(experiment, seen)[0].reset_at, seconds{65});
+    seen.manager_losses = {seconds{30}};
+    EXPECT_EQ(sim::gaps_of(experiment, seen)[0].longest, seconds{25});
 }
 
 }  // namespace story_test
