@@ -102,6 +102,7 @@ TEST_F(Corpus, MeansWhatTheTableSays) {
     EXPECT_EQ(move.new_parent, Inode{4});
     EXPECT_EQ(move.new_name, "100.conf");
     EXPECT_TRUE(move.exclusive);
+    EXPECT_EQ(decoded<RaiseVersion>(19).above, 9U);
 }
 
 // ---- what is refused ----------------------------------------------------------------------------
@@ -124,9 +125,9 @@ TEST(OperationCodec, HeaderIsChecked) {
     EXPECT_EQ(error_of({}), DecodeError::kTooShort);
     EXPECT_EQ(error_of(changed(0, 0, 0)), DecodeError::kUnknownFormat);
     EXPECT_EQ(error_of(changed(0, 0, 2)), DecodeError::kUnknownFormat);
-    EXPECT_EQ(error_of(changed(0, 0, 5)), DecodeError::kNewerFormat);
+    EXPECT_EQ(error_of(changed(0, 0, 6)), DecodeError::kNewerFormat);
     EXPECT_EQ(error_of(changed(15, 0, 1)), DecodeError::kUnknownKind);
-    EXPECT_EQ(error_of(changed(15, 0, 5)), DecodeError::kNewerFormat);
+    EXPECT_EQ(error_of(changed(15, 0, 6)), DecodeError::kNewerFormat);
     EXPECT_EQ(error_of(changed(15, 1, 16)), DecodeError::kUnknownKind);
     EXPECT_EQ(error_of(changed(0, 1, 0)), DecodeError::kUnknownKind);
     EXPECT_EQ(error_of(changed(0, 1, 15)), DecodeError::kUnknownKind);

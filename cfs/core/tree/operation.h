@@ -148,9 +148,14 @@ struct Move {
     bool exclusive = false;
 };
 
+// Lifts the tree's version above that of a history which has lost against it. No file changes.
+struct RaiseVersion {
+    std::uint64_t above = 0;
+};
+
 using Change = std::variant<Create, MakeDirectory, Write, Truncate, Rename, Unlink, RemoveDirectory,
                             SetTime, RequestUnlock, Unlock, Chunk, CommitChunks, DiscardChunks,
-                            SetLimits, RenameExclusive, Append, SetOwnerOnly, Move>;
+                            SetLimits, RenameExclusive, Append, SetOwnerOnly, Move, RaiseVersion>;
 
 struct Operation {
     OperationId id{};

@@ -211,6 +211,9 @@ void read(FieldReader& in, Move& value) {
     value.exclusive = in.flag();
 }
 
+void write(FieldWriter& out, const RaiseVersion& value) { out.u64(value.above); }
+void read(FieldReader& in, RaiseVersion& value) { value.above = in.u64(); }
+
 // Kinds on the wire are the places in Change, counted from 1: new kinds are added at its end only.
 template <std::size_t kind = 0>
 void read_change(FieldReader& in, std::size_t wanted, Change& change) {
@@ -228,13 +231,17 @@ constexpr std::uint8_t format_of(std::size_t kind) {
     constexpr std::size_t kKindsOfFormat1 = 14;
     constexpr std::size_t kKindsOfFormat2 = 15;
     constexpr std::size_t kKindsOfFormat3 = 16;
+    constexpr std::size_t kKindsOfFormat4 = 18;
     if (kind <= kKindsOfFormat1) {
         return 1;
     }
     if (kind <= kKindsOfFormat2) {
         return 2;
     }
-    return kind <= kKindsOfFormat3 ? 3 : 4;
+    if (kind <= kKindsOfFormat3) {
+        return 3;
+    }
+    return kind <= kKindsOfFormat4 ? 4 : 5;
 }
 
 }  // namespace

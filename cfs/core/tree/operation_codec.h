@@ -16,7 +16,7 @@
 
 namespace cfs {
 
-inline constexpr std::uint8_t kOperationFormat = 4;  // the latest
+inline constexpr std::uint8_t kOperationFormat = 5;  // the latest
 // No operation has more bytes: header, two names or the head of the ranges, then data.
 inline constexpr std::size_t kOperationBytesMax = kOperationDataMax + std::size_t{8} * 1024;
 

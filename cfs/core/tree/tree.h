@@ -80,6 +80,7 @@ class Tree {
     [[nodiscard]] Outcome apply(const SetTime& change, Author author);
     [[nodiscard]] Outcome apply(const RequestUnlock& change, Author author);
     [[nodiscard]] Outcome apply(const Unlock& change, Author author);
+    [[nodiscard]] Outcome apply(const RaiseVersion& change, Author author);
     [[nodiscard]] Outcome apply(const SetLimits& change, Author author);
     [[nodiscard]] Outcome apply(const RenameExclusive& change, Author author);
     [[nodiscard]] Outcome apply(const Append& change, Author author);

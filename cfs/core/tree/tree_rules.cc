@@ -435,6 +435,16 @@ Outcome Tree::apply(const Unlock& change, Author author) {
     return view_.has_children(entry->inode) ? refuse(Errno::kNotEmpty) : remove(entry, author);
 }
 
+Outcome Tree::apply(const RaiseVersion& change, Author author) {
+    if (change.above >= kInodeCeiling / 2) {
+        return refuse(Errno::kInvalid);  // later changes need room below the ceiling
+    }
+    if (const EntryRef root = view_.find(kRootInode); root->version <= change.above) {
+        put(root, stamped(*root, {change.above + 1, author}));
+    }
+    return {Errno::kOk, {}, view_.version()};
+}
+
 Outcome Tree::apply(const SetLimits& change, Author author) {
     if (!valid(change.limits)) {
         return refuse(Errno::kInvalid);
