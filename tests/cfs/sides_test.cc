@@ -97,6 +97,27 @@ TEST(Sides, KeepsItsFilesAfterANodeWasReplaced) {
     }
 }
 
+TEST(Sides, ANewDiskCountsAfterARestartBeforeTheFirstOperation) {
+    Outage site;
+    site.power_cut(1);
+    site.restart(2, true);
+    cfs::Voting lowered = site.options.voting;
+    lowered.expected = 2;
+    site.set_voting(lowered);
+    const cfs::Instant deadline = site.now + 10s;
+    while (!site.replica(2).writable()) {
+        ASSERT_TRUE(site.act(0) || site.next_instant(deadline));
+    }
+    site.node(3).paused = true;
+    site.run(200ms);
+    site.kill(2);
+    site.kill(3);
+    site.set_voting(site.options.voting);
+    site.start(2);
+    site.start(3);
+    EXPECT_TRUE(site.writes(2, "a")) << to_string(site.status(2).obstacle);
+}
+
 // The majority has written nothing but HA's status, and the other side has the higher version.
 TEST(Sides, ARunningMajorityKeepsItsGuests) {
     for (const bool late : {false, true}) {

@@ -148,11 +148,13 @@ void Storage::commit() {
     if (commit_) {
         return;
     }
+    const bool newcomer = record_.newcomer;
     update_record();
     // That the epoch has opened is stored with the proposer's first operation, which saves a sync.
+    // A newcomer does not wait for that, since it would not count after a restart.
     const CurrentEpoch& epoch = *epoch_;
     const bool operation_follows = epoch && epoch->promise() == Epoch::PromiseState::kStored &&
-                                   epoch->applied() == 0 &&
+                                   epoch->applied() == 0 && newcomer == record_.newcomer &&
                                    epoch->proposal().parent.position.epoch != 0;
     if (unstored_ || (record_changed_ && promised_ != 0 && !operation_follows)) {
         hand_over(state_.take_batch(), {});
