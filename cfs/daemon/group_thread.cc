@@ -181,7 +181,7 @@ void GroupThread::on(Instant now, Asked& item) {
     }
     const std::uint64_t ticket = next_ticket_++;
     waiting_[ticket] = std::move(item.completion);
-    step(now, Submit{ticket, item.wish.time, std::move(item.wish.change), true});
+    step(now, Submit{ticket, item.wish.time, std::move(item.wish.change), true, item.wish.caller});
 }
 
 void GroupThread::on(Instant now, StoreThread::Answer& item) {

@@ -72,6 +72,7 @@ class GroupThread {
     // In any thread.
     void stored(StoreThread::Answer answer);
     [[nodiscard]] bool submit(Wish& wish, Files::Completion& completion);
+    void abandon(CallerGone gone) { static_cast<void>(inbox_.push(gone)); }
     // Ends a conflict in favour of `node`'s side; see Keep.
     void keep(NodeId node, Files::Completion completion);
     // Leaves the group and ends; false when that took longer.
@@ -91,13 +92,18 @@ class GroupThread {
         Files::Completion completion;
     };
     struct StopAsked {};
-    using Item =
-        std::variant<Asked, KeepAsked, StoreThread::Answer, StopAsked, HostConfig::Written>;
+    using Item = std::variant<Asked, CallerGone, KeepAsked, StoreThread::Answer, StopAsked,
+                              HostConfig::Written>;
 
     void run();
     void wait();
     void do_what_is_due(Instant now);
     void on(Instant now, Asked& item);
+    void on(Instant now, CallerGone& item) {
+        if (member_) {
+            step(now, item);
+        }
+    }
     void on(Instant now, StoreThread::Answer& item);
     void on(Instant now, KeepAsked& item);
     void on(Instant now, StopAsked& item);

@@ -32,6 +32,7 @@ class Published final : public Files {
 
     // Before the first reader.
     void set_forward(Forward forward) { forward_ = std::move(forward); }
+    void set_on_abandon(std::function<void(CallerGone)> tell) { on_abandon_ = std::move(tell); }
 
     [[nodiscard]] std::shared_ptr<const TreeView> snapshot() const override;
     [[nodiscard]] bool writable() const override;
@@ -42,6 +43,7 @@ class Published final : public Files {
     [[nodiscard]] ClusterInfo cluster() const override;
     [[nodiscard]] std::string node_name() const override { return node_name_; }
     void submit(Wish wish, Completion completion) override;
+    void abandon(std::uint64_t caller) override { on_abandon_({caller}); }
     [[nodiscard]] bool debug() const override { return debug_; }
     void set_debug(bool on) override;
     [[nodiscard]] std::string cluster_log() const override;
@@ -77,6 +79,7 @@ class Published final : public Files {
     const std::string node_name_;
     const std::function<void(bool)> tell_debug_;
     Forward forward_;
+    std::function<void(CallerGone)> on_abandon_ = [](CallerGone /*gone*/) {};
     std::atomic<bool> writable_{false};
     std::atomic<Instant> lease_end_{Instant::max()};
     std::atomic<Instant> storing_since_{Instant::max()};

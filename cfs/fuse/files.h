@@ -26,6 +26,7 @@ struct Wish {
     std::uint64_t time = 0;  // s, wall clock of this node
     Change change{};
     std::shared_ptr<const void> owner{};  // keeps what the views in `change` point at
+    std::uint64_t caller = 0;             // as in Submit
 };
 
 // What became of it: cfs::Answer without the ticket.
@@ -81,6 +82,8 @@ class Files {
     // is called once, in any thread, perhaps before submit() returns; when the daemon stops, wishes
     // under way are completed as uncertain.
     virtual void submit(Wish wish, Completion completion) = 0;
+    // See CallerGone. The completions are still called.
+    virtual void abandon(std::uint64_t caller) = 0;
 
     // More log lines (.debug).
     [[nodiscard]] virtual bool debug() const = 0;

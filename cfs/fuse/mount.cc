@@ -103,7 +103,7 @@ void Mount::run() {
     std::array<pollfd, 2> polled{{{fuse_session_fd(session_), POLLIN, 0}, {wake_, POLLIN, 0}}};
     while (fuse_session_exited(session_) == 0) {
         server_->virtual_files.answer_quorum_checks();
-        const int ready = wait(polled, server_->submitter.pending().let_killed_go());
+        const int ready = wait(polled, server_->submitter.let_killed_go());
         if (ready == 0) {
             continue;
         }

@@ -31,7 +31,7 @@ Ticket Pending::add(fuse_req_t request) {
     return ticket;
 }
 
-int Pending::let_killed_go() {
+int Pending::let_killed_go(const std::function<void(Ticket)>& killed) {
     const auto now = Clock::now();
     std::vector<std::pair<Ticket, pid_t>> callers;
     {
@@ -47,6 +47,7 @@ int Pending::let_killed_go() {
     }
     for (const auto& [ticket, thread] : callers) {
         if (is_killed(thread)) {
+            killed(ticket);
             answer_error(ticket, EINTR);
         }
     }

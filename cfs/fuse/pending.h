@@ -6,6 +6,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <mutex>
 #include <sys/types.h>
@@ -40,9 +41,13 @@ class Pending {
         return answer(ticket, [error](fuse_req_t request) { fuse_reply_err(request, error); });
     }
 
-    // Answers those whose callers are being killed (EINTR): what they asked for goes on. Returns
+    // Answers those whose callers are being killed (EINTR), each after `killed`. Returns
     // after how many ms it is to be called again; -1: nobody waits.
-    [[nodiscard]] int let_killed_go();
+    [[nodiscard]] int let_killed_go(const std::function<void(Ticket)>& killed);
+    [[nodiscard]] bool waits(Ticket ticket) {
+        const std::lock_guard lock(mutex_);
+        return waiting_.contains(ticket);
+    }
 
     // Answers all, and whatever is added later, with this error.
     void close(int error);

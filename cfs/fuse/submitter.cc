@@ -74,6 +74,7 @@ void Submitter::submit(fuse_req_t request, Change change, Then then) {
 
 void Submitter::submit(Ticket ticket, Change change, Then then) {
     Wish wish = with_own_copies(std::move(change));
+    wish.caller = static_cast<std::uint64_t>(ticket);
     Files::Completion completion = [this, owner = owner_, ticket, wish,
                                     then = std::move(then)](const Done& done) {
         const auto alive = owner.lock();
@@ -89,11 +90,16 @@ void Submitter::submit(Ticket ticket, Change change, Then then) {
         }
         fail(ticket, wish.change, done);
     };
-    if (files_.accepting()) {
+    if (files_.accepting() && pending_.waits(ticket)) {
         files_.submit(std::move(wish), std::move(completion));
     } else {
         completion({.refusal = Refusal::kNotWritable});
     }
+}
+
+int Submitter::let_killed_go() {
+    return pending_.let_killed_go(
+        [this](Ticket ticket) { files_.abandon(static_cast<std::uint64_t>(ticket)); });
 }
 
 // Errors such as EEXIST and ENOENT are ordinary answers, and not worth a line.

@@ -44,6 +44,9 @@ class Submitter {
     void refuse(fuse_req_t request, Inode inode, int error);
     void refuse(fuse_req_t request, const Change& change, int error);
 
+    // As Pending::let_killed_go(). What those callers have asked for is not sent any more.
+    [[nodiscard]] int let_killed_go();
+
     [[nodiscard]] Pending& pending() { return pending_; }
 
   private:

@@ -30,7 +30,7 @@ std::uint64_t Cluster::make(std::uint32_t node, const std::string& name) {
 std::uint64_t Cluster::submit(std::uint32_t id, Change change, std::string subject) {
     const std::uint64_t ticket = ++tickets_;
     asked_[ticket] = {NodeId{id}, std::move(subject), std::nullopt};
-    step(node(id), Submit{ticket, 1000 + ticket, std::move(change), true});
+    step(node(id), Submit{ticket, 1000 + ticket, std::move(change), true, ticket});
     return ticket;
 }
 

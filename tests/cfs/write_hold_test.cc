@@ -65,6 +65,22 @@ TEST_F(HeldWrites, FailAfterTheRingTimeoutWhateverRingsFormMeanwhile) {
     cluster.check_final();
 }
 
+TEST_F(HeldWrites, EndWithTheirCaller) {
+    const auto sent = cluster.make(1, "sent");
+    cluster.split({{1}, {2, 3}});
+    cluster.run(1s);
+    const auto held = cluster.make(1, "held");
+    const auto other = cluster.make(1, "other");
+    cluster.input(1, CallerGone{sent});
+    cluster.input(1, CallerGone{held});
+    cluster.heal();
+    cluster.run(1s);
+    EXPECT_EQ(cluster.refusal(sent), Refusal::kUncertain);
+    EXPECT_EQ(cluster.refusal(held), Refusal::kNotWritable);
+    EXPECT_FALSE(cluster.has(2, "sent") || cluster.has(2, "held"));
+    EXPECT_TRUE(cluster.done(other));
+}
+
 TEST_F(HeldWrites, AreNotSentWithoutALease) {
     cluster.run(1s);
     cluster.input(1, QuorumIs{});

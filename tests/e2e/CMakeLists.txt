@@ -64,6 +64,7 @@ quorate_lab_test(e2e_cfsd_two_node ${CMAKE_CURRENT_SOURCE_DIR}/cfsd_two_node_tes
 quorate_lab_test(e2e_cfsd_pmxcfs ${CMAKE_CURRENT_SOURCE_DIR}/cfsd_pmxcfs_test.py)
 quorate_lab_test(e2e_cfsd_conflict ${CMAKE_CURRENT_SOURCE_DIR}/cfsd_conflict_test.py)
 quorate_lab_test(e2e_cfsd_sides ${CMAKE_CURRENT_SOURCE_DIR}/cfsd_sides_test.py)
+quorate_lab_test(e2e_cfsd_right_files ${CMAKE_CURRENT_SOURCE_DIR}/cfsd_right_files_test.py)
 quorate_lab_test(e2e_cfsd_follow_quorum ${CMAKE_CURRENT_SOURCE_DIR}/cfsd_follow_quorum_test.py)
 quorate_lab_test(e2e_boot ${CMAKE_CURRENT_SOURCE_DIR}/boot_test.py)
 quorate_lab_test(e2e_report ${CMAKE_CURRENT_SOURCE_DIR}/report_test.py)

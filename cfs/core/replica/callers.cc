@@ -66,6 +66,7 @@ void Callers::submit(const Submit& input, Obstacle obstacle) {
     const auto unlock = input.breaks_lock ? unlock_for(input.change) : std::nullopt;
     PendingOperation pending = make(unlock ? Change{*unlock} : input.change, input.time);
     pending.ticket = input.ticket;
+    pending.caller = input.caller;
     if (options.local) {
         apply_local(pending);
     }
@@ -78,6 +79,24 @@ void Callers::submit_own(const Change& change, std::uint64_t time) {
     if (static_cast<std::size_t>(own) < kOwnMax) {
         pending_.add(make(change, time));
     }
+}
+
+void Callers::abandon(std::uint64_t caller) {
+    TOTEM_CHECK(caller != 0);
+    for (PendingOperation& pending : pending_.all()) {
+        pending.abandoned = pending.abandoned || pending.caller == caller;
+    }
+}
+
+// A killed `cp` would otherwise empty its file seconds later, and never write it.
+void Callers::drop_abandoned() {
+    pending_.take_if(
+        [](const PendingOperation& pending) {
+            return pending.abandoned && !pending.out && pending.turn == 0;
+        },
+        [this](const PendingOperation& pending) {
+            answer(pending, pending.sent ? Refusal::kUncertain : Refusal::kNotWritable);
+        });
 }
 
 // In local mode the order is that of submission, and `turn` is the operation's index.

@@ -24,6 +24,9 @@ class Callers {
     void submit(const Submit& input, Obstacle obstacle);
     // An operation of the replica itself. No caller waits for it, so it may be dropped.
     void submit_own(const Change& change, std::uint64_t time);
+    // See CallerGone. What is on its way in this epoch may still get its result.
+    void abandon(std::uint64_t caller);
+    void drop_abandoned();
 
     // Before the epoch is dropped.
     void end_epoch();

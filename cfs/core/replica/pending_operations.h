@@ -30,6 +30,8 @@ struct PendingOperation {
     std::optional<Outcome> outcome;     // applied in this epoch
     bool forgotten = false;             // too old to tell what became of it
     bool earlier = false;               // it was an earlier epoch that had it first
+    std::uint64_t caller = 0;           // as in Submit
+    bool abandoned = false;             // its caller has ended
 };
 
 class PendingOperations {

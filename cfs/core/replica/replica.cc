@@ -62,6 +62,7 @@ class Replica::Machine {
     void on(VotingIs& input);
     void on(ForeignAre& input) { group_.on(input); }
     void on(const Submit& input) { callers_.submit(input, obstacle()); }
+    void on(const CallerGone& input) { callers_.abandon(input.caller); }
     void on(const Keep& input) {
         chooser_.on(input, status(), exchange_.facts(), exchange_.election().is_complete());
     }
@@ -130,6 +131,7 @@ void Replica::Machine::pump(bool more) {
         run_epoch();
     }
     handle_full_disk();
+    callers_.drop_abandoned();
     const Obstacle now = obstacle();
     if (now == Obstacle::kNone && epoch_) {
         callers_.submit_bookkeeping();

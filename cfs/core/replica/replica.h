@@ -87,6 +87,11 @@ struct Submit {
     Change change{};
     // A removal of another node's lock succeeds if that has expired, or in local mode.
     bool breaks_lock = false;
+    std::uint64_t caller = 0;  // for CallerGone; 0: it cannot end
+};
+// The caller has been killed. Its operations are not sent any more, neither first nor again.
+struct CallerGone {
+    std::uint64_t caller = 0;
 };
 // An administrator ends a conflict: the history of `node`'s side is kept, the others are saved.
 // With Obstacle::kEarlierVotes and all listed nodes present, they go on without the removed ones.
@@ -112,7 +117,7 @@ struct Tick {};  // the deadline has passed
 
 using ReplicaInput =
     std::variant<Loaded, View, ViewLost, Delivered, AllDelivered, QuorumIs, VotingIs, ForeignAre,
-                 Submit, Keep, Stored, StoreFailed, Stop, Tick>;
+                 Submit, CallerGone, Keep, Stored, StoreFailed, Stop, Tick>;
 
 // ---- effects ------------------------------------------------------------------------------------
 
@@ -217,6 +222,8 @@ struct Status {
     std::vector<NodeId> not_following;  // members with that option off, if it is on here
     // The replica is read-only, but that may soon end, so writes wait unsent.
     bool holding = false;
+    // No member runs 0.4.0 or older. It keeps its value while a new member's format is not known.
+    bool current_format = false;
 
     // Whether the mount shows the write bits as before: quorum is not known to be lost.
     [[nodiscard]] bool keeps_modes() const noexcept {
@@ -292,6 +299,7 @@ struct ReplicaOptions {
     std::chrono::milliseconds override_wait{10000};
     std::size_t wishes_max = 1024;  // waiting or under way
     std::size_t buffered_bytes_max = std::size_t{64} << 20U;
+    bool announces_format = true;  // false: it acts as 0.4.0 does, for tests of mixed groups
 };
 
 class Replica {

@@ -37,6 +37,7 @@ class FakeFiles : public Files {
     [[nodiscard]] ClusterInfo cluster() const override;
     [[nodiscard]] std::string node_name() const override { return "n1"; }
     void submit(Wish wish, Completion completion) override;
+    void abandon(std::uint64_t /*caller*/) override {}  // its operations count as sent
     [[nodiscard]] bool debug() const override;
     void set_debug(bool on) override;
 
