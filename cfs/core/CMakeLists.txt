@@ -1,12 +1,12 @@
 # The replicated tree and what the replicas agree on. Nothing but the standard library.
 set(replica_sources
-    replica/sides.cc replica/automatic_override.cc
+    replica/histories/sides.cc replica/automatic_override.cc
     replica/acceptor.cc replica/callers.cc replica/catch_up.cc replica/donor.cc replica/earlier_votes.cc
-    replica/election.cc replica/exchange.cc replica/group.cc replica/lineage.cc replica/lock_timers.cc
+    replica/election.cc replica/exchange.cc replica/group.cc replica/histories/lineage.cc replica/lock_timers.cc
     replica/member.cc replica/messages.cc replica/obstacle.cc replica/ordering.cc replica/pending_operations.cc
     replica/promise_record.cc replica/proposer.cc replica/replica.cc replica/replica_changes.cc replica/replica_turns.cc
-    replica/resolution.cc replica/status_tracker.cc replica/storage.cc replica/voting.cc replica/wire_fields.cc
-    replica/imported.cc replica/epoch.cc replica/lost_changes.cc replica/recovery.cc replica/write_hold.cc)
+    replica/histories/resolution.cc replica/status_tracker.cc replica/storage.cc replica/voting.cc replica/codec/wire_fields.cc
+    replica/imported.cc replica/epoch.cc replica/histories/lost_changes.cc replica/recovery.cc replica/write_hold.cc)
 quorate_core(cfs_core
     tree/name.cc tree/operation_codec.cc tree/digest.cc tree/content.cc tree/entry.cc tree/tree_view.cc tree/tree.cc tree/tree_rules.cc
     tree/history.cc tree/parts.cc tree/image.cc tree/state.cc

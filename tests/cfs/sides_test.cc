@@ -1,12 +1,12 @@
 // Several sides have written: which of them keeps its files.
-#include "cfs/core/replica/sides.h"
+#include "cfs/core/replica/histories/sides.h"
 
 #include <gtest/gtest.h>
 
+#include "cfs/core/replica/codec/wire_fields.h"
 #include "cfs/core/replica/election.h"
 #include "cfs/core/replica/promise_record.h"
 #include "cfs/core/replica/saved_reason.h"
-#include "cfs/core/replica/wire_fields.h"
 #include "tests/cfs/site.h"
 
 namespace sides_test {

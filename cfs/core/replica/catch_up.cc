@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "cfs/core/replica/lost_changes.h"
-#include "cfs/core/replica/wire_fields.h"
+#include "cfs/core/replica/codec/wire_fields.h"
+#include "cfs/core/replica/histories/lost_changes.h"
 #include "cfs/core/tree/ha_status.h"
 #include "totem/core/mutant.h"
 #include "totem/core/votes.h"

@@ -9,8 +9,8 @@
 #include <set>
 #include <vector>
 
+#include "cfs/core/replica/histories/resolution.h"
 #include "cfs/core/replica/messages.h"
-#include "cfs/core/replica/resolution.h"
 
 namespace cfs::replication {
 

@@ -9,7 +9,7 @@
 #include <optional>
 #include <vector>
 
-#include "cfs/core/replica/lineage.h"
+#include "cfs/core/replica/histories/lineage.h"
 #include "cfs/core/tree/state.h"
 
 namespace cfs {

@@ -3,7 +3,7 @@
 #include <type_traits>
 #include <utility>
 
-#include "cfs/core/replica/wire_fields.h"
+#include "cfs/core/replica/codec/wire_fields.h"
 #include "totem/core/check.h"
 #include "totem/core/hash.h"
 

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "cfs/core/replica/earlier_votes.h"
-#include "cfs/core/replica/lineage.h"
+#include "cfs/core/replica/histories/lineage.h"
 #include "cfs/core/replica/names.h"
 #include "cfs/core/replica/voting.h"
 #include "cfs/core/tree/digest.h"

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "cfs/core/replica/wire_fields.h"
+#include "cfs/core/replica/codec/wire_fields.h"
 
 namespace cfs {
 

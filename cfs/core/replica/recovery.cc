@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "cfs/core/replica/codec/wire_fields.h"
 #include "cfs/core/replica/promise_record.h"
-#include "cfs/core/replica/wire_fields.h"
 
 namespace cfs {
 

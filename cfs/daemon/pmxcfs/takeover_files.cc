@@ -11,7 +11,7 @@
 
 #include "cfs/backup/pmxcfs_reader.h"
 #include "cfs/backup/tree_stream.h"
-#include "cfs/core/replica/lineage.h"
+#include "cfs/core/replica/histories/lineage.h"
 #include "cfs/core/tree/ha_status.h"
 #include "cfs/store/backups.h"
 #include "cfs/store/sqlite_open.h"

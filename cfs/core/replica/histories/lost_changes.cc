@@ -1,4 +1,4 @@
-#include "cfs/core/replica/lost_changes.h"
+#include "cfs/core/replica/histories/lost_changes.h"
 
 #include <algorithm>
 #include <iterator>
@@ -6,9 +6,9 @@
 #include <set>
 #include <string>
 
-#include "cfs/core/replica/resolution.h"
+#include "cfs/core/replica/histories/resolution.h"
+#include "cfs/core/replica/histories/sides.h"
 #include "cfs/core/replica/saved_reason.h"
-#include "cfs/core/replica/sides.h"
 #include "totem/core/mutant.h"
 
 namespace cfs::replication {

@@ -7,7 +7,7 @@
 #include <optional>
 #include <vector>
 
-#include "cfs/core/replica/lineage.h"
+#include "cfs/core/replica/histories/lineage.h"
 
 namespace cfs::replication {
 

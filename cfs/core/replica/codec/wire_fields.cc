@@ -1,4 +1,4 @@
-#include "cfs/core/replica/wire_fields.h"
+#include "cfs/core/replica/codec/wire_fields.h"
 
 #include <algorithm>
 #include <span>

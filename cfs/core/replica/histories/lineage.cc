@@ -1,4 +1,4 @@
-#include "cfs/core/replica/lineage.h"
+#include "cfs/core/replica/histories/lineage.h"
 
 #include <algorithm>
 #include <string_view>

@@ -1,4 +1,4 @@
-#include "cfs/core/replica/sides.h"
+#include "cfs/core/replica/histories/sides.h"
 
 #include <algorithm>
 #include <tuple>

@@ -11,7 +11,7 @@
 #include <optional>
 #include <vector>
 
-#include "cfs/core/replica/lineage.h"
+#include "cfs/core/replica/histories/lineage.h"
 #include "cfs/core/replica/replica.h"
 #include "cfs/core/replica/voting.h"
 

@@ -1,10 +1,10 @@
-#include "cfs/core/replica/resolution.h"
+#include "cfs/core/replica/histories/resolution.h"
 
 #include <algorithm>
 #include <optional>
 #include <utility>
 
-#include "cfs/core/replica/sides.h"
+#include "cfs/core/replica/histories/sides.h"
 #include "totem/core/check.h"
 #include "totem/core/mutant.h"
 
