@@ -107,8 +107,7 @@ std::optional<Journal::Row> Journal::row_for(const Batch& batch) const {
         least += change.after ? change.after->content.size() : 0;
     }
     if (rows_ >= kJournalRows || least > kJournalRowBytes || batch.records.empty() ||
-        batch.adoption || !batch.parts.empty() || batch.limits || batch.floors || batch.promise ||
-        batch.aside) {
+        batch.adoption || !batch.parts.empty() || batch.limits || batch.floors || batch.aside) {
         return std::nullopt;
     }
     Row row;

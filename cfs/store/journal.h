@@ -20,7 +20,8 @@ class Journal {
   public:
     using Row = std::vector<std::byte>;
 
-    // Absent if the batch has more than records and changes, or does not fit.
+    // Absent if the batch has more than records, changes and a promise, or does not fit. The
+    // promise is not in the row: the caller writes it in the same transaction.
     [[nodiscard]] std::optional<Row> row_for(const Batch& batch) const;
     // These two run within a transaction. After it, call add(), or begin a new Journal.
     [[nodiscard]] bool write_row(Database& database, const Row& row) const;

@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "cfs/core/replica/promise_record.h"
 #include "cfs/core/tree/fields.h"
 #include "cfs/store/checksum.h"
 
@@ -30,7 +31,8 @@ CREATE TABLE aside_block (entry, number, data);
 )";
 constexpr std::uint64_t kTableCount = 11;
 
-// Row 2 of `promise` has the checksum of row 1. Older releases write only row 1.
+// Row 2 of `promise` has the checksum of row 1. Older releases write only row 1. After a clean
+// stop, row 1 has the record in their format, and row 2 also has the whole one behind its checksum.
 constexpr const char* kPromiseTrigger =
     "CREATE TRIGGER IF NOT EXISTS new_promise AFTER INSERT ON promise WHEN new.id = 1 "
     "BEGIN DELETE FROM promise WHERE id = 2; END";
@@ -52,6 +54,30 @@ std::vector<std::byte> state_column(const Record& record) {
     out.digest(record.state);
     out.u64(checksum(std::as_bytes(std::span(record.subject)), checksum(bytes)));
     return bytes;
+}
+
+bool read_promise(Database& database, Promise& promise, std::string& problem) {
+    Statement row(database, "SELECT epoch, record FROM promise ORDER BY id");
+    if (!row.step()) {
+        return !row.failed();
+    }
+    promise.epoch = row.number();
+    promise.record = row.blob();
+    if (!row.step()) {
+        return !row.failed();
+    }
+    bool matches = row.number() == checksum(promise.record, promise.epoch);
+    if (const std::vector<std::byte> whole = row.blob(); !whole.empty()) {
+        FieldReader in(whole);
+        const std::uint64_t sum = in.u64();
+        const Bytes record = in.view(in.left());
+        promise.record.assign(record.begin(), record.end());
+        matches = matches && sum == checksum(record, promise.epoch);
+    }
+    if (!matches) {
+        problem = "the promise does not match its checksum";
+    }
+    return matches;
 }
 
 Digest digest_from(const std::vector<std::byte>& bytes) {
@@ -200,17 +226,8 @@ bool read_rest(Database& database, Store::Loaded& loaded, std::string& problem) 
         problem = "the stored limits are invalid";
         return false;
     }
-    Statement promise(database, "SELECT epoch, record FROM promise ORDER BY id");
-    if (promise.step()) {
-        loaded.promise.epoch = promise.number();
-        loaded.promise.record = promise.blob();
-        if (promise.step() &&
-            promise.number() != checksum(loaded.promise.record, loaded.promise.epoch)) {
-            problem = "the promise does not match its checksum";
-            return false;
-        }
-    }
-    return !floor.failed() && !part.failed() && !limits.failed() && !promise.failed();
+    return read_promise(database, loaded.promise, problem) && !floor.failed() && !part.failed() &&
+           !limits.failed();
 }
 
 bool has_other_tables(Database& database) {
@@ -351,6 +368,23 @@ bool write_promise(Database& database, const Promise& promise) {
                                                      .bind(promise.record)
                                                      .bind(checksum(promise.record, promise.epoch))
                                                      .run();
+}
+
+bool write_promise_for_older_releases(Database& database) {
+    Promise promise;
+    if (std::string problem; !read_promise(database, promise, problem)) {
+        return false;
+    }
+    auto record = decode_promise_record(promise.record);
+    if (!record || std::exchange(record->format, Format::k7) == Format::k7) {
+        return true;
+    }
+    std::vector<std::byte> whole;
+    FieldWriter out(whole);
+    out.u64(checksum(promise.record, promise.epoch));
+    out.bytes(promise.record);
+    return write_promise(database, {promise.epoch, encode(*record)}) &&
+           Statement(database, "UPDATE promise SET record = ? WHERE id = 2").bind(whole).run();
 }
 
 bool read_root(Database& database, EntryRef& root) {

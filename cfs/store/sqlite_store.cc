@@ -222,6 +222,10 @@ SqliteStore::~SqliteStore() {
                    sqlite::execute(database_, "DROP TABLE journal; PRAGMA user_version = 3");
         }));
     }
+    if (writable()) {
+        static_cast<void>(
+            transaction([this] { return sqlite::write_promise_for_older_releases(database_); }));
+    }
 }
 
 // An older release would miss the journal's rows, so the number must reach the header first.
@@ -253,7 +257,11 @@ Result<Store::Committed, StoreError> SqliteStore::commit(const Batch& batch) {
     if (const auto failed = journal_begun_ ? std::nullopt : begin_journal()) {
         return Unexpected{*failed};
     }
-    auto result = attempt([&] { return journal_.write_row(database_, *row); });
+    const auto write = [&] {
+        return journal_.write_row(database_, *row) &&
+               (!batch.promise || sqlite::write_promise(database_, *batch.promise));
+    };
+    auto result = batch.promise ? transaction(write) : attempt(write);
     if (result) {
         journal_.add(batch);
         root_ = root_after(batch, root_);

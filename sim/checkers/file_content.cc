@@ -48,6 +48,13 @@ FileContent::State* FileContent::state_at(const FilePlace& place) {
 // that of the request whose time it has.
 std::optional<cfs::Change> FileContent::change_of(const cfs::Record& record) const {
     if (record.kind == kDiscardChunks) {
+        // A replica may raise the version past one that another history has had.
+        const std::uint64_t above = record.outcome.version - 1;
+        for (std::size_t ref = ledger_->steps(); ref != 0; --ref) {
+            if (ledger_->step(static_cast<FileLedger::Ref>(ref)).version == above) {
+                return cfs::RaiseVersion{above};
+            }
+        }
         return cfs::DiscardChunks{record.id.node, record.id.life};
     }
     const FileLedger::Wish* const wish = ledger_->wish(record.time);

@@ -84,6 +84,7 @@ class FileModel {
     Done perform(const cfs::RequestUnlock& change);
     Done perform(const cfs::Unlock& change);
     Done perform(const cfs::SetLimits& change);
+    Done perform(const cfs::RaiseVersion& change);
     Done perform(const cfs::RenameExclusive& change);
     Done perform(const cfs::Append& change);
     Done perform(const cfs::SetOwnerOnly& change);

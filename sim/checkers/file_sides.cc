@@ -1,7 +1,6 @@
 #include "sim/checkers/file_sides.h"
 
 #include <algorithm>
-#include <chrono>
 #include <string>
 
 #include "sim/trace/side_rule.h"
@@ -75,12 +74,7 @@ bool changed_votes_after_override(const FileLedger& ledger, FileLedger::Ref own,
     });
 }
 
-// Five seconds, on a clock that may be a tenth fast.
-bool was_just_writable(const FileLedger::Replica& replica, Instant now) {
-    return replica.run.was_writable(now - std::chrono::milliseconds{4400});
-}
-
-// Row 2: whether the node gives up a majority's write although it ran on with enough others.
+// Whether the node gives up a majority's write although it ran on with enough others.
 bool running_majority_yields(const FileLedger& ledger, const FileAdopted& event,
                              FileLedger::Ref before, FileLedger::Ref after) {
     const FileLedger::Ref fork = ledger.fork(before, after);
@@ -91,10 +85,7 @@ bool running_majority_yields(const FileLedger& ledger, const FileAdopted& event,
         const bool ours =
             node == event.where.node ||
             (member && side_rule::is_on_side(ledger, ledger.replica(node), before, after));
-        running |= ours && was_just_writable(ledger.replica(node), event.where.at) &&
-                           ledger.replica(node).run.stayed(event.members)
-                       ? mask_of(node)
-                       : 0;
+        running |= ours && ledger.replica(node).run.stayed(event.members) ? mask_of(node) : 0;
     }
     const auto regular = [&](FileLedger::Ref ref) {
         return !ledger.step(ref).overridden &&
@@ -112,11 +103,10 @@ bool running_majority_yields(const FileLedger& ledger, const FileAdopted& event,
            side_rule::count(ledger, after, before, &FileLedger::Step::majority) == 0;
 }
 
-// Row 3: whether the node gives up an override's acknowledged write although its side alone was
-// writable, had made the most changes, and was needed for the epoch. With `follows_quorum`, the
-// others must have made none.
-bool only_writable_side_yields(const FileLedger& ledger, const FileAdopted& event,
-                               FileLedger::Ref before, FileLedger::Ref after, bool follows_quorum) {
+// Whether the node gives up an override's acknowledged write although it has the highest version,
+// was needed for the epoch, and all others have just started.
+bool newest_side_yields(const FileLedger& ledger, const FileAdopted& event, FileLedger::Ref before,
+                        FileLedger::Ref after) {
     // An earlier promise may have stored the verdict of a meeting at which both were writable.
     for (std::uint64_t number = event.before.position.epoch + 1; number < event.epoch; ++number) {
         const FileLedger::Epoch* const epoch = ledger.epoch(number);
@@ -127,38 +117,33 @@ bool only_writable_side_yields(const FileLedger& ledger, const FileAdopted& even
     const NodeMask others = event.members & ~mask_of(event.where.node);
     const auto is_outdone = [&](const FileLedger::Replica* other) {
         const bool served = other->run.first_epoch != 0 && other->run.first_epoch < event.epoch;
-        const bool exempt = follows_quorum && side_rule::count(ledger, other->applied, before,
-                                                               &FileLedger::Step::change) != 0;
-        return other->alive && !served && !exempt &&
-               side_rule::has_more_changes(ledger, before, other->applied);
+        return other->alive && !served &&
+               ledger.step(before).version > ledger.step(other->applied).version;
     };
     const auto binds = [&](FileLedger::Ref ref) {
         const FileLedger::Step& step = ledger.step(ref);
         return step.write && step.acknowledged && step.overridden;
     };
-    return was_just_writable(ledger.replica(event.where.node), event.where.at) &&
-           ledger.fork(before, after) != FileLedger::kRoot &&
+    return ledger.fork(before, after) != FileLedger::kRoot &&
            !ledger.may_suffice(event.where.node, others) &&
            std::ranges::all_of(side_rule::replicas_of(ledger, others), is_outdone) &&
            std::ranges::any_of(ledger.side(before, after), binds);
 }
 
-// The side that rows 2 and 3 keep, if the node belongs to it and yields all the same.
+// The side that must stay, if the node belongs to it and yields all the same.
 const char* who_yields_wrongly(const FileLedger& ledger, const FileAdopted& event,
-                               FileLedger::Ref before, FileLedger::Ref after, bool follows_quorum) {
+                               FileLedger::Ref before, FileLedger::Ref after) {
     if (ledger.choices() != 0) {
         return nullptr;
     }
     if (running_majority_yields(ledger, event, before, after)) {
         return "the running majority";
     }
-    return only_writable_side_yields(ledger, event, before, after, follows_quorum)
-               ? "the only writable side"
-               : nullptr;
+    return newest_side_yields(ledger, event, before, after) ? "the highest version" : nullptr;
 }
 
-// Whether the rule ends this conflict of two sides. With `always`, row 4 does.
-bool rule_decides(const FileLedger& ledger, const FileStatus& event, bool always) {
+// Whether the conflict is between two present sides of one cluster, whose versions can decide it.
+bool rule_decides(const FileLedger& ledger, const FileStatus& event) {
     std::vector<cfs::Side> sides = event.status->sides;
     std::erase_if(sides, [](const cfs::Side& side) { return !side.wrote; });
     const auto holder = [&](const cfs::Side& side) -> const FileLedger::Replica& {
@@ -168,17 +153,7 @@ bool rule_decides(const FileLedger& ledger, const FileStatus& event, bool always
         return side.fork.index != 0 && holder(side).quorum.group != 0 && holder(side).alive &&
                ledger.step(holder(side).applied).place.position == side.position;
     };
-    if (sides.size() != 2 || !std::ranges::all_of(sides, is_current)) {
-        return false;
-    }
-    const auto wins = [&](const cfs::Side& own, const cfs::Side& other) {
-        const auto served = [](const auto* replica) { return replica->run.first_epoch != 0; };
-        return was_just_writable(holder(own), event.where.at) &&
-               std::ranges::none_of(side_rule::replicas_of(ledger, mask_of_ids(other.nodes)),
-                                    served) &&
-               side_rule::has_more_changes(ledger, holder(own).applied, holder(other).applied);
-    };
-    return always || wins(sides[0], sides[1]) || wins(sides[1], sides[0]);
+    return sides.size() == 2 && std::ranges::all_of(sides, is_current);
 }
 
 }  // namespace
@@ -222,8 +197,7 @@ void FileSides::on(const FileAdopted& event) {
         !applies("S22", excuse_of(*ledger_))) {
         return;
     }
-    if (const char* const who =
-            who_yields_wrongly(*ledger_, event, *before, *after, follows_quorum_)) {
+    if (const char* const who = who_yields_wrongly(*ledger_, event, *before, *after)) {
         violate(event.where, "S22",
                 who + (" gives up " + text(event.before)) + " for " + text(event.after));
         return;
@@ -312,7 +286,7 @@ void FileSides::on(const FileStatus& event) {
         violate(event.where, "S23",
                 "a conflict among " + members_text(members) +
                     ", although no two sides wrote without a majority");
-    } else if (rule_decides(*ledger_, event, two_node || follows_quorum_)) {
+    } else if ((two_node || follows_quorum_) && rule_decides(*ledger_, event)) {
         violate(event.where, "S23",
                 "a conflict among " + members_text(members) + ", although the rule decides it");
     }

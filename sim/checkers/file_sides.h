@@ -2,7 +2,7 @@
 // the tree only for a side that wrote and had a majority, or by an administrator's choice; and the
 // replicas ask for a choice only when two sides wrote and neither had a majority.
 //
-// It may also leave for a side that the rule prefers (side_rule.h), but never against rows 2 and 3.
+// It may also leave for a side that the rule prefers (side_rule.h), but a running majority stays.
 // With two_node neither node is a majority. Of two clusters, a node that was interrupted loses.
 //
 // What a side did is read from the ledger: who acknowledged what, under which votes. A replica

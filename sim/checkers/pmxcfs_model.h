@@ -38,7 +38,7 @@ class PmxcfsModel : public Checker {
                         cfs::to_string(nodes_[event.where.node].status.obstacle));
         }
     }
-    // Rows 1 to 3, and an administrator's choice, are the ledger's rejections.
+    // A majority in service, and an administrator's choice, are the ledger's rejections.
     void on(const FileAdopted& event) override {
         const auto before = ledger_->find(event.before);
         const auto after = ledger_->find(event.after);

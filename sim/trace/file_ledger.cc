@@ -313,7 +313,6 @@ void FileLedger::on(const FileApplied& event) {
         const WishRef& what = wish->second.what;
         made.ticket = ticket;
         made.write = !what || (!what->lock && record.outcome.error == cfs::Errno::kOk);
-        made.change = made.write && !side_rule::only_ha_status(record.subject);
         wish->second.applied.push_back(ref);
     }
 }
@@ -348,9 +347,13 @@ void FileLedger::on(const FileStatus& event) {
     if (writable && !overrides(event.where.node)) {
         replica.regular = replica.quorum;
     }
-    replica.run.on(event);
+    for (const Replica* other :
+         side_rule::replicas_of(*this, writable ? replica.quorum.group : 0)) {
+        replica.run.take_over(other->run);
+    }
+    replica.run.on(*event.status);
     const NodeMask meeting = writable ? 0 : replica.quorum.group;
-    for (const auto& [kept, other] : side_rule::verdicts(*this, meeting, event.where.at)) {
+    for (const auto& [kept, other] : side_rule::verdicts(*this, meeting)) {
         rejections_.push_back({kept, other});
     }
 }

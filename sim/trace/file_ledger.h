@@ -32,7 +32,6 @@ class FileLedger {
         std::uint64_t ticket = 0;  // its operation's; 0: no caller's
         std::uint8_t kind = 0;
         bool write = false;         // a caller's successful operation, and not on a lock
-        bool change = false;        // a write, and not to one of HA's status files
         std::uint64_t version = 0;  // of the tree
         bool overridden = false;    // first applied under FileQuorum::overrides()
         // The first of a history, after an override on an empty replica, which leaves no step
@@ -54,21 +53,28 @@ class FileLedger {
     // What a cfsd has done since it started.
     struct Run {
         std::uint64_t first_epoch = 0;  // in which it was writable; 0: none
-        Instant writable_until = Instant::min();
-        NodeMask last_synced = 0;  // when it was last writable
+        // Of the epochs without an override in which it was writable, since it last refused writes.
+        NodeMask last_synced = 0;
         NodeMask ever_synced = 0;
+        NodeMask ever_members = 0;  // also of those that the other members had been in
+        bool outlasted = false;     // one of these has been missing from a later epoch
 
-        void on(const FileStatus& event) {
-            if (event.status->obstacle != cfs::Obstacle::kNone) {
-                writable_until = std::min(writable_until, event.where.at);
-                return;
+        void on(const cfs::Status& status) {
+            const bool writable = status.obstacle == cfs::Obstacle::kNone;
+            first_epoch = first_epoch == 0 && writable ? status.epoch : first_epoch;
+            if (status.override_epoch || (!writable && !status.keeps_modes() && !status.holding)) {
+                *this = {first_epoch};
+            } else if (writable) {
+                last_synced = mask_of_ids(status.synced);
+                ever_synced |= last_synced;
+                ever_members |= mask_of_ids(status.members);
+                outlasted = outlasted || ever_members != last_synced;
             }
-            first_epoch = first_epoch != 0 ? first_epoch : event.status->epoch;
-            writable_until = Instant::max();
-            last_synced = mask_of_ids(event.status->synced);
-            ever_synced |= last_synced;
         }
-        [[nodiscard]] bool was_writable(Instant since) const { return writable_until >= since; }
+        void take_over(const Run& other) {
+            ever_members |= other.ever_members;
+            outlasted = outlasted || other.outlasted;
+        }
         // It has shared an epoch with one of `group` that has been away.
         [[nodiscard]] bool stayed(NodeMask group) const {
             return (group & ever_synced & ~last_synced) != 0;

@@ -2,12 +2,8 @@
 #pragma once
 
 #include <algorithm>
-#include <array>
-#include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <fnmatch.h>
-#include <string>
 #include <utility>
 #include <vector>
 
@@ -16,19 +12,6 @@
 namespace sim::side_rule {
 
 using Ref = FileLedger::Ref;
-
-// Whether a record's subject, a path or "FROM -> TO", names nothing but HA's status files.
-inline bool only_ha_status(const std::string& subject) {
-    if (const std::size_t arrow = subject.find(" -> "); arrow != std::string::npos) {
-        return only_ha_status(subject.substr(0, arrow)) &&
-               only_ha_status(subject.substr(arrow + 4));
-    }
-    constexpr std::array kPatterns{"/nodes/*/lrm_status", "/nodes/*/lrm_status.tmp.*",
-                                   "/ha/manager_status", "/ha/manager_status.tmp.*"};
-    return std::ranges::any_of(kPatterns, [&](const char* pattern) {
-        return ::fnmatch(pattern, subject.c_str(), FNM_PATHNAME) == 0;
-    });
-}
 
 inline std::vector<const FileLedger::Replica*> replicas_of(const FileLedger& ledger,
                                                            NodeMask nodes) {
@@ -48,40 +31,27 @@ inline std::ptrdiff_t count(const FileLedger& ledger, Ref side, Ref rest,
                                  [&](Ref ref) { return ledger.step(ref).*kind; });
 }
 
-inline bool has_more_changes(const FileLedger& ledger, Ref own, Ref other) {
-    return count(ledger, own, other, &FileLedger::Step::change) >
-           count(ledger, other, own, &FileLedger::Step::change);
-}
-
 inline bool is_on_side(const FileLedger& ledger, const FileLedger::Replica& replica, Ref own,
                        Ref other) {
     return !ledger.follows(other, ledger.fork(replica.applied, own));
 }
 
-// Whether a row of the rule can keep `kept` instead of `lost`. Row 2 may forbid it all the same,
-// which FileSides checks.
-inline bool may_replace(const FileLedger& ledger, NodeMask group, Ref kept, Ref lost, Instant now) {
+// Whether `kept` may replace `lost`: by its version, or as a majority in unbroken service.
+// FileSides checks that such a majority does not yield.
+inline bool may_replace(const FileLedger& ledger, NodeMask group, Ref kept, Ref lost) {
     if (ledger.related(kept, lost) || !ledger.parted_by_override(kept, lost) ||
         count(ledger, kept, lost, &FileLedger::Step::write) == 0) {
         return false;
     }
-    bool writable = false;
-    bool stayed = false;
-    for (const auto* replica : replicas_of(ledger, group)) {
-        const bool ours = is_on_side(ledger, *replica, kept, lost);
-        // Five seconds, on a clock that may be a tenth slow.
-        writable =
-            writable || (ours && replica->run.was_writable(now - std::chrono::milliseconds{5600}));
-        stayed = stayed || (ours && replica->run.stayed(group));
-    }
-    const bool majority = count(ledger, kept, lost, &FileLedger::Step::majority) != 0;
+    const bool served = std::ranges::any_of(replicas_of(ledger, group), [&](const auto* replica) {
+        return is_on_side(ledger, *replica, kept, lost) && replica->run.outlasted;
+    });
     return ledger.step(kept).version >= ledger.step(lost).version ||
-           (writable && ((majority && stayed) || has_more_changes(ledger, kept, lost)));
+           (served && count(ledger, kept, lost, &FileLedger::Step::majority) != 0);
 }
 
 // The pairs of histories in the group of which the first may be kept instead of the second.
-inline std::vector<std::pair<Ref, Ref>> verdicts(const FileLedger& ledger, NodeMask group,
-                                                 Instant now) {
+inline std::vector<std::pair<Ref, Ref>> verdicts(const FileLedger& ledger, NodeMask group) {
     std::vector<std::pair<Ref, Ref>> pairs;
     const auto members = replicas_of(ledger, group);
     for (const auto* winner : members) {
@@ -90,7 +60,7 @@ inline std::vector<std::pair<Ref, Ref>> verdicts(const FileLedger& ledger, NodeM
         }
     }
     std::erase_if(pairs, [&](const std::pair<Ref, Ref>& pair) {
-        return !may_replace(ledger, group, pair.first, pair.second, now);
+        return !may_replace(ledger, group, pair.first, pair.second);
     });
     return pairs;
 }

@@ -34,6 +34,7 @@ quorate_test(cfs_replica_random_test
     DEPENDS cfs_test_cluster)
 # First, since with sanitizers it takes longest.
 set_tests_properties(cfs_replica_random_test PROPERTIES COST 1)
+quorate_test(cfs_outages_test outages_test.cc outage_stories_test.cc DEPENDS cfs_test_cluster)
 # The same with planted bugs, so the replica is compiled once more.
 get_target_property(replica_sources cfs_core QUORATE_REPLICA_SOURCES)
 add_library(cfs_replica_with_mutants OBJECT ${replica_sources})

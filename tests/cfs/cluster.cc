@@ -177,7 +177,10 @@ void Cluster::set_voting(std::uint32_t id, const Voting& voting) {
 
 bool Cluster::quorate(const Ring& ring) const {
     const std::vector<NodeId> nodes(ring.nodes.begin(), ring.nodes.end());
-    return options.always_quorate || options.voting.sufficient(nodes);
+    return options.always_quorate || options.voting.sufficient(nodes) ||
+           std::ranges::any_of(nodes, [&](NodeId id) {
+               return options.own_votes && nodes_.at(id).voting.sufficient(nodes);
+           });
 }
 
 // The group as it is now, at this place of the order.

@@ -30,6 +30,7 @@ struct ClusterOptions {
     milliseconds disk{1};         // what a commit takes
     bool batches = false;         // a replica reads all messages that are there in one step
     bool overrides = false;       // histories may diverge, so one position may have two states
+    bool own_votes = false;       // a ring is also quorate by the lowered votes of one of its nodes
 };
 
 class Cluster {

@@ -209,8 +209,9 @@ TEST(FollowQuorum, AMajorityKeepsItsFilesWhileOneOfItsNodesReboots) {
     EXPECT_TRUE(site.has(1, "shared") && site.has(3, "shared"));
 }
 
-TEST(FollowQuorum, ASurvivorsWorkOutweighsTheStatusFilesOfNodesThatDied) {
+TEST(FollowQuorum, InFormat7ASurvivorsWorkOutweighsTheStatusFilesOfNodesThatDied) {
     Following site;
+    site.replica_options.announces_format = false;
     site.run_ha(1);
     site.isolate_third();
     site.run_ha(1);

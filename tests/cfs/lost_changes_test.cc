@@ -50,14 +50,15 @@ std::vector<std::string> saved_after(const LostDisk& loss) {
     }
     site.start(1);
     site.run(8s);
-    EXPECT_TRUE(site.all_have("shared") && !site.has(1, "a"));
+    EXPECT_TRUE(site.all_have("shared") && site.has(1, "a") != loss.others_write);
     return site.saved_paths(1);
 }
 
-TEST(LostDisk, AWriteThatTheHistoryHasForgottenIsSaved) {
+TEST(LostDisk, AWriteThatTheHistoryHasForgottenStaysOrIsSaved) {
     for (const unsigned bits : {0U, 1U, 2U, 3U, 4U, 5U, 6U, 7U}) {
         const LostDisk loss{(bits & 1U) != 0, (bits & 2U) != 0, (bits & 4U) != 0};
-        EXPECT_EQ(saved_after(loss), std::vector<std::string>{"/a"}) << bits;
+        EXPECT_EQ(saved_after(loss), std::vector<std::string>(loss.others_write ? 1 : 0, "/a"))
+            << bits;
     }
 }
 

@@ -43,7 +43,20 @@ std::vector<Message> one_of_each(const std::vector<std::byte>& payload) {
     cfs::Hello with_claims = of_import;
     with_claims.history.imported.reset();
     with_claims.claims = {{9, 10}, false, true, false, true};
+    with_claims.announced = 8;
+    cfs::Hello current = with_claims;
+    current.format = cfs::Format::k8;
+    current.claims = {{9, 10}, false, false, true, false, true, {11, 12}};
+    current.history.version = 9;
+    current.history.lineage.confirmed = 6;
+    current.history.lineage.run = cfs::RunName{13};
+    cfs::Propose proposal{cfs::StageName{7}, 8, point(3, 4), three, votes};
+    proposal.format = cfs::Format::k8;
+    proposal.parent_version = 9;
     return {
+        current,
+        proposal,
+        cfs::Transfer{payload, current.history.lineage, cfs::Format::k8},
         hello,
         of_import,
         with_claims,
@@ -127,6 +140,11 @@ TEST(Messages, ThePromiseRecordComesBack) {
     third.resize(third.size() - 8);
     EXPECT_EQ(cfs::decode_promise_record(third)->earlier, votes);
     EXPECT_EQ(cfs::decode_promise_record(third)->origin, EpochName{});
+    cfs::PromiseRecord current = branch;
+    current.format = cfs::Format::k8;
+    current.lineage = {.changes = {1, 4, 2, {3, 4}}, .confirmed = 6, .run = cfs::RunName{13}};
+    current.lost = {2, 8};
+    EXPECT_EQ(*cfs::decode_promise_record(encode(current)), current);
     auto later = encode(plain);
     later[0] = std::byte{cfs::kRecordFormat + 1};
     EXPECT_EQ(cfs::decode_promise_record(later).error(), DecodeError::kNewerFormat);

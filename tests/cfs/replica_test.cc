@@ -57,7 +57,8 @@ TEST(Replica, WishesOfOneCallerKeepTheirOrder) {
 
 bool is_operate(const std::vector<std::byte>& bytes) {
     const auto message = cfs::decode_message(bytes);
-    return message && std::holds_alternative<cfs::Operate>(*message);
+    return message && std::holds_alternative<cfs::Operate>(*message) &&
+           std::get<cfs::Operate>(*message).epoch != cfs::EpochName{};
 }
 
 std::size_t operate_messages(Cluster& cluster) {

@@ -115,6 +115,7 @@ TEST(Sides, ANewDiskCountsAfterARestartBeforeTheFirstOperation) {
     site.set_voting(site.options.voting);
     site.start(2);
     site.start(3);
+    site.run(1s);
     EXPECT_TRUE(site.writes(2, "a")) << to_string(site.status(2).obstacle);
 }
 
@@ -188,11 +189,19 @@ TEST(Sides, TheWinnersGoOnFromTheirFurthestMember) {
     EXPECT_EQ(site.saved(2), 0U);
 }
 
-TEST(Sides, OfEqualAgeTheTieBreakNodeWinsAndThenTheLowestId) {
-    using cfs::replication::kept_side;
-    EXPECT_EQ(kept_side({{NodeId{1}}, {.holder = NodeId{2}, .tie_break = true}}, true), NodeId{2});
-    EXPECT_EQ(kept_side({{NodeId{3}}, {NodeId{2}}}, true), NodeId{2});
-    EXPECT_EQ(kept_side({{NodeId{3}}, {NodeId{2}}}, false), totem::kNoNode);
+TEST(Sides, OfEqualAgeTheLowestIdWinsOrInFormat7TheTieBreakNode) {
+    const NodeId low{2};
+    const NodeId high{3};
+    cfs::replication::ResolutionRules rules{.voting = {{}, high},
+                                            .claims = {{low, {}}, {high, {}}}};
+    const auto kept = [&](bool must_decide) {
+        return kept_side({{high, {high}}, {low, {low}}}, {{low, {}}, {high, {}}}, rules,
+                         must_decide);
+    };
+    EXPECT_EQ(kept(true), low);
+    EXPECT_EQ(kept(false), totem::kNoNode);
+    rules.format = cfs::Format::k7;
+    EXPECT_EQ(kept(true), high);
 }
 
 TEST(Sides, AnOverrideThatWinsReportsWhatItRemoved) {
@@ -209,8 +218,9 @@ TEST(Sides, AnOverrideThatWinsReportsWhatItRemoved) {
     EXPECT_FALSE(site.told(3, cfs::Notice::Kind::kOverridden));
 }
 
-TEST(Sides, StatusFilesDoNotOutnumberAChange) {
+TEST(Sides, InFormat7StatusFilesDoNotOutnumberAChange) {
     Outage site;
+    site.replica_options.announces_format = false;
     site.make_ha_directory();
     site.power_cut(3);
     site.write_status(1);
@@ -291,7 +301,7 @@ TEST(ChangeCount, IsStoredAsVotersThatNeverCount) {
     std::ranges::for_each(words, [&](std::uint32_t word) { out.u32(word); });
     cfs::FieldReader in(stored);
     cfs::Lineage lineage;
-    cfs::wire::read(in, lineage);
+    cfs::wire::read(in, lineage, cfs::Format::k7);
     EXPECT_TRUE(!in.error() && in.left() == 0);
     EXPECT_EQ(lineage.regular_quorum, cfs::testing::equal_votes({1}));
     EXPECT_EQ(lineage.changes, (cfs::ChangeCount{2, 0x1'0000'0009, 5, {3, 8}}));

@@ -136,7 +136,7 @@ class TwoHistories(ProxmoxTest):
         self.assertEqual(self.saved_files(2), {GUEST: "of node 1"})
 
 
-class Device(ProxmoxTest):
+class DeviceTest(ProxmoxTest):
     background, start_device = device_test.Device.background, device_test.Device.start_device
 
     def begin_with_device(self, count=2, algorithm="ffsplit"):
@@ -164,6 +164,8 @@ class Device(ProxmoxTest):
         for node in nodes:
             self.lab.end(node, "corosync-qdevice")
 
+
+class Device(DeviceTest):
     def writes_alone(self, node):
         """Within 15 s of quorum."""
         wait_for("quorum", lambda: self.attempt(node, "status")[0] == 0, 90)

@@ -146,6 +146,16 @@ class RollingUpgradeOfBothDaemons(UpgradeTest):
         self.assert_nothing_saved()
         self.replace(2, released, released)
 
+    def test_from_5a0012a_under_writes(self):
+        released = harness.released("5a0012a")
+        self.old_cluster(released, transport="knet", networks=2, token=None, quorum="files_follow_quorum: yes")
+        for node in NODES:
+            writers = self.start_writers(node)
+            self.replace(node, harness.BIN, harness.BIN)
+            self.finish_writers(writers)
+        self.assert_nothing_saved()
+        self.replace(2, released, released)
+
     def test_back_to_corosync_under_writes_while_the_first_link_dies(self):
         self.old_cluster(harness.BIN, transport="knet", networks=2, token=None)
         for node in NODES:

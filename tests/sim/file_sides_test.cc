@@ -100,7 +100,7 @@ TEST(FileSides, AMajorityYieldsOnlyAfterARestartAndToAHigherVersion) {
     }
 }
 
-TEST(FileSides, TheOnlyWritableSideWithMoreChangesDoesNotYield) {
+TEST(FileSides, TheHighestVersionDoesNotYieldToNodesThatHaveJustStarted) {
     for (const int bits : {0, 1, 2, 3}) {
         PartedCluster h;
         meet_survivor(h, bits % 2 == 0 ? 1 : 3, bits >= 2);
@@ -117,7 +117,7 @@ TEST(PmxcfsModel, ARestartedMajorityDoesNotBeatAHigherVersion) {
         meet_survivor(h, writes, true);
         h.crash(2);
         h.start(2);
-        h.adopt(2, h.place(0), 0b101);
+        h.adopt(2, h.place(0), 0b111);
         EXPECT_EQ(h.property(), writes == 3 ? "S27" : "");
     }
 }

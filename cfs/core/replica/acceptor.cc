@@ -9,7 +9,8 @@ namespace cfs::replication {
 namespace {
 
 HistoryReport parent_of(const Epoch& epoch) {
-    return {epoch.proposal().parent, {}, epoch.origin(), false, epoch.proposal().lineage};
+    return {epoch.proposal().parent,        {}, epoch.origin(), false, epoch.proposal().lineage, {},
+            epoch.proposal().parent_version};
 }
 
 // Whether the history of an open epoch wins against `own`, which its proposer did not consider.
@@ -20,13 +21,17 @@ bool wins_against(const Epoch& epoch, const Exchange& exchange, NodeId self, boo
     theirs.lineage.changes.to += 1;
     ResolutionRules rules{.voting = epoch.proposal().voting,
                           .earlier_choice = epoch.proposal().choice,
-                          .two_node = two_node};
+                          .two_node = two_node,
+                          .format = epoch.proposal().format};
     const Hello own = exchange.own_hello();
     const std::map<NodeId, Claims> claims = exchange.facts().claims();
     if (claims.contains(epoch.proposer())) {
         Claims side = claims.at(epoch.proposer());
         for (const auto& [node, said] : claims) {
             side.writable = side.writable || (said.writable && epoch.turns().synced(node));
+            side.serving = side.serving || (said.serving && epoch.turns().synced(node) &&
+                                            exchange.facts().heard.at(node).history.lineage.run ==
+                                                theirs.lineage.run);
             side.stayed = side.stayed || (said.stayed && epoch.turns().synced(node));
         }
         rules.claims = {{self, *own.claims}, {epoch.proposer(), side}};

@@ -116,6 +116,11 @@ void Callers::apply_local(PendingOperation& pending) {
 void Callers::end_epoch() {
     pending_.begin_epoch();
     renewal_asked_ = false;
+    // The next epoch may have an older member, which cannot read a RaiseVersion.
+    if (const std::uint64_t raise = std::exchange(raise_, 0); raise != 0) {
+        pending_.take_if([&](const PendingOperation& each) { return each.id.number == raise; },
+                         [](const PendingOperation&) {});
+    }
 }
 
 PendingOperation* Callers::find(const OperationId& id) {
@@ -271,6 +276,14 @@ void Callers::submit_bookkeeping() {
     if (renew || discard) {
         renewal_asked_ = true;
         submit_own(DiscardChunks{self, life}, storage_->state().history().records().back().time);
+    }
+    if (lost_version_ != 0 && storage_->state().tree().version() > lost_version_) {
+        lost_version_ = 0;
+    }
+    if (lost_version_ != 0 && raise_ == 0 && epoch.proposal().format == Format::k8) {
+        pending_.add(
+            make(RaiseVersion{lost_version_}, storage_->state().tree().find(kRootInode)->mtime));
+        raise_ = number_;
     }
 }
 

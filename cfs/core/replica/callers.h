@@ -35,6 +35,9 @@ class Callers {
     // The adopted state includes the epoch's operations up to this log index.
     void adopted(std::uint64_t turn);
 
+    // This replica's history has lost with this version. Another node with it must not win later.
+    void outvoted(std::uint64_t version) { lost_version_ = version; }
+
     // Answers what is durable: in local mode, or in an open epoch with quorum.
     void answer_durable();
     // For a writable replica in a group.
@@ -69,7 +72,9 @@ class Callers {
     std::uint64_t last_delivered_ = 0;  // the number of an operation of this node
     Instant last_delivered_at_;
     bool parts_discarded_ = false;
-    bool renewal_asked_ = false;  // in this epoch
+    std::uint64_t lost_version_ = 0;  // until the tree has passed it
+    std::uint64_t raise_ = 0;         // the number of this epoch's RaiseVersion; 0: none
+    bool renewal_asked_ = false;      // in this epoch
 };
 
 }  // namespace cfs::replication

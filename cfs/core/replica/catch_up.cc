@@ -5,6 +5,7 @@
 
 #include "cfs/core/replica/codec/wire_fields.h"
 #include "cfs/core/replica/histories/lost_changes.h"
+#include "cfs/core/replica/histories/relations.h"
 #include "cfs/core/tree/ha_status.h"
 #include "totem/core/mutant.h"
 #include "totem/core/votes.h"
@@ -14,6 +15,15 @@ namespace cfs::replication {
 namespace {
 
 bool has_cluster_writes(const Lineage& lineage) { return lineage.last_write().position.epoch != 0; }
+
+bool has_unseen_override(const Lineage& kept, const Lineage& own) {
+    return !kept.overrides.empty() &&
+           !own.reaches({{}, kept.overrides.back().epoch, kept.overrides.back().last_write});
+}
+
+bool is_outvoted(const Lineage& own, const Epoch& epoch) {
+    return std::ranges::count(epoch.proposal().choice.dropped, own.last_write()) != 0;
+}
 
 // No state of an epoch has operations of a later one, and before its first it is the parent.
 bool plausible(const Propose& proposal, const TransferGoal& goal) {
@@ -182,11 +192,16 @@ std::optional<Aside> CatchUp::changes_to_save(const Adoption& next, const Epoch&
         return std::nullopt;  // it counts as empty, and its files are still in config.db
     }
     const HistoryReport theirs{
-        {next.state.position(), {}}, {}, epoch.origin(), false, next.lineage};
+        {next.state.position(), {}}, {}, epoch.origin(), false, next.lineage, {},
+        next.state.tree().version()};
     const State& state = storage_->state();
-    const bool outvoted =
-        std::ranges::count(epoch.proposal().choice.dropped, own.lineage.last_write()) != 0;
-    auto aside = lost_changes({&state, own, outvoted}, {&next.state, theirs}, next.batch.changes);
+    auto aside = lost_changes({&state, own, is_outvoted(own.lineage, epoch)}, {&next.state, theirs},
+                              next.batch.changes);
+    const bool went_on = epoch.yields() || (aside && aside->reason.empty() && !aside->tail.empty());
+    if (went_on && !own.branch && related(own, theirs) &&
+        has_unseen_override(next.lineage, own.lineage)) {
+        add_removed_files(state, next.state.tree(), next.batch.changes, aside);
+    }
     if (!aside) {
         return std::nullopt;
     }
@@ -205,9 +220,8 @@ std::optional<Aside> CatchUp::changes_to_save(const Adoption& next, const Epoch&
 void CatchUp::report_overridden(const Adoption& next) {
     const Lineage& theirs = next.lineage;
     const Voting& votes = theirs.override_quorum;
-    if (theirs.overrides.empty() || storage_->record().origin == EpochName{} ||
-        storage_->record().lineage.reaches(
-            {{}, theirs.overrides.back().epoch, theirs.overrides.back().last_write}) ||
+    if (storage_->record().origin == EpochName{} ||
+        !has_unseen_override(theirs, storage_->record().lineage) ||
         (totem::Votes{votes.total(), votes.expected}.is_half() && !next.batch.aside)) {
         return;
     }
@@ -259,6 +273,12 @@ void CatchUp::adopt(Epoch& epoch) {
         next.summary += next.batch.aside ? "; another node's files were taken instead of the "
                                            "imported ones, which are saved where they differ"
                                          : "; the cluster's files have replaced the imported ones";
+    }
+    if (const PromiseRecord& own = storage_->record();
+        next.batch.aside && own.origin == epoch.origin() &&
+        (is_outvoted(own.lineage, epoch) || own.lineage.ends_in_override() ||
+         own.lineage.confirmed > next.state.tree().version())) {
+        callers_->outvoted(storage_->state().tree().version());
     }
     epoch.state_adopted(goal.turn, goal.position);
     transfer_.reset();

@@ -66,9 +66,18 @@ std::map<NodeId, Claims> RoundFacts::claims() const {
     return all;
 }
 
+Format RoundFacts::lowest_format() const {
+    Format lowest = Format::k8;
+    for (const auto& [node, hello] : heard) {
+        lowest = std::min(lowest, hello.format);
+    }
+    return lowest;
+}
+
 Election::Election(const RoundFacts& facts, Voting voting, Halves halves)
     : facts_(&facts), votes_(name_of(voting)) {
     rules_ = {voting, {}, facts.kept, !facts.contradicting.empty(), halves.two_node};
+    rules_.format = facts.lowest_format();
     terms_.voting = halves.overridden ? voting.overridden() : std::move(voting);
     terms_.device_half = halves.allowed;
     std::vector<NodeId> nodes;
@@ -76,6 +85,9 @@ Election::Election(const RoundFacts& facts, Voting voting, Halves halves)
         if (said.voting == votes_ && terms_.voting.listed(node)) {
             nodes.push_back(node);
             reports_.emplace(node, said.history);
+            if (rules_.format == Format::k7) {
+                reports_.at(node).version.reset();
+            }
             const bool later = said.choice.epoch > rules_.earlier_choice.epoch;
             rules_.earlier_choice = later ? said.choice : rules_.earlier_choice;
         }
@@ -272,6 +284,21 @@ SuccessionName Election::succession_after(const HistoryReport& parent) const {
     return SuccessionName{name.value() | 2U};  // neither none nor the first
 }
 
+RunName Election::run_after(const HistoryReport& parent, std::uint64_t epoch) const {
+    totem::Hasher name;
+    for (const auto& [node, said] : facts_->heard) {
+        if (said.claims && said.claims->serving && said.history.lineage.run == parent.lineage.run &&
+            covers(parent, said.history)) {
+            return parent.lineage.run;
+        }
+        // Rolled-back disks can repeat the parent and the epoch's number, but not the ring.
+        name.add(static_cast<std::uint64_t>(said.view));
+    }
+    name.add(parent.last.state.words.front());
+    name.add(epoch);
+    return RunName{name.value() | 1U};
+}
+
 Propose Election::proposal(const HistoryReport& own, const std::vector<NodeId>& silent,
                            std::uint64_t epoch) const {
     Propose made = terms_;
@@ -279,6 +306,10 @@ Propose Election::proposal(const HistoryReport& own, const std::vector<NodeId>& 
     made.parent = own.last;
     made.lineage = own.lineage;
     made.succession = succession_after(own);
+    made.parent_version = own.version;
+    if (made.succession != SuccessionName{}) {
+        made.lineage.run = run_after(own, epoch);
+    }
     const bool chosen = !resolution_.sides.empty();
     made.choice = chosen ? HistoryChoice{epoch, own.lineage.last_write()} : rules_.earlier_choice;
     for (const auto& [node, report] : reports_) {

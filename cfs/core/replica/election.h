@@ -26,6 +26,7 @@ struct RoundFacts {
 
     // Empty beside a member that makes none, which would expect another proposer.
     [[nodiscard]] std::map<NodeId, Claims> claims() const;
+    [[nodiscard]] Format lowest_format() const;
 };
 
 // The votes that count in the epoch. In a half the proposer breaks the tie.
@@ -78,6 +79,7 @@ class Election {
     [[nodiscard]] std::vector<NodeId> without_overtaken(const std::vector<NodeId>& nodes) const;
     [[nodiscard]] EarlierVotes binding_votes() const;
     [[nodiscard]] SuccessionName succession_after(const HistoryReport& parent) const;
+    [[nodiscard]] RunName run_after(const HistoryReport& parent, std::uint64_t epoch) const;
     [[nodiscard]] EarlierVotes last_opened() const;
 
     const RoundFacts* facts_;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <iterator>
 
+#include "cfs/core/replica/imported.h"
+
 namespace cfs::replication {
 
 namespace {
@@ -85,8 +87,12 @@ Hello Exchange::own_hello() const {
     const HistoryReport history = storage_->report();
     const Claims claims{
         history.imported.value_or(TreeAge{tree.version(), tree.find(kRootInode)->mtime}),
-        group_->was_writable(), group_->has_stayed(), group_->follows_quorum(),
-        storage_->has_config()};
+        older_claims_.was_writable(context_->now()),
+        older_claims_.has_stayed(group_->nodes()),
+        group_->follows_quorum(),
+        storage_->has_config(),
+        service_->serves(history.lineage.run),
+        landmarks_of(tree)};
     return {.view = group_->view_name(),
             .round = round_.number,
             .promised = storage_->promised(),
@@ -143,7 +149,7 @@ void Exchange::send_hello() {
     if (group_->joined() && !group_->newer_format() && context_->due(round_.hello)) {
         Hello hello = own_hello();
         hello.history.newcomer = hello.history.newcomer && !round_.restoring;
-        context_->send(hello);
+        formats_.send(hello);
     }
 }
 
@@ -157,7 +163,9 @@ void Exchange::on(NodeId sender, const Hello& hello) {
         if (group_->listed(sender)) {
             round_.facts.promised = hello.promised;
             round_.facts.earlier = hello.earlier;
-            round_.facts.asked = hello.history.lineage.ends_in_override() ? sender : totem::kNoNode;
+            const bool diverged = hello.history.lineage.ends_in_override() ||
+                                  was_rolled_back(storage_->report(), hello.history);
+            round_.facts.asked = diverged ? sender : totem::kNoNode;
         }
         return;
     }
@@ -229,6 +237,9 @@ void Exchange::ask_for_next_round(bool promises_late) {
     }
     const ReplicaOptions& options = context_->options();
     const CurrentEpoch& epoch = *epoch_;
+    if (epoch && epoch->proposal().format > formats_.lowest()) {
+        want_next_round();  // an older member has reported late, and cannot read the proposal
+    }
     if (epoch && !epoch->is_open() && has_own_votes(*epoch)) {
         const std::uint32_t least = needs_every_member(*group_) ? kDoublingsIfAllAreNeeded : 0;
         const auto timeout =
@@ -245,7 +256,7 @@ void Exchange::ask_for_next_round(bool promises_late) {
     restarted_at_ = context_->now();
     Hello hello = own_hello();
     hello.round += 1;
-    context_->send(hello);
+    formats_.send(hello);
     context_->wake_at(context_->now() + options.repeat);
 }
 

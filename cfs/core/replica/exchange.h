@@ -5,18 +5,27 @@
 #include <optional>
 #include <vector>
 
+#include "cfs/core/replica/codec/formats.h"
 #include "cfs/core/replica/context.h"
 #include "cfs/core/replica/election.h"
 #include "cfs/core/replica/epoch.h"
 #include "cfs/core/replica/group.h"
+#include "cfs/core/replica/histories/older_verdict.h"
+#include "cfs/core/replica/histories/service.h"
 #include "cfs/core/replica/storage.h"
 
 namespace cfs::replication {
 
 class Exchange {
   public:
-    Exchange(Context& context, const Group& group, const Storage& storage, CurrentEpoch& epoch)
-        : context_(&context), group_(&group), storage_(&storage), epoch_(&epoch) {}
+    Exchange(Context& context, const Group& group, const Storage& storage, const Service& service,
+             CurrentEpoch& epoch)
+        : context_(&context),
+          group_(&group),
+          storage_(&storage),
+          service_(&service),
+          epoch_(&epoch),
+          formats_(context) {}
 
     // The caller has ended the epoch.
     void begin_round(std::uint32_t number);
@@ -27,6 +36,9 @@ class Exchange {
     void on(NodeId sender, const Conflict& conflict);
     void on(NodeId sender, const Choose& choose);
     void votes_changed();
+    void status_changed(const Status& status) { older_claims_.status_changed(status, *context_); }
+    [[nodiscard]] Formats& formats() noexcept { return formats_; }
+    [[nodiscard]] const Formats& formats() const noexcept { return formats_; }
 
     void send_hello();
     // This round cannot lead anywhere.
@@ -71,7 +83,10 @@ class Exchange {
     Context* context_;
     const Group* group_;
     const Storage* storage_;
+    const Service* service_;
     CurrentEpoch* epoch_;
+    Formats formats_;
+    OlderClaims older_claims_;
     Round round_;
     mutable std::optional<Election> election_;  // computed on demand, dropped at each new fact
     std::optional<Instant> restarted_at_;

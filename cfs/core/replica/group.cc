@@ -47,24 +47,6 @@ bool Group::set_voting(VotingIs input) {
     return before != voting_ || options != std::pair(two_node(), follows_quorum());
 }
 
-// Rings merge in several steps, between which a side may be read-only for a moment.
-void Group::status_changed(const Status& status) {
-    if (status.obstacle != Obstacle::kNone) {
-        writable_until_ =
-            std::min(writable_until_, context_->now() + context_->options().exchange_wait);
-        return;
-    }
-    writable_until_ = Instant::max();
-    last_synced_ = status.synced;
-    ever_synced_.insert(status.synced.begin(), status.synced.end());
-}
-
-bool Group::has_stayed() const {
-    return std::ranges::any_of(nodes_, [this](NodeId node) {
-        return ever_synced_.contains(node) && !std::ranges::binary_search(last_synced_, node);
-    });
-}
-
 // After the tie-break node has died, auto_tie_breaker passes its role on, and may keep a half
 // quorate that is no replica quorum. That half writes under an override which needs all its votes.
 // A newcomer would count in an override, so it does not agree to this one.

@@ -24,7 +24,6 @@ class Group {
     void on(ForeignAre& input);
     // Returns whether voting(), two_node() or follows_quorum() have changed.
     bool set_voting(VotingIs input);
-    void status_changed(const Status& status);
     // The member has sent a message in this replica's format.
     void understood(NodeId node) { understood_.insert(node); }
     // A member uses a later format, so the order of this view is not known here.
@@ -41,9 +40,6 @@ class Group {
     [[nodiscard]] const Voting& voting() const noexcept { return voting_; }
     [[nodiscard]] bool two_node() const noexcept { return configured_.two_node; }
     [[nodiscard]] bool follows_quorum() const noexcept { return configured_.follows_quorum; }
-    // As in Claims.
-    [[nodiscard]] bool was_writable() const { return context_->now() < writable_until_; }
-    [[nodiscard]] bool has_stayed() const;
     [[nodiscard]] bool listed(NodeId node) const { return voting_.listed(node); }
     [[nodiscard]] const QuorumIs& quorum() const noexcept { return quorum_; }
     [[nodiscard]] const std::vector<NodeId>& foreign() const noexcept { return foreign_; }
@@ -86,9 +82,6 @@ class Group {
     VotingIs configured_;
     bool newcomer_ = false;  // when it entered the view
     Voting voting_;          // votes_in_force()
-    Instant writable_until_{};
-    std::vector<NodeId> last_synced_;  // when it was last writable
-    std::set<NodeId> ever_synced_;
     std::vector<NodeId> foreign_;
     bool established_ = false;
 };

@@ -4,6 +4,8 @@
 #include <string_view>
 #include <utility>
 
+#include "totem/core/hash.h"
+
 namespace cfs {
 
 namespace {
@@ -70,6 +72,29 @@ std::optional<TreeAge> import_age(const History& history, const Lineage& lineage
     return first.subject == kImportSubject
                ? std::optional(TreeAge{first.outcome.version, first.time})
                : std::nullopt;
+}
+
+std::vector<std::uint64_t> landmarks_of(const TreeView& tree) {
+    constexpr std::size_t kCandidatesMax = 256;
+    std::vector<EntryRef> entries;
+    tree.visit_children(kRootInode, {}, [&](const EntryRef& entry) {
+        entries.push_back(entry);
+        return entries.size() < kCandidatesMax;
+    });
+    std::ranges::stable_sort(entries, {}, [](const EntryRef& entry) { return entry->version; });
+    entries.resize(std::min(entries.size(), kLandmarksMax));
+    std::vector<std::uint64_t> landmarks;
+    for (const EntryRef& entry : entries) {
+        totem::Hasher hash;
+        for (const char each : entry->name) {
+            hash.add(std::uint64_t{static_cast<unsigned char>(each)});
+        }
+        hash.add(entry->version);
+        hash.add(entry->mtime);
+        hash.add(entry->content.digest().words.front());
+        landmarks.push_back(hash.value());
+    }
+    return landmarks;
 }
 
 }  // namespace cfs

@@ -21,4 +21,9 @@ namespace cfs {
 // Absent unless the history's only write is an import.
 [[nodiscard]] std::optional<TreeAge> import_age(const History& history, const Lineage& lineage);
 
+inline constexpr std::size_t kLandmarksMax = 16;
+// Hashes of the oldest entries in the root directory, with their versions and times. They survive
+// an export and an import, and a cluster that was installed anew has none of them.
+[[nodiscard]] std::vector<std::uint64_t> landmarks_of(const TreeView& tree);
+
 }  // namespace cfs

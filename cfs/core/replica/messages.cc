@@ -1,9 +1,13 @@
 #include "cfs/core/replica/messages.h"
 
+#include <algorithm>
+#include <array>
 #include <type_traits>
 #include <utility>
 
+#include "cfs/core/replica/codec/format_7.h"
 #include "cfs/core/replica/codec/wire_fields.h"
+#include "cfs/core/replica/imported.h"
 #include "totem/core/check.h"
 #include "totem/core/hash.h"
 
@@ -17,59 +21,49 @@ constexpr std::size_t kHeadBytes = 4;
 using wire::read;
 using wire::write;
 
-// Claims use two fields of format 7, because a higher format makes older members read-only. The
-// flags stand in a word that those take for "no claims", and the age in the place of an import's.
-constexpr std::uint64_t kClaimsMark = 0x434C'4149'4D53'0000;
-constexpr std::uint64_t kWritable = 1;
-constexpr std::uint64_t kStayed = 2;
-constexpr std::uint64_t kFollowsQuorum = 4;
-constexpr std::uint64_t kHasConfig = 8;
-constexpr std::uint64_t kImported = 16;
-constexpr std::uint64_t kClaimsFlags = 0xFFFF;
-
-std::uint64_t word_of(const Claims& claims, bool imported) {
-    return kClaimsMark | (claims.writable ? kWritable : 0) | (claims.stayed ? kStayed : 0) |
-           (claims.follows_quorum ? kFollowsQuorum : 0) | (claims.has_config ? kHasConfig : 0) |
-           (imported ? kImported : 0);
-}
-
-// Flags of later releases stay in `older`.
-void take_claims(Hello& hello) {
-    const std::uint64_t word = hello.older;
-    if ((word & ~kClaimsFlags) != kClaimsMark || !hello.history.imported) {
+void write(FieldWriter& out, const Hello& value) {
+    if (value.format == Format::k7) {
+        write_format_7(out, value);
         return;
     }
-    hello.claims = {*hello.history.imported, (word & kWritable) != 0, (word & kStayed) != 0,
-                    (word & kFollowsQuorum) != 0, (word & kHasConfig) != 0};
-    hello.history.imported = (word & kImported) != 0 ? hello.history.imported : std::nullopt;
-    hello.older = word ^ word_of(*hello.claims, hello.history.imported.has_value());
-}
-
-void write(FieldWriter& out, const Hello& value) {
+    TOTEM_CHECK(value.claims.has_value());
     write_name(out, value.view);
     out.u32(value.round);
-    HistoryReport history = value.history;
-    out.u64(value.older |
-            (value.claims ? word_of(*value.claims, history.imported.has_value()) : 0));
-    history.imported = value.claims ? value.claims->age : history.imported;
+    out.u8(value.announced);
     out.u64(value.promised);
     write_name(out, value.voting);
     write(out, value.earlier);
-    write(out, history);
+    write(out, value.history, value.format);
     write(out, value.choice);
-    out.u8(value.may_use_device ? 1 : 0);
+    write(out, value.claims->age);
+    for (const bool flag : {value.may_use_device, value.claims->follows_quorum,
+                            value.claims->has_config, value.claims->serving}) {
+        out.u8(flag ? 1 : 0);
+    }
+    write(out, value.claims->landmarks);
 }
 void read(FieldReader& in, Hello& value) {
+    if (value.format == Format::k7) {
+        read_format_7(in, value);
+        return;
+    }
     value.view = read_name<ViewName>(in);
     value.round = in.u32();
-    value.older = in.u64();
+    value.announced = in.u8();
     value.promised = read_count(in);
     value.voting = read_name<VotingName>(in);
     read(in, value.earlier);
-    read(in, value.history);
+    read(in, value.history, value.format);
     read(in, value.choice);
+    Claims& claims = value.claims.emplace();
+    read(in, claims.age);
     value.may_use_device = in.flag();
-    take_claims(value);
+    claims.follows_quorum = in.flag();
+    claims.has_config = in.flag();
+    claims.serving = in.flag();
+    read(in, claims.landmarks);
+    in.require(Format{value.announced} >= value.format, DecodeError::kBadRange);
+    in.require(claims.landmarks.size() <= kLandmarksMax, DecodeError::kTooLong);
 }
 
 void write(FieldWriter& out, const Propose& value) {
@@ -79,11 +73,14 @@ void write(FieldWriter& out, const Propose& value) {
     write(out, value.voting);
     write(out, value.earlier);
     write_name(out, value.origin);
-    write(out, value.lineage);
+    write(out, value.lineage, value.format);
     write_name(out, value.succession);
     out.u8(value.device_half ? 1 : 0);
     write(out, value.yielding);
     write(out, value.choice);
+    if (value.format == Format::k8) {
+        out.u64(value.parent_version.value_or(0));
+    }
 }
 void read(FieldReader& in, Propose& value) {
     value.stage = read_name<StageName>(in);
@@ -92,11 +89,14 @@ void read(FieldReader& in, Propose& value) {
     read(in, value.voting);
     read(in, value.earlier);
     value.origin = read_name<EpochName>(in);
-    read(in, value.lineage);
+    read(in, value.lineage, value.format);
     value.succession = read_name<SuccessionName>(in);
     value.device_half = in.flag();
     read(in, value.yielding);
     read(in, value.choice);
+    if (value.format == Format::k8) {
+        value.parent_version = read_count(in);
+    }
     in.require(value.epoch > value.parent.position.epoch, DecodeError::kBadIdentifier);
 }
 
@@ -166,11 +166,16 @@ void read(FieldReader& in, Choose& value) {
 
 void write(FieldWriter& out, const Transfer& value) {
     TOTEM_CHECK(value.bytes.size() <= kCarriedBytesMax);
-    write(out, value.lineage);
+    out.u8(value.lineage ? 1 : 0);
+    if (value.lineage) {
+        write(out, *value.lineage, value.format);
+    }
     out.bytes(value.bytes);
 }
 void read(FieldReader& in, Transfer& value) {
-    read(in, value.lineage);
+    if (in.flag()) {
+        read(in, value.lineage.emplace(), value.format);
+    }
     in.require(in.left() <= kCarriedBytesMax, DecodeError::kTooLong);
     value.bytes = in.view(in.left());
 }
@@ -179,13 +184,43 @@ void write_body(FieldWriter& out, const Message& message) {
     std::visit([&](const auto& value) { write(out, value); }, message);
 }
 
-// Kinds on the wire are the places in Message, counted from 1: new ones are added at its end only.
+// Kinds on the wire are the places in this table, counted from 1: new ones are added at its end.
+// Each is a place in Message, and a format.
+using Kind = std::pair<std::size_t, Format>;
+constexpr std::array<Kind, 11> kKinds{{{0, Format::k7},
+                                       {1, Format::k7},
+                                       {2, Format::k7},
+                                       {3, Format::k7},
+                                       {4, Format::k7},
+                                       {5, Format::k7},
+                                       {6, Format::k7},
+                                       {7, Format::k7},
+                                       {0, Format::k8},
+                                       {1, Format::k8},
+                                       {6, Format::k8}}};
+
+std::uint8_t kind_of(const Message& message) {
+    const auto format = [](const auto& value) {
+        if constexpr (requires { value.format; }) {
+            return value.format;
+        } else {
+            return Format::k7;
+        }
+    };
+    const Kind kind{message.index(), std::visit(format, message)};
+    return static_cast<std::uint8_t>(std::ranges::find(kKinds, kind) - kKinds.begin() + 1);
+}
+
 template <std::size_t kind = 0>
 void read_kind(FieldReader& in, std::size_t wanted, Message& message) {
-    if constexpr (kind == std::variant_size_v<Message>) {
+    if constexpr (kind == kKinds.size()) {
         in.require(false, DecodeError::kUnknownKind);
     } else if (kind == wanted) {
-        read(in, message.emplace<kind>());
+        auto& value = message.emplace<kKinds[kind].first>();
+        if constexpr (requires { value.format; }) {
+            value.format = kKinds[kind].second;
+        }
+        read(in, value);
     } else {
         read_kind<kind + 1>(in, wanted, message);
     }
@@ -240,7 +275,7 @@ std::vector<std::byte> encode(const Message& message) {
     std::vector<std::byte> bytes;
     FieldWriter out(bytes);
     out.u8(kMessageFormat);
-    out.u8(static_cast<std::uint8_t>(message.index() + 1));
+    out.u8(wire::kind_of(message));
     out.number(std::uint16_t{0});
     wire::write_body(out, message);
     return bytes;

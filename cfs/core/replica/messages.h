@@ -24,6 +24,8 @@
 
 namespace cfs {
 
+// In the header, where a higher number makes a member read-only. A message can arrive in a later
+// view than it was sent in, so those of Format::k8 are further kinds under this same header.
 inline constexpr std::uint8_t kMessageFormat = 7;
 // Of one transfer message; a piece of state and its head.
 inline constexpr std::size_t kCarriedBytesMax = std::size_t{512} * 1024;
@@ -43,6 +45,8 @@ struct Hello {
     HistoryChoice choice{};       // the latest that it has stored
     bool may_use_device = false;  // it may be in a device half; with two_node: it has kept quorum
     std::optional<Claims> claims{};  // an import's age is that in `history`
+    Format format = Format::k7;
+    std::uint8_t announced = 0;  // the highest format that the sender knows; 0: it does not say
     [[nodiscard]] bool follows_quorum() const { return claims && claims->follows_quorum; }
     friend bool operator==(const Hello&, const Hello&) = default;
 };
@@ -61,6 +65,8 @@ struct Propose {
     // adopts the parent once the epoch is open.
     std::vector<Digest> yielding{};
     HistoryChoice choice{};  // the latest; a new one has this epoch's number
+    Format format = Format::k7;
+    std::optional<std::uint64_t> parent_version{};  // of its tree; absent in format 7
     friend bool operator==(const Propose&, const Propose&) = default;
 };
 [[nodiscard]] EpochName name_of(const Propose& proposal, NodeId proposer);
@@ -101,6 +107,7 @@ struct Conflict {
 struct Transfer {
     Bytes bytes;
     std::optional<Lineage> lineage{};  // of the snapshot, with the first answer
+    Format format = Format::k7;
 };
 
 // An administrator ends the conflict of this round: the side of member `kept` wins.

@@ -14,6 +14,10 @@ enum class StageName : std::uint64_t {};  // an exchange round of a view
 enum class EpochName : std::uint64_t {};  // a proposal and its proposer; 0: none
 enum class VotingName : std::uint64_t {};
 enum class SuccessionName : std::uint64_t {};  // see lineage.h; 0: none
+enum class RunName : std::uint64_t {};         // see service.h; 0: none
+
+// Of the messages that describe a history. Releases up to 0.4.0 know only format 7.
+enum class Format : std::uint8_t { k7 = 7, k8 = 8 };
 
 // A position and the digest of the state there.
 struct Point {

@@ -67,17 +67,39 @@ void Ordering::apply_ordered(Epoch& epoch) {
     const bool early = TOTEM_MUTANT(store_at_delivery) || TOTEM_MUTANT(ack_on_delivery);
     const std::uint64_t ready = early ? epoch.turns().received() : epoch.turns().ordered();
     while (epoch.applied() < ready && epoch.applied() - epoch.handed_over() < kUnstoredMax) {
-        const Turns::Turn* const turn = epoch.turns().find(epoch.applied() + 1);
-        TOTEM_CHECK(turn != nullptr);
-        const auto operation = decode_operation(turn->operation);
-        TOTEM_CHECK(operation.has_value());  // it was decoded when it came
-        const Applied applied = storage_->apply(*operation);
-        callers_->applied(*turn, applied);
-        if (std::holds_alternative<RequestUnlock>(operation->change)) {
-            answer_unlock(*operation, epoch);
-        }
-        epoch.operation_applied(applied.turn == Applied::Turn::kFirst);
+        apply_next(epoch);
     }
+}
+
+// The members that acknowledged these operations may be gone from the next view. A replica that has
+// not promised the epoch takes them as a learner, whose promise counts for nothing.
+void Ordering::apply_rest(Epoch& epoch) {
+    if (!epoch.is_following() || epoch.applied() >= epoch.turns().ordered()) {
+        return;
+    }
+    if (!epoch.is_promised()) {
+        if (epoch.number() <= storage_->promised() ||
+            !epoch.proposal().voting.listed(context_->self())) {
+            return;
+        }
+        storage_->learn(epoch);
+    }
+    while (epoch.applied() < epoch.turns().ordered() && storage_->fits_next_batch()) {
+        apply_next(epoch);
+    }
+}
+
+void Ordering::apply_next(Epoch& epoch) {
+    const Turns::Turn* const turn = epoch.turns().find(epoch.applied() + 1);
+    TOTEM_CHECK(turn != nullptr);
+    const auto operation = decode_operation(turn->operation);
+    TOTEM_CHECK(operation.has_value());  // it was decoded when it came
+    const Applied applied = storage_->apply(*operation);
+    callers_->applied(*turn, applied);
+    if (std::holds_alternative<RequestUnlock>(operation->change)) {
+        answer_unlock(*operation, epoch);
+    }
+    epoch.operation_applied(applied.turn == Applied::Turn::kFirst);
 }
 
 // The lowest synced member that is not lagging times the locks. Two that think so do no harm, since

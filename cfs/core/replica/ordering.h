@@ -28,6 +28,8 @@ class Ordering {
     void apply_ordered(Epoch& epoch);
     void watch_lagging_members(Epoch& epoch);
     void report_progress(const Epoch& epoch);
+    // Before the epoch is dropped: applies what was ordered while this replica or its disk stalled.
+    void apply_rest(Epoch& epoch);
     void end_epoch() { report_ = {}; }
 
   private:
@@ -40,6 +42,7 @@ class Ordering {
         std::uint64_t last_of_other_nodes = 0;  // the log index of their last operation
     };
 
+    void apply_next(Epoch& epoch);
     void receive(const OperationId& id, Bytes bytes, Epoch& epoch);
     [[nodiscard]] std::optional<Progress> own_progress(const Epoch& epoch) const;
     [[nodiscard]] std::optional<Instant> report_time(const Progress& progress, const Epoch& epoch);

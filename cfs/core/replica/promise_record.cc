@@ -26,7 +26,7 @@ void read_fields_of_format_5(FieldReader& in, PromiseRecord& record) {
     record.device_half = in.flag();
     wire::read(in, record.choice);
     wire::read(in, record.terms);
-    wire::read(in, record.lineage);
+    wire::read(in, record.lineage, record.format);
     record.lineage_index = wire::read_count(in);
 }
 
@@ -94,7 +94,8 @@ void PromiseRecord::complete(std::uint64_t promised, const History& history) {
 std::vector<std::byte> encode(const PromiseRecord& record) {
     std::vector<std::byte> bytes;
     FieldWriter out(bytes);
-    out.u8(record.lost ? kRecordFormat : std::uint8_t{5});
+    const std::uint8_t older = record.lost ? 6 : 5;
+    out.u8(record.format == Format::k8 ? kRecordFormat : older);
     out.u8(record.override_epoch ? 1 : 0);
     out.u8(record.branch ? 1 : 0);
     wire::write_name(out, record.epoch);
@@ -107,9 +108,11 @@ std::vector<std::byte> encode(const PromiseRecord& record) {
     out.u8(record.device_half ? 1 : 0);
     wire::write(out, record.choice);
     wire::write(out, record.terms);
-    wire::write(out, record.lineage);
+    wire::write(out, record.lineage, record.format);
     out.u64(record.lineage_index);
-    if (record.lost) {
+    if (record.format == Format::k8) {
+        wire::write(out, record.lost);
+    } else if (record.lost) {
         wire::write(out, *record.lost);
     }
     return bytes;
@@ -122,6 +125,7 @@ totem::Result<PromiseRecord, DecodeError> decode_promise_record(Bytes bytes) {
     }
     FieldReader in(bytes);
     const std::uint8_t format = wire::read_format(in, 1, kRecordFormat);
+    record.format = format >= 7 ? Format::k8 : Format::k7;
     record.override_epoch = in.flag();
     const bool branch = in.flag();
     record.epoch = wire::read_name<EpochName>(in);
@@ -139,7 +143,9 @@ totem::Result<PromiseRecord, DecodeError> decode_promise_record(Bytes bytes) {
     if (format >= 5) {
         read_fields_of_format_5(in, record);
     }
-    if (format >= 6) {
+    if (format >= 7) {
+        wire::read(in, record.lost);
+    } else if (format == 6) {
         wire::read(in, record.lost.emplace());
     }
     in.require(in.left() == 0, DecodeError::kTrailingBytes);

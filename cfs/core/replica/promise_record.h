@@ -17,8 +17,9 @@
 
 namespace cfs {
 
-// Format 6 adds `lost`. Without that, a record is written in format 5, which 0.2.0 reads.
-inline constexpr std::uint8_t kRecordFormat = 6;
+// Beside an older member, a record is written so that older releases read it: in format 5, or with
+// `lost` in format 6.
+inline constexpr std::uint8_t kRecordFormat = 7;
 
 struct PromiseRecord {
     EpochName epoch{};
@@ -35,6 +36,7 @@ struct PromiseRecord {
     std::uint64_t lineage_index = 0;
     // The database had come so far. It is empty in place of a damaged one, or older (recovery.h).
     std::optional<Position> lost{};
+    Format format = Format::k7;  // of the promised proposal, and so of the stored lineage
 
     // Whether this replica may help to open an epoch from a state at `parent`.
     [[nodiscard]] bool allows(const Position& parent) const { return !lost || parent >= *lost; }

@@ -143,6 +143,7 @@ void Proposer::propose(const std::vector<NodeId>& silent) {
     }
     Propose proposal = election.proposal(storage_->report(), silent, highest + 1);
     proposal.stage = exchange_->name();
+    proposal.format = exchange_->formats().lowest();
     context_->send(proposal);
 }
 

@@ -20,10 +20,6 @@ Promise promise_after_damage(const std::optional<StoreMark>& mark) {
 }
 
 std::optional<Position> lost_position(const Promise& promise) {
-    // This runs at each commit, and only the latest format has the field.
-    if (promise.record.empty() || promise.record.front() != std::byte{kRecordFormat}) {
-        return std::nullopt;
-    }
     const auto record = decode_promise_record(promise.record);
     return record ? record->lost : std::nullopt;
 }

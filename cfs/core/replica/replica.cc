@@ -24,6 +24,7 @@ class Replica::Machine {
 
     void step(Instant now, ReplicaInput& input, ReplicaEffects& out) {
         context_.begin_step(now, out);
+        service_.begin_step();
         std::visit([this](auto& value) { on(value); }, input);
         const auto* const batch = std::get_if<AllDelivered>(&input);
         pump(batch != nullptr && batch->more);
@@ -109,7 +110,8 @@ class Replica::Machine {
     replication::Callers callers_{context_, storage_, publisher_, epoch_, hold_};
     replication::Donor donor_{context_, storage_};
     replication::CatchUp catch_up_{context_, storage_, callers_};
-    replication::Exchange exchange_{context_, group_, storage_, epoch_};
+    replication::Service service_{context_};
+    replication::Exchange exchange_{context_, group_, storage_, service_, epoch_};
     replication::AutomaticOverride override_{context_, group_, storage_, exchange_};
     replication::Proposer proposer_{context_, group_, storage_, exchange_, override_};
     replication::Acceptor acceptor_{context_, group_, storage_, exchange_, catch_up_};
@@ -146,8 +148,9 @@ void Replica::Machine::pump(bool more) {
     publisher_.publish(storage_.state(), now == Obstacle::kNone || tracker_.in_sync());
     tracker_.update(now, now == Obstacle::kDiskFull ? std::optional(disk_deadline_) : std::nullopt);
     if (context_.out().status_changed) {
-        group_.status_changed(status());
+        exchange_.status_changed(status());
     }
+    service_.end_step(epoch_, status());
     if (status().in_sync) {
         durable_.follow(*epoch_, storage_.state().tree().version());
     }
@@ -169,14 +172,18 @@ void Replica::Machine::run_epoch() {
     donor_.drop_unused_snapshots();
     const bool open = epoch_ && epoch_->is_open();
     const bool active = open && group_.may_act();
-    if (active) {
+    // After a pause, the others may have given up an operation that lacked this replica's report.
+    const bool counts_itself = active && !service_.is_resuming();
+    if (counts_itself) {
         ordering_.count_own_progress(*epoch_);
+    }
+    if (active) {
         ordering_.apply_ordered(*epoch_);
     }
     if (phase_ == Phase::kRunning) {
         storage_.commit();
     }
-    if (active) {
+    if (counts_itself) {
         ordering_.count_own_progress(*epoch_);
     }
     if (open) {
@@ -222,6 +229,10 @@ bool Replica::Machine::cut_off(Obstacle obstacle) const {
 }
 
 void Replica::Machine::end_epoch() {
+    if (epoch_ && phase_ == Phase::kRunning) {
+        ordering_.apply_rest(*epoch_);
+        storage_.end_epoch();
+    }
     acceptor_.end_epoch();
     ordering_.end_epoch();
     catch_up_.end_epoch(epoch_ && epoch_->is_open() && epoch_->turns().synced(context_.self()));
@@ -235,6 +246,7 @@ void Replica::Machine::end_epoch() {
 void Replica::Machine::leave_view() {
     end_epoch();
     group_.leave();
+    exchange_.formats().leave();
     override_.left_group();
 }
 
@@ -254,6 +266,7 @@ void Replica::Machine::on(const View& input) {
     }
     end_epoch();
     group_.enter(input, storage_.record().newcomer);
+    exchange_.formats().enter(input);
     context_.view_changed();
     override_.view_changed();
     exchange_.begin_round(0);
@@ -305,7 +318,7 @@ void Replica::Machine::handle(NodeId sender, const Hello& hello) {
     if (exchange_.asks_for_next_round(hello)) {
         end_epoch();
     }
-    exchange_.on(sender, hello);
+    exchange_.on(sender, exchange_.formats().receive(sender, hello));
 }
 
 void Replica::Machine::handle(NodeId sender, const Promised& promised) {
@@ -315,7 +328,9 @@ void Replica::Machine::handle(NodeId sender, const Promised& promised) {
 }
 
 void Replica::Machine::handle(NodeId sender, const Operate& operate) {
-    if (epoch_ && !ordering_.on(sender, operate, *epoch_)) {
+    if (operate.epoch == EpochName{}) {
+        exchange_.formats().unwrap(sender, operate);
+    } else if (epoch_ && !ordering_.on(sender, operate, *epoch_)) {
         met_newer_format(sender, "an operation");
     }
 }

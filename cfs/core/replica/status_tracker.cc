@@ -220,6 +220,9 @@ void StatusTracker::update(Obstacle obstacle, std::optional<Instant> until) {
     next.holding = from_.hold->holding();
     next.waiting_for = waiting_for(obstacle);
     next.local = context_->options().local;
+    const Formats& formats = from_.exchange->formats();
+    next.current_format = next.local || (formats.lowest() == Format::k8 &&
+                                         (formats.all_known() || status_.current_format));
     next.in_sync = in_sync();
     if (from_.group->joined()) {
         next.foreign = from_.group->foreign();

@@ -13,6 +13,10 @@ namespace {
 
 // The lineage is stored after so many operations, long before the history forgets them.
 constexpr std::uint64_t kLineageEvery = 1024;
+// A new confirmed version goes into the next batch. That costs a page, so a burst of writes skips
+// it for so many operations, or for so long.
+constexpr std::uint64_t kConfirmedEvery = 16;
+constexpr std::chrono::milliseconds kConfirmedAfter{50};
 
 }  // namespace
 
@@ -25,7 +29,8 @@ void Storage::load(Loaded& input, PromiseRecord record, bool again) {
     record_ = std::move(record);
     recorded_index_ = record_.lineage_index;
     record_.complete(promised_, state_.history());
-    unstored_ = record_changed_ = false;
+    unstored_ = record_changed_ = confirmed_more_ = false;
+    unconfirmed_.clear();
 }
 
 std::uint64_t Storage::promised() const { return std::max(promised_, state_.position().epoch); }
@@ -33,7 +38,8 @@ std::uint64_t Storage::promised() const { return std::max(promised_, state_.posi
 HistoryReport Storage::report() const {
     const auto branch = record_.branch ? std::optional(record_.branch->position) : std::nullopt;
     const auto imported = branch ? import_age(state_.history(), record_.lineage) : std::nullopt;
-    return {here(), branch, record_.origin, record_.newcomer, record_.lineage, imported};
+    return {here(),          branch,   record_.origin,         record_.newcomer,
+            record_.lineage, imported, state_.tree().version()};
 }
 
 bool Storage::allows(const Position& parent, const Voting& voting) const {
@@ -65,6 +71,9 @@ void Storage::note(const Operation& operation, const Applied& applied) {
     if (applied.turn == Applied::Turn::kFirst) {
         unstored_ = true;
         record_.add(state_.history().records().back());
+        if (*epoch_ && is_write(state_.history().records().back())) {
+            unconfirmed_.push_back({(*epoch_)->applied() + 1, state_.tree().version()});
+        }
         record_changed_ =
             record_changed_ || record_.lineage_index >= recorded_index_ + kLineageEvery;
     } else if (applied.turn == Applied::Turn::kRepeated && record_.override_epoch &&
@@ -76,6 +85,35 @@ void Storage::note(const Operation& operation, const Applied& applied) {
         }
         record_changed_ = true;
     }
+}
+
+void Storage::follow(const Lineage& lineage) {
+    const std::uint64_t confirmed = std::max(record_.lineage.confirmed, lineage.confirmed);
+    record_.lineage = lineage;
+    record_.lineage.confirmed = confirmed;
+}
+
+void Storage::learn(Epoch& epoch) {
+    follow(epoch.proposal().lineage);
+    epoch.become_learner();
+    epoch.want_promise();
+    update_record();
+}
+
+// Only a write's own epoch can confirm it (figure 8 of the Raft paper).
+void Storage::confirm_writes() {
+    while (*epoch_ && !unconfirmed_.empty() &&
+           unconfirmed_.front().turn <= (*epoch_)->turns().durable()) {
+        record_.lineage.confirmed =
+            std::max(record_.lineage.confirmed, unconfirmed_.front().version);
+        confirmed_more_ = record_.format == Format::k8;
+        unconfirmed_.pop_front();
+    }
+}
+
+void Storage::end_epoch() {
+    confirm_writes();
+    unconfirmed_.clear();
 }
 
 void Storage::adopt(Adoption adoption) {
@@ -102,6 +140,7 @@ void Storage::record_promise(Epoch& epoch) {
     const Propose& proposal = epoch.proposal();
     promised_ = proposal.epoch;
     record_.epoch = epoch.name();
+    record_.format = proposal.format;
     record_.terms = epoch.terms();
     record_.override_epoch = proposal.succession == SuccessionName{};
     const bool with_device =
@@ -145,6 +184,7 @@ void Storage::update_record() {
 }
 
 void Storage::commit() {
+    confirm_writes();
     if (commit_) {
         return;
     }
@@ -171,9 +211,14 @@ void Storage::hand_over(Batch batch, Commit commit) {
         commit.turn = (*epoch_)->applied();
         (*epoch_)->batch_handed_over();
     }
+    record_changed_ =
+        record_changed_ || (confirmed_more_ && (commit.index >= recorded_index_ + kConfirmedEvery ||
+                                                context_->now() >= recorded_at_ + kConfirmedAfter));
     // A database that has never promised has no record. Its lineage is derived when it is loaded.
     if (std::exchange(record_changed_, false) && promised_ != 0) {
         recorded_index_ = record_.lineage_index = commit.index;
+        recorded_at_ = context_->now();
+        confirmed_more_ = false;
         commit.promise = batch.promise = Promise{promised_, encode(record_)};
     }
     commit_ = std::move(commit);

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -32,7 +33,11 @@ class Storage {
     // Applies an operation of the current epoch, or of local mode.
     Applied apply(const Operation& operation);
     // The state equals the epoch's parent. All members then keep the same lineage for it.
-    void follow(const Lineage& lineage) { record_.lineage = lineage; }
+    void follow(const Lineage& lineage);
+    // Promises an open epoch from this state as a learner, even while the store is busy.
+    void learn(Epoch& epoch);
+    // Before the epoch is dropped.
+    void end_epoch();
     // Needs idle().
     void adopt(Adoption adoption);
     // Hands the store what was applied or promised, unless a batch is under way.
@@ -60,6 +65,10 @@ class Storage {
     [[nodiscard]] bool allows(const Position& parent, const Voting& voting) const;
     [[nodiscard]] bool busy() const noexcept { return commit_.has_value(); }
     [[nodiscard]] bool idle() const noexcept { return !commit_ && !unstored_; }
+    // Whether the history would still have all operations of the next batch after one more.
+    [[nodiscard]] bool fits_next_batch() const {
+        return state_.position().index - (commit_ ? commit_->index : stored_index_) < kHistoryMin;
+    }
     [[nodiscard]] bool adopting() const noexcept { return commit_ && commit_->caught_up; }
     // The index of the last stored operation.
     [[nodiscard]] std::uint64_t stored_index() const noexcept { return stored_index_; }
@@ -77,6 +86,13 @@ class Storage {
         std::optional<std::string> caught_up;
     };
 
+    // A write of the current epoch that no replica quorum is known to have stored.
+    struct Unconfirmed {
+        std::uint64_t turn = 0;     // log index
+        std::uint64_t version = 0;  // of the tree, after it
+    };
+
+    void confirm_writes();
     void note(const Operation& operation, const Applied& applied);
     void record_promise(Epoch& epoch);
     void update_record();
@@ -89,8 +105,11 @@ class Storage {
     bool unstored_ = false;  // the state has operations that are in no batch yet
     PromiseRecord record_;
     bool record_changed_ = false;
-    std::uint64_t recorded_index_ = 0;  // of the lineage in the last record for the store
-    std::uint64_t promised_ = 0;        // handed to the store
+    std::deque<Unconfirmed> unconfirmed_;  // ascending
+    bool confirmed_more_ = false;          // than the last record for the store has
+    std::uint64_t recorded_index_ = 0;     // of the lineage in the last record for the store
+    Instant recorded_at_{};                // when that was handed over
+    std::uint64_t promised_ = 0;           // handed to the store
     Promise stored_;
     std::uint64_t stored_index_ = 0;
     std::optional<Commit> commit_;

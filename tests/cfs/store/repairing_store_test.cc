@@ -254,15 +254,35 @@ TEST_F(Repairing, StoredFormatsStayReadable) {
     EXPECT_EQ(lost_position(promise), (Position{2, 8}));
 }
 
+TEST_F(Repairing, AConfirmedVersionSurvivesAKillAndACleanStop) {
+    write(1);
+    for (const bool killed : {true, false, true}) {
+        replica.put("f", std::to_string(++replica.time));
+        Batch batch = replica.state.take_batch();
+        batch.promise = {
+            1, encode(PromiseRecord{.lineage = {.confirmed = replica.time}, .format = Format::k8})};
+        ASSERT_TRUE(store->commit(batch));
+        killed ? kill() : store.reset();
+        ASSERT_FALSE(open());
+        EXPECT_EQ(promise, batch.promise);
+    }
+    EXPECT_EQ(repairs, 0);
+}
+
 TEST_F(Repairing, TheStateOfAKilledReleaseOpensWhole) {
-    open_fixture("release_09b9eb4");
-    EXPECT_EQ(said, "");
-    EXPECT_EQ(text_of(found.tree().resolve("shared")->content), "of all");
-    EXPECT_EQ(text_of(found.tree().resolve("alone")->content), "under an override");
-    PromiseRecord record = decode_promise_record(promise.record).value();
-    record.complete(promise.epoch, found.history());
-    EXPECT_TRUE(record.lineage.ends_in_override() && !record.newcomer && !record.lost);
-    EXPECT_EQ(record.lineage.changes.to, found.position().index);
+    for (const std::string name :
+         {"release_09b9eb4", "release_5a0012a", "record7/killed", "record7/stopped"}) {
+        SCOPED_TRACE(name);
+        open_fixture(name);
+        EXPECT_EQ(said, "");
+        EXPECT_EQ(text_of(found.tree().resolve("shared")->content), "of all");
+        EXPECT_EQ(text_of(found.tree().resolve("alone")->content), "under an override");
+        PromiseRecord record = decode_promise_record(promise.record).value();
+        record.complete(promise.epoch, found.history());
+        EXPECT_TRUE(record.lineage.ends_in_override() && !record.newcomer && !record.lost);
+        EXPECT_EQ(record.lineage.changes.to, found.position().index);
+        EXPECT_EQ(record.lineage.confirmed != 0, name.starts_with("record7"));
+    }
 }
 
 }  // namespace

@@ -1,47 +1,10 @@
 #include "cfs/core/replica/codec/wire_fields.h"
 
-#include <algorithm>
-#include <span>
 #include <utility>
 
+#include "cfs/core/replica/codec/format_7.h"
+
 namespace cfs::wire {
-
-namespace {
-
-// A lineage's change count follows the voters of its regular quorum, as ten 32-bit words in voters
-// with node id 0. Those never count, so older releases read and store such a lineage as before.
-constexpr std::size_t kChangeCountWords = 10;
-
-Voting with_change_count(Voting quorum, const ChangeCount& changes) {
-    if (changes.to == 0) {
-        return quorum;
-    }
-    for (const std::uint64_t number :
-         {changes.from, changes.to, changes.count, changes.last.epoch, changes.last.index}) {
-        quorum.voters.push_back({totem::kNoNode, static_cast<std::uint32_t>(number)});
-        quorum.voters.push_back({totem::kNoNode, static_cast<std::uint32_t>(number >> 32U)});
-    }
-    return quorum;
-}
-
-ChangeCount take_change_count(std::vector<Voter>& voters) {
-    if (voters.size() < kChangeCountWords) {
-        return {};
-    }
-    const auto words = std::span(voters).last(kChangeCountWords);
-    const auto number = [&](std::size_t i) {
-        return words[2 * i].votes | (std::uint64_t{words[2 * i + 1].votes} << 32U);
-    };
-    const ChangeCount changes{number(0), number(1), number(2), {number(3), number(4)}};
-    if (changes.to == 0 ||
-        std::ranges::any_of(words, [](const Voter& each) { return each.node != totem::kNoNode; })) {
-        return {};
-    }
-    voters.resize(voters.size() - kChangeCountWords);
-    return changes;
-}
-
-}  // namespace
 
 std::uint64_t read_count(FieldReader& in) {
     const std::uint64_t count = in.u64();
@@ -169,21 +132,40 @@ void read(FieldReader& in, Lineage::Override& value) {
     read(in, value.last_write);
 }
 
-void write(FieldWriter& out, const Lineage& value) {
+void write(FieldWriter& out, const Lineage& value, Format format) {
     write(out, value.successions);
     write(out, value.overrides);
-    write(out, with_change_count(value.regular_quorum, value.changes));
+    write(out, format == Format::k7 ? with_change_count(value.regular_quorum, value.changes)
+                                    : value.regular_quorum);
     write(out, value.override_quorum);
+    if (format == Format::k7) {
+        return;
+    }
+    out.u64(value.changes.from);
+    out.u64(value.changes.to);
+    out.u64(value.changes.count);
+    write(out, value.changes.last);
+    out.u64(value.confirmed);
+    write_name(out, value.run);
 }
-void read(FieldReader& in, Lineage& value) {
+void read(FieldReader& in, Lineage& value, Format format) {
     read(in, value.successions);
     read(in, value.overrides);
     read(in, value.regular_quorum);
-    value.changes = take_change_count(value.regular_quorum.voters);
     read(in, value.override_quorum);
     in.require(
         value.successions.size() <= kSuccessionsMax && value.overrides.size() <= kOverridesMax,
         DecodeError::kTooLong);
+    if (format == Format::k7) {
+        value.changes = take_change_count(value.regular_quorum.voters);
+        return;
+    }
+    value.changes.from = in.u64();
+    value.changes.to = in.u64();
+    value.changes.count = in.u64();
+    value.changes.last = in.position();
+    value.confirmed = read_count(in);
+    value.run = read_name<RunName>(in);
 }
 
 void write(FieldWriter& out, const TreeAge& value) {
@@ -195,21 +177,27 @@ void read(FieldReader& in, TreeAge& value) {
     value.mtime = in.u64();
 }
 
-void write(FieldWriter& out, const HistoryReport& value) {
+void write(FieldWriter& out, const HistoryReport& value, Format format) {
     write(out, value.last);
     write(out, value.branch);
     write_name(out, value.origin);
     out.u8(value.newcomer ? 1 : 0);
-    write(out, value.lineage);
+    write(out, value.lineage, format);
     write(out, value.imported);
+    if (format == Format::k8) {
+        out.u64(value.version.value_or(0));
+    }
 }
-void read(FieldReader& in, HistoryReport& value) {
+void read(FieldReader& in, HistoryReport& value, Format format) {
     read(in, value.last);
     read(in, value.branch);
     value.origin = read_name<EpochName>(in);
     value.newcomer = in.flag();
-    read(in, value.lineage);
+    read(in, value.lineage, format);
     read(in, value.imported);
+    if (format == Format::k8) {
+        value.version = read_count(in);
+    }
 }
 
 void write(FieldWriter& out, const HistoryChoice& value) {

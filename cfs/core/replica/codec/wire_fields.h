@@ -30,6 +30,8 @@ void write_name(FieldWriter& out, Name name) {
     out.u64(static_cast<std::uint64_t>(name));
 }
 
+inline void write(FieldWriter& out, std::uint64_t value) { out.u64(value); }
+inline void read(FieldReader& in, std::uint64_t& value) { value = in.u64(); }
 void write(FieldWriter& out, const Digest& value);
 void read(FieldReader& in, Digest& value);
 void write(FieldWriter& out, const Position& value);
@@ -46,16 +48,16 @@ void write(FieldWriter& out, const WriteMark& value);
 void read(FieldReader& in, WriteMark& value);
 void write(FieldWriter& out, const EpochTerms& value);
 void read(FieldReader& in, EpochTerms& value);
-void write(FieldWriter& out, const Lineage& value);
-void read(FieldReader& in, Lineage& value);
+void write(FieldWriter& out, const Lineage& value, Format format);
+void read(FieldReader& in, Lineage& value, Format format);
 void write(FieldWriter& out, const Lineage::Succession& value);
 void read(FieldReader& in, Lineage::Succession& value);
 void write(FieldWriter& out, const Lineage::Override& value);
 void read(FieldReader& in, Lineage::Override& value);
 void write(FieldWriter& out, const TreeAge& value);
 void read(FieldReader& in, TreeAge& value);
-void write(FieldWriter& out, const HistoryReport& value);
-void read(FieldReader& in, HistoryReport& value);
+void write(FieldWriter& out, const HistoryReport& value, Format format);
+void read(FieldReader& in, HistoryReport& value, Format format);
 void write(FieldWriter& out, const HistoryChoice& value);
 void read(FieldReader& in, HistoryChoice& value);
 

@@ -85,6 +85,10 @@ struct Lineage {
     Voting regular_quorum{};                // of the last regular epoch with a write
     Voting override_quorum{};               // of the last of `overrides`
     ChangeCount changes{};
+    // The tree's version after the last write that is known to have been acknowledged in its own
+    // epoch. A tree with a lower version lacks that write, whatever its epochs say.
+    std::uint64_t confirmed = 0;
+    RunName run{};  // of the last regular epoch that was promised from this history
 
     // Adds the next operation.
     void add(const EpochTerms& terms, const Position& position, bool write);
@@ -123,18 +127,20 @@ struct HistoryReport {
     EpochName origin{};                // the first epoch of its cluster; 0: not known
     bool newcomer = false;             // its database has never been in an open epoch
     Lineage lineage{};
-    std::optional<TreeAge> imported{};  // the branch has no write but an import (imported.h)
+    std::optional<TreeAge> imported{};       // the branch has no write but an import (imported.h)
+    std::optional<std::uint64_t> version{};  // of the tree; absent in format 7
     friend bool operator==(const HistoryReport&, const HistoryReport&) = default;
 };
 
 // What a member reports for the choice between sides. Releases up to 0.3.0 report none of it.
 struct Claims {
     TreeAge age{};
-    bool writable = false;  // now, or a moment ago
-    // Since its cfsd started, it has shared an epoch with a member that has now returned.
-    bool stayed = false;
-    bool follows_quorum = false;  // files_follow_quorum is on
-    bool has_config = false;      // its tree holds a corosync.conf, so it is a cluster's
+    bool writable = false;                   // only in format 7: see OlderClaims
+    bool stayed = false;                     // likewise
+    bool follows_quorum = false;             // files_follow_quorum is on
+    bool has_config = false;                 // its tree holds a corosync.conf, so it is a cluster's
+    bool serving = false;                    // only in format 8: it serves its lineage's run
+    std::vector<std::uint64_t> landmarks{};  // likewise: see imported.h
     friend bool operator==(const Claims&, const Claims&) = default;
 };
 

@@ -9,6 +9,7 @@
 #include "cfs/core/replica/histories/resolution.h"
 #include "cfs/core/replica/histories/sides.h"
 #include "cfs/core/replica/saved_reason.h"
+#include "cfs/core/tree/ha_status.h"
 #include "totem/core/mutant.h"
 
 namespace cfs::replication {
@@ -204,6 +205,34 @@ std::optional<Aside> lost_changes(const ReportedState& own, const ReportedState&
         return std::nullopt;
     }
     return lost_without_overlap(own, kept, changes);
+}
+
+void add_removed_files(const State& own, const TreeView& kept,
+                       const std::vector<TreeChange>& changes, std::optional<Aside>& aside) {
+    Aside all = aside.value_or(Aside{});
+    const std::size_t before = all.entries.size();
+    std::set<std::string> saved;
+    for (const AsideEntry& each : all.entries) {
+        saved.insert(each.path);
+    }
+    for (const TreeChange& change : changes) {
+        if (!change.before || change.after) {
+            continue;
+        }
+        std::string path = own.tree().path_of(change.inode);
+        if (!kept.resolve(path) && !saved.contains(path) && !names_a_lock(path) &&
+            !is_ha_status(path)) {
+            all.entries.push_back({std::move(path), change.before});
+        }
+    }
+    if (all.entries.size() == before) {
+        return;
+    }
+    if (all.tail.empty()) {
+        all.tail.push_back(own.history().records().back());  // an empty one means a long absence
+    }
+    all.reason.clear();
+    aside = std::move(all);
 }
 
 }  // namespace cfs::replication

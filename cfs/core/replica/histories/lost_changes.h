@@ -26,4 +26,9 @@ struct ReportedState {
 [[nodiscard]] std::optional<Aside> lost_changes(const ReportedState& own, const ReportedState& kept,
                                                 const std::vector<TreeChange>& changes);
 
+// Adds what the kept side has removed under an override. Its administrator may have taken the nodes
+// of `own` for dead, and deleted their guests.
+void add_removed_files(const State& own, const TreeView& kept,
+                       const std::vector<TreeChange>& changes, std::optional<Aside>& aside);
+
 }  // namespace cfs::replication

@@ -14,18 +14,6 @@ namespace {
 
 using Nodes = std::vector<NodeId>;
 
-bool has_operations(const HistoryReport& report) { return report.last.position.index != 0; }
-
-// Orders histories that have the same writes: the later regular epoch, then the later position.
-bool ranks_above(const HistoryReport& a, const HistoryReport& b) {
-    if (TOTEM_MUTANT(longest_index_wins)) {
-        return a.last.position.index > b.last.position.index;
-    }
-    const auto [of_a, of_b] = shared_succession(a.lineage, b.lineage);
-    return std::pair(of_a.last.epoch, a.last.position) >
-           std::pair(of_b.last.epoch, b.last.position);
-}
-
 template <typename Wanted>
 Nodes members_where(const Reports& reports, const Wanted& wanted) {
     Nodes nodes;
@@ -108,7 +96,8 @@ class Comparison {
     [[nodiscard]] NodeId kept_by_claims(bool must_decide) const {
         const auto other_cluster = [&](NodeId node) {
             const NodeId first = writers_.front();
-            return !related(of(node), of(first)) && !is_unfounded(node) && !is_unfounded(first);
+            return !related(of(node), of(first)) && !is_unfounded(node) && !is_unfounded(first) &&
+                   !share_a_tree(node, first, *rules_);
         };
         if (writers_.size() < 2 || rules_->claims.empty() ||
             std::ranges::any_of(writers_, other_cluster)) {
@@ -120,7 +109,7 @@ class Comparison {
                 all.push_back(contender_of(side));
             }
         }
-        return kept_side(all, must_decide);
+        return kept_side(all, *reports_, *rules_, must_decide);
     }
 
   private:
@@ -149,23 +138,20 @@ class Comparison {
 
     [[nodiscard]] Contender contender_of(const Side& side) const {
         const HistoryReport& own = of(side.holder);
-        Contender made{side.holder, rules_->claims.at(side.holder).age, own.lineage.changes.count};
-        made.majority = !rules_->contradiction && outranks_all(side.holder);
-        for (const NodeId node : side.nodes) {
-            made.writable = made.writable || rules_->claims.at(node).writable;
-            made.stayed = made.stayed || rules_->claims.at(node).stayed;
-            made.tie_break = made.tie_break || node == rules_->voting.tie_break;
-        }
-        made.changed = false;
-        for (const NodeId other : writers_) {
-            const auto changed =
-                other == side.holder ? std::optional(false) : changed_since_fork(own, of(other));
-            made.changes = changed ? made.changes : std::nullopt;
-            made.changed = made.changed || changed.value_or(true);
-        }
-        // A node that boots from old files becomes writable by itself, and makes a few changes.
-        made.exempt = rules_->follows_quorum() && (made.changed || (made.majority && made.stayed));
-        return made;
+        const bool changed = std::ranges::any_of(writers_, [&](NodeId other) {
+            return other != side.holder &&
+                   (was_rolled_back(own, of(other)) || was_rolled_back(of(other), own) ||
+                    changed_since_fork(own, of(other)).value_or(true));
+        });
+        // If an epoch's number was used twice, only the overrides show which side left the other.
+        const auto has_left = [&](NodeId other) {
+            return other == side.holder || (rules_->format != Format::k7 &&
+                                            forked_earlier(of(other).lineage, own.lineage) &&
+                                            !forked_earlier(own.lineage, of(other).lineage));
+        };
+        return {side.holder, side.nodes, changed,
+                rules_->contradiction ? std::ranges::all_of(writers_, has_left)
+                                      : outranks_all(side.holder)};
     }
 
     [[nodiscard]] bool is_behind_all_writers(NodeId node) const {
@@ -214,9 +200,10 @@ class Comparison {
     // A disk that was rolled back lacks writes that it has acknowledged. With files_follow_quorum
     // its node goes on unattended, so only a tree version as high is taken as evidence.
     [[nodiscard]] bool may_have_forgotten(NodeId other, NodeId owner) const {
-        return rules_->follows_quorum() && of(other).lineage.ends_in_override() &&
-               of(other).lineage.regular_epoch() <= of(owner).lineage.regular_epoch() &&
-               rules_->claims.at(other).age.version < rules_->claims.at(owner).age.version;
+        return is_too_old(of(other), of(owner)) ||
+               (rules_->follows_quorum() && of(other).lineage.ends_in_override() &&
+                of(other).lineage.regular_epoch() <= of(owner).lineage.regular_epoch() &&
+                rules_->claims.at(other).age.version < rules_->claims.at(owner).age.version);
     }
 
     [[nodiscard]] bool claims_writes(NodeId node) const {
@@ -246,7 +233,8 @@ class Comparison {
 
     // Whether `node` had a majority by the votes at its fork from `other`, and later than `other`.
     [[nodiscard]] bool had_majority(NodeId node, NodeId other) const {
-        if (rules_->two_node || !related(of(node), of(other))) {
+        if (rules_->two_node || !related(of(node), of(other)) ||
+            was_rolled_back(of(node), of(other))) {
             return false;
         }
         const auto [own, theirs] = shared_succession(of(node).lineage, of(other).lineage);
@@ -303,7 +291,8 @@ Resolution conflict_of_states(const Reports& reports, NodeId kept) {
 
 // Drops the members of other clusters, if one cluster's members have a strict majority of all
 // votes. Two clusters cannot both have that.
-void keep_majority_origin(Reports& reports, Voting voting) {
+void keep_majority_origin(Reports& reports, const ResolutionRules& rules) {
+    Voting voting = rules.voting;
     voting.expected = voting.total();
     voting.tie_break = totem::kNoNode;
     const auto majority = std::ranges::find_if(reports, [&](const auto& each) {
@@ -314,8 +303,11 @@ void keep_majority_origin(Reports& reports, Voting voting) {
                }));
     });
     if (majority != reports.end()) {
-        const HistoryReport ours = majority->second;
-        std::erase_if(reports, [&](const auto& each) { return !related(each.second, ours); });
+        const auto ours = *majority;
+        std::erase_if(reports, [&](const auto& each) {
+            return !related(each.second, ours.second) &&
+                   !share_a_tree(each.first, ours.first, rules);
+        });
     }
 }
 
@@ -430,32 +422,6 @@ std::optional<NodeId> planted_winner(const Reports& reports) {
 
 }  // namespace
 
-// A replica without operations has nothing of any cluster, whatever it once promised.
-bool related(const HistoryReport& a, const HistoryReport& b) {
-    const auto known = [](const HistoryReport& report) {
-        return has_operations(report) && report.origin != EpochName{};
-    };
-    return !known(a) || !known(b) || a.origin == b.origin || TOTEM_MUTANT(origins_ignored);
-}
-
-bool covers(const HistoryReport& history, const HistoryReport& other) {
-    const WriteMark write = other.lineage.last_write();
-    if (!write.exists()) {
-        return true;
-    }
-    if (!related(history, other) || !history.lineage.reaches(write)) {
-        return false;
-    }
-    // A write that one epoch went on without may have been acknowledged in a still later one.
-    const Lineage::Succession* const own = history.lineage.find(write.succession);
-    return own == nullptr || own->last_write >= write.position ||
-           own->last >= other.lineage.find(write.succession)->last;
-}
-
-bool supersedes(const HistoryReport& history, const HistoryReport& other) {
-    return related(history, other) && covers(history, other) && !ranks_above(other, history);
-}
-
 Resolution resolve(const Reports& reports, const ResolutionRules& rules) {
     if (reports.empty()) {
         return {};
@@ -467,7 +433,7 @@ Resolution resolve(const Reports& reports, const ResolutionRules& rules) {
         return {*winner, {}};
     }
     Reports members = reports;
-    keep_majority_origin(members, rules.voting);
+    keep_majority_origin(members, rules);
     if (auto choice = choice_of_import(members, rules)) {
         return std::move(*choice);
     }

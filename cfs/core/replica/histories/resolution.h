@@ -11,7 +11,7 @@
 #include <optional>
 #include <vector>
 
-#include "cfs/core/replica/histories/lineage.h"
+#include "cfs/core/replica/histories/relations.h"
 #include "cfs/core/replica/replica.h"
 #include "cfs/core/replica/voting.h"
 
@@ -28,6 +28,7 @@ struct ResolutionRules {
     NodeId unbroken = totem::kNoNode;  // with two_node, the only member that has kept quorum
     // Of every member. Empty beside an older one: a majority then wins, or else `unbroken`.
     std::map<NodeId, Claims> claims{};
+    Format format = Format::k8;  // the lowest of all Hellos; in format 7 no report has a version
 
     [[nodiscard]] bool follows_quorum() const {
         return !claims.empty() && std::ranges::all_of(claims, [](const auto& each) {
@@ -42,12 +43,5 @@ struct Resolution {
 };
 
 [[nodiscard]] Resolution resolve(const Reports& reports, const ResolutionRules& rules);
-
-// Whether the two can be histories of one cluster.
-[[nodiscard]] bool related(const HistoryReport& a, const HistoryReport& b);
-// Whether `history` lacks no write of `other` that may have been acknowledged.
-[[nodiscard]] bool covers(const HistoryReport& history, const HistoryReport& other);
-// Whether a member with `other` can adopt `history` without any decision having been made.
-[[nodiscard]] bool supersedes(const HistoryReport& history, const HistoryReport& other);
 
 }  // namespace cfs::replication

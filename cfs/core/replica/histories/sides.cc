@@ -3,30 +3,64 @@
 #include <algorithm>
 #include <tuple>
 
+#include "cfs/core/replica/histories/older_verdict.h"
 #include "totem/core/check.h"
 
 namespace cfs::replication {
 
-NodeId kept_side(const std::vector<Contender>& sides, bool must_decide) {
+namespace {
+
+// The holder of the only side that serves the run which all others have left.
+NodeId side_in_service(const std::vector<Contender>& sides, const Reports& reports,
+                       const ResolutionRules& rules) {
+    const auto serves = [&](NodeId node) {
+        return rules.claims.at(node).serving &&
+               std::ranges::all_of(sides, [&](const Contender& side) {
+                   return reports.at(side.holder).lineage.run == reports.at(node).lineage.run;
+               });
+    };
+    const auto in_service = [&](const Contender& side) {
+        return !reports.at(side.holder).lineage.ends_in_override() &&
+               std::ranges::any_of(side.nodes, serves);
+    };
+    return !rules.two_node && std::ranges::count_if(sides, in_service) == 1
+               ? std::ranges::find_if(sides, in_service)->holder
+               : totem::kNoNode;
+}
+
+NodeId newest_side(const std::vector<Contender>& sides, const ResolutionRules& rules) {
+    const auto rank = [&](const Contender& side) {
+        return std::tuple(rules.claims.at(side.holder).age, ~raw(side.holder));
+    };
+    return std::ranges::max_element(sides, {}, rank)->holder;
+}
+
+}  // namespace
+
+NodeId kept_side(const std::vector<Contender>& sides, const Reports& reports,
+                 const ResolutionRules& rules, bool must_decide) {
     TOTEM_CHECK(sides.size() >= 2);
-    const auto running = std::ranges::find_if(
-        sides, [](const Contender& side) { return side.majority && side.writable && side.stayed; });
-    if (running != sides.end()) {
-        return running->holder;
+    const bool older = rules.format == Format::k7;
+    const NodeId favourite =
+        older ? older_favourite(sides, reports, rules) : side_in_service(sides, reports, rules);
+    if (favourite != totem::kNoNode) {
+        return favourite;
     }
-    const auto writable = std::ranges::find_if(sides, &Contender::writable);
-    if (writable != sides.end() && std::ranges::all_of(sides, [&](const Contender& side) {
-            return &side == &*writable || (!side.writable && !side.exempt && side.changes &&
-                                           side.changes < writable->changes);
-        })) {
-        return writable->holder;
-    }
-    const auto newest = std::ranges::max_element(sides, {}, [](const Contender& side) {
-        return std::tuple(side.age, side.tie_break, ~raw(side.holder));
-    });
+    const NodeId newest = older ? older_newest(sides, rules) : newest_side(sides, rules);
     const auto overrode = [](const Contender& side) { return side.changed && !side.majority; };
-    const bool conflict = overrode(*newest) && std::ranges::count_if(sides, overrode) > 1;
-    return conflict && !must_decide ? totem::kNoNode : newest->holder;
+    const bool conflict = overrode(*std::ranges::find(sides, newest, &Contender::holder)) &&
+                          std::ranges::count_if(sides, overrode) > 1;
+    return conflict && !must_decide ? totem::kNoNode : newest;
+}
+
+bool share_a_tree(NodeId a, NodeId b, const ResolutionRules& rules) {
+    if (rules.format == Format::k7 || !rules.follows_quorum()) {
+        return false;
+    }
+    const Claims& of_a = rules.claims.at(a);
+    const Claims& of_b = rules.claims.at(b);
+    return of_a.has_config && of_b.has_config &&
+           std::ranges::find_first_of(of_a.landmarks, of_b.landmarks) != of_a.landmarks.end();
 }
 
 bool forked_earlier(const Lineage& own, const Lineage& other) {

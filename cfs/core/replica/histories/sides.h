@@ -1,4 +1,5 @@
-// Which of several sides that have written keeps its files: rows 2 to 4 of the rule.
+// Which of several sides that have written keeps its files: the one that has been in service
+// since the others left it, or else the one that pmxcfs would keep.
 //
 // Source: docs/admin/cfsd.md, "Two histories".
 #pragma once
@@ -7,26 +8,24 @@
 #include <optional>
 #include <vector>
 
-#include "cfs/core/replica/histories/lineage.h"
+#include "cfs/core/replica/histories/resolution.h"
 
 namespace cfs::replication {
 
 // A side that has written since the fork.
 struct Contender {
     NodeId holder = totem::kNoNode;  // the member with the side's last operation
-    TreeAge age{};
-    // Since a position that all sides share. Absent if an older release did not count them.
-    std::optional<std::uint64_t> changes{};
-    bool changed = true;     // false: it is known to have written only HA's status files
-    bool majority = false;   // by the votes at the fork, and later than any other side
-    bool writable = false;   // as Claims, of any member
-    bool stayed = false;     // the same
-    bool tie_break = false;  // the tie-break node is a member
-    bool exempt = false;     // row 3 does not decide against it
+    std::vector<NodeId> nodes{};     // ascending
+    bool changed = true;             // false: it is known to have written only HA's status files
+    bool majority = false;           // by the votes at the fork, and later than any other side
 };
 
 // The holder of the side that is kept. kNoNode is a conflict, which `must_decide` rules out.
-[[nodiscard]] NodeId kept_side(const std::vector<Contender>& sides, bool must_decide);
+[[nodiscard]] NodeId kept_side(const std::vector<Contender>& sides, const Reports& reports,
+                               const ResolutionRules& rules, bool must_decide);
+// Whether two members are of one cluster although their origins may differ, as after an import of
+// its config.db. Only files_follow_quorum lets versions decide between origins.
+[[nodiscard]] bool share_a_tree(NodeId a, NodeId b, const ResolutionRules& rules);
 
 // Whether `own` has an override's write that `other` lacks, although their regular positions say
 // that they parted later. A majority that includes a replaced disk numbers its epochs anew.

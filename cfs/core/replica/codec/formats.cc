@@ -1,0 +1,69 @@
+#include "cfs/core/replica/codec/formats.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace cfs::replication {
+
+void Formats::enter(const View& view) {
+    const std::map<NodeId, Known> before = std::exchange(members_, {});
+    for (const Process& each : view.members) {
+        const auto old = before.find(each.node);
+        Known& known = members_[each.node] = {each.pid};
+        if (old != before.end() && old->second.pid == each.pid) {
+            known.highest = old->second.highest;
+        }
+    }
+}
+
+Format Formats::lowest() const {
+    const bool older = std::ranges::any_of(
+        members_, [](const auto& each) { return each.second.highest == Format::k7; });
+    return older || !context_->options().announces_format ? Format::k7 : Format::k8;
+}
+
+bool Formats::all_known() const {
+    return !members_.empty() && std::ranges::all_of(members_, [](const auto& each) {
+        return each.second.highest.has_value();
+    });
+}
+
+void Formats::send(Hello hello) {
+    if (context_->options().announces_format) {
+        hello.format = Format::k8;
+        hello.announced = static_cast<std::uint8_t>(Format::k8);
+        if (all_known() && lowest() == Format::k8) {
+            context_->send(hello);
+            return;
+        }
+        const std::vector<std::byte> wrapped = encode(Message{hello});
+        context_->send(Operate{EpochName{}, {wrapped}});
+    }
+    hello.format = Format::k7;
+    context_->send(hello);
+}
+
+// A later release may add Hellos in its own format behind the first.
+void Formats::unwrap(NodeId sender, const Operate& envelope) {
+    const auto message = decode_message(envelope.operations.front());
+    const Hello* const hello = message ? std::get_if<Hello>(&*message) : nullptr;
+    if (hello == nullptr || hello->format != Format::k8) {
+        context_->malformed(sender, "an operation of no epoch");
+    } else if (context_->options().announces_format) {
+        members_.at(sender).wrapped = *hello;
+    }
+}
+
+Hello Formats::receive(NodeId sender, const Hello& hello) {
+    Known& known = members_.at(sender);
+    known.highest = std::max(Format{hello.announced}, Format::k7);
+    std::optional<Hello> wrapped = std::exchange(known.wrapped, std::nullopt);
+    if (!wrapped || !hello.claims || wrapped->view != hello.view || wrapped->round != hello.round) {
+        return hello;
+    }
+    wrapped->claims->writable = hello.claims->writable;
+    wrapped->claims->stayed = hello.claims->stayed;
+    return std::move(*wrapped);
+}
+
+}  // namespace cfs::replication

@@ -1,0 +1,46 @@
+// Formats: which format each member knows, and so which one the view uses.
+//
+// Until all members have announced format 8, a Hello is sent twice: in format 8 inside an Operate
+// of no epoch, which older releases ignore, and then in format 7. So agreeing costs no round trip,
+// and a silent member does not force the others back to format 7.
+//
+// Source: docs/internals/replication.md, "Agreeing on a format".
+#pragma once
+
+#include <map>
+#include <optional>
+
+#include "cfs/core/replica/context.h"
+
+namespace cfs::replication {
+
+class Formats {
+  public:
+    explicit Formats(Context& context) : context_(&context) {}
+
+    void enter(const View& view);
+    void leave() { members_.clear(); }
+
+    void send(Hello hello);
+    // For an Operate of no epoch. The sender is a member of the view, as in receive().
+    void unwrap(NodeId sender, const Operate& envelope);
+    // Returns the Hello with what the envelope before it has added.
+    [[nodiscard]] Hello receive(NodeId sender, const Hello& hello);
+
+    // Of this replica and the members that have sent a Hello.
+    [[nodiscard]] Format lowest() const;
+    // Whether every member has sent one.
+    [[nodiscard]] bool all_known() const;
+
+  private:
+    struct Known {
+        std::uint32_t pid = 0;
+        std::optional<Format> highest{};  // kept for as long as the process is a member
+        std::optional<Hello> wrapped{};   // in this view, until its copy in format 7 follows
+    };
+
+    Context* context_;
+    std::map<NodeId, Known> members_;
+};
+
+}  // namespace cfs::replication
