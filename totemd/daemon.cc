@@ -119,7 +119,7 @@ ipc::ServerOptions Daemon::server_options() {
     options.log = [this](ipc::LogLevel level, std::string_view subsystem, const std::string& text) {
         log_.write(severity_of(level), subsystem, text);
     };
-    process::Scheduling wish = scheduling_of(configuration_.cluster.system);
+    process::Scheduling wish = scheduling_of(configuration_.cluster);
     wish.below = 1;
     options.on_thread_start = [wish] {
         process::become_helper("totemd-clients");
@@ -197,8 +197,7 @@ std::optional<int> Daemon::run(bool restarted) {
     }
     wait_for_signal();
     // Last, so that the threads that have been started do not inherit it.
-    say(Severity::kInfo, "MAIN",
-        process::set_scheduling(scheduling_of(configuration_.cluster.system)));
+    say(Severity::kInfo, "MAIN", process::set_scheduling(scheduling_of(configuration_.cluster)));
     ring_watch_.configure(configuration_.resolved.timers);
     link_watch_.start();
     // A sealed ring keeps its members, and no replayed frame may end a start (C3). knet drops the

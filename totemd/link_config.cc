@@ -1,5 +1,8 @@
 #include "totemd/link_config.h"
 
+#include <netinet/ip.h>
+#include <sys/resource.h>
+
 #include "totem/config/knet_core.h"
 #include "totem/core/codec.h"
 #include "totem/link/on_knet.h"
@@ -44,7 +47,9 @@ net::LinkConfig link_config(const config::ResolvedConfig& resolved, std::size_t 
     }
     link.broadcast = network.broadcast;
     link.ttl = network.ttl;
-    link.dscp = resolved.dscp;
+    // libknet asks for low delay, on IPv4 only.
+    const bool low_delay = resolved.transport == config::Transport::kKnet && network.local.is_v4();
+    link.dscp = resolved.dscp == 0 && low_delay ? IPTOS_LOWDELAY >> 2U : resolved.dscp;
     return link;
 }
 
@@ -115,11 +120,16 @@ std::vector<NodeId> node_ids(const config::ResolvedConfig& resolved) {
     return ids;
 }
 
-process::Scheduling scheduling_of(const config::SystemConfig& system) {
+process::Scheduling scheduling_of(const config::ClusterConfig& cluster) {
+    const config::SystemConfig& system = cluster.system;
     process::Scheduling wish;
     wish.realtime = system.sched_rr;
     wish.least = system.priority_min;
-    wish.priority = system.priority;
+    // To corosync the number is always a nice value, so a negative one asks for a high priority.
+    wish.priority = system.priority > 0 ? system.priority : std::nullopt;
+    if (cluster.find("system.priority") != nullptr) {
+        wish.nice = system.priority.value_or(system.priority_min ? PRIO_MAX : PRIO_MIN);
+    }
     return wish;
 }
 

@@ -24,6 +24,6 @@ namespace totem::daemon {
                                              const net::Networks& networks,
                                              const knet::Protection& protection);
 [[nodiscard]] std::vector<NodeId> node_ids(const config::ResolvedConfig& resolved);
-[[nodiscard]] process::Scheduling scheduling_of(const config::SystemConfig& system);
+[[nodiscard]] process::Scheduling scheduling_of(const config::ClusterConfig& cluster);
 
 }  // namespace totem::daemon

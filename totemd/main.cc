@@ -203,7 +203,7 @@ int start(const CommandLine& line, Log& log) {
     log_remarks(*configuration, log);
     // Above everything that is not real-time: the protocol shares a lock with the log's thread, for
     // moments, and must not wait for one that has lost its processor.
-    process::Scheduling below_protocol = scheduling_of(configuration->cluster.system);
+    process::Scheduling below_protocol = scheduling_of(configuration->cluster);
     below_protocol.below = 2;
     log.go_to_background([below_protocol] {
         process::become_helper("totemd-log");

@@ -261,6 +261,12 @@ class Settings(Process):
             self.assertEqual({field in line and "class_id:0x6" in line for line in sockets}, {True}, sockets)
             cluster.close()
 
+    def test_knet_asks_for_low_delay(self):
+        cluster = self.machine(transport="knet")
+        cluster.start()
+        cluster.wait_members([1], 10)
+        self.assertRegex(cluster.run(1, "ss", "-Huan", "--tos"), "tos:0x10 .*class_id:0x6")
+
 
 class Clients(Process):
     def test_no_memory_to_share_with_them(self):
@@ -286,6 +292,16 @@ class Scheduling(Process):
         before, start = self.seconds_used(cluster), harness.now()
         time.sleep(3)
         return (self.seconds_used(cluster) - before) / (harness.now() - start)
+
+    def test_priority_is_the_nice_value_without_real_time(self):
+        cluster = self.machine()
+        for priority, nice in ("-5", -5), ("max", -20), ("min", 19), (None, os.nice(0)):
+            line = "\n  priority: " + priority if priority else ""
+            cluster.write(1, CONF, cluster.conf().replace("sched_rr: no", "sched_rr: no" + line))
+            cluster.start()
+            cluster.wait_members([1], 30)
+            self.assertEqual(int(cluster.run(1, "ps", "-o", "ni=", str(cluster.pid(1)))), nice)
+            cluster.stop(1)
 
     def test_real_time_priority_is_said_and_leaves_the_processor_to_others(self):
         cluster = self.machine(realtime=True)

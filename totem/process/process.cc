@@ -159,7 +159,12 @@ LockedMemory lock_memory() {
 
 std::string set_scheduling(const Scheduling& wish) {
     if (!wish.realtime) {
-        return "running with normal scheduling, as configured (system.sched_rr: no)";
+        const std::string text =
+            "running with normal scheduling, as configured (system.sched_rr: no)";
+        return !wish.nice || ::setpriority(PRIO_PROCESS, 0, *wish.nice) == 0
+                   ? text
+                   : fmt::format("{}. Could not set priority {}: {}", text, *wish.nice,
+                                 reason(errno));
     }
     const int least = ::sched_get_priority_min(SCHED_RR);
     const int most = ::sched_get_priority_max(SCHED_RR);

@@ -82,6 +82,7 @@ struct Scheduling {
     bool least = false;           // the lowest priority of the class
     std::optional<int> priority;  // the highest when absent
     int below = 0;                // this much below that, for a thread that must yield to another
+    std::optional<int> nice{};    // without `realtime`; unchanged when absent
     bool inherited = false;       // by the threads that the caller creates
 };
 // For the calling thread. Returns what it got, for the log.
