@@ -90,14 +90,12 @@ void Prober::send_reports(Instant now, Peer& peer, std::vector<Datagram>& out) {
     send_heartbeats(now, peer, false, out);
 }
 
+// Also on an interface that is down: a route may lead over another one.
 void Prober::send_heartbeats(Instant now, Peer& peer, bool in_round, std::vector<Datagram>& out) {
     ++sequence_;
     const std::span<const Network> networks = peer.networks();
     for (std::size_t network = 0; network < networks.size(); ++network) {
         Heartbeat heartbeat = peer.heartbeat(now, network);
-        if (!networks[network].up) {
-            continue;
-        }
         heartbeat.origin = origin(in_round ? round_ : 0);
         heartbeat.sequence = sequence_;
         heartbeat.urgent = in_round && urgent_;

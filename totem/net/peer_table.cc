@@ -100,6 +100,19 @@ PeerTable::Entry* PeerTable::learnable(NodeId node) {
     return index && !entries_[*index].configured ? &entries_[*index] : nullptr;
 }
 
+PeerTable::Entry* PeerTable::claimant(const Origin& origin, NodeId named) {
+    const bool taken = origin.listed != nullptr && origin.listed->configured;
+    return taken ? nullptr : learnable(named);
+}
+
+void PeerTable::learn(Origin& origin, bool fresh) {
+    if (origin.claimant != nullptr &&
+        (fresh || (origin.claimant->address.empty() && origin.listed == nullptr))) {
+        learn(*origin.claimant, origin.address);
+        origin.listed = origin.claimant;
+    }
+}
+
 void PeerTable::learn(Entry& entry, const IpAddress& source) {
     if (entry.address == source) {
         return;

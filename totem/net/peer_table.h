@@ -52,6 +52,13 @@ class PeerTable {
         Clock::time_point next_report;  // of a wrong node id from this address
     };
 
+    // Where a frame came from.
+    struct Origin {
+        IpAddress address;
+        Entry* listed = nullptr;    // the peer at that address
+        Entry* claimant = nullptr;  // the peer that the frame names, if it may move there
+    };
+
     // Replaces the list, leaving out `self` and addresses of another family than its own. A node
     // that still has no configured address keeps the learnt one.
     void assign(std::span<const Peer> peers, const Peer& self, std::uint16_t port);
@@ -62,6 +69,9 @@ class PeerTable {
     [[nodiscard]] bool learns() const noexcept { return learns_; }
     // Gives `entry` the address. Another node that was learnt there loses it.
     void learn(Entry& entry, const IpAddress& source);
+    [[nodiscard]] Entry* claimant(const Origin& origin, NodeId named);
+    // Only a `fresh` frame changes what was learnt before, about the claimant or about the address.
+    void learn(Origin& origin, bool fresh);
 
     [[nodiscard]] std::optional<IpAddress> address_of(NodeId node) const;
     // Where to send: one element for each node, also while its address is not known.

@@ -21,6 +21,8 @@ namespace {
 
 // How often a socket that stays full is read before the token's turn comes.
 constexpr int kMulticastRounds = 4;
+// What is read this soon after an interface went down may have arrived before.
+constexpr std::chrono::milliseconds kDrainedAfter{100};
 
 }  // namespace
 
@@ -50,14 +52,8 @@ class UdpLink::Impl : public Readable, public std::enable_shared_from_this<UdpLi
 
   private:
     using Clock = std::chrono::steady_clock;
-    // Where a frame came from. The listener may replace the node list, so the entries are not
-    // valid after a call to it.
-    struct Origin {
-        IpAddress address;
-        PeerTable::Entry* listed = nullptr;  // the peer at that address
-        PeerTable::Entry* claimant =
-            nullptr;  // the peer that the frame names, if it may move there
-    };
+    // The listener may replace the node list, so the entries are not valid after a call to it.
+    using Origin = PeerTable::Origin;
 
     struct Multicasts final : Readable {
         explicit Multicasts(Impl& owner) : link(owner) {}
@@ -74,8 +70,6 @@ class UdpLink::Impl : public Readable, public std::enable_shared_from_this<UdpLi
     [[nodiscard]] bool drain(int socket, int rounds);
     void accept(std::size_t i);
     void unframe(const IpAddress& source, std::span<const std::byte> datagram);
-    [[nodiscard]] PeerTable::Entry* claimant(const Origin& origin, NodeId named);
-    void learn(Origin& origin, bool fresh);
     void count_unlisted(const IpAddress& source);
     void report_stranger(NodeId node, const IpAddress& source);
     [[nodiscard]] bool check_plain(Received& received, Origin origin);
@@ -98,6 +92,8 @@ class UdpLink::Impl : public Readable, public std::enable_shared_from_this<UdpLi
     std::uint64_t attachments_ = 0;        // tells the reports of earlier watches apart
     unsigned interface_ = 0;
     bool up_ = false;
+    bool heard_ = false;  // from a peer, in this batch, while the link is down
+    Clock::time_point interface_changed_;
 
     PeerTable peers_;
     Destination group_;
@@ -174,6 +170,7 @@ void UdpLink::Impl::detach() {
 
 void UdpLink::Impl::apply(const InterfaceWatch::State& state) {
     up_ = state.up;
+    interface_changed_ = Clock::now();
     stats_.multicast_error = state.multicast_error;
     if (state.index != 0 && std::exchange(interface_, state.index) != state.index) {
         group_ = {group_.address, {}, 0};  // its own socket multicasts on the old interface
@@ -219,6 +216,12 @@ bool UdpLink::Impl::receive(bool tokens) {
     } else if (config_.framing != nullptr) {
         config_.framing->on_batch_end();
     }
+    // The address is reachable through another interface, so the link works.
+    if (std::exchange(heard_, false) && listener_ != nullptr && stats_.multicast_error == 0 &&
+        Clock::now() - interface_changed_ >= kDrainedAfter) {
+        up_ = true;
+        listener_->on_link_change(config_.link, true);
+    }
     if (const auto frames = frames_.ordered(); !frames.empty() && listener_ != nullptr) {
         stats_.frames_received += frames.size();
         listener_->on_frames(frames);
@@ -250,6 +253,7 @@ void UdpLink::Impl::accept(std::size_t i) {
         ++stats_.own_source;
         return;
     }
+    heard_ = heard_ || (!up_ && peers_.at(origin.address) != nullptr);
     if (config_.framing != nullptr) {
         unframe(origin.address, batch_.peek(i));
         return;
@@ -291,20 +295,6 @@ void UdpLink::Impl::unframe(const IpAddress& source, std::span<const std::byte> 
     }
 }
 
-PeerTable::Entry* UdpLink::Impl::claimant(const Origin& origin, NodeId named) {
-    const bool taken = origin.listed != nullptr && origin.listed->configured;
-    return taken ? nullptr : peers_.learnable(named);
-}
-
-// Only a `fresh` frame changes what was learnt before, about the claimant or about the address.
-void UdpLink::Impl::learn(Origin& origin, bool fresh) {
-    if (origin.claimant != nullptr &&
-        (fresh || (origin.claimant->address.empty() && origin.listed == nullptr))) {
-        peers_.learn(*origin.claimant, origin.address);
-        origin.listed = origin.claimant;
-    }
-}
-
 void UdpLink::Impl::count_unlisted(const IpAddress& source) {
     ++stats_.unlisted_source;
     stats_.last_unlisted = source.without_scope();
@@ -322,9 +312,9 @@ void UdpLink::Impl::report_stranger(NodeId node, const IpAddress& source) {
 // Whether an unsealed frame is passed on.
 bool UdpLink::Impl::check_plain(Received& received, Origin origin) {
     const Claim claim = Claim::of(received.frame.bytes());
-    origin.claimant = claimant(origin, claim.node);
+    origin.claimant = peers_.claimant(origin, claim.node);
     if (claim.kind != Claim::Kind::kData) {
-        learn(origin, claim.kind == Claim::Kind::kJoin || claim.kind == Claim::Kind::kLinkLayer);
+        peers_.learn(origin, claim.kind == Claim::Kind::kJoin || claim.kind == Claim::Kind::kLinkLayer);
     }
     received.source = origin.listed != nullptr ? origin.listed->node : kNoNode;
     if (!config_.block_unlisted_ips) {
@@ -347,7 +337,7 @@ bool UdpLink::Impl::check_plain(Received& received, Origin origin) {
 
 // Whether the seal accepts the frame; `received` then holds the plain frame and its sender.
 bool UdpLink::Impl::unseal(Received& received, Origin origin) {
-    origin.claimant = claimant(origin, PacketSeal::claimed_sender(received.frame.bytes()));
+    origin.claimant = peers_.claimant(origin, PacketSeal::claimed_sender(received.frame.bytes()));
     const bool unlisted = config_.block_unlisted_ips && origin.listed == nullptr;
     if (unlisted && origin.claimant == nullptr) {
         count_unlisted(origin.address);
@@ -360,7 +350,7 @@ bool UdpLink::Impl::unseal(Received& received, Origin origin) {
     const bool good = opened.verdict == Verdict::kAccepted || opened.verdict == Verdict::kHandshake;
     stats_.seal_refused += good ? 0 : 1;
     if (good || opened.verdict == Verdict::kUnproven) {
-        learn(origin, opened.newest);
+        peers_.learn(origin, opened.newest);
         reply(opened, origin);
     } else if (unlisted) {
         count_unlisted(origin.address);

@@ -116,7 +116,7 @@ class LinkListener {
     // each kind in the order of arrival. They may be moved out of the span. Never empty.
     virtual void on_frames(std::span<Received> frames) = 0;
     // The interface of `local` lost or regained its address or its carrier, or was set down or up.
-    // A link that is down still sends and receives what it can.
+    // A link that is down still sends and receives what it can, and is up once a peer is heard.
     virtual void on_link_change(LinkId link, bool up) = 0;
     // A frame was dropped for the node that it names: one that is not in the node list, or
     // one that its sender is not: it introduced itself last (join, merge detect) as another node

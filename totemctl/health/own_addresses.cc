@@ -91,10 +91,15 @@ void check_own_addresses(::health::Facts& facts) {
         std::int64_t network = 0;
         std::from_chars(name.data() + prefix.size(), name.data() + name.size(), network);
         const auto found = addresses.find(address);
+        // A route may reach an address whose own interface has no carrier.
+        const bool works = std::ranges::any_of(events, [network](const Event& event) {
+            return event.kind == ::health::Kind::kInterface && event.network == network &&
+                   event.what == "up";
+        });
         const Event seen{.kind = ::health::Kind::kInterface,
                          .node = facts.self,
                          .time = events.front().time,
-                         .what = found != addresses.end() && found->second ? "up" : "down",
+                         .what = found != addresses.end() && (found->second || works) ? "up" : "down",
                          .text = found == addresses.end() ? address : "",
                          .network = network};
         const auto known = std::ranges::find_if(events, [&seen](const Event& event) {
