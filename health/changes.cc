@@ -56,7 +56,6 @@ std::optional<Finding> finding_if(const Event* event) {
 std::optional<Finding> local_fault(const Timeline& timeline, NodeId node, const Period& period) {
     for (const Event* event :
          {timeline.last({Kind::kPaused, node, kNoNode, period, "long"}),
-          timeline.stuck_write(node, period),
           timeline.last({Kind::kInterface, node, kNoNode, period, "down"}),
           timeline.last({Kind::kWithdrawn, kNoNode, node, period, "unresponsive"})}) {
         if (event != nullptr) {

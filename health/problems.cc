@@ -54,7 +54,7 @@ class Problems {
                 continue;
             }
             merge(findings_, finding_of(event));
-            const bool survivable = event.what == "records" || event.kind == Kind::kFirewall ||
+            const bool survivable = event.kind == Kind::kDisk || event.kind == Kind::kFirewall ||
                                     (event.kind == Kind::kInterface && !offline) ||
                                     situation_->members.size() > 1;
             own_fault_ = own_fault_ || !survivable;
@@ -71,8 +71,7 @@ class Problems {
         }
         const Event* peer = present_.first({Kind::kPeer, self(), node});
         const bool alive = peer != nullptr && hears(*peer);
-        if (own_fault_ ||
-            (alive && present_.first({Kind::kDisk, self(), kNoNode, {}, "ring_id"}) != nullptr)) {
+        if (own_fault_) {
             return;
         }
         if (const Event* apart = present_.first({Kind::kStaleConfig, self(), node, {}, "apart"})) {

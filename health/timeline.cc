@@ -43,15 +43,4 @@ const Event* Timeline::arrival(NodeId peer, const Event& change) const {
     return nullptr;
 }
 
-// A write that began earlier and is not done has no event in the period.
-const Event* Timeline::stuck_write(NodeId node, const Period& period) const {
-    const Event* write = last({Kind::kDisk, node, kNoNode, {0, period.to}, "ring_id"});
-    if (write == nullptr || write->time >= period.from) {
-        return write;
-    }
-    const bool restarted =
-        first({Kind::kStarted, node, kNoNode, {write->time, period.to}}) != nullptr;
-    return write->text == "waiting" && !restarted ? write : nullptr;
-}
-
 }  // namespace health

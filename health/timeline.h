@@ -42,7 +42,6 @@ class Timeline {
     // The first membership, from `change` on, in which `peer` joined.
     [[nodiscard]] const Event* arrival(NodeId peer, const Event& change) const;
     // The write of the ring id for which `node` waited during the period.
-    [[nodiscard]] const Event* stuck_write(NodeId node, const Period& period) const;
 
   private:
     const Records* records_;

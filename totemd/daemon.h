@@ -171,10 +171,8 @@ class Daemon final : private DriverListener {
     std::unique_ptr<NumberStore> ring_ids_;
     std::unique_ptr<NumberStore> votes_;  // with expected_votes_tracking
     std::uint64_t stored_ring_seq_ = 0;
-    std::uint64_t reserved_ring_seq_ = 0;  // UsedNumbers::reserved() at the start
-    std::uint64_t asked_ring_seq_ = 0;     // last asked to be made durable
-    bool ring_id_stored_ = false;          // the core has been given a durable bound
-    std::set<NodeId> announced_leave_;     // since the last membership
+    std::uint64_t asked_ring_seq_ = 0;  // last asked to be made durable
+    std::set<NodeId> announced_leave_;  // since the last membership
     SlowWork slow_work_;
     Reloader reloader_;
     RejoinAgent rejoin_{

@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 
 #include "totem/config/reload.h"
+#include "totem/host/history.h"
 #include "totemd/daemon.h"
 #include "totemd/exit_codes.h"
 #include "totemd/link_config.h"
@@ -87,7 +88,6 @@ std::optional<Failure> Daemon::open_ring_id() {
     const auto clock = std::chrono::duration_cast<std::chrono::milliseconds>(
         std::chrono::system_clock::now().time_since_epoch());
     stored_ring_seq_ = memo_->numbers().begin(*stored, static_cast<std::uint64_t>(clock.count()));
-    reserved_ring_seq_ = memo_->numbers().reserved(*stored);
     if (*stored == 0) {
         say(Severity::kInfo, "TOTEM",
             fmt::format("No ring id file in {}: starting from {:x}", directory, stored_ring_seq_));
@@ -101,7 +101,11 @@ std::optional<Failure> Daemon::open_ring_id() {
     const auto done = [this](std::uint64_t seq, const std::string& problem) {
         boost::asio::post(io_, [this, seq, problem] { on_persisted(seq, problem); });
     };
-    ring_ids_ = std::make_unique<NumberStore>(file, done, store_warning("TOTEM"));
+    // Before corosync's ring id file is replaced, which is the only other evidence of the choice.
+    const auto record_history = [directory, choice = configuration_.cluster.totem.choice] {
+        return host::record_history(directory, choice);
+    };
+    ring_ids_ = std::make_unique<NumberStore>(file, done, store_warning("TOTEM"), record_history);
     return std::nullopt;
 }
 
@@ -130,29 +134,13 @@ void Daemon::on_persisted(std::uint64_t seq, const std::string& problem) {
     }
     diagnosis_.on_ring_id_write(!problem.empty() || seq != asked_ring_seq_);
     if (problem.empty()) {
-        ring_id_stored_ = true;
         memo_->bound_durable(seq);
         driver_.input(Input(Persisted{seq}));
         return;
     }
-    // The node sends only ring numbers below a durable bound. When they run out it falls silent and
-    // gives up quorum, until a retry of the store succeeds. Without any such number it cannot
-    // start.
-    if (!ring_id_stored_ && reserved_ring_seq_ != 0) {
-        // A retry may yet replace the bound in the file with a lower one.
-        const std::uint64_t bound = std::min(reserved_ring_seq_, asked_ring_seq_);
-        say(Severity::kWarning, "TOTEM",
-            fmt::format("{}. Starting on the {} reserved ring numbers. When they run out, or "
-                        "another node reboots, this node loses quorum until it can write the file",
-                        problem, bound - stored_ring_seq_));
-        ring_id_stored_ = true;
-        driver_.input(Input(Persisted{bound}));
-        return;
-    }
-    say(Severity::kCrit, "TOTEM", problem);
-    if (!ring_id_stored_) {
-        stop(kExitRingId);
-    }
+    say(Severity::kError, "TOTEM",
+        problem +
+            ". This node goes on. Until the file is written, its next boot needs a correct clock");
 }
 
 // ---- votes ever expected

@@ -31,7 +31,7 @@ bool measures_path(const Received& received) {
 
 bool asks_for_more_than_a_deadline(const group::StackEffects& effects) {
     const Effects& ring = effects.ring;
-    return ring.persist || ring.adrift || !ring.datagrams.empty() || !ring.deliveries.empty() ||
+    return ring.persist || !ring.datagrams.empty() || !ring.deliveries.empty() ||
            !ring.traces.empty() || !effects.clients.empty() || !effects.notices.empty() ||
            !effects.host.empty() || !effects.paths.empty();
 }

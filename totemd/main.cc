@@ -18,7 +18,6 @@
 #include "totem/config/misplaced.h"
 #include "totem/core/check.h"
 #include "totem/host/boot.h"
-#include "totem/host/history.h"
 #include "totem/process/fatal_error.h"
 #include "totem/process/last_words.h"
 #include "totem/process/log.h"
@@ -91,14 +90,6 @@ int refuse(Log& log, const ConfigurationErrors& errors) {
 // then.
 std::optional<int> run_daemon(const CommandLine& line, Configuration configuration, Log& log,
                               Background& background, std::optional<ConfigurationSource>& restart) {
-    // Before the ring id file of corosync is replaced. Daemon::open() reports a bad directory.
-    if (const auto directory = state_directory(line, configuration);
-        state_directory_problem(directory).empty()) {
-        const auto problem = host::record_history(directory, configuration.cluster.totem.choice);
-        if (!problem.empty()) {
-            log.write(Severity::kWarning, "MAIN", problem);
-        }
-    }
     Daemon daemon(line, std::move(configuration), log);
     if (const auto failure = daemon.open()) {
         return fail(log, *failure, __LINE__);

@@ -70,6 +70,9 @@ RejoinAgent::RejoinAgent(const Parts& parts, OnInstalled on_installed)
     : parts_(parts),
       on_installed_(std::move(on_installed)),
       core_(setup_of(parts.configuration, parts.command_line), read_origin(), random_seed()),
+      // A confirmation is only recorded beside a synced file.
+      sync_(parts.io, parts.command_line.config_path(), core_.standing().confirmed,
+            std::bind_front(&RejoinAgent::on_synced, this)),
       timer_(parts.io) {}
 
 std::string RejoinAgent::path_of(Record record) const {
@@ -123,8 +126,22 @@ std::vector<net::LinkConfig> RejoinAgent::links(const config::ResolvedConfig& re
 
 void RejoinAgent::configure() {
     running_ = true;
-    core_.reconfigure(setup_of(parts_.configuration, parts_.command_line));
+    reconfig::rejoin::Setup setup = setup_of(parts_.configuration, parts_.command_line);
+    setup.synced_version = sync_.follow(setup);
+    core_.reconfigure(std::move(setup));
     step({});
+}
+
+void RejoinAgent::on_synced(int error) {
+    if (error != 0) {
+        parts_.log.write(
+            process::Severity::kError, "CFG",
+            fmt::format("Cannot sync {}: {}. This node runs it, but does not count as "
+                        "having stored it",
+                        parts_.command_line.config_path(), std::generic_category().message(error)));
+    } else if (running_) {
+        configure();
+    }
 }
 
 bool RejoinAgent::restart_helps(bool may_restart) {

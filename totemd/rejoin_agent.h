@@ -23,6 +23,7 @@
 #include "totemd/diagnosis_agent.h"
 #include "totemd/fetched_config.h"
 #include "totemd/services.h"
+#include "totemd/state/config_sync.h"
 #include "totemd/state/records_store.h"
 
 namespace totem::daemon {
@@ -80,6 +81,7 @@ class RejoinAgent final : private reconfig::rejoin::Executor::Host {
     [[nodiscard]] reconfig::rejoin::Origin read_origin() const;
     [[nodiscard]] NodeId sender_at(const reconfig::rejoin::Endpoint& from) const;
     void step(reconfig::rejoin::Effects effects);
+    void on_synced(int error);
     void show_stored_versions();
     void send(const reconfig::rejoin::Outgoing& outgoing) override;
     void report(const reconfig::rejoin::Notice& notice) override;
@@ -99,6 +101,7 @@ class RejoinAgent final : private reconfig::rejoin::Executor::Host {
     const OnInstalled on_installed_;
     reconfig::rejoin::Reconciler core_;
     reconfig::rejoin::Executor executor_{core_, *this};
+    ConfigSync sync_;
     std::map<Record, RecordsStore> records_;  // each from its first write on
     std::optional<net::DatagramSeal> seal_;
     boost::asio::steady_timer timer_;

@@ -64,8 +64,9 @@ void OwnFile::load(const Setup& setup) {
     }
     own_.file = file;
     own_.votes_digest = votes_digest(running_);
-    own_.stored = !setup.version_on_disk;
-    own_.stored_version = setup.version_on_disk.value_or(setup.version);
+    own_.stored = !setup.version_on_disk && !setup.synced_version;
+    own_.stored_version =
+        setup.synced_version.value_or(setup.version_on_disk.value_or(setup.version));
     own_.managed = setup.managed;
     own_.listed.clear();
     for (const auto& [node, votes] : running_.votes) {

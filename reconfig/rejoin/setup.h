@@ -46,6 +46,8 @@ struct Setup {
     std::optional<std::uint64_t> version_on_disk{};
     // As the file asks for it, even if an odd number of votes keeps it out of force.
     votequorum::TieBreaker tie_breaker{};
+    // Set until the host has synced its file: the version of the last one that it has synced.
+    std::optional<std::uint64_t> synced_version{};
 
     [[nodiscard]] const ListedNode* find(NodeId id) const;
     // kNoNode if the nodelist does not have that address.

@@ -1,8 +1,9 @@
 // M2: a ring number is on stable storage before a commit token with it leaves, and before it is
-// installed (properties.md section 4).
+// installed, unless it is being written and the disk has been busy for 50 ms.
 #pragma once
 
 #include <algorithm>
+#include <chrono>
 #include <vector>
 
 #include "sim/trace/checker.h"
@@ -13,12 +14,17 @@ namespace sim {
 class Durability : public Checker {
   public:
     Durability(Findings& findings, std::uint32_t nodes)
-        : Checker("durability", findings), durable_(nodes) {}
+        : Checker("durability", findings), files_(nodes) {}
 
     using Checker::on;
-    void on(const Started& event) override { durable_[event.where.node] = event.stored_ring_seq; }
+    void on(const Started& event) override { files_[event.where.node] = {event.stored_ring_seq}; }
+    void on(const RingIdAsked& event) override {
+        File& file = files_[event.where.node];
+        file.busy_since = file.asked > file.durable ? file.busy_since : event.where.at;
+        file.asked = event.ring_seq;
+    }
     void on(const Durable& event) override {
-        std::uint64_t& durable = durable_[event.where.node];
+        std::uint64_t& durable = files_[event.where.node].durable;
         durable = std::max(durable, event.ring_seq);
     }
     void on(const Spoke& event) override {
@@ -29,15 +35,25 @@ class Durability : public Checker {
     void on(const Configured& event) override { check(event.where, event.ring, "installed"); }
 
   private:
+    static constexpr std::chrono::milliseconds kWaited{45};  // a node's clock may be 10 % fast
+
+    struct File {
+        std::uint64_t durable = 0;
+        std::uint64_t asked = 0;
+        Instant busy_since{};
+    };
+
     void check(const Where& where, const RingId& ring, const char* what) {
-        if (ring.seq > durable_[where.node]) {
+        const File& file = files_[where.node];
+        const bool waited = ring.seq <= file.asked && where.at - file.busy_since >= kWaited;
+        if (ring.seq > file.durable && !waited) {
             violate(where, "M2",
                     std::string(what) + " ring " + text(ring) + " while only " +
-                        std::to_string(durable_[where.node]) + " is on stable storage");
+                        std::to_string(file.durable) + " is on stable storage");
         }
     }
 
-    std::vector<std::uint64_t> durable_;
+    std::vector<File> files_;
 };
 
 }  // namespace sim

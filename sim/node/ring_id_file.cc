@@ -1,6 +1,7 @@
 #include "sim/node/ring_id_file.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "sim/model/random.h"
 
@@ -8,20 +9,30 @@ namespace sim {
 
 // The number that a machine's clock would show for the milliseconds since 1970. Machines of this
 // world are back a millisecond after their power was cut, not a minute: so each of its microseconds
-// counts for a millisecond of theirs.
+// counts for 64 ms of theirs.
 std::uint64_t RingIdFile::wall_clock(Instant now) const {
     constexpr std::uint64_t kAtTheStart = 1ULL << 40U;
+    constexpr std::uint64_t kPace = 64;
     const auto since =
         static_cast<std::uint64_t>(now.time_since_epoch() / std::chrono::microseconds{1});
-    return kAtTheStart + since - std::min(clock_back_, kAtTheStart);
+    return kAtTheStart + since * kPace - std::min(clock_back_ * kPace, kAtTheStart);
 }
 
-std::uint64_t RingIdFile::load(Instant now) { return memo_.begin(disk_.stored(), wall_clock(now)); }
+// A node that has lost a write, and whose clock is behind its last ring, cannot know that ring's
+// number. Only `hostile-disk` combines the two: elsewhere the write has then reached the disk.
+std::uint64_t RingIdFile::load(Instant now) {
+    if (const std::uint64_t used = std::exchange(used_unstored_, 0);
+        used > wall_clock(now) && world_.options.profile != "hostile-disk") {
+        disk_.write(used);
+    }
+    return memo_.begin(disk_.stored(), wall_clock(now));
+}
 
 void RingIdFile::note_used(std::uint64_t ring_seq) { memo_.used = std::max(memo_.used, ring_seq); }
 
 void RingIdFile::begin_write(const Where& where, std::uint64_t ring_seq) {
     memo_.asked = ring_seq;
+    world_.recorder.tell_checkers(RingIdAsked{where, ring_seq});
     if (!writing_.empty()) {
         world_.recorder.cover(Feature::kOverlappingWrites);
     }
@@ -68,6 +79,9 @@ void RingIdFile::crash(const Where& where, DiskFate fate, const RingIdFile& othe
     }
     writing_.clear();
     free_at_ = where.at;
+    if (fate != DiskFate::kKept && fate != DiskFate::kRestored && memo_.used > disk_.stored()) {
+        used_unstored_ = memo_.used;
+    }
     disk_.crash(fate, other.disk_, h);
     if (fate != DiskFate::kKept && fate != DiskFate::kRestored) {
         memo_ = {};

@@ -47,7 +47,8 @@ class RingIdFile {
     Surroundings world_;
     Disk disk_;
     totem::UsedNumbers memo_;
-    std::uint64_t clock_back_ = 0;  // of the wall clock, in its own units
+    std::uint64_t used_unstored_ = 0;  // the last ring number at a power cut, if above the file
+    std::uint64_t clock_back_ = 0;     // of the wall clock, in its own units
     Duration latency_ = kLatency;
     std::uint64_t writes_ = 0;
     Instant free_at_{};

@@ -74,6 +74,7 @@ class Checker {
     virtual void on(const Idle& event) { ignore(&event); }
     virtual void on(const TokenWanted& event) { ignore(&event); }
     virtual void on(const Spoke& event) { ignore(&event); }
+    virtual void on(const RingIdAsked& event) { ignore(&event); }
     virtual void on(const Durable& event) { ignore(&event); }
     virtual void on(const Ignorable& event) { ignore(&event); }
     virtual void on(const FrameOpened& event) { ignore(&event); }

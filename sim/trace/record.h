@@ -135,6 +135,11 @@ struct Spoke {
     RingId ring;
     Seq seq;
 };
+// A write of the ring id file has begun.
+struct RingIdAsked {
+    Where where;
+    std::uint64_t ring_seq = 0;
+};
 struct Durable {
     Where where;
     std::uint64_t ring_seq = 0;

@@ -224,11 +224,10 @@ class Faults(Explain):
         lab.run(3, "sh", "-c", "rm " + MEMO)
         lab.write(1, "/run/slow_disk", "600000\n")
         lab.start(3)
-        lab.wait_members((2, 3), 20)
+        lab.wait_members(ALL, 20)
         self.assertIn("a write of the ring id file had not finished", self.problem((1,), "slow_disk", {1}))
         lab.run(1, "rm", "/run/slow_disk")
         self.healthy()
-        self.departure((2,), "slow_disk", {1})
         self.problem(ALL, "slow_disk", {1})
 
     @harness.long_only

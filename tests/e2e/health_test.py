@@ -191,7 +191,7 @@ def totemd_paused(t):
     signal(t, 3, "CONT", "corosync")
 
 
-@row({3: "slow_disk", 1: "unresponsive"}, remedy=False)
+@row({3: "slow_disk"}, remedy=False)
 def ring_id_cannot_be_stored(t):
     """A node that has booted makes all others store a new ring number."""
     t.slow_disk(3, "totemd", "/var/lib/corosync")

@@ -135,37 +135,6 @@ class Stall(harness.LabTest):
         cluster.start(3)
         cluster.wait_members((1, 2, 3), 10)
 
-    @harness.long_only
-    def test_disk_hangs_while_another_node_boots(self):
-        """Its ring has a number that all have to store first. The others go on without node 1, which is
-        told nothing and must not stay quorate."""
-        cluster = self.ring(slow=DISK)
-        cluster.kill(3)
-        cluster.wait_members((1, 2), 8)
-        cluster.run(3, "sh", "-c", "rm " + MEMO)
-        self.hang_on(cluster)
-        cluster.start(3)
-        cluster.wait_members((2, 3), 10)
-        self.assertFalse(cluster.members(1)[0])
-        cluster.wait_log(1, "cannot write its ring id file")
-        self.let_go(cluster)
-        cluster.wait_members((1, 2, 3), 10)
-
-    @harness.long_only
-    def test_disk_hangs_at_the_start(self):
-        """A node that cannot store its ring number for long is late; the others notice nothing."""
-        cluster = self.ring(slow=DISK)
-        cluster.stop(1)
-        cluster.wait_members((2, 3), 10)
-
-        def fault():
-            self.hang_on(cluster)
-            cluster.start(1)
-            cluster.wait_log(1, "Still storing the ring id in %s/ringid_1" % DISK, 5)
-        self.undisturbed("ring id takes %d s" % HANG_S, cluster, fault, (2, 3), HANG_S)
-        self.let_go(cluster)
-        cluster.wait_members((1, 2, 3), 15)
-
     def fill(self, cluster, node, directory):
         """A file system of 64 kB on that directory, with nothing left in it."""
         cluster.run(node, "sh", "-c", "mount -t tmpfs -o size=64k tmpfs %s; "
@@ -195,7 +164,7 @@ class Stall(harness.LabTest):
 
     @harness.long_only
     def test_full_disk_below_the_state(self):
-        """A member goes on, also through changes of the membership; one that begins says why not."""
+        """A member goes on, also through changes of the membership; one that starts does too."""
         cluster = self.ring()
         self.fill(cluster, 1, DISK)
         cluster.kill(3)
@@ -204,7 +173,8 @@ class Stall(harness.LabTest):
         cluster.wait_members((1, 2, 3), 5)
         cluster.stop(1)
         cluster.wait_members((2, 3), 5)
-        self.undisturbed("state disk full", cluster, lambda: cluster.start(1), (2, 3), 3)
+        cluster.start(1)
+        cluster.wait_members((1, 2, 3), 15)
         cluster.wait_log(1, re.compile(r"ringid_1\S*: No space left on device"))
 
     def ring_with_full_state_directory(self):
@@ -229,14 +199,14 @@ class Stall(harness.LabTest):
 
     @harness.long_only
     def test_restart_with_a_ring_id_file_that_cannot_be_written(self):
-        """As on a full copy-on-write file system. Node 1 uses reserved ring numbers, and no others."""
+        """As on a full copy-on-write file system."""
         cluster = self.ring_with_full_state_directory()
         ring_id = DISK + "/ringid_1"
         cluster.run(1, "mount", "--bind", "-o", "ro", ring_id, ring_id)
         for _ in range(2):
             cluster.start(1)
             cluster.wait_members((1, 2, 3), 15)
-            cluster.wait_log(1, re.compile(r"No space left on device.*Starting on the \d+ reserved ring numbers"))
+            cluster.wait_log(1, re.compile(r"No space left on device.*This node goes on"))
             cluster.stop(1)
         cluster.start(1)
         cluster.wait_members((1, 2, 3), 15)
@@ -244,11 +214,11 @@ class Stall(harness.LabTest):
         cluster.stop(3)
         cluster.run(3, "sh", "-c", "rm " + MEMO)
         cluster.start(3)
-        cluster.wait_members((2, 3), 15)
-        cluster.wait_log(1, "cannot write its ring id file")
-        self.assertFalse(cluster.members(1)[0])
-        cluster.run(1, "umount", ring_id)
         cluster.wait_members((1, 2, 3), 15)
+        cluster.run(1, "umount", ring_id)
+        number = int(cluster.members(1)[1].split(".")[1], 16)
+        harness.wait_for("the number in the file",
+                         lambda: int(cluster.run(1, "od", "-An", "-tu8", ring_id)) >= number, 10)
 
     # ---- the daemon ------------------------------------------------------------------------
 

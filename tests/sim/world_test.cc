@@ -156,8 +156,8 @@ std::uint64_t second_life(sim::DiskFate fate) {
 // The memo tells the number that was used, which is far below the clock of the second boot.
 TEST(World, APowerCutLosesTheMemoOfRingNumbers) {
     constexpr std::uint64_t kClock = std::uint64_t{1} << 40U;  // when the world begins
-    constexpr std::uint64_t kFiveSeconds = 5'000'000;          // of it, when the second life does
-    constexpr std::uint64_t kBooted = 500'000;                 // the last of all first lives
+    constexpr std::uint64_t kFiveSeconds = 320'000'000;        // of it, when the second life does
+    constexpr std::uint64_t kBooted = 32'000'000;              // the last of all first lives
     const std::uint64_t used = second_life(sim::DiskFate::kKept);
     EXPECT_GT(used, kClock);
     EXPECT_LT(used, kClock + kBooted + 1000);

@@ -273,8 +273,6 @@ class MiniRing {
     [[nodiscard]] Instant now() const { return now_; }
     [[nodiscard]] std::uint64_t disk(std::uint32_t id) { return lives_.at(NodeId{id}).disk; }
     void set_disk(std::uint32_t id, std::uint64_t stored) { lives_[NodeId{id}].disk = stored; }
-    // As it has said since it left its last ring (Effects::adrift).
-    [[nodiscard]] bool adrift(std::uint32_t id) { return lives_.at(NodeId{id}).adrift; }
     [[nodiscard]] std::optional<Instant> wake_at(std::uint32_t id) {
         return lives_.at(NodeId{id}).wake_at;
     }
@@ -294,7 +292,6 @@ class MiniRing {
         std::uint64_t incarnation = 0;
         bool alive = false;
         bool paused = false;
-        bool adrift = false;
     };
     struct Event {
         Instant at{};
@@ -371,8 +368,6 @@ class MiniRing {
         }
         life.effects.clear();
         life.node->step(now_, value, life.effects);
-        life.adrift = (life.adrift || life.effects.adrift) &&
-                      life.node->snapshot().state != State::kOperational;
         check(id, life);
         NodeHost host{*this, id};
         perform(life.effects, host);

@@ -12,8 +12,6 @@
 
 #include <gtest/gtest.h>
 
-#include "totem/core/used_numbers.h"
-
 namespace {
 
 using totem::NodeId;
@@ -41,7 +39,7 @@ class RingIdFileTest : public ::testing::Test {
 };
 
 TEST_F(RingIdFileTest, reads_back_what_was_written) {
-    EXPECT_EQ(write_number(file(), 0x1234567890ULL), "");
+    EXPECT_EQ(write_number(file(), 0x1234567890ULL), 0);
     const auto read = read_number(file());
     ASSERT_TRUE(read);
     EXPECT_EQ(*read, 0x1234567890ULL);
@@ -68,13 +66,13 @@ TEST_F(RingIdFileTest, what_is_not_whole_holds_no_number) {
 }
 
 TEST_F(RingIdFileTest, a_file_of_another_node_is_not_ours) {
-    EXPECT_EQ(write_number(ring_id_file(directory_, NodeId{8}), 5), "");
+    EXPECT_EQ(write_number(ring_id_file(directory_, NodeId{8}), 5), 0);
     EXPECT_EQ(*read_number(file()), 0U);
 }
 
 TEST_F(RingIdFileTest, a_number_of_four_bytes) {
     const NumberFile votes{directory_, "ev_tracking", 4};
-    EXPECT_EQ(write_number(votes, 5), "");
+    EXPECT_EQ(write_number(votes, 5), 0);
     EXPECT_EQ(std::filesystem::file_size(votes.path()), 4U);
     EXPECT_EQ(*read_number(votes), 5U);
     std::ofstream(votes.path(), std::ios::binary) << std::string(8, 'x');
@@ -82,16 +80,15 @@ TEST_F(RingIdFileTest, a_number_of_four_bytes) {
 }
 
 TEST_F(RingIdFileTest, a_crash_while_writing_leaves_the_old_number) {
-    EXPECT_EQ(write_number(file(), 100), "");
+    EXPECT_EQ(write_number(file(), 100), 0);
     std::ofstream(path() + ".new", std::ios::binary) << "half";
     EXPECT_EQ(*read_number(file()), 100U);
-    EXPECT_EQ(write_number(file(), 200), "");
+    EXPECT_EQ(write_number(file(), 200), 0);
     EXPECT_EQ(*read_number(file()), 200U);
 }
 
 TEST_F(RingIdFileTest, says_what_cannot_be_done) {
-    EXPECT_NE(write_number(ring_id_file(directory_ + "/none", kSelf), 1).find("/none/ringid_7.new"),
-              std::string::npos);
+    EXPECT_EQ(write_number(ring_id_file(directory_ + "/none", kSelf), 1), ENOENT);
     std::filesystem::create_directory(path());
     EXPECT_FALSE(read_number(file()));
 }
@@ -131,7 +128,7 @@ TEST_F(RingIdFileTest, the_store_tells_of_a_failure_once_and_tries_again) {
     store.persist(8);
     std::unique_lock lock(mutex);
     ASSERT_TRUE(changed.wait_for(lock, std::chrono::seconds(10), [&] { return said.size() == 1; }));
-    EXPECT_NE(said.front(), "");
+    EXPECT_NE(said.front().find("/none/ringid_7: No such file"), std::string::npos);
     lock.unlock();
     std::filesystem::create_directory(missing);
     lock.lock();
@@ -141,7 +138,7 @@ TEST_F(RingIdFileTest, the_store_tells_of_a_failure_once_and_tries_again) {
 }
 
 TEST_F(RingIdFileTest, the_store_overwrites_in_place_when_it_cannot_make_a_new_file) {
-    ASSERT_EQ(write_number(file(), 100), "");
+    ASSERT_EQ(write_number(file(), 100), 0);
     std::filesystem::create_directory(path() + ".new");
     std::mutex mutex;
     std::condition_variable changed;
@@ -164,18 +161,6 @@ TEST_F(RingIdFileTest, the_store_overwrites_in_place_when_it_cannot_make_a_new_f
     }
     ASSERT_EQ(warnings.size(), 1U);
     EXPECT_TRUE(warnings.front().ends_with("ringid_7 was overwritten in place instead"));
-}
-
-TEST(ReservedRingNumbers, are_those_known_to_be_unused_and_durable) {
-    const totem::UsedNumbers notes{.used = 100, .asked = 2000, .durable = 1000};
-    EXPECT_EQ(notes.reserved(1000), 1000U);
-    EXPECT_EQ(notes.reserved(2000), 1000U) << "the higher bound may not have been synced";
-    EXPECT_EQ(notes.reserved(0), 0U) << "the file is lost";
-    EXPECT_EQ(notes.reserved(1500), 0U) << "another daemon wrote the file";
-    EXPECT_EQ(totem::UsedNumbers{}.reserved(1000), 0U) << "after a boot";
-    // A start takes one number, and its first ring four more.
-    EXPECT_EQ((totem::UsedNumbers{995, 1000, 1000}.reserved(1000)), 1000U);
-    EXPECT_EQ((totem::UsedNumbers{996, 1000, 1000}.reserved(1000)), 0U);
 }
 
 }  // namespace

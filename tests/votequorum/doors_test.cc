@@ -326,10 +326,6 @@ TEST_F(DoorsTest, EachEventOfQuorumHasItsNodelist) {
     EXPECT_EQ(told(), std::pair(2, 2)) << "lost, then the new ring";
     cluster.form(ids({1, 2, 3}));
     EXPECT_EQ(told(), std::pair(1, 1));
-    node().votes.on_adrift(node().out);
-    EXPECT_EQ(told(), std::pair(1, 1));
-    cluster.form(ids({1, 2, 3}));
-    EXPECT_EQ(told(), std::pair(1, 1));
     ask(votes, kB, device(8));
     cluster.form(ids({1}));
     EXPECT_EQ(told(), std::pair(2, 1)) << "a device hears of rings only";

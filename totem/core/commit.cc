@@ -28,7 +28,7 @@ void Machine::enter_commit() {
     ring_started_ = false;
     enter_state(State::kCommit, 0);
     ++context_.stats.commit_entered;
-    if (numbers_.durable(ring_.seq) || TOTEM_MUTANT(commit_before_durable)) {
+    if (numbers_.usable(ring_.seq) || TOTEM_MUTANT(commit_before_durable)) {
         return send_commit_token();
     }
     commit_waits_ = true;

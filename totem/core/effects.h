@@ -83,6 +83,7 @@ struct Datagram {
     std::uint8_t head_size = 0;
     std::array<std::byte, 45> head{};
     FrameRef body;
+    std::optional<Seq> retransmits{};  // the message that this repeats, in whole or in part
 };
 
 // The bytes of a datagram in one new frame.
@@ -118,17 +119,13 @@ using Delivery = std::variant<DeliveredMessage, Configuration>;
 // Reused by the caller from step to step: clear() keeps the capacity.
 struct Effects {
     // A ring number that must be durable; the answer is Persisted. What depends on it is emitted by
-    // the step that receives the answer.
+    // the step that receives the answer, or after RingNumbers::kDiskWait without one.
     std::optional<std::uint64_t> persist;
     std::vector<Datagram> datagrams;
     std::vector<Delivery> deliveries;
     std::vector<Trace> traces;
     // The one deadline; replaces the last one given. Absent: nothing to wait for.
     std::optional<Instant> wake_at;
-    // By now the others may have formed a ring without this node, which cannot form any before its
-    // disk answers: nothing is certain of the last configuration. Said with each timer while it is
-    // so, and over with the next configuration.
-    bool adrift = false;
 
     void clear() {
         persist.reset();
@@ -136,7 +133,6 @@ struct Effects {
         deliveries.clear();
         traces.clear();
         wake_at.reset();
-        adrift = false;
     }
 };
 

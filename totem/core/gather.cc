@@ -18,8 +18,6 @@ void Machine::enter_gather(GatherReason reason) {
         abandon_recovery();
     } else if (state_ == State::kCommit) {
         failed_commits_ = std::min(failed_commits_ + 1, kFailedCommitsMax);
-        // A node whose disk stands still would draw the others into the same commit for ever.
-        number_awaited_ = commit_waits_ ? ring_.seq : 0;
     }
     if (!(ring_ == installed_ring_)) {
         membership_.leave_ring(ring_);
@@ -49,12 +47,9 @@ void Machine::enter_gather(GatherReason reason) {
 
 // The own join reaches this node without the network: begin_round() counted it.
 void Machine::send_join() {
-    if (number_awaited_ != 0) {
-        return;
-    }
     const Join join{.from = self(),
                     .system_from = self(),
-                    .ring_seq = std::min(numbers_.own(), numbers_.durable_bound()),
+                    .ring_seq = std::min(numbers_.own(), numbers_.usable_bound()),
                     .proc = membership_.proc(),
                     .failed = membership_.failed()};
     context_.multicast(encode(*context_.pool, join));
@@ -84,12 +79,12 @@ void Machine::send_leave() {
     // their timers. A real corosync could end of it (newcomer_waits).
     const bool being_installed =
         state_ == State::kRecovery || (state_ == State::kOperational && !everybody_installed_);
-    Join leave{.from = kNoNode,
-               .system_from = self(),
-               .ring_seq =
-                   std::min(numbers_.own(), numbers_.durable_bound()) - (being_installed ? 1U : 0U),
-               .proc = membership_.proc(),
-               .failed = membership_.failed()};
+    Join leave{
+        .from = kNoNode,
+        .system_from = self(),
+        .ring_seq = std::min(numbers_.own(), numbers_.usable_bound()) - (being_installed ? 1U : 0U),
+        .proc = membership_.proc(),
+        .failed = membership_.failed()};
     leave.proc.erase(self());
     leave.failed.erase(self());
     if (!leave.failed.full() && !TOTEM_MUTANT(leaver_not_named)) {
@@ -144,11 +139,11 @@ void Machine::on_join(const FrameRef& frame) {
 }
 
 // A ring that stands does not end for somebody new before this node can form the next one, which
-// may take its disk long, nor before the token came back and so every member has installed it. A
+// may need its disk, nor before the token came back and so every member has installed it. A
 // real corosync that is still in RECOVERY ends with an assertion when it reads a join of another
 // member, which has gone on to GATHER, while it holds the token (docs/internals/protocol.md).
 bool Machine::admits_newcomers() const {
-    return everybody_installed_ && numbers_.durable(numbers_.next());
+    return everybody_installed_ && numbers_.usable(numbers_.next());
 }
 
 bool Machine::newcomer_waits(NodeId sender) {
@@ -256,7 +251,7 @@ void Machine::join_while_forming(const Join& join) {
 }
 
 void Machine::commit_if_agreed() {
-    if (state_ != State::kGather || number_awaited_ != 0 || !membership_.agreed()) {
+    if (state_ != State::kGather || !membership_.agreed()) {
         return;
     }
     if (membership_.cannot_receive()) {
@@ -268,11 +263,6 @@ void Machine::commit_if_agreed() {
 }
 
 void Machine::on_consensus_timeout(GatherReason reason) {
-    // Who cannot store the number of the next ring forms none, and excludes nobody: the others may
-    // be silent because their disks are as slow.
-    if (!numbers_.durable(numbers_.next())) {
-        return start(TimerId::kConsensus, config().consensus);
-    }
     const bool token_timer = reason == GatherReason::kConsensusExpired;
     if (membership_.agreed()) {
         // The representative's turn to commit: wait for it for a token timeout.

@@ -21,7 +21,7 @@ struct Snapshot {
     bool ended = false;
     RingId ring;
     RingId installed_ring;
-    std::uint64_t durable_bound = 0;
+    std::uint64_t usable_bound = 0;
     bool commit_sent = false;  // a commit token of `ring` has left
 
     // Messages of the installed ring.

@@ -27,9 +27,8 @@ void Machine::step(Instant now, const Input& input, Effects& out) {
     if (!ended_) {
         notice_pause();
         std::visit([this](const auto& value) { on(value); }, input);
-        watch_disk();
     }
-    out.wake_at = timers_.earliest();
+    out.wake_at = ended_ ? std::nullopt : earlier(timers_.earliest(), numbers_.wait_ends());
 }
 
 // ---- inputs -----------------------------------------------------------------------------------
@@ -43,24 +42,21 @@ void Machine::on(const Start& input) {
     installed_ring_ = ring_;
     installed_.reset(first_seq());
     forming_.reset(first_seq());
-    // Silent until the first number is durable: a node with a stalled disk must not draw others
-    // into a ring that it cannot form.
     request_persist();
 }
 
 void Machine::on(const Persisted& input) {
     numbers_.persisted(input.ring_seq);
-    if (!started_ && numbers_.own() != 0 && numbers_.durable(numbers_.own())) {
+    use_new_bound();
+}
+
+void Machine::use_new_bound() {
+    if (!started_ && numbers_.own() != 0 && numbers_.usable(numbers_.own())) {
         started_ = true;
         enter_gather(GatherReason::kInterfaceChange);
-    } else if (commit_waits_ && state_ == State::kCommit && numbers_.durable(ring_.seq)) {
+    } else if (commit_waits_ && state_ == State::kCommit && numbers_.usable(ring_.seq)) {
         commit_waits_ = false;
         send_commit_token();
-    }
-    const bool awaited = number_awaited_ != 0 && numbers_.durable(number_awaited_);
-    number_awaited_ = awaited ? 0 : number_awaited_;
-    if (awaited && state_ == State::kGather) {
-        enter_gather(GatherReason::kNumberStored);
     }
     admit_newcomer(GatherReason::kNumberStored);
 }
@@ -156,14 +152,13 @@ void Machine::on(const Exclude& input) {
 }
 
 void Machine::on(const Wake& /*input*/) {
+    if (const auto end = numbers_.wait_ends(); end && *end <= context_.now) {
+        numbers_.stop_waiting();
+        use_new_bound();
+    }
     while (const auto timer = timers_.take_due(context_.now)) {
         on_timer(*timer);
     }
-    // The others exclude this node `consensus` after they gave up the ring that waited for its
-    // disk, so not earlier than that long after the wait began. No timer of its own: joins are due
-    // more often. Nor is it looked at when a frame comes: one that is refused changes nothing (M9).
-    context_.out->adrift =
-        disk_awaited_since_ && context_.now - *disk_awaited_since_ >= config().consensus;
 }
 
 // ---- timers -----------------------------------------------------------------------------------
@@ -228,8 +223,7 @@ void Machine::on_token_loss() {
             on_consensus_timeout(GatherReason::kConsensusExpired);
             return;
         case State::kCommit:
-            // One that waits for this node's own disk is not lost.
-            context_.stats.commit_token_lost += commit_waits_ ? 0 : 1;
+            ++context_.stats.commit_token_lost;
             return enter_gather(GatherReason::kTokenLostCommit);
         case State::kRecovery:
             ++context_.stats.recovery_token_lost;
@@ -267,16 +261,8 @@ void Machine::enter_state(State next, std::uint64_t reason) {
 }
 
 void Machine::request_persist() {
-    if (const auto bound = numbers_.bound_wanted()) {
+    if (const auto bound = numbers_.bound_wanted(context_.now)) {
         context_.out->persist = bound;
-    }
-}
-
-void Machine::watch_disk() {
-    if (state_ == State::kOperational || numbers_.durable(numbers_.next())) {
-        disk_awaited_since_.reset();
-    } else if (!disk_awaited_since_) {
-        disk_awaited_since_ = context_.now;
     }
 }
 
@@ -288,7 +274,6 @@ std::uint64_t Machine::state_hash() const {
                (stored_.held ? 512U : 0U) | (everybody_installed_ ? 1024U : 0U) |
                (std::uint64_t{links_down_} << 16U));
     hasher.add(ring_);
-    hasher.add(number_awaited_);
     hasher.add(newcomer_);
     hasher.add(installed_ring_);
     hasher.add(forming_members_);
@@ -311,7 +296,6 @@ std::uint64_t Machine::state_hash() const {
     hasher.add(jitter_);
     hasher.add(std::uint64_t{failed_commits_});
     hasher.add(drain_until_);
-    hasher.add(disk_awaited_since_);
     return hasher.value();
 }
 
@@ -324,7 +308,7 @@ Snapshot Machine::snapshot() const {
             .ended = ended_,
             .ring = ring_,
             .installed_ring = installed_ring_,
-            .durable_bound = numbers_.durable_bound(),
+            .usable_bound = numbers_.usable_bound(),
             .commit_sent = state_ == State::kCommit && !commit_waits_,
             .released = installed_.released(),
             .aru = installed_.aru(),

@@ -66,7 +66,7 @@ class Machine {
     void notice_pause();
     void enter_state(State next, std::uint64_t reason);
     void request_persist();
-    void watch_disk();
+    void use_new_bound();
 
     // gather.cc
     void enter_gather(GatherReason reason);
@@ -149,7 +149,7 @@ class Machine {
     Context context_;
     Timers timers_;
     State state_ = State::kGather;
-    bool started_ = false;         // the first ring number is durable
+    bool started_ = false;         // the first ring number is usable
     bool ended_ = false;           // left
     NodeId heard_from_ = kNoNode;  // Received::source of this step
 
@@ -164,12 +164,8 @@ class Machine {
     bool commit_waits_ = false;            // for stable storage
     NodeId newcomer_ = kNoNode;            // waits for that, or for the next; the ring stands
     bool everybody_installed_ = false;     // ring_: the token came back in OPERATIONAL
-    // A commit was given up while it waited for this number to be durable; 0: none. Until it is,
-    // this node sends no join.
-    std::uint64_t number_awaited_ = 0;
-    std::optional<Instant> disk_awaited_since_;  // outside of a ring, for the next one's number
-    bool ring_started_ = false;                  // the representative originated the regular token
-    std::uint32_t failed_commits_ = 0;           // in a row, since the last ring that was installed
+    bool ring_started_ = false;            // the representative originated the regular token
+    std::uint32_t failed_commits_ = 0;     // in a row, since the last ring that was installed
     Instant commit_sent_at_{};
     // Of a commit token, among so many members. A smaller ring may lack the slow one.
     Duration commit_rotation_{};

@@ -2,17 +2,20 @@
 //
 // A ring number must never be used twice by a representative, not even over a crash (properties.md
 // M1, M2). The file therefore holds an upper bound that is raised ahead of need, so that a commit
-// normally waits for nothing. Where a new life starts is decided in used_numbers.h, and explained
-// in docs/internals/protocol.md, "Start, and ring numbers".
+// normally waits for nothing. A slow disk is waited for only briefly: until it has the bound, the
+// note in /run covers a restart, and the wall clock a boot. Where a new life starts is decided in
+// used_numbers.h, and explained in docs/internals/protocol.md, "Start, and ring numbers".
 #pragma once
 
 #include <algorithm>
+#include <chrono>
 #include <cstdint>
 #include <optional>
 
 #include "totem/core/check.h"
 #include "totem/core/hash.h"
 #include "totem/core/mutant.h"
+#include "totem/core/types.h"
 
 namespace totem {
 
@@ -29,6 +32,8 @@ class RingNumbers {
     static constexpr std::uint64_t kReserve = 1024;
     // A new ring's number is this much above the highest known one (totem.md 4.3).
     static constexpr std::uint64_t kStep = 4;
+    // After this long, a bound that the disk has not confirmed is used all the same.
+    static constexpr std::chrono::milliseconds kDiskWait{50};
 
     // Where a life begins that has only its file, with the number `stored` (0: none), and the wall
     // clock: not below either. In steps of kStep no earlier life can have reached the clock's
@@ -43,9 +48,9 @@ class RingNumbers {
     // `stored` is not above kLargest.
     void start(std::uint64_t stored) {
         TOTEM_CHECK(stored <= kLargest);
-        durable_ = stored;
-        requested_ = durable_;
-        own_ = durable_ + (TOTEM_MUTANT(ring_number_reused) ? 0 : 1);
+        usable_ = stored;
+        requested_ = usable_;
+        own_ = usable_ + (TOTEM_MUTANT(ring_number_reused) ? 0 : 1);
         highest_ = own_;
     }
     // A number that a file may hold.
@@ -63,28 +68,36 @@ class RingNumbers {
         highest_ = std::max(highest_, seq);
     }
     void persisted(std::uint64_t bound) {
-        durable_ = std::max(durable_, TOTEM_MUTANT(later_write_taken_as_done) ? requested_ : bound);
+        usable_ = std::max(usable_, bound);
+        if (usable_ >= requested_) {
+            wait_ends_.reset();
+        }
     }
+    // Absent while no bound is waited for.
+    [[nodiscard]] std::optional<Instant> wait_ends() const noexcept { return wait_ends_; }
+    void stop_waiting() { persisted(requested_); }
 
     // The bound to store now, when the reserve is half used.
-    [[nodiscard]] std::optional<std::uint64_t> bound_wanted() {
+    [[nodiscard]] std::optional<std::uint64_t> bound_wanted(Instant now) {
         if (highest_ + kReserve / 2 <= requested_) {
             return std::nullopt;
         }
         requested_ = highest_ + kReserve;
+        wait_ends_ = wait_ends_.value_or(now + kDiskWait);
         return requested_;
     }
 
     [[nodiscard]] std::uint64_t own() const noexcept { return own_; }
     [[nodiscard]] std::uint64_t next() const noexcept { return highest_ + kStep; }
-    [[nodiscard]] bool durable(std::uint64_t seq) const noexcept { return seq <= durable_; }
-    [[nodiscard]] std::uint64_t durable_bound() const noexcept { return durable_; }
+    [[nodiscard]] bool usable(std::uint64_t seq) const noexcept { return seq <= usable_; }
+    [[nodiscard]] std::uint64_t usable_bound() const noexcept { return usable_; }
 
     void hash(Hasher& hasher) const {
         hasher.add(own_);
         hasher.add(highest_);
-        hasher.add(durable_);
+        hasher.add(usable_);
         hasher.add(requested_);
+        hasher.add(wait_ends_);
     }
 
   private:
@@ -95,8 +108,9 @@ class RingNumbers {
 
     std::uint64_t own_ = 0;
     std::uint64_t highest_ = 0;
-    std::uint64_t durable_ = 0;
+    std::uint64_t usable_ = 0;  // the bound that is stored, or was waited for long enough
     std::uint64_t requested_ = 0;
+    std::optional<Instant> wait_ends_;
 };
 
 }  // namespace totem

@@ -35,17 +35,17 @@ struct UsedNumbers {
             return last;
         }
         const bool believed = TOTEM_MUTANT(clock_not_asked) && stored != 0;
-        const std::uint64_t without = RingNumbers::start_over(stored, believed ? 0 : clock_ms);
+        const std::uint64_t clock = believed ? 0 : clock_ms;
+        const std::uint64_t without = spread(RingNumbers::start_over(stored, clock), clock);
         return TOTEM_MUTANT(rolled_back_file_believed) ? without : std::max(without, last);
     }
 
-    // The bound up to which ring numbers can be used without writing the ring id file. 0: no ring
-    // can form that way. It takes the last incarnation's notes to tell which numbers are unused.
-    [[nodiscard]] std::uint64_t reserved(std::uint64_t stored) const {
-        const bool file_unchanged = stored == asked || stored == durable;
-        const std::uint64_t bound = std::min(stored, durable);
-        const bool known = file_unchanged && used != 0 && RingNumbers::plausible(used);
-        return known && used + RingNumbers::kStep < bound ? bound : 0;
+    // With a clock far behind the file, two boots would start at the same number if the first one's
+    // write was lost. The clock's low bits tell them apart. They add less than a boot takes.
+    [[nodiscard]] static std::uint64_t spread(std::uint64_t number, std::uint64_t clock_ms) {
+        constexpr std::uint64_t kSpread = std::uint64_t{1} << 15U;
+        const bool behind = number > clock_ms && number - clock_ms > kSpread;
+        return std::min(number + (behind ? clock_ms % kSpread : 0), RingNumbers::kLargest);
     }
 };
 

@@ -38,7 +38,6 @@ class GroupLayer {
     void offer_feature(std::uint64_t feature) noexcept { outbox_.offer_feature(feature); }
 
     void on_delivery(const Delivery& delivery);
-    void on_adrift() { multiplexer_.on_adrift(); }
     void on_grants(std::span<const link::Grant> grants, bool bound) {
         multiplexer_.on_grants(grants, bound);
     }

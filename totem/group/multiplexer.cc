@@ -66,12 +66,6 @@ void Multiplexer::on_message(NodeId sender, const FrameRef& message) {
     }
 }
 
-void Multiplexer::on_adrift() {
-    for (Service* service : services_) {
-        service->on_adrift(*out_);
-    }
-}
-
 void Multiplexer::on_grants(std::span<const link::Grant> grants, bool bound) {
     for (Service* service : services_) {
         service->on_grants(grants, *out_);

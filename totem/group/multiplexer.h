@@ -28,7 +28,6 @@ class Multiplexer {
     void on_configuration(const Configuration& change);
     // One message as reassembled, group prefix included.
     void on_message(NodeId sender, const FrameRef& message);
-    void on_adrift();
     void on_grants(std::span<const link::Grant> grants, bool bound);
     // In a ring that may be quorate, no service takes its turn before `until`. The owner calls this
     // again when that time has come. `bound_until` counts too unless all have kFeatureBoundVotes.

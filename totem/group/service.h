@@ -66,7 +66,7 @@ struct Notice {
         kExpectedFollowed,     // text = the option, a = votes expected from now on, b = before
         kDeviceAwaited,        // text = its name, a = milliseconds at most
         kDeviceLost,           // text = its name: it has said nothing for too long
-        kAdrift,               // not quorate because of Service::on_adrift()
+        kAdrift,               // not quorate because the lease has lapsed
         kKilledByNode,         // node, text = reason
         kNodeShutDown,         // node: "Node N was shut down by sysadmin"
         kConfigVersionTooOld,  // a = highest version received, b = own version
@@ -183,9 +183,6 @@ class Service {
     virtual void on_message(NodeId sender, std::uint16_t function, const FrameRef& message,
                             Outbox& out) = 0;
     virtual void on_wake(Outbox& out) { static_cast<void>(out); }
-    // Others may have formed a ring without this node (Effects::adrift). Told again and again until
-    // the next configuration.
-    virtual void on_adrift(Outbox& out) { static_cast<void>(out); }
     // The grants that this node holds now; none in a ring without leases (totem/link/leases.h).
     virtual void on_grants(std::span<const link::Grant> /*grants*/, Outbox& /*out*/) {}
     // Whether a non-member may still hold a grant from an earlier run of this node.

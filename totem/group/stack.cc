@@ -191,9 +191,6 @@ void Stack::Parts::step_ring(Instant now, const Input& input, StackEffects& out)
     for (std::size_t i = first; i < out.ring.deliveries.size(); ++i) {
         deliver(now, out.ring.deliveries[i], out);
     }
-    if (out.ring.adrift) {
-        layer.on_adrift();
-    }
 }
 
 void Stack::Parts::on_ring_input(Instant now, const Input& input, StackEffects& out) {

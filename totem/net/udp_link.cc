@@ -314,7 +314,8 @@ bool UdpLink::Impl::check_plain(Received& received, Origin origin) {
     const Claim claim = Claim::of(received.frame.bytes());
     origin.claimant = peers_.claimant(origin, claim.node);
     if (claim.kind != Claim::Kind::kData) {
-        peers_.learn(origin, claim.kind == Claim::Kind::kJoin || claim.kind == Claim::Kind::kLinkLayer);
+        peers_.learn(origin,
+                     claim.kind == Claim::Kind::kJoin || claim.kind == Claim::Kind::kLinkLayer);
     }
     received.source = origin.listed != nullptr ? origin.listed->node : kNoNode;
     if (!config_.block_unlisted_ips) {

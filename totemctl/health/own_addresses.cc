@@ -96,12 +96,13 @@ void check_own_addresses(::health::Facts& facts) {
             return event.kind == ::health::Kind::kInterface && event.network == network &&
                    event.what == "up";
         });
-        const Event seen{.kind = ::health::Kind::kInterface,
-                         .node = facts.self,
-                         .time = events.front().time,
-                         .what = found != addresses.end() && (found->second || works) ? "up" : "down",
-                         .text = found == addresses.end() ? address : "",
-                         .network = network};
+        const Event seen{
+            .kind = ::health::Kind::kInterface,
+            .node = facts.self,
+            .time = events.front().time,
+            .what = found != addresses.end() && (found->second || works) ? "up" : "down",
+            .text = found == addresses.end() ? address : "",
+            .network = network};
         const auto known = std::ranges::find_if(events, [&seen](const Event& event) {
             return event.kind == seen.kind && event.network == seen.network;
         });

@@ -153,7 +153,7 @@ LogLine to_line(const Trace& trace, const RingConfig& config) {
         case TraceKind::kLeft:
             return {Severity::kDebug, "TOTEM", fmt::format("node {} leaves", raw(trace.peer))};
         case TraceKind::kPersistWaited:
-            return {Severity::kWarning, "TOTEM",
+            return {Severity::kDebug, "TOTEM",
                     fmt::format("waiting for stable storage before ring {:x} can form", trace.a)};
         case TraceKind::kNumberRefused:
             return {Severity::kWarning, "TOTEM",
@@ -294,7 +294,7 @@ std::vector<LogLine> to_lines(const Notice& notice) {
         case Notice::Kind::kAdrift:
             return {{Severity::kWarning, "QUORUM",
                      "This node gives up quorum, since the others may have formed a ring without "
-                     "it: it has lost contact with them, or cannot write its ring id file. See "
+                     "it: it has lost contact with them. See "
                      "'totemctl explain'"}};
         case Notice::Kind::kVotesBound:
         case Notice::Kind::kWaitingForAll:
@@ -344,8 +344,6 @@ std::optional<LogLine> NoticeLimit::line(ipc::LineLimit::Time now, const Trace& 
     } else if (trace.kind == TraceKind::kFailed && line.severity != Severity::kDebug &&
                static_cast<FailCause>(trace.a) != FailCause::kSilent) {
         line.text = excluded_.line(now, raw(trace.peer), line.text);
-    } else if (trace.kind == TraceKind::kPersistWaited) {
-        line.text = waits_.line(now, 0, line.text);
     } else if (trace.kind == TraceKind::kRelayed) {
         line.text = relays_.line(now, 2 * std::uint64_t{raw(trace.peer)} + (trace.a == 0 ? 0 : 1),
                                  line.text);

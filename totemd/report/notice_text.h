@@ -43,7 +43,6 @@ class NoticeLimit {
     ipc::LineLimit requests_;  // by connection
     ipc::LineLimit numbers_;   // of rings, by the node that sent them
     ipc::LineLimit excluded_;  // by the node that does not agree
-    ipc::LineLimit waits_;     // for the disk
     ipc::LineLimit relays_;    // by peer, beginnings and ends apart
     ipc::LineLimit frames_;    // that cannot be, by the node that sent them
 };

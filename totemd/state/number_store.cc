@@ -3,9 +3,9 @@
 #include <array>
 #include <bit>
 #include <cerrno>
-#include <cstdio>
 #include <cstring>
 #include <fcntl.h>
+#include <memory>
 #include <sys/stat.h>
 #include <system_error>
 #include <unistd.h>
@@ -13,7 +13,6 @@
 
 #include "totem/host/durable_file.h"
 #include "totem/net/file_descriptor.h"
-#include "totem/process/process.h"
 
 namespace totem::daemon {
 
@@ -22,9 +21,9 @@ namespace {
 // So that the first bytes of a number are that number in fewer bytes.
 static_assert(std::endian::native == std::endian::little);
 
-std::string problem(const std::string& doing, const std::string& path) {
-    return "Couldn't " + doing + ' ' + path + ": " + std::generic_category().message(errno) + " (" +
-           std::to_string(errno) + ")";
+std::string problem(const std::string& doing, const std::string& path, int error) {
+    return "Couldn't " + doing + ' ' + path + ": " + std::generic_category().message(error) + " (" +
+           std::to_string(error) + ")";
 }
 
 // Needs no free space, except on a copy-on-write file system. The bytes lie within one sector, so a
@@ -54,7 +53,7 @@ Result<std::uint64_t, std::string> read_number(const NumberFile& where) {
         size = ::read(file.get(), bytes.data(), bytes.size());
     }
     if (size < 0 && (file.valid() || errno != ENOENT)) {
-        return Unexpected{problem("read", path)};
+        return Unexpected{problem("read", path, errno)};
     }
     // Anything else is torn, or what a real peer leaves behind when it dies between truncating and
     // writing.
@@ -66,93 +65,35 @@ Result<std::uint64_t, std::string> read_number(const NumberFile& where) {
     return number;
 }
 
-std::string write_number(const NumberFile& where, std::uint64_t number) {
-    const std::string path = where.path();
-    const std::string fresh = path + ".new";
-    {
-        const net::FileDescriptor file(
-            ::open(fresh.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0700));
-        if (!file.valid()) {
-            return problem("create", fresh);
-        }
-        if (::write(file.get(), &number, where.bytes) != static_cast<ssize_t>(where.bytes) ||
-            ::fsync(file.get()) != 0) {
-            return problem("write", fresh);
-        }
-    }
-    if (std::rename(fresh.c_str(), path.c_str()) != 0) {
-        return problem("replace", path);
-    }
-    if (host::sync_path(where.directory) != 0) {
-        return problem("sync", where.directory);
-    }
-    return {};
+int write_number(const NumberFile& where, std::uint64_t number) {
+    const auto bytes = std::bit_cast<std::array<char, sizeof number>>(number);
+    return host::replace_durably(where.path(), {bytes.data(), where.bytes}, {.mode = 0700});
 }
 
-NumberStore::NumberStore(NumberFile file, Done done, Warn warn)
+NumberStore::NumberStore(NumberFile file, Done done, Warn warn, Prepare prepare)
     : file_(std::move(file)),
       done_(std::move(done)),
       warn_(std::move(warn)),
-      thread_([this] { run(); }) {}
-
-NumberStore::~NumberStore() {
-    {
-        const std::lock_guard lock(mutex_);
-        stop_ = true;
-    }
-    changed_.notify_one();
-    thread_.join();
-}
+      prepare_(std::move(prepare)) {}
 
 void NumberStore::persist(std::uint64_t number) {
-    {
-        const std::lock_guard lock(mutex_);
-        wanted_ = number;
-    }
-    changed_.notify_one();
-}
-
-std::string NumberStore::write(std::uint64_t number) {
-    std::string went_wrong = write_number(file_, number);
-    if (went_wrong.empty()) {
-        in_place_ = false;
-        return {};
-    }
-    if (!overwrite_number(file_, number)) {
-        return went_wrong;
-    }
-    if (!std::exchange(in_place_, true)) {
-        warn_(went_wrong + ". " + file_.name + " was overwritten in place instead");
-    }
-    return {};
-}
-
-void NumberStore::run() {
-    process::become_helper("totemd-ringid");
-    std::string last_problem;
-    std::unique_lock lock(mutex_);
-    for (;;) {
-        changed_.wait(lock, [this] { return wanted_.has_value() || stop_; });
-        if (!wanted_) {
-            return;
+    const auto warning = std::make_shared<std::string>();
+    const auto write = [file = file_, prepare = prepare_, number, warning] {
+        *warning = prepare();
+        const int error = write_number(file, number);
+        if (error == 0 || !overwrite_number(file, number)) {
+            return error;
         }
-        const std::uint64_t number = *std::exchange(wanted_, std::nullopt);
-        lock.unlock();
-        const std::string went_wrong = write(number);
-        // The same trouble is told once, not at every attempt.
-        if (went_wrong.empty() || went_wrong != last_problem) {
-            done_(number, went_wrong);
+        *warning += (warning->empty() ? "" : ". ") + problem("replace", file.path(), error) + ". " +
+                    file.name + " was overwritten in place instead";
+        return 0;
+    };
+    thread_.submit(write, [this, number, warning](int error) {
+        if (std::exchange(warned_, *warning) != *warning && !warning->empty()) {
+            warn_(*warning);
         }
-        last_problem = went_wrong;
-        lock.lock();
-        if (went_wrong.empty()) {
-            continue;
-        }
-        wanted_ = wanted_.value_or(number);
-        if (changed_.wait_for(lock, kRetry, [this] { return stop_; })) {
-            return;
-        }
-    }
+        done_(number, error == 0 ? "" : problem("write", file_.path(), error));
+    });
 }
 
 }  // namespace totem::daemon

@@ -10,17 +10,13 @@
 // Source: config.md 15, totem.md 9 (16), properties.md M2.
 #pragma once
 
-#include <chrono>
-#include <condition_variable>
 #include <cstdint>
 #include <functional>
-#include <mutex>
-#include <optional>
 #include <string>
-#include <thread>
 
 #include "totem/core/result.h"
 #include "totem/core/types.h"
+#include "totemd/state/disk_thread.h"
 
 namespace totem::daemon {
 
@@ -37,43 +33,32 @@ struct NumberFile {
 // one line for the log.
 [[nodiscard]] Result<std::uint64_t, std::string> read_number(const NumberFile& where);
 
-// Writes it, durable on return. Empty, or one line for the log.
-[[nodiscard]] std::string write_number(const NumberFile& where, std::uint64_t number);
+// Writes it, durable on return. Returns an errno, or 0.
+[[nodiscard]] int write_number(const NumberFile& where, std::uint64_t number);
 
 class NumberStore {
   public:
-    static constexpr std::chrono::seconds kRetry{1};
-
     // `done` is called by the store's thread: with the number that is now durable, or with what
-    // went wrong, once for each new reason while the store goes on trying every kRetry.
+    // went wrong, once for each new reason while the store goes on trying.
     using Done = std::function<void(std::uint64_t number, const std::string& problem)>;
     // Called by the store's thread with a line for the log, when it begins to overwrite in place.
     using Warn = std::function<void(const std::string& text)>;
+    // Runs before each write, under the rules of DiskThread::Write. Returns a warning, or nothing.
+    using Prepare = std::function<std::string()>;
     NumberStore(
-        NumberFile file, Done done, Warn warn = [](const std::string&) {});
-    ~NumberStore();  // what was asked for is still written, unless it cannot be
-    NumberStore(const NumberStore&) = delete;
-    NumberStore& operator=(const NumberStore&) = delete;
-    NumberStore(NumberStore&&) = delete;
-    NumberStore& operator=(NumberStore&&) = delete;
+        NumberFile file, Done done, Warn warn = [](const std::string&) {},
+        Prepare prepare = [] { return std::string(); });
 
     // Never waits. A later number makes an earlier one that is still waiting unnecessary.
     void persist(std::uint64_t number);
 
   private:
-    void run();
-    // Empty: the number is durable. Otherwise one line for the log.
-    [[nodiscard]] std::string write(std::uint64_t number);
-
     const NumberFile file_;
     const Done done_;
     const Warn warn_;
-    bool in_place_ = false;  // the last durable number was written in place; the thread's own
-    std::mutex mutex_;
-    std::condition_variable changed_;
-    std::optional<std::uint64_t> wanted_;  // by mutex_
-    bool stop_ = false;                    // by mutex_
-    std::thread thread_;
+    const Prepare prepare_;
+    std::string warned_;  // of the last write; the thread's own
+    DiskThread thread_{"totemd-ringid"};
 };
 
 }  // namespace totem::daemon

@@ -6,42 +6,32 @@
 
 #include <chrono>
 #include <memory>
-#include <optional>
 #include <string>
+
+#include "totemd/state/disk_thread.h"
 
 namespace totem::daemon {
 
 class RecordsStore {
   public:
-    using Clock = std::chrono::steady_clock;
-    // The least time between two writes, and the time before a failed one is repeated.
+    // The least time between two writes.
     static constexpr std::chrono::seconds kWriteEvery{1};
-    // How long the destructor waits for the last write.
-    static constexpr std::chrono::seconds kLastWrite{1};
 
     // With `keep_old`, the file that is there is first renamed to old_path().
-    RecordsStore(const std::string& path, bool keep_old);
-    ~RecordsStore();
-    RecordsStore(const RecordsStore&) = delete;
-    RecordsStore& operator=(const RecordsStore&) = delete;
-    RecordsStore(RecordsStore&&) = delete;
-    RecordsStore& operator=(RecordsStore&&) = delete;
+    RecordsStore(std::string path, bool keep_old);
 
     [[nodiscard]] static std::string old_path(const std::string& path) { return path + ".old"; }
 
     // Never waits for the disk. Replaces a text that has not been written yet.
     void write(std::string text);
 
-    struct Status {
-        std::optional<Clock::time_point> writing_since;
-        int error = 0;  // errno of the last write
-    };
-    [[nodiscard]] Status status() const;
+    using Status = DiskThread::Status;
+    [[nodiscard]] Status status() const { return thread_.status(); }
 
   private:
-    // The thread outlives the store if the disk hangs.
-    struct Shared;
-    std::shared_ptr<Shared> shared_;
+    std::string path_;
+    std::shared_ptr<bool> keep_old_;  // until the first write
+    DiskThread thread_{"totemd-records", kWriteEvery};
 };
 
 }  // namespace totem::daemon

@@ -51,7 +51,6 @@ void VoteQuorum::on_configuration(const Configuration& change, Outbox& out) {
     window_ends_.reset();
     ring_ = change.ring;
     members_ = change.members;
-    adrift_ = false;
     if (change.kind == Configuration::Kind::kTransitional) {
         phase_ = Phase::kChanging;
         apply_deferred(out);
@@ -127,18 +126,9 @@ void VoteQuorum::on_sync_complete(Outbox& out) {
     open_window(out);
 }
 
-// A second side may be quorate by now, and clients here must not go on as if nothing had happened.
-void VoteQuorum::on_adrift(Outbox& out) {
-    if (TOTEM_MUTANT(adrift_unheard) || std::exchange(adrift_, true)) {
-        return;
-    }
-    tell_of_adrift(out);
-    decide(Report::kChanges, out);
-}
-
 void VoteQuorum::decide(Report report, Outbox& out) {
     follow_lease(out);
-    const bool suspended = adrift_ || lease_lapsed_;
+    const bool suspended = lease_lapsed_;
     const bool settled = phase_ == Phase::kSettled && !suspended;
     const bool was_waiting = ballot_.waiting_for_all();
     const auto denied = suspended ? Ballot::Gain::kSuspended : Ballot::Gain::kForbidden;
@@ -485,7 +475,7 @@ std::uint64_t VoteQuorum::state_hash() const {
         hasher.add(static_cast<std::uint64_t>(command.parameter));
     }
     hasher.add(own_votes_).add(told_expected_).add(more_told_).add(std::uint64_t{rings_});
-    hasher.add(adrift_ ? 1U : 0U).add(barrier_sent_ ? 1U : 0U).add(somebody_went_ ? 1U : 0U);
+    hasher.add(barrier_sent_ ? 1U : 0U).add(somebody_went_ ? 1U : 0U);
     hasher.add(lease_lapsed_ ? 1U : 0U);
     hasher.add(static_cast<std::uint64_t>(presence_));
     hasher.add(window_ends_ ? static_cast<std::uint64_t>(window_ends_->time_since_epoch().count())

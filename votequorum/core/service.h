@@ -10,7 +10,6 @@
 //  activation                  what was kept aside is in force; quorum can still only be lost
 //  synchronisation complete    quorum can be gained; always a report with the new ring's id (Q5)
 //  overtaken after its turn    others may have completed it: Ballot::assume_completed()
-//  others may have a new ring  quorum is suspended until the next ring (Service::on_adrift)
 //  the lease has ended         likewise
 //  between                     records and administrators' commands take effect as they are ordered
 //
@@ -159,7 +158,6 @@ class VoteQuorum final : public totem::group::Service {
     void on_message(totem::NodeId sender, std::uint16_t function, const totem::FrameRef& message,
                     totem::group::Outbox& out) override;
     void on_wake(totem::group::Outbox& out) override;
-    void on_adrift(totem::group::Outbox& out) override;
     void on_grants(std::span<const totem::link::Grant> grants, totem::group::Outbox& out) override {
         lease_.set(grants);
         if (follow_lease(out)) {
@@ -245,7 +243,7 @@ class VoteQuorum final : public totem::group::Service {
     bool follow_lease(totem::group::Outbox& out) {
         const auto gain =
             phase_ == Phase::kSettled ? Ballot::Gain::kAllowed : Ballot::Gain::kForbidden;
-        const bool lapsed = !adrift_ && !lease_.covers(out.now(), gain);
+        const bool lapsed = !lease_.covers(out.now(), gain);
         if (std::exchange(lease_lapsed_, lapsed) == lapsed) {
             return false;
         }
@@ -264,7 +262,6 @@ class VoteQuorum final : public totem::group::Service {
     VoteListener* listener_ = nullptr;
     Phase phase_ = Phase::kChanging;
     Presence presence_ = Presence::kStaying;
-    bool adrift_ = false;
     bool lease_lapsed_ = false;
     totem::RingId ring_;
     std::vector<totem::NodeId> members_;

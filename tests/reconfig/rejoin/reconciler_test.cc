@@ -157,6 +157,19 @@ TEST_F(Rejoin, AFileInMemoryDoesNotCountForConfirmation) {
     EXPECT_TRUE(core(1).standing().is_confirmed());
 }
 
+TEST_F(Rejoin, AFileCountsForConfirmationOnlyOnceItIsSynced) {
+    rejoin::Setup unsynced = file(2);
+    unsynced.synced_version = 1;
+    load({1}, file(2));
+    load({2, 3}, unsynced);
+    run(1s);
+    EXPECT_FALSE(core(1).standing().is_confirmed());
+    EXPECT_FALSE(core(2).standing().is_confirmed());
+    load({2}, file(2));
+    run(1s);
+    EXPECT_TRUE(core(1).standing().is_confirmed());
+}
+
 TEST_F(Rejoin, WithoutSecauthOnlyANodeThatListsAllMembersJoins) {
     const auto unsealed = [](rejoin::Setup setup) {
         setup.sealed = false;

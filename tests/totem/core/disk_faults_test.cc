@@ -1,7 +1,5 @@
-// The disk that keeps the ring numbers is slow or hangs while a ring is to form: who waits for
-// whom, and who excludes whom (properties.md M1, M2; protocol.md, "Start, and ring numbers").
-#include <array>
-
+// The disk that keeps the ring numbers is slow or hangs while a ring is to form. It is waited
+// for, but only for 50 ms (properties.md M1, M2; protocol.md, "Start, and ring numbers").
 #include <gtest/gtest.h>
 
 #include "tests/support/mini_ring.h"
@@ -21,12 +19,13 @@ using totem::testing::to_text;
 // `stuck` stands still.
 void boot_third_while_stuck(MiniRing& ring, std::uint32_t stuck) {
     ring.kill(3);
+    ASSERT_TRUE(ring.form({1, 2}));
     ring.set_disk(3, 1'000'000);
     ring.options().stuck_disk = NodeId{stuck};
     ring.start(3);
 }
 
-TEST(DiskFaults, ANodeIsSilentUntilItsNumberIsDurable) {
+TEST(DiskFaults, AStartWaitsBrieflyForTheDisk) {
     MiniRing::Options options;
     options.persist = seconds(5);
     MiniRing ring(options);
@@ -34,8 +33,10 @@ TEST(DiskFaults, ANodeIsSilentUntilItsNumberIsDurable) {
     ring.watch = [&](const Flight&) { ++frames; };
     ring.start(1);
     ring.start(2);
-    ring.run_for(milliseconds(4990));
+    ring.run_for(milliseconds(49));
     EXPECT_EQ(frames, 0);
+    ring.run_for(milliseconds(2));
+    EXPECT_GT(frames, 0);
     EXPECT_TRUE(ring.form({1, 2}, milliseconds(500)));
 }
 
@@ -52,46 +53,30 @@ TEST(DiskFaults, ACommitTokenWaitsForTheDisk) {
     ASSERT_TRUE(ring.form({1, 2, 3}));
     boot_third_while_stuck(ring, 2);
     ASSERT_TRUE(ring.run_until([&] { return waited == 1; }, seconds(30)));
-    ring.run_for(milliseconds(100));
+    ring.run_for(milliseconds(10));
     EXPECT_FALSE(ring.formed({1, 2, 3}));
     ring.input(2, totem::Persisted{.ring_seq = 2'000'000});
-    EXPECT_TRUE(ring.form({1, 2, 3}, seconds(1)));
+    EXPECT_TRUE(ring.form({1, 2, 3}, milliseconds(20)));
 }
 
-// A boot is no reason to end a ring that nobody can replace by another yet.
-TEST(DiskFaults, ARingStandsUntilItsMembersCanFormTheNextOne) {
-    MiniRing ring;
-    ring.start_all(2);
-    ASSERT_TRUE(ring.form({1, 2}));
-    ring.set_disk(3, 1'000'000);
-    ring.start(3);
-    ring.options().persist = seconds(60);
-    for (int second = 0; second < 59; ++second) {
-        ring.run_for(seconds(1));
-        for (const std::uint32_t id : {1U, 2U}) {
-            ASSERT_EQ(ring.node(id).state(), totem::State::kOperational) << second;
-            ASSERT_FALSE(ring.adrift(id)) << second;
-        }
-    }
-    EXPECT_TRUE(ring.form({1, 2, 3}, seconds(5)));
-}
-
-// The others go on without it, whoever is the representative.
-TEST(DiskFaults, AMemberWhoseDiskStandsStillHoldsUpNobodyForLong) {
+TEST(DiskFaults, AMemberWhoseDiskStandsStillJoinsEveryRing) {
     for (const std::uint32_t stuck : {2U, 1U}) {
         MiniRing ring;
-        const std::vector<std::uint32_t> others{3 - stuck, 3};
-        ring.start(1);
-        ring.start(2);
-        ring.start(3);
+        ring.start_all(3);
         ASSERT_TRUE(ring.form({1, 2, 3}));
-        boot_third_while_stuck(ring, stuck);
-        EXPECT_TRUE(ring.form(others, seconds(10))) << "stuck: " << stuck;
+        ring.options().stuck_disk = NodeId{stuck};
+        for (std::uint64_t boot = 1; boot <= 3; ++boot) {
+            ring.kill(3);
+            ASSERT_TRUE(ring.form({1, 2}));
+            ring.set_disk(3, boot * 1'000'000);
+            ring.start(3);
+            EXPECT_TRUE(ring.form({1, 2, 3}, milliseconds(150))) << stuck << ", boot " << boot;
+            EXPECT_GT(ring.node(stuck).ring().seq, ring.disk(stuck));
+        }
     }
 }
 
-// The same boot, but every disk is slow for longer than it takes to exclude a node. Who waits for
-// its own disk cannot tell that another member failed.
+// The same boot, but every disk is slow for longer than it takes to exclude a node.
 TEST(DiskFaults, MembersThatAllWaitForTheirDisksStayTogether) {
     for (const int stall : {8, 12}) {
         MiniRing ring;
@@ -103,7 +88,7 @@ TEST(DiskFaults, MembersThatAllWaitForTheirDisksStayTogether) {
         ring.set_disk(3, 1'000'000);
         ring.start(3);
         ring.options().persist = seconds(stall);
-        ASSERT_TRUE(ring.form({1, 2, 3})) << stall;
+        ASSERT_TRUE(ring.form({1, 2, 3}, milliseconds(150))) << stall;
         const auto ring_name = to_text(ring.node(1).ring());
         for (const std::uint32_t id : {1U, 2U}) {
             EXPECT_EQ(ring.history(id),
@@ -114,57 +99,6 @@ TEST(DiskFaults, MembersThatAllWaitForTheirDisksStayTogether) {
     }
 }
 
-// Neither a ring nor an accusation comes of a disk that never answers, whatever the others do.
-TEST(DiskFaults, MembersWhoseDisksNeverReturnExcludeNobody) {
-    MiniRing ring;
-    ring.start_all(2);
-    ASSERT_TRUE(ring.form({1, 2}));
-    ring.forget_histories();
-    ring.set_disk(3, 1'000'000);
-    ring.start(3);
-    ring.options().persist = std::chrono::hours(1);
-    ASSERT_TRUE(ring.form({3}, seconds(30))) << "it waits for nobody";
-    ring.run_for(seconds(600));
-    EXPECT_EQ(ring.history(1), std::vector<std::string>{});
-    EXPECT_EQ(ring.history(2), std::vector<std::string>{});
-}
-
-// Others go on without a node whose disk hangs. It gets no configuration that says so, so it has to
-// know by itself, and not later than their ring exists.
-TEST(DiskFaults, WhoMayHaveBeenExcludedForItsDiskKnowsInTime) {
-    for (const std::uint32_t stuck : {2U, 1U}) {
-        MiniRing ring;
-        ring.start_all(3);
-        ASSERT_TRUE(ring.form({1, 2, 3}));
-        boot_third_while_stuck(ring, stuck);
-        ring.run_for(seconds(3));
-        EXPECT_FALSE(ring.adrift(stuck)) << "nobody can have excluded it";
-        ASSERT_TRUE(ring.form({3 - stuck, 3}, seconds(10)));
-        EXPECT_TRUE(ring.adrift(stuck));
-        EXPECT_FALSE(ring.adrift(3));
-        ring.run_for(seconds(60));
-        EXPECT_TRUE(ring.adrift(stuck));
-        ring.input(stuck, totem::Persisted{.ring_seq = 2'000'000});
-        ASSERT_TRUE(ring.form({1, 2, 3}, seconds(10)));
-        EXPECT_FALSE(ring.adrift(stuck));
-    }
-}
-
-// properties.md M9: what is refused changes nothing, here or in the services above.
-TEST(DiskFaults, ARefusedFrameIsNoReasonToSaySo) {
-    MiniRing ring;
-    ring.start_all(3);
-    ASSERT_TRUE(ring.form({1, 2, 3}));
-    boot_third_while_stuck(ring, 2);
-    ring.run_for(seconds(60));
-    ASSERT_TRUE(ring.adrift(2));
-    totem::FramePool pool;
-    totem::Effects effects;
-    const std::array<std::byte, 1> rubbish{};
-    ring.node(2).step(ring.now(), totem::Received{.frame = pool.copy(rubbish)}, effects);
-    EXPECT_FALSE(effects.adrift);
-}
-
 TEST(DiskFaults, ADiskThatHangsWithoutAChangeHurtsNobody) {
     MiniRing ring;
     ring.start_all(3);
@@ -172,7 +106,6 @@ TEST(DiskFaults, ADiskThatHangsWithoutAChangeHurtsNobody) {
     ring.options().stuck_disk = NodeId{2};
     ring.forget_histories();
     ring.run_for(seconds(60));
-    EXPECT_FALSE(ring.adrift(2));
     EXPECT_EQ(ring.history(2), std::vector<std::string>{});
 }
 

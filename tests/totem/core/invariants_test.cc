@@ -19,7 +19,7 @@ Snapshot healthy() {
     now.started = true;
     now.ring = {.representative = totem::NodeId{1}, .seq = 12};
     now.installed_ring = now.ring;
-    now.durable_bound = 1000;
+    now.usable_bound = 1000;
     now.released = Seq{0xFFFFFFF0U};
     now.stable = Seq{0xFFFFFFF8U};
     now.delivered = Seq{2};
@@ -50,7 +50,7 @@ TEST(Invariants, EachCatchesItsBug) {
         {"M2",
          [](Snapshot& s) {
              s.commit_sent = true;
-             s.durable_bound = 11;
+             s.usable_bound = 11;
          }},
         {"M6", [](Snapshot& s) { s.self_in_proc = false; }},
         {"M7", [](Snapshot& s) { s.self_failed = true; }},
@@ -71,7 +71,7 @@ TEST(Invariants, EachForbiddenChangeIsCaught) {
     const std::vector<std::pair<std::string, std::function<void(Snapshot&)>>> bugs = {
         {"E2.7", [](Snapshot& s) { s.ring.seq = 11; }},
         {"E2.7", [](Snapshot& s) { s.installed_ring.seq = 11; }},
-        {"M2", [](Snapshot& s) { s.durable_bound = 999; }},
+        {"M2", [](Snapshot& s) { s.usable_bound = 999; }},
         {"R6", [](Snapshot& s) { s.released = Seq{0xFFFFFFE0U}; }},
         {"R5", [](Snapshot& s) { s.stable = Seq{0xFFFFFFF1U}; }},
         {"E1.4", [](Snapshot& s) { s.delivered = Seq{1}; }},

@@ -187,22 +187,36 @@ TEST(RingNumbers, ALifeStartsAboveWhatIsStoredAndWaitsForTheDisk) {
     numbers.start(40);
     EXPECT_EQ(numbers.own(), 41U);
     EXPECT_EQ(numbers.next(), 45U);
-    EXPECT_FALSE(numbers.durable(41));
-    EXPECT_EQ(numbers.bound_wanted(), 41U + RingNumbers::kReserve);
-    EXPECT_EQ(numbers.bound_wanted(), std::nullopt) << "asked for once";
+    EXPECT_FALSE(numbers.usable(41));
+    EXPECT_EQ(numbers.bound_wanted({}), 41U + RingNumbers::kReserve);
+    EXPECT_EQ(numbers.bound_wanted({}), std::nullopt) << "asked for once";
     numbers.persisted(41 + RingNumbers::kReserve);
-    EXPECT_TRUE(numbers.durable(45));
+    EXPECT_TRUE(numbers.usable(45));
 }
 
 TEST(RingNumbers, TheBoundIsRaisedBeforeItIsReached) {
     RingNumbers numbers;
     numbers.start(0);
-    numbers.persisted(*numbers.bound_wanted());
+    numbers.persisted(*numbers.bound_wanted({}));
     numbers.enter(500);
-    EXPECT_EQ(numbers.bound_wanted(), std::nullopt);
+    EXPECT_EQ(numbers.bound_wanted({}), std::nullopt);
     numbers.enter(600);
-    EXPECT_TRUE(numbers.durable(600));
-    EXPECT_EQ(numbers.bound_wanted(), 600 + RingNumbers::kReserve);
+    EXPECT_TRUE(numbers.usable(600));
+    EXPECT_EQ(numbers.bound_wanted({}), 600 + RingNumbers::kReserve);
+}
+
+TEST(RingNumbers, OverlappingWritesShareOneWaitAndAreConfirmedSingly) {
+    RingNumbers numbers;
+    numbers.start(0);
+    const std::uint64_t first = *numbers.bound_wanted({});
+    numbers.hear(5000);
+    ASSERT_TRUE(numbers.bound_wanted(totem::Instant{std::chrono::milliseconds(30)}));
+    numbers.persisted(first);
+    EXPECT_FALSE(numbers.usable(numbers.next()));
+    EXPECT_EQ(numbers.wait_ends(), totem::Instant{std::chrono::milliseconds(50)});
+    numbers.stop_waiting();
+    EXPECT_TRUE(numbers.usable(numbers.next()));
+    EXPECT_EQ(numbers.wait_ends(), std::nullopt);
 }
 
 TEST(RingNumbers, ANumberHeardOfRaisesTheNextRing) {
@@ -269,6 +283,14 @@ TEST(UsedNumbers, OtherwiseTheHighestOfFileClockAndMemoryCounts) {
     EXPECT_EQ(numbers.begin(0, 5), 40U) << "lost, likewise";
     const UsedNumbers damaged{.used = RingNumbers::kLargest + 1};
     EXPECT_EQ(damaged.begin(92, 5), 92U);
+}
+
+TEST(UsedNumbers, BootsFromOneFileDifferEvenWithAClockFarBehind) {
+    constexpr std::uint64_t kStored = 1'700'000'000'000;
+    const std::uint64_t first = UsedNumbers{}.begin(kStored, 20'000);
+    EXPECT_GE(first, kStored);
+    EXPECT_GE(UsedNumbers{}.begin(kStored, 20'300), first + 300);
+    EXPECT_EQ(UsedNumbers{}.begin(RingNumbers::kLargest, 20'000), RingNumbers::kLargest);
 }
 
 TEST(Timers, TheEarliestIsTheDeadlineAndComesFirst) {

@@ -36,10 +36,8 @@ class StackRing {
         std::vector<Notice> notices;
         std::vector<totem::group::ClientMessage> clients;
         std::vector<totem::group::HostRequest> requests;
-        std::uint64_t asked = 0;  // the last ring number that it was to store
-        int side = 0;             // members hear those of their own side
+        int side = 0;  // members hear those of their own side
         bool alive = false;
-        bool disk_hangs = false;  // what it is to store is never stored
     };
 
     explicit StackRing(std::uint32_t nodes) {
@@ -106,10 +104,7 @@ class StackRing {
         Member& member;
 
         void persist(std::uint64_t bound) {
-            member.asked = bound;
-            if (!member.disk_hangs) {
-                ring.push(raw(member.id), Input(totem::Persisted{bound}));
-            }
+            ring.push(raw(member.id), Input(totem::Persisted{bound}));
         }
         void send(const totem::Datagram& datagram) { ring.send(member, datagram); }
         void deliver(const totem::Delivery& delivery) { static_cast<void>(delivery); }
