@@ -64,6 +64,7 @@ enum class Kind : std::uint8_t {
     // the longest of
     // late; fresh = its limit; heard = how long ago it came near that, if it did
     kMargin,
+    kOffload,  // present state only: `node` has turned UDP offload off, since it lost frames
     // Present state only, never stored. peer; heard, network, echoed, fresh, via; what as in
     // kWithdrawn
     kPeer,

@@ -160,6 +160,8 @@ Finding finding_of(const Event& event) {
                          event.peer);
         case Kind::kKilled:
             return {Cause::kCleanStop, {event.peer}, {event.via}, {event}, "ordered"};
+        case Kind::kOffload:
+            return {Cause::kUdpOffload, {event.node}};
         case Kind::kFirewall:
             return {Cause::kFirewall, {event.node}};
         case Kind::kPaused:

@@ -41,7 +41,6 @@ class Timeline {
     [[nodiscard]] const Event* departure(NodeId peer, std::int64_t before) const;
     // The first membership, from `change` on, in which `peer` joined.
     [[nodiscard]] const Event* arrival(NodeId peer, const Event& change) const;
-    // The write of the ring id for which `node` waited during the period.
 
   private:
     const Records* records_;

@@ -273,6 +273,10 @@ void Daemon::finish_reload(std::uint32_t token, Reloader::Outcome& outcome) {
 
 std::string Daemon::change_links(const Reloaded& fresh) {
     std::vector<net::LinkConfig> links = rejoin_.links(fresh.configuration.resolved);
+    const config::Key* offload = fresh.configuration.cluster.find("totem.udp_offload");
+    for (net::LinkConfig& link : links) {
+        link.offload = offload == nullptr || offload->text == "yes";
+    }
     if (configuration_.knet()) {
         return knet_.configure(fresh.configuration, fresh.knet_crypto, std::move(links),
                                driver_.link_listener());

@@ -382,6 +382,9 @@ void DiagnosisAgent::fill(group::CmapStore& stats, std::string_view about) {
         std::vector<health::Event> present = recorder().present(seen);
         std::vector<health::Event> more = margins_.events();
         more.insert(more.end(), apart_.begin(), apart_.end());
+        if (parts_.transport.stats().offload_lost) {
+            more.push_back({.kind = health::Kind::kOffload});
+        }
         for (health::Event& event : more) {
             event.node = journal_.self();
             event.time = present.front().time;

@@ -29,7 +29,7 @@ constexpr std::string_view kImmaterial =
     "keyfile"
     " key ip_version nodeid clear_node_high_bit token_warning block_unlisted_ips linknumber"
     " ringnumber bindnetaddr mcastaddr broadcast mcastport ttl memberaddr host port tls"
-    " force_ip_version ";
+    " force_ip_version udp_offload ";
 
 bool is_left_out(const config::Key& key, const config::ClusterConfig& file) {
     const std::string& name = key.name;

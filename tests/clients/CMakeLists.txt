@@ -35,6 +35,8 @@ endif()
 # What the end-to-end tests look with and what they break.
 add_executable(token_watch token_watch.cc)
 target_link_libraries(token_watch PRIVATE quorate_options)
+add_library(broken_offload SHARED broken_offload.cc)
+target_link_libraries(broken_offload PRIVATE quorate_options)
 add_library(slow_disk SHARED slow_disk.cc)
 target_link_libraries(slow_disk PRIVATE quorate_options ${CMAKE_DL_LIBS})
 add_executable(hostile_sender hostile_sender.cc)

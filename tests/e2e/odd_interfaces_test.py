@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Network interfaces whose state misleads: they work without a carrier, or lose what they have accepted."""
 
+import json
 import unittest
 
 import harness
@@ -14,7 +15,8 @@ def statistic(cluster, node, name):
 
 
 def findings(cluster, node):
-    return cluster.run(node, cluster.program(node, "totemctl"), "health", "--json", check=False)
+    text = cluster.run(node, cluster.program(node, "totemctl"), "explain", "--json", "--last", "0", check=False)
+    return json.dumps(json.loads(text))
 
 
 class NoCarrier(harness.LabTest):
@@ -50,6 +52,62 @@ class NoCarrier(harness.LabTest):
             harness.finish([cluster.load(node, 3, 60, 180, rate=10, deadline=20) for node in NODES], 30)
             self.assertEqual(cluster.members(1), ring)
             cluster.close()
+
+
+class BrokenOffload(harness.LabTest):
+    """Node 3 sends large messages, while the others send small ones."""
+
+    def ring(self, others, transport, lost=None, **options):
+        cluster = self.cluster([others, others, OURS], transport=transport, secauth=True, token=None, **options)
+        if lost:
+            cluster.node_env[3] = ["LD_PRELOAD=" + harness.library("broken_offload"), "BROKEN_OFFLOAD=" + lost]
+        cluster.start()
+        cluster.wait_members(NODES, 30)
+        return cluster
+
+    def send(self, cluster, count=400):
+        ring, began = cluster.members(1), harness.now()
+        harness.finish([cluster.load(node, 3, count, 3 * count, sizes=(200000,) * 2 if node == 3 else (64, 64))
+                        for node in NODES], 70)
+        harness.record("offload", self.id().split(".")[-1], "%.1f s" % (harness.now() - began))
+        self.assertEqual(cluster.members(1), ring)
+
+    def falls_back(self, *ring):
+        cluster = self.ring(*ring)
+        self.send(cluster)
+        cluster.wait_log(3, "UDP offload is turned off")
+        self.assertIn('"udp_offload"', findings(cluster, 3))
+        return cluster
+
+    def test_equal_segments_beside_corosync(self):
+        self.falls_back(PEERS, "knet", "equal")
+
+    @harness.long_only
+    def test_all_beside_corosync(self):
+        self.falls_back(PEERS, "knet", "all")
+
+    def test_all_on_knet(self):
+        self.falls_back(OURS, "knet", "all")
+
+    def test_all_on_udpu_and_then_the_remedy(self):
+        cluster = self.falls_back(OURS, "udpu", "all")
+        cluster.totem = "udp_offload: no"
+        for node in NODES:
+            cluster.write_files(node)
+        cluster.tool(3, "corosync-cfgtool", "-R", check=True)
+        harness.wait_for("the end of the finding", lambda: '"udp_offload"' not in findings(cluster, 3), 10)
+
+    def test_the_option_beside_corosync(self):
+        cluster = self.ring(PEERS, "knet", totem="udp_offload: no")
+        self.send(cluster, 10)
+        cluster.dump_state(3)
+        self.assertIn(" segmented 0 coalesced 0 ", cluster.log(3))
+
+    def test_a_lossy_network_is_not_blamed_on_offload(self):
+        cluster = self.ring(OURS, "knet")
+        cluster.lab("loss", "3", "3")
+        self.send(cluster)
+        self.assertNotIn('"udp_offload"', findings(cluster, 3))
 
 
 if __name__ == "__main__":

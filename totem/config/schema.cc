@@ -83,6 +83,8 @@ constexpr auto kTotemOptions = std::to_array<Option>({
     {"totem", "window_size", kU32, kUsed},
     {"totem", "max_messages", kU32, kUsed},
     {"totem", "miss_count_const", kU32, kUsed},
+    {"totem", "udp_offload", kString, kUsed, kYesNo,
+     "Invalid totem.udp_offload value. Should be yes or no"},
     {"totem", "block_unlisted_ips", kString, kUsed, kYesNo},
     {"totem", "cancel_token_hold_on_retransmit", kString, kIgnored, kYesNo, "", "yes"},
     {"totem", "link_mode", kString, kKnet, "", "", "passive"},

@@ -153,6 +153,7 @@ std::uint32_t Machine::retransmit(OrfToken& token, std::uint32_t allowed) {
             continue;
         }
         context_.multicast(entry->frame);
+        context_.out->datagrams.back().retransmits = request.seq;
         ++context_.stats.mcast_retx;
         ++sent;
         context_.trace({.kind = TraceKind::kRetransmitted, .ring = ring_, .a = request.seq.value});

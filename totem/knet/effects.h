@@ -20,7 +20,7 @@ struct Send {
     NodeId to = kNoNode;  // kNoNode: to every peer
     std::size_t first = 0;
     std::size_t count = 1;
-    std::optional<FrameType> carries;  // absent: anything but a frame of the ring
+    std::optional<FrameType> carries;  // absent: a retransmission, or no frame of the ring
 };
 
 // For the log.

@@ -160,6 +160,7 @@ void Port::send(Instant now, const Datagram& datagram, Effects& out) {
     }
     Send send = frame_once(now, datagram, out);
     send.to = datagram.to;
+    send.carries = datagram.retransmits ? std::nullopt : send.carries;
     for (std::size_t index = 0; index < shared_.config.links.size(); ++index) {
         if (!links[index]) {
             continue;

@@ -67,6 +67,7 @@ void Fragmenter::cut(const Datagram& datagram, std::size_t limit, std::uint32_t 
         Datagram& part = out.emplace_back();
         part.link = datagram.link;
         part.to = datagram.to;
+        part.retransmits = datagram.retransmits;
         part.head_size = kFragmentHeaderBytes;
         encode_fragment_header(fragment, std::span(part.head).first<kFragmentHeaderBytes>());
         part.body = whole.slice(offset, std::min(piece, total - offset));

@@ -143,6 +143,7 @@ void KnetTransport::clear_counters() {
 
 void KnetTransport::queue(const Datagram& datagram) {
     if (listener_ != nullptr && port_) {
+        networks_->note_frame(datagram);
         port_->send(to_instant(Clock::now()), datagram, effects_);
     }
 }

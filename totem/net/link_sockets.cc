@@ -49,7 +49,10 @@ Result<LinkSockets, LinkError> LinkSockets::open(const LinkConfig& config) {
         return Unexpected{*std::move(failed)};
     }
     sockets.segmentation_error_ = net::segmentation_error(sockets.sender());
-    sockets.coalescing_error_ = receive_coalesced(udp ? sockets.multicast() : sockets.unicast());
+    if (config.offload) {
+        sockets.coalescing_error_ =
+            receive_coalesced(udp ? sockets.multicast() : sockets.unicast());
+    }
     return sockets;
 }
 

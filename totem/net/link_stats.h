@@ -35,6 +35,7 @@ struct LinkStats {
     std::uint64_t segmented = 0;        // of frames_sent: passed to the kernel in runs
     std::uint64_t coalesced = 0;        // datagrams that the kernel handed over in runs
     std::uint64_t offload_refused = 0;  // runs sent as single datagrams, and socket options refused
+    bool offload_lost = false;          // of all links: OffloadGuard has given up
     int last_offload_error = 0;         // errno of the last offload_refused
     int last_send_error = 0;            // errno of the last send_errors
     // errno now: the interface is up, but multicast cannot be set up on it, so the link is not.

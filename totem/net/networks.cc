@@ -18,7 +18,8 @@ bool same_sockets(const LinkConfig& a, const LinkConfig& b) {
 std::optional<LinkError> Networks::configure(std::span<const LinkConfig> configs,
                                              LinkListener& listener, PacketSeal* seal) {
     std::vector<Entry> next;
-    for (const LinkConfig& config : configs) {
+    for (LinkConfig config : configs) {
+        config.guard = &guard_;
         const auto kept = std::ranges::find_if(
             entries_, [&config](const Entry& entry) { return same_sockets(entry.config, config); });
         if (kept != entries_.end()) {
@@ -31,6 +32,7 @@ std::optional<LinkError> Networks::configure(std::span<const LinkConfig> configs
         }
     }
     flush();
+    guard_.enable(std::ranges::all_of(configs, &LinkConfig::offload));
     for (const Entry& old : std::exchange(entries_, std::move(next))) {
         if (old.link.use_count() == 1) {
             of_closed_.add(old.link->stats());
@@ -49,6 +51,7 @@ void Networks::close() {
 }
 
 void Networks::queue(const Datagram& datagram) {
+    note_frame(datagram);
     for (const Entry& entry : entries_) {
         if (entry.config.link == datagram.link) {
             entry.link->queue(datagram);
@@ -76,6 +79,7 @@ void Networks::send_to(LinkId link, const IpAddress& address, std::span<const st
 
 // The token is queued last, and should leave after the messages that it announces.
 void Networks::flush() {
+    guard_.on_flush();
     UdpLink* last = nullptr;
     for (const Entry& entry : entries_) {
         if (entry.config.link == last_queued_) {
@@ -109,6 +113,7 @@ bool Networks::any_up() const {
 
 LinkStats Networks::stats() const {
     LinkStats sum = of_closed_;
+    sum.offload_lost = guard_.gave_up();
     sum.failed_in_a_row = entries_.empty() ? 0 : UINT64_MAX;
     for (const Entry& entry : entries_) {
         const LinkStats& one = entry.link->stats();

@@ -29,6 +29,8 @@ class Networks final : public FrameTransport {
     // As those of UdpLink, for all links. A datagram for a network that is gone is dropped.
     void queue(const Datagram& datagram) override;
     void queue_packet(const Datagram& packet, std::optional<FrameType> carries);
+    // Before the packets of a frame are queued.
+    void note_frame(const Datagram& frame) { guard_.on_queued(frame); }
     void flush() override;
     void send_to(LinkId link, const IpAddress& address,
                  std::span<const std::byte> datagram) override;
@@ -49,6 +51,7 @@ class Networks final : public FrameTransport {
     boost::asio::io_context* io_;
     ReadySet* ready_;
     FramePool* pool_;
+    OffloadGuard guard_;
     std::vector<Entry> entries_;
     LinkId last_queued_{};
     LinkStats of_closed_;

@@ -57,11 +57,12 @@ void SendQueue::add(std::span<const std::byte> head, FrameRef body, std::span<De
         }
         wanted = true;
         count_diverted(to);
-        const bool in_run = company == Company::kInRun && to.unsegmented == 0 && size != 0;
+        const bool in_run = company != Company::kAlone && to.unsegmented == 0 && size != 0;
         to.unsegmented -= to.unsegmented != 0 ? 1 : 0;
-        if (!in_run || !join_run(to, size)) {
+        if (!in_run || !join_run(to, size, company)) {
             to.last = static_cast<std::uint32_t>(targets_.size());
-            targets_.push_back({static_cast<std::uint32_t>(items_.size()), 1, &to, in_run});
+            targets_.push_back({static_cast<std::uint32_t>(items_.size()), 1, &to,
+                                in_run && company == Company::kInRun});
         }
     }
     if (!wanted) {
@@ -74,7 +75,7 @@ void SendQueue::add(std::span<const std::byte> head, FrameRef body, std::span<De
 }
 
 // Only the very next item joins a run. So a token never overtakes the multicasts queued before it.
-bool SendQueue::join_run(Destination& to, std::size_t size) {
+bool SendQueue::join_run(Destination& to, std::size_t size, Company company) {
     if (to.last >= targets_.size()) {
         return false;
     }
@@ -83,11 +84,12 @@ bool SendQueue::join_run(Destination& to, std::size_t size) {
         return false;
     }
     const std::size_t segment = items_[run.item].size();
-    if (size > segment || run.count * segment + size > kRunBytesMax) {
+    const bool last = company == Company::kLastInRun;
+    if ((last && run.count == 1) || size > segment || run.count * segment + size > kRunBytesMax) {
         return false;
     }
     ++run.count;
-    run.open = size == segment && run.count < kRunDatagramsMax;
+    run.open = !last && size == segment && run.count < kRunDatagramsMax;
     return true;
 }
 

@@ -50,8 +50,9 @@ class SendQueue {
     using Outcome = SendOutcome;
 
     // Whether a datagram may be part of a run. Between virtual devices a run stays in one piece,
-    // and is lost or passed as a whole, so what measures a path must go alone.
-    enum class Company : std::uint8_t { kAlone, kInRun };
+    // and is lost or passed as a whole, so what measures a path must go alone. kLastInRun only
+    // ends a run that has formed without it.
+    enum class Company : std::uint8_t { kAlone, kInRun, kLastInRun };
     static constexpr std::uint32_t kDatagramsAfterRefusal = 16384;
 
     // Queues `head` then `body` to one destination, or to each of `targets`. The bytes of `head`
@@ -88,7 +89,7 @@ class SendQueue {
         std::array<std::byte, CMSG_SPACE(sizeof(std::uint16_t))> bytes{};
     };
 
-    [[nodiscard]] bool join_run(Destination& to, std::size_t size);
+    [[nodiscard]] bool join_run(Destination& to, std::size_t size, Company company);
     void order();
     void build_vectors();
     void build_headers(std::size_t from);

@@ -409,9 +409,11 @@ void UdpLink::Impl::queue(const Datagram& datagram, std::optional<FrameType> typ
     if (datagram.to != kNoNode && !multicasts() && is_token(type)) {
         queue_.hasten(to.front());
     }
-    const bool in_run =
-        sockets_.segmentation_error() == 0 && (is_token(type) || type == FrameType::kData);
-    const auto company = in_run ? SendQueue::Company::kInRun : SendQueue::Company::kAlone;
+    using enum SendQueue::Company;
+    const bool offloads = sockets_.segmentation_error() == 0 && !datagram.retransmits &&
+                          (config_.guard == nullptr || config_.guard->offloads());
+    auto company = offloads && type == FrameType::kData ? kInRun : kAlone;
+    company = offloads && type == FrameType::kOrfToken ? kLastInRun : company;
     if (seal_ != nullptr) {
         FrameRef sealed = seal_->seal(config_.link, datagram.to, head, datagram.body.bytes());
         queue_.add({}, std::move(sealed), to, company);

@@ -30,6 +30,7 @@
 #include "totem/core/types.h"
 #include "totem/net/address.h"
 #include "totem/net/link_stats.h"
+#include "totem/net/offload_guard.h"
 #include "totem/net/packet_seal.h"
 #include "totem/net/peer_table.h"
 #include "totem/net/ready_set.h"
@@ -89,6 +90,9 @@ struct LinkConfig {
 
     // With one, `intercept` sees the frames that it yields. It must outlive the link.
     Framing* framing = nullptr;
+
+    bool offload = true;  // totem.udp_offload; for receiving, only as the link opens
+    const OffloadGuard* guard = nullptr;  // set by Networks; it decides for sending
 
     // udp only.
     IpAddress group;         // mcastaddr, of the family of `local`

@@ -53,6 +53,11 @@ void LinkWatch::look(std::chrono::steady_clock::time_point now, const net::LinkS
                         "cause",
                         std::generic_category().message(stats.last_offload_error)));
     }
+    if (!std::exchange(offload_lost_, stats.offload_lost) && stats.offload_lost) {
+        tell_(
+            "UDP offload is turned off: frames were lost with it, and arrived without it. The "
+            "kernel or the network card is at fault. Set 'udp_offload: no' in section totem");
+    }
     if (const int code = stats.multicast_error; code != 0) {
         tell(multicast_, static_cast<std::uint64_t>(code),
              fmt::format("Multicast cannot be set up on the network interface: {} ({})",

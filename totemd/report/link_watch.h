@@ -40,6 +40,7 @@ class LinkWatch {
     std::uint64_t unlisted_ = 0;  // as LinkStats had them at the last look
     std::uint64_t errors_ = 0;
     std::uint64_t full_ = 0;
+    bool offload_lost_ = false;
     bool told_offload_ = false;
     ipc::LineLimit strangers_;  // by address
     ipc::LineLimit failures_;   // by errno

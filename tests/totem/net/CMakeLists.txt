@@ -7,4 +7,4 @@ quorate_test(udp_namespace_test udp_namespace_test.cc DEPENDS totem_net)
 quorate_test(packet_seal_test packet_seal_test.cc replay_window_test.cc seal_key_test.cc
     seal_links_test.cc seal_subkey_test.cc DEPENDS totem_seal)
 quorate_test(net_allocation_test net_allocation_test.cc DEPENDS totem_net)
-quorate_test(send_queue_test send_queue_test.cc offload_test.cc DEPENDS totem_net)
+quorate_test(send_queue_test send_queue_test.cc offload_test.cc offload_guard_test.cc DEPENDS totem_net)

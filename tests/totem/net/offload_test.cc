@@ -178,6 +178,12 @@ TEST(LinkOffload, MessagesTravelInRuns) {
     EXPECT_EQ(pair.two.link.stats().coalesced, 3U);
 }
 
+TEST(LinkOffload, CopiesOfATokenTravelAlone) {
+    const Pair pair(Type::kToken);
+    EXPECT_TRUE(pair.arrived);
+    EXPECT_EQ(pair.one.link.stats().segmented, 0U);
+}
+
 TEST(LinkOffload, HeartbeatsTravelAlone) {
     const Pair pair(Type::kLinkLayer);
     EXPECT_TRUE(pair.arrived);
