@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Network interfaces whose state misleads: they work without a carrier, or lose what they have accepted."""
+"""Network interfaces whose state misleads: they work without a carrier, only stand by, or lose what they accept."""
 
 import json
 import unittest
@@ -52,6 +52,23 @@ class NoCarrier(harness.LabTest):
             harness.finish([cluster.load(node, 3, 60, 180, rate=10, deadline=20) for node in NODES], 30)
             self.assertEqual(cluster.members(1), ring)
             cluster.close()
+
+
+class IdleLink(harness.LabTest):
+    def test_heartbeats_are_not_counted_as_data(self):
+        cluster = self.cluster([OURS] * 3, transport="knet", networks=2, secauth=True, token=None)
+        cluster.start()
+        cluster.wait_members(NODES, 20)
+
+        def packets(link, kind):
+            return int(statistic(cluster, 1, "knet.node2.link%d.%s_packets" % (link, kind)))
+
+        def growth():
+            counters = [(0, "tx_data"), (1, "tx_data"), (1, "rx_data")]
+            before, pings = [packets(*counter) for counter in counters], packets(1, "tx_ping")
+            harness.wait_for("three pings", lambda: packets(1, "tx_ping") >= pings + 3, 10)
+            return [packets(*counter) > old for counter, old in zip(counters, before)]
+        harness.wait_for("data on link 0 alone", lambda: growth() == [True, False, False], 20)
 
 
 class BrokenOffload(harness.LabTest):

@@ -214,8 +214,7 @@ void Peer::set_mtu(std::size_t index, std::uint32_t mtu, Effects& out) {
 // ---- frames -------------------------------------------------------------------------------------
 
 FrameRef Peer::on_data(Instant now, std::size_t index, const Data& data, FrameRef payload) {
-    Link& link = links_[index];
-    count(link.counters.received.data, kDataHeadBytes + payload.size());
+    const Link& link = links_[index];
     if (std::exchange(heard_on_, link.id) != link.id) {
         heard_on_since_ = now;
     }

@@ -56,6 +56,15 @@ FrameRef without_target(FrameRef frame, NodeId self) {
     return frame;
 }
 
+// Monitoring finds the link in use by the counters of data, so only the ring's frames count.
+bool counts_as_data(Bytes frame) {
+    return frame.size() <= kTypeAt || !is_monitoring(std::to_integer<std::uint8_t>(frame[kTypeAt]));
+}
+
+void count_packet(Traffic& traffic, std::size_t bytes) {
+    traffic = {traffic.packets + 1, traffic.bytes + bytes};
+}
+
 void count_sent(Link& link, const Send& send, const Effects& out) {
     for (const Packet& packet : std::span(out.packets).subspan(send.first, send.count)) {
         link.counters.sent.data.bytes += packet.size();
@@ -167,6 +176,9 @@ void Port::send(Instant now, const Datagram& datagram, Effects& out) {
         }
         send.link = shared_.config.links[index].id;
         out.sends.push_back(send);
+        if (!counts_as_data(header_of(datagram))) {
+            continue;
+        }
         for (Peer& receiver : peer != nullptr ? std::span(peer, 1) : std::span(peers_)) {
             count_sent(receiver.links()[index], send, out);
         }
@@ -247,6 +259,10 @@ Port::Arrival Port::receive(Instant now, LinkId link, NodeId source, FrameRef pa
     if (const auto* data = std::get_if<Data>(&header->content)) {
         packet = data->channel == 0 ? packet.slice(kDataHeadBytes) : FrameRef{};
         if (peer != nullptr && !packet.empty()) {
+            if (data->count != 1 || data->compression != 0 || counts_as_data(packet.bytes())) {
+                count_packet(peer->links()[*index].counters.received.data,
+                             kDataHeadBytes + packet.size());
+            }
             packet =
                 expand(*data, peer->on_data(now, *index, *data, std::move(packet)), source, out);
         } else if (data->count != 1 || data->compression != 0) {
@@ -262,8 +278,7 @@ Port::Arrival Port::receive(Instant now, LinkId link, NodeId source, FrameRef pa
     if (const auto* ping = std::get_if<Ping>(&header->content)) {
         peer->on_ping(now, *index, *ping, out);
     } else if (const auto* probe = std::get_if<Probe>(&header->content)) {
-        Traffic& traffic = peer->links()[*index].counters.received.probe;
-        traffic = {traffic.packets + 1, traffic.bytes + packet.size()};
+        count_packet(peer->links()[*index].counters.received.probe, packet.size());
         peer->on_probe(now, *index, *probe, out);
     }
     if (out.events.size() != events) {
