@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "totem/ipc/clients_thread.h"
+#include "totem/ipc/deferred_wakeup.h"
 #include "totem/ipc/event_batch.h"
 #include "totem/ipc/lost_memory.h"
 
@@ -42,7 +43,9 @@ void ClientsThread::take_outgoing() {
         } else if (disconnect) {
             doom(*found->second, "fell too far behind: disconnected");
         } else {
+            defer_wakeups(next_wakes(*found->second));
             deliver(*found->second, std::move(message));
+            defer_wakeups(false);
         }
     }
     std::atomic_thread_fence(std::memory_order_seq_cst);
@@ -50,6 +53,13 @@ void ClientsThread::take_outgoing() {
         channel_.room_awaited.store(false, std::memory_order_seq_cst);
         channel_.protocol_bell.ring();
     }
+}
+
+bool ClientsThread::next_wakes(const Connection& connection) {
+    const Outgoing* next = channel_.outgoing.front();
+    return next != nullptr && next->message.connection == connection.id && !next->disconnect &&
+           next->message.kind == group::ClientMessage::Kind::kEvent && !connection.batches &&
+           next->message.body.size() <= kMeanwhileBytes && connection.bytes_owed < kEventsPerWakeup;
 }
 
 bool ClientsThread::send_meanwhile() {

@@ -135,6 +135,8 @@ class ClientsThread {
                                   std::uint32_t gid);
     void round();
     void take_outgoing();
+    // Whether the next message in the queue can wake this client also for the present one.
+    [[nodiscard]] bool next_wakes(const Connection& connection);
     void deliver(Connection& connection, group::ClientMessage&& message);
     [[nodiscard]] static bool must_wait_for(const Connection& connection, const Outgoing& outgoing);
     [[nodiscard]] Sent send_now(Connection& connection, group::ClientMessage& message,
@@ -183,6 +185,7 @@ class ClientsThread {
     static constexpr std::size_t kMeanwhileMessages = 32;
     static constexpr std::size_t kMeanwhileBytes = 4096;
     static constexpr std::size_t kBatchEvents = 32;
+    static constexpr std::size_t kEventsPerWakeup = 128;
     // Where strangers have taken all that they may, the daemon's files need some, and accept() has
     // to succeed for the oldest of them to go.
     static constexpr int kDescriptorReserve = PollLoop::kStrangersMax + 32;
