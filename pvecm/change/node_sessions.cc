@@ -13,17 +13,21 @@ using totem::Unexpected;
 
 namespace {
 
+std::vector<std::string> all_targets(Context& context, const config::ResolvedNode& node) {
+    std::vector<std::string> addresses;
+    for (const config::IpAddress& address : node.addresses) {
+        if (!address.is_unspecified()) {
+            addresses.push_back(address.to_string());
+        }
+    }
+    return login_targets(context, node.name, addresses);
+}
+
 Result<std::vector<std::string>, std::string> ssh_targets(Context& context,
                                                           const config::ResolvedNode& node,
                                                           const std::string& network) {
     if (network.empty()) {
-        std::vector<std::string> addresses;
-        for (const config::IpAddress& address : node.addresses) {
-            if (!address.is_unspecified()) {
-                addresses.push_back(address.to_string());
-            }
-        }
-        return login_targets(context, node.name, addresses);
+        return all_targets(context, node);
     }
     const auto slash = std::min(network.find('/'), network.size() - 1);
     const auto subnet = config::IpAddress::parse(network.substr(0, slash));
@@ -38,6 +42,20 @@ Result<std::vector<std::string>, std::string> ssh_targets(Context& context,
         return Unexpected{"node " + label_of(node) + " has no ring address in " + network};
     }
     return std::vector{found->to_string()};
+}
+
+std::optional<std::string> check_identity(RemoteHost& reached, const ClusterNodes& cluster,
+                                          const config::ResolvedNode& node) {
+    const Reply identity = reached.call("node-identity");
+    if (!identity) {
+        return identity.error();
+    }
+    if (identity->text("cluster") != cluster.config.totem.cluster_name ||
+        identity->number("id") != raw(node.id)) {
+        return "ssh to " + reached.name() + " reaches a machine that is not node " +
+               label_of(node) + " of this cluster";
+    }
+    return std::nullopt;
 }
 
 }  // namespace
@@ -80,7 +98,7 @@ std::string node_name_of(Context& context, const std::string& target) {
 
 Result<RemoteHost, std::string> log_in_anywhere(Context& context,
                                                 const config::ResolvedNode& node) {
-    return log_in_to_node(context, label_of(node), ssh_targets(context, node, {}).value());
+    return log_in_to_node(context, label_of(node), all_targets(context, node));
 }
 
 Result<ClusterNodes, std::string> ClusterNodes::read(Context& context) {
@@ -118,17 +136,8 @@ Result<NodeSessions, std::string> NodeSessions::open(Context& context, const Clu
         if (!targets) {
             return Unexpected{targets.error()};
         }
-        const auto check = [&](RemoteHost& reached) -> std::optional<std::string> {
-            const Reply identity = reached.call("node-identity");
-            if (!identity) {
-                return identity.error();
-            }
-            if (identity->text("cluster") != cluster.config.totem.cluster_name ||
-                identity->number("id") != raw(node.id)) {
-                return "ssh to " + reached.name() + " reaches a machine that is not node " +
-                       label_of(node) + " of this cluster";
-            }
-            return std::nullopt;
+        const auto check = [&](RemoteHost& reached) {
+            return check_identity(reached, cluster, node);
         };
         auto host = sessions.hosts_.empty()
                         ? RemoteHost::local(label_of(node))

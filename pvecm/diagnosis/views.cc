@@ -25,11 +25,10 @@ std::vector<const health::Finding*> lasting(const Snapshot& snapshot, const Want
     std::vector<const health::Finding*> found;
     for (const auto* list : {&snapshot.health.problems, &snapshot.health.warnings}) {
         for (const health::Finding& finding : *list) {
-            if (!finding.past && wanted(finding)) {
-                found.push_back(&finding);
-            }
+            found.push_back(&finding);
         }
     }
+    std::erase_if(found, [&](const health::Finding* each) { return each->past || !wanted(*each); });
     return found;
 }
 
@@ -155,29 +154,39 @@ void add_remedies(ScreenLines& lines, const Sentences& say,
     }
 }
 
-// Such as "0 up; 1 down to pve3". A node that is off says nothing about the links.
+std::string path_state(const health::Event& path, Tone tone) {
+    if (tone == Tone::kWarning) {
+        return "degraded";
+    }
+    return path.what == "degraded" ? "up" : path.what;
+}
+
+using NodesByState = std::map<std::string, health::Nodes>;
+
+std::string link_state(const Sentences& say, NodesByState states) {
+    states.erase("up");
+    std::string text;
+    for (const auto& [state, nodes] : states) {
+        text += (text.empty() ? "" : ", ") + state + " to " + say.names(nodes);
+    }
+    return text.empty() ? "up" : text;
+}
+
+// Such as "link 0 up; link 1 down to pve3". A node that is off says nothing about the links.
 ScreenLine links_summary(const Snapshot& snapshot) {
-    std::map<std::int64_t, std::map<std::string, health::Nodes>> links;
+    std::map<std::int64_t, NodesByState> links;
     Tone worst = Tone::kPlain;
     for (const totem::NodeId node : snapshot.facts.members()) {
         for (const health::Event* path : snapshot.paths(node)) {
             const Tone tone = path_tone(snapshot, *path);
-            auto& states = links[path->network.value_or(0)];
-            if (tone != Tone::kPlain || path->what == "unknown") {
-                states[tone == Tone::kWarning ? "degraded" : path->what].push_back(node);
-            }
+            links[path->network.value_or(0)][path_state(*path, tone)].push_back(node);
             worst = std::max(worst, tone);
         }
     }
     std::string text;
     for (const auto& [link, states] : links) {
-        std::string faults;
-        for (const auto& [state, nodes] : states) {
-            faults +=
-                (faults.empty() ? " " : ", ") + state + " to " + Sentences(snapshot).names(nodes);
-        }
-        text += (text.empty() ? "link " : "; link ") + std::to_string(link) +
-                (faults.empty() ? " up" : faults);
+        text += (text.empty() ? "link " : "; link ") + std::to_string(link) + ' ' +
+                link_state(Sentences(snapshot), states);
     }
     if (text.empty()) {
         text = snapshot.facts.members().size() == 1 ? "no other member" : "not measured";

@@ -95,7 +95,8 @@ class Decisions(unittest.TestCase):
 
     def test_a_stock_nodes_keys_are_not_offered(self):
         for name in ("authkey.pub priv/authkey.key pve-www.key pve-root-ca.pem priv/pve-root-ca.key storage.cfg "
-                     "priv/pve-root-ca.srl nodes/n2/pve-ssl.key nodes/n2/pveproxy-ssl.key priv/authorized_keys").split():
+                     "priv/pve-root-ca.srl nodes/n2/pve-ssl.key nodes/n2/pveproxy-ssl.key "
+                     "priv/authorized_keys").split():
             self.write("saved/" + name, "own\n")
         self.write("priv/authorized_keys", "other\nown\n")
         self.write("saved-files", str(self.root / "saved"))
