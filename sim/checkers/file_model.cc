@@ -436,14 +436,6 @@ FileModel::Done FileModel::perform(const cfs::SetLimits& change) {
     return {};
 }
 
-FileModel::Done FileModel::perform(const cfs::RaiseVersion& change) {
-    if (files_[""].version <= change.above) {
-        files_[""].version = change.above;
-        begin_version();
-    }
-    return {};
-}
-
 // ---- comparing ----------------------------------------------------------------------------------
 
 std::string FileModel::difference(const cfs::TreeView& tree) {

@@ -84,7 +84,13 @@ class FileModel {
     Done perform(const cfs::RequestUnlock& change);
     Done perform(const cfs::Unlock& change);
     Done perform(const cfs::SetLimits& change);
-    Done perform(const cfs::RaiseVersion& change);
+    Done perform(const cfs::RaiseVersion& change) {
+        if (files_[""].version <= change.above) {
+            files_[""].version = change.above;
+            begin_version();
+        }
+        return {};
+    }
     Done perform(const cfs::RenameExclusive& change);
     Done perform(const cfs::Append& change);
     Done perform(const cfs::SetOwnerOnly& change);

@@ -1,5 +1,6 @@
 // Seeds draw what administrators do in an outage. At each meeting, the files that stay are compared
-// with those that pmxcfs would keep. The judge sees only disks, cables and which nodes can write.
+// with those that pmxcfs would keep. The judge sees only disks, cables, logs, and which nodes can
+// write.
 //
 // OUTAGE_SEED and OUTAGE_SEEDS choose the first seed and their number.
 #include <cstdlib>
@@ -128,7 +129,10 @@ class OutageStory {
         log_ += overridden ? " | expected" : " |";
         for (const std::uint32_t id : ring) {
             Machine& machine = machines_.at(id);
-            machine.serving = machine.serving && majority;
+            // An automatic override may have come and gone while the ring formed.
+            const auto notices = std::exchange(site_.node(id).notices, {});
+            machine.serving = machine.serving && majority &&
+                              std::ranges::count(notices, "override", &Notice::detail) == 0;
             log_ += " " + std::to_string(id) + ":v" + std::to_string(machine.holding.version);
         }
         if (overridden) {

@@ -174,6 +174,35 @@ TEST(Outages, AMajorityThatStoodStillHasNotBeenInService) {
     EXPECT_TRUE(site.all_have("work9"));
 }
 
+TEST(Outages, AnOverrideEndsAMajoritysService) {
+    ProxmoxSite site;
+    site.connect({{1, 2}, {3}});
+    site.expect_only({3});
+    site.work(3, "work", 9);
+    site.expect_only({1, 2});
+    site.set_voting(1, site.options.voting);
+    site.set_voting(2, site.options.voting);
+    site.run(5s);
+    site.work(1, "status", 2);
+    site.connect({{1, 2, 3}});
+    EXPECT_TRUE(site.all_have("work9"));
+}
+
+TEST(Outages, UnacknowledgedWritesDoNotOutweighAnAcknowledgedOne) {
+    ProxmoxSite site;
+    site.node(2).disk_stuck = site.node(3).disk_stuck = true;
+    for (const std::string name : {"a", "b", "c", "d"}) {
+        ASSERT_FALSE(site.writes(1, name));
+    }
+    ASSERT_TRUE(site.has(1, "d"));
+    site.switch_off({1, 2, 3});
+    site.node(2).disk_stuck = site.node(3).disk_stuck = false;
+    site.connect({{2, 3}});
+    site.work(2, "work", 1);
+    site.connect({{1, 2, 3}});
+    EXPECT_TRUE(site.all_have("work1") && site.has_saved(1, "d"));
+}
+
 TEST(Outages, ASecondLoserDoesNotUndoTheVerdictAfterAPowerCut) {
     ProxmoxSite site({1, 2, 3, 4, 5});
     site.connect({{1, 2, 3}, {4, 5}});
