@@ -259,7 +259,8 @@ TEST(EmptyReplica, ASilentFounderKeepsItsFiles) {
     EXPECT_TRUE(cluster.all_writable() && cluster.has(2, "founder"));
 }
 
-// Node 1 is a quorum alone. Node 2 has no vote, and is not needed to found the cluster.
+// Node 1 is a quorum alone. Node 2 has no vote. Empty replicas cannot tell whether the cluster is
+// new, or they have lost its files.
 TEST(EmptyReplica, WaitsForANodeWithoutAVoteThatMayHaveItsWrites) {
     cfs::Voting voting = cfs::testing::equal_votes({1, 2, 3});
     voting.voters = {{NodeId{1}, 2}, {NodeId{2}, 0}, {NodeId{3}, 1}};
@@ -267,8 +268,9 @@ TEST(EmptyReplica, WaitsForANodeWithoutAVoteThatMayHaveItsWrites) {
     cluster.start(1);
     cluster.start(3);
     cluster.run(1s);
-    EXPECT_TRUE(cluster.replica(3).writable());
+    EXPECT_EQ(cluster.status(3).obstacle, Obstacle::kFounding);
     cluster.start(2);
+    cluster.run(1s);
     cluster.kill(3);
     const auto ticket = cluster.make(1, "a");
     cluster.run(1s);

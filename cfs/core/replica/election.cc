@@ -43,10 +43,9 @@ bool opens(const Propose& proposal, const std::vector<NodeId>& nodes,
     }
     std::vector<NodeId> proven = nodes;
     std::erase_if(proven, [&](NodeId node) { return among(newcomers, node); });
-    // A node without a vote may have what a newcomer has lost. Only founders do not wait for it.
-    const bool all = std::ranges::all_of(voting.voters, [&](const Voter& each) {
-        return among(nodes, each.node) || (each.votes == 0 && proven.empty());
-    });
+    // A node without a vote may have what a newcomer has lost.
+    const bool all = std::ranges::all_of(
+        voting.voters, [&](const Voter& each) { return among(nodes, each.node); });
     if (all || voting.lowered() || TOTEM_MUTANT(empty_replica_votes)) {
         return true;
     }
