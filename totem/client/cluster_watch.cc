@@ -23,6 +23,10 @@ std::string node_key(std::uint32_t position, std::string_view field) {
     return "nodelist.node." + std::to_string(position) + "." + std::string(field);
 }
 
+std::string version_key(std::uint64_t node) {
+    return "runtime.members." + std::to_string(node) + ".config_version";
+}
+
 std::string_view text_of(ByteView bytes) {
     const std::string_view text{reinterpret_cast<const char*>(bytes.data()),  // NOLINT
                                 bytes.size()};
@@ -252,6 +256,13 @@ void ClusterWatch::on_votes(const Reply& input, Instant now, ClusterEffects& out
         fail(votes_, {Door::kVotequorum, Error::kLibrary, info.error()}, now, out);
         return;
     }
+    // Only the keys can tell a reload from an override.
+    if (votes_info_ && info->highest_expected < votes_info_->highest_expected &&
+        cmap_.stage == Stage::kFollow) {
+        fewer_votes_since_ = now;
+        changed_meanwhile_ = reading_;
+        read_at_ = reading_ ? read_at_ : read_at_.value_or(now);
+    }
     votes_info_ = std::move(*info);
     tell(now, out);
 }
@@ -278,6 +289,9 @@ void ClusterWatch::on_key(const Header& header, const Reply& input, Instant now,
         if (!read_ || votes_of(cluster) > votes_of(*read_)) {
             votes_follow_until_ = now + cluster.ring_timeout + options_.votes_follow;
         }
+        outdated_ = std::ranges::any_of(cluster.nodes, [&](const ConfiguredNode& node) {
+            return number(version_key(raw(node.node)), 0) > cluster.config_version;
+        });
         read_ = std::move(cluster);
         const Value* told = this->value(kExpected);
         told_votes_ = told != nullptr ? std::optional(told->number) : std::nullopt;
@@ -309,6 +323,7 @@ void ClusterWatch::keep(Value value, bool there, Instant now) {
         values_[key] = std::move(value);
         if (key == node_key(position_, "nodeid")) {
             keys_.push_back(node_key(position_, "quorum_votes"));
+            keys_.push_back(version_key(number(key, 0)));
             keys_.push_back(node_key(position_, "name"));
             keys_.push_back(node_key(position_, "ring0_addr"));
             keys_.push_back(node_key(++position_, "nodeid"));
@@ -369,12 +384,14 @@ Cluster ClusterWatch::build() const {
 }
 
 void ClusterWatch::tell(Instant now, ClusterEffects& out) {
-    if (!read_ || !votes_info_) {
+    if (!read_ || !votes_info_ || reading_ || read_at_) {
         return;
     }
     Cluster cluster = *read_;
     const std::uint32_t total = votes_of(cluster);
-    const bool follow = votes_follow_until_ && now < *votes_follow_until_;
+    const bool reloading = outdated_ && fewer_votes_since_ &&
+                           now < *fewer_votes_since_ + cluster.ring_timeout + options_.votes_follow;
+    const bool follow = reloading || (votes_follow_until_ && now < *votes_follow_until_);
     cluster.self = votes_info_->node;
     cluster.device = votes_info_->device_votes != 0;
     cluster.two_node = (votes_info_->flags & kFlagTwoNode) != 0;

@@ -136,6 +136,9 @@ class ClusterWatch {
     std::optional<std::uint64_t> told_votes_;  // quorum.expected_votes
     // The list was new, or had more votes than before: till then those in force may be fewer.
     std::optional<Instant> votes_follow_until_;
+    // Fewer votes are in force since then. A member with a newer file may have caused that.
+    std::optional<Instant> fewer_votes_since_;
+    bool outdated_ = false;  // as of `read_`, a member runs a newer file
     std::optional<VoteInfo> votes_info_;
     std::optional<Cluster> told_;
 };

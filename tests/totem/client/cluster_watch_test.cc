@@ -211,6 +211,51 @@ TEST_F(ClusterWatchTest, NewNodesDoNotLowerTheVotes) {
     EXPECT_EQ(told.back().expected_votes, 3U);
 }
 
+class FewerVotes : public ClusterWatchTest {
+  protected:
+    FewerVotes() {
+        map.erase_internal("nodelist.node.1.quorum_votes");
+        open_and_wait();
+        ring.form({NodeId{1}, NodeId{2}});
+    }
+    void expect_two() {
+        ASSERT_TRUE(votes_door.on_request(id(Door::kVotequorum),
+                                          totem::client::votequorum_set_expected(2), out()));
+        run();
+        pass(std::chrono::seconds(6));
+    }
+    void reload() {
+        set("nodelist.node.0.quorum_votes", CmapValue::u32(0));
+        set("totem.config_version", CmapValue::u64(8));
+        run();
+    }
+};
+
+TEST_F(FewerVotes, OfAReloadAreToldTogetherWithItsList) {
+    reload();
+    expect_two();
+    ASSERT_EQ(told.size(), 2U);
+    EXPECT_EQ(told[1].config_version, 8U);
+    EXPECT_EQ(told[1].expected_votes, 2U);
+}
+
+TEST_F(FewerVotes, OfAMemberThatReloadsFirstAreNoOverride) {
+    set("runtime.members.2.config_version", CmapValue::u64(8));
+    expect_two();
+    EXPECT_EQ(told.size(), 1U);
+    reload();
+    pass(std::chrono::seconds(1));
+    ASSERT_EQ(told.size(), 2U);
+    EXPECT_EQ(told[1].expected_votes, 2U);
+}
+
+TEST_F(FewerVotes, CountInTheEndOnANodeThatStaysOutdated) {
+    set("runtime.members.2.config_version", CmapValue::u64(8));
+    expect_two();
+    pass(std::chrono::seconds(6));
+    EXPECT_EQ(told.back().expected_votes, 2U);
+}
+
 // A device's vote is in force but nobody's here.
 TEST_F(ClusterWatchTest, NoMoreVotesThanNodesHave) {
     map.erase_prefix_internal("nodelist.node.2");
