@@ -133,7 +133,8 @@ Check check_ready(const Layout& from, std::uint64_t version, const Layout& to,
     if (same_votes(from, to) || from.share_of(stored).is_majority(totem::Tie::kLoses)) {
         return std::nullopt;
     }
-    return blocked_by(Kind::kNotStored, not_stored(stay, version, seen));
+    // A member that is being removed counts too: it could start again with the older votes.
+    return blocked_by(Kind::kNotStored, not_stored(from.ids(), version, seen));
 }
 
 }  // namespace reconfig::change

@@ -45,7 +45,7 @@ struct PlanTruth {
         return "wrote a file by which the members have no quorum";
     }
     const bool durable = 2 * from.votes_of(truth.stored) > from.node_votes() ||
-                         (staying & truth.members & ~truth.stored) == 0;
+                         (from.listed & truth.members & ~truth.stored) == 0;
     return durable ? nullptr : "changed the votes before a majority had stored the last change";
 }
 

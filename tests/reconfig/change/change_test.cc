@@ -227,6 +227,14 @@ TEST_F(PlannedChange, NewVotesWaitUntilAMajorityHasStoredTheOldOnes) {
     EXPECT_EQ(obstacle, (Obstacle{Kind::kNotStored, ids({2})}));
 }
 
+TEST_F(PlannedChange, ARemovalWaitsUntilThatMemberHasStoredTheLastChange) {
+    online({1, 2});
+    member(2).stored = 0;
+    start({.from = layout_of(2), .to = layout_of(1)});
+    EXPECT_EQ(run(), Log{"wait"});
+    EXPECT_EQ(obstacle, (Obstacle{Kind::kNotStored, ids({2})}));
+}
+
 TEST_F(PlannedChange, OnlyTheAdministratorsWordLowersTheVotes) {
     online({1});
     seen.quorate = seen.writable = false;
