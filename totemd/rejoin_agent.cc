@@ -12,6 +12,7 @@
 
 #include "reconfig/rejoin/ring_state.h"
 #include "totem/config/quorum_check.h"
+#include "totem/host/config_file.h"
 #include "totem/process/process.h"
 #include "totem/process/read_file.h"
 #include "totemd/driver.h"
@@ -55,6 +56,8 @@ reconfig::rejoin::Setup setup_of(const Configuration& configuration, const Comma
         .managed = uses_cfsd(line)};
     const config::TieBreaker tie = config::requested_tie_breaker(configuration.cluster.quorum);
     setup.tie_breaker = {static_cast<votequorum::TieBreaker::Kind>(tie.kind), tie.nodes};
+    const auto committed = process::read_file(host::committed_path(line.config_path()));
+    setup.committed = committed && *committed == configuration.text;
     if (configuration.unstored) {
         setup.version_on_disk = configuration.unstored->version_on_disk;
     }

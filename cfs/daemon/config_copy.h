@@ -35,6 +35,7 @@ struct CopyTarget {
     // The text is not known to be the cluster's: it replaces only a file that is missing or
     // invalid.
     bool repair_only = false;
+    bool committed = false;  // the text is that of an epoch without an override
 };
 
 // Replaces the host's file if `text` is newer. Any other text that differs from it is a problem.

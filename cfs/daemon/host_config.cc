@@ -18,6 +18,7 @@ constexpr std::chrono::seconds kRetryAfter{10};
 struct HostConfig::Shared {
     CopyTarget target;  // only for the thread
     NodeId self = totem::kNoNode;
+    bool committed = false;
     std::vector<NodeId> members;
     bool repair_only = false;
     std::function<void(Written)> done;  // by mutex; empty once the owner is gone
@@ -44,6 +45,7 @@ void HostConfig::Shared::run() {
             continue;
         }
         wanted = std::exchange(text, std::nullopt).value_or(wanted);
+        target.committed = committed;
         target.self = self;
         target.members = members;
         target.repair_only = repair_only;
@@ -109,6 +111,7 @@ void HostConfig::follow_timer(Instant now) {
     if (text) {
         shared_->text = std::move(text);
         shared_->self = self_;
+        shared_->committed = regular_;
         shared_->repair_only = false;
         shared_->changed.notify_all();
     }

@@ -41,8 +41,11 @@ class HostConfig {
     void repair(const TreeView& tree);
     // Status::in_sync and Status::members, whenever they may have changed.
     void on_status(Instant now, bool in_sync, const std::vector<NodeId>& members);
-    // Replica::durable_version(), after each step.
-    void on_durable(std::uint64_t version) noexcept { timer_.set_durable(version); }
+    // Replica::durable_version(), after each step. `regular`: the epoch is no override.
+    void on_durable(std::uint64_t version, bool regular = false) noexcept {
+        timer_.set_durable(version);
+        regular_ = regular;
+    }
     // Whenever something was published. Cheap when the file is as before.
     // `renamed`: the last change to the file was a rename.
     void look(Instant now, const TreeView& tree, NodeId self, bool renamed = false);
@@ -67,6 +70,7 @@ class HostConfig {
     std::shared_ptr<Shared> shared_;
     InstallTimer timer_;
     NodeId self_ = totem::kNoNode;
+    bool regular_ = false;
     Asking asking_ = Asking::kNo;
     totem::client::Bytes request_;
 };

@@ -38,20 +38,24 @@ Holders holders_of(const Candidate& file, const RingState& ring, const Peers& pe
     return holders;
 }
 
-// The votes of the holders in `file`, less all its other votes.
-std::int64_t lead_of(const Holders& holders, const Confirmed& file) {
-    std::int64_t lead = -std::int64_t{file.device_votes};
-    for (const auto& [node, votes] : file.votes) {
-        lead += std::int64_t{votes} * (std::ranges::count(holders.nodes, node) != 0 ? 1 : -1);
-    }
-    return lead + (TOTEM_MUTANT(half_confirms_file) ? 1 : 0);
+bool is_majority(totem::Votes votes) {
+    return votes.is_majority(totem::tie_wins_if(TOTEM_MUTANT(half_confirms_file)));
 }
 
 }  // namespace
 
+totem::Votes share_of(const std::vector<NodeId>& nodes, const Confirmed& file) {
+    totem::Votes share{0, file.device_votes};
+    for (const auto& [node, votes] : file.votes) {
+        share.held += std::ranges::count(nodes, node) != 0 ? votes : 0;
+        share.total += votes;
+    }
+    return share;
+}
+
 bool has_majority_of(const Confirmed& votes, const Candidate& file, const RingState& ring,
                      const Peers& peers) {
-    return lead_of(holders_of(file, ring, peers), votes) > 0;
+    return is_majority(share_of(holders_of(file, ring, peers).nodes, votes));
 }
 
 bool is_forced(const Candidate& file, const RingState& ring, const Peers& peers) {
@@ -79,10 +83,12 @@ bool is_confirmed(const Candidate& file, const RingState& ring, const Peers& pee
         }
     }
     const std::optional<NodeId> decider = file.setup.tie_breaker.among(voters);
-    const std::int64_t device = ring.device_votes ? previous.device_votes : 0;
-    const std::int64_t lead = lead_of(holders, previous);
-    return lead > 0 || (file.loaded_in_majority && lead + 2 * device >= 0 &&
-                        (!decider || std::ranges::count(holders.nodes, *decider) != 0));
+    const totem::Votes share = share_of(holders.nodes, previous);
+    const totem::Votes with_device{share.held + (ring.device_votes ? previous.device_votes : 0),
+                                   share.total};
+    return is_majority(share) ||
+           (file.loaded_in_majority && with_device.is_majority(totem::Tie::kWins) &&
+            (!decider || std::ranges::count(holders.nodes, *decider) != 0));
 }
 
 std::optional<votequorum::FormerVotes::Table> former_votes(const Candidate& file,

@@ -2,9 +2,11 @@
 #pragma once
 
 #include <optional>
+#include <vector>
 
 #include "reconfig/rejoin/peers.h"
 #include "reconfig/rejoin/setup.h"
+#include "totem/core/votes.h"
 
 namespace reconfig::rejoin {
 
@@ -34,6 +36,9 @@ struct Candidate {
 // added.
 [[nodiscard]] std::optional<votequorum::FormerVotes::Table> former_votes(const Candidate& file,
                                                                          const Peers& peers);
+
+// The votes that `nodes` have in `file`. Those of its quorum device count only in the total.
+[[nodiscard]] totem::Votes share_of(const std::vector<NodeId>& nodes, const Confirmed& file);
 
 [[nodiscard]] Confirmed record_of(const Setup& setup, const FileId& file);
 

@@ -25,6 +25,7 @@ constexpr std::uint8_t kFlagStored = 2;
 constexpr unsigned kRefusalShift = 2;    // two bits
 constexpr std::uint8_t kFlagForks = 16;  // forks and outvoted nodes follow the listed nodes
 constexpr std::uint8_t kFlagForced = 32;
+constexpr std::uint8_t kFlagCommitted = 64;
 
 // The ring's magic, version 3, type hold cancel.
 constexpr std::array<std::byte, 4> kPlainStart{std::byte{0x70}, std::byte{0xC0}, std::byte{3},
@@ -62,10 +63,10 @@ void write(totem::ByteWriter& out, const std::optional<Standing>& standing) {
     out.u64(standing->votes_digest);
     out.u64(standing->stored_version);
     out.u8(static_cast<std::uint8_t>(standing->quorum));
-    out.u8(static_cast<std::uint8_t>((standing->managed ? kFlagManaged : 0) |
-                                     (standing->stored ? kFlagStored : 0) | kFlagForks |
-                                     (standing->forced ? kFlagForced : 0) |
-                                     (static_cast<int>(standing->refusal) << kRefusalShift)));
+    out.u8(static_cast<std::uint8_t>(
+        (standing->managed ? kFlagManaged : 0) | (standing->stored ? kFlagStored : 0) | kFlagForks |
+        (standing->forced ? kFlagForced : 0) | (standing->committed ? kFlagCommitted : 0) |
+        (static_cast<int>(standing->refusal) << kRefusalShift)));
     out.u16(static_cast<std::uint16_t>(standing->listed.size()));
     for (const NodeId node : standing->listed) {
         out.node(node);
@@ -122,6 +123,7 @@ bool read(totem::ByteReader& in, std::optional<Standing>& found) {
     const std::uint8_t flags = in.u8();
     standing.managed = (flags & kFlagManaged) != 0;
     standing.stored = (flags & kFlagStored) != 0;
+    standing.committed = (flags & kFlagCommitted) != 0;
     standing.refusal = static_cast<Refusal>((flags >> kRefusalShift) & 3U);
     const std::size_t count = in.u16();
     if (standing.quorum > Quorum::kMajority || standing.refusal > Refusal::kInReturn ||

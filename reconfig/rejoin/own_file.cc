@@ -68,6 +68,7 @@ void OwnFile::load(const Setup& setup) {
     own_.stored_version =
         setup.synced_version.value_or(setup.version_on_disk.value_or(setup.version));
     own_.managed = setup.managed;
+    own_.committed = setup.committed;
     own_.listed.clear();
     for (const auto& [node, votes] : running_.votes) {
         own_.listed.push_back(node);
@@ -213,6 +214,7 @@ void OwnFile::update_standing() {
     own_.confirmed = origin_.confirmed ? origin_.confirmed->file : FileId{};
     own_.forced = origin_.forced == own_.file && !own_.is_confirmed();
     origin_.forced = own_.forced ? own_.file : FileId{};
+    own_.committed = own_.committed && own_.is_draft();
     own_.forks = origin_.forks;
     own_.outvoted = listed_if(own_, [this](NodeId node) {
         return is_among(origin_.ignored, node) || (had_majority_ && !is_among(origin_.seen, node));

@@ -14,7 +14,8 @@ namespace {
 // What a member needs to know of another.
 auto file_part(const Standing& standing) {
     return std::tie(standing.file, standing.confirmed, standing.stored, standing.stored_version,
-                    standing.managed, standing.forced, standing.forks, standing.outvoted);
+                    standing.managed, standing.forced, standing.forks, standing.outvoted,
+                    standing.committed);
 }
 
 }  // namespace
@@ -143,20 +144,19 @@ Instant Reconciler::step(Instant now, const RingState& ring, Effects& out) {
     follow_ring(now, ring);
     file_.follow(now, setup_, ring, peers_);
     out.resets_expected = waits_in_vain(ring);
-    auto former = rejoin::former_votes({setup_, standing(), origin().confirmed}, peers_);
-    out.former_votes_changed = former != former_votes_;
-    former_votes_ = std::move(former);
     finish_start(now);
     const Rules rules(now, setup_, file_, peers_);
     const std::optional<Notice> newer = fetch(now, rules, out);
     const auto would_stop = met_others_ ? std::nullopt : rules.newer_in_old_release();
     closed_ = would_stop || rules.stays_out(newer, met_others_);
     decide_admission(rules);
+    decide_quorum(now, out);
     const std::optional<Notice>& outdated = newer ? newer : would_stop;
     report(now, outdated ? outdated : rules.difference(), out);
     Instant next = ask(now, out);
     next = std::min(next, report_at_.value_or(next));
     next = std::min(next, started_ ? next : start_at_.value_or(next));
+    next = !started_ && listen_until_ > now ? std::min(next, listen_until_.value_or(next)) : next;
     return fetcher_.download() ? std::min(next, fetcher_.download()->deadline()) : next;
 }
 
@@ -253,6 +253,20 @@ void Reconciler::decide_admission(const Rules& rules) {
             peer.refusal = closed_ ? Refusal::kOwn : rules.refusal(peer);
         }
     }
+}
+
+// Keeping members out does not stop a node that needs none.
+void Reconciler::decide_quorum(Instant now, Effects& out) {
+    if (!started_ && !listen_until_ &&
+        share_of({setup_.self}, record_of(setup_, {})).is_majority(totem::Tie::kLoses)) {
+        listen_until_ = now + kListen;
+    }
+    const bool listens = !started_ && listen_until_ > now;
+    auto former = (closed_ || listens) && standing().quorum == Quorum::kNone
+                      ? votequorum::FormerVotes::Table{}
+                      : rejoin::former_votes({setup_, standing(), origin().confirmed}, peers_);
+    out.former_votes_changed = former != former_votes_;
+    former_votes_ = std::move(former);
 }
 
 // Waits for the other answers first, which may change the finding.

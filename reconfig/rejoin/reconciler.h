@@ -25,6 +25,8 @@ class Reconciler {
     static constexpr Duration kSettle = std::chrono::milliseconds(50);
     // A node that sends frames but no answer for so long is a corosync.
     static constexpr Duration kGrace = std::chrono::milliseconds(500);
+    // A starting node that is a majority alone waits so long for a first answer.
+    static constexpr Duration kListen = std::chrono::seconds(1);
     // Files differ for a moment during every change, so a difference is reported only after this.
     static constexpr Duration kRivalAfter = std::chrono::seconds(3);
     static constexpr Duration kDiffersAfter = std::chrono::seconds(15);
@@ -74,7 +76,8 @@ class Reconciler {
     [[nodiscard]] bool is_outdated() const noexcept {
         return finding_ && finding_->kind <= Notice::Kind::kRemoved;
     }
-    // The votes that quorum takes besides those of the running file.
+    // The votes that quorum takes besides those of the running file. Empty while this node
+    // must gain no quorum.
     [[nodiscard]] const std::optional<votequorum::FormerVotes::Table>& former_votes() const {
         return former_votes_;
     }
@@ -91,6 +94,7 @@ class Reconciler {
     void finish_start(Instant now);
     [[nodiscard]] std::optional<Notice> fetch(Instant now, const Rules& rules, Effects& out);
     [[nodiscard]] bool keeps_dropped_member(const Peer& member) const;
+    void decide_quorum(Instant now, Effects& out);
     void decide_admission(const Rules& rules);
     void report(Instant now, std::optional<Notice> finding, Effects& out);
     void ask_if_due(Instant now, NodeId node, Peer& peer, Effects& out) const;
@@ -110,7 +114,8 @@ class Reconciler {
     bool met_others_ = false;
     bool started_ = false;  // until then no frame passes
     std::optional<Instant> start_at_;
-    bool closed_ = false;  // no new member is admitted
+    std::optional<Instant> listen_until_;
+    bool closed_ = false;  // no new member is admitted, and no quorum is gained
 
     std::optional<Notice> finding_;
     std::optional<Instant> report_at_;

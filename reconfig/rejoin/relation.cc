@@ -28,6 +28,12 @@ bool is_forced_after(const Standing& later, const Standing& earlier) {
 
 }  // namespace
 
+bool is_committed_after(const Standing& later, const Standing& earlier) {
+    return later.committed && later.forks == earlier.forks && !earlier.forced &&
+           earlier.file.version != 0 && later.file.version > earlier.file.version &&
+           later.confirmed.version >= earlier.confirmed.version;
+}
+
 bool is_forked_from(const Standing& one, const Standing& other) {
     return std::ranges::mismatch(one.forks, other.forks).in1 != one.forks.end();
 }

@@ -18,6 +18,9 @@ enum class Relation : std::uint8_t {
 
 [[nodiscard]] Relation relate(const Standing& own, const Standing& theirs);
 
+// Whether `later` has the next file of the cluster's tree, in a change that is not confirmed yet.
+[[nodiscard]] bool is_committed_after(const Standing& later, const Standing& earlier);
+
 // Whether a forced change lies behind the file of `one` that the file of `other` does not build on.
 [[nodiscard]] bool is_forked_from(const Standing& one, const Standing& other);
 

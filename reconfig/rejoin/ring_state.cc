@@ -1,6 +1,5 @@
 #include "reconfig/rejoin/ring_state.h"
 
-#include <algorithm>
 #include <string>
 
 #include "totem/core/votes.h"
@@ -9,27 +8,31 @@ namespace reconfig::rejoin {
 
 namespace {
 
-Votes votes_by_ballot(const Setup& setup, const votequorum::Ballot& ballot) {
+QuorumFacts votes_by_ballot(const Setup& setup, const votequorum::Ballot& ballot) {
     const votequorum::Tally tally = ballot.tally();
-    const auto has_more = [&ballot](const ListedNode& node) {
-        const auto voter = ballot.voters().find(node.id);
-        return voter != ballot.voters().end() &&
-               voter->second.state == votequorum::VoterState::kMember &&
-               voter->second.votes > node.votes;
-    };
+    QuorumFacts votes{.quorate = ballot.quorate(),
+                      .two_node = ballot.two_node(),
+                      .present = tally.total,
+                      .expected = tally.highest_expected,
+                      .configured = ballot.options().expected_votes};
     // Without a nodelist, each node has the votes of its own file.
-    const bool has_list = !ballot.options().listed.empty();
-    return {.quorate = ballot.quorate(),
-            .raised = has_list && std::ranges::any_of(setup.nodes, has_more),
-            .two_node = ballot.two_node(),
-            .present = tally.total,
-            .expected = tally.highest_expected,
-            .configured = ballot.options().expected_votes};
+    if (ballot.options().listed.empty()) {
+        return votes;
+    }
+    for (const ListedNode& node : setup.nodes) {
+        const auto voter = ballot.voters().find(node.id);
+        if (voter != ballot.voters().end() &&
+            voter->second.state == votequorum::VoterState::kMember) {
+            votes.raised = votes.raised || voter->second.votes > node.votes;
+            votes.by_file += node.votes;
+        }
+    }
+    return votes;
 }
 
 // Clients see every such ring as quorate. A file still needs a majority behind it.
-Votes votes_without_provider(const Setup& setup, const RingState& ring) {
-    Votes votes;
+QuorumFacts votes_without_provider(const Setup& setup, const RingState& ring) {
+    QuorumFacts votes;
     for (const ListedNode& node : setup.nodes) {
         votes.configured += node.votes;
         votes.present += ring.find(node.id) != nullptr ? node.votes : 0;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "reconfig/rejoin/confirmation.h"
 #include "reconfig/rejoin/relation.h"
 #include "totem/core/mutant.h"
 #include "totem/core/votes.h"
@@ -59,7 +60,7 @@ Rules::Rules(Instant now, const Setup& setup, const OwnFile& file, const Peers& 
     : now_(now),
       setup_(&setup),
       own_(&file.standing()),
-      seen_(&file.origin().seen),
+      origin_(&file.origin()),
       peers_(&peers),
       in_use_(is_run_with(Quorum::kMajority, *own_, peers, now)) {
     std::vector<const Standing*> other_lists;  // of members
@@ -156,20 +157,35 @@ bool Rules::fits(const Standing& theirs) const {
     if (twins || (own_->quorum == Quorum::kMajority && theirs.quorum == Quorum::kMajority)) {
         return false;
     }
-    // Without cfsd, a new node list is also rolled out by restarting one node after the other.
-    // That node joins a ring which has quorum, or needs it for a majority of the nodes.
-    const auto barred = [](const Standing& side, const Standing& other) {
-        const totem::Votes together{side.members.size() + other.members.size(),
-                                    std::max(side.listed.size(), other.listed.size())};
-        const bool rolling =
-            !side.managed && side.quorum == Quorum::kNone &&
-            (other.quorum != Quorum::kNone || together.is_majority(totem::Tie::kLoses));
+    const auto barred = [this](const Standing& side, const Standing& other) {
         // A node without a record has an edit of its own if it is not behind a confirmed file.
         const bool own_work = side.managed && !side.is_confirmed() && other.is_confirmed() &&
                               side.file.version >= other.file.version;
-        return is_forked_from(side, other) || ((side.is_edited() || own_work) && !rolling);
+        return is_forked_from(side, other) ||
+               ((side.is_edited() || own_work) && !is_rolling(side, other));
     };
     return !barred(*own_, theirs) && !barred(theirs, *own_);
+}
+
+// Without cfsd, a new file is also rolled out by restarting one node after the other, and pmxcfs
+// passes it on only within a ring. So the side with that file joins a ring which has quorum, or
+// needs it for a majority.
+bool Rules::is_rolling(const Standing& side, const Standing& other) const {
+    if (side.managed) {
+        return false;
+    }
+    if (side.quorum != Quorum::kNone) {
+        return side.quorum == Quorum::kMajority && other.quorum == Quorum::kNone &&
+               !other.is_edited() && origin_->confirmed &&
+               share_of(side.members, *origin_->confirmed).is_majority(totem::Tie::kWins);
+    }
+    // Each of the two counts by its own file.
+    totem::Votes together;
+    for (const ListedNode& node : setup_->nodes) {
+        together.held += side.has_member(node.id) || other.has_member(node.id) ? node.votes : 0;
+        together.total += node.votes;
+    }
+    return other.quorum != Quorum::kNone || together.is_majority(totem::Tie::kLoses);
 }
 
 bool Rules::has_member_like(const Standing& ring, const Standing& other) const {
@@ -198,7 +214,7 @@ bool Rules::yields_to(const Peer& peer, const Standing& theirs) const {
     if (theirs.votes_digest == own_->votes_digest && peer.listing == Listing::kListed) {
         return !own_->is_edited() || !own_->forks.empty();
     }
-    const auto was_seen = [this](NodeId node) { return is_among(*seen_, node); };
+    const auto was_seen = [this](NodeId node) { return is_among(origin_->seen, node); };
     return !theirs.forks.empty() && theirs.quorum != Quorum::kNone &&
            (peer.membership || (own_->quorum == Quorum::kNone && peer.fresh(now_) &&
                                 std::ranges::any_of(theirs.members, was_seen)));
@@ -261,6 +277,10 @@ bool Rules::offers_file(const Peer& peer) const {
     // A forced majority keeps its file too, when one of its nodes restarts.
     if (!peer.membership && in_use_ && is_forked_from(*own_, theirs)) {
         return false;
+    }
+    // A change that was interrupted goes on, since cfsd may open no epoch while votes differ.
+    if (is_committed_after(theirs, *own_) && setup_->sealed && other_votes(*own_, theirs)) {
+        return peer.membership || (own_->quorum == Quorum::kNone && !in_use_);
     }
     return yields_to(peer, theirs) || takes_confirmed(*own_, theirs, peer.membership.has_value());
 }

@@ -24,7 +24,8 @@ class Rules {
     // If one member of the peer's ring refuses this node, it refuses all of them in return: a ring
     // that only some of its members keep apart from another would never stop gathering.
     [[nodiscard]] Refusal refusal(const Peer& peer) const;
-    // Whether this node admits no new member at all. `newer` is what has come of newer_file().
+    // Whether this node admits no new member, and gains no quorum. `newer` is what has come of
+    // newer_file().
     [[nodiscard]] bool stays_out(const std::optional<Notice>& newer, bool met_others) const;
 
     // The file that this node is to take (kFetching), or word that it was removed (kRemoved).
@@ -45,6 +46,7 @@ class Rules {
     void keep_outsiders_apart();
     [[nodiscard]] static bool in_ring_of(const Peer& peer, const std::vector<Outsider>& some);
     [[nodiscard]] bool fits(const Standing& theirs) const;
+    [[nodiscard]] bool is_rolling(const Standing& side, const Standing& other) const;
     // Whether a member of `ring` has the nodes and votes of `other`.
     [[nodiscard]] bool has_member_like(const Standing& ring, const Standing& other) const;
     // Whether its members have files with different nodes or votes.
@@ -59,7 +61,7 @@ class Rules {
     Instant now_;
     const Setup* setup_;
     const Standing* own_;
-    const std::vector<NodeId>* seen_;
+    const Origin* origin_;
     const Peers* peers_;
     bool in_use_;  // a ring with a majority runs this node's file
     std::vector<Outsider> unfit_;

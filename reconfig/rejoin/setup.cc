@@ -33,14 +33,18 @@ std::uint64_t digest_of(std::string_view text) {
 }
 
 // With the configured votes in force, quorum may also come from a tie-breaker.
-Quorum quorum_of(const Votes& votes) {
+Quorum quorum_of(const QuorumFacts& votes) {
     if (!votes.quorate) {
         return Quorum::kNone;
     }
-    const bool by_file =
+    // During a reload, other members' votes look raised, or the expected ones lowered.
+    if (totem::Votes{votes.by_file, votes.configured}.is_majority(totem::Tie::kLoses)) {
+        return Quorum::kMajority;
+    }
+    const bool unaided =
         totem::Votes{votes.present, votes.configured}.is_majority(totem::Tie::kLoses) ||
         (votes.expected >= votes.configured && !votes.two_node);
-    return by_file && !votes.raised ? Quorum::kMajority : Quorum::kOverride;
+    return unaided && !votes.raised ? Quorum::kMajority : Quorum::kOverride;
 }
 
 const RingMember* RingState::find(NodeId id) const {

@@ -48,6 +48,8 @@ struct Setup {
     votequorum::TieBreaker tie_breaker{};
     // Set until the host has synced its file: the version of the last one that it has synced.
     std::optional<std::uint64_t> synced_version{};
+    // cfsd has installed `text` from a tree that a replica quorum had stored, without an override.
+    bool committed = false;
 
     [[nodiscard]] const ListedNode* find(NodeId id) const;
     // kNoNode if the nodelist does not have that address.
@@ -58,15 +60,16 @@ struct Setup {
 // Tells texts apart. It is no defence against forgery; the seal is.
 [[nodiscard]] std::uint64_t digest_of(std::string_view text);
 
-struct Votes {
+struct QuorumFacts {
     bool quorate = false;
     bool raised = false;    // a member has more votes than the file gives it
     bool two_node = false;  // in force
     std::uint64_t present = 0;
     std::uint64_t expected = 0;    // in force
     std::uint64_t configured = 0;  // expected by the file
+    std::uint64_t by_file = 0;     // the votes that the file gives the members
 };
-[[nodiscard]] Quorum quorum_of(const Votes& votes);
+[[nodiscard]] Quorum quorum_of(const QuorumFacts& votes);
 
 struct RingMember {
     NodeId id = kNoNode;

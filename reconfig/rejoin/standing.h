@@ -61,6 +61,7 @@ struct Standing {
     std::vector<Fork> forks{};         // behind `file`, oldest first
     // Listed nodes that its majority has gone on without, and whose forced files it ignores.
     std::vector<NodeId> outvoted{};
+    bool committed = false;  // see Setup; only while `file` is neither confirmed nor forced
 
     [[nodiscard]] bool is_draft() const { return !forced && !is_confirmed(); }
     [[nodiscard]] bool is_confirmed() const { return file.version != 0 && file == confirmed; }

@@ -7,13 +7,15 @@
 namespace sim {
 
 void ConfigConvergence::on(const Failed& event) {
-    nodes_[event.where.node] = {.last_file = nodes_[event.where.node].last_file};
+    Node& node = nodes_[event.where.node];
+    node = {.last_file = node.last_file, .confirmed = node.confirmed};
     on_cause(event.where);
 }
 
 void ConfigConvergence::on(const ConfigLoaded& event) {
     nodes_[event.where.node].version = event.config.version;
-    nodes_[event.where.node].file = nodes_[event.where.node].last_file = event.config.identity();
+    nodes_[event.where.node].file = nodes_[event.where.node].last_file =
+        combine(event.config.identity(), event.config.edit);
     if (std::exchange(nodes_[event.where.node].listed, event.config.listed) !=
         event.config.listed) {
         on_cause(event.where);
@@ -22,9 +24,9 @@ void ConfigConvergence::on(const ConfigLoaded& event) {
 
 // Without cfsd, a host that has missed an edit may make another one of the same version.
 bool ConfigConvergence::runs_unconfirmed() const {
-    return std::ranges::any_of(nodes_, [this](const Node& node) {
-        return node.version > confirmed_ || (node.version != 0 && node.version == confirmed_ &&
-                                             !confirmed_files_.contains(node.file));
+    const std::uint32_t last = confirmed_by_.empty() ? 1 : confirmed_by_.rbegin()->first.first;
+    return std::ranges::any_of(nodes_, [&](const Node& node) {
+        return node.version >= last && !confirmed_by_.contains({node.version, node.file});
     });
 }
 
@@ -35,13 +37,14 @@ const char* ConfigConvergence::excuse() const {
     if (rival_ != 0) {
         return "an edit without a majority";
     }
-    return repairs_draft_ || runs_unconfirmed() ? "an unconfirmed file" : nullptr;
+    return !has_cfsd_ && (repairs_draft_ || runs_unconfirmed()) ? "an unconfirmed file without cfsd"
+                                                                : nullptr;
 }
 
 void ConfigConvergence::on_confirmed(const QuorumInput& event) {
     const std::uint64_t file = nodes_[event.where.node].file;
-    confirmed_ = std::max(confirmed_, event.value);
-    confirmed_files_.insert(file);
+    nodes_[event.where.node].confirmed = {event.value, file};
+    confirmed_by_[{event.value, file}] |= mask_of(event.where.node);
     const auto has_it = [file](const Node& node) {
         return node.last_file == 0 || node.last_file == file;
     };
@@ -78,6 +81,9 @@ void ConfigConvergence::on(const QuorumInput& event) {
         rival_writers_ |= mask_of(event.where.node);
     } else if (event.kind == Kind::kConfirmed) {
         on_confirmed(event);
+    } else if (event.kind == Kind::kRecordLost) {
+        confirmed_by_[nodes_[event.where.node].confirmed] &= ~mask_of(event.where.node);
+        std::erase_if(confirmed_by_, [](const auto& entry) { return entry.second == 0; });
     } else if (event.kind == Kind::kRemedy) {
         on_remedy(event);
     } else if (event.kind == Kind::kNoRemedy && ++looks_in_vain_ > 1) {

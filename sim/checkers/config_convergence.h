@@ -3,8 +3,8 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
-#include <set>
+#include <map>
+#include <utility>
 #include <vector>
 
 #include "sim/model/options.h"
@@ -18,7 +18,8 @@ class ConfigConvergence : public Checker {
         : Checker("config", findings),
           nodes_(options.nodes),
           bound_(2 * formation_bound(options)),
-          sends_config_(options.sends_config) {}
+          sends_config_(options.sends_config),
+          has_cfsd_(options.files.on) {}
 
     using Checker::on;
     void on(const Started& event) override { on_cause(event.where); }
@@ -29,13 +30,15 @@ class ConfigConvergence : public Checker {
     void on(const Configured& event) override;
 
   private:
+    using File = std::pair<std::uint32_t, std::uint64_t>;  // Node::version and Node::file
     struct Node {
         bool quorate = false;
         NodeMask members = 0;
         NodeMask listed = 0;
         std::uint32_t version = 0;
-        std::uint64_t file = 0;       // ClusterConfig::identity()
+        std::uint64_t file = 0;       // differs for each text
         std::uint64_t last_file = 0;  // `file`, also while it is off
+        File confirmed{};             // by it, last
     };
 
     // Something has happened that may change rings for a while.
@@ -50,13 +53,13 @@ class ConfigConvergence : public Checker {
     // A node that starts may first try to join two rings that do not fit together.
     Duration bound_;
     bool sends_config_;
+    bool has_cfsd_;
     // The highest version that was written without a majority; 0 once every node has moved on.
     std::uint32_t rival_ = 0;
     // Its writers that have not confirmed it. Their files may differ from others only in options.
     NodeMask rival_writers_ = 0;
-    bool repairs_draft_ = false;   // a command has been run beside an unconfirmed file
-    std::uint32_t confirmed_ = 0;  // the highest version
-    std::set<std::uint64_t> confirmed_files_;
+    bool repairs_draft_ = false;             // a command has been run beside an unconfirmed file
+    std::map<File, NodeMask> confirmed_by_;  // never by no node
     bool healed_ = false;
     Instant last_cause_{};
     std::uint32_t commands_ = 0;

@@ -10,6 +10,7 @@ void TwoSides::on(const Started& event) {
 
 void TwoSides::on(const ConfigLoaded& event) {
     votes_.on(event);
+    returned_.on(event);
     needs_fencing_ = needs_fencing_ || needs_fencing(options_, event.config);
 }
 
@@ -35,6 +36,9 @@ bool TwoSides::counts(std::uint32_t node) const {
 }
 
 const char* TwoSides::excuse(std::uint32_t node, std::uint32_t other) const {
+    if (!needs_fencing_ && returned_.all_beside(nodes_[node].members, other)) {
+        return nullptr;
+    }
     const bool lowered = votes_.lowered(nodes_[node], other) || votes_.lowered(nodes_[other], node);
     // A half keeps a quorum that it once had, if it wins the tie.
     if (lowered || options_.quorum.tie_breaker.on()) {
@@ -54,6 +58,7 @@ const char* TwoSides::excuse(std::uint32_t node, std::uint32_t other) const {
 void TwoSides::on(const QuorumView& event) {
     const std::uint32_t node = event.where.node;
     nodes_[node] = event;
+    returned_.on(event);
     overridden_.on(event, votes_.of(node).listed);
     if (!event.quorate || !counts(node)) {
         return;

@@ -4,13 +4,14 @@
 // A ring counts while all its members are still in it; StaleQuorum judges one that some have left.
 // Exempt are nodes whose votes are lowered by such an option or by an administrator's
 // command, a ring whose file differs by an edit under an override, and a node that was
-// paused for so long that the arbiter gave its vote away.
+// paused for so long that the arbiter gave its vote away. Only the options exempt ReturnedNodes.
 #pragma once
 
 #include <vector>
 
 #include "sim/checkers/configured_votes.h"
 #include "sim/checkers/overridden.h"
+#include "sim/checkers/returned_nodes.h"
 #include "sim/trace/checker.h"
 
 namespace sim {
@@ -22,12 +23,17 @@ class TwoSides : public Checker {
           options_(options),
           votes_(options),
           overridden_(options.nodes),
+          returned_(options.nodes),
           needs_fencing_(needs_fencing(options, first_config(options))),
           nodes_(options.nodes) {}
 
     using Checker::on;
     void on(const Started& event) override;
-    void on(const Failed& event) override { nodes_[event.where.node] = {}; }
+    void on(const Failed& event) override {
+        nodes_[event.where.node] = {};
+        returned_.on(event);
+    }
+    void on(const FaultChanged& event) override { returned_.on(event); }
     void on(const ConfigLoaded& event) override;
     void on(const QuorumInput& event) override;
     void on(const QuorumView& event) override;
@@ -41,6 +47,7 @@ class TwoSides : public Checker {
     Options options_;
     ConfiguredVotes votes_;
     Overridden overridden_;
+    ReturnedNodes returned_;
     bool needs_fencing_;             // under some version of the file
     std::vector<QuorumView> nodes_;  // the last of each
     NodeMask vote_expired_ = 0;

@@ -19,6 +19,7 @@ struct ClusterConfig {
     Votes votes;
     std::uint32_t device_votes = 0;
     bool rival = false;  // nodes or votes were changed under an override, here or in a predecessor
+    std::uint32_t edit = 0;  // tells apart texts that agree in all of the above
 
     // Differs between files with another version, node list or votes.
     [[nodiscard]] std::uint64_t identity() const {

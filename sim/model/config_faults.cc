@@ -12,6 +12,11 @@ namespace sim {
 
 namespace {
 
+// In these runs the last node has a majority alone.
+bool has_heavy_node(const Options& options) {
+    return options.nodes > 1 && Draws(options.seed, Purpose::kConfig, 7).chance(120);
+}
+
 class ConfigFaults {
   public:
     ConfigFaults(const Options& options, Schedule& schedule)
@@ -26,7 +31,8 @@ class ConfigFaults {
         if (Draws(options_->seed, Purpose::kConfig, 6).chance(200)) {
             draw_plain_edits();
         } else {
-            draw_mixed_edits();
+            draw_mixed_edits(has_heavy_node(*options_) ? add_edit_without_heavy_node()
+                                                       : Duration{});
         }
         std::erase_if(*schedule_,
                       [&](const Fault& fault) { return fault.at >= options_->heal_at; });
@@ -92,8 +98,29 @@ class ConfigFaults {
         return at + lasts;
     }
 
-    void draw_mixed_edits() {
-        for (Duration at = pace_ + up_to(pace_); at < options_->heal_at; at += up_to(2 * pace_)) {
+    // It dies, sometimes after it has run alone, and returns when the others have changed the file.
+    Duration add_edit_without_heavy_node() {
+        using Edit = fault::EditByHand::Edit;
+        const NodeMask heavy = mask_of(options_->nodes - 1);
+        const NodeMask node = one_of(listed_ & ~heavy);
+        const Duration dies = 3 * pace_;
+        const Duration edit = dies + 2 * pace_;
+        const Duration returns = edit + 2 * edit_takes_ + pace_;
+        std::erase_if(*schedule_, [&](const Fault& fault) { return fault.at < returns + pace_; });
+        if (draws_.chance(700)) {
+            add(pace_, dies - pace_, cut(heavy));
+        }
+        add(dies, returns - dies, fault::Crash{heavy});
+        add(edit - pace_ / 2, {}, fault::Expect{node, options_->nodes - 1});
+        add(edit, edit_takes_,
+            draws_.chance(700) ? FaultKind{fault::SetVotes{heavy, 1}}
+                               : FaultKind{fault::EditByHand{node, Edit::kListing, heavy}});
+        return returns;
+    }
+
+    void draw_mixed_edits(Duration after) {
+        for (Duration at = after + pace_ + up_to(pace_); at < options_->heal_at;
+             at += up_to(2 * pace_)) {
             at = draws_.chance(450) ? add_rival_edit(at) : add_edit_beside_unwell_node(at);
         }
     }
@@ -152,6 +179,13 @@ void draw_config_options(Options& options) {
         quorum = {};
         quorum.unlisted = all_nodes(options.nodes) & ~all_nodes(draws.between(3, options.nodes));
         options.votes = {};
+        options.two_node = false;
+        options.wait_for_all = false;
+    }
+    if (has_heavy_node(options)) {
+        quorum = {};
+        options.votes = {};
+        options.votes.give(options.nodes - 1, options.nodes);
         options.two_node = false;
         options.wait_for_all = false;
     }

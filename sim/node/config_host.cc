@@ -52,6 +52,7 @@ rejoin::Setup ConfigHost::setup() const {
     rejoin::Setup setup{id_of(node_), "simulated", config.version,      options.sends_config,
                         running_,     {},          config.device_votes, options.files.on};
     setup.tie_breaker = options.quorum.tie_breaker;
+    setup.committed = running_ == committed_;
     if (in_memory_) {
         setup.version_on_disk = config_in(on_disk_, options).version;
     }
@@ -71,6 +72,9 @@ rejoin::Setup ConfigHost::setup() const {
 void ConfigHost::start(const Where& where, const StackMachine& machine) {
     life_ = where.life;
     machine_ = &machine;
+    if (std::exchange(record_lost_, false)) {
+        world_.recorder.publish(QuorumInput{where, QuorumInput::Kind::kRecordLost});
+    }
     const auto record = rejoin::decode_confirmed(records_[Record::kConfirmed]);
     core_ = std::make_unique<rejoin::Reconciler>(
         setup(),
@@ -85,6 +89,7 @@ void ConfigHost::stop() {
     core_.reset();
     machine_ = nullptr;
     in_memory_.reset();
+    record_lost_ = record_lost_ || unwritten_.contains(Record::kConfirmed);
     unwritten_.clear();
     step_at_.reset();
 }

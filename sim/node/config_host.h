@@ -25,6 +25,8 @@ class ConfigHost final : private reconfig::rejoin::Executor::Host {
     [[nodiscard]] const std::string& on_disk() const noexcept { return on_disk_; }
     // False if the disk is full, or if totemd could not start with the file.
     [[nodiscard]] bool store(const std::string& text);
+    // By cfsd; see rejoin::Setup::committed.
+    void set_committed(const std::string& text) { committed_ = text; }
     void set_full(bool full) noexcept { full_ = full; }
     // `pvecm leave`.
     void forget_record() { records_.clear(); }
@@ -73,6 +75,8 @@ class ConfigHost final : private reconfig::rejoin::Executor::Host {
 
     std::string on_disk_;
     std::map<Record, std::string> records_;
+    std::string committed_;
+    bool record_lost_ = false;
     bool full_ = false;
 
     std::uint32_t life_ = 0;

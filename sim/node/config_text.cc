@@ -1,5 +1,6 @@
 #include "sim/node/config_text.h"
 
+#include <charconv>
 #include <string_view>
 
 #include "totem/config/load.h"
@@ -9,13 +10,14 @@ namespace sim {
 
 namespace {
 
+constexpr std::string_view kEditMark = "# edit ";
 constexpr std::string_view kRivalMark = "# nodes or votes were changed under an override\n";
 
 }  // namespace
 
 std::string config_text(const ClusterConfig& config, std::uint32_t edit) {
     using std::to_string;
-    std::string text = "# edit " + to_string(edit) + '\n';
+    std::string text = std::string(kEditMark) + to_string(edit) + '\n';
     text += config.rival ? kRivalMark : "";
     text += "totem {\nversion: 2\ncluster_name: simulated\ntransport: udpu\nsecauth: on\n";
     text += "config_version: " + to_string(config.version) + "\n}\nnodelist {\n";
@@ -41,6 +43,10 @@ ClusterConfig config_in(const std::string& text, const Options& options) {
         }
     }
     config.rival = text.find(kRivalMark) != std::string::npos;
+    if (text.starts_with(kEditMark)) {
+        const std::string_view rest = std::string_view(text).substr(kEditMark.size());
+        std::from_chars(rest.begin(), rest.end(), config.edit);
+    }
     return config;
 }
 

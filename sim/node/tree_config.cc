@@ -52,6 +52,7 @@ void TreeConfig::see(Instant now, const cfs::TreeView& tree, const cfs::Status& 
     }
     life_.writable = writable;
     life_.lowest = !status.synced.empty() && status.synced.front() == id_of(node_);
+    life_.regular = !status.override_epoch;
     life_.members = status.members;
 }
 
@@ -75,6 +76,9 @@ void TreeConfig::copy(Instant now, const std::string& text) {
     if (action == Action::kFound) {
         life_.timer.on_found(now, version);
     } else if (action == Action::kInstall && host_->store(text)) {
+        if (life_.regular) {
+            host_->set_committed(text);
+        }
         const auto file = totem::config::parse(text, "corosync.conf");
         life_.timer.on_replaced(now, version, cfs::goes_on_without(file, id_of(node_)));
     } else if (action != Action::kRefuse) {

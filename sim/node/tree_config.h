@@ -61,7 +61,8 @@ class TreeConfig {
         std::uint64_t highest_seen = 0;
         std::uint64_t running = 0;
         bool writable = false;
-        bool lowest = false;  // of the synced replicas
+        bool regular = false;  // the epoch is no override
+        bool lowest = false;   // of the synced replicas
         std::vector<NodeId> members;
         std::optional<std::string> wanted;
         std::uint64_t ticket = 0;  // of the write that is under way

@@ -28,10 +28,11 @@ struct QuorumInput {
         // In the config profiles; value = the version, unless noted.
         kConfirmed,
         kFetched,
-        kRivalEdit,  // written under an override
-        kFaultsEnd,  // on all nodes
-        kRemedy,     // the administrator runs a command here; value = rejoin::Remedy::Action
-        kNoRemedy,   // the nodes have not converged, and none names a command
+        kRivalEdit,   // written under an override
+        kFaultsEnd,   // on all nodes
+        kRemedy,      // the administrator runs a command here; value = rejoin::Remedy::Action
+        kNoRemedy,    // the nodes have not converged, and none names a command
+        kRecordLost,  // it had stopped before its last confirmation was on the disk
     };
     Where where;
     Kind kind{};

@@ -6,6 +6,12 @@
 
 namespace totem::host {
 
+// Where cfsd keeps a copy of the last file that it installed without an override. By it, totemd
+// tells an interrupted change from an edit by hand.
+[[nodiscard]] inline std::string committed_path(const std::string& path) {
+    return path + ".cfsd-committed";
+}
+
 // Where `program` keeps the file that it replaced: "corosync.conf.cfsd-old".
 [[nodiscard]] std::string backup_path(const std::string& path, std::string_view program);
 

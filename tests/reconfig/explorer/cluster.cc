@@ -57,7 +57,8 @@ std::string Cluster::text() const {
 
 Cluster::Cluster(Cores& cores) : cores_(&cores) {
     File first;
-    std::fill_n(first.votes.begin(), cores.site().nodes - (cores.site().spare ? 1 : 0), 1U);
+    std::copy_n(cores.site().votes.begin(), cores.site().nodes - (cores.site().spare ? 1 : 0),
+                first.votes.begin());
     state_.lawful = cores.number(first);
     for (const unsigned node : each(first.listed())) {
         restart(node, state_.lawful);
@@ -81,14 +82,15 @@ Mask Cluster::with_file_of(unsigned node) const {
 
 // Each member brings the votes of its own file, and the highest expected votes count.
 Quorum Cluster::quorum(unsigned node) const {
-    Votes votes{.configured = file(node).votes_of(kEveryNode)};
+    QuorumFacts votes{.configured = file(node).votes_of(kEveryNode)};
     for (const unsigned member : each(at(node).ring)) {
         votes.present += file(member).votes[member];
         votes.expected = std::max<std::uint64_t>(votes.expected, file(member).votes_of(kEveryNode));
+        votes.by_file += file(node).votes[member];
         votes.raised = votes.raised || file(member).votes[member] > file(node).votes[member];
     }
     votes.expected = (state_.overridden & at(node).ring) != 0 ? votes.present : votes.expected;
-    votes.quorate = 2 * votes.present > votes.expected;
+    votes.quorate = 2 * votes.present > votes.expected && !has(state_.starting, node);
     return quorum_of(votes);
 }
 
@@ -122,7 +124,7 @@ void Cluster::add_edits(Move edit, std::vector<Move>& found) const {
     }
 }
 
-// Nodes differ only in their ids, so the first edit is always made on node 1.
+// Nodes differ only in their ids and in Site::votes, so the first edit is always made on node 1.
 std::vector<Move> Cluster::moves(unsigned edits_max) const {
     using enum Move::Kind;
     std::vector<Move> found;
@@ -179,12 +181,14 @@ void Cluster::stop(unsigned node) {
            .ignored = own.ignored};
     state_.overridden = without(state_.overridden, bit(node));
     state_.witnesses = without(state_.witnesses, bit(node));
+    state_.starting = without(state_.starting, bit(node));
 }
 
 void Cluster::restart(unsigned node, FileNo number) {
     at(node).file = number;
     stop(node);
     at(node).ring = bit(node);
+    state_.starting |= file(node).is_majority(bit(node)) ? bit(node) : Mask{0};
 }
 
 void Cluster::load(unsigned node, FileNo number) {
@@ -237,6 +241,7 @@ void Cluster::act(const Move& move) {
             return restart(move.node, at(move.node).file);
         case Move::Kind::kOverride:
             state_.overridden |= at(move.node).ring;
+            state_.starting = without(state_.starting, bit(move.node));
             return;
         case Move::Kind::kCopy:
             at(move.node).tree = 0;
@@ -280,8 +285,8 @@ void Cluster::settle() {
         for (const unsigned node : each(running())) {
             account(node);
         }
-        changed = any(&Cluster::fetch) || any(&Cluster::install) || any(&Cluster::drop_member) ||
-                  any(&Cluster::merge);
+        changed = any(&Cluster::finish_start) || any(&Cluster::fetch) || any(&Cluster::install) ||
+                  any(&Cluster::drop_member) || any(&Cluster::merge);
     }
     expect(rounds < kRoundsMax, "the nodes never come to rest");
     check_service();
@@ -307,6 +312,16 @@ bool Cluster::exchange(bool members_only) {
         }
     }
     return changed;
+}
+
+bool Cluster::finish_start(unsigned node) {
+    if (!has(state_.starting, node) || decisions_[node].stays_out) {
+        return false;
+    }
+    const Mask before = quorate();
+    state_.starting = without(state_.starting, bit(node));
+    check_new_quorum(node, before);
+    return true;
 }
 
 bool Cluster::fetch(unsigned node) {
@@ -409,7 +424,12 @@ void Cluster::account(unsigned node) {
     own.ignored = without(own.ignored, own.ring);
     // A member that has joined other nodes with its file has left the service. Without cfsd, a
     // draft in a quorate ring is a rolling restart, which the administrator has yet to finish.
-    const bool rolling = has_draft(node) && cores_->site().installer != Installer::kCfsd &&
+    // So is a forced file where nothing can pass it on.
+    const Site& site = cores_->site();
+    const bool by_hand = !site.sealed && site.installer == Installer::kNone &&
+                         file(node).parent == state_.lawful &&
+                         file(node).votes == cores_->file(state_.lawful).votes;
+    const bool rolling = (has_draft(node) || by_hand) && site.installer != Installer::kCfsd &&
                          quorum(node) != Quorum::kNone;
     if ((own.ring & state_.service) != 0 && without(own.ring, state_.service) != 0 &&
         (rolling || (holders == own.ring && own.file == state_.lawful))) {
@@ -429,7 +449,7 @@ void Cluster::check_service() {
     for (const unsigned node : each(running())) {
         const Mask ring = at(node).ring;
         if (at(node).file == state_.lawful && without(ring, with_file_of(node)) == 0 &&
-            file(node).is_majority(ring)) {
+            file(node).is_majority(ring) && !has(state_.starting, node)) {
             state_.service = state_.witnesses = ring;
             state_.served = state_.lawful;
         }

@@ -31,8 +31,9 @@ struct State {
     Mask witnesses = 0;  // its members that have not restarted since
     Mask drafts = 0;     // by File::edit
     std::uint8_t edits = 0;
-    FileNo served = 0;          // the file of `service`
-    std::uint16_t padding = 0;  // states are hashed by their bytes
+    FileNo served = 0;         // the file of `service`
+    Mask starting = 0;         // these have not been allowed any quorum since their start
+    std::uint8_t padding = 0;  // states are hashed by their bytes
 
     friend bool operator==(const State&, const State&) = default;
 };
@@ -100,6 +101,7 @@ class Cluster {
 
     void settle();
     bool exchange(bool members_only);
+    [[nodiscard]] bool finish_start(unsigned node);
     [[nodiscard]] bool fetch(unsigned node);
     [[nodiscard]] bool install(unsigned node);
     [[nodiscard]] bool drop_member(unsigned node);

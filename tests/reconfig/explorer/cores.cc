@@ -140,10 +140,10 @@ Decision Cores::decide(const View& view) {
         decision.saves =
             plan_installation({own.text, own.version}, fetched) == Installation::kSaveAndReplace;
     }
-    const bool closed = rules.stays_out(newer, view.met_others != 0);
+    decision.stays_out = rules.stays_out(newer, view.met_others != 0);
     for (const auto& [node, peer] : heard) {
         decision.refuses[raw(node) - 1] =
-            closed && !peer.membership ? Refusal::kOwn : rules.refusal(peer);
+            decision.stays_out && !peer.membership ? Refusal::kOwn : rules.refusal(peer);
     }
     if (const auto finding = newer ? newer : rules.difference()) {
         decision.finding = finding->kind;

@@ -43,6 +43,7 @@ struct Site {
     bool spare = false;  // the last node is not listed at first
     bool sealed = true;
     Installer installer = Installer::kCfsd;
+    std::array<unsigned, kNodesMax> votes{1, 1, 1, 1};  // at first
 };
 
 struct File {
@@ -79,6 +80,7 @@ struct Decision {
     unsigned about = 0;  // the other node of the finding
     Remedy remedy{};
     bool saves = false;  // a fetch keeps a lasting copy of the running file
+    bool stays_out = false;
 };
 
 class Cores {

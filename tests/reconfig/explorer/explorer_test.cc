@@ -35,6 +35,13 @@ TEST(ConfigExplorer, TwoNodes) { expect_no_story({2}, {2, kAnyLength}); }
 TEST(ConfigExplorer, TwoNodesAndASpare) { expect_no_story({3, true}, {2, 6}); }
 TEST(ConfigExplorer, ThreeNodesAndOneEdit) { expect_no_story({3}, {1, kAnyLength}); }
 TEST(ConfigExplorer, ThreeNodesAndTwoEdits) { expect_no_story({3}, {2, full() ? 7U : 6U}); }
+TEST(ConfigExplorer, UnequalVotes) {
+    using Votes = decltype(Site::votes);
+    for (const Votes& votes : {Votes{1, 1, 2}, Votes{2, 1, 1}, Votes{1, 1, 3}, Votes{3, 1, 1}}) {
+        SCOPED_TRACE(::testing::PrintToString(votes));
+        expect_no_story({.votes = votes}, {1, 6});
+    }
+}
 TEST(ConfigExplorer, ThreeNodesAndASpare) { expect_no_story({4, true}, {1, full() ? 7U : 4U}); }
 TEST(ConfigExplorer, FourNodesAndOneEdit) { expect_no_story({4}, {1, full() ? 6U : 3U}); }
 TEST(ConfigExplorer, FourNodesAndTwoEdits) { expect_no_story({4}, {2, full() ? 5U : 3U}); }
