@@ -94,6 +94,8 @@ void check_quorum(const Facts& facts, Findings& found) {
             .cause = Cause::kNoQuorum, .nodes = {facts.self}, .others = facts.missing()};
         if (facts.votes.returns_by_itself()) {
             finding.variant = facts.votes.suspended ? "suspended" : "forming";
+        } else if (facts.votes.present == 0 && missing_may_be_off(facts, found)) {
+            finding.variant = "no-votes";
         } else if (missing_may_be_off(facts, found)) {
             finding.variant = "missing";
             finding.remedy = override_steps(facts);

@@ -6,10 +6,15 @@
 #include "health/checks.h"
 #include "health/problems.h"
 #include "health/timeline.h"
+#include "totem/core/votes.h"
 
 namespace health {
 
 namespace {
+
+totem::Votes share(std::int64_t held, std::int64_t total) {
+    return {static_cast<std::uint64_t>(held), static_cast<std::uint64_t>(total)};
+}
 
 // A ring, with the rules of votequorum and of cfsd applied to it. It assumes that the quorum device
 // votes for the nodes that stay, as it does when the others are off.
@@ -34,7 +39,9 @@ class Survivors {
         }
         if (facts.votes.configured != 0) {
             all.votes_.expected = std::max(facts.votes.configured, facts.votes.listed);
-            all.votes_.needed = facts.votes.two_node ? 1 : all.votes_.expected / 2 + 1;
+            const auto majority =
+                totem::Votes::majority_of(static_cast<std::uint64_t>(all.votes_.expected));
+            all.votes_.needed = facts.votes.two_node ? 1 : static_cast<std::int64_t>(majority);
         }
         return all;
     }
@@ -49,7 +56,7 @@ class Survivors {
 
     [[nodiscard]] bool quorate() const {
         const bool wins_tie =
-            votes_.tie_breaker && 2 * votes() == votes_.expected && has_tie_break(false);
+            votes_.tie_breaker && share(votes(), votes_.expected).is_half() && has_tie_break(false);
         return !members_.empty() && (!votes_.counted || votes() >= votes_.needed || wins_tie);
     }
 
@@ -59,7 +66,7 @@ class Survivors {
             std::min(all_votes_, std::max<std::int64_t>(votes_.expected - votes_.device, 1));
         const bool wins_tie = votes_.device == 0 ? votes_.two_node || has_tie_break(true)
                                                  : device_votes() && lacking().empty();
-        return !files_ || 2 * sum(true) > in_force || (2 * sum(true) == in_force && wins_tie);
+        return !files_ || share(sum(true), in_force).is_majority(totem::tie_wins_if(wins_tie));
     }
 
     [[nodiscard]] Nodes lacking() const {

@@ -43,6 +43,10 @@ std::string lowered_votes_text(const View& view) {
 
 std::optional<std::string> useless(const View& view, std::uint32_t votes) {
     const totemctl::VoteSums& sums = view.sums;
+    if (sums.total == 0) {
+        return "no node that is present has a vote, so no number gives quorum. Start a node with "
+               "votes, or run pvecm explain for the way to go on without it";
+    }
     if (votes < sums.total) {
         const bool device = (sums.flags & totemctl::kDeviceCastsVote) != 0;
         return "expecting " + votes_text(votes) + " would be fewer than the " +

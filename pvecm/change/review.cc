@@ -1,7 +1,9 @@
 #include "pvecm/change/review.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <iterator>
+#include <map>
 
 #include "pvecm/remote/message.h"
 #include "totem/host/config_file.h"
@@ -26,6 +28,22 @@ std::uint64_t version_of(const std::string& text) {
 std::uint64_t map_number(Context& context, const std::string& key) {
     const auto keys = context.cluster.keys(key);
     return keys && keys->contains(key) ? parse_decimal(keys->at(key)).value_or(0) : 0;
+}
+
+// A node that is added or removed moves all its votes.
+std::int64_t votes_moved(const config::ResolvedConfig& from, const config::ResolvedConfig& to) {
+    std::map<totem::NodeId, std::int64_t> gains;
+    for (const config::ResolvedNode& node : to.nodes) {
+        gains[node.id] = node.votes;
+    }
+    for (const config::ResolvedNode& node : from.nodes) {
+        gains[node.id] -= node.votes;
+    }
+    std::int64_t moved = 0;
+    for (const auto& [node, gain] : gains) {
+        moved += std::abs(gain);
+    }
+    return moved;
 }
 
 }  // namespace
@@ -66,6 +84,16 @@ ConfigReview review_config(Context& context, const std::string& text,
         candidate_of(context, running_text(context), context.config.path()), resolve_options());
     if (!review.problems.empty() || !verdict.config || !running.config) {
         return review;
+    }
+    const std::int64_t moved = running.resolved && verdict.resolved
+                                   ? votes_moved(*running.resolved, *verdict.resolved)
+                                   : 0;
+    if (moved > 1) {
+        review.warnings.push_back(
+            {file_name, 0,
+             "this changes " + std::to_string(moved) +
+                 " votes at once, so nodes that miss the change might keep a quorum of their own. "
+                 "It is safer to add or remove one vote with each file"});
     }
     std::vector<totem::NodeId> members;
     if (const auto view = context.cluster.look()) {
