@@ -87,11 +87,18 @@ void Components::follow_change(Instant at) {
     // round later than the others. They fail that neighbour, and merge with it afterwards.
     const bool uneven = options_.networks.detection.count() == 0 && has_one_way_link(graph_);
     formation_bound_ = formation_bound(options_) + options_.ring.consensus * (uneven ? 2 : 0);
-    // A heartbeat from before the change can be echoed after it. If a link reverses direction, that
-    // cannot be told from a moment in which it worked both ways.
-    Graph both = std::exchange(graph_before_, graph_);
-    Graph lasting = both;
-    std::ranges::transform(both, graph_, both.begin(), std::bit_or{});
+    // A heartbeat from before a change can be echoed after it. If a link reverses direction before
+    // that heartbeat has timed out, that cannot be told from a moment in which it worked both ways.
+    const Duration timeout = options_.networks.detection.count() != 0
+                                 ? Duration{options_.networks.detection}
+                                 : Duration{options_.ring.token};
+    Graph lasting = std::exchange(graph_before_, graph_);
+    std::erase_if(recent_, [&](const auto& old) { return at - old.first >= timeout; });
+    recent_.emplace_back(at, lasting);
+    Graph both = graph_;
+    for (const auto& [ended, graph] : recent_) {
+        std::ranges::transform(both, graph, both.begin(), std::bit_or{});
+    }
     std::ranges::transform(lasting, graph_, lasting.begin(), std::bit_and{});
     const auto within_settled = [](NodeMask now, NodeMask before) { return (now & ~before) == 0; };
     const bool split =

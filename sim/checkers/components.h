@@ -3,6 +3,7 @@
 #pragma once
 
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "sim/model/graph.h"
@@ -50,7 +51,8 @@ class Components : public Checker {
     Options options_;
     std::vector<Node> nodes_;
     Graph graph_;
-    Graph graph_before_;  // until the last change is processed
+    Graph graph_before_;                             // until the last change is processed
+    std::vector<std::pair<Instant, Graph>> recent_;  // earlier graphs, each with its end
     NodeMask alive_ = 0;
     NodeMask paused_ = 0;
     std::optional<Instant> changed_at_;  // several changes at one instant count as one

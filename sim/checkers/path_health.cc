@@ -111,6 +111,9 @@ void PathHealth::on(const LinkFrameArrived& event) {
     }
     if (history.late_rounds >= kMissesForBackup) {
         history.doubted_at = event.where.at;
+        std::erase_if(on_backup_, [&](const DatagramSent& sent) {
+            return event.sent_at + kRoundWaitLeast <= sent.where.at && !is_needless(sent);
+        });
     }
 }
 
@@ -198,7 +201,7 @@ bool PathHealth::is_backup(Instant now, Direction path) const {
     return false;
 }
 
-void PathHealth::check_priority(const DatagramSent& event) {
+bool PathHealth::is_needless(const DatagramSent& event) const {
     const std::uint32_t from = event.where.node;
     const NodeMask receivers =
         ~mask_of(from) &
@@ -208,10 +211,12 @@ void PathHealth::check_priority(const DatagramSent& event) {
         needless =
             (receivers & mask_of(to)) == 0 || is_backup(event.where.at, {event.network, from, to});
     }
-    if (needless) {
-        violate(event.where, "N14",
-                "sends over network " + std::to_string(event.network) +
-                    " although one of higher priority works");
+    return needless;
+}
+
+void PathHealth::check_priority(const DatagramSent& event) {
+    if (is_needless(event)) {
+        on_backup_.push_back(event);
     }
 }
 
@@ -230,6 +235,12 @@ void PathHealth::on(const DatagramSent& event) {
         history.tokens_elsewhere = 0;
     } else if (event.kind == totem::FrameType::kData) {
         check_priority(event);
+    }
+    if (!on_backup_.empty() && now - on_backup_.front().where.at > kBurstMax) {
+        violate(on_backup_.front().where, "N14",
+                "sends over network " + std::to_string(on_backup_.front().network) +
+                    " although one of higher priority works");
+        on_backup_.clear();
     }
     if (now >= next_check_) {
         check_deadlines(now);

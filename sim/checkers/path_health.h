@@ -60,6 +60,7 @@ class PathHealth : public Checker {
     void count_token(Instant now, Direction used);
     // The same two nodes have a path of higher priority, which the sender must know to work.
     [[nodiscard]] bool is_backup(Instant now, Direction path) const;
+    [[nodiscard]] bool is_needless(const DatagramSent& event) const;
     void check_priority(const DatagramSent& event);
     void check_deadlines(Instant now);
     void check_noticed(Instant now, Direction path, std::uint32_t node, const Report& report);
@@ -79,6 +80,8 @@ class PathHealth : public Checker {
     NodeMask passing_token_ = 0;  // the next token datagram of these nodes is the first copy
     Where passed_{};              // the last token, for its copies
     std::vector<std::pair<totem::RingId, std::uint32_t>> last_token_;  // by the node that sent it
+    // Sent over a backup. A late heartbeat that justifies it may still be on its way.
+    std::vector<DatagramSent> on_backup_;
     Instant next_check_{};
 };
 

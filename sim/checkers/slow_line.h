@@ -34,11 +34,14 @@ class SlowLineService : public Checker {
         if (is_slow(event.where)) {
             writable_ = writable_ || event.status->obstacle == cfs::Obstacle::kNone;
             behind_ = event.status->obstacle == cfs::Obstacle::kBehind;
+        } else {
+            reporting_ = static_cast<std::uint32_t>(event.status->synced.size());
         }
     }
     void on(const FileAsked& event) override {
         written_bytes_ += kRecordBytes + (event.what ? event.what->data.size() : 0);
-        // What the others write meanwhile must cross the same line.
+        // What the others write meanwhile must cross the same line, with each one's report of it.
+        written_bytes_ += slow_ != 0 ? kRecordBytes * reporting_ : 0;
         const std::chrono::milliseconds needed(written_bytes_ / bytes_per_ms_);
         if (slow_ != 0 && !writable_ && event.where.at > since_ + 3 * needed + kSlack) {
             violate(event.where, "L18", members_text(slow_) + " has not caught up in time");
@@ -75,6 +78,7 @@ class SlowLineService : public Checker {
     std::uint64_t bytes_per_ms_ = 1;
     bool writable_ = false;  // the slow node has been
     bool behind_ = false;
+    std::uint32_t reporting_ = 0;             // replicas
     std::map<std::uint64_t, Instant> asked_;  // while it was behind, by ticket
 };
 

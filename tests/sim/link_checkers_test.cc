@@ -58,8 +58,9 @@ TEST(PathHealth, OnlyThreeLateRoundsInARowProlongTheHoldDown) {
     EXPECT_EQ(still_faulty(14500ms, {4ms, 4ms, 4ms}), "N6");
 }
 
-// Network 1 is a backup. Network 0 is dead for 100 ms at 10 s.
-std::string sends_on_backup(Duration time, totem::FrameType kind) {
+// Network 1 is a backup. Network 0 is dead for 100 ms at 10 s. Its last two heartbeats before
+// `time` take `delay`.
+std::string sends_on_backup(Duration time, totem::FrameType kind, Duration delay = {}) {
     Options options;
     options.nodes = 2;
     options.networks = {.count = 2, .priorities = {2, 1}};
@@ -73,7 +74,13 @@ std::string sends_on_backup(Duration time, totem::FrameType kind) {
         state.paths[{0, 0, 1}] = PathCondition::kClean;
         checker.on(NetworksChanged{at(10100ms, 0), &state});
     }
+    const auto heartbeat = [&](Duration sent) {
+        checker.on(LinkFrameArrived{at(sent + delay, 1), {0, 0, 1}, Instant{sent}});
+    };
+    heartbeat(time - 27ms);
     checker.on(DatagramSent{at(time, 0), 1, totem::kNoNode, kind});
+    heartbeat(time - 7ms);
+    checker.on(DatagramSent{at(time + 60ms, 0), 0, totem::kNoNode, kLinkFrame});
     return property(findings);
 }
 
@@ -82,6 +89,35 @@ TEST(PathHealth, ABackupMayCarryMessagesOnlyUntilTheBetterPathHasRecovered) {
     EXPECT_EQ(sends_on_backup(9s, kLinkFrame), "");
     EXPECT_EQ(sends_on_backup(12s, totem::FrameType::kData), "");
     EXPECT_EQ(sends_on_backup(13s, totem::FrameType::kData), "N14");
+}
+
+TEST(PathHealth, ALateHeartbeatCountsWhileItIsStillOnItsWay) {
+    EXPECT_EQ(sends_on_backup(9s, totem::FrameType::kData, 8ms), "");
+}
+
+// The link between two nodes reverses its only direction, after `gap` without any.
+std::string gathers_after_reversal(Duration gap) {
+    Options options;
+    options.nodes = 2;
+    options.heal_at = 600s;
+    options.networks.detection = 1s;
+    Findings findings;
+    Components checker(findings, options);
+    checker.on(ReachChanged{at(0s, 0), {0b11, 0b10}, 0});
+    for (std::uint32_t node = 0; node < 2; ++node) {
+        checker.on(Started{.where = at(0s, node)});
+        checker.on(StateChanged{.where = at(0s, node), .to = totem::State::kOperational});
+        checker.on(Configured{at(0s, node), true, {id_of(node), 4}, mask_of(node), 0, 0, true});
+    }
+    checker.on(ReachChanged{at(100s, 0), {0b01, 0b10}, 0});
+    checker.on(ReachChanged{at(100s + gap, 0), {0b01, 0b11}, 0});
+    checker.on(StateChanged{.where = at(100100ms + gap, 0), .to = totem::State::kGather});
+    return property(findings);
+}
+
+TEST(Components, AReversedLinkLooksWholeOnlyUntilItsHeartbeatsHaveTimedOut) {
+    EXPECT_EQ(gathers_after_reversal(300ms), "");
+    EXPECT_EQ(gathers_after_reversal(1s), "L7");
 }
 
 // Node 3 is cut off at 20 s, and node 1 fails to receive. The others install their ring `after`
