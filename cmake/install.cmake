@@ -6,7 +6,7 @@ endif()
 include(GNUInstallDirs)
 
 set(QUORATE_UNIT_DIR lib/systemd/system CACHE PATH "Where systemd's units go, below the prefix")
-foreach(unit totemd cfsd wait-quorum quorate-notify)
+foreach(unit totemd cfsd cfsd-backlog wait-quorum quorate-notify)
     configure_file(packaging/systemd/${unit}.service.in packaging/${unit}.service @ONLY)
     install(FILES ${CMAKE_BINARY_DIR}/packaging/${unit}.service DESTINATION ${QUORATE_UNIT_DIR})
 endforeach()

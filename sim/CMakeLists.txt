@@ -33,9 +33,9 @@ quorate_shell(sim_model
     model/draw_schedule.cc model/fault_fields.cc model/file_faults.cc model/graph.cc model/network_faults.cc model/network_state.cc
     model/options.cc model/override_faults.cc model/partitions.cc model/quorum_faults.cc model/quorum_rules.cc
     model/schedule.cc model/config_faults.cc model/promise.cc model/single_faults.cc model/slow_line.cc model/knet_options.cc
-    trace/checker.cc trace/coverage.cc trace/file_ledger.cc trace/frame_rules.cc trace/ledger.cc trace/recorder.cc
+    trace/checker.cc trace/coverage.cc trace/file_ledger.cc trace/lost_backlogs.cc trace/frame_rules.cc trace/ledger.cc trace/recorder.cc
     trace/recorder_files.cc trace/trace_line.cc model/timers.cc
-    DEPENDS cfs_core cfs_status totem_config totem_core totem_knet totem_link totem_group totem_client votequorum_core)
+    DEPENDS cfs_backlog cfs_core cfs_status totem_config totem_core totem_knet totem_link totem_group totem_client votequorum_core)
 sim_hide(sim_model ${machine_folders} checkers ${runner_folders})
 
 quorate_shell(sim_machines
@@ -44,6 +44,7 @@ quorate_shell(sim_machines
     node/cfs_program.cc node/client_process.cc node/frame_trace.cc node/node_networks.cc node/ring_id_file.cc
     node/ring_machine.cc node/sealed_port.cc node/service_trace.cc node/sim_node.cc node/sim_node_clients.cc
     node/sim_node_effects.cc node/sim_node_files.cc node/sim_node_frames.cc node/stack_machine.cc node/store_disk.cc
+    node/store_host.cc
     cluster/administrator.cc cluster/arbiter.cc cluster/fault_injector.cc cluster/quorum_device.cc
     cluster/record_traps.cc cluster/config_editor.cc cluster/config_repair.cc
     node/config_host.cc node/config_text.cc node/tree_config.cc workload/pmxcfs_program.cc workload/ha_service.cc

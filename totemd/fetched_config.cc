@@ -46,7 +46,8 @@ void store(const std::string& path, const std::string& present,
         installed.store_error = host::save_config_copy(path, installed.backup, present);
     }
     if (installed.store_error.empty()) {
-        installed.store_error = host::replace_config_file(path, file.text, "totemd");
+        installed.store_error =
+            host::replace_config_file(path, file.text, "totemd", std::chrono::seconds(1));
     }
     if (!installed.store_error.empty()) {
         installed.backup.clear();

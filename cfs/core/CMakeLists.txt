@@ -33,3 +33,6 @@ quorate_core(cfs_status
 quorate_core(cfs_pmxcfs_guard pmxcfs/guard.cc DEPENDS cfs_core totem_client)
 # When the tree's corosync.conf is copied to the host.
 quorate_core(cfs_config config/config_file.cc config/install_timer.cc DEPENDS cfs_core totem_config)
+# What a slow disk has not stored yet.
+quorate_core(cfs_backlog
+    backlog/backlog.cc backlog/backlog_format.cc backlog/merged_batch.cc backlog/replay.cc DEPENDS cfs_core)

@@ -86,10 +86,12 @@ ConfigCopied copy_config(const CopyTarget& to, std::string_view text) {
                 .problem = unused + why + ". To go back: pvecm config apply " + path,
                 .retry = wanted.config.has_value()};
     }
-    std::string wrong =
-        to.committed ? totem::host::save_config_copy(path, totem::host::committed_path(path), text)
-                     : "";
-    wrong = !wrong.empty() ? wrong : totem::host::replace_config_file(path, text, "cfsd");
+    std::string wrong = to.committed
+                            ? totem::host::save_config_copy(path, totem::host::committed_path(path),
+                                                            text, to.disk_wait)
+                            : "";
+    wrong =
+        !wrong.empty() ? wrong : totem::host::replace_config_file(path, text, "cfsd", to.disk_wait);
     const bool replaced = wrong.empty();
     return {.version = replaced ? fresh : version,
             .replaced = replaced,

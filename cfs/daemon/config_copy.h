@@ -36,6 +36,8 @@ struct CopyTarget {
     // invalid.
     bool repair_only = false;
     bool committed = false;  // the text is that of an epoch without an override
+    // How long a sync is waited for; absent: until it ends. totemd syncs what it confirms.
+    std::optional<totem::Duration> disk_wait = {};
 };
 
 // Replaces the host's file if `text` is newer. Any other text that differs from it is a problem.

@@ -19,12 +19,10 @@
 #include "cfs/core/replica/promise_record.h"
 #include "cfs/daemon/alerts/disk_name.h"
 #include "cfs/daemon/alerts/node_directories.h"
-#include "cfs/daemon/control/shared_store.h"
 #include "cfs/daemon/instants.h"
 #include "cfs/daemon/mount_guard.h"
 #include "cfs/daemon/pmxcfs/live_export.h"
 #include "cfs/fuse/view_text.h"
-#include "cfs/store/repairing_store.h"
 #include "health/repeats.h"
 #include "totem/host/example_config.h"
 #include "totem/process/read_file.h"
@@ -173,7 +171,7 @@ std::optional<Failure> Daemon::open_all() {
     group_->start(*store_, std::move(*loaded_));
     loaded_.reset();
     history_->start();
-    control_->start();
+    control_->start(*store_);
     wait_for_files();
     serve_files();
     return std::nullopt;
@@ -234,28 +232,28 @@ std::optional<Failure> Daemon::meet_pmxcfs() {
 }
 
 std::optional<Failure> Daemon::open_store() {
-    std::error_code error;
     const std::filesystem::path path = line_.database_path();
-    if (std::filesystem::create_directories(path.parent_path(), error)) {
-        std::filesystem::permissions(path.parent_path(), std::filesystem::perms{0750}, error);
+    auto opened =
+        cfs::open_store(line_, [this](const StoreEvent& event) { store_alerts_.report(event); });
+    if (!opened) {
+        return Failure{with_advice(opened.error(), line_), kExitStart};
     }
-    Loaded& loaded = loaded_.emplace();
-    const auto host = totem::process::read_file(line_.corosync_conf());
-    const bool in_cluster = !line_.local && host && !totem::host::is_example_config(*host);
-    auto store = std::make_unique<RepairingStore>(
-        SqliteOptions{path.string(), line_.backup_directory()},
-        [this](const StoreEvent& event) { store_alerts_.report(event); });
-    if (const auto failed = store->open(in_cluster, loaded.state, loaded.promise)) {
-        return Failure{with_advice(*failed, line_), kExitStart};
+    loaded_ = std::move(opened->loaded);
+    replay_ = std::move(opened->replay);
+    for (const std::string& problem : saved_.load(*opened->store, replay_.batches)) {
+        say(Severity::kError, problem);
     }
-    files_lost_ = lacks_files(loaded.state, loaded.promise);
-    disk_full_ = store->disk_full();
-    store->start();
+    if (replay_.file == Replay::File::kFits) {
+        say(Severity::kNotice, "the last run has left a backlog in " + line_.backlog_path());
+    }
+    files_lost_ = lacks_files(loaded_->state, loaded_->promise);
+    disk_full_ = opened->store->disk_full();
+    opened->store->start();
     if (disk_full_) {
         say(Severity::kError, fmt::format("the disk of {} ({}) is full: starting read-only",
                                           path.string(), disk_name(path)));
     }
-    opened_ = std::move(store);
+    opened_ = std::move(opened->store);
     ::malloc_trim(0);  // loading has freed several megabytes between the files
     const Summary& summary = loaded_->state.tree().summary();
     say(Severity::kNotice,
@@ -297,7 +295,6 @@ void Daemon::make_history() {
     history_ = std::make_unique<HistoryThread>(std::move(options), published_->snapshot());
 }
 
-// The control thread gets one handle of the store, and opened_ becomes the other.
 void Daemon::make_control() {
     ControlThread::Options options;
     options.local = local_;
@@ -311,10 +308,8 @@ void Daemon::make_control() {
     };
     options.files_lost = [this] { return files_lost_.load(); };
     options.history = [this](const control::Request& request) { return history_->answer(request); };
-    auto store = std::make_unique<SharedStore>(std::move(opened_));
-    opened_ = std::make_unique<SharedStore>(*store, [this] { control_->changes_were_saved(); });
     control_ =
-        std::make_unique<ControlThread>(std::move(options), std::move(store), *published_, log_);
+        std::make_unique<ControlThread>(std::move(options), std::move(saved_), *published_, log_);
 }
 
 void Daemon::warn_of_dangling_links() {
@@ -348,9 +343,12 @@ void Daemon::make_group() {
     };
     group_ = std::make_unique<GroupThread>(
         std::move(options), GroupThread::Around{*published_, *mount_, *history_, log_});
-    store_ = std::make_unique<StoreThread>(std::move(opened_), [this](StoreThread::Answer answer) {
-        group_->stored(std::move(answer));
-    });
+    StoreThread::Listeners listeners{
+        [this](StoreThread::Answer answer) { group_->stored(std::move(answer)); },
+        [this](const Aside& aside) { control_->changes_were_saved(aside); }};
+    store_ = std::make_unique<StoreThread>(
+        std::move(opened_), Backlog(clock_now(), std::exchange(replay_, {}), disk_full_),
+        BacklogFile(line_.backlog_path()), std::move(listeners));
     published_->set_forward([this](Wish& wish, Files::Completion& completion) {
         return group_->submit(wish, completion);
     });
@@ -459,6 +457,8 @@ int Daemon::stop() {
     if (api_ && !api_->stop(leave_at_)) {
         stuck.emplace_back("disconnecting the clients of pve2");
     }
+    // What was acknowledged is in the database or in the backlog, so a slow disk is no failure.
+    const bool only_disk = stuck.empty() && published_->follow_quorum().on;
     if (!store_->stop(std::max(leave_at_, steady_clock::now() + kStoreAtLeast))) {
         stuck.emplace_back("storing the last changes (the disk does not answer)");
     }
@@ -466,10 +466,13 @@ int Daemon::stop() {
         stuck.emplace_back("storing the history of files (the disk does not answer)");
     }
     mount_->stop();
-    if (!stuck.empty()) {
-        leave_behind(stuck);
+    if (store_->lag().reported_since) {
+        say(Severity::kWarning, "changes that are not on disk stay in " + line_.backlog_path());
     }
     const int status = failed_ ? kExitStart : 0;
+    if (!stuck.empty()) {
+        leave_behind(stuck, only_disk ? status : kExitStuck);
+    }
     if (!host_files_.ends_by(leave_at_ + kExportLonger)) {
         leave_behind({"updating config.db or corosync.conf; the next start does that"}, status);
     }
@@ -479,7 +482,7 @@ int Daemon::stop() {
 // Threads still run that use what we own: there is no way to end but this one.
 void Daemon::leave_behind(const std::vector<std::string>& stuck, int status) {
     for (const std::string& what : stuck) {
-        say(Severity::kError, "not done in time: " + what);
+        say(status == 0 ? Severity::kWarning : Severity::kError, "not done in time: " + what);
     }
     say(Severity::kNotice, "exiting anyway");
     pid_file_.reset();

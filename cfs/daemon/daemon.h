@@ -20,6 +20,7 @@
 #include "cfs/daemon/exit_codes.h"
 #include "cfs/daemon/group_thread.h"
 #include "cfs/daemon/history/history_thread.h"
+#include "cfs/daemon/opened_store.h"
 #include "cfs/daemon/options.h"
 #include "cfs/daemon/pmxcfs/takeover.h"
 #include "cfs/daemon/polling_thread.h"
@@ -79,6 +80,8 @@ class Daemon {
     Takeover takeover_;
     StoreAlerts store_alerts_{log_};
     std::unique_ptr<Store> opened_;  // until its thread has it
+    Replay replay_;                  // likewise
+    SavedChanges saved_;             // until the control thread has them
     std::optional<Loaded> loaded_;
     bool local_ = false;
     bool disk_full_ = false;  // at the start

@@ -9,6 +9,7 @@
 
 #include <fmt/format.h>
 
+#include "cfs/core/backlog/disk_wait.h"
 #include "cfs/daemon/alerts/override_alerts.h"
 #include "cfs/daemon/history/history_thread.h"
 #include "cfs/daemon/instants.h"
@@ -135,7 +136,7 @@ void GroupThread::wait() {
     const Instant now = clock_now();
     std::optional<Instant> wake = now + kRoundAtLeast;
     for (const auto& at : {member_wake_, watch_wake_, transport_.wake_at(), host_config_.wake_at(),
-                           status_log_.wake_at(), pmxcfs_.wake_at()}) {
+                           status_log_.wake_at(), pmxcfs_.wake_at(), store_->wake()}) {
         wake = totem::earlier(wake, at);
     }
     const auto left = std::max(*wake - now, totem::Duration{0});
@@ -167,7 +168,9 @@ void GroupThread::do_what_is_due(Instant now) {
     for (const client::Action& action : actions) {
         transport_.perform(now, action);
     }
-    tell_of_store(now);
+    const DiskLag lag = store_->lag();
+    around_.published.publish_storing(lag.open_since);
+    disk_alerts_.update(now, lag);
     tell_of_silence(now);
     if (status_log_.wake_at() && now >= *status_log_.wake_at()) {
         tell_of_status(now);
@@ -185,11 +188,6 @@ void GroupThread::on(Instant now, Asked& item) {
 }
 
 void GroupThread::on(Instant now, StoreThread::Answer& item) {
-    if (storing_since_ && std::exchange(told_of_store_, false)) {
-        const std::chrono::duration<double> took = now - *storing_since_;
-        say({Severity::kWarning, fmt::format("the disk took {:.1f} s to store", took.count())});
-    }
-    storing_since_.reset();
     std::visit([&](auto& answer) { step(now, std::move(answer)); }, item);
 }
 
@@ -275,12 +273,11 @@ void GroupThread::perform(Instant now) {
     for (const client::Action& action : effects_.actions) {
         transport_.perform(now, action);
     }
+    store_->set_wait(disk_wait(disk_wait_, status));
     if (effects.commit) {
-        storing_since_ = now;
         store_->commit(std::move(*effects.commit));
     }
     if (effects.reload) {
-        storing_since_ = now;
         store_->reload();
     }
     for (const Answer& answer : effects.answers) {
@@ -404,6 +401,8 @@ void GroupThread::on_cluster(Instant now, const client::Cluster& cluster) {
     }
     const auto follows = totem::host::follow_quorum(cluster.files_follow_quorum, options_.root);
     around_.published.publish_setting(follows);
+    disk_wait_ = configured_disk_wait(follows.on, cluster.files_disk_wait);
+    host_config_.set_disk_wait(disk_wait_);
     step(now, VotingIs{voting_of(cluster), cluster.two_node, cluster.auto_tie_breaker, follows.on,
                        cluster.ring_timeout});
     host_config_.on_running(now, cluster.config_version);
@@ -456,16 +455,6 @@ std::string GroupThread::name_of(NodeId node) const {
 }
 
 // ---- words --------------------------------------------------------------------------------------
-
-void GroupThread::tell_of_store(Instant now) {
-    constexpr std::chrono::seconds kPatience{1};
-    around_.published.publish_storing(storing_since_);
-    if (storing_since_ && !told_of_store_ && now - *storing_since_ >= kPatience) {
-        told_of_store_ = true;
-        say({Severity::kWarning,
-             "not stored within 1 s, is the disk stuck? Reads go on, writes wait"});
-    }
-}
 
 // Until the ring daemon has said which node this is there is no status that could tell.
 void GroupThread::tell_of_silence(Instant now) {

@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "cfs/core/replica/member.h"
+#include "cfs/daemon/alerts/disk_alerts.h"
 #include "cfs/daemon/first_config.h"
 #include "cfs/daemon/host_config.h"
 #include "cfs/daemon/inbox.h"
@@ -118,7 +119,6 @@ class GroupThread {
     void show_status(Instant now);
     void tell_of_status(Instant now);
     void show_cluster();
-    void tell_of_store(Instant now);
     void tell_of_silence(Instant now);
     void tell_of_trouble(Instant now, const std::string& text);
     void import_host_config();
@@ -140,8 +140,8 @@ class GroupThread {
     bool over_ = false;
 
     StoreThread* store_ = nullptr;
-    std::optional<Instant> storing_since_;
-    bool told_of_store_ = false;
+    std::optional<totem::Duration> disk_wait_;  // absent without files_follow_quorum
+    DiskAlerts disk_alerts_{around_.published.alerts(), around_.log};
 
     // Of the tree that the mount shows.
     Position shown_position_;

@@ -1,5 +1,6 @@
 #include "cfs/daemon/host_config.h"
 
+#include <algorithm>
 #include <pthread.h>
 #include <utility>
 
@@ -11,6 +12,8 @@ using client::Door;
 namespace {
 
 constexpr std::chrono::seconds kRetryAfter{10};
+// The three syncs of a copy fit into the second before the reload.
+constexpr totem::Duration kSyncWaitMin = std::chrono::milliseconds(300);
 
 }  // namespace
 
@@ -21,6 +24,7 @@ struct HostConfig::Shared {
     bool committed = false;
     std::vector<NodeId> members;
     bool repair_only = false;
+    std::optional<totem::Duration> disk_wait;
     std::function<void(Written)> done;  // by mutex; empty once the owner is gone
     std::mutex mutex;
     std::condition_variable changed;
@@ -49,6 +53,7 @@ void HostConfig::Shared::run() {
         target.self = self;
         target.members = members;
         target.repair_only = repair_only;
+        target.disk_wait = disk_wait;
         lock.unlock();
         const Written written = copy_config(target, wanted);
         if (written.replaced || written.found) {
@@ -96,6 +101,11 @@ void HostConfig::on_status(Instant now, bool in_sync, const std::vector<NodeId>&
         shared_->members = members;
     }
     follow_timer(now);
+}
+
+void HostConfig::set_disk_wait(std::optional<totem::Duration> wait) {
+    const std::lock_guard lock(shared_->mutex);
+    shared_->disk_wait = wait ? std::optional(std::max(*wait, kSyncWaitMin)) : std::nullopt;
 }
 
 void HostConfig::look(Instant now, const TreeView& tree, NodeId self, bool renamed) {

@@ -46,6 +46,8 @@ class HostConfig {
         timer_.set_durable(version);
         regular_ = regular;
     }
+    // See CopyTarget.
+    void set_disk_wait(std::optional<totem::Duration> wait);
     // Whenever something was published. Cheap when the file is as before.
     // `renamed`: the last change to the file was a rename.
     void look(Instant now, const TreeView& tree, NodeId self, bool renamed = false);

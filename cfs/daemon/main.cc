@@ -80,6 +80,12 @@ int run(int argc, char** argv) {
     if (line.start_check) {
         return run_start_check(line, std::cout);
     }
+    if (line.store_backlog || line.about_asides() || !line.export_pmxcfs.empty()) {
+        if (const int status = run_store_backlog(line, std::cerr);
+            status != 0 || line.store_backlog) {
+            return status;
+        }
+    }
     if (line.about_asides()) {
         return run_asides(line, std::cout, std::cerr);
     }

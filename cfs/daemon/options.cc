@@ -9,6 +9,7 @@
 
 #include <CLI/CLI.hpp>
 
+#include "cfs/core/tree/digest.h"
 #include "cfs/daemon/exit_codes.h"
 
 namespace cfs {
@@ -26,6 +27,7 @@ constexpr const char* kUsage =
     "  --history-days N  keep old versions of files for N days (90)\n"
     "  --history-mib N   and in at most N MiB (64); 0 keeps none\n"
     "  --start-check     print what a start would fail with, and exit\n"
+    "  --store-backlog   wait until the disk has what a stopped cfsd has left in /run\n"
     "  -v, --version\n"
     "saved divergent changes (stop cfsd first, or use pvecm conflict):\n"
     "  --asides          list them\n"
@@ -77,6 +79,18 @@ std::string CommandLine::history_path() const {
     return std::filesystem::path(database_path()).parent_path() / "history.db";
 }
 
+std::string CommandLine::backlog_path() const {
+    const auto resolved = [](const CommandLine& line) {
+        std::error_code error;
+        return std::filesystem::weakly_canonical(line.database_path(), error).string();
+    };
+    CommandLine usual;
+    usual.root = root;
+    const std::string path = resolved(*this);
+    const std::string number = std::to_string(Hasher().text(path).finish().words[0]);
+    return root + "/run/cfsd" + (path == resolved(usual) ? "" : '-' + number) + ".backlog";
+}
+
 std::string CommandLine::pid_path() const {
     if (mount.empty()) {
         return root + "/run/cfsd.pid";
@@ -115,6 +129,7 @@ std::variant<CommandLine, CommandLineExit> parse_command_line(int argc, char** a
                                       app.add_option("--drop", drop)};
     for (CLI::Option* action :
          {app.add_flag("--import-pmxcfs", line.import_pmxcfs),
+          app.add_flag("--store-backlog", line.store_backlog),
           app.add_flag("--accept-older", line.accept_older),
           app.add_flag("--ignore-pmxcfs", line.ignore_pmxcfs),
           app.add_option("--export-pmxcfs", line.export_pmxcfs)->check(named)}) {

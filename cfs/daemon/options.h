@@ -32,7 +32,8 @@ struct CommandLine {
         return list_asides || restore_aside != 0 || drop_aside != 0;
     }
 
-    bool accept_older = false;  // instead of serving: see store_alerts.h
+    bool store_backlog = false;  // instead of serving: see opened_store.h
+    bool accept_older = false;   // instead of serving: see store_alerts.h
 
     // Instead of serving: pmxcfs's database (takeover.h).
     bool import_pmxcfs = false;
@@ -46,6 +47,8 @@ struct CommandLine {
     [[nodiscard]] std::string database_path() const;
     [[nodiscard]] std::string backup_directory() const;
     [[nodiscard]] std::string history_path() const;
+    // In /run, and one for each database.
+    [[nodiscard]] std::string backlog_path() const;
     // One for each mount point, so that two of them on one are told apart.
     [[nodiscard]] std::string pid_path() const;
     // The control socket, beside the pid file.

@@ -3,6 +3,8 @@
 #include <pthread.h>
 #include <utility>
 
+#include "cfs/daemon/instants.h"
+
 namespace cfs {
 
 totem::Result<Loaded, StoreError> load_whole(Store& store) {
@@ -19,36 +21,65 @@ totem::Result<Loaded, StoreError> load_whole(Store& store) {
     return Loaded{std::move(*state), std::move(stored->promise)};
 }
 
-StoreThread::StoreThread(std::unique_ptr<Store> store, Done done)
-    : store_(std::move(store)), done_(std::move(done)), thread_([this] { run(); }) {
+StoreThread::StoreThread(std::unique_ptr<Store> store, Backlog backlog, BacklogFile file,
+                         Listeners listeners)
+    : store_(std::move(store)),
+      listeners_(std::move(listeners)),
+      backlog_(std::move(backlog)),
+      file_(std::move(file)),
+      thread_([this] { run(); }) {
     ::pthread_setname_np(thread_.native_handle(), "cfsd-store");
 }
 
 StoreThread::~StoreThread() {
     if (thread_.joinable()) {
-        give(End{});
+        begin_to_stop();
         thread_.join();
     }
 }
 
-void StoreThread::commit(Batch batch) { give(std::move(batch)); }
-void StoreThread::reload() { give(Reload{}); }
-
-void StoreThread::give(Work work) {
+void StoreThread::commit(Batch batch) {
     std::unique_lock lock(mutex_);
-    changed_.wait(lock, [this] { return !work_; });
-    work_ = std::move(work);
-    lock.unlock();
+    backlog_.add(clock_now(), std::move(batch));
+    pump(std::move(lock));
+}
+
+void StoreThread::reload() {
+    post([this](Store& store) {
+        auto loaded = load_whole(store);
+        listeners_.done(loaded ? Answer(std::move(*loaded)) : StoreFailed{loaded.error()});
+    });
+}
+
+void StoreThread::set_wait(std::optional<totem::Duration> wait) {
+    const std::lock_guard lock(mutex_);
+    backlog_.set_wait(stopping_ ? std::nullopt : wait);
+}
+
+std::optional<Instant> StoreThread::wake() { return pump(std::unique_lock(mutex_)); }
+
+DiskLag StoreThread::lag() {
+    const std::lock_guard lock(mutex_);
+    return backlog_.lag();
+}
+
+void StoreThread::post(Job job) {
+    const std::lock_guard lock(mutex_);
+    jobs_.push_back(std::move(job));
+    changed_.notify_all();
+}
+
+void StoreThread::begin_to_stop() {
+    std::unique_lock lock(mutex_);
+    stopping_ = true;
+    backlog_.set_wait(std::nullopt);
+    pump(std::move(lock));
     changed_.notify_all();
 }
 
 bool StoreThread::stop(std::chrono::steady_clock::time_point deadline) {
+    begin_to_stop();
     std::unique_lock lock(mutex_);
-    if (!changed_.wait_until(lock, deadline, [this] { return !work_; })) {
-        return false;
-    }
-    work_ = End{};
-    changed_.notify_all();
     if (!changed_.wait_until(lock, deadline, [this] { return ended_; })) {
         return false;
     }
@@ -57,47 +88,61 @@ bool StoreThread::stop(std::chrono::steady_clock::time_point deadline) {
     return true;
 }
 
-// The slot stays taken until its work is done, so that stop() waits for it.
+// Other threads are woken only once the mutex is free, since they take it next.
+std::optional<Instant> StoreThread::pump(std::unique_lock<std::mutex> lock) {
+    const Instant now = clock_now();
+    std::optional<Backlog::Report> report;
+    bool work = false;
+    while (auto action = backlog_.next(now)) {
+        if (const auto* commit = std::get_if<Backlog::Commit>(&*action)) {
+            jobs_.emplace_back([this, batch = commit->batch](Store&) { commit_now(*batch); });
+            work = true;
+        } else if (const auto* write = std::get_if<Backlog::WriteFile>(&*action)) {
+            backlog_.file_written(file_.write(*write));
+        } else if (std::holds_alternative<Backlog::RemoveFile>(*action)) {
+            file_.remove();
+        } else {
+            report = std::get<Backlog::Report>(std::move(*action));
+        }
+    }
+    const auto wake_at = backlog_.wake_at();
+    lock.unlock();
+    if (work) {
+        changed_.notify_all();
+    }
+    if (report && report->result && report->batch->aside) {
+        listeners_.saved(*report->batch->aside);
+    }
+    if (report) {
+        listeners_.done(report->result ? Answer(Stored{report->result->backup})
+                                       : StoreFailed{report->result.error()});
+    }
+    return wake_at;
+}
+
+void StoreThread::commit_now(const Batch& batch) {
+    auto result = store_->commit(batch);
+    std::unique_lock lock(mutex_);
+    backlog_.committed(clock_now(), std::move(result));
+    pump(std::move(lock));
+}
+
 void StoreThread::run() {
     for (;;) {
         std::unique_lock lock(mutex_);
-        changed_.wait(lock, [this] { return work_.has_value(); });
-        const Work work = std::move(*work_);
-        lock.unlock();
-        std::optional<Answer> answer;
-        if (const auto* batch = std::get_if<Batch>(&work)) {
-            answer = commit_now(*batch);
-        } else if (std::holds_alternative<Reload>(work)) {
-            answer = load_now();
-        } else {
-            store_.reset();
+        changed_.wait(lock, [this] { return stopping_ || !jobs_.empty(); });
+        if (jobs_.empty()) {
+            break;
         }
-        lock.lock();
-        ended_ = !answer;
-        work_.reset();
-        changed_.notify_all();
-        if (ended_) {
-            return;
-        }
+        const Job job = std::move(jobs_.front());
+        jobs_.pop_front();
         lock.unlock();
-        done_(std::move(*answer));
+        job(*store_);
     }
-}
-
-StoreThread::Answer StoreThread::commit_now(const Batch& batch) {
-    auto committed = store_->commit(batch);
-    if (!committed) {
-        return StoreFailed{committed.error()};
-    }
-    return Stored{std::move(committed->backup)};
-}
-
-StoreThread::Answer StoreThread::load_now() {
-    auto loaded = load_whole(*store_);
-    if (!loaded) {
-        return StoreFailed{loaded.error()};
-    }
-    return std::move(*loaded);
+    store_.reset();
+    const std::lock_guard lock(mutex_);
+    ended_ = true;
+    changed_.notify_all();
 }
 
 }  // namespace cfs

@@ -1,8 +1,10 @@
-// The store in a thread of its own: a disk that hangs holds up nobody who reads, and not the group.
+// The store in a thread of its own, behind the backlog: a disk that hangs holds up no reader, and
+// not the group. No call here waits for the disk, except the destructor.
 #pragma once
 
 #include <chrono>
 #include <condition_variable>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -11,16 +13,21 @@
 #include <variant>
 
 #include "cfs/core/replica/replica.h"
-#include "cfs/core/tree/store.h"
+#include "cfs/store/backlog_file.h"
 
 namespace cfs {
 
 class StoreThread {
   public:
     using Answer = std::variant<Stored, StoreFailed, Loaded>;
-    // `done` is called in this thread, once for each commit() or reload().
-    using Done = std::function<void(Answer answer)>;
-    StoreThread(std::unique_ptr<Store> store, Done done);
+    using Job = std::function<void(Store&)>;
+    // These are called in any thread.
+    struct Listeners {
+        std::function<void(Answer answer)> done;  // once for each commit() or reload()
+        std::function<void(const Aside&)> saved;  // before `done`, if the batch has saved changes
+    };
+    StoreThread(std::unique_ptr<Store> store, Backlog backlog, BacklogFile file,
+                Listeners listeners);
     ~StoreThread();  // waits for what is under way
     StoreThread(const StoreThread&) = delete;
     StoreThread& operator=(const StoreThread&) = delete;
@@ -30,26 +37,34 @@ class StoreThread {
     // One of these at a time: the next after `done`.
     void commit(Batch batch);
     void reload();
+    // See Backlog::set_wait().
+    void set_wait(std::optional<totem::Duration> wait);
+    // Does what is due, and returns when to call it again.
+    [[nodiscard]] std::optional<Instant> wake();
+    [[nodiscard]] DiskLag lag();
+    // Runs `job` in this thread, between two commits.
+    void post(Job job);
 
-    // Ends after what is under way, and closes the store; false when that took longer.
+    // Stores the backlog, unless the disk refuses it, and closes the store. False when that took
+    // longer.
     [[nodiscard]] bool stop(std::chrono::steady_clock::time_point deadline);
 
   private:
-    struct Reload {};
-    struct End {};
-    using Work = std::variant<Batch, Reload, End>;
-
-    void give(Work work);
+    void begin_to_stop();
     void run();
-    [[nodiscard]] Answer commit_now(const Batch& batch);
-    [[nodiscard]] Answer load_now();
+    void commit_now(const Batch& batch);
+    // Performs the backlog's actions, and returns Backlog::wake_at().
+    std::optional<Instant> pump(std::unique_lock<std::mutex> lock);
 
     std::unique_ptr<Store> store_;
-    const Done done_;
-    std::mutex mutex_;
+    const Listeners listeners_;
+    std::mutex mutex_;  // for the following
     std::condition_variable changed_;
-    std::optional<Work> work_;  // by mutex_
-    bool ended_ = false;        // likewise
+    Backlog backlog_;
+    BacklogFile file_;
+    std::deque<Job> jobs_;
+    bool stopping_ = false;
+    bool ended_ = false;
     std::thread thread_;
 };
 

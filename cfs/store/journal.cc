@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "cfs/core/tree/fields.h"
+#include "cfs/core/tree/stored_fields.h"
 #include "cfs/core/tree/stored_state.h"
 #include "cfs/store/checksum.h"
 #include "cfs/store/sqlite_rows.h"
@@ -16,46 +16,12 @@ constexpr std::uint64_t kJournalRows = 128;
 // With its checksum, a row fills a page. All have one size, so sqlite overwrites them in place.
 constexpr std::size_t kJournalRowBytes = 976;
 
-void put_record(FieldWriter& out, const Record& record) {
-    out.position(record.position);
-    out.u32(totem::raw(record.id.node));
-    out.u64(raw(record.id.life));
-    out.u64(record.id.number);
-    out.u8(record.kind);
-    out.u64(record.time);
-    out.u8(static_cast<std::uint8_t>(record.outcome.error));
-    out.inode(record.outcome.inode);
-    out.u64(record.outcome.version);
-    out.digest(record.state);
-    out.text(record.subject, kSubjectBytesMax);
-}
-
-Record get_record(FieldReader& in) {
-    Record record;
-    record.position = in.position();
-    record.id = {NodeId{in.u32()}, Life{in.u64()}, in.u64()};
-    record.kind = in.u8();
-    record.time = in.u64();
-    record.outcome.error = static_cast<Errno>(in.u8());
-    record.outcome.inode = in.inode();
-    record.outcome.version = in.u64();
-    record.state = in.digest();
-    record.subject = in.text(kSubjectBytesMax);
-    return record;
-}
-
 void put_change(FieldWriter& out, const TreeChange& change) {
-    out.inode(change.inode);
-    out.u8(change.after ? type_code(*change.after) : std::uint8_t{0});
+    put_stored_entry(out, change.inode, change.after);
     if (!change.after) {
         return;
     }
     const Entry& entry = *change.after;
-    out.inode(entry.parent);
-    out.u64(entry.version);
-    out.u32(totem::raw(entry.writer));
-    out.u64(entry.mtime);
-    out.name(entry.name);
     std::vector<std::byte> content(entry.content.size());
     entry.content.read(0, content);
     out.number(static_cast<std::uint16_t>(content.size()));
@@ -63,19 +29,11 @@ void put_change(FieldWriter& out, const TreeChange& change) {
 }
 
 TreeChange get_change(FieldReader& in) {
-    const Inode inode = in.inode();
-    const std::uint8_t type = in.u8();
-    if (type == 0) {
-        return {inode, nullptr, nullptr};
-    }
     Entry entry;
-    in.require(set_type_code(entry, type), DecodeError::kBadFlag);
-    entry.inode = inode;
-    entry.parent = in.inode();
-    entry.version = in.u64();
-    entry.writer = NodeId{in.u32()};
-    entry.mtime = in.u64();
-    entry.name = in.name();
+    if (!get_stored_entry(in, entry)) {
+        return {entry.inode, nullptr, nullptr};
+    }
+    const Inode inode = entry.inode;
     const Bytes content = in.view(in.number<std::uint16_t>());
     std::vector<BlockRef> blocks{make_block({content.begin(), content.end()})};
     blocks.resize(blocks.front() ? 1 : 0);
@@ -91,7 +49,7 @@ std::optional<Batch> batch_in(const Journal::Row& row) {
     }
     FieldReader in(bytes);
     Batch batch;
-    batch.records = in.list<Record>(1, get_record);
+    batch.records = in.list<Record>(1, get_stored_record);
     for (std::uint32_t left = in.u32(); left != 0 && !in.error(); --left) {
         batch.changes.push_back(get_change(in));
     }
@@ -113,7 +71,7 @@ std::optional<Journal::Row> Journal::row_for(const Batch& batch) const {
     Row row;
     row.reserve(kJournalRowBytes + sizeof(std::uint64_t));
     FieldWriter out(row);
-    out.list(batch.records, put_record);
+    out.list(batch.records, put_stored_record);
     out.u32(static_cast<std::uint32_t>(batch.changes.size()));
     for (const TreeChange& change : batch.changes) {
         put_change(out, change);

@@ -82,7 +82,9 @@ std::optional<StoreError> RepairingStore::open_checked(
     if (missing && in_cluster && marked && marked->mark.promise != 0) {
         return damaged("it is missing");
     }
-    auto opened = SqliteStore::open(options_, state, promise);
+    SqliteOptions unsynced = options_;
+    unsynced.sync_later = true;
+    auto opened = SqliteStore::open(unsynced, state, promise);
     if (!opened) {
         // The mark proves that this version had its database here.
         const bool header = opened.error().kind == StoreErrorKind::kNotOurs ||
@@ -136,11 +138,25 @@ std::optional<StoreError> RepairingStore::open(bool in_cluster, State& state, Pr
         store_->abandon();
         store_.reset();
     }
-    if (!failed && !disk_full()) {
+    take_stamps();
+    // A mark that lags is safe, so a usual start leaves the syncs to the thread.
+    if (!failed && (!marked || mark_ < marked->mark)) {
+        sync_opened();
+    }
+    return failed;
+}
+
+// Makes durable what the start has read, and then marks it. The next commit reports a failure.
+void RepairingStore::sync_opened() {
+    if (!damage_.empty() || !store_->writable() || std::exchange(opened_synced_, true)) {
+        return;
+    }
+    if (const auto failed = store_->make_durable()) {
+        report_({StoreEvent::Kind::kWarning, failed->text});
+    } else {
         note_mark(mark_file_.write({mark_}) && sqlite::sync_file(mark_file_.path()));
     }
-    take_stamps();
-    return failed;
+    compare_stamps();
 }
 
 // ---- the store's contract -----------------------------------------------------------------------
@@ -254,6 +270,7 @@ void RepairingStore::check(bool scrub, const std::stop_token& stop) {
     std::unique_lock lock(mutex_);
     mark_file_.close();
     suspect_ = compare_stamps() || suspect_;
+    sync_opened();
     if ((scrub || suspect_) && damage_.empty() && store_->writable()) {
         this->scrub(lock, stop);
     }

@@ -27,7 +27,7 @@
 namespace cfs {
 
 struct StoreEvent {
-    enum class Kind : std::uint8_t { kRepaired, kNotRepaired, kWarning, kOlder };
+    enum class Kind : std::uint8_t { kRepaired, kNotRepaired, kWarning, kOlder, kBacklogUnused };
     Kind kind{};
     std::string text;
 };
@@ -74,6 +74,7 @@ class RepairingStore final : public Store {
     void run(const std::stop_token& stop);
     // The rest needs the mutex.
     [[nodiscard]] totem::Result<Committed, StoreError> change(const Change& write);
+    void sync_opened();
     bool compare_stamps();
     void take_stamps();
     void scrub(std::unique_lock<std::mutex>& lock, const std::stop_token& stop);
@@ -90,6 +91,7 @@ class RepairingStore final : public Store {
     StoredState stored_;
     StoreMark mark_;  // of stored_
     bool mark_failed_ = false;
+    bool opened_synced_ = false;
     std::array<Stamp, 2> stamps_{};  // of the database and its log
     bool suspect_ = false;           // another process has written to them since the last scrub
     std::string damage_;             // what is wrong; empty: nothing that is known

@@ -264,16 +264,20 @@ totem::Result<Database, StoreError> open_for_writing(const std::string& path, bo
     if (TOTEM_MUTANT(log_not_synced)) {
         static_cast<void>(execute(database, "PRAGMA synchronous = NORMAL;"));
     }
+    return database;
+}
+
+std::optional<StoreError> make_durable(Database& database, const std::string& path) {
     errno = 0;
     // A copy-on-write filesystem needs room even to write the same bytes again.
     if (const int code = write_log_again(database.get());
         code != SQLITE_OK || totem::host::sync_directory_of(path) != 0) {
         const bool full = code == SQLITE_FULL || means_full(errno);
-        return Unexpected{StoreError{
+        return StoreError{
             full ? StoreErrorKind::kNoSpace : StoreErrorKind::kFailed,
-            path + "-wal: cannot be written and synced, so its content may not be on disk"}};
+            path + "-wal: cannot be written and synced, so its content may not be on disk"};
     }
-    return database;
+    return std::nullopt;
 }
 
 totem::Result<Database, StoreError> open_for_reading(const std::string& path) {

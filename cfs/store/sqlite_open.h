@@ -12,10 +12,12 @@ namespace cfs::sqlite {
 inline constexpr int kCheckpointFrames = 4096;
 inline constexpr std::int64_t kLogBytesKept = 8388608;
 
-// Creates the database if there is none, locks it, and makes what it holds durable. A file that is
-// not ours, or of a later format, is refused untouched. kNoSpace: the disk is too full for this.
+// Creates the database if there is none, and locks it. A file that is not ours, or of a later
+// format, is refused untouched. kNoSpace: the disk is too full for this.
 [[nodiscard]] totem::Result<Database, StoreError> open_for_writing(const std::string& path,
                                                                    bool accept_cut_log);
+// What a killed process has written may be in memory only. This must succeed before the next write.
+[[nodiscard]] std::optional<StoreError> make_durable(Database& database, const std::string& path);
 
 // Only after open_for_writing() gave kNoSpace. It needs no room, and what it reads may not be
 // durable. If the database could not be created, the result is an empty one in memory.

@@ -122,6 +122,10 @@ Result<std::unique_ptr<SqliteStore>, StoreError> SqliteStore::open(SqliteOptions
         return Unexpected{loaded.error()};
     }
     store->broken_ = false;
+    const bool sync = !store->options_.sync_later && !store->disk_full_;
+    if (const auto failed = sync ? store->make_durable() : std::nullopt; store->broken_) {
+        return Unexpected{*failed};
+    }
     promise = std::move(loaded->promise);
     if (!loaded->image.records.empty()) {
         store->oldest_index_ = loaded->image.records.front().position.index;
@@ -153,11 +157,16 @@ std::optional<StoreError> SqliteStore::open_database() {
     return writable.error();
 }
 
-std::optional<StoreError> SqliteStore::reopen_if_full() {
-    if (!disk_full_) {
+std::optional<StoreError> SqliteStore::make_durable() {
+    if (synced_ || broken_) {
         return std::nullopt;
     }
-    auto failed = open_database();
+    auto failed = disk_full_ ? open_database() : std::nullopt;
+    if (!failed) {
+        failed = sqlite::make_durable(database_, options_.path);
+        disk_full_ = failed && failed->kind == StoreErrorKind::kNoSpace;
+    }
+    synced_ = !failed;
     broken_ = failed && !disk_full_;
     return failed;
 }
@@ -216,7 +225,7 @@ Result<Store::Committed, StoreError> SqliteStore::attempt(Write&& write) {
 // If this fails, the database stays valid in the journal's format.
 SqliteStore::~SqliteStore() {
     static_assert(kStoreFormat == 3);
-    if (writable() && has_journal(database_)) {
+    if (writable() && !make_durable() && has_journal(database_)) {
         static_cast<void>(transaction([this] {
             return journal_.write_to_tables(database_, root_) &&
                    sqlite::execute(database_, "DROP TABLE journal; PRAGMA user_version = 3");
@@ -242,7 +251,7 @@ std::optional<StoreError> SqliteStore::begin_journal() {
 }
 
 Result<Store::Committed, StoreError> SqliteStore::commit(const Batch& batch) {
-    if (const auto failed = reopen_if_full()) {
+    if (const auto failed = make_durable()) {
         return Unexpected{*failed};
     }
     if (const auto failed = upgrade_format()) {
@@ -348,7 +357,7 @@ Result<Aside, StoreError> SqliteStore::read_aside(std::uint64_t id) {
 }
 
 Result<Store::Committed, StoreError> SqliteStore::drop_aside(std::uint64_t id) {
-    if (const auto failed = reopen_if_full()) {
+    if (const auto failed = make_durable()) {
         return Unexpected{*failed};
     }
     return transaction([&] { return sqlite::delete_aside(database_, id); });

@@ -40,6 +40,7 @@ struct SqliteOptions {
     std::string path;              // the database, 0600; its directory must be there
     std::string backup_directory;  // made if it is not there, 0700
     bool accept_cut_log = false;   // a damaged log is used up to its first bad frame
+    bool sync_later = false;       // open() waits for no sync: see make_durable()
 };
 
 class SqliteStore final : public Store {
@@ -69,6 +70,9 @@ class SqliteStore final : public Store {
     [[nodiscard]] totem::Result<Aside, StoreError> read_aside(std::uint64_t id) override;
     [[nodiscard]] totem::Result<Committed, StoreError> drop_aside(std::uint64_t id) override;
 
+    // With sync_later, what open() has read is durable only after this, or after a commit.
+    [[nodiscard]] std::optional<StoreError> make_durable();
+
     // A copy of the whole database, 0600, durable when this returns: its path. The oldest go, so
     // that ten are there (backups.h). Those of another `kind` are counted apart.
     [[nodiscard]] totem::Result<std::string, StoreError> backup(std::string_view kind = {});
@@ -87,7 +91,6 @@ class SqliteStore final : public Store {
     explicit SqliteStore(SqliteOptions options);
 
     [[nodiscard]] std::optional<StoreError> open_database();
-    [[nodiscard]] std::optional<StoreError> reopen_if_full();
     [[nodiscard]] std::optional<StoreError> upgrade_format();
     [[nodiscard]] std::optional<StoreError> begin_journal();
     [[nodiscard]] totem::Result<Committed, StoreError> commit_to_tables(const Batch& batch);
@@ -108,6 +111,7 @@ class SqliteStore final : public Store {
     std::uint64_t oldest_index_ = 0;  // records before it are deleted
     bool broken_ = false;             // a commit failed: what is on disk is not known
     bool disk_full_ = false;
+    bool synced_ = false;       // since it was opened
     std::uint64_t format_ = 0;  // of the database, once it is open for writing
 };
 

@@ -8,7 +8,7 @@ void FileAuthority::check_epoch(const Where& where, const cfs::Position& positio
                                 const char* what) {
     const FileLedger::Epoch* const epoch = ledger_->epoch(position.epoch);
     const NodeMask promised = epoch == nullptr ? 0 : epoch->promised;
-    if (ledger_->trusted() && !ledger_->may_suffice(where.node, promised)) {
+    if (ledger_->disks_trusted() && !ledger_->may_suffice(where.node, promised)) {
         violate(where, "S8",
                 what + text(position) + ": only " + members_text(promised) +
                     " have promised that epoch on stable storage");
@@ -31,7 +31,7 @@ void FileAuthority::on(const FileStored& event) {
 
 void FileAuthority::on(const FileAnswered& event) {
     const auto turn = ledger_->turn(event.ticket, event.where.node);
-    if (event.refusal != cfs::Refusal::kNone || !turn || !ledger_->trusted()) {
+    if (event.refusal != cfs::Refusal::kNone || !turn || !ledger_->disks_trusted()) {
         return;
     }
     const FileLedger::Ref ref = *turn;

@@ -28,7 +28,7 @@ class FileConvergence : public Checker {
     void on(const FilesStarted& event) override { agree(event.where, event.place, {}); }
     // Quiet and in reach of each other: all are where the first of them is.
     void on(const FilesSettled& event) override {
-        if (!event.quiet || !ledger_->trusted()) {
+        if (!event.quiet || !ledger_->disks_trusted()) {
             return;
         }
         const auto& [first, added] = settled_.emplace(event.members, event.place);
@@ -47,7 +47,7 @@ class FileConvergence : public Checker {
     };
     void agree(const Where& where, const FilePlace& place, const cfs::OperationId& operation) {
         if (!ledger_->trusted()) {
-            applies("S1", kLostMajority);
+            applies("S1", lost_majority(*ledger_));
             steps_.clear();  // the history that remains may come to the positions of another
             return;
         }

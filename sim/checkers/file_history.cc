@@ -31,7 +31,7 @@ void FileHistory::on(const FileAnswered& event) {
     if (event.refusal == cfs::Refusal::kNone) {
         const auto ref = ledger_->turn(*wish, event.where.node);
         const char* const excuse = ref && !ledger_->step(*ref).committed ? "an override" : nullptr;
-        applies("S3", ledger_->trusted() ? excuse : kLostMajority);
+        applies("S3", ledger_->trusted() ? excuse : lost_majority(*ledger_));
         if (!ref) {
             violate(event.where, "S4", ticket + " acknowledged and not applied here");
         } else if (!ledger_->related(*ref, ledger_->acknowledged())) {

@@ -75,7 +75,7 @@ void FileLiveness::on(const FilesDue& event) {
     check_waits(event.where);
     if (event.status == nullptr) {
         violate(event.where, "L9", "no cfsd long after the heal");
-    } else if (event.enough && applies("L9", lost_majority(*ledger_))) {
+    } else if (event.enough && applies("L9", ledger_->disks_trusted() ? nullptr : kLostMajority)) {
         check_writable(event);
     }
 }

@@ -9,7 +9,8 @@ inline constexpr const char* kLostMajority = "too many lost or removed disks";
 
 // The excuse while it lasts, or null.
 inline const char* lost_majority(const FileLedger& ledger) {
-    return ledger.trusted() ? nullptr : kLostMajority;
+    const char* const cause = ledger.disks_trusted() ? "a lost backlog" : kLostMajority;
+    return ledger.trusted() ? nullptr : cause;
 }
 
 }  // namespace sim

@@ -210,6 +210,9 @@ totem::Result<Cluster, std::string> load_cluster(const std::string& path) {
     if (const config::Key* const key = file.find("quorum.files_follow_quorum")) {
         cluster.files_follow_quorum = key->text == "yes";
     }
+    if (const config::Key* const key = file.find("quorum.files_disk_wait")) {
+        cluster.files_disk_wait = std::chrono::milliseconds{key->number};
+    }
     if (auto error = read_device_net(file, cluster.device)) {
         return totem::Unexpected{std::move(*error)};
     }

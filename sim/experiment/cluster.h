@@ -44,6 +44,7 @@ struct Cluster {
     bool pmxcfs = false;            // all run a model of pmxcfs instead of cfsd
     // Absent: on only in a comparison, which is about Proxmox VE.
     std::optional<bool> files_follow_quorum{};
+    std::optional<totem::Duration> files_disk_wait{};
     // Sentences for the user: where the simulation differs from what the file asks for.
     std::vector<std::string> notes{};
 

@@ -191,7 +191,7 @@ void read_quorum_options(const TomlTable& table, Cluster& cluster) {
     table.allow(
         "votes, expected_votes, two_node, wait_for_all, last_man_standing, "
         "last_man_standing_window, auto_tie_breaker, auto_tie_breaker_node, allow_downscale, "
-        "device, device_timeout, device_sync_timeout, files_follow_quorum");
+        "device, device_timeout, device_sync_timeout, files_follow_quorum, files_disk_wait");
     totem::config::QuorumConfig& quorum = cluster.quorum;
     if (table.has("votes") && table.find("votes")->type != TomlValue::Type::kTable) {
         table.fail("votes", "must name the nodes, as in votes = { node1 = 2 }");
@@ -206,6 +206,9 @@ void read_quorum_options(const TomlTable& table, Cluster& cluster) {
     }
     if (const auto follows = table.boolean("files_follow_quorum")) {
         cluster.files_follow_quorum = follows;
+    }
+    if (const auto wait = table.count("files_disk_wait", 0, UINT32_MAX)) {
+        cluster.files_disk_wait = std::chrono::milliseconds{*wait};
     }
     quorum.two_node = table.boolean("two_node").value_or(quorum.two_node);
     quorum.last_man_standing =

@@ -22,7 +22,7 @@ constexpr std::string_view kSimulated =
     " last_man_standing last_man_standing_window auto_tie_breaker auto_tie_breaker_node"
     " allow_downscale expected_votes_tracking model timeout sync_timeout algorithm tie_breaker"
     " keep_active_partition_tie_breaker knet_link_priority link_mode knet_mtu knet_pmtud_interval"
-    " files_follow_quorum ";
+    " files_follow_quorum files_disk_wait ";
 // Names, addresses, keys and logging, on which no answer depends.
 constexpr std::string_view kImmaterial =
     " version cluster_name cluster_uuid config_version crypto_cipher crypto_hash crypto_model "

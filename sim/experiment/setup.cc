@@ -266,6 +266,7 @@ Options world_options(const Experiment& experiment) {
     options.load.safe_per_mille = experiment.workload.safe ? 1000 : 0;
     options.files.on = experiment.workload.files && !cluster.pmxcfs;
     options.files.follows_quorum = experiment.follows_quorum();
+    options.files.disk_wait = experiment.cluster.files_disk_wait;
     options.files.callers = 0;
     options.files.disk_latency = experiment.hardware.disk;
     options.clients = experiment.workload.files ? kCfsd + 1 : 1;

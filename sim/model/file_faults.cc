@@ -199,6 +199,31 @@ void add_long_shortage(const Options& options, Schedule& schedule) {
                                                             fault::SlowDisk{others, lasts}})});
 }
 
+// Disks stall. Meanwhile daemons die, nodes are cut off, the disks fill up or the power fails.
+void add_stalls(const Options& options, Schedule& schedule) {
+    Draws draws(options.seed, Purpose::kFiles, 61);
+    const auto chaos_ms = static_cast<std::uint32_t>(options.heal_at / milliseconds{1});
+    const auto some_nodes = [&] {
+        const NodeMask one = mask_of(draws.below(options.nodes));
+        return draws.chance(300) ? one : one | draw_any_nodes(draws, options.nodes);
+    };
+    for (std::uint32_t left = draws.between(1, 3); left != 0; --left) {
+        const std::uint32_t start = draws.below(chaos_ms);
+        const std::uint32_t length = 1 + draws.below(chaos_ms - start);
+        const NodeMask stalled = draws.chance(300) ? all_nodes(options.nodes) : some_nodes();
+        schedule.push_back({milliseconds{start}, milliseconds{length},
+                            fault::SlowDisk{stalled, milliseconds{length}}});
+        for (std::uint32_t more = draws.between(1, 3); more != 0; --more) {
+            const NodeMask nodes = some_nodes();
+            const fault::Crash power_cut{nodes, DiskFate::kPowerCut};
+            schedule.push_back({milliseconds{start + draws.below(length)}, some_while(draws),
+                                draws.pick(std::array<FaultKind, 5>{
+                                    fault::ClientCrash{nodes, kCfsd}, power_cut, power_cut,
+                                    cut_off(nodes, options), fault::DiskFull{nodes}})});
+        }
+    }
+}
+
 // Large files need a ring that transfers them within the time that a heal may take.
 void draw_variety(Options& options) {
     if (runs_config(options)) {
@@ -226,6 +251,13 @@ void draw_files(Options& options) {
     files.overrides =
         options.profile == "override-files" || options.profile == "quorum-files" || files.tools;
     files.follows_quorum = Draws(options.seed, Purpose::kFiles, 31).chance(500);
+    if (options.profile == "stall-files") {
+        Draws settings(options.seed, Purpose::kFiles, 62);
+        files.follows_quorum = settings.chance(850);
+        files.disk_wait = settings.chance(200) ? std::optional(Duration{}) : std::nullopt;
+    } else if (options.profile == "files" || Draws(options.seed, Purpose::kFiles, 63).chance(600)) {
+        files.disk_wait = FileLoad::kDiskWaitLong;  // so that every power cut tests durability
+    }
     options.clients = 3;  // the load on the ring, the cfsd, and a foreign one when a fault says so
     options.load.every *= 4;
     files.callers = draws.between(1, 2);
@@ -282,6 +314,9 @@ void draw_file_faults(const Options& options, Schedule& schedule) {
     if (options.profile == "files") {
         add_long_gaps(options, schedule);
         add_damage(options, schedule);
+    }
+    if (options.profile == "stall-files") {
+        add_stalls(options, schedule);
     }
     if (options.files.stores_forget) {
         add_stranger(options, schedule);

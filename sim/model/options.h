@@ -43,6 +43,8 @@ struct Load {
 
 // What the callers of the replicated files do, and how the run ends for them.
 struct FileLoad {
+    static constexpr std::chrono::hours kDiskWaitLong{24};
+
     bool on = false;            // every node runs a cfsd
     std::uint32_t callers = 1;  // of each node
     Duration think{};           // mean time between an answer and the next wish
@@ -60,7 +62,8 @@ struct FileLoad {
     bool large = false;      // they also write files of up to 1 MiB, across every block limit
     bool many = false;       // they also make more files than one reply of a state transfer lists
     bool follows_quorum = false;  // files_follow_quorum is on, and the nodes write as Proxmox does
-    bool anywhere = false;        // they also try every operation on whatever exists
+    std::optional<Duration> disk_wait;  // files_disk_wait
+    bool anywhere = false;              // they also try every operation on whatever exists
 };
 
 struct Networks {

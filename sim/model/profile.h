@@ -50,7 +50,7 @@ inline constexpr std::uint32_t kDrawnKinds = 20;
 inline constexpr KindMask kEverything =
     kLossy | kDisorder | kSplits | kDeaths | kAmbushes | kStalls | kBits<fault::Corrupt>;
 
-inline constexpr std::array<Profile, 28> kProfiles = {{
+inline constexpr std::array<Profile, 29> kProfiles = {{
     {"calm", 0, 0, 0, 1},
     {"loss", kLossy, 2, 12, 1},
     {"disorder", kDisorder | kLossy, 2, 14, 1},
@@ -63,6 +63,7 @@ inline constexpr std::array<Profile, 28> kProfiles = {{
     {"hostile-disk", kLossy | kSplits | kDeaths, 4, 24, kDrawnDiskFates},
     {"files", kEverything, 3, 24, kDrawnDiskFates},
     {"sealed-files", kEverything, 3, 24, kDrawnDiskFates},
+    {"stall-files", kLossy | kSplits | kDeaths | kStalls, 0, 4, 2},
     {"hostile-files", kLossy | kSplits | kDeaths, 1, 12, kDrawnDiskFates},
     {"override-files", kLossy | kSplits | kDeaths | kStalls, 0, 6, 2},
     {"networks", 0, 0, 0, 1},

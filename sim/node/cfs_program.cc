@@ -7,6 +7,7 @@
 #include <utility>
 #include <variant>
 
+#include "cfs/core/backlog/disk_wait.h"
 #include "cfs/core/replica/quorum_check.h"
 #include "cfs/core/replica/replica_changes.h"
 #include "sim/model/profile.h"
@@ -72,8 +73,7 @@ std::uint64_t CfsProgram::next_draw() {
 // ---- lives --------------------------------------------------------------------------------------
 
 void CfsProgram::start(const GroupWhere& at) {
-    if (disk_.replace_if_damaged()) {
-        durable_ = {};
+    if (store_.replace_if_damaged()) {
         recorder_->publish(FilesFailed{at.where, DiskFate::kLost, {}});
     }
     where_ = at.where;
@@ -105,7 +105,10 @@ void CfsProgram::start(const GroupWhere& at) {
 
 // Opens the disk and hands the replica what is on it.
 void CfsProgram::load(const GroupWhere& at) {
-    auto loaded = disk_.open();
+    auto loaded = store_.open(at.where.at);
+    if (store_.forgot()) {
+        recorder_->report({"file-fail-stop", "S10", "a restart has lost the backlog", at.where});
+    }
     auto state = cfs::load(loaded.image);
     if (!state) {
         recorder_->report({"file-fail-stop", "S10",
@@ -128,27 +131,30 @@ void CfsProgram::crash(const GroupWhere& at) {
     writable_until_ = {};
     effects_.clear();
     inputs_.clear();
-    disk_.crash(fate_, clone_of_ != nullptr ? *clone_of_ : disk_, next_draw());
-    durable_ = {};
-    FilesFailed event{at.where, fate_, {}};
-    event.durable = durable_place(event.promise);
-    recorder_->publish(event);
-    fate_ = DiskFate::kKept;
+    crash_store(at.where, std::exchange(fate_, DiskFate::kKept));
     clone_of_ = nullptr;
 }
 
-FilePlace CfsProgram::durable_place(std::uint64_t& promise) {
-    for (; durable_.batches < disk_.durable(); ++durable_.batches) {
-        const cfs::Batch& batch = *disk_.log()[durable_.batches];
-        durable_.promise = batch.promise ? batch.promise->epoch : durable_.promise;
-        if (!batch.records.empty()) {
-            durable_.place = {batch.records.back().position, batch.records.back().state};
-        } else if (batch.adoption) {
-            durable_.place = {};
-        }
+void CfsProgram::lose_backlog(Instant now) {
+    if (store_.has_file()) {
+        crash_store({now, where_.node, where_.life}, DiskFate::kPowerCut);
     }
-    promise = durable_.promise;
-    return durable_.place;
+}
+
+void CfsProgram::crash_store(const Where& where, DiskFate fate) {
+    const bool lost = store_.crash(fate, clone_of_ != nullptr ? *clone_of_ : disk(), next_draw()) &&
+                      fate == DiskFate::kPowerCut;
+    recorder_->publish(FilesFailed{where, lost ? DiskFate::kRolledBack : fate, store_.held().place,
+                                   store_.held().promise, lost});
+}
+
+StoreDisk::Takes CfsProgram::commit_takes() {
+    const std::uint64_t h = next_draw();
+    const bool exact =
+        !options_->host.slow_disks_vary && disk_latency_ != options_->files.disk_latency;
+    return {disk_latency_ / 8,
+            exact ? disk_latency_
+                  : sample({disk_latency_ / 2, disk_latency_ / 2, Tail::kExponential}, mix(h))};
 }
 
 // ---- steps --------------------------------------------------------------------------------------
@@ -219,6 +225,7 @@ void CfsProgram::step(const GroupWhere& at, const client::Input& input, Doors& d
         perform(at, doors);
     }
     run(at, doors);
+    store_.run(at.where.at);
 }
 
 void CfsProgram::run(const GroupWhere& at, Doors& doors) {
@@ -267,15 +274,13 @@ void CfsProgram::perform(const GroupWhere& at, Doors& doors) {
     for (const cfs::Answer& each : effects.answers) {
         answer(at.where, each);
     }
+    const FileLoad& files = options_->files;
+    store_.backlog().set_wait(
+        cfs::disk_wait(cfs::configured_disk_wait(files.follows_quorum, files.disk_wait),
+                       member_->replica().status()));
     if (effects.commit) {
-        const std::uint64_t h = next_draw();
-        const bool exact =
-            !options_->host.slow_disks_vary && disk_latency_ != options_->files.disk_latency;
-        const Duration sync =
-            exact ? disk_latency_
-                  : sample({disk_latency_ / 2, disk_latency_ / 2, Tail::kExponential}, mix(h));
         vote_changes_ = 0;
-        disk_.commit(at.where.at, std::move(*effects.commit), {disk_latency_ / 8, sync});
+        store_.backlog().add(at.where.at, std::move(*effects.commit));
     }
     for (const std::string& trouble : effects_.trouble) {
         recorder_->report({"clients", "E8.3", trouble, at.where});
@@ -454,20 +459,18 @@ void CfsProgram::answer(const Where& where, const cfs::Answer& answer) {
 // ---- time ---------------------------------------------------------------------------------------
 
 std::optional<Instant> CfsProgram::settle(Instant now) {
-    if (const auto answer = disk_.settle(now)) {
+    if (const auto answer = store_.settle(now)) {
         Where where = where_;
         where.at = now;
         if (const auto* failed = std::get_if<cfs::StoreFailed>(&*answer)) {
             inputs_.emplace_back(*failed);
         } else {
-            FileStored event{where, {}};
-            event.durable = durable_place(event.promise);
-            event.vote_changes = vote_changes_;
-            recorder_->publish(event);
+            recorder_->publish(
+                FileStored{where, store_.held().place, store_.held().promise, vote_changes_});
             inputs_.emplace_back(std::get<cfs::Stored>(*answer));
         }
     }
-    return disk_.due();
+    return disk().due();
 }
 
 std::optional<Instant> CfsProgram::deadline() const {
@@ -476,8 +479,8 @@ std::optional<Instant> CfsProgram::deadline() const {
     }
     std::optional<Instant> due = callers_.due();
     const auto wake = wake_at_ ? std::optional(clock_.world(*wake_at_)) : std::nullopt;
-    for (const auto& other : {wake, chooser_.due(), writer_.due(), churner_.due(), ha_.due(),
-                              callers_.stopped() ? std::nullopt : proxmox_.due(),
+    for (const auto& other : {wake, store_.wake_at(), chooser_.due(), writer_.due(), churner_.due(),
+                              ha_.due(), callers_.stopped() ? std::nullopt : proxmox_.due(),
                               config_ ? config_->due() : std::nullopt}) {
         due = other && (!due || *other < *due) ? other : due;
     }

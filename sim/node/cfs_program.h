@@ -16,7 +16,7 @@
 #include "cfs/core/replica/member.h"
 #include "sim/model/options.h"
 #include "sim/node/node_clock.h"
-#include "sim/node/store_disk.h"
+#include "sim/node/store_host.h"
 #include "sim/node/tree_config.h"
 #include "sim/trace/file_record.h"
 #include "sim/trace/recorder.h"
@@ -54,11 +54,13 @@ class CfsProgram final : public Program {
         fate_ = fate;
         clone_of_ = &other;
     }
-    [[nodiscard]] StoreDisk& disk() noexcept { return disk_; }
+    [[nodiscard]] StoreDisk& disk() noexcept { return store_.disk(); }
+    // The machine goes down while cfsd does not run.
+    void lose_backlog(Instant now);
     void set_disk_latency(Duration latency) { disk_latency_ = latency; }
     // Its host's clock does.
     void jump_clock(Instant now, Duration ahead) { clock_.jump(now, ahead); }
-    void fail_disk() { disk_.fail_once(next_draw()); }
+    void fail_disk() { disk().fail_once(next_draw()); }
     [[nodiscard]] FileCallers& callers() noexcept { return callers_; }
     [[nodiscard]] SteadyWriter& writer() noexcept { return writer_; }
     [[nodiscard]] HaAgent& ha() noexcept { return ha_; }
@@ -66,7 +68,7 @@ class CfsProgram final : public Program {
     [[nodiscard]] Churner& churner() noexcept { return churner_; }
     // In the config profiles; `host` must outlive it.
     void keep_config(ConfigHost& host) {
-        config_ = std::make_unique<TreeConfig>(node_, host, disk_);
+        config_ = std::make_unique<TreeConfig>(node_, host, disk());
     }
     [[nodiscard]] TreeConfig* config() const noexcept { return config_.get(); }
 
@@ -90,13 +92,14 @@ class CfsProgram final : public Program {
     void watch_override(const Where& where);
     void watch_modes(const Where& where);
     [[nodiscard]] std::uint64_t next_draw();
-    [[nodiscard]] FilePlace durable_place(std::uint64_t& promise);
+    [[nodiscard]] StoreDisk::Takes commit_takes();
+    void crash_store(const Where& where, DiskFate fate);
 
     const Options* options_;
     Recorder* recorder_;
     std::uint32_t node_;
     NodeClock clock_;
-    StoreDisk disk_;
+    StoreHost store_{[this] { return commit_takes(); }};
     Duration disk_latency_;
     FileCallers callers_;
     SteadyWriter writer_;
@@ -122,12 +125,6 @@ class CfsProgram final : public Program {
     bool accepting_ = false;  // a write is not refused at once
     Instant writable_until_{};
     std::size_t vote_changes_ = 0;  // since the last commit began
-    // What the first `batches` of the disk's log amount to.
-    struct {
-        std::size_t batches = 0;
-        FilePlace place;
-        std::uint64_t promise = 0;
-    } durable_;
     DiskFate fate_ = DiskFate::kKept;
     const StoreDisk* clone_of_ = nullptr;
     std::uint64_t draws_ = 0;

@@ -65,6 +65,10 @@ void SimNode::crash_client(Instant now, std::uint32_t index, DiskFate fate, cons
     }
     if (files_ != nullptr && index == kCfsd) {
         files_->prepare_crash(fate, other.files_->disk());
+        if (files_->replica() == nullptr && fate != DiskFate::kKept &&
+            fate != DiskFate::kRestored) {
+            files_->lose_backlog(now);
+        }
     }
     clients_[index]->crash(now);
 }
@@ -107,7 +111,8 @@ void SimNode::heal_files(Instant now) {
     files_->set_disk_latency(world_.options.files.disk_latency);
     clients_[kForeigner]->crash(now);
     const cfs::Replica* replica = files_->replica();
-    if (replica != nullptr && replica->status().obstacle == cfs::Obstacle::kStoreFailed) {
+    if (replica != nullptr &&
+        (replica->status().obstacle == cfs::Obstacle::kStoreFailed || files_->disk().broken())) {
         clients_[kCfsd]->crash(now);
     }
 }

@@ -42,11 +42,9 @@ bool StoreDisk::replace_if_damaged() {
     return true;
 }
 
-void StoreDisk::commit(Instant now, cfs::Batch batch, Takes takes) {
+void StoreDisk::commit(Instant now, BatchRef batch, Takes takes) {
     TOTEM_CHECK(!busy());
-    commit_ = Commit{.batch = std::make_shared<const cfs::Batch>(std::move(batch)),
-                     .refused = full_,
-                     .sync = takes.sync};
+    commit_ = Commit{.batch = std::move(batch), .refused = full_, .sync = takes.sync};
     due_ = now + takes.write;
 }
 

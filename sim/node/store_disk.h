@@ -34,12 +34,16 @@ class StoreDisk {
         Duration write{};
         Duration sync{};
     };
-    void commit(Instant now, cfs::Batch batch, Takes takes);
+    void commit(Instant now, BatchRef batch, Takes takes);
+    void commit(Instant now, cfs::Batch batch, Takes takes) {
+        commit(now, std::make_shared<const cfs::Batch>(std::move(batch)), takes);
+    }
     // When something happens next.
     [[nodiscard]] std::optional<Instant> due() const { return due_; }
     // What is due by now happens. The answer, when a commit has ended by it.
     [[nodiscard]] std::optional<Answer> settle(Instant now);
     [[nodiscard]] bool busy() const noexcept { return commit_.has_value(); }
+    [[nodiscard]] bool broken() const noexcept { return broken_; }
 
     void set_full(bool full) noexcept { full_ = full; }
     // It has room and does not fail; what is under way is soon done.

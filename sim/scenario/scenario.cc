@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "cfs/core/backlog/disk_wait.h"
 #include "sim/model/knet_options.h"
 #include "sim/model/network_faults.h"
 #include "sim/model/quorum_rules.h"
@@ -281,7 +282,8 @@ Result<Scenario, std::string> load_scenario(const std::string& path,
     }
     table.allow(
         "seed, nodes, seconds, profile, layer, networks, transport, link_layer, fast_exclusion_ms, "
-        "priorities, link_mode, quorum, lasting_cut, fault, timers, files_follow_quorum");
+        "priorities, link_mode, quorum, lasting_cut, fault, timers, files_follow_quorum, "
+        "files_disk_wait");
     const auto own_seed = table.integer("seed", Limits::min(), Limits::max()).value_or(1);
     const std::uint32_t nodes = table.count("nodes", 1, kNodesMax).value_or(5);
     const seconds length{table.integer("seconds", kSecondsLeast, seconds_max(nodes)).value_or(60)};
@@ -298,6 +300,9 @@ Result<Scenario, std::string> load_scenario(const std::string& path,
         value != nullptr && !read_value(*value, follows)) {
         table.fail("files_follow_quorum", "must be true or false");
     }
+    const auto disk_wait = table.count("files_disk_wait", 0, UINT32_MAX);
+    scenario.options.files.disk_wait =
+        disk_wait ? std::chrono::milliseconds{*disk_wait} : FileLoad::kDiskWaitLong;
     scenario.options.networks = read_networks(table, scenario.options);
     read_priorities(table, scenario.options.networks);
     read_knet(table, scenario.options);
@@ -335,7 +340,11 @@ std::string format_scenario(const Scenario& scenario) {
     if (options.timers != Timers::kLegacy) {
         out += "timers = \"" + std::string(timers_name(options.timers)) + "\"\n";
     }
-    out += options.files.follows_quorum ? "files_follow_quorum = true\n" : "";
+    if (const auto wait =
+            cfs::configured_disk_wait(options.files.follows_quorum, options.files.disk_wait)) {
+        out += "files_follow_quorum = true\nfiles_disk_wait = " +
+               std::to_string(*wait / std::chrono::milliseconds{1}) + "\n";
+    }
     if (const Networks& networks = options.networks; networks.link_layer != 0 || networks.knet) {
         out += "networks = " + std::to_string(networks.count) + "\ntransport = \"" +
                to_string(transport_of(networks)) +

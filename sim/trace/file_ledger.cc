@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <iterator>
-#include <string>
 #include <utility>
 
 #include "sim/trace/checker.h"
@@ -104,6 +103,7 @@ void FileLedger::on(const FilesStarted& event) {
 }
 
 void FileLedger::on(const FilesFailed& event) {
+    backlogs_.on(*this, event);
     Replica& replica = replicas_.at(event.where.node);
     replica.alive = false;
     replica.writable = false;
@@ -122,7 +122,9 @@ void FileLedger::on(const FilesFailed& event) {
     if (forgets_numbers(event.fate) || event.fate == DiskFate::kRestored) {
         replica.forgotten.push_back(held);
         replica.commits = 0;
-        weigh_loss(replica.quorum, replica.durable == kRoot && replica.promise == 0);
+        if (!event.lost_backlog) {
+            weigh_loss(replica.quorum, replica.durable == kRoot && replica.promise == 0);
+        }
     }
 }
 
@@ -327,6 +329,7 @@ void FileLedger::on(const FileStored& event) {
     replica.durable = known(event.durable);
     replica.strange = replica.strange && strange(event.durable);
     replica.commits += replica.writable ? 1 : 0;
+    backlogs_.on(*this, event);
     if (replica.promise != event.promise) {
         const std::vector<FileQuorum>& earlier = replica.earlier_quorums;
         replica.promised_by = event.vote_changes == 0
@@ -342,6 +345,7 @@ void FileLedger::on(const FileStored& event) {
 void FileLedger::on(const FileStatus& event) {
     Replica& replica = replicas_.at(event.where.node);
     replica.quorum.group = mask_of_ids(event.status->members);
+    backlogs_.on(*this, event);
     const bool writable = event.status->obstacle == cfs::Obstacle::kNone;
     replica.writable = writable && !event.status->automatic_override;  // which keeps newcomers
     if (writable && !overrides(event.where.node)) {
@@ -406,7 +410,7 @@ void FileLedger::on(const FilesSettled& event) {
     }
     settled_on_ = follows(*place, *settled_on_) ? *settled_on_ : *place;
     settled_ |= overrides(event.where.node) ? 0 : mask_of(event.where.node);
-    if (!trusted_ && (replicas_.at(event.where.node).quorum.listed & ~settled_) == 0) {
+    if (!trusted() && (replicas_.at(event.where.node).quorum.listed & ~settled_) == 0) {
         trust_again(*settled_on_);
     }
 }
@@ -417,6 +421,7 @@ void FileLedger::trust_again(Ref settled) {
         settled = step(settled).parent;
     }
     trusted_ = true;
+    backlogs_ = {};
     acknowledged_ = settled;
     acknowledged_in_ = {{acknowledged_epoch_, settled}};
     for (auto& [ticket, wish] : wishes_) {
@@ -491,13 +496,5 @@ bool FileLedger::undecided(NodeMask nodes) const {
 }
 
 bool FileLedger::power_cut_since() const noexcept { return cut_since_ == all_nodes(nodes_); }
-
-std::string text(const cfs::Position& position) {
-    return "(" + std::to_string(position.epoch) + "," + std::to_string(position.index) + ")";
-}
-
-std::string text(const FilePlace& place) {
-    return text(place.position) + "#" + std::to_string(place.digest.words[0] % 100000);
-}
 
 }  // namespace sim

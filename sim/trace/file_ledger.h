@@ -15,6 +15,7 @@
 #include "sim/model/votes.h"
 #include "sim/trace/file_quorum.h"
 #include "sim/trace/file_record.h"
+#include "sim/trace/lost_backlogs.h"
 
 namespace sim {
 
@@ -193,7 +194,9 @@ class FileLedger {
     // False once disks have forgotten more than any protocol can make up for (properties.md,
     // "Exceptions"). True again when all nodes have settled on one state without an override: that
     // state counts as acknowledged then.
-    [[nodiscard]] bool trusted() const noexcept { return trusted_; }
+    [[nodiscard]] bool trusted() const noexcept { return trusted_ && !backlogs_.forgotten(); }
+    // The same, but for lost backlogs. They excuse only what concerns the choice of a history.
+    [[nodiscard]] bool disks_trusted() const noexcept { return trusted_; }
     [[nodiscard]] bool ever_distrusted() const noexcept { return ever_distrusted_; }
 
   private:
@@ -237,6 +240,7 @@ class FileLedger {
     std::uint64_t overridden_writes_ = 0;  // acknowledged ones
     std::uint32_t last_acknowledger_ = 0;
     NodeMask cut_since_ = 0;  // the power of these
+    LostBacklogs backlogs_;
     bool trusted_ = true;
     bool ever_distrusted_ = false;
     Instant settled_at_;
@@ -245,9 +249,5 @@ class FileLedger {
     bool fresh_ = false;
     bool began_epoch_ = false;
 };
-
-// For evidence.
-[[nodiscard]] std::string text(const cfs::Position& position);
-[[nodiscard]] std::string text(const FilePlace& place);
 
 }  // namespace sim

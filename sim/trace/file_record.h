@@ -54,6 +54,7 @@ struct FilesFailed {
     DiskFate fate = DiskFate::kKept;
     FilePlace durable{};
     std::uint64_t promise = 0;
+    bool lost_backlog = false;  // it is rolled back only since the machine went down with one
 };
 struct FileAsked {
     Where where;
@@ -92,7 +93,7 @@ struct FileAdopted {
     // What it stores; valid while the event is published. Null: not known.
     const cfs::Batch* batch = nullptr;
 };
-// A commit ended: what the disk holds on stable storage.
+// A commit ended: what the node holds on stable storage, or in its backlog.
 struct FileStored {
     Where where;
     FilePlace durable{};
@@ -157,5 +158,14 @@ struct FilesSettled {
     bool quiet = false;                   // nothing was asked for a while
     const cfs::TreeView* tree = nullptr;  // valid while the event is published; null: not known
 };
+
+// For evidence.
+[[nodiscard]] inline std::string text(const cfs::Position& position) {
+    return "(" + std::to_string(position.epoch) + "," + std::to_string(position.index) + ")";
+}
+
+[[nodiscard]] inline std::string text(const FilePlace& place) {
+    return text(place.position) + "#" + std::to_string(place.digest.words[0] % 100000);
+}
 
 }  // namespace sim

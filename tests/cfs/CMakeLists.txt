@@ -13,7 +13,7 @@ set_tests_properties(cfs_model_test PROPERTIES ENVIRONMENT "RC_PARAMS=seed=20261
 # Stores: one suite for all of them.
 quorate_test(cfs_store_test
     store/memory_store_test.cc store/store_contract.cc store/sqlite_store_test.cc store/recording_vfs.cc
-    store/repairing_store_test.cc
+    store/repairing_store_test.cc store/backlog_test.cc
     DEPENDS cfs_store)
 # One replica catches up with another.
 quorate_test(cfs_transfer_test

@@ -14,6 +14,8 @@ DATABASE = "/var/lib/pve-cluster/cfs.db"
 # With this environment its disk can be made to hang: see hang_disk().
 SLOW_DISK = ["LD_PRELOAD=" + harness.library("slow_disk"), "SLOW_DISK=/var/lib/pve-cluster",
              "SLOW_DISK_SWITCH=/run/slow_disk"]
+# With this one, each sync takes as many milliseconds as that file says.
+SLOW_SYNCS = ["LD_PRELOAD=" + harness.library("slow_disk"), "SLOW_DISK_SYNC=/run/sync_ms"]
 
 # Tells process PID to stop; prints after how many seconds it was gone.
 STOPPER = """

@@ -2,6 +2,7 @@
 """Boot and shutdown under a real systemd: a guest's unit has /etc/pve from its start to its stop."""
 
 import re
+import shutil
 import tarfile
 import unittest
 
@@ -26,6 +27,14 @@ END
 pvecm wait-quorum -timeout 30
 echo 100 >/etc/pve/guest
 systemctl enable --now guest
+"""
+SLOW_DISK = """
+sed '/provider:/a files_follow_quorum: yes' /etc/pve/corosync.conf >/run/new.conf
+pvecm config apply /run/new.conf
+mkdir -p /run/systemd/system/cfsd.service.d
+printf '[Service]\\nEnvironment=LD_PRELOAD=/var/lib/slow_disk.so SLOW_DISK_SYNC=/run/sync_ms' \\
+    >/run/systemd/system/cfsd.service.d/slow.conf
+systemctl daemon-reload
 """
 DATABASE = "/var/lib/pve-cluster/cfs.db"
 
@@ -58,6 +67,16 @@ class OneMachine(unittest.TestCase):
         self.shell("pvecm wait-quorum -timeout 30; grep -qx x /var/lib/pve-cluster/backup/stray-files.*/note")
         self.machine.reboot()
         self.wait_guest("start", "stop", "start")
+
+    def test_a_shutdown_waits_for_the_backlog_and_a_restart_does_not(self):
+        shutil.copy(harness.library("slow_disk"), self.machine.path("/var/lib/slow_disk.so"))
+        self.shell(SLOW_DISK)
+        self.shell("echo 999999 >/run/sync_ms; systemctl restart cfsd; pvecm wait-quorum -timeout 20; echo x >/etc/pve/late")
+        self.shell("systemctl stop guest cfsd; test -e /run/cfsd.backlog")
+        self.assertEqual(self.state("cfsd"), "inactive")
+        self.shell("systemctl start cfsd")
+        self.machine.reboot()
+        self.assertEqual(self.shell("pvecm wait-quorum -timeout 30 >/dev/null 2>&1; cat /etc/pve/late"), "x")
 
     @harness.long_only
     def test_no_guest_starts_while_cfsd_has_failed(self):

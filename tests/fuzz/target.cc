@@ -13,9 +13,10 @@ constexpr std::string_view kMark = "<cut>";
 }  // namespace
 
 std::vector<Target> all_targets() {
-    return {config_target(), codecs_target(),    ring_target(),    link_target(),
-            rejoin_target(), diagnosis_target(), replica_target(), transfer_target(),
-            pve2_target(),   remote_target(),    control_target(), knet_target()};
+    return {config_target(),  codecs_target(),    ring_target(),    link_target(),
+            rejoin_target(),  diagnosis_target(), replica_target(), transfer_target(),
+            backlog_target(), pve2_target(),      remote_target(),  control_target(),
+            knet_target()};
 }
 
 Buffers split(Bytes input) {

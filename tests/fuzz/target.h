@@ -36,6 +36,7 @@ struct Target {
 [[nodiscard]] Target replica_target();
 [[nodiscard]] Target ring_target();
 [[nodiscard]] Target transfer_target();
+[[nodiscard]] Target backlog_target();
 [[nodiscard]] std::vector<Target> all_targets();
 
 // An input can hold several messages, with a mark between them that mutations seldom touch. Each

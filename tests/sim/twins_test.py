@@ -174,7 +174,6 @@ class Comparison(GapTest):
                 ha = self.json("run story.toml --compare")["runs"][0]["ha"]
                 self.assertNotEqual(ha["comparison"]["result"], "failed", ha)
 
-    @unittest.expectedFailure  # the daemons still wait for slow disks
     def test_a_slow_disk_lengthens_no_gap(self):
         self.assertTrue(SLOW_DISKS)
         for story in SLOW_DISKS:
@@ -190,7 +189,6 @@ class Comparison(GapTest):
                     self.assertLess(nodes[1]["without_quorum_s"], 3)
                     self.assertLess(max(slow), 45)
 
-    @unittest.expectedFailure  # the daemons still wait for slow disks
     def test_slow_disks_on_all_nodes_cause_no_series_of_overrides(self):
         self.play(fault("slow-disk", 'nodes = "all"', 'sync = "3.5s"'))
         for run in self.json("run story.toml --compare --seeds 10")["runs"]:
@@ -219,7 +217,6 @@ class Stories(GapTest):
         self.play(fault("hang", "nodes = 3", 'for = "1s"', 'every = "10s"', 'until = "42s"'), "")
         self.assertEqual(self.text("run story.toml --log").count("node3: frozen"), 3)
 
-    @unittest.expectedFailure  # the daemons still wait for slow disks
     def test_a_sample_has_no_failure_and_each_story_replays_from_its_file(self):
         for story in self.json("twins --nodes 3 --seeds 12")["stories"]:
             self.write("story.toml", self.text("twins --nodes 3 --print --seed %d" % story["seed"]))

@@ -310,6 +310,7 @@ void ClusterWatch::begin_reading() {
              "quorum.auto_tie_breaker",
              "quorum.auto_tie_breaker_node",
              "quorum.files_follow_quorum",
+             "quorum.files_disk_wait",
              kExpected,
              kToken,
              kConsensus,
@@ -358,6 +359,14 @@ Cluster ClusterWatch::build() const {
     cluster.ring_timeout = std::chrono::milliseconds(number(kToken, 0) + number(kConsensus, 0));
     if (const std::string follows = text("quorum.files_follow_quorum"); !follows.empty()) {
         cluster.files_follow_quorum = follows == "yes";
+    }
+    if (const Value* wait = value("quorum.files_disk_wait")) {
+        // corosync and older releases keep an option that they do not know as text.
+        auto ms = static_cast<std::uint32_t>(wait->number);
+        const char* const end = wait->text.data() + wait->text.size();
+        const auto read = std::from_chars(wait->text.data(), end, ms);
+        const bool valid = wait->text.empty() || (read.ec == std::errc{} && read.ptr == end);
+        cluster.files_disk_wait = std::chrono::milliseconds(valid ? ms : UINT32_MAX);
     }
     for (std::uint32_t i = 0; i < position_; ++i) {
         ConfiguredNode node;

@@ -38,7 +38,9 @@ struct Cluster {
     bool device = false;                // a quorum device with votes is configured
     bool two_node = false;              // the option is in force
     bool auto_tie_breaker = false;      // the same
-    std::optional<bool> files_follow_quorum;   // absent: the file does not say
+    std::optional<bool> files_follow_quorum;  // absent: the file does not say
+    // Likewise. A value that is no number counts as the longest wait, which is the safe side.
+    std::optional<Duration> files_disk_wait;
     std::chrono::milliseconds ring_timeout{};  // the token and consensus timeouts together
     friend bool operator==(const Cluster&, const Cluster&) = default;
 };

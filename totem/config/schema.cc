@@ -131,9 +131,10 @@ constexpr auto kOtherOptions = std::to_array<Option>({
     {"quorum", "auto_tie_breaker_node", kString, kUsed},
     {"quorum", "allow_downscale", kU8, kUsed},
     {"quorum", "expected_votes_tracking", kU8, kUsed},
-    // cfsd reads it from the map; corosync only puts it there.
+    // cfsd reads these two from the map; corosync only puts them there.
     {"quorum", "files_follow_quorum", kString, kUsed, kYesNo,
      "Invalid quorum.files_follow_quorum value. Should be yes or no"},
+    {"quorum", "files_disk_wait", kU32, kUsed},
     {"quorum", "leaving_timeout", kU32, kIgnored},
     {"quorum.device", "model", kString, kUsed},
     {"quorum.device", "votes", kU32, kUsed},

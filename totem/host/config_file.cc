@@ -26,8 +26,9 @@ FileAccess access_of(const std::string& path) {
 }
 
 // Empty, or what is wrong; then it is not there.
-std::string write_file(const std::string& path, std::string_view text, const FileAccess& access) {
-    const int error = write_synced(path, text, access);
+std::string write_file(const std::string& path, std::string_view text, const FileAccess& access,
+                       SyncWait wait = {}) {
+    const int error = write_synced(path, text, access, wait);
     return error == 0 ? std::string() : problem("cannot write", path, error);
 }
 
@@ -48,9 +49,10 @@ std::string keep_former(const std::string& path, const std::string& former) {
 }
 
 // Whole and durable under its name, or as before. Empty, or what is wrong.
-std::string replace_file(const std::string& path, std::string_view text, std::string_view program) {
+std::string replace_file(const std::string& path, std::string_view text, std::string_view program,
+                         SyncWait wait) {
     const std::string fresh = path + '.' + std::string(program) + "-new";
-    std::string wrong = write_file(fresh, text, access_of(path));
+    std::string wrong = write_file(fresh, text, access_of(path), wait);
     if (!wrong.empty()) {
         return wrong;
     }
@@ -62,7 +64,7 @@ std::string replace_file(const std::string& path, std::string_view text, std::st
         ::unlink(fresh.c_str());
         return wrong;
     }
-    const int error = sync_directory_of(path);
+    const int error = sync_directory_of(path, wait);
     return error == 0 ? std::string() : problem("cannot sync the directory of", path, error);
 }
 
@@ -73,15 +75,15 @@ std::string backup_path(const std::string& path, std::string_view program) {
 }
 
 std::string replace_config_file(const std::string& path, std::string_view text,
-                                std::string_view program) {
+                                std::string_view program, SyncWait wait) {
     std::error_code error;
     const std::string real = std::filesystem::canonical(path, error).string();
-    return replace_file(error ? path : real, text, program);
+    return replace_file(error ? path : real, text, program, wait);
 }
 
 std::string save_config_copy(const std::string& path, const std::string& copy,
-                             std::string_view text) {
-    return write_file(copy, text, access_of(path));
+                             std::string_view text, SyncWait wait) {
+    return write_file(copy, text, access_of(path), wait);
 }
 
 }  // namespace totem::host

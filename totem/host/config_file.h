@@ -4,6 +4,8 @@
 #include <string>
 #include <string_view>
 
+#include "totem/host/durable_file.h"
+
 namespace totem::host {
 
 // Where cfsd keeps a copy of the last file that it installed without an override. By it, totemd
@@ -15,13 +17,13 @@ namespace totem::host {
 // Where `program` keeps the file that it replaced: "corosync.conf.cfsd-old".
 [[nodiscard]] std::string backup_path(const std::string& path, std::string_view program);
 
-// Durable on return. Owner and mode stay, and so does a symbolic link at `path`. Returns a line for
-// the log, or an empty string on success.
+// Durable on return, unless `wait` has run out. Owner and mode stay, and so does a symbolic link at
+// `path`. Returns a line for the log, or an empty string on success.
 [[nodiscard]] std::string replace_config_file(const std::string& path, std::string_view text,
-                                              std::string_view program);
+                                              std::string_view program, SyncWait wait = {});
 
 // Stores `text` as `copy`, with the owner and mode of `path`. Returns the same.
 [[nodiscard]] std::string save_config_copy(const std::string& path, const std::string& copy,
-                                           std::string_view text);
+                                           std::string_view text, SyncWait wait = {});
 
 }  // namespace totem::host

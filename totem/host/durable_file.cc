@@ -3,7 +3,9 @@
 #include <cerrno>
 #include <cstdio>
 #include <fcntl.h>
+#include <future>
 #include <sys/stat.h>
+#include <thread>
 #include <unistd.h>
 
 #include "totem/net/file_descriptor.h"
@@ -23,9 +25,23 @@ bool write_all(int fd, std::string_view rest) {
     return true;
 }
 
+bool sync_within(int fd, SyncWait wait) {
+    if (!wait) {
+        return ::fsync(fd) == 0;
+    }
+    std::packaged_task<int()> sync([file = net::FileDescriptor(::fcntl(fd, F_DUPFD_CLOEXEC, 0))] {
+        return ::fsync(file.get()) == 0 ? 0 : errno;
+    });
+    auto result = sync.get_future();
+    std::thread(std::move(sync)).detach();
+    errno = result.wait_for(*wait) == std::future_status::ready ? result.get() : 0;
+    return errno == 0;
+}
+
 }  // namespace
 
-int write_synced(const std::string& path, std::string_view text, const FileAccess& access) {
+int write_synced(const std::string& path, std::string_view text, const FileAccess& access,
+                 SyncWait wait) {
     constexpr mode_t kForOwner = 0600;
     if (::unlink(path.c_str()) != 0 && errno != ENOENT) {
         return errno;
@@ -36,7 +52,8 @@ int write_synced(const std::string& path, std::string_view text, const FileAcces
     }
     // The owner first: a change of it takes bits of the mode away.
     const bool written = ::fchown(fd, access.user, access.group) == 0 &&
-                         ::fchmod(fd, access.mode) == 0 && write_all(fd, text) && ::fsync(fd) == 0;
+                         ::fchmod(fd, access.mode) == 0 && write_all(fd, text) &&
+                         sync_within(fd, wait);
     const int error = written ? 0 : errno;
     ::close(fd);
     if (!written) {
@@ -45,13 +62,13 @@ int write_synced(const std::string& path, std::string_view text, const FileAcces
     return error;
 }
 
-int sync_path(const std::string& path) {
+int sync_path(const std::string& path, SyncWait wait) {
     const net::FileDescriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
-    return file.valid() && ::fsync(file.get()) == 0 ? 0 : errno;
+    return file.valid() && sync_within(file.get(), wait) ? 0 : errno;
 }
 
-int sync_directory_of(const std::string& path) {
-    return sync_path(path.substr(0, path.rfind('/') + 1) + '.');
+int sync_directory_of(const std::string& path, SyncWait wait) {
+    return sync_path(path.substr(0, path.rfind('/') + 1) + '.', wait);
 }
 
 int replace_durably(const std::string& path, std::string_view text, const FileAccess& access) {

@@ -77,6 +77,11 @@ class StoredState {
         return loaded;
     }
 
+    // Null if there is none.
+    [[nodiscard]] EntryRef find(Inode inode) const {
+        const auto found = entries_.find(inode);
+        return found == entries_.end() ? nullptr : found->second;
+    }
     [[nodiscard]] const Promise& promise() const noexcept { return rest_.promise; }
     [[nodiscard]] Position position_after(const Batch& batch) const {
         const bool moves = batch.adoption || !batch.records.empty();

@@ -64,6 +64,10 @@ void StoreAlerts::report(const StoreEvent& event) {
         return;
     }
     const std::scoped_lock lock(mutex_);
+    if (event.kind == StoreEvent::Kind::kBacklogUnused) {
+        backlog_unused_ = event.text;  // only at the start, before attach()
+        return;
+    }
     unrepaired_ = remains ? event.text : "";
     repaired_ = remains ? "" : event.text;
     variant_ = event.kind == StoreEvent::Kind::kOlder ? "older" : "";
@@ -76,6 +80,10 @@ void StoreAlerts::report(const StoreEvent& event) {
 void StoreAlerts::attach(Alerts& alerts) {
     const std::scoped_lock lock(mutex_);
     alerts_ = &alerts;
+    if (!backlog_unused_.empty()) {
+        alerts.raise({.cause = Alerts::Cause::kBacklogUnused, .evidence = backlog_unused_ + '.'},
+                     clock_now() + std::chrono::hours(24));
+    }
     show();
 }
 

@@ -33,8 +33,9 @@ class StoreAlerts {
     std::mutex mutex_;
     Alerts* alerts_ = nullptr;
     std::int64_t repairs_ = 0;
-    std::string repaired_;    // the last repair
-    std::string variant_;     // of its problem
+    std::string repaired_;  // the last repair
+    std::string variant_;   // of its problem
+    std::string backlog_unused_;
     std::string unrepaired_;  // damage that remains
 };
 

@@ -23,6 +23,7 @@ using totem::process::Severity;
 namespace {
 
 constexpr std::chrono::seconds kPeerTimeout{10};
+constexpr std::chrono::seconds kDiskTimeout{2};
 
 control::Nodes node_numbers(const std::vector<NodeId>& nodes) {
     control::Nodes numbers;
@@ -61,19 +62,19 @@ std::string keep_error(const Done& done) {
 
 }  // namespace
 
-ControlThread::ControlThread(Options options, std::unique_ptr<Store> store, Published& files,
+ControlThread::ControlThread(Options options, SavedChanges saved, Published& files,
                              totem::process::Log& log)
     : options_(std::move(options)),
-      store_(std::move(store)),
       files_(files),
       log_(log),
-      saved_(*store_),
+      saved_(std::move(saved)),
       peers_(options_.door_suffix) {}
 
 // The future waits for the thread.
 ControlThread::~ControlThread() { begin_to_stop(); }
 
-void ControlThread::start() {
+void ControlThread::start(StoreThread& store) {
+    store_ = &store;
     if (const std::string problem = socket_.listen(options_.socket_path); !problem.empty()) {
         log(Severity::kWarning, "pvecm cannot reach this cfsd: " + problem);
     }
@@ -81,9 +82,8 @@ void ControlThread::start() {
     thread_ = std::async(std::launch::async, [this]() noexcept { run(); });
 }
 
-void ControlThread::changes_were_saved() {
-    saved_is_stale_ = true;
-    static_cast<void>(wakeups_.push({Wakeup::Kind::kSaved}));
+void ControlThread::changes_were_saved(const Aside& aside) {
+    static_cast<void>(newly_saved_.push(Aside(aside)));
 }
 
 void ControlThread::begin_to_stop() { static_cast<void>(wakeups_.push({Wakeup::Kind::kStop})); }
@@ -99,6 +99,7 @@ void ControlThread::run() {
     if (!options_.local) {
         peers_.join(clock_now());
     }
+    peers_.announce(clock_now(), saved_.sets());
     while (take_wakeups()) {
         const Instant now = clock_now();
         refresh_saved(now);
@@ -112,7 +113,6 @@ void ControlThread::run() {
         reissue_.run(now, saved_.config());
         wait();
     }
-    store_.reset();
 }
 
 // False: the thread is to end.
@@ -138,6 +138,7 @@ void ControlThread::wait() {
     const auto left = std::chrono::ceil<std::chrono::milliseconds>(wake.value_or(now) - now);
     std::vector<pollfd> polled = socket_.descriptors();
     polled.push_back({wakeups_.fd(), POLLIN, 0});
+    polled.push_back({newly_saved_.fd(), POLLIN, 0});
     polled.push_back({peers_.fd(), POLLIN, 0});
     ::poll(polled.data(), polled.size(), wake ? std::max(static_cast<int>(left.count()), 0) : -1);
 }
@@ -217,7 +218,7 @@ control::Reply ControlThread::perform(Instant now, const control::Request& reque
                                    : saved_.list(request);
     }
     if (request.command == control::kHistoryList || request.command == control::kHistoryRead) {
-        return options_.history(request);
+        return ask_history(request);
     }
     if (request.command == ConfigReissue::kCommand) {
         return reissue_.answer();
@@ -231,12 +232,21 @@ control::Reply ControlThread::perform(Instant now, const control::Request& reque
     if (request.command != control::kDismiss) {
         return {"cfsd does not know the command '" + request.command + "'"};
     }
-    control::Reply reply = saved_.dismiss(request);
-    if (reply.error.empty()) {
-        log(Severity::kNotice, fmt::format("saved changes {} were dismissed", request.set));
+    return dismiss(now, request.set);
+}
+
+// The history stores what is queued before it answers, which may wait for the disk.
+control::Reply ControlThread::ask_history(const control::Request& request) {
+    const auto ends_within = [this](std::chrono::seconds time) {
+        return history_.wait_for(time) == std::future_status::ready;
+    };
+    if (!history_.valid() || ends_within({})) {
+        history_ = std::async(std::launch::async, options_.history, request);
+        if (ends_within(kDiskTimeout)) {
+            return history_.get();
+        }
     }
-    peers_.announce(now, saved_.sets());
-    return reply;
+    return {"the disk under the history is busy: try again, or ask another node with -node"};
 }
 
 void ControlThread::keep(std::uint64_t ticket, std::uint32_t node) {
@@ -299,13 +309,36 @@ std::string ControlThread::name_of(std::uint32_t node) const {
 // ---- saved changes ------------------------------------------------------------------------------
 
 void ControlThread::refresh_saved(Instant now) {
-    if (!saved_is_stale_.exchange(false)) {
-        return;
+    for (const Aside& aside : newly_saved_.take()) {
+        saved_.add(aside);
+        peers_.announce(now, saved_.sets());
     }
-    for (const std::string& problem : saved_.refresh()) {
-        log(Severity::kError, problem);
+}
+
+// A slow disk deletes the set later. If that fails, the set is back after the next start.
+control::Reply ControlThread::dismiss(Instant now, const std::string& id) {
+    if (std::string error = saved_.missing(id); !error.empty()) {
+        return {std::move(error)};
     }
-    peers_.announce(now, saved_.sets());
+    if (store_->lag().saves_changes) {
+        return {"the disk has not stored the saved changes yet: try again later"};
+    }
+    const auto result = std::make_shared<std::promise<std::string>>();
+    auto deleted = result->get_future();
+    store_->post([this, id, result](Store& store) {
+        const std::string error = SavedChanges::delete_from(store, id);
+        log(error.empty() ? Severity::kNotice : Severity::kError,
+            fmt::format("saved changes {} were {}", id,
+                        error.empty() ? "dismissed" : "not dismissed: " + error));
+        result->set_value(error);
+    });
+    std::string error =
+        deleted.wait_for(kDiskTimeout) == std::future_status::ready ? deleted.get() : "";
+    if (error.empty()) {
+        saved_.forget(id);
+        peers_.announce(now, saved_.sets());
+    }
+    return {std::move(error)};
 }
 
 void ControlThread::log(Severity severity, const std::string& text) {

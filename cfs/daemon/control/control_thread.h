@@ -1,9 +1,8 @@
 // ControlThread: answers pvecm (cfs/control/protocol.h), for this node or through another one.
 //
-// It has a thread of its own because it reads the disk, and so that it costs writers nothing.
+// It has a thread of its own so that it costs writers nothing. No request waits long for the disk.
 #pragma once
 
-#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <functional>
@@ -21,6 +20,7 @@
 #include "cfs/daemon/control/start_check.h"
 #include "cfs/daemon/inbox.h"
 #include "cfs/daemon/published.h"
+#include "cfs/daemon/store_thread.h"
 #include "totem/process/log.h"
 
 namespace cfs {
@@ -41,24 +41,24 @@ class ControlThread {
         std::function<bool()> files_lost;  // the tree is empty only because of damage
     };
     // `files` and `log` outlive it.
-    ControlThread(Options options, std::unique_ptr<Store> store, Published& files,
-                  totem::process::Log& log);
+    ControlThread(Options options, SavedChanges saved, Published& files, totem::process::Log& log);
     ~ControlThread();
     ControlThread(const ControlThread&) = delete;
     ControlThread& operator=(const ControlThread&) = delete;
     ControlThread(ControlThread&&) = delete;
     ControlThread& operator=(ControlThread&&) = delete;
 
-    void start();
+    // `store` must last until stop().
+    void start(StoreThread& store);
     // In any thread: the store has saved divergent changes.
-    void changes_were_saved();
+    void changes_were_saved(const Aside& aside);
     void begin_to_stop();
-    // Waits until the thread has ended and released the store; false when that took longer.
+    // Waits until the thread has ended; false when that took longer.
     [[nodiscard]] bool stop(std::chrono::steady_clock::time_point deadline);
 
   private:
     struct Wakeup {
-        enum class Kind : std::uint8_t { kSaved, kKept, kStop };
+        enum class Kind : std::uint8_t { kKept, kStop };
         Kind kind{};
         std::uint64_t ticket = 0;  // of a keep request, with its result
         Done done{};
@@ -80,15 +80,18 @@ class ControlThread {
     void keep(std::uint64_t ticket, std::uint32_t node);
     [[nodiscard]] control::State state(const Status& status) const;
     [[nodiscard]] std::string name_of(std::uint32_t node) const;
+    [[nodiscard]] control::Reply dismiss(Instant now, const std::string& id);
+    [[nodiscard]] control::Reply ask_history(const control::Request& request);
     void refresh_saved(Instant now);
     void log(totem::process::Severity severity, const std::string& text);
 
     const Options options_;
-    std::unique_ptr<Store> store_;
+    StoreThread* store_ = nullptr;
     Published& files_;
     totem::process::Log& log_;
     SavedChanges saved_;
-    std::atomic<bool> saved_is_stale_{true};
+    Inbox<Aside> newly_saved_;
+    std::future<control::Reply> history_;  // a request that has outlasted its time
     SnapshotPages snapshots_;
     NodeStartCheck start_check_;
     ControlSocket socket_;

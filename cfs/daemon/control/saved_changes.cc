@@ -34,44 +34,54 @@ bool only_ha_status(const std::vector<AsideEntry>& files) {
     });
 }
 
-std::string no_such_set(const std::string& id) { return "there are no saved changes " + id; }
-
 }  // namespace
 
-std::vector<std::string> SavedChanges::refresh() {
-    const auto heads = store_.asides();
+SavedChanges::Known SavedChanges::known_of(const Aside& aside) {
+    Known known;
+    known.files = restorable(aside.entries);
+    known.set = {saved_set_id(known.files), aside.time, known.files.size()};
+    known.set.foreign = aside.reason.ends_with(kReasonForeign);
+    known.set.outdated = aside.reason.ends_with(kReasonOutdated) || only_ha_status(known.files);
+    if (const EntryRef config = saved_file(known.files, "/corosync.conf")) {
+        known.config = {config_version_of(text_of(*config)).value_or(0), config->content.digest()};
+    }
+    return known;
+}
+
+// A damaged set stays listed, so that it can be dismissed.
+SavedChanges::Known SavedChanges::read_from(Store& store, const AsideHead& head) {
+    const auto aside = store.read_aside(head.id);
+    return aside ? known_of(*aside)
+                 : Known{.set = {"damaged-" + std::to_string(head.id), head.time, head.entries},
+                         .problem = aside.error().text};
+}
+
+std::vector<std::string> SavedChanges::load(Store& store, const std::vector<Batch>& backlog) {
+    const auto heads = store.asides();
     if (!heads) {
         return {heads.error().text};
     }
     std::vector<std::string> problems;
     for (const AsideHead& head : *heads) {
-        if (known_.contains(head.id)) {
-            continue;
+        known_.push_back(read_from(store, head));
+        if (!known_.back().problem.empty()) {
+            problems.push_back(known_.back().problem);
         }
-        Known& known = known_[head.id];
-        const auto aside = store_.read_aside(head.id);
-        if (!aside) {
-            // It stays listed, so that it can be dismissed.
-            known.set = {"damaged-" + std::to_string(head.id), head.time, head.entries};
-            problems.push_back(aside.error().text);
-            continue;
-        }
-        const std::vector<AsideEntry> files = restorable(aside->entries);
-        known.set = {saved_set_id(files), head.time, files.size()};
-        known.set.foreign = head.reason.ends_with(kReasonForeign);
-        known.set.outdated = head.reason.ends_with(kReasonOutdated) || only_ha_status(files);
-        if (const EntryRef config = saved_file(files, "/corosync.conf")) {
-            known.config = {config_version_of(text_of(*config)).value_or(0),
-                            config->content.digest()};
+    }
+    for (const Batch& batch : backlog) {
+        if (batch.aside) {
+            add(*batch.aside);
         }
     }
     return problems;
 }
 
+void SavedChanges::add(const Aside& aside) { known_.push_back(known_of(aside)); }
+
 std::vector<control::SavedSet> SavedChanges::sets() const {
     std::vector<control::SavedSet> sets;
     sets.reserve(known_.size());
-    for (const auto& [number, known] : known_) {
+    for (const Known& known : known_) {
         sets.push_back(known.set);
     }
     return sets;
@@ -79,59 +89,58 @@ std::vector<control::SavedSet> SavedChanges::sets() const {
 
 SavedConfig SavedChanges::config() const {
     SavedConfig highest;
-    for (const auto& [number, known] : known_) {
+    for (const Known& known : known_) {
         highest = known.config.version >= highest.version ? known.config : highest;
     }
     return highest;
 }
 
-std::string SavedChanges::open(const std::string& id) {
+const SavedChanges::Known* SavedChanges::find(const std::string& id) const {
     const auto found =
-        std::ranges::find_if(known_, [&](const auto& each) { return each.second.set.id == id; });
-    if (found == known_.end()) {
-        return no_such_set(id);
-    }
-    if (id != open_id_) {
-        const auto aside = store_.read_aside(found->first);
-        if (!aside) {
-            return aside.error().text;
-        }
-        open_id_ = id;
-        open_files_ = restorable(aside->entries);
-    }
-    return {};
+        std::ranges::find_if(known_, [&](const Known& each) { return each.set.id == id; });
+    return found == known_.end() ? nullptr : &*found;
 }
 
-control::Reply SavedChanges::list(const control::Request& request) {
-    const std::string error = open(request.set);
-    return error.empty() ? list_page(open_files_, request.offset) : control::Reply{error};
+std::string SavedChanges::missing(const std::string& id) const {
+    return find(id) == nullptr ? "there are no saved changes " + id : "";
 }
 
-control::Reply SavedChanges::read(const control::Request& request) {
-    if (const std::string error = open(request.set); !error.empty()) {
-        return {error};
+control::Reply SavedChanges::list(const control::Request& request) const {
+    const Known* const known = find(request.set);
+    if (known == nullptr || !known->problem.empty()) {
+        return {known == nullptr ? missing(request.set) : known->problem};
     }
-    const EntryRef file = saved_file(open_files_, request.path);
+    return list_page(known->files, request.offset);
+}
+
+control::Reply SavedChanges::read(const control::Request& request) const {
+    const Known* const known = find(request.set);
+    if (known == nullptr || !known->problem.empty()) {
+        return list(request);
+    }
+    const EntryRef file = saved_file(known->files, request.path);
     return file ? content_page(file->content, request.offset)
                 : control::Reply{request.path + " is not a saved file of " + request.set};
 }
 
-control::Reply SavedChanges::dismiss(const control::Request& request) {
-    control::Reply reply{no_such_set(request.set)};
-    for (auto each = known_.begin(); each != known_.end();) {
-        if (each->second.set.id != request.set) {
-            ++each;
+std::string SavedChanges::delete_from(Store& store, const std::string& id) {
+    const auto heads = store.asides();
+    if (!heads) {
+        return heads.error().text;
+    }
+    for (const AsideHead& head : *heads) {
+        if (read_from(store, head).set.id != id) {
             continue;
         }
-        if (const auto dropped = store_.drop_aside(each->first); !dropped) {
-            return {dropped.error().text};
+        if (const auto dropped = store.drop_aside(head.id); !dropped) {
+            return dropped.error().text;
         }
-        each = known_.erase(each);
-        reply = {};
     }
-    open_id_.clear();
-    open_files_ = {};
-    return reply;
+    return {};
+}
+
+void SavedChanges::forget(const std::string& id) {
+    std::erase_if(known_, [&](const Known& each) { return each.set.id == id; });
 }
 
 }  // namespace cfs

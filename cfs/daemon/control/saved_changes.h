@@ -1,9 +1,7 @@
-// SavedChanges: the divergent changes in this node's store, as the control protocol shows them.
-// Calls block for as long as the disk does.
+// SavedChanges: this node's saved divergent changes, as the control protocol shows them. They are
+// held in memory, so that no request waits for the disk.
 #pragma once
 
-#include <cstdint>
-#include <map>
 #include <string>
 #include <vector>
 
@@ -15,34 +13,37 @@ namespace cfs {
 
 class SavedChanges {
   public:
-    // `store` outlives it.
-    explicit SavedChanges(Store& store) : store_(store) {}
-
-    // Reads what the store has saved since the last call. Returns a line for each problem.
-    [[nodiscard]] std::vector<std::string> refresh();
+    // At the start: reads those of the store and of the backlog. Returns a line for each problem.
+    [[nodiscard]] std::vector<std::string> load(Store& store, const std::vector<Batch>& backlog);
+    void add(const Aside& aside);
 
     // Oldest first, without `nodes`. An id appears twice if the same files were saved twice.
     [[nodiscard]] std::vector<control::SavedSet> sets() const;
     // The one with the highest version.
     [[nodiscard]] SavedConfig config() const;
 
-    [[nodiscard]] control::Reply list(const control::Request& request);
-    [[nodiscard]] control::Reply read(const control::Request& request);
-    [[nodiscard]] control::Reply dismiss(const control::Request& request);
+    [[nodiscard]] control::Reply list(const control::Request& request) const;
+    [[nodiscard]] control::Reply read(const control::Request& request) const;
+
+    // Dismissing takes both. The first waits for the disk; it returns nothing, or why it failed.
+    [[nodiscard]] static std::string delete_from(Store& store, const std::string& id);
+    void forget(const std::string& id);
+    // Empty if the set exists.
+    [[nodiscard]] std::string missing(const std::string& id) const;
 
   private:
     struct Known {
         control::SavedSet set;
-        SavedConfig config;
+        SavedConfig config{};
+        std::vector<AsideEntry> files{};
+        std::string problem{};  // why they could not be read
     };
 
-    // Puts the set's files into open_files_. Empty, or why not.
-    [[nodiscard]] std::string open(const std::string& id);
+    [[nodiscard]] static Known known_of(const Aside& aside);
+    [[nodiscard]] static Known read_from(Store& store, const AsideHead& head);
+    [[nodiscard]] const Known* find(const std::string& id) const;
 
-    Store& store_;
-    std::map<std::uint64_t, Known> known_;  // by the store's number
-    std::string open_id_;                   // the set that was read last
-    std::vector<AsideEntry> open_files_;
+    std::vector<Known> known_;
 };
 
 }  // namespace cfs

@@ -16,7 +16,6 @@ namespace {
 constexpr std::chrono::milliseconds kHistoryInterval{250};
 constexpr std::chrono::minutes kHistoryIdleInterval{10};  // versions also expire without changes
 constexpr std::chrono::seconds kHistoryRetry{5};
-constexpr std::chrono::seconds kHistoryBusyMax{2};
 constexpr std::uint64_t kHistoryQueueBytesMax = std::uint64_t{256} << 20U;
 
 // At most a block is copied besides the bytes that came or went.
@@ -76,11 +75,7 @@ control::Reply HistoryThread::answer(const control::Request& request) {
     if (options_.retention.bytes == 0) {
         return {"this cfsd keeps no history: it runs with --history-mib 0"};
     }
-    const std::unique_lock lock(database_mutex_,
-                                std::chrono::system_clock::now() + kHistoryBusyMax);
-    if (!lock) {
-        return {options_.path + " is busy: try again, or ask another node with -node"};
-    }
+    const std::lock_guard lock(database_mutex_);
     store_queued();
     if (!database_) {
         return {"there is no history: " + problem_};

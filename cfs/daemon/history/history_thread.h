@@ -70,7 +70,7 @@ class HistoryThread {
     bool idle_ = false;               // the thread waits for the next change
     bool stopping_ = false;
 
-    std::timed_mutex database_mutex_;  // for the following; taken before queue_mutex_
+    std::mutex database_mutex_;  // for the following; taken before queue_mutex_
     file_history::Tracker tracker_;
     std::unique_ptr<file_history::Database> database_;  // null after a failure
     std::chrono::steady_clock::time_point open_at_{};

@@ -204,7 +204,10 @@ std::string TakeoverFiles::recorded_stop() const {
     return text ? *text : "";
 }
 
-TakeoverFiles::Problem TakeoverFiles::forget_stop() const { return unlink_durably(stop_); }
+// The directory is synced before the database or the record changes.
+TakeoverFiles::Problem TakeoverFiles::forget_stop() const {
+    return unless(!path_exists(stop_) || ::unlink(stop_.c_str()) == 0, stop_, "cannot be removed");
+}
 
 TakeoverFiles::Problem TakeoverFiles::stage(State& imported) const {
     remove_staged();

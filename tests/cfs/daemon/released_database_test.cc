@@ -103,8 +103,8 @@ TEST_F(ReleasedDatabase, TheFirstCommitUpgradesItAfterABackup) {
 }
 
 void ReleasedDatabase::expect_saved_changes() {
-    SavedChanges saved(store());
-    EXPECT_TRUE(saved.refresh().empty());
+    SavedChanges saved;
+    EXPECT_TRUE(saved.load(store(), {}).empty());
     ASSERT_EQ(saved.sets().size(), 1U);
     const std::string id = saved.sets().front().id;
     std::vector<std::string> listed;
@@ -115,8 +115,8 @@ void ReleasedDatabase::expect_saved_changes() {
               (std::vector<std::string>{"/alone file", "/removed removed", "/replaced file"}));
     EXPECT_EQ(saved.read({.set = id, .path = "/replaced"}).data, "new\n");
     EXPECT_NE(saved.read({.set = id, .path = "/removed"}).error, "");
-    EXPECT_NE(saved.dismiss({.set = "other"}).error, "");
-    EXPECT_EQ(saved.dismiss({.set = id}).error, "");
+    EXPECT_NE(saved.missing("other"), "");
+    EXPECT_EQ(SavedChanges::delete_from(store(), id), "");
     EXPECT_TRUE(store().asides()->empty());
 }
 

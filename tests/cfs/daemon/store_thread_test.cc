@@ -48,7 +48,10 @@ class StoreThreadTest : public ::testing::Test {
     void make(bool fails = false) {
         thread_ = std::make_unique<StoreThread>(
             std::make_unique<TestStore>(go_.get_future().share(), fails),
-            [this](StoreThread::Answer answer) { answered_.set_value(std::move(answer)); });
+            cfs::Backlog({}, {}, false), cfs::BacklogFile(""),
+            StoreThread::Listeners{
+                [this](StoreThread::Answer answer) { answered_.set_value(std::move(answer)); },
+                {}});
     }
     StoreThread::Answer answer() {
         auto answer = answered_.get_future().get();

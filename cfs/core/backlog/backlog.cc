@@ -1,0 +1,146 @@
+#include "cfs/core/backlog/backlog.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "totem/core/check.h"
+
+namespace cfs {
+
+namespace {
+
+// Between commits that no write waits for: with a wait of 0, and after a failure.
+constexpr std::chrono::seconds kCommitInterval{1};
+constexpr std::size_t kCompactBytesMin = std::size_t{1} << 20U;
+
+}  // namespace
+
+Backlog::Backlog(Instant now, const Replay& replay, bool disk_full, std::size_t bytes_max)
+    : bytes_max_(bytes_max),
+      end_(replay.follows),
+      failing_(disk_full),
+      has_file_(!replay.batches.empty()) {
+    for (const Batch& batch : replay.batches) {
+        keep(now, batch);
+    }
+}
+
+void Backlog::add(Instant now, Batch batch) {
+    TOTEM_CHECK(!open_);
+    open_ = Open{std::make_shared<const Batch>(std::move(batch)), now};
+}
+
+void Backlog::keep(Instant since, const Batch& batch) {
+    if (reported_.size() <= (committing_ ? 1U : 0U) || batch.aside) {
+        reported_.push_back({end_, since});
+    }
+    reported_.back().batches.add(batch);
+    reported_.back().changes += batch.adoption ? batch.changes.size() : batch.records.size();
+    end_ = end_.after(batch);
+}
+
+// The replica learns of a failure with its open batch, or with the next one.
+void Backlog::committed(Instant now, Result result) {
+    TOTEM_CHECK(committing_ && (open_ ? !open_->result : !reported_.empty()));
+    committing_ = no_room_ = false;
+    paced_until_ = now + kCommitInterval;
+    if (result && !reported_.empty()) {
+        reported_.pop_front();
+        return;
+    }
+    failing_ = !result;
+    if (open_) {
+        end_ = result ? end_.after(*open_->batch) : end_;
+        open_->result = std::move(result);
+    }
+}
+
+void Backlog::file_written(bool done) {
+    TOTEM_CHECK(open_ && !open_->result);
+    if (!done) {
+        no_room_ = true;
+        compact_at_ = 0;
+        return;
+    }
+    has_file_ = true;
+    keep(open_->since, *open_->batch);
+    open_->result = Store::Committed{};
+}
+
+std::optional<totem::Instant> Backlog::early_at() const {
+    if (!open_ || !wait_ || failing_ || no_room_) {
+        return std::nullopt;
+    }
+    return (reported_.empty() ? open_->since : reported_.front().since) + *wait_;
+}
+
+std::optional<totem::Instant> Backlog::commit_at() const {
+    if (committing_ || empty()) {
+        return std::nullopt;
+    }
+    return !open_ && (failing_ || wait_ == totem::Duration{}) ? paced_until_ : Instant{};
+}
+
+std::optional<totem::Instant> Backlog::wake_at() const {
+    return totem::earlier(early_at(), commit_at());
+}
+
+// The file is written anew from the merged batches once it has doubled.
+std::optional<Backlog::WriteFile> Backlog::write_for_open_batch() {
+    std::vector<std::byte> segment;
+    append_segment(segment, end_, *open_->batch);
+    if (file_bytes_ + segment.size() <= compact_at_) {
+        file_bytes_ += segment.size();
+        return WriteFile{std::move(segment), true};
+    }
+    std::vector<std::byte> whole = backlog_header();
+    for (const Reported& each : reported_) {
+        append_segment(whole, each.follows, each.batches.batch());
+    }
+    if (whole.size() + segment.size() > bytes_max_) {
+        no_room_ = true;
+        return std::nullopt;
+    }
+    whole.insert(whole.end(), segment.begin(), segment.end());
+    file_bytes_ = whole.size();
+    compact_at_ = std::min(std::max(2 * file_bytes_, kCompactBytesMin), bytes_max_);
+    return WriteFile{std::move(whole), false};
+}
+
+std::optional<Backlog::Action> Backlog::next(Instant now) {
+    if (open_ && open_->result) {
+        Report report{std::move(open_->batch), std::move(*open_->result)};
+        open_.reset();
+        return report;
+    }
+    if (has_file_ && reported_.empty()) {
+        has_file_ = false;
+        compact_at_ = 0;
+        return RemoveFile{};
+    }
+    if (early_at().value_or(Instant::max()) <= now) {
+        if (auto write = write_for_open_batch()) {
+            return std::move(*write);
+        }
+    }
+    if (commit_at().value_or(Instant::max()) > now) {
+        return std::nullopt;
+    }
+    committing_ = true;
+    return Commit{reported_.empty()
+                      ? open_->batch
+                      : std::make_shared<const Batch>(reported_.front().batches.batch())};
+}
+
+DiskLag Backlog::lag() const {
+    DiskLag lag;
+    for (const Reported& each : reported_) {
+        lag.reported_since = lag.reported_since.value_or(each.since);
+        lag.changes += each.changes;
+        lag.saves_changes = lag.saves_changes || each.batches.saves_changes();
+    }
+    lag.open_since = open_ ? std::optional(open_->since) : std::nullopt;
+    return lag;
+}
+
+}  // namespace cfs

@@ -1,0 +1,99 @@
+#include "sim/node/store_host.h"
+
+#include <variant>
+
+namespace sim {
+
+void StoreHost::Held::follow(const cfs::Batch& batch) {
+    promise = batch.promise ? batch.promise->epoch : promise;
+    if (!batch.records.empty()) {
+        place = {batch.records.back().position, batch.records.back().state};
+    } else if (batch.adoption) {
+        place = {};
+    }
+}
+
+cfs::Store::Loaded StoreHost::open(Instant now) {
+    cfs::Replay replay = cfs::replay_backlog(disk_.open(), file_, 0);
+    backlog_.emplace(now, replay, false);
+    const auto& records = replay.content.image.records;
+    opened_ = {
+        records.empty() ? FilePlace{} : FilePlace{records.back().position, records.back().state},
+        replay.content.promise.epoch};
+    forgot_ = reported_early_ && (opened_.place != held_.place || opened_.promise != held_.promise);
+    return std::move(replay.content);
+}
+
+void StoreHost::run(Instant now) {
+    using cfs::Backlog;
+    while (auto action = backlog_->next(now)) {
+        if (const auto* commit = std::get_if<Backlog::Commit>(&*action)) {
+            // The disk may keep an open batch that the replica has not been told of.
+            reported_early_ = reported_early_ && backlog_->lag().reported_since;
+            disk_.commit(now, commit->batch, takes_());
+        } else if (const auto* write = std::get_if<Backlog::WriteFile>(&*action)) {
+            file_.resize(write->append ? file_.size() : 0);
+            file_.insert(file_.end(), write->bytes.begin(), write->bytes.end());
+            backlog_->file_written(true);
+        } else if (const auto* report = std::get_if<Backlog::Report>(&*action); report == nullptr) {
+            file_.clear();
+        } else if (report->result) {
+            opened_.follow(*report->batch);
+            held_ = opened_;
+            reported_early_ = disk_.busy() || !backlog_->empty();
+            answer_ = cfs::Stored{report->result->backup};
+        } else {
+            answer_ = cfs::StoreFailed{report->result.error()};
+        }
+    }
+}
+
+std::optional<StoreDisk::Answer> StoreHost::settle(Instant now) {
+    if (const auto ended = disk_.settle(now)) {
+        if (const auto* failed = std::get_if<cfs::StoreFailed>(&*ended)) {
+            backlog_->committed(now, totem::Unexpected{failed->error});
+        } else {
+            backlog_->committed(now, cfs::Store::Committed{std::get<cfs::Stored>(*ended).backup});
+        }
+        run(now);
+    }
+    return std::exchange(answer_, std::nullopt);
+}
+
+std::optional<Instant> StoreHost::wake_at() const {
+    return answer_ ? Instant{} : backlog_->wake_at();
+}
+
+void StoreHost::hold_only_the_disk() {
+    reported_early_ = false;
+    held_ = {};
+    for (std::size_t i = 0; i < disk_.durable(); ++i) {
+        held_.follow(*disk_.log()[i]);
+    }
+}
+
+bool StoreHost::crash(DiskFate fate, const StoreDisk& other, std::uint64_t h) {
+    backlog_.reset();
+    answer_.reset();
+    disk_.crash(fate, other, h);
+    if (fate == DiskFate::kKept) {
+        return false;
+    }
+    const Held before = held_;
+    const bool early = reported_early_;
+    hold_only_the_disk();
+    if (fate != DiskFate::kRestored) {
+        file_.clear();
+    }
+    return early && (held_.place != before.place || held_.promise != before.promise);
+}
+
+bool StoreHost::replace_if_damaged() {
+    const bool replaced = disk_.replace_if_damaged();
+    if (replaced) {
+        hold_only_the_disk();
+    }
+    return replaced;
+}
+
+}  // namespace sim

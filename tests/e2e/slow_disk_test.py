@@ -1,0 +1,326 @@
+#!/usr/bin/env python3
+"""With files_follow_quorum, a slow disk stops no write, and no end of cfsd loses one."""
+
+import contextlib
+import os
+import re
+import unittest
+
+import cfsd_follow_quorum_test as proxmox
+import harness
+from files import CFSD, DATABASE, MOUNT, SLOW_SYNCS
+from harness import wait_for
+
+BACKLOG, STATE, HOST_CONF = "/run/cfsd.backlog", os.path.dirname(DATABASE), "/etc/corosync/corosync.conf"
+LOAD = os.path.join(os.path.dirname(os.path.abspath(__file__)), "proxmox_load.py")
+FOR_EVER = 1000000
+ALL = [1, 2, 3]
+
+
+class SlowDiskTest(proxmox.ProxmoxTest):
+    """Both daemons of each node have syncs that can be slowed."""
+
+    def cluster(self, daemons, **options):
+        lab = super().cluster(daemons, token=None, **options)
+        lab.node_env = {node: SLOW_SYNCS for node in lab.nodes()}
+        return lab
+
+    def start(self, node, *words, **options):
+        super().start(node, *words, env=SLOW_SYNCS, **options)
+
+    def syncs_take(self, ms, *nodes):
+        for node in nodes:
+            self.shell(node, "echo %d >/run/sync_ms.new; mv /run/sync_ms.new /run/sync_ms" % ms)
+
+    def has_backlog(self, node):
+        return "cfsd.backlog" in self.shell(node, "ls /run").split()
+
+    def end_stall(self, *nodes):
+        self.syncs_take(0, *nodes)
+        wait_for("the disks", lambda: not any(map(self.has_backlog, nodes)), 30)
+
+    def cut_power(self, *nodes):
+        self.power_off(*nodes)
+        for node in nodes:
+            self.shell(node, "rm -f /run/sync_ms " + BACKLOG)
+
+    def cfsd(self, node, *words):
+        return self.lab.run(node, "sh", "-c", '"$@"; echo status $?', "sh", CFSD, *words)
+
+    def run_load(self, *roles):
+        for node in self.lab.nodes():
+            self.lab.lab("start", str(node), "load%d" % node, "python3", LOAD, "agent", "counter", *roles,
+                         *["manager"] * (node == 1))
+        self.writes_go_on(self.lab.nodes())
+
+    def steps(self, node, role):
+        return [(float(at), result) for at, result in re.findall(r"(\S+) %s (\S+)\n" % role, self.lab.log_of("load%d" % node))]
+
+    def written(self, node):
+        return {result for _, result in self.steps(node, "counter") if result.isdigit()}
+
+    def writes_go_on(self, nodes, seconds=0):
+        """Until each of the nodes has written three more files, and for `seconds` at least."""
+        before, end = {node: len(self.written(node)) for node in nodes}, harness.now() + seconds
+        wait_for("writes", lambda: harness.now() >= end and all(len(self.written(n)) >= before[n] + 3 for n in nodes),
+                 seconds + 30)
+
+    def renewals(self, node, role):
+        return [at for at, result in self.steps(node, role) if result == "ok"]
+
+    def longest_gap(self, nodes, since=0):
+        """Between two renewals by the manager, or by the agent of one of the nodes."""
+        gaps = []
+        for node, role in [(node, "agent") for node in nodes] + [(1, "manager")]:
+            times = self.renewals(node, role) + [harness.now()]
+            gaps.append(max(later - at for at, later in zip(times, times[1:]) if later > since))
+        return max(gaps)
+
+    def assert_gaps(self, nodes, limit):
+        gap = self.longest_gap(nodes)
+        harness.record("slow disk", self._testMethodName[5:], "longest gap %.1f s" % gap)
+        self.assertLess(gap, limit)
+
+    def assert_no_failure(self, role):
+        self.assertEqual({result for node in self.lab.nodes() for _, result in self.steps(node, role)}, {"ok"})
+
+    def assert_all_writes_stay(self):
+        nodes = self.lab.nodes()
+        self.wait_regular(nodes)
+        for writer in nodes:
+            written = self.written(writer)
+            self.spread(writer, *nodes)
+            for node in nodes:
+                found = self.shell(node, "find %s/nodes/node%d/count -type f ! -name '*.*' -ignore_readdir_race "
+                                   "-exec cat {} +" % (MOUNT, writer))
+                self.assertEqual(written - set(found.split()), set())
+
+    def rides_out(self, ms, nodes, seconds=70):
+        self.syncs_take(ms, *nodes)
+        self.writes_go_on(self.lab.nodes(), seconds)
+        self.end_stall(*nodes)
+        self.assert_gaps(self.lab.nodes(), 15)
+        self.assert_no_failure("scheduler")
+        self.assert_all_writes_stay()
+
+    def move_state_to(self, node, mount):
+        self.stop(node)
+        self.shell(node, "cp -a %s /run/state; %s %s; cp -a /run/state/. %s" % (STATE, mount, STATE, STATE))
+        self.start(node)
+
+
+class Stall(SlowDiskTest):
+    def test_no_end_of_cfsd_loses_a_write(self):
+        self.begin(3)
+        self.run_load()
+        self.syncs_take(FOR_EVER, *ALL)
+        for end in self.kill, self.stop:
+            for nodes in ([1], [2, 3], ALL) if harness.FULL else [ALL]:
+                self.writes_go_on(ALL)
+                for node in nodes:
+                    end(node)
+                for node in nodes:
+                    self.start(node)
+                self.assert_all_writes_stay()
+        self.assertEqual(self.shell(1, "stat -c %a " + BACKLOG), "600\n")
+        self.end_stall(*ALL)
+        self.assert_all_writes_stay()
+
+    def test_tools_answer_and_the_configuration_changes(self):
+        self.begin(3)
+        self.syncs_take(FOR_EVER, *ALL)
+        self.lab.totem = "config_version: 7"
+        self.write(1, "corosync.conf", self.lab.conf())
+        for node in ALL:
+            wait_for("the reload", lambda: "= 7" in self.lab.tool(node, "corosync-cmapctl", "totem.config_version"), 20)
+        self.assertRegex(wait_for("the warning", lambda: self.problems(2).get("disk_behind"), 30),
+                         r"\d\d s and \d+ changes behind")
+        self.assertRegex(self.pvecm(1, "metrics"), r"quorate_disk_behind_changes\S* [1-9]")
+        self.assertRegex(self.pvecm(1, "metrics"), r"quorate_disk_behind_seconds\S* [1-9]")
+        self.end_stall(*ALL)
+        wait_for("its end", lambda: "disk_behind" not in self.problems(2), 15)
+
+    def test_a_disk_that_turns_out_to_be_full(self):
+        self.begin(3)
+        for node in ALL:
+            self.move_state_to(node, "mount -t tmpfs -o size=8m tmpfs")
+        self.run_load()
+        self.syncs_take(FOR_EVER, *ALL)
+        self.writes_go_on(ALL)
+        self.shell(1, "yes | head -c 900000 >%s/large" % MOUNT)
+        for node in ALL:
+            self.shell(node, "! cat /dev/zero >%s/filler" % STATE)
+        self.syncs_take(0, *ALL)
+        self.wait_log(1, "full")
+        for node in ALL:
+            self.stop(node)
+        self.assertRegex(self.cfsd(1, "--store-backlog"), "are not on disk.*\nstatus 1")
+        self.assertIn("status 1", self.cfsd(1, "--export-pmxcfs", "/run/export.db"))
+        for node in ALL:
+            self.start(node)
+            self.assertEqual(len(self.read(node, "large")), 900000)
+            self.shell(node, "rm %s/filler" % STATE)
+        self.assert_all_writes_stay()
+
+    def stop_with_backlog(self):
+        self.syncs_take(FOR_EVER, 1)
+        self.write(1, "first", "x")
+        self.write(1, proxmox.GUEST, "late")
+        self.stop(1)
+        self.syncs_take(0, 1)
+        self.assertTrue(self.has_backlog(1))
+
+    def test_a_shutdown_stores_the_backlog(self):
+        self.begin(1)
+        self.stop_with_backlog()
+        self.assertEqual(self.cfsd(1, "--store-backlog"), "status 0\n")
+        self.cut_power(1)
+        self.boot(1)
+        self.assertEqual(self.read(1, proxmox.GUEST), "late")
+
+    def test_a_restored_database_does_not_take_the_backlog(self):
+        self.begin(1)
+        self.stop(1)
+        self.shell(1, "cp %s /run/old" % DATABASE)
+        self.start(1)
+        self.wait_writable([1])
+        self.write(1, "stored", "x")
+        self.end_stall(1)
+        self.stop_with_backlog()
+        self.shell(1, "rm %s*; cp /run/old %s" % (DATABASE, DATABASE))
+        self.start(1)
+        self.wait_writable([1])
+        self.assertEqual(self.read(1, proxmox.GUEST), "memory: 512")
+        self.assertEqual(self.saved_files(1)[proxmox.GUEST], "late")
+        self.assertIn("backlog_unused", self.problems(1))
+
+    def test_a_lost_backlog_comes_back_from_the_node_that_ran_on(self):
+        self.begin(3)
+        self.syncs_take(FOR_EVER, *ALL)
+        self.work(1)
+        self.spread(1, 3)
+        self.lab.lab("partition", "1,2", "3")
+        self.cut_power(1, 2)
+        self.boot(1, 2)
+        self.wait_regular([1, 2])
+        self.write(1, "meanwhile", "x")
+        self.heal()
+        self.wait_regular(ALL)
+        self.assertEqual([len(self.listing(node, "work")) for node in ALL], [100] * 3)
+        self.assertEqual(self.saved_files(1), {"meanwhile": "x"})
+
+
+class Settings(SlowDiskTest):
+    def assert_writes_wait(self):
+        self.syncs_take(FOR_EVER, *self.lab.nodes())
+        writer = self.lab.popen(1, "mkdir", MOUNT + "/waits")
+        self.wait_log(1, "Reads go on, writes wait")
+        self.assertEqual((writer.poll(), self.has_backlog(1)), (None, False))
+        self.syncs_take(0, *self.lab.nodes())
+        self.assertEqual(writer.wait(20), 0)
+
+    def test_a_long_wait(self):
+        self.begin(1, proxmox.OPTION + "files_disk_wait: 86400000")
+        self.assert_writes_wait()
+
+    def test_without_files_follow_quorum(self):
+        self.begin(1, "files_disk_wait: 0")
+        self.assert_writes_wait()
+
+    def test_a_stop_stores_what_no_write_waited_for(self):
+        self.begin(1, proxmox.OPTION + "files_disk_wait: 0")
+        self.work(1)
+        self.stop(1)
+        self.cut_power(1)
+        self.boot(1)
+        self.assertEqual(len(self.listing(1, "work")), 100)
+
+    @harness.long_only
+    def test_beside_an_older_release(self):
+        self.begin(2)
+        self.stop(2)
+        self.lab.programs[2] = harness.released("5a0012a")
+        self.start(2)
+        self.wait_regular([1, 2])
+        self.assert_writes_wait()
+
+
+@harness.long_only
+class Watchdog(SlowDiskTest):
+    def setUp(self):
+        self.begin(3)
+
+    def test_slow_syncs_on_most_nodes(self):
+        self.run_load("scheduler")
+        self.rides_out(4000, [2, 3], 45)
+        self.rides_out(4000, ALL, 45)
+
+    def test_a_stall_on_most_nodes(self):
+        self.run_load("scheduler")
+        self.rides_out(FOR_EVER, [2, 3])
+        self.rides_out(FOR_EVER, ALL)
+
+    def test_ring_changes_beside_a_stall(self):
+        self.run_load()
+        self.syncs_take(FOR_EVER, 2)
+        self.cut_power(3)
+        self.writes_go_on([1, 2], 20)
+        self.boot(3)
+        self.writes_go_on(ALL, 20)
+        self.lab.lab("partition", "1,2", "3")
+        self.writes_go_on([1, 2], 5)
+        self.heal()
+        self.writes_go_on(ALL, 25)
+        self.assert_gaps([1, 2], 20)
+        self.assert_all_writes_stay()
+
+    def test_a_restart_in_a_stall(self):
+        self.run_load()
+        self.syncs_take(FOR_EVER, *ALL)
+        for node in ALL:
+            self.writes_go_on(ALL, 29)
+            self.stop(node)
+            self.start(node)
+        self.writes_go_on(ALL, 30)
+        self.assert_gaps(ALL, 20)
+        self.assert_all_writes_stay()
+
+    def test_frozen_filesystems(self):
+        for node in ALL:
+            self.move_state_to(node, "truncate -s 200M /run/image; mkfs.ext4 -q /run/image; mount -o loop /run/image")
+            self.lab.stop(node)
+            self.shell(node, "for path in /etc/corosync /var/lib/corosync; do cp -a --parents $path %s; "
+                       "mount --bind %s$path $path; done" % (STATE, STATE))
+            self.lab.start(node)
+        self.wait_regular(ALL)
+        self.run_load()
+        with contextlib.ExitStack() as thaw:
+            for node in ALL:
+                self.lab.run(node, "fsfreeze", "-f", STATE)
+                thaw.callback(self.lab.run, node, "fsfreeze", "-u", STATE)
+            self.writes_go_on(ALL, 70)
+            self.assertIn("busy", self.attempt(1, "log")[1])
+            self.assertIn("disk_behind", self.problems(1))
+        self.assert_gaps(ALL, 15)
+        self.assert_all_writes_stay()
+
+    def test_many_new_guests(self):
+        self.syncs_take(100, *ALL)
+        began = harness.now()
+        self.run_load("guests")
+        wait_for("120 guests", lambda: all(len(self.steps(node, "guests")) == 40 for node in ALL), 300)
+        harness.record("slow disk", "120 guests", "%.0f s" % (harness.now() - began))
+        self.assert_no_failure("guests")
+
+
+@harness.long_only
+class TwoNodes(SlowDiskTest, proxmox.DeviceTest):
+    def test_one_slow_disk_of_two(self):
+        self.begin_with_device()
+        self.run_load("scheduler")
+        self.rides_out(4000, [2])
+        self.rides_out(FOR_EVER, [2])
+
+
+if __name__ == "__main__":
+    unittest.main()
