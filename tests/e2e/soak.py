@@ -1,0 +1,136 @@
+#!/usr/bin/env python3
+"""Five nodes on encrypted knet under Proxmox's load, through random faults of links, disks, daemons and power.
+
+It takes 60 minutes, or $SOAK_MINUTES; $QUORATE_SEED repeats a run's faults. In each round, up to two nodes are sick, and
+any disks are slow. Node 1 is never sick, so that its daemons run for long enough to show a leak."""
+
+import collections
+import os
+import random
+import signal
+import statistics
+import time
+import unittest
+
+import harness
+import slow_disk_test as disks
+from files import MOUNT
+
+NODES = [1, 2, 3, 4, 5]
+SAFE_GAP = 45  # HA's watchdog fires after 60 s
+# Growth that is allowed beyond 5 %, in KiB or descriptors.
+SLACK = {"memory": 4096, "descriptors": 4, "/run": 256, "state": 4096}
+USAGE = """for daemon in totemd cfsd; do cd /proc/$(pgrep -ox $daemon)
+    echo $daemon memory $(awk '/^RssAnon/ {print $2}' status); echo $daemon descriptors $(ls fd | wc -l); done
+echo both /run $(du -sk /run | cut -f1)
+echo both state $(du -skc /var/lib/pve-cluster /var/lib/corosync | tail -1 | cut -f1)"""
+
+
+class Soak(disks.SlowDiskTest):
+    def start(self, node):
+        """The history reaches its limit early in the run."""
+        super().start(node, "--history-mib", "1")
+
+    def written(self, node):
+        return super().written(node) - self.checked[node]
+
+    # Each fault yields while it lasts.
+
+    def cut_off(self, node):
+        self.lab.lab("partition", str(node), ",".join(str(other) for other in NODES if other != node))
+        yield
+
+    def one_way_cut(self, node):
+        self.lab.lab("cut", *self.draw.sample([str(node), "1"], 2))
+        yield
+
+    def loss(self, node):
+        self.lab.lab("loss", str(node), str(self.draw.choice([2, 10, 90])))
+        yield
+
+    def dead_link(self, node):
+        network = str(self.draw.randrange(2))
+        self.lab.lab("network", network, "link", str(node), "down")
+        yield
+        self.lab.lab("network", network, "link", str(node), "up")
+
+    def cfsd_ends(self, node):
+        self.draw.choice([self.kill, self.stop])(node)
+        yield
+        self.start(node)
+
+    def totemd_ends(self, node):
+        self.draw.choice([self.lab.kill, self.lab.stop])(node)
+        yield
+        self.lab.start(node)
+
+    def freeze(self, node):
+        senders = self.draw.sample([self.signal, self.lab.signal], self.draw.randint(1, 2))
+        for send in senders:
+            send(node, signal.SIGSTOP)
+        yield
+        for send in senders:
+            send(node, signal.SIGCONT)
+
+    def power_cut(self, node):
+        self.cut_power(node)
+        yield
+        self.boot(node)
+
+    def one_round(self):
+        draw, began = self.draw, harness.now()
+        kinds = [self.cut_off, self.one_way_cut, self.loss, self.dead_link, self.cfsd_ends, self.totemd_ends, self.freeze,
+                 self.power_cut, self.power_cut]
+        sick = {node: draw.choice(kinds) for node in draw.sample(NODES[1:], draw.randint(1, 2))}
+        slow, ms = draw.sample(NODES, draw.randint(0, 5)), draw.choice([100, 3000, disks.FOR_EVER])
+        times, seconds = draw.choice([(1, 15), (1, 70), (4, 2), (4, 6)])
+        print("%d times %d s of %s; syncs of %d ms on %s" % (
+            times, seconds, {node: kind.__name__ for node, kind in sick.items()}, ms, slow), flush=True)
+        self.syncs_take(ms, *slow)
+        for _ in range(times):
+            time.sleep(draw.uniform(1, 4))
+            faults = [kind(node) for node, kind in sick.items()]
+            for fault in faults:
+                next(fault)
+            time.sleep(seconds)
+            for fault in faults:
+                next(fault, None)
+            self.lab.lab("heal")
+        healed = harness.now()
+        self.wait_status(NODES, 60, writable=True, synced=NODES)
+        harness.wait_for("all agents", lambda: all(self.renewals(node, "agent")[-1] > healed for node in NODES), 30)
+        self.end_stall(*slow)
+        return self.longest_gap(set(NODES) - set(sick), began)
+
+    def check_and_remove_files(self):
+        written = {node: self.written(node) for node in NODES}
+        self.assert_all_writes_stay()
+        self.lab.run(1, "find", MOUNT + "/nodes", "-ignore_readdir_race", "-path", "*/count/*", "-mmin", "+3", "-delete")
+        for node in NODES:
+            self.checked[node] |= written[node]
+
+    def test_soak(self):
+        self.draw, self.checked = random.Random(harness.seed()), collections.defaultdict(set)
+        self.begin(len(NODES))
+        self.run_load("scheduler")
+        usage, gaps = collections.defaultdict(list), []
+        end = harness.now() + 60 * float(os.environ.get("SOAK_MINUTES", "60"))
+        while harness.now() < end:
+            gaps.append(self.one_round())
+            self.assertLess(gaps[-1], SAFE_GAP)
+            self.check_and_remove_files()
+            for node in NODES:
+                for daemon, what, value in map(str.split, self.shell(node, "exec 2>/dev/null; " + USAGE).splitlines()):
+                    usage[node, daemon, what].append(int(value))
+        harness.record("soak", "%d rounds" % len(gaps), "longest gap %.1f s, %d files checked" % (
+            max(gaps), sum(map(len, self.checked.values()))))
+        third = max(len(gaps) // 3, 1)
+        for (node, daemon, what), values in usage.items():
+            before, last = max(values[:-third]), statistics.median(values[-third:])
+            if node == 1:
+                harness.record("soak", "%s %s" % (daemon, what), "at most %d, and %d in the last third" % (before, last))
+            self.assertLessEqual(last, before * 1.05 + SLACK[what], (node, daemon, what, values))
+
+
+if __name__ == "__main__":
+    unittest.main()
