@@ -12,7 +12,8 @@ from machines import CONF, KEY, SHARED_CONF
 
 def config(votes, version=1):
     text = changes.config_text(len(votes), "knet", 1000).replace("config_version: 1", "config_version: %d" % version)
-    return re.sub(r"nodeid: (\d)", lambda found: "%s\n    quorum_votes: %d" % (found[0], votes[int(found[1]) - 1]), text)
+    return re.sub(r"nodeid: (\d)",
+                  lambda found: "%s\n    quorum_votes: %d" % (found[0], votes[int(found[1]) - 1]), text)
 
 
 class Votes(changes.ChangeTest):
