@@ -50,7 +50,9 @@ enum class Kind : std::uint8_t {
     kRelay,
     kWithdrawn,    // peer, maybe `node` itself; what = unresponsive, flapping or none
     kContactLost,  // quorum was given up; count = nodes in contact
-    kKey,          // frames from peer cannot be opened. what = other_key or not_sealed
+    // Frames from peer cannot be opened. what = other_key or not_sealed; text = no_key if `node`
+    // runs without encryption
+    kKey,
     // Two machines use the id peer. text = the address of one, if known; what = listed_elsewhere if
     // `node` learnt that the others have another address for its id
     kDuplicateId,

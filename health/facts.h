@@ -79,6 +79,7 @@ struct ReplicaFacts {
     PmxcfsFacts pmxcfs{};
     std::vector<std::string> unknown_requests{};  // of its clients, lately
     std::vector<Report> alerts{};
+    MountFacts mount{};  // only what its mount table shows
 };
 
 struct ConfigFacts {
@@ -104,6 +105,7 @@ struct DiskFacts {
     std::int64_t free = 0;  // bytes
     std::int64_t size = 0;
     bool has_database = true;
+    bool lacks_inodes = false;
 };
 
 // A cluster-wide lock that a change of the configuration holds.

@@ -141,8 +141,11 @@ Finding finding_of(const Event& event) {
                     {event.peer},
                     {event.node},
                     {event}};
-        case Kind::kDuplicateId:
-            return about(Cause::kDuplicateId, event.peer);
+        case Kind::kDuplicateId: {
+            // Only two live sessions prove that there are two machines.
+            const bool proven = event.text.empty() && event.what.empty();
+            return {Cause::kDuplicateId, {event.peer}, {}, {event}, proven ? "" : "address"};
+        }
         case Kind::kStaleConfig:
             if (event.what == "rival") {
                 return {Cause::kRivalConfig, {event.peer}, {event.via}, {event}};

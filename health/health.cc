@@ -56,7 +56,8 @@ Finding why_ring_gives_no_answer(const Facts& facts) {
     constexpr std::int64_t kClientBytes = std::int64_t{4} << 20U;  // the buffers of one connection
     const std::string& error = facts.host.connect_error;
     const bool full = std::ranges::any_of(facts.disks, [](const DiskFacts& disk) {
-        return disk.name.find("/dev/shm") != std::string::npos && disk.free < kClientBytes;
+        return disk.name.find("/dev/shm") != std::string::npos &&
+               (disk.free < kClientBytes || disk.lacks_inodes);
     });
     const char* silence = facts.host.ring_is_busy ? "busy" : "";
     const char* refusal = full ? "no-room" : "refuses";
@@ -144,10 +145,11 @@ void check_disks(const Facts& facts, Findings& found) {
     constexpr std::int64_t kMiB = std::int64_t{1} << 20U;
     constexpr std::int64_t kEnough = 1024 * kMiB;
     for (const DiskFacts& disk : facts.disks) {
-        if (disk.free < std::min(disk.size / 10, kEnough)) {
+        if (disk.lacks_inodes || disk.free < std::min(disk.size / 10, kEnough)) {
             merge(found,
                   {.cause = Cause::kDiskSpace,
                    .nodes = {disk.node},
+                   .variant = disk.lacks_inodes && disk.free >= kMiB ? "inodes" : "",
                    .readings = {{disk.node, disk.free / kMiB, disk.size / kMiB, disk.name}}});
         }
     }

@@ -47,12 +47,14 @@ struct PathFacts {
     std::string error{};  // why it cannot be written; empty: it does not answer
 };
 
-// A node to which the kernel refuses to send on one network.
+// The kernel's route to a node on one network.
 struct RouteFacts {
     NodeId peer = kNoNode;
-    std::string network{};
-    std::string error{};  // with the address
-    bool on_all_networks = false;
+    std::int64_t network = 0;
+    std::string interface {};  // through which frames leave; empty if that is not known
+    std::string fault{};       // a sentence: why the kernel refuses to send, or where it diverts to
+    // The peer is in the subnet of this node's address, but `interface` has no address of the ring.
+    bool diverted = false;
 };
 
 struct HostFacts {
@@ -66,9 +68,10 @@ struct HostFacts {
     std::string notify_errors{};  // of the last notification, a line each
     std::vector<DaemonFacts> daemons{};
     Settings running{};
-    Settings next{};    // that a start would use
-    Settings joined{};  // when this node was last in a ring with others
-    std::vector<RouteFacts> no_routes{};
+    Settings next{};                   // that a start would use
+    Settings joined{};                 // when this node was last in a ring with others
+    std::vector<RouteFacts> routes{};  // of the networks whose interface is up
+    std::map<std::int64_t, std::string> interfaces{};  // by network: which has its address
     MountFacts mount{};
     std::vector<PathFacts> bad_paths{};
 };

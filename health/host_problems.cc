@@ -1,6 +1,7 @@
 // Whether routes, /etc/pve and the daemons' directories work now, as a program on this host finds
 // them.
 #include "health/checks.h"
+#include "health/timeline.h"
 
 namespace health {
 
@@ -62,20 +63,49 @@ void check_content(const Facts& facts, Findings& found) {
     }
 }
 
+// A diverted route may be intended, so it counts only while the path is not known to work.
+bool is_faulty(const Facts& facts, const RouteFacts& route) {
+    const auto works = [&route](const Event* path) {
+        return path->network == route.network && (path->what == "up" || path->what == "degraded");
+    };
+    const auto paths = Timeline(facts.present).all({Kind::kPath, facts.self, route.peer});
+    return route.diverted ? std::ranges::none_of(paths, works) : !route.fault.empty();
+}
+
+void check_shared_interface(const Facts& facts, NodeId peer, Findings& found) {
+    std::map<std::string, std::size_t> networks;  // by interface
+    for (const RouteFacts& route : facts.host.routes) {
+        if (route.peer == peer && !route.interface.empty() && ++networks[route.interface] > 1 &&
+            networks[route.interface] == facts.host.interfaces.size()) {
+            merge(found, {.cause = Cause::kSharedInterface,
+                          .nodes = {facts.self},
+                          .others = {peer},
+                          .detail = route.interface});
+        }
+    }
+}
+
 }  // namespace
 
 void check_routes(const Facts& facts, Findings& found) {
     Findings routes;
     Nodes ends{facts.self};
     Nodes unreachable{facts.self};
-    for (const RouteFacts& route : facts.host.no_routes) {
+    for (const RouteFacts& route : facts.host.routes) {
+        if (!is_faulty(facts, route)) {
+            continue;
+        }
         merge(routes, {.cause = Cause::kNoRoute,
                        .nodes = {facts.self},
                        .others = {route.peer},
-                       .detail = route.network,
-                       .readings = {{.text = route.error}}});
+                       .variant = route.diverted ? "diverted" : "",
+                       .detail = std::to_string(route.network),
+                       .readings = {{.text = route.fault}}});
         insert(ends, route.peer);
-        insert(unreachable, route.on_all_networks ? route.peer : facts.self);
+        const bool has_route = std::ranges::any_of(facts.host.routes, [&](const RouteFacts& other) {
+            return other.peer == route.peer && (other.fault.empty() || other.diverted);
+        });
+        insert(unreachable, has_route ? facts.self : route.peer);
     }
     // These only follow from it.
     std::erase_if(found, [&](const Finding& finding) {
@@ -88,6 +118,9 @@ void check_routes(const Facts& facts, Findings& found) {
                std::ranges::includes(explained, finding.others);
     });
     found.insert(found.begin(), routes.begin(), routes.end());
+    for (const NodeFacts& node : facts.nodes) {
+        check_shared_interface(facts, node.id, found);
+    }
 }
 
 void check_host(const Facts& facts, Findings& found) {
@@ -97,6 +130,16 @@ void check_host(const Facts& facts, Findings& found) {
                          .nodes = {facts.self},
                          .variant = mount.fault,
                          .detail = mount.path});
+    }
+    // A cfsd that is not writable has a finding already, and may not have mounted yet.
+    for (const ReplicaFacts& replica : facts.replicas) {
+        if (replica.node != facts.self && replica.reason == "none" &&
+            !replica.mount.fault.empty()) {
+            found.push_back({.cause = Cause::kMount,
+                             .nodes = {replica.node},
+                             .variant = replica.mount.fault,
+                             .detail = replica.mount.path});
+        }
     }
     if (facts.config.lost) {
         Finding finding{

@@ -66,8 +66,7 @@ std::vector<Event> Margins::events() const {
     constexpr std::chrono::seconds kKeepsHappening{15};
     add("missed", missed_.length, {}, kKeepsHappening);
     add("resent", resent_.length, {}, kKeepsHappening);
-    // A write takes about eight round trips. A busy host alone can cause shorter ones.
-    const auto slow = std::max<Duration>(last_.detection / 20, std::chrono::milliseconds(100));
+    const auto slow = std::max<Duration>(last_.detection / 20, kSlowRoundTripMin);
     for (const auto& [peer, peak] : round_trips_) {
         add("round_trip", peak, last_.detection, slow);
         events.back().peer = peer;

@@ -13,6 +13,9 @@
 
 namespace health {
 
+// A write takes about eight round trips. A busy host alone can cause shorter ones than this.
+inline constexpr std::chrono::milliseconds kSlowRoundTripMin{100};
+
 class Margins {
   public:
     // The state of the ring at one moment.

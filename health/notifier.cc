@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <tuple>
 
 namespace health {
 
@@ -23,6 +24,11 @@ Duration quiet_time(std::uint32_t messages) {
 }
 
 bool names(const Topic& topic, NodeId node) { return topic.first == node || topic.second == node; }
+
+Topic at_any_severity(Topic topic) {
+    topic.name.erase(std::min(topic.name.find('/'), topic.name.size()));
+    return topic;
+}
 
 }  // namespace
 
@@ -87,15 +93,26 @@ Nodes Excuses::excused() const {
 void Incidents::on_peer(Instant now, const Sent& sent) {
     Incident& incident = incidents_[sent.topic];
     if (sent.messages > incident.messages) {
-        incident = {.messages = sent.messages, .record = sent.record};
+        incident = {.messages = sent.messages, .record = sent.record, .place = sent.place};
+        if (sent.age > 0 && sent.age < to_millis(std::chrono::years(100))) {
+            incident.began = now - std::chrono::milliseconds(sent.age);
+        }
         incident.last_seen = incident.open() ? now
                                              : now - std::chrono::milliseconds(std::clamp<Millis>(
                                                          sent.absent, 0, to_millis(kMessagesKept)));
     }
 }
 
-void Incidents::on_poll(Instant now, const Present& present, const Nodes& away) {
+void Incidents::on_poll(Instant now, std::vector<Sighting> sightings, const Nodes& away) {
     now_ = now;
+    sightings_ = std::move(sightings);
+    std::ranges::stable_sort(sightings_, std::greater{}, [](const Sighting& sighting) {
+        return std::tuple(sighting.rank, sighting.topics.size(), sighting.own);
+    });
+    std::set<Topic> present;
+    for (const Sighting& sighting : sightings_) {
+        present.insert(sighting.topics.begin(), sighting.topics.end());
+    }
     for (auto& [topic, incident] : incidents_) {
         if (incident.open() && (contains(away, topic.first) || contains(away, topic.second))) {
             incident.last_seen = now;
@@ -103,11 +120,10 @@ void Incidents::on_poll(Instant now, const Present& present, const Nodes& away) 
             incident.sightings = 0;
         }
     }
-    for (const auto& [topic, record] : present) {
+    for (const Topic& topic : present) {
         Incident& incident = incidents_[topic];
         incident.first_seen = incident.sightings++ == 0 ? now : incident.first_seen;
         incident.last_seen = now;
-        incident.record = record;
     }
     std::erase_if(incidents_, [now](const auto& entry) {
         return !entry.second.open() && now - entry.second.last_seen >= kMessagesKept;
@@ -137,29 +153,69 @@ bool Incidents::waits_for_another_end(const Topic& topic) const {
     });
 }
 
+bool Incidents::is_new(const Incident& incident) const {
+    return !incident.open() && incident.sightings > 0 && incident.last_seen == now_;
+}
+
+// Several nodes see most problems, so a sighting is listed only if it adds a topic. The topics of
+// the others share the record that stands for them.
+void Incidents::list_present(const Sighting& sighting, bool due, Listed& listed, Message& message) {
+    bool adds = false;
+    bool begins = false;
+    const auto place = static_cast<std::uint32_t>(message.begun.size());
+    for (const Topic& topic : sighting.topics) {
+        Incident& incident = incidents_[topic];
+        const auto [first, added] = listed.emplace(at_any_severity(topic), &incident);
+        adds = adds || added;
+        if (!due || !is_new(incident)) {
+            continue;
+        }
+        begins = begins || added;
+        message.recurs = message.recurs || quiet_time(incident.messages) > kSettle;
+        incident = {.messages = incident.messages + 1,
+                    .record = added ? sighting.record : first->second->record,
+                    .place = added ? place : first->second->place,
+                    .began = incident.first_seen,
+                    .last_seen = now_,
+                    .reported = now_};
+    }
+    if (adds) {
+        (begins ? message.begun : message.lasting).push_back(sighting.record);
+    }
+}
+
+void Incidents::list_ended(Message& message) {
+    std::map<std::pair<std::uint32_t, std::string>, Millis> ended;
+    std::set<std::string> open;
+    for (auto& [topic, incident] : incidents_) {
+        if (is_over(incident) && !was_side_effect(incident) && !waits_for_another_end(topic)) {
+            Millis& lasted = ended[{incident.place, incident.record}];
+            const Instant began = incident.began.value_or(incident.last_seen);
+            lasted = std::max(lasted, to_millis(incident.last_seen - began));
+            ++incident.messages;
+            incident.sightings = 0;
+        } else if (incident.open()) {
+            open.insert(incident.record);
+        }
+    }
+    for (const auto& [key, lasted] : ended) {
+        if (!open.contains(key.second)) {
+            message.ended.push_back({key.second, lasted});
+        }
+    }
+}
+
 std::optional<Incidents::Message> Incidents::take_message() {
-    const auto is_new = [this](const Incident& incident) {
-        return !incident.open() && incident.sightings > 0 && incident.last_seen == now_;
-    };
     const bool due = std::ranges::any_of(incidents_, [&](const auto& entry) {
         return is_new(entry.second) && entry.second.sightings >= kSightingsMin &&
                now_ - entry.second.first_seen >= kSettle;
     });
     Message message;
-    for (auto& [topic, incident] : incidents_) {
-        if (due && is_new(incident)) {
-            message.begun.insert(topic);
-            incident.reported = now_;
-            message.recurs = message.recurs || quiet_time(incident.messages) > kSettle;
-        } else if (is_over(incident) && !was_side_effect(incident) &&
-                   !waits_for_another_end(topic)) {
-            message.ended.insert(incident.record);
-        } else {
-            continue;
-        }
-        ++incident.messages;
-        incident.sightings = 0;
+    Listed listed;
+    for (const Sighting& sighting : sightings_) {
+        list_present(sighting, due, listed, message);
     }
+    list_ended(message);
     return message.begun.empty() && message.ended.empty() ? std::nullopt : std::optional(message);
 }
 
@@ -170,10 +226,29 @@ std::vector<Incidents::Sent> Incidents::sent() const {
         const Duration absent = now_ - incident.last_seen;
         if (incident.open() || (incident.messages > 0 && absent < kMessagesKept - minutes(5))) {
             all.push_back({topic, incident.messages, to_millis(absent),
-                           incident.open() ? incident.record : ""});
+                           incident.open() ? incident.record : "",
+                           to_millis(now_ - incident.began.value_or(now_)), incident.place});
         }
     }
     return all;
+}
+
+Handovers::Offers Handovers::offers(Instant now) {
+    offers_.erase(offers_.begin(), offers_.upper_bound(now));
+    Offers all;
+    for (const auto& [end, parcel] : offers_) {
+        all.push_back(parcel);
+    }
+    return all;
+}
+
+Handovers::Offers Handovers::take(Instant now, NodeId self, const std::map<NodeId, Offers>& peers) {
+    std::erase_if(taken_, [now](const auto& entry) { return now - entry.second >= kMessagesKept; });
+    const auto above = peers.lower_bound(self);
+    Offers parcels = above == peers.begin() ? Offers{} : std::prev(above)->second;
+    std::erase_if(parcels,
+                  [&](const Parcel& parcel) { return !taken_.emplace(parcel.id, now).second; });
+    return parcels;
 }
 
 }  // namespace health

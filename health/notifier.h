@@ -2,6 +2,7 @@
 //
 // Each node's notifier picks the findings that are news (Excuses), and shares them with the other
 // notifiers of its ring. All follow the union (Incidents), and the one with the lowest id sends.
+// What it cannot deliver goes to the next one (Handovers).
 #pragma once
 
 #include <chrono>
@@ -26,6 +27,14 @@ struct Topic {
 };
 
 [[nodiscard]] std::set<Topic> topics_of(const Finding& finding);
+
+// A finding that is news on one node.
+struct Sighting {
+    int rank = 0;  // its severity
+    std::set<Topic> topics{};
+    std::string record{};  // its words
+    bool own = false;      // of the observer's own interface, whose name no other node knows
+};
 
 // Leaves out what belongs to a clean reboot.
 class Excuses {
@@ -57,19 +66,26 @@ class Incidents {
         Topic topic;
         std::uint32_t messages = 0;  // odd while it lasts
         Millis absent = 0;           // for how long
-        std::string record{};        // as in Present; empty once it has ended
+        std::string record{};        // as it was reported; empty once it has ended
+        // Release 0.4.0 sends neither of these.
+        Millis age = 0;           // since it was first seen; 0: unknown
+        std::uint32_t place = 0;  // of the record in its message
     };
-    // Each topic has a record, which is handed back when it ends.
-    using Present = std::map<Topic, std::string>;
+    struct Ended {
+        std::string record{};
+        Millis lasted = 0;  // 0: unknown
+    };
+    // Each record that has begun ends once, with the last of its topics.
     struct Message {
-        std::set<Topic> begun;
-        std::set<std::string> ended;  // records
-        bool recurs = false;          // the end of what has begun will be reported late
+        std::vector<std::string> begun{};
+        std::vector<std::string> lasting{};
+        std::vector<Ended> ended{};
+        bool recurs = false;  // the end of what has begun will be reported late
     };
 
     void on_peer(Instant now, const Sent& sent);
     // Of the nodes that are `away` nothing is known, so their problems do not end.
-    void on_poll(Instant now, const Present& present, const Nodes& away);
+    void on_poll(Instant now, std::vector<Sighting> sightings, const Nodes& away);
     // Only on the node that sends. Empty if nothing is due.
     [[nodiscard]] std::optional<Message> take_message();
     [[nodiscard]] std::vector<Sent> sent() const;
@@ -77,7 +93,9 @@ class Incidents {
   private:
     struct Incident {
         std::uint32_t messages = 0;
-        std::string record{};
+        std::string record{};  // this and the next two: valid while it is open
+        std::uint32_t place = 0;
+        std::optional<Instant> began{};
         Instant first_seen{};  // since the last message, as is the next
         std::uint32_t sightings = 0;
         Instant last_seen{};
@@ -86,12 +104,42 @@ class Incidents {
         [[nodiscard]] bool open() const { return messages % 2 == 1; }
     };
 
+    using Listed = std::map<Topic, const Incident*>;  // by topic without its severity
+
+    void list_present(const Sighting& sighting, bool due, Listed& listed, Message& message);
+    void list_ended(Message& message);
+    [[nodiscard]] bool is_new(const Incident& incident) const;
     [[nodiscard]] bool is_over(const Incident& incident) const;
     [[nodiscard]] bool was_side_effect(const Incident& incident) const;
     [[nodiscard]] bool waits_for_another_end(const Topic& topic) const;
 
     Instant now_{};
+    std::vector<Sighting> sightings_;  // of the last poll, the most telling first
     std::map<Topic, Incident> incidents_;
+};
+
+// Passes a message that has not reached every recipient to the notifier with the next higher id.
+// Messages only move upwards, so each node tries each at most once.
+class Handovers {
+  public:
+    // Long enough for a dead successor to leave the ring.
+    static constexpr std::chrono::seconds kOffered{60};
+
+    struct Parcel {
+        std::string id{};
+        Incidents::Message message{};
+        std::set<std::string> reached{};  // recipients that have it already
+    };
+    using Offers = std::vector<Parcel>;
+
+    void offer(Instant now, Parcel parcel) { offers_.emplace(now + kOffered, std::move(parcel)); }
+    [[nodiscard]] Offers offers(Instant now);
+    // What this node must deliver now. `peers` has each other notifier that takes messages over.
+    [[nodiscard]] Offers take(Instant now, NodeId self, const std::map<NodeId, Offers>& peers);
+
+  private:
+    std::multimap<Instant, Parcel> offers_;  // by their end
+    std::map<std::string, Instant> taken_;   // by id
 };
 
 }  // namespace health

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "health/changes.h"
+#include "health/margins.h"
 #include "health/recorder.h"
 #include "health/timeline.h"
 
@@ -192,6 +193,11 @@ class Problems {
             return;
         }
         for (Finding finding : path_findings(path)) {
+            // A spare network may be far away, as long as it could carry the ring.
+            if (finding.cause == Cause::kLatency &&
+                path.latency_us.value_or(0) / 1000 < kSlowRoundTripMin.count()) {
+                continue;
+            }
             if (finding.cause == Cause::kNetworkCut && other_works) {
                 finding.variant = "network";
                 finding.detail = std::to_string(path.network.value_or(0));

@@ -15,6 +15,17 @@ Instant WriteWatch::gap_start(Instant tried) const {
 
 void WriteWatch::on_answer(Instant now, std::uint64_t ticket, bool failed) {
     const auto submitted = waiting_.extract(ticket);
+    // Services write as soon as they start. Being refused, or waiting, until the files are writable
+    // for the first time is part of every boot.
+    if (!ever_succeeded_ && failed && submitted.empty()) {
+        return;
+    }
+    if (!ever_succeeded_ && !failed) {
+        failed_at_.reset();
+        for (auto& [other, since] : waiting_) {
+            since = now;
+        }
+    }
     const Instant start = gap_start(submitted.empty() ? now : submitted.mapped());
     if (ever_succeeded_) {
         gap_.add(now, now - start);

@@ -240,10 +240,12 @@ void DiagnosisAgent::on_seal_event(const net::SealEvent& event) {
     if (event.kind == Kind::kDuplicateId) {
         on_claim(event.node, {});
     } else if (event.kind != Kind::kSessionStarted) {
+        const bool has_key = parts_.configuration.resolved.secauth;
         recorder().on_condition(
             {.kind = health::Kind::kKey,
              .peer = event.node,
-             .what = event.kind == Kind::kOtherKey ? "other_key" : "not_sealed"});
+             .what = event.kind == Kind::kOtherKey && has_key ? "other_key" : "not_sealed",
+             .text = has_key ? "" : "no_key"});
     }
 }
 

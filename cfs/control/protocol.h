@@ -43,11 +43,12 @@ struct SavedSet {
     friend bool operator==(const SavedSet&, const SavedSet&) = default;
 };
 
-// The disk of the database, in bytes. The size is 0 if it is not known.
+// The room on a disk, in bytes. The size is 0 if it is not known.
 struct Space {
     std::string name{};
     std::int64_t free = 0;
     std::int64_t size = 0;
+    bool lacks_inodes = false;
 };
 
 // The nodes that run pmxcfs. The last three lists are those of cfs/core/pmxcfs/state.h.
@@ -77,7 +78,7 @@ struct State {
     Nodes lagging{};
     health::WriteReport writes{};
     std::int64_t storing_ms = 0;  // how long the commit that is under way has taken
-    Space space{};
+    Space space{};                // of the database
     PmxcfsNodes pmxcfs{};
     std::vector<std::string> unknown_requests{};  // of the last hour, such as "pve2 call 14"
     std::vector<health::Report> alerts{};         // the problems that cfsd has raised
@@ -86,6 +87,10 @@ struct State {
     bool follows_quorum = false;
     std::string follows_why{};  // for people
     Nodes not_following{};      // the members that have it off, if it is on here
+    // What keeps programs on that host from the daemons. Release 0.4.0 sends none of these.
+    Space shared_memory{};
+    std::string mount_fault{};  // of /etc/pve; see totem/host/mount_table.h
+    std::string mount_path{};
 };
 
 inline constexpr std::string_view kRegular = "file";

@@ -247,7 +247,7 @@ class Faults(Explain):
                 lab.write_files(4)
                 lab.write(4, CONF, lab.conf().replace(lab.address(3), lab.address(4)))
                 lab.lab("start", "4", "clone", os.path.join(harness.BIN, "totemd"), "-f")
-                self.assertIn("from a second machine, 10.99.0.4", self.problem((1, 2), "duplicate_id", {3}))
+                self.assertIn("node id 3 from 10.99.0.4", self.problem((1, 2), "duplicate_id", {3}))
                 self.problem((4,), "duplicate_id", {3})
                 lab.close()
 

@@ -360,7 +360,7 @@ def a_file_of_corosync_2_is_read_as_udp(t):
     load("cp %s /run/conf; sed -i 's/transport: knet/rrp_mode: none/' %s; rm /var/lib/corosync/*" % (CONF, CONF))
     t.expect(3, "other_transport")
     for node in t.nodes:
-        t.assertNotRegex(t.text(node), "The key of|another key")
+        t.assertNotRegex(t.text(node), "The key|another key")
     return lambda: load("cp /run/conf " + CONF)
 
 
@@ -370,13 +370,70 @@ def small_mtu(t):
     return lambda: t.lab.lab("mtu", "3", "1500")
 
 
-@row({3: "latency", 1: "latency"}, remedy=False, networks=2)
-def one_network_is_late(t):
-    drop(t, "iifname net1port3 meta l4proto udp")
-    relay = subprocess.Popen(in_switch(t, "python3", "-c", preflight_test.DELAY.replace("0.010", "0.050")),
+@row({3: "mtu", 1: "mtu"}, remedy=False, edit="s/udpu/knet\\n  knet_pmtud_interval: 2/")
+def one_switch_port_lacks_jumbo_frames(t):
+    for node in t.nodes:
+        t.lab.run(node, "ip", "link", "set", "eth0", "mtu", "9000")
+    for node in "12":
+        t.lab.lab("mtu", node, "9000")
+    t.until("the size", 1, lambda: re.search(r"to node3: the largest packet that passes has 1(49|50)\d ", t.text(1)))
+    return lambda: t.lab.lab("mtu", "3", "9000")
+
+
+@row({3: "shared_interface"}, remedy=False, networks=2, edit="s/udpu/knet/")
+def both_links_on_one_interface(t):
+    def move(old, new):
+        for node in t.nodes:
+            t.lab.shell(node, "a=10.99.1.%d/24; ip address add $a dev %s; ip address del $a dev %s" % (node, new, old))
+    move("eth1", "eth0")
+    t.assertIn("to node2 and node3 use the interface eth0", t.expect(1, "shared_interface")["text"])
+    return lambda: move("eth0", "eth1")
+
+
+@row({3: "no_route/diverted", 1: "last_network"}, remedy=False, networks=2, edit="s/udpu/knet/")
+def a_vpn_captures_a_link(t):
+    t.lab.shell(3, "ip link add vpn0 up type veth peer vpn1; ip link set vpn1 up;"
+                "ip route add 10.99.0.0/24 dev vpn0 table 52; ip rule add lookup 52")
+    t.until("the route", 3, lambda: t.text(3).count("through vpn0 instead of eth0") == 2)
+    t.assertNotIn("firewall", t.text(3))
+    t.until("routes as a candidate", 1, lambda: "routes" in t.text(1))
+    return lambda: t.lab.shell(3, "ip link del vpn0")
+
+
+@row({1: "duplicate_id/address"}, remedy=False, edit="s/udpu/knet/")
+def source_nat(t):
+    t.lab.run(3, "ip", "address", "add", "10.99.0.33/24", "dev", "eth0")
+    t.lab.run(3, "nft", "add table ip masq; add chain ip masq out { type filter hook postrouting priority 0; };"
+              "add rule ip masq out udp dport 5405 ip saddr set 10.99.0.33")
+    t.assertIn("source NAT", t.expect(1, "duplicate_id")["advice"])
+    for node in t.nodes:
+        t.assertNotRegex(t.text(node), "(?i)two machines|second machine|stop totemd")
+    return lambda: t.lab.run(3, "nft", "delete table ip masq")
+
+
+@row({3: "other_transport", 1: "other_transport"}, remedy=False, daemons=("totemd",), edit="s/udpu/knet/")
+def encryption_is_off_on_one_node(t):
+    def load(value):
+        t.lab.run(3, "sed", "-i", "s/secauth: .*/secauth: %s/" % value, CONF)
+        t.systemctl(3, "restart", "totemd")
+    load("off")
+    t.until("the cause", 3, lambda: "Encryption is off on node3" in t.text(3))
+    t.assertNotRegex(t.text(3), "The key|another key")
+    return lambda: load("on")
+
+
+def delay_network_1(t, seconds):
+    relay = subprocess.Popen(in_switch(t, "python3", "-c", preflight_test.DELAY.replace("0.010", seconds)),
                              stdout=subprocess.PIPE)
     t.lab.children.append(relay)
-    return lambda: [relay.kill(), t.lab.lab("heal")]
+    relay.stdout.readline()
+    drop(t, "iifname net1port3 meta l4proto udp")
+    return lambda: [t.lab.lab("heal"), relay.kill()]
+
+
+@row({3: "latency", 1: "latency"}, remedy=False, networks=2, edit="s/token: 1000/token: 3000/")
+def one_network_is_late(t):
+    return delay_network_1(t, "0.150")
 
 
 @row({3: "no_multicast", 1: "no_multicast"}, remedy=False, networks=2, edit="s/udpu/udp/")
@@ -701,6 +758,13 @@ def a_nearly_full_disk(t):
     return lambda: changes.free_disk(t.lab, 3)
 
 
+@row({3: "disk_space/inodes", 1: "disk_space/inodes"}, remedy=False)
+def no_inodes_are_left(t):
+    t.lab.shell(3, "cd %s; mount -o remount,nr_inodes=200 .; mkdir many; ! touch many/{1..200}" % changes.DISK)
+    t.assertNotRegex(t.text(3), r"\b0 of \d+ MiB")
+    return lambda: t.lab.run(3, "rm", "-r", changes.DISK + "/many")
+
+
 @row({3: "catching_up!", 1: "catching_up"}, remedy=False)
 def behind_on_a_slow_line(t):
     t.side_effects = {"loss", "unchecked", "writes_slow"}
@@ -750,21 +814,28 @@ def the_minority_wrote(t):
 
 # ---- the host ----------------------------------------------------------------------------------
 
-@row({1: "mount/detached!"}, count=1, sample=True)
+@row({1: "mount/detached!", 2: "mount/detached"}, sample=True)
 def unmounted_while_in_use(t):
     t.lab.shell(1, "cd /etc/pve; setsid --fork sleep 600 &>/dev/null; umount -l /etc/pve")
     t.assertIn("/etc/pve is not writable", t.text(1))
 
 
-@row({1: "mount/covered!"}, count=1, remedy=False)
+@row({1: "mount/covered!", 2: "mount/covered"}, remedy=False)
 def another_mount_on_top(t):
     t.lab.shell(1, "mount -t tmpfs tmpfs /etc/pve")
     return lambda: t.lab.shell(1, "umount /etc/pve")
 
 
-@row({1: "mount/read-only!"}, count=1)
+@row({2: "mount/read-only", 1: "mount/read-only!"})
 def mounted_read_only(t):
     t.lab.shell(1, "mount -i -o remount,ro /etc/pve")
+
+
+@row({1: "disk_space"}, remedy=False)
+def a_member_has_no_room_for_clients(t):
+    t.lab.shell(3, "mount -t tmpfs -o size=1m tmpfs /dev/shm; fallocate -l 1M /dev/shm/filler")
+    t.assertIn("On node3, 0 of 1 MiB are free on the disk of /dev/shm", t.text(1))
+    return lambda: t.lab.shell(3, "umount -l /dev/shm")
 
 
 @row({1: "renamed/cfsd"}, count=1)
@@ -880,6 +951,27 @@ for each in ROWS:
     def test(self, row=each):
         self.check(row)
     setattr(Table, "test_" + each.plant.__name__, test if each.sample else harness.long_only(test))
+
+
+@harness.long_only
+class Harmless(health_lab.HealthTest):
+    def test_a_spare_link_that_is_far_away(self):
+        lab = self.start(networks=2, edit="s/udpu/knet/; s/token: 1000/token: 3000/")
+        delay_network_1(self, "0.040")
+        for node in 1, 3:
+            self.until("a slow path", node, lambda: 'state="degraded"} 1' in lab.pvecm(node, "metrics"))
+        self.wait_healthy()
+
+    def test_a_write_that_is_refused_during_the_start(self):
+        lab = self.start(daemons=())
+        boot(self, 1)
+        self.expect(1, "no_quorum")
+        self.until("a refusal", 1, lambda: lab.attempt(
+            1, "sh", "-c", "test -e /etc/pve/.status && ! mkdir /etc/pve/early")[0] == 0)
+        boot(self, 2, 3)
+        lab.wait_writable(self.nodes)
+        for node in self.nodes:
+            self.assertNotIn("writes_fail", [finding["cause"] for finding in self.explain(node)["problems"]])
 
 
 @harness.long_only

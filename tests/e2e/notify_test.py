@@ -38,8 +38,8 @@ def causes(findings):
 
 
 class Recipients(health_lab.HealthTest):
-    def without_sendmail(self):
-        self.lab.shell(1, """mkdir -p /run/sbin/new /run/sbin/work %s
+    def without_sendmail(self, node=1):
+        self.lab.shell(node, """mkdir -p /run/sbin/new /run/sbin/work %s
             mount -t overlay overlay -o lowerdir=/usr/sbin,upperdir=/run/sbin/new,workdir=/run/sbin/work /usr/sbin
             rm -f /usr/sbin/sendmail""" % HOOKS)
 
@@ -51,13 +51,14 @@ class Recipients(health_lab.HealthTest):
             self.assertEqual((status, "There is no /usr/sbin/sendmail" in err), (255, True), err)
         lab.write(1, "/usr/sbin/sendmail", SENDMAIL, "755")
         for name, text, mode in (("keep", HOOK, "755"), ("keep~", HOOK, "755"), ("plain", HOOK, "644"),
-                                 ("fails", "#!/bin/sh\nexit 3\n", "755")):
+                                 ("fails", "#!/bin/sh\nexit 3\n", "755"), ("windows", "#!/bin/sh\r\ntrue\r\n", "755")):
             lab.write(1, HOOKS + "/" + name, text, mode)
-        self.assertEqual(lab.attempt(1, "pvecm", "notify", "test")[0], 255)
+        status, _, err = lab.attempt(1, "pvecm", "notify", "test")
+        self.assertEqual((status, "Windows line ends" in err, "No such file" in err), (255, True, False), err)
         finding = self.expect(1, "notify_failed")
         self.assertRegex(" ".join(finding["readings"]), "plain cannot be run.*fails failed with exit status 3")
         self.assertEqual([json.loads(text)["event"] for text in received(lab, 1, "hooked")], ["test"])
-        lab.shell(1, "rm %s/plain %s/fails" % (HOOKS, HOOKS))
+        lab.shell(1, "cd %s; rm plain fails windows" % HOOKS)
         self.run_remedy(1, finding)
         self.wait_healthy()
 
@@ -67,6 +68,22 @@ class Recipients(health_lab.HealthTest):
         mail = mails(lab, 1)[-1]
         self.assertEqual((mail["To"], mail["Bcc"]), ("root", None))
         self.assertIn(name.replace("\n", "\\x0a") + "] TEST", mail["Subject"])
+
+    @harness.long_only
+    def test_another_node_sends_what_the_first_cannot(self):
+        lab = self.start(3, edit="s/udpu/knet/; s/token: 1000/token: 3000/; s/cluster_name: .*/cluster_name: shop/")
+        self.wait_healthy()
+        for node, sendmail in (1, "#!/bin/sh\nexit 75\n"), (2, SENDMAIL):
+            self.without_sendmail(node)
+            lab.write(node, "/usr/sbin/sendmail", sendmail, "755")
+            lab.write(node, HOOKS + "/keep", HOOK, "755")
+            lab.background(node, "totemctl", "notify", "run")
+        lab.stop_daemons(3, signal="KILL")
+        wait_for("two mails", lambda: len(mails(lab, 2)) >= 2, 180)
+        first, second = mails(lab, 2)
+        self.assertRegex(first["Subject"], r"WARNING: Nothing is heard from node3.*\[cluster shop\]")
+        self.assertIn("node1 could not deliver", second["Subject"])
+        self.assertEqual([len(received(lab, node, "hooked")) for node in (1, 2)], [2, 0])
 
     @harness.long_only
     def test_a_hook_that_hangs_is_stopped_and_reported(self):
@@ -156,17 +173,21 @@ class UnderSystemd(machines.MachinesTest):
     def check(self, cause, sides=1):
         begun = self.expect(sides)
         self.assertEqual(len({message["host"] for message in begun}), sides)
-        self.assertIn(cause, causes(finding for message in begun for finding in message["begun"]))
+        self.begun = [finding for message in begun for finding in message["begun"]]
+        self.assertIn(cause, causes(self.begun))
 
     def check_end(self, cause):
         message, = self.expect(1)
         self.assertEqual((message["event"], message["lasting"]), ("end", []))
         self.assertIn(cause, causes(message["ended"]))
+        self.assertCountEqual([each["text"] for each in message["ended"]], {each["text"] for each in self.begun})
+        self.assertRegex(message["text"], r"Seen for [4-9]\d s")
 
     def test_a_cut_link_a_dead_totemd_and_a_dead_node(self):
         lab = self.start(3)
         lab.lab("network", "1", "partition", "1,2", "3")
         self.check("network_cut")
+        self.assertIn("On node3, network 1 uses the interface eth1.", self.begun[0]["details"])
         lab.lab("heal")
         self.check_end("network_cut")
         lab.succeed(3, "systemctl", "kill", "-s", "KILL", "totemd")
@@ -178,6 +199,7 @@ class UnderSystemd(machines.MachinesTest):
         lab.shell(1, "rm -r /var/log/hooked; systemctl kill -s KILL totemd cfsd quorate-notify;"
                   "systemctl stop cfsd quorate-notify")
         self.check("silent")
+        self.assertIn("Nothing is heard from node1", self.messages()[-1]["subject"])
         lab.reboot(1, power_cut=True)
         self.check_end("silent")
         self.assertEqual(sum(len(mails(lab, node)) for node in self.nodes), 7)

@@ -292,6 +292,7 @@ std::string after(const WriteWatch& watch, Duration time) {
 
 TEST(Writes, AFailureIsPastOnceAWriteSucceedsUnlessTheyKeepFailing) {
     WriteWatch watch;
+    watch.on_answer(Instant{}, 0, false);
     watch.on_failure(Instant{1s});
     EXPECT_EQ(after(watch, 2s), "writes_fail 1!");
     EXPECT_EQ(after(watch, 12s), "past writes_fail 1");
@@ -301,6 +302,18 @@ TEST(Writes, AFailureIsPastOnceAWriteSucceedsUnlessTheyKeepFailing) {
     watch.on_answer(Instant{4s}, 2, false);
     EXPECT_EQ(after(watch, 5s), "writes_fail 1!");
     EXPECT_EQ(after(watch, 3s + WriteWatch::kMemory), "");
+}
+
+TEST(Writes, ThoseBeforeTheFilesAreFirstWritableAreNoProblem) {
+    WriteWatch watch;
+    watch.on_failure(Instant{1s});
+    EXPECT_EQ(after(watch, 1s), "");
+    watch.on_submit(Instant{1s}, 1);
+    watch.on_answer(Instant{2s}, 1, true);
+    watch.on_submit(Instant{2s}, 2);
+    watch.on_answer(Instant{9s}, 0, false);
+    watch.on_answer(Instant{9s}, 2, false);
+    EXPECT_EQ(after(watch, 9s), "");
 }
 
 TEST(Writes, OneThatWaitsIsSlowBeforeItEnds) {
@@ -464,9 +477,10 @@ TEST(Health, EvidenceOfAnOwnFaultRulesOutAnOverride) {
     facts.present.events = decode("interface 1 0 1 what=down\ninterface 1 0 1 what=up network=1\n");
     EXPECT_EQ(problems_of(facts), "no_quorum/own 1!; interface_down 1; silent 23");
     facts.present.events.clear();
-    facts.host.no_routes = {{NodeId{2}, "0"}, {NodeId{3}, "0"}};
+    facts.host.routes = {
+        {NodeId{2}, 0, "", "none"}, {NodeId{3}, 0, "", "none"}, {NodeId{2}, 1}, {NodeId{3}, 1}};
     EXPECT_EQ(problems_of(facts), "no_quorum/own 1!; no_route 1; silent 23");
-    facts.host.no_routes = {{NodeId{2}, "0", "", true}, {NodeId{3}, "0", "", true}};
+    facts.host.routes.resize(2);
     EXPECT_EQ(problems_of(facts), "no_quorum/own 1!; no_route 1");
 }
 

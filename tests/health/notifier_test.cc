@@ -15,7 +15,7 @@ class Notifier : public testing::Test {
   protected:
     void SetUp() override { run(5s, {}); }
 
-    // The messages: "+" with the number of new topics, and "-" with the causes that have ended.
+    // The messages: "+" with the number of new findings, and "-" with each that has ended.
     std::string run(Duration time, const std::vector<Finding>& problems, const Nodes& away = {}) {
         std::string text;
         for (const Instant end = now_ + time; now_ < end;) {
@@ -26,11 +26,10 @@ class Notifier : public testing::Test {
     }
 
     std::string poll(const std::vector<Finding>& problems, const Nodes& away) {
-        Incidents::Present present;
+        std::vector<Sighting> present;
         for (const Finding& finding : excuses_.news(now_, {.self = NodeId{1}}, {problems, {}})) {
-            for (const Topic& topic : topics_of(finding)) {
-                present[topic] = to_string(finding.cause);
-            }
+            present.push_back({static_cast<int>(finding.severity), topics_of(finding),
+                               std::string(to_string(finding.cause)) + finding.detail});
         }
         incidents_.on_poll(now_, present, away);
         const auto message = incidents_.take_message();
@@ -39,8 +38,9 @@ class Notifier : public testing::Test {
         }
         std::string text =
             message->begun.empty() ? "" : '+' + std::to_string(message->begun.size());
-        for (const std::string& record : message->ended) {
-            text += '-' + record;
+        for (const Incidents::Ended& ended : message->ended) {
+            text += '-' + ended.record;
+            lasted_ = std::chrono::milliseconds(ended.lasted);
         }
         return text + ';';
     }
@@ -54,7 +54,10 @@ class Notifier : public testing::Test {
         }
     }
 
+    [[nodiscard]] Duration lasted() const { return lasted_; }
+
   private:
+    Duration lasted_{};  // the problem that has ended last
     Instant now_{};
     Excuses excuses_{now_};
     Incidents incidents_;
@@ -67,7 +70,7 @@ TEST_F(Notifier, ThePartsOfOneTroubleShareTheirMessages) {
     EXPECT_EQ(run(10s, {silent, spare}), "+2;");
     EXPECT_EQ(run(1h, {silent, spare}), "");
     EXPECT_EQ(run(10s, {spare}), "");
-    EXPECT_EQ(run(20s, {}), "-low_redundancy-silent;");
+    EXPECT_EQ(run(20s, {}), "-silent-low_redundancy;");
     EXPECT_EQ(run(1h, {}), "");
 }
 
@@ -125,6 +128,41 @@ TEST_F(Notifier, TheProblemOfAnAbsentNodeDoesNotEndAndARestartRepeatsNothing) {
     EXPECT_EQ(run(55s, {about(Cause::kNoQuorum, 1), full}, {NodeId{1}}), "");
     EXPECT_EQ(run(1h, {full}), "");
     EXPECT_EQ(run(20s, {}), "-disk_space;");
+}
+
+TEST_F(Notifier, WhatEndsIsWhatBeganEvenIfTheWordsOrTheSenderChange) {
+    const Finding all{Cause::kLoss, {NodeId{1}, NodeId{2}}, {NodeId{3}}, {}, "", " all"};
+    const Finding one{Cause::kLoss, {NodeId{3}}, {NodeId{1}}, {}, "", " one"};
+    EXPECT_EQ(run(5min, {one, all}), "+1;");
+    EXPECT_EQ(run(5min, {one}), "");
+    restart();
+    EXPECT_EQ(run(20s, {}), "-loss all;");
+    EXPECT_EQ(lasted(), 10min - 5s);
+}
+
+TEST_F(Notifier, AProblemThatIsCriticalOnOneNodeBeginsAndEndsOnce) {
+    Finding there = about(Cause::kFilesDown, 3);
+    there.severity = Severity::kCritical;
+    there.detail = " there";
+    EXPECT_EQ(run(1min, {there}), "+1;");
+    EXPECT_EQ(run(1min, {about(Cause::kFilesDown, 3), there}), "");
+    EXPECT_EQ(run(1min, {about(Cause::kFilesDown, 3)}), "");
+    EXPECT_EQ(run(1min, {}), "-cfsd_down there;");
+}
+
+TEST(Handover, OnlyTheNextNodeTakesAMessageAndOnlyOnce) {
+    Handovers sender;
+    sender.offer(Instant{}, {"id"});
+    const Instant now{5s};
+    const std::pair offer{NodeId{2}, sender.offers(now)};
+    Handovers next;
+    EXPECT_EQ(next.take(now, NodeId{3}, {offer, {NodeId{4}, {}}}).size(), 1U);
+    EXPECT_EQ(next.take(now + 5s, NodeId{3}, {offer}).size(), 0U);
+    EXPECT_EQ(Handovers().take(now, NodeId{1}, {offer}).size(), 0U);
+    Handovers last;
+    EXPECT_EQ(last.take(now, NodeId{4}, {offer, {NodeId{3}, {}}}).size(), 0U);
+    EXPECT_EQ(last.take(now, NodeId{4}, {offer}).size(), 1U) << "node 3 has left";
+    EXPECT_TRUE(sender.offers(now + Handovers::kOffered).empty());
 }
 
 TEST(Topics, BothEndsOfAPathHaveTheSameOneButAGraverProblemIsNew) {

@@ -50,9 +50,10 @@ TEST(Explain, SaysWhyThereIsNoQuorum) {
     EXPECT_EQ(program.run({"explain"}), 2);
     expect_in(program.out,
               {"pve1 has no quorum: 1 of 3 votes present, 2 needed. Missing: pve2 and pve3.\n",
-               "The key of pve2 differs from that of pve1.", "Frames from pve1 do not reach pve3",
+               "The key or cipher of pve2 differs from that of pve1.",
+               "Frames from pve1 do not reach pve3",
                "on network 1, but pve3 had confirmed no frame from pve1",
-               "into pve3 or out of pve1, and for another machine with the address of pve3.\n"});
+               "into pve3 or out of pve1, or another machine with the address of pve3.\n"});
     EXPECT_EQ(program.run({"explain", "--json"}), 2);
     expect_in(program.out, {R"("cause": "wrong_key")", R"("heard_ms": 89900)"});
 }

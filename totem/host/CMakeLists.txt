@@ -1,5 +1,5 @@
 # What only the machine can tell about a configuration.
-quorate_shell(totem_host facts.cc history.cc config_file.cc config_check.cc boot.cc example_config.cc
+quorate_shell(totem_host facts.cc history.cc mount_table.cc config_file.cc config_check.cc boot.cc example_config.cc
     DEPENDS totem_config totem_file)
 # Owning a descriptor and syncing a file, for modules that need nothing else of totem/host and totem/net.
 quorate_shell(totem_file durable_file.cc ../net/file_descriptor.cc)

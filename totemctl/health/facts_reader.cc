@@ -304,9 +304,24 @@ class FactsReader {
                         node_ids(status.pmxcfs.stopped), node_ids(status.pmxcfs.quorate)},
              .unknown_requests = status.unknown_requests,
              .alerts = status.alerts});
-        if (status.space.size > 0) {
+        add_disk(node, status.space, true);
+        if (node != facts_->self && is_this_host(*sources_)) {
+            facts_->replicas.back().mount = {status.mount_fault, status.mount_path};
+            add_disk(node, status.shared_memory, false);
+        }
+    }
+
+    // A disk that was added before is known by its numbers.
+    void add_disk(NodeId node, const cfs::control::Space& space, bool has_database) {
+        constexpr std::int64_t kDrift = std::int64_t{16} << 20U;
+        const auto same = [&](const ::health::DiskFacts& disk) {
+            return disk.node == node && disk.size == space.size &&
+                   disk.lacks_inodes == space.lacks_inodes &&
+                   std::abs(disk.free - space.free) <= std::min(kDrift, space.size / 100);
+        };
+        if (space.size > 0 && space.free >= 0 && std::ranges::none_of(facts_->disks, same)) {
             facts_->disks.push_back(
-                {node, status.space.name, status.space.free, status.space.size});
+                {node, space.name, space.free, space.size, has_database, space.lacks_inodes});
         }
     }
 
@@ -367,24 +382,13 @@ class FactsReader {
             sources_->objections && !state_path_.hung ? sources_->objections(text_, shared) : "";
     }
 
-    // A disk that cfsd or an earlier path has reported is known by its numbers.
     void add_path(const std::string& path, const PathState& state, bool written) {
-        constexpr std::int64_t kDrift = std::int64_t{16} << 20U;
         if (state.hung || (written && state.write_error != 0 && state.write_error != ENOENT)) {
             facts_->host.bad_paths.push_back(
                 {path, state.hung ? "" : std::generic_category().message(state.write_error)});
         }
-        const std::int64_t free = state.lacks_inodes ? 0 : state.free;
-        const auto same = [&](const ::health::DiskFacts& disk) {
-            return disk.node == facts_->self && disk.size == state.size &&
-                   std::abs(disk.free - free) <= std::min(kDrift, state.size / 100);
-        };
-        if (state.size != 0 && std::ranges::none_of(facts_->disks, same)) {
-            facts_->disks.push_back(
-                {facts_->self,
-                 "the disk of " + path + (state.lacks_inodes ? ", which has no inode left" : ""),
-                 free, state.size, false});
-        }
+        add_disk(facts_->self, {"the disk of " + path, state.free, state.size, state.lacks_inodes},
+                 false);
     }
 
     void read_paths() {
@@ -452,6 +456,12 @@ class FactsReader {
 
 void read_facts(const Sources& sources, Snapshot& snapshot) {
     FactsReader(sources, snapshot).read();
+}
+
+std::string read_cluster_name() {
+    const std::string path = Sources{}.config_path;
+    const auto draft = totem::config::parse(text_or_empty(path), path).draft;
+    return draft ? draft->totem.cluster_name : "";
 }
 
 }  // namespace totemctl::health

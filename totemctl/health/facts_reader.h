@@ -9,4 +9,7 @@ namespace totemctl::health {
 // `records_problem`.
 void read_facts(const Sources& sources, Snapshot& snapshot);
 
+// From the host's corosync.conf, since totemd may be down. Empty if there is none.
+[[nodiscard]] std::string read_cluster_name();
+
 }  // namespace totemctl::health

@@ -2,15 +2,14 @@
 
 #include <array>
 #include <cerrno>
-#include <fstream>
 #include <nlohmann/json.hpp>
-#include <sstream>
 #include <sys/statvfs.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
 #include <climits>
 
+#include "totem/host/mount_table.h"
 #include "totem/process/probe.h"
 #include "totem/process/read_file.h"
 
@@ -43,24 +42,6 @@ Value read_or(Value without_answer, Read read) {
     const nlohmann::json json =
         nlohmann::json::from_msgpack(outcome ? outcome->output : std::string(), true, false);
     return json.is_object() ? json.get<Value>() : without_answer;
-}
-
-// cfsd mounts only on a bare directory, so its mount is the first there, and any other hides files.
-MountFacts read_mount_table(const std::string& mount) {
-    std::ifstream table("/proc/self/mounts");
-    bool mounted = false;
-    for (std::string line; std::getline(table, line);) {
-        std::string source;
-        std::string point;
-        std::string type;
-        std::istringstream(line) >> source >> point >> type;
-        if (point == mount && type == "fuse" && !mounted) {
-            mounted = true;
-        } else if (point == mount || point.starts_with(mount + '/')) {
-            return {"covered", point};
-        }
-    }
-    return {mounted ? "" : "detached", mount};
 }
 
 // The kernel never answers statvfs() from its cache.
@@ -114,10 +95,9 @@ bool takes_changes(const std::string& path) {
 }  // namespace
 
 MountContent probe_mount(const Sources& sources) {
-    const MountFacts table =
-        is_this_host(sources) ? read_mount_table(sources.mount()) : MountFacts{};
-    if (!table.fault.empty()) {
-        return {table};
+    const auto table = totem::host::read_mount_table(sources.mount());
+    if (is_this_host(sources) && (table.fault == "detached" || table.fault == "covered")) {
+        return {{table.fault, table.path}};
     }
     return read_or(MountContent{{"hung", sources.mount()}},
                    [&sources] { return read_content(sources); });

@@ -1,76 +1,79 @@
 #include "totemctl/health/own_addresses.h"
 
-#include <cerrno>
 #include <charconv>
 #include <ifaddrs.h>
 #include <map>
 #include <net/if.h>
-#include <netdb.h>
+#include <set>
 #include <system_error>
-#include <unistd.h>
 
 #include "health/daemon_report.h"
 #include "totem/host/facts.h"
+#include "totemctl/health/route.h"
 
 namespace totemctl::health {
 
 namespace {
 
-// Whether each has a carrier. Empty if the kernel does not tell.
-std::map<std::string, bool> host_addresses() {
-    std::map<std::string, bool> addresses;
+struct HostAddress {
+    bool has_carrier = false;
+    std::set<std::string> interfaces;  // several in a routed mesh
+    std::string netmask;
+};
+using HostAddresses = std::map<std::string, HostAddress>;
+
+// Empty if the kernel does not tell.
+HostAddresses host_addresses() {
+    HostAddresses addresses;
     ifaddrs* list = nullptr;
     if (::getifaddrs(&list) != 0) {
         return addresses;
     }
     for (const ifaddrs* entry = list; entry != nullptr; entry = entry->ifa_next) {
         if (const auto address = totem::host::to_address(entry->ifa_addr)) {
-            bool& running = addresses[address->to_string()];
-            running = running || (entry->ifa_flags & IFF_RUNNING) != 0;
+            HostAddress& known = addresses[address->to_string()];
+            const std::string label = entry->ifa_name;  // such as eth0:1
+            const auto netmask = totem::host::to_address(entry->ifa_netmask);
+            known.has_carrier = known.has_carrier || (entry->ifa_flags & IFF_RUNNING) != 0;
+            known.interfaces.insert(label.substr(0, label.find(':')));
+            known.netmask = netmask ? netmask->to_string() : "";
         }
     }
     ::freeifaddrs(list);
     return addresses;
 }
 
-// Calls bind() or connect(), and returns its errno or 0.
-int with_address(int socket, const std::string& address, decltype(&::connect) call) {
-    addrinfo hints{};
-    hints.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV;
-    addrinfo* found = nullptr;
-    if (::getaddrinfo(address.c_str(), "0", &hints, &found) != 0) {
-        return EAFNOSUPPORT;
-    }
-    const int error = call(socket, found->ai_addr, found->ai_addrlen) == 0 ? 0 : errno;
-    ::freeaddrinfo(found);
-    return error;
-}
-
-// Connecting a UDP socket looks the route up, and sends nothing. Returns an errno, or 0.
-int route_error(const std::string& own, const std::string& peer) {
-    const int family = own.find(':') == std::string::npos ? AF_INET : AF_INET6;
-    const int socket = ::socket(family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    const bool bound = with_address(socket, own, ::bind) == 0;
-    const int error = bound ? with_address(socket, peer, ::connect) : 0;
-    ::close(socket);
-    // The last two come from routes of the types prohibit and blackhole.
-    const bool refused =
-        error == ENETUNREACH || error == EHOSTUNREACH || error == EACCES || error == EINVAL;
-    return refused ? error : 0;
+bool has_ring_address(const std::string& interface, const HostAddresses& addresses,
+                      const ::health::Facts& facts) {
+    return std::ranges::any_of(facts.host.running, [&](const auto& setting) {
+        const auto found = addresses.find(setting.second);
+        return found != addresses.end() && found->second.interfaces.contains(interface);
+    });
 }
 
 // `own` is this node's address on the network.
-void check_routes_from(const std::string& own, const std::string& network, ::health::Facts& facts) {
+void check_routes_from(const std::string& own, std::int64_t network, const HostAddresses& addresses,
+                       ::health::Facts& facts) {
+    ::health::HostFacts& host = facts.host;
     for (const ::health::NodeFacts& node : facts.nodes) {
-        const auto peer = facts.host.running.find(::health::address_setting(node.id) + network);
-        if (node.id == facts.self || peer == facts.host.running.end()) {
+        const auto peer =
+            host.running.find(::health::address_setting(node.id) + std::to_string(network));
+        if (node.id == facts.self || peer == host.running.end()) {
             continue;
         }
-        if (const int error = route_error(own, peer->second)) {
-            facts.host.no_routes.push_back({node.id, network,
-                                            "From " + own + " to " + peer->second + ": " +
-                                                std::generic_category().message(error) + '.'});
+        const Route route = route_between(own, peer->second);
+        const std::string ends = "From " + own + " to " + peer->second + ": ";
+        ::health::RouteFacts found{node.id, network, route.interface};
+        if (route.refusal != 0) {
+            found.fault = ends + std::generic_category().message(route.refusal) + '.';
+        } else if (!route.interface.empty() && addresses.at(own).has_carrier &&
+                   !has_ring_address(route.interface, addresses, facts) &&
+                   same_subnet(own, peer->second, addresses.at(own).netmask)) {
+            found.diverted = true;
+            found.fault = ends + "through " + route.interface + " instead of " +
+                          host.interfaces.at(network) + '.';
         }
+        host.routes.push_back(std::move(found));
     }
 }
 
@@ -81,7 +84,6 @@ void check_own_addresses(::health::Facts& facts) {
     const auto addresses = host_addresses();
     const std::string prefix = ::health::address_setting(facts.self);
     std::vector<Event>& events = facts.present.events;
-    std::ptrdiff_t working = 0;  // networks
     for (const auto& [name, address] : facts.host.running) {
         // The loopback interface answers for addresses that it does not list.
         if (!name.starts_with(prefix) || address.starts_with("127.") || addresses.empty() ||
@@ -96,13 +98,14 @@ void check_own_addresses(::health::Facts& facts) {
             return event.kind == ::health::Kind::kInterface && event.network == network &&
                    event.what == "up";
         });
-        const Event seen{
-            .kind = ::health::Kind::kInterface,
-            .node = facts.self,
-            .time = events.front().time,
-            .what = found != addresses.end() && (found->second || works) ? "up" : "down",
-            .text = found == addresses.end() ? address : "",
-            .network = network};
+        const Event seen{.kind = ::health::Kind::kInterface,
+                         .node = facts.self,
+                         .time = events.front().time,
+                         .what = found != addresses.end() && (found->second.has_carrier || works)
+                                     ? "up"
+                                     : "down",
+                         .text = found == addresses.end() ? address : "",
+                         .network = network};
         const auto known = std::ranges::find_if(events, [&seen](const Event& event) {
             return event.kind == seen.kind && event.network == seen.network;
         });
@@ -111,15 +114,12 @@ void check_own_addresses(::health::Facts& facts) {
         } else if (seen.what == "down") {
             *known = seen;
         }
-        if (seen.what == "up") {
-            ++working;
-            check_routes_from(address, std::to_string(network), facts);
+        if (found != addresses.end()) {
+            facts.host.interfaces[network] = *found->second.interfaces.begin();
         }
-    }
-    auto& routes = facts.host.no_routes;
-    for (::health::RouteFacts& route : routes) {
-        route.on_all_networks =
-            std::ranges::count(routes, route.peer, &::health::RouteFacts::peer) == working;
+        if (seen.what == "up") {
+            check_routes_from(address, network, addresses, facts);
+        }
     }
 }
 

@@ -5,8 +5,8 @@
 
 namespace totemctl::health {
 
-// Completes the interface events in facts.present and fills in facts.host.no_routes, from
-// facts.host.running.
+// Completes the interface events in facts.present and fills in the routes and interfaces of
+// facts.host, from facts.host.running.
 void check_own_addresses(::health::Facts& facts);
 
 }  // namespace totemctl::health

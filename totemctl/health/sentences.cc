@@ -1,6 +1,7 @@
 #include "totemctl/health/sentences.h"
 
 #include <algorithm>
+#include <set>
 #include <sstream>
 #include <utility>
 
@@ -100,6 +101,35 @@ std::string reading_field(char field, const ::health::Reading& reading) {
         default:
             return reading.text;
     }
+}
+
+// The networks that a finding is about, as far as this node has seen the fault.
+std::set<std::int64_t> networks_of(const ::health::Facts& facts, const ::health::Finding& finding) {
+    std::set<std::int64_t> networks;
+    for (const auto& entry : facts.host.interfaces) {
+        const auto shows = [&](const Event& event) {
+            return (event.kind == Kind::kPath || event.kind == Kind::kInterface) &&
+                   event.node == facts.self && event.network == entry.first;
+        };
+        if (std::ranges::any_of(finding.evidence, shows) ||
+            (finding.cause == Cause::kUnsteadyNetwork &&
+             finding.detail == std::to_string(entry.first))) {
+            networks.insert(entry.first);
+        }
+    }
+    return networks;
+}
+
+// With those through which its routes lead, if they are others.
+std::string interface_text(const ::health::HostFacts& host, std::int64_t network) {
+    std::string text = host.interfaces.at(network);
+    std::set<std::string> named{text, ""};
+    for (const ::health::RouteFacts& route : host.routes) {
+        if (route.network == network && named.insert(route.interface).second) {
+            text += ", and a route through " + route.interface;
+        }
+    }
+    return text;
 }
 
 }  // namespace
@@ -235,6 +265,11 @@ Lines Sentences::readings(const ::health::Finding& finding) const {
         });
         text += '\n';
     }
+    const ::health::Facts& facts = snapshot_->facts;
+    for (const std::int64_t network : networks_of(facts, finding)) {
+        text += "On " + name(facts.self) + ", network " + std::to_string(network) +
+                " uses the interface " + interface_text(facts.host, network) + ".\n";
+    }
     Lines lines;
     std::istringstream stream(text);
     for (std::string line; std::getline(stream, line);) {
@@ -307,17 +342,22 @@ std::string Sentences::misconfiguration(const Event& event) const {
         return when + peer + " ran corosync.conf version " + number_text(event.version) + ", and " +
                name(event.via) + " version " + number_text(event.newer) + '.';
     }
+    if (event.kind == Kind::kKey && event.text == "no_key") {
+        return when + node + " could not read frames from " + peer + ". Encryption is off on " +
+               node + '.';
+    }
     if (event.kind == Kind::kKey) {
         return when + node + " dropped frames from " + peer +
                (event.what == "not_sealed" ? " of another transport, or without encryption."
-                                           : " that were encrypted with another key.");
+                                           : " that were encrypted with another key or cipher.");
     }
     const std::string id = "node id " + std::to_string(totem::raw(event.peer));
     if (event.what == "listed_elsewhere") {
-        return when + "the other nodes listed " + id + " at another address than this machine's.";
+        return when + "the other nodes listed " + id +
+               " at another address than the one from which they received this machine's frames.";
     }
-    return when + node + " received frames with " + id + " from a second machine" +
-           (event.text.empty() ? "." : ", " + event.text + '.');
+    return when + node + " received frames with " + id + " from " +
+           (event.text.empty() ? "a second machine" : event.text) + '.';
 }
 
 std::string Sentences::event(const Event& event) const {

@@ -94,7 +94,7 @@ bool show_status() {
 }
 
 bool send_test() {
-    Delivery delivery(notification_of({}));
+    Delivery delivery(notification_of({}, ""), recipients());
     while (!delivery.poll()) {
         std::this_thread::sleep_for(std::chrono::milliseconds(20));
     }

@@ -4,6 +4,7 @@
 #include <cerrno>
 #include <csignal>
 #include <filesystem>
+#include <fstream>
 #include <iostream>
 #include <sys/mman.h>
 #include <system_error>
@@ -21,6 +22,8 @@ using totem::process::ChildProcess;
 
 constexpr const char* kSendmail = "/usr/sbin/sendmail";
 constexpr const char* kTimeLimit = "30";  // seconds
+constexpr const char* kWindowsLines =
+    " It has Windows line ends (CRLF). Convert it with: sed -i 's/\\r$//' FILE";
 
 bool is_leftover(const std::string& name) {
     return name.starts_with('.') || name.ends_with('~') || name.ends_with(".bak") ||
@@ -35,6 +38,16 @@ totem::Result<ChildProcess, int> spawn(const std::vector<std::string>& words,
         return totem::Unexpected{errno};
     }
     return ChildProcess::spawn(words, {.in = file.get(), .cleanup = ChildProcess::Cleanup::kNone});
+}
+
+// The first line of a script, after its "#!"; empty for any other file.
+std::string interpreter_of(const std::string& path) {
+    constexpr std::streamsize kLineMax = 256;  // as in the kernel
+    std::string start(kLineMax, '\n');
+    if (std::error_code error; std::filesystem::is_regular_file(path, error)) {
+        std::ifstream(path).read(start.data(), kLineMax);
+    }
+    return start.starts_with("#!") ? start.substr(2, start.find('\n') - 2) : "";
 }
 
 // Of timeout(1).
@@ -71,9 +84,8 @@ std::string no_recipient_text() {
            ". Install a mail server, or put a hook there.\n";
 }
 
-Delivery::Delivery(const Notification& notification) {
-    const std::vector<std::string> paths = recipients();
-    errors_ = paths.empty() ? no_recipient_text() : "";
+Delivery::Delivery(const Notification& notification, const std::vector<std::string>& paths)
+    : errors_(paths.empty() ? no_recipient_text() : "") {
     for (const std::string& path : paths) {
         start(path, notification);
     }
@@ -87,10 +99,16 @@ void Delivery::start(const std::string& path, const Notification& notification) 
         words.insert(words.end(), {"-i", "root"});
     }
     const std::string shown = health::printable_path(path);
+    // The kernel would look for a program whose name ends in CR. After an option, Perl accepts one.
+    if (const std::string line = interpreter_of(path);
+        line.ends_with('\r') && line.find(" -") == std::string::npos) {
+        errors_ += shown + " cannot be run." + kWindowsLines + '\n';
+        return;
+    }
     const std::string& input = mail ? notification.mail : notification.json;
     auto child = ::access(path.c_str(), X_OK) == 0 ? spawn(words, input) : totem::Unexpected{errno};
     if (child) {
-        running_.push_back({shown, std::move(*child)});
+        running_.push_back({path, std::move(*child)});
     } else {
         const int error = child.error();
         errors_ += shown + " cannot be run: " + std::generic_category().message(error) +
@@ -101,9 +119,12 @@ void Delivery::start(const std::string& path, const Notification& notification) 
 bool Delivery::poll() {
     std::erase_if(running_, [this](Child& child) {
         const auto status = child.process.wait({});
-        if (status && *status != 0) {
-            errors_ +=
-                child.path + ' ' + failure_text(*status, child.process.ending_signal()) + ".\n";
+        if (status == 0) {
+            reached_.push_back(child.path);
+        } else if (status) {
+            errors_ += health::printable_path(child.path) + ' ' +
+                       failure_text(*status, child.process.ending_signal()) + '.' +
+                       (interpreter_of(child.path).ends_with('\r') ? kWindowsLines : "") + '\n';
         }
         return status.has_value();
     });

@@ -18,12 +18,14 @@ inline constexpr const char* kHookDirectory = "/etc/quorate/notify.d";
 class Delivery {
   public:
     // Starts the programs. They share this process's stdout and stderr.
-    explicit Delivery(const Notification& notification);
+    Delivery(const Notification& notification, const std::vector<std::string>& paths);
 
     // Never waits. When all programs have ended, it records the errors for `pvecm health`.
     [[nodiscard]] bool poll();
     // A line each.
     [[nodiscard]] const std::string& errors() const { return errors_; }
+    // The paths of the programs that have succeeded.
+    [[nodiscard]] const std::vector<std::string>& reached() const { return reached_; }
 
   private:
     struct Child {
@@ -34,6 +36,7 @@ class Delivery {
     void start(const std::string& path, const Notification& notification);
 
     std::vector<Child> running_;
+    std::vector<std::string> reached_;
     std::string errors_;
 };
 

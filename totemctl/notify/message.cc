@@ -8,6 +8,7 @@
 
 #include "totem/host/facts.h"
 #include "totemctl/health/explanation.h"
+#include "totemctl/health/facts_reader.h"
 #include "totemctl/health/files_text.h"
 #include "totemctl/health/sentences.h"
 #include "totemctl/health/status_blocks.h"
@@ -18,16 +19,34 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-// A record may come from any client of the ring, and is left out unless it has what is used here.
-Json parsed(const std::vector<std::string>& records) {
+// A record may come from any client of the ring, and is null unless it has what is used here.
+Json parsed(const std::string& record) {
     constexpr int kDepthMax = 8;
     const auto shallow = [](int depth, Json::parse_event_t, Json&) { return depth <= kDepthMax; };
+    Json json = Json::parse(record, shallow, false);
+    const auto has_text = [&json](const char* key) { return json[key].is_string(); };
+    const bool valid =
+        json.is_object() &&
+        std::ranges::all_of(std::array{"text", "details", "seen_by", "severity"}, has_text);
+    return valid ? json : Json();
+}
+
+Json parsed(const ::health::Incidents::Ended& ended) {
+    Json json = parsed(ended.record);
+    if (!json.is_null()) {
+        json["duration_ms"] = ended.lasted > 0 ? Json(ended.lasted) : Json();
+    }
+    return json;
+}
+
+// Two nodes may report a problem in the same words, as when /etc/pve is full.
+template <typename Record>
+Json list_of(const std::vector<Record>& records) {
     Json list = Json::array();
-    for (const std::string& record : records) {
-        Json json = Json::parse(record, shallow, false);
-        const auto has_text = [&json](const char* key) { return json[key].is_string(); };
-        if (json.is_object() &&
-            std::ranges::all_of(std::array{"text", "details", "seen_by", "severity"}, has_text)) {
+    std::set<std::string> texts;
+    for (const Record& record : records) {
+        Json json = parsed(record);
+        if (!json.is_null() && texts.insert(json["text"].get<std::string>()).second) {
             list.push_back(std::move(json));
         }
     }
@@ -64,12 +83,24 @@ std::string header_text(const std::string& text) {
     return header + "?=";
 }
 
+std::string duration_text(::health::Millis duration) {
+    const std::int64_t seconds = duration / 1000;
+    if (seconds < 120) {
+        return std::to_string(seconds) + " s";
+    }
+    const std::string hours = seconds < 3600 ? "" : std::to_string(seconds / 3600) + " h ";
+    return hours + std::to_string(seconds / 60 % 60) + " min";
+}
+
 std::string section(const std::string& title, const Json& records, bool details) {
     std::string text = records.empty() ? "" : health::heading(title);
     for (const Json& record : records) {
         text += details ? record["details"].get<std::string>() + "    Seen by " +
                               record["seen_by"].get<std::string>() + ".\n"
                         : "  " + record["text"].get<std::string>() + '\n';
+        if (const Json lasted = record.value("duration_ms", Json()); lasted.is_number_integer()) {
+            text += "    Seen for " + duration_text(lasted.get<::health::Millis>()) + ".\n";
+        }
     }
     return text;
 }
@@ -77,7 +108,7 @@ std::string section(const std::string& title, const Json& records, bool details)
 std::string headline(const Json& begun, const Json& ended) {
     const Json& records = begun.empty() ? ended : begun;
     if (records.empty()) {
-        return "TEST: Notifications from this node arrive here.";
+        return "TEST: Notifications from this node arrive here";
     }
     const std::string text = records[0]["text"].get<std::string>();
     const char* level = records[0]["severity"] == "critical" ? "CRITICAL: " : "WARNING: ";
@@ -94,16 +125,22 @@ std::string record_of(const health::Snapshot& snapshot, const ::health::Finding&
     return json.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 
-Notification notification_of(const News& news) {
-    const Json begun = parsed(news.begun);
-    const Json lasting = parsed(news.lasting);
-    const Json ended = parsed(news.ended);
+Notification notification_of(const ::health::Incidents::Message& news, const std::string& quorum) {
+    const Json begun = list_of(news.begun);
+    const Json lasting = list_of(news.lasting);
+    const Json ended = list_of(news.ended);
     const std::string host = health::printable_path(totem::host::host_name());
     const auto time =
         std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1);
-    const std::string subject = "[quorate " + host + "] " + headline(begun, ended);
-    std::string text = "From " + host + " at " + health::moment_text(time) + ".\n";
-    text += news.quorum.empty() ? "" : news.quorum + '\n';
+    const std::string cluster = health::printable_path(health::read_cluster_name());
+    std::string subject = "[quorate " + host + "] " + headline(begun, ended);
+    if (begun.empty() && !lasting.empty()) {
+        subject += "; " + std::to_string(lasting.size()) + " still there";
+    }
+    subject += cluster.empty() ? "" : " [cluster " + cluster + ']';
+    std::string text = "From " + host + (cluster.empty() ? "" : " of cluster " + cluster) + " at " +
+                       health::moment_text(time) + ".\n";
+    text += quorum.empty() ? "" : quorum + '\n';
     text += section("New problems", begun, true) + section("Ended", ended, false) +
             section("Still there", lasting, false);
     if (news.recurs) {
@@ -120,6 +157,7 @@ Notification notification_of(const News& news) {
             health::json_output({{"event", begun.empty() ? without_begin : "begin"},
                                  {"severity", begun.empty() ? Json("none") : begun[0]["severity"]},
                                  {"host", host},
+                                 {"cluster", cluster},
                                  {"time_ms", time},
                                  {"subject", subject},
                                  {"text", text},

@@ -2,8 +2,8 @@
 #pragma once
 
 #include <string>
-#include <vector>
 
+#include "health/notifier.h"
 #include "totemctl/health/snapshot.h"
 
 namespace totemctl::notify {
@@ -19,16 +19,8 @@ struct Notification {
 [[nodiscard]] std::string record_of(const health::Snapshot& snapshot,
                                     const ::health::Finding& finding);
 
-// Lists of records.
-struct News {
-    std::vector<std::string> begun{};
-    std::vector<std::string> lasting{};
-    std::vector<std::string> ended{};
-    bool recurs = false;
-    std::string quorum{};  // a sentence
-};
-
-// Without any record it is a test.
-[[nodiscard]] Notification notification_of(const News& news);
+// Without any record it is a test. `quorum` is a sentence, or empty.
+[[nodiscard]] Notification notification_of(const ::health::Incidents::Message& news,
+                                           const std::string& quorum);
 
 }  // namespace totemctl::notify

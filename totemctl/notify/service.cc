@@ -14,7 +14,12 @@
 namespace health {
 // NOLINTBEGIN: the library's macros
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Topic, name, first, second)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Incidents::Sent, topic, messages, absent, record)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Incidents::Sent, topic, messages, absent, record,
+                                                age, place)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Sighting, rank, topics, record, own)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Incidents::Ended, record, lasted)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Incidents::Message, begun, lasting, ended, recurs)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Handovers::Parcel, id, message, reached)
 // NOLINTEND
 }  // namespace health
 
@@ -22,28 +27,24 @@ namespace totemctl::notify {
 
 namespace {
 
-// A finding that is news on one node.
-struct Sighting {
-    int rank = 0;  // its severity
-    std::set<::health::Topic> topics{};
-    std::string record{};
-};
+using ::health::Handovers;
+using ::health::Incidents;
+using ::health::Sighting;
+using totem::NodeId;
 
 // What each notifier sends to the others after each poll, as MessagePack.
 struct Announcement {
     bool starting = false;
     std::vector<Sighting> sightings{};
-    std::vector<::health::Incidents::Sent> sent{};
+    std::vector<Incidents::Sent> sent{};
+    bool takes_over = false;  // release 0.4.0 does not
+    Handovers::Offers undelivered{};
 };
 
 // NOLINTBEGIN: the library's macros
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Sighting, rank, topics, record)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Announcement, starting, sightings, sent)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Announcement, starting, sightings, sent, takes_over,
+                                                undelivered)
 // NOLINTEND
-
-using ::health::Incidents;
-using ::health::Topic;
-using totem::NodeId;
 
 totem::Instant instant_now() {
     return totem::Instant(std::chrono::steady_clock::now().time_since_epoch());
@@ -59,29 +60,6 @@ std::optional<Announcement> decode_announcement(const std::string& bytes) {
     }
 }
 
-// Several nodes see most problems, so a sighting is listed only if it adds a topic.
-News news_of(const Incidents::Message& message, std::vector<Sighting> sightings) {
-    std::ranges::stable_sort(sightings, std::greater{}, [](const Sighting& sighting) {
-        return std::pair(sighting.rank, sighting.topics.size());
-    });
-    News news{.recurs = message.recurs};
-    std::set<Topic> listed;
-    for (const Sighting& sighting : sightings) {
-        bool adds = false;
-        bool begins = false;
-        for (Topic topic : sighting.topics) {
-            begins = begins || message.begun.contains(topic);
-            topic.name.erase(std::min(topic.name.find('/'), topic.name.size()));  // at any severity
-            adds = listed.insert(topic).second || adds;
-        }
-        if (adds || (begins && news.begun.empty())) {
-            (begins ? news.begun : news.lasting).push_back(sighting.record);
-        }
-    }
-    news.ended.assign(message.ended.begin(), message.ended.end());
-    return news;
-}
-
 class Service {
   public:
     explicit Service(health::Sources sources)
@@ -90,23 +68,27 @@ class Service {
     void poll() {
         const health::Snapshot snapshot = source_.take();
         const totem::Instant now = instant_now();
-        Announcement own;
+        const NodeId self = snapshot.facts.self;
+        Announcement own{.takes_over = true};
         for (const auto& finding : excuses_.news(now, snapshot.facts, snapshot.health)) {
+            const bool own_interface = finding.cause == ::health::Cause::kInterfaceDown &&
+                                       ::health::contains(finding.nodes, self);
             own.sightings.push_back({static_cast<int>(finding.severity), topics_of(finding),
-                                     record_of(snapshot, finding)});
+                                     record_of(snapshot, finding), own_interface});
         }
         own.starting = excuses_.starting();
         const Side side = join_views(now, snapshot, own);
-        incidents_.on_poll(now, side.present, side.away);
+        incidents_.on_poll(now, side.sightings, side.away);
         // The others would only repeat its questions.
         source_.set_ask_members(side.sends);
-        if (const auto message = side.sends ? incidents_.take_message() : std::nullopt) {
-            News news = news_of(*message, side.sightings);
-            news.quorum = health::Sentences(snapshot).quorum();
-            const Notification notification = notification_of(news);
-            std::cout << "sending " << notification.subject << std::endl;
-            deliveries_.emplace_back(notification);
+        for (const Handovers::Parcel& parcel : handovers_.take(now, self, side.offers)) {
+            send(snapshot, parcel);
         }
+        if (const auto message = side.sends ? incidents_.take_message() : std::nullopt) {
+            const auto time = now.time_since_epoch().count();
+            send(snapshot, {std::to_string(raw(self)) + '.' + std::to_string(time), *message});
+        }
+        own.undelivered = handovers_.offers(now);
         own.sent = incidents_.sent();
         std::string bytes;
         nlohmann::json::to_msgpack(nlohmann::json(own), bytes);
@@ -114,9 +96,14 @@ class Service {
     }
 
     void follow_deliveries() {
-        std::erase_if(deliveries_, [](Delivery& delivery) {
+        std::erase_if(deliveries_, [this](auto& entry) {
+            auto& [parcel, delivery] = entry;
             const bool done = delivery.poll();
-            std::cerr << (done ? delivery.errors() : "");
+            if (done && !delivery.errors().empty()) {
+                std::cerr << delivery.errors();
+                parcel.reached.insert(delivery.reached().begin(), delivery.reached().end());
+                handovers_.offer(instant_now(), parcel);
+            }
             return done;
         });
     }
@@ -126,9 +113,24 @@ class Service {
     struct Side {
         bool sends = true;  // this node does
         std::vector<Sighting> sightings{};
-        Incidents::Present present{};
+        std::map<NodeId, Handovers::Offers> offers{};
         ::health::Nodes away{};
     };
+
+    void send(const health::Snapshot& snapshot, const Handovers::Parcel& parcel) {
+        std::vector<std::string> paths = recipients();
+        const auto has_it = [&parcel](const std::string& path) {
+            return parcel.reached.contains(path);
+        };
+        if (std::erase_if(paths, has_it) > 0 && paths.empty()) {
+            handovers_.offer(instant_now(), parcel);  // the next node may have further recipients
+            return;
+        }
+        const Notification notification =
+            notification_of(parcel.message, health::Sentences(snapshot).quorum());
+        std::cout << "sending " << notification.subject << std::endl;
+        deliveries_.emplace_back(parcel, Delivery(notification, paths));
+    }
 
     Side join_views(totem::Instant now, const health::Snapshot& snapshot, const Announcement& own) {
         const ::health::Facts& facts = snapshot.facts;
@@ -154,10 +156,8 @@ class Service {
             for (const Incidents::Sent& sent : peer->sent) {
                 incidents_.on_peer(now, sent);
             }
-        }
-        for (const Sighting& sighting : side.sightings) {
-            for (const Topic& topic : sighting.topics) {
-                side.present.emplace(topic, sighting.record);
+            if (peer->takes_over) {
+                side.offers[node] = peer->undelivered;
             }
         }
         return side;
@@ -167,7 +167,8 @@ class Service {
     Peers peers_;
     ::health::Excuses excuses_{instant_now()};
     Incidents incidents_;
-    std::vector<Delivery> deliveries_;
+    Handovers handovers_;
+    std::vector<std::pair<Handovers::Parcel, Delivery>> deliveries_;
 };
 
 }  // namespace

@@ -12,6 +12,19 @@ bool any_link_up(const knet::Peer& peer) {
                                [](const knet::Link& link) { return link.pings.connected(); });
 }
 
+// knet fits its fragments to a small MTU, so no heartbeat shows it. 0: the route's MTU passes.
+std::uint32_t reduced_mtu(const knet::Port& port, const knet::Link& link) {
+    const knet::Config& config = port.config();
+    const auto settings = std::ranges::find(config.links, link.id, &knet::LinkConfig::id);
+    const std::uint32_t found = link.search.result();
+    if (config.mtu != 0 || found == 0 || found >= link.search.ceiling()) {
+        return 0;
+    }
+    // A cipher rounds the probe down to whole blocks.
+    return static_cast<std::uint32_t>(settings->capacity(found, config.protection) +
+                                      settings->overhead(config.protection));
+}
+
 }  // namespace
 
 void KnetPaths::sample(Instant at, const knet::Port& port) {
@@ -35,11 +48,18 @@ void KnetPaths::sample(Instant at, const knet::Port& port) {
 void KnetPaths::complete(const knet::Port& port, std::vector<link::PathStatus>& paths) const {
     for (link::PathStatus& path : paths) {
         const auto peer = std::ranges::find(port.peers(), path.peer, &knet::Peer::node);
-        if (path.state != link::PathState::kUnknown || peer == port.peers().end()) {
+        if (peer == port.peers().end()) {
             continue;
         }
         const auto found = std::ranges::find(peer->links(), path.link, &knet::Link::id);
-        if (found == peer->links().end() || !found->pings.connected()) {
+        const bool connected = found != peer->links().end() && found->pings.connected();
+        if (connected && path.out.mtu == 0) {
+            path.out.mtu = static_cast<decltype(path.out.mtu)>(reduced_mtu(port, *found));
+        }
+        if (path.state != link::PathState::kUnknown) {
+            continue;
+        }
+        if (!connected) {
             path.state = link::PathState::kDown;
             path.in.fault = path.out.fault =
                 any_link_up(*peer) ? link::Fault::kDead : link::Fault::kPeerSilent;

@@ -16,7 +16,7 @@ class KnetPaths {
   public:
     // Reads the counters of pings, at most once a second.
     void sample(Instant at, const knet::Port& port);
-    // Fills in those of `paths` whose state is unknown.
+    // Fills in those of `paths` whose state is unknown, and each MTU that is below the route's.
     void complete(const knet::Port& port, std::vector<link::PathStatus>& paths) const;
 
   private:

@@ -391,10 +391,11 @@ LogLine to_line(const net::SealEvent& event) {
         case net::SealEvent::Kind::kOtherKey:
             return {
                 Severity::kWarning, "TOTEM",
-                fmt::format("Frames from the address of node {} are sealed with a key that this "
-                            "node does not have: dropped. That node has another key file or "
-                            "another cluster_name, or a key change is not finished",
-                            node)};
+                fmt::format(
+                    "Frames from the address of node {} are sealed with a key that this "
+                    "node does not have: dropped. That node has another key file or "
+                    "another cluster_name, secauth is off here, or a key change is not finished",
+                    node)};
         case net::SealEvent::Kind::kNotSealed:
             return {
                 Severity::kWarning, "TOTEM",

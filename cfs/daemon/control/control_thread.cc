@@ -1,7 +1,7 @@
 #include "cfs/daemon/control/control_thread.h"
 
 #include <algorithm>
-#include <filesystem>
+#include <sys/statvfs.h>
 #include <utility>
 
 #include <fmt/format.h>
@@ -14,6 +14,7 @@
 #include "cfs/daemon/control/file_pages.h"
 #include "cfs/daemon/instants.h"
 #include "cfs/daemon/status_text.h"
+#include "totem/host/mount_table.h"
 #include "totem/process/process.h"
 
 namespace cfs {
@@ -40,6 +41,16 @@ control::PmxcfsNodes pmxcfs_nodes(const Status& status, const PmxcfsStates& stat
     }
     return {node_numbers(status.foreign), nodes[PmxcfsState::kDenied], nodes[PmxcfsState::kStopped],
             nodes[PmxcfsState::kQuorate]};
+}
+
+control::Space space_of(const std::string& name, const std::string& path) {
+    struct statvfs room {};
+    if (::statvfs(path.c_str(), &room) != 0) {
+        return {};
+    }
+    return {name, static_cast<std::int64_t>(room.f_bavail * room.f_frsize),
+            static_cast<std::int64_t>(room.f_blocks * room.f_frsize),
+            room.f_files != 0 && room.f_ffree == 0};
 }
 
 std::string error_reply(std::string text) {
@@ -281,11 +292,11 @@ control::State ControlThread::state(const Status& status) const {
     state.pmxcfs = pmxcfs_nodes(status, files_.pmxcfs());
     state.unknown_requests = files_.shared_status().use(
         [](const StatusStore& store) { return store.unknown.recent(clock_now()); });
-    std::error_code error;
-    if (const auto space = std::filesystem::space(options_.database, error); !error) {
-        state.space = {options_.disk, static_cast<std::int64_t>(space.available),
-                       static_cast<std::int64_t>(space.capacity)};
-    }
+    state.space = space_of(options_.disk, options_.database);
+    state.shared_memory = space_of("the disk of /dev/shm", "/dev/shm");
+    const auto mount = totem::host::read_mount_table("/etc/pve");
+    state.mount_fault = mount.fault;
+    state.mount_path = mount.path;
     for (const auto& side : status.sides) {
         state.sides.push_back(node_numbers(side.nodes));
         state.holders.push_back(totem::raw(side.holder));
