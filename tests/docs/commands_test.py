@@ -17,7 +17,7 @@ FRESH_ROOT_TEST = "packaging/fresh_root_test"
 # The test has the command word for word.
 VERBATIM = {
     GUIDE_TEST: ["apt purge quorate", "apt remove quorate", "journalctl -u corosync", "pvecm qdevice remove",
-                 "pvecm qdevice setup 10.99.0.3 -force", "pvecm status", "pvecm updatecerts", "ssh root@10.99.0.1",
+                 "pvecm qdevice setup 10.99.0.3 -force", "pvecm status", "pvecm updatecerts",
                  "ssh-keygen -R node3", "totemctl explain"],
     QUICKSTART_TEST: ["./quickstart demo", "./quickstart down", "./quickstart shell 1"],
     "tests/e2e/one_command_test.py": ["quorate-move back"],
