@@ -181,7 +181,7 @@ TEST(Departure, OfANodeThatIsStillHeard) {
               "one_way 3>1");
     EXPECT_EQ(why_three_left(fine), "unresponsive 3");
     EXPECT_EQ(why_three_left(fine, "disk 3 5 50000 what=ring_id text=waiting duration=1000\n"),
-              "slow_disk 3");
+              "unresponsive 3");
     EXPECT_EQ(why_three_left(fine, "path 1 5 50000 peer=3 network=0 in=small_mtu\n"), "mtu 3>1");
     EXPECT_EQ(why_three_left("what=withdrawn"), "loss 3");
     EXPECT_EQ(why_three_left("what=no_consensus heard=50 duration=3600 fresh=1500"),
@@ -241,7 +241,7 @@ TEST(Problems, OfMissingNodes) {
     EXPECT_EQ(problems({kThree}, "key 1 0 1 peer=3 what=other_key\n"), "wrong_key 3>1");
     EXPECT_EQ(problems({kThree}, "stale_config 1 0 1 peer=3 via=1\n"), "stale_config 3");
     EXPECT_EQ(problems({kTwo, kThree}, "stale_config 1 0 1 peer=1 via=2\n"), "stale_config 1");
-    EXPECT_EQ(problems({kTwo, kThree}, "disk 1 0 1 what=ring_id\n"), "slow_disk 1");
+    EXPECT_EQ(problems({kTwo, kThree}, "disk 1 0 1 what=ring_id\n"), "slow_disk 1; silent 23");
     EXPECT_EQ(problems({kThree}, "peer 1 0 1 peer=3 what=none heard=9 echoed=9000 fresh=1500\n"),
               "one_way 1>3");
     EXPECT_EQ(
@@ -258,7 +258,7 @@ TEST(Problems, AStopIsOverWhenTheNodeIsHeardAgain) {
     EXPECT_EQ(problems({kThree}, "peer 1 0 100400" + heard, stop), "clean_stop 3");
     EXPECT_EQ(problems({kThree}, "peer 1 0 900000" + heard, stop), "unresponsive 3");
     EXPECT_EQ(problems({kThree}, "disk 1 0 1 what=ring_id\npeer 1 0 900000" + heard, stop),
-              "slow_disk 1");
+              "slow_disk 1; unresponsive 3");
 }
 
 TEST(Problems, HeavyLossIsListedOnceAndIsNoOneWayFault) {
