@@ -224,10 +224,11 @@ std::vector<Incidents::Sent> Incidents::sent() const {
     std::vector<Sent> all;
     for (const auto& [topic, incident] : incidents_) {
         const Duration absent = now_ - incident.last_seen;
+        const Millis age =
+            incident.began ? std::max<Millis>(to_millis(now_ - *incident.began), 1) : 0;
         if (incident.open() || (incident.messages > 0 && absent < kMessagesKept - minutes(5))) {
             all.push_back({topic, incident.messages, to_millis(absent),
-                           incident.open() ? incident.record : "",
-                           to_millis(now_ - incident.began.value_or(now_)), incident.place});
+                           incident.open() ? incident.record : "", age, incident.place});
         }
     }
     return all;

@@ -140,6 +140,16 @@ TEST_F(Notifier, WhatEndsIsWhatBeganEvenIfTheWordsOrTheSenderChange) {
     EXPECT_EQ(lasted(), 10min - 5s);
 }
 
+TEST_F(Notifier, AProblemThatIsSentAtItsFirstSightingHasADurationOnOtherNodes) {
+    const std::vector both{about(Cause::kWritesSlow, 1), about(Cause::kSilent, 3)};
+    EXPECT_EQ(run(15s, {both.front()}), "");
+    EXPECT_EQ(run(5s, both), "+2;");
+    restart();
+    EXPECT_EQ(run(5min, both, {NodeId{}, NodeId{3}}), "");
+    EXPECT_EQ(run(20s, {}), "-writes_slow-silent;");
+    EXPECT_GE(lasted(), 5min);
+}
+
 TEST_F(Notifier, AProblemThatIsCriticalOnOneNodeBeginsAndEndsOnce) {
     Finding there = about(Cause::kFilesDown, 3);
     there.severity = Severity::kCritical;
