@@ -25,6 +25,7 @@
 #include "totem/ipc/access.h"
 #include "totemd/configuration.h"
 #include "votequorum/api/pmxcfs_denial.h"
+#include "votequorum/api/pmxcfs_pause.h"
 #include "votequorum/api/quorum_door.h"
 #include "votequorum/api/votequorum_door.h"
 #include "votequorum/core/quorum_service.h"
@@ -132,6 +133,7 @@ class Services {
     ipc::CfgDoor cfg_door_;
     ipc::CpgDoor cpg_door_;
     votequorum::QuorumDoor quorum_door_;
+    votequorum::PmxcfsPause pmxcfs_pause_{cpg_, cpg_door_.withheld(), quorum_, quorum_door_};
     votequorum::PmxcfsDenial pmxcfs_{cpg_, quorum_door_};
     std::unique_ptr<HostDoor> host_door_;
     std::unique_ptr<KeyWatcher> watcher_;

@@ -14,6 +14,7 @@
 #include "totem/group/cmap_store.h"
 #include "totem/group/cpg_service.h"
 #include "totem/group/stack.h"
+#include "votequorum/api/pmxcfs_pause.h"
 #include "votequorum/api/quorum_door.h"
 #include "votequorum/api/votequorum_door.h"
 #include "votequorum/core/quorum_service.h"
@@ -107,6 +108,7 @@ class StackMachine : public Machine {
     HostHandler host_handler_{*this};
     totem::ipc::CpgDoor cpg_door_;
     votequorum::QuorumDoor quorum_door_;
+    votequorum::PmxcfsPause pmxcfs_pause_{cpg_, cpg_door_.withheld(), quorum_, quorum_door_};
     votequorum::VotequorumDoor votequorum_door_;
 };
 

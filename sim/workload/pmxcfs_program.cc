@@ -1,10 +1,12 @@
 #include "sim/workload/pmxcfs_program.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 #include <variant>
 
 #include "sim/model/random.h"
+#include "totem/core/pmxcfs_groups.h"
 
 namespace sim {
 
@@ -12,8 +14,8 @@ PmxcfsProgram::PmxcfsProgram(std::uint64_t seed, std::uint32_t node)
     : ha_(node), changes_(below(draw(seed, Purpose::kFileDisk, node), kChangesPerCheckpoint)) {}
 
 void PmxcfsProgram::start(const GroupWhere& at) {
-    client_ = std::make_unique<totem::client::GroupClient>(
-        totem::client::GroupClientOptions{.group = "files", .pid = at.pid});
+    client_ = std::make_unique<totem::client::GroupClient>(totem::client::GroupClientOptions{
+        .group = std::string(totem::kPmxcfsGroup), .pid = at.pid});
     ha_.on_restart(at.where.at);
 }
 

@@ -98,6 +98,7 @@ void CpgDoor::on_close(ConnectionId connection, Outbox& out) {
     }
     const Client client = std::move(at->second);
     clients_.erase(at);
+    withheld_.forget(connection);
     forget_listener(client);
     // Also when this daemon stops: who did not leave may still hold what the others must recover,
     // as dlm_controld does with locks.
@@ -154,6 +155,7 @@ void CpgDoor::answer(Client& client, std::uint32_t id, const StructReader& reque
         case kFinalize:
             // No more events; the groups are told when the connection closes.
             client.finalized = true;
+            withheld_.forget(client.connection);
             forget_listener(client);
             return out.send(bare_reply(client.connection, kFinalizeReply, CsError::kOk));
         default:  // zero-copy alloc and free, which SharedBuffers has done; peers say id 0, too
@@ -317,7 +319,7 @@ void CpgDoor::on_group_message(const CpgMessage& message, Outbox& out) {
     ClientMessage event = message_event(message);
     for (const ConnectionId connection : at->second) {
         event.connection = connection;
-        out.send(event);
+        withheld_.pass(message.group, event, message.sender.node == service_.self(), out);
     }
 }
 
@@ -348,7 +350,7 @@ void CpgDoor::on_group_change(const CpgChange& change, Outbox& out) {
     ClientMessage event = change_event(change, out.pool());
     for (const ConnectionId connection : at->second) {
         event.connection = connection;
-        out.send(event);
+        withheld_.pass(change.group, event, false, out);
     }
     if (newcomer != nullptr && newcomer->wants_ring) {
         send_ring(*newcomer, service_.ring(), service_.ring_members(), out);
@@ -383,7 +385,7 @@ void CpgDoor::send_ring(const Client& client, const RingId& ring, std::span<cons
     for (std::size_t i = 0; i < listed.size(); ++i) {
         event.u32(kRingListOffset + 4 * i, raw(listed[i]));
     }
-    out.send(event.take());
+    withheld_.pass(client.group, event.take(), false, out);
 }
 
 // ---- questions

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "totem/api/layout.h"
+#include "totem/api/withheld_events.h"
 #include "totem/group/cpg_service.h"
 
 namespace totem::ipc {
@@ -29,6 +30,8 @@ class CpgDoor final : public group::Door, private group::CpgObserver {
 
     // Whether a client has sent some parts of a message, and not yet the last.
     [[nodiscard]] bool awaits_parts() const;
+    // Every event passes through it.
+    [[nodiscard]] WithheldEvents& withheld() noexcept { return withheld_; }
 
   private:
     enum class State { kUnjoined, kJoinStarted, kJoinCompleted, kLeaveStarted };
@@ -90,6 +93,7 @@ class CpgDoor final : public group::Door, private group::CpgObserver {
     std::map<ConnectionId, Client> clients_;
     // Connections that receive a group's events: JOIN_COMPLETED and LEAVE_STARTED, ascending.
     std::map<group::GroupName, std::vector<ConnectionId>> listeners_;
+    WithheldEvents withheld_;
 };
 
 }  // namespace totem::ipc

@@ -1,5 +1,6 @@
 #include "votequorum/api/quorum_door.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
@@ -79,7 +80,9 @@ void QuorumDoor::on_open(ConnectionId connection, std::uint32_t pid, Outbox& out
 }
 
 bool QuorumDoor::is_quorate(const Client& client, const QuorumView& view) const {
-    return view.quorate && (filter_ == nullptr || !filter_->denies(client.pid));
+    const bool pinned = std::ranges::find(pinned_, client.pid) != pinned_.end();
+    return (pinned ? pinned_quorate_ : view.quorate) &&
+           (filter_ == nullptr || !filter_->denies(client.pid));
 }
 
 void QuorumDoor::notify(std::uint32_t pid, Outbox& out) const {

@@ -9,6 +9,7 @@
 #include <map>
 #include <optional>
 #include <span>
+#include <vector>
 
 #include "totem/group/service.h"
 #include "votequorum/core/quorum_service.h"
@@ -50,7 +51,12 @@ class QuorumDoor final : public totem::group::Door, private QuorumListener {
 
     // It must outlive this, or be reset with nullptr.
     void set_filter(const QuorumFilter* filter) noexcept { filter_ = filter; }
-    // The filter's answer for this process has changed.
+    // These processes see `quorate` instead of the service's verdict. The filter still applies.
+    void pin(std::span<const std::uint32_t> pids, bool quorate) {
+        pinned_.assign(pids.begin(), pids.end());
+        pinned_quorate_ = quorate;
+    }
+    // The answer for this process has changed, by the filter or by pin().
     void notify(std::uint32_t pid, totem::group::Outbox& out) const;
 
   private:
@@ -78,6 +84,8 @@ class QuorumDoor final : public totem::group::Door, private QuorumListener {
 
     QuorumService& service_;
     const QuorumFilter* filter_ = nullptr;
+    std::vector<std::uint32_t> pinned_;
+    bool pinned_quorate_ = false;
     std::map<totem::group::ConnectionId, Client> clients_;
 };
 

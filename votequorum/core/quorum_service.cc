@@ -48,6 +48,20 @@ void QuorumService::provide(QuorumView view, Phase phase, Outbox& out) {
     }
 }
 
+void QuorumService::follow(const Ballot& ballot, Outbox& out) {
+    const Standing lacking = ballot.suspended() ? Standing::kSuspended : Standing::kInquorate;
+    const Standing standing = ballot.quorate() ? Standing::kQuorate : lacking;
+    if (std::exchange(standing_, standing) != standing && standing_listener_ != nullptr) {
+        standing_listener_->on_standing(standing, out);
+    }
+}
+
+void QuorumService::on_wake(Outbox& out) {
+    if (standing_listener_ != nullptr) {
+        standing_listener_->on_wake(out);
+    }
+}
+
 void QuorumService::on_lease_changed(Outbox& out) {
     if (listener_ != nullptr) {
         listener_->on_lease(out);

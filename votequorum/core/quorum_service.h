@@ -48,6 +48,24 @@ class QuorumListener {
     virtual void on_lease(totem::group::Outbox& /*out*/) {}
 };
 
+// kSuspended: clients see no quorum, but it returns with the lease if the members stay together.
+enum class Standing : std::uint8_t { kInquorate, kSuspended, kQuorate };
+
+class StandingListener {
+  public:
+    StandingListener() = default;
+    StandingListener(const StandingListener&) = delete;
+    StandingListener& operator=(const StandingListener&) = delete;
+    StandingListener(StandingListener&&) = delete;
+    StandingListener& operator=(StandingListener&&) = delete;
+    virtual ~StandingListener() = default;
+
+    // At each change, before QuorumListener::on_quorum().
+    virtual void on_standing(Standing standing, totem::group::Outbox& out) = 0;
+    // The service's timer belongs to this listener.
+    virtual void on_wake(totem::group::Outbox& out) = 0;
+};
+
 class QuorumService final : public totem::group::Service {
   public:
     enum class Model : std::uint8_t {
@@ -59,6 +77,10 @@ class QuorumService final : public totem::group::Service {
 
     // At most one; must outlive the service or be reset with nullptr.
     void listen(QuorumListener* listener) noexcept { listener_ = listener; }
+    void listen_to_standing(StandingListener* listener) noexcept { standing_listener_ = listener; }
+
+    // After each decision of the provider, and before provide().
+    void follow(const Ballot& ballot, totem::group::Outbox& out);
 
     // The provider's verdict. Settled says that no synchronisation is under way: then the members
     // are worth a line in the log, once per ring and whenever quorum changes.
@@ -90,11 +112,14 @@ class QuorumService final : public totem::group::Service {
     void on_sync_complete(totem::group::Outbox& out) override;
     void on_message(totem::NodeId sender, std::uint16_t function, const totem::FrameRef& message,
                     totem::group::Outbox& out) override;
+    void on_wake(totem::group::Outbox& out) override;
     [[nodiscard]] std::uint64_t state_hash() const override;
 
   private:
     const Model model_;
     QuorumListener* listener_ = nullptr;
+    StandingListener* standing_listener_ = nullptr;
+    Standing standing_ = Standing::kInquorate;
     const Lease* lease_ = nullptr;
     QuorumView view_;
     totem::RingId noticed_;  // the members of this ring are in the log

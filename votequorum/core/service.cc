@@ -12,7 +12,6 @@ namespace votequorum {
 
 using totem::Configuration;
 using totem::FrameRef;
-using totem::Instant;
 using totem::NodeId;
 using totem::RingId;
 using totem::group::HostRequest;
@@ -152,6 +151,7 @@ void VoteQuorum::decide(Report report, Outbox& out) {
     if (verdict.expected_raised && listener_ != nullptr) {
         listener_->on_expected(*verdict.expected_raised, out);
     }
+    quorum_.follow(ballot_, out);
     const bool news = report == Report::kAlways || verdict.quorate_changed;
     if (news) {
         quorum_.provide({ballot_.quorate(), ring_, members_},
@@ -392,7 +392,7 @@ void VoteQuorum::send_due(Outbox& out) {
 }
 
 void VoteQuorum::plan_wake(Outbox& out) const {
-    std::optional<Instant> next = window_ends_;
+    std::optional<totem::Instant> next = window_ends_;
     const bool due = record_due_ || device_due_ || unregistered_due_ || expected_due_;
     if (due && phase_ == Phase::kSettled) {
         next = totem::earlier(next, out.now() + kRetry);
