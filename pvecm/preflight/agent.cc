@@ -76,7 +76,7 @@ void take_step(Probers& probers, const Message& step, std::size_t mtu) {
         }
     } else if (name == "round") {
         send_paced(probers, {Probe::kUnicast, Probe::kMulticast}, kProbesPerRound,
-                   std::chrono::milliseconds(2));
+                   std::chrono::milliseconds(1000 / kProbesPerSecond));
         for (Prober& prober : probers) {
             send_sizes(prober, mtu);
         }

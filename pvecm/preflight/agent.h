@@ -10,8 +10,10 @@
 
 namespace pvecm::preflight {
 
+// To each machine on each network: the rate that the manual asks a firewall to admit.
+inline constexpr int kProbesPerSecond = 500;
 // Probes to each machine in one round of 250 ms, by unicast and by multicast.
-inline constexpr std::uint64_t kProbesPerRound = 125;
+inline constexpr std::uint64_t kProbesPerRound = kProbesPerSecond / 4;
 // Multicast probes in one round of the long test, which takes a second.
 inline constexpr std::uint64_t kProbesPerLongRound = 20;
 

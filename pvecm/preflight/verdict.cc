@@ -7,6 +7,8 @@
 #include <sstream>
 #include <utility>
 
+#include "pvecm/preflight/agent.h"
+
 namespace pvecm::preflight {
 
 namespace {
@@ -43,7 +45,10 @@ Causes unicast_causes(const Survey& survey, const Network& network, const Path& 
     if (path.loss_percent > kLossPercentMax) {
         causes.emplace_back("loss", decimal(path.loss_percent, 1) + " % of the packets" + way +
                                         " are lost; the limit is 1 %. Look for a faulty cable or "
-                                        "port, or for other traffic that fills the network.");
+                                        "port, for other traffic that fills the network, or for a "
+                                        "firewall that admits fewer than " +
+                                        std::to_string(kProbesPerSecond) +
+                                        " datagrams a second from each node.");
     }
     if (path.from < path.to && path.round_trip_ms.value_or(0) > kRoundTripMsMax) {
         causes.emplace_back("latency", "A round trip between " + from + " and " + to + " takes " +

@@ -81,6 +81,12 @@ class Preflight(machines.MachinesTest):
         self.assertIsNone(paths["12"]["round_trip_ms"])
         self.assertEqual(paths["23"]["mtu"], 1400)
 
+    def test_a_firewall_that_limits_datagrams(self):
+        self.drop("iifname net1port1 oifname net1port3 ip daddr 10.99.1.3 meta l4proto udp limit rate over 50/second")
+        report, problems = self.preflight()
+        self.assertEqual(problems - {("mtu", "13")}, {("loss", "13")})
+        self.assertIn("a firewall that admits fewer than 500 datagrams a second", str(report["problems"]))
+
     @harness.long_only
     def test_a_stateful_firewall_does_not_hide_a_blocked_port(self):
         self.lab.shell(2, """nft 'add table ip f; add chain ip f in { type filter hook input priority 0; }
