@@ -182,6 +182,10 @@ class Departure {
 
     // A bad path explains nothing about a peer that may be dead.
     [[nodiscard]] std::optional<Finding> faulty_path() const {
+        if (const Event* held =
+                timeline_->last({Kind::kWithdrawn, kNoNode, peer_, period_, "held"})) {
+            return finding_of(*held);
+        }
         const bool withdrawn = lost_.what == "withdrawn";
         const bool lossy = lost_.in == "lossy" && (hears(lost_) || account_ != nullptr);
         if (!hears(lost_) && !withdrawn && !lossy && lost_.what != "cannot_receive") {

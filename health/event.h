@@ -48,7 +48,7 @@ enum class Kind : std::uint8_t {
     // Frames to peer go through via, or no longer do. what = cut, one_way (peer is still heard) or
     // lossy
     kRelay,
-    kWithdrawn,    // peer, maybe `node` itself; what = unresponsive, flapping or none
+    kWithdrawn,    // peer, maybe `node` itself; what = unresponsive, flapping, held or none
     kContactLost,  // quorum was given up; count = nodes in contact
     // Frames from peer cannot be opened. what = other_key or not_sealed; text = no_key if `node`
     // runs without encryption

@@ -179,6 +179,9 @@ Finding finding_of(const Event& event) {
                     event.text.empty() ? "" : "address",
                     event.text};
         case Kind::kWithdrawn:
+            if (event.what == "held") {
+                return {Cause::kFlapping, {event.peer}, {}, {event}, "held"};
+            }
             return about(event.what == "flapping" ? Cause::kFlapping : Cause::kLoss, event.peer);
         case Kind::kStopped:
             return about(cause_of_stop(event), event.node);

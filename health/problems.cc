@@ -80,6 +80,10 @@ class Problems {
             merge(findings_, {Cause::kRivalConfig, {node}, {self()}, {*apart}, "apart"});
             return;
         }
+        if (peer != nullptr && peer->what == "held") {
+            merge(findings_, {Cause::kFlapping, {node}, {}, {*peer}, "held"});
+            return;
+        }
         Finding finding = alive ? heard(*peer) : not_heard(node);
         if (peer != nullptr && finding.cause != Cause::kCleanStop) {
             finding.evidence.push_back(*peer);

@@ -35,6 +35,9 @@ std::string withdrawal_name(totem::link::Withdrawal withdrawal) {
     if (withdrawal == totem::link::Withdrawal::kNone) {
         return "none";
     }
+    if (withdrawal == totem::link::Withdrawal::kHeld) {
+        return "held";
+    }
     return withdrawal == totem::link::Withdrawal::kFlapping ? "flapping" : "unresponsive";
 }
 

@@ -138,7 +138,7 @@ void Components::advance(Instant now) {
 }
 
 void Components::check_settled(Instant now) {
-    // With wait_for_all, a part that loses quorum keeps its members until Totem's timers run out.
+    // A part without quorum keeps its members until Totem's timers run out.
     const auto majority = [this](NodeMask nodes) {
         return options_.two_node || 2 * options_.votes.of_all(nodes) > options_.votes_of_all();
     };
@@ -151,9 +151,8 @@ void Components::check_settled(Instant now) {
         if (!running(index)) {
             continue;
         }
-        const bool waits =
-            fast && options_.wait_for_all && majority(settled_[index]) && !majority(component);
-        if (!applies(property, waits ? "a quorum that might not return" : nullptr)) {
+        const bool waits = fast && component != settled_[index] && !majority(component);
+        if (!applies(property, waits ? "a part without quorum" : nullptr)) {
             pending = true;
             continue;
         }

@@ -41,6 +41,7 @@ quorate_lab_test(interop_libraries ${CMAKE_SOURCE_DIR}/tests/interop/libraries_t
 quorate_lab_test(interop_knet ${CMAKE_SOURCE_DIR}/tests/interop/knet_test.py)
 quorate_lab_test(interop_twin ${CMAKE_SOURCE_DIR}/tests/interop/twin_test.py)
 quorate_lab_test(interop_twin_gaps ${CMAKE_SOURCE_DIR}/tests/interop/twin_gaps_test.py)
+quorate_lab_test(interop_sick_node ${CMAKE_SOURCE_DIR}/tests/interop/sick_node_test.py)
 quorate_lab_test(e2e_knet ${CMAKE_CURRENT_SOURCE_DIR}/knet_cluster_test.py)
 quorate_lab_test(e2e_odd_interfaces ${CMAKE_CURRENT_SOURCE_DIR}/odd_interfaces_test.py)
 quorate_lab_test(e2e_totemd_disk ${CMAKE_CURRENT_SOURCE_DIR}/totemd_disk_test.py)

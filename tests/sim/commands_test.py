@@ -204,7 +204,7 @@ class Files(SimulatorTest):
 nodes = 3
 length = '20s'
 fault = [{kind = 'partition', at = '1s', for = '12s', sides = [1, 2, 3]},
-         {kind = 'expected-votes', at = '8s', nodes = [1, 2], votes = 1}]
+         {kind = 'expected-votes', at = '10s', nodes = [1, 2], votes = 1}]
 expect = {that = 'writable', after = '13s', within = '5s'}
 """)
         self.assertRegex(self.text("run both.toml", 1), r"read-only\s\([^)]*histories\)")

@@ -209,6 +209,17 @@ TEST(Lease, IsNotWaitedForWithTwoNode) {
     EXPECT_TRUE(cluster.becomes_quorate({1}, kToForm));
 }
 
+TEST(Lease, AStallOfTheWholeNetworkSplitsNoRing) {
+    Cluster cluster(3);
+    cluster.start_all();
+    cluster.drops = [](std::uint32_t from, std::uint32_t to) { return from != to; };
+    cluster.run_for(4500ms);
+    EXPECT_FALSE(cluster.view(1).quorate);
+    EXPECT_EQ(cluster.view(1).members, ids({1, 2, 3}));
+    cluster.drops = {};
+    EXPECT_TRUE(cluster.becomes_quorate({1, 2, 3}, 1s));
+}
+
 TEST(Lease, AQuorumThatCouldNotBeGainedAgainOutlastsAStall) {
     const std::vector<votequorum::Options> all{
         {.wait_for_all = true},

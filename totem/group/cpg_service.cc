@@ -7,6 +7,7 @@
 
 #include "totem/core/check.h"
 #include "totem/core/mutant.h"
+#include "totem/core/pmxcfs_groups.h"
 #include "totem/group/fencing_clients.h"
 
 namespace totem::group {
@@ -406,6 +407,8 @@ void CpgService::on_partial_mcast(NodeId sender, const FrameRef& message, Outbox
                                     out);
     }
 }
+
+bool CpgService::serves_pmxcfs() const { return !table_.members(GroupName(kPmxcfsGroup)).empty(); }
 
 std::uint64_t CpgService::state_hash() const {
     StateHash hash;

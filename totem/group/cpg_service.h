@@ -87,6 +87,7 @@ class CpgService final : public Service {
     void on_message(NodeId sender, std::uint16_t function, const FrameRef& message,
                     Outbox& out) override;
     void on_wake(Outbox& out) override;
+    [[nodiscard]] bool serves_pmxcfs() const override;
     [[nodiscard]] std::uint64_t state_hash() const override;
 
   private:

@@ -50,8 +50,8 @@ class GroupLayer {
     [[nodiscard]] std::string_view fencing_client() const noexcept {
         return outbox_.fencing_client();
     }
-    [[nodiscard]] bool stranded_with(std::span<const NodeId> members) const {
-        return multiplexer_.stranded_with(members);
+    [[nodiscard]] link::SideQuorum quorum_of(std::span<const NodeId> nodes) const {
+        return multiplexer_.quorum_of(nodes);
     }
     void on_wake(bool operational) { multiplexer_.on_wake(operational); }
     void set_frame_data_max(std::size_t bytes) { packer_.set_frame_data_max(bytes); }

@@ -84,9 +84,15 @@ void Multiplexer::hold_barrier(Instant until, Instant bound_until) {
     }
 }
 
-bool Multiplexer::stranded_with(std::span<const NodeId> members) const {
-    return std::ranges::any_of(
-        services_, [members](const Service* service) { return service->stranded_with(members); });
+// If both sides counted on a contested quorum, a stall would split the ring. pmxcfs would then fail
+// or lose the writes of one side, so under it such a quorum counts as none.
+link::SideQuorum Multiplexer::quorum_of(std::span<const NodeId> nodes) const {
+    auto quorum = link::SideQuorum::kContested;
+    for (const Service* service : services_) {
+        quorum = service->quorum_of(nodes).value_or(quorum);
+    }
+    const bool pmxcfs = std::ranges::any_of(services_, &Service::serves_pmxcfs);
+    return quorum == link::SideQuorum::kContested && pmxcfs ? link::SideQuorum::kNone : quorum;
 }
 
 void Multiplexer::on_wake(bool operational) {

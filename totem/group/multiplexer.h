@@ -32,7 +32,7 @@ class Multiplexer {
     // In a ring that may be quorate, no service takes its turn before `until`. The owner calls this
     // again when that time has come. `bound_until` counts too unless all have kFeatureBoundVotes.
     void hold_barrier(Instant until, Instant bound_until);
-    [[nodiscard]] bool stranded_with(std::span<const NodeId> members) const;
+    [[nodiscard]] link::SideQuorum quorum_of(std::span<const NodeId> nodes) const;
     // Lets every service on that asked for a wake not later than now, and says for whom a
     // synchronisation waits, unless the ring gathers and will end it anyway.
     void on_wake(bool operational);

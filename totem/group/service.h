@@ -20,6 +20,7 @@
 #include "totem/core/frame.h"
 #include "totem/core/types.h"
 #include "totem/link/grant.h"
+#include "totem/link/side_quorum.h"
 
 namespace totem::group {
 
@@ -191,11 +192,13 @@ class Service {
     [[nodiscard]] virtual bool may_be_quorate(std::span<const NodeId> /*members*/) const {
         return false;
     }
-    // True if this node would lose quorum with only these members (ascending) left, and might need
-    // an administrator to regain it.
-    [[nodiscard]] virtual bool stranded_with(std::span<const NodeId> /*members*/) const {
-        return false;
+    // The quorum that only `nodes` (ascending) would have. Absent: this service counts no votes.
+    [[nodiscard]] virtual std::optional<link::SideQuorum> quorum_of(
+        std::span<const NodeId> /*nodes*/) const {
+        return std::nullopt;
     }
+    // True if pmxcfs is a client on any member.
+    [[nodiscard]] virtual bool serves_pmxcfs() const { return false; }
 
     // Hash of everything that decides future behaviour.
     [[nodiscard]] virtual std::uint64_t state_hash() const = 0;

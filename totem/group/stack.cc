@@ -22,11 +22,8 @@ struct Stack::Parts final : link::QuorumTest {
           layer(config, frames),
           node(config, frames, layer.source(), mask) {}
 
-    [[nodiscard]] bool stranded_with(std::span<const NodeId> members) const override {
-        return layer.stranded_with(members);
-    }
-    [[nodiscard]] bool ring_ended_unused() const override {
-        return layer.synchronising() && node.state() == State::kGather;
+    [[nodiscard]] link::SideQuorum quorum_of(std::span<const NodeId> nodes) const override {
+        return layer.quorum_of(nodes);
     }
     void set_networks(Instant now, const link::Config& config, StackEffects& out);
     void on_input(Instant now, const Input& input, StackEffects& out);

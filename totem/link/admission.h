@@ -1,4 +1,5 @@
-// Admission: keeps the frames of a peer from the ring until there is contact in both directions.
+// Admission: keeps the frames of a peer from the ring until there is contact in both directions,
+// and while the peer is held.
 //
 // Otherwise a node that sends and cannot receive would draw the ring into one gather after another.
 // Together with relaying, this leaves the ring only clean partitions. The peer's last join or
@@ -12,22 +13,24 @@
 
 #include "totem/core/effects.h"
 #include "totem/link/contact_table.h"
+#include "totem/link/holds.h"
 
 namespace totem::link {
 
 class Admission {
   public:
-    // Both must outlive this.
-    Admission(const Settings& settings, const ContactTable& table)
-        : settings_(&settings), table_(&table) {}
+    // All must outlive this.
+    Admission(const Settings& settings, const ContactTable& table, const Holds& holds)
+        : settings_(&settings), table_(&table), holds_(&holds) {}
 
-    [[nodiscard]] bool admits(Instant now, NodeId sender) const {
+    [[nodiscard]] bool admits(Instant now, NodeId sender, Bytes frame) const {
         const Contact* contact = table_->find(sender);
         if (contact == nullptr || !contact->judged()) {
             return true;
         }
         const auto doubt = doubted_.find(sender);
-        return !table_->lapsed(now, *contact) &&
+        return !table_->lapsed(now, *contact) && !holds_->holds(now, *contact) &&
+               !holds_->accuses_steady_node(now, *contact, frame) &&
                (doubt == doubted_.end() || doubt->second != contact->confirmed_at);
     }
     // The ring may give a node up just before contact with it lapses, because another member has.
@@ -49,7 +52,8 @@ class Admission {
     // Appends the kept frames that are admitted now, and drops those that are too old.
     void release(Instant now, std::vector<Received>& out) {
         std::erase_if(kept_, [&](const Kept& kept) {
-            const bool passes = now <= kept.until && admits(now, kept.sender);
+            const bool passes =
+                now <= kept.until && admits(now, kept.sender, kept.frame.frame.bytes());
             if (passes) {
                 out.push_back(kept.frame);
             }
@@ -66,6 +70,7 @@ class Admission {
 
     const Settings* settings_;
     const ContactTable* table_;
+    const Holds* holds_;
     std::vector<Kept> kept_;
     std::map<NodeId, Instant> doubted_;  // the last contact when the ring gave the node up
 };

@@ -136,6 +136,7 @@ bool ContactTable::on_heartbeat(Instant now, std::size_t network, const Heartbea
     if (heartbeat.origin.incarnation != contact->their_incarnation) {
         contact->short_lapses = 0;  // and the lapse of a restart does not count
         contact->lapse_ended_at = now;
+        contact->steadiness.on_restart(now);
     }
     if (!overtaken) {
         contact->their_incarnation = heartbeat.origin.incarnation;
@@ -152,6 +153,7 @@ bool ContactTable::on_heartbeat(Instant now, std::size_t network, const Heartbea
     }
     contact->echoed_at = echoed;
     confirm(now, *contact, echoed);
+    contact->steadiness.on_round_trip(now - echoed - std::chrono::microseconds{report.held_us});
     contact->withdrawal = report.withdrawal;
     const bool comparable = !contact->differs && report.gossip.size() == contacts_.size();
     return (comparable && take_gossip(now, *contact, report)) || news;
@@ -162,6 +164,9 @@ void ContactTable::confirm(Instant now, Contact& contact, Instant at) const {
     const Instant before = contact.confirmed_at.value_or(at);
     contact.confirmed_at = std::max(before, at);
     const Duration timeout = settings_->timing.contact;
+    if (at > before) {
+        contact.steadiness.on_newer_contact(now, *settings_);
+    }
     if (at <= before || now - contact.lapse_ended_at < timeout) {
         return;
     }

@@ -20,6 +20,7 @@
 #include "totem/link/frames.h"
 #include "totem/link/heavy_loss.h"
 #include "totem/link/path.h"
+#include "totem/link/steadiness.h"
 
 namespace totem::link {
 
@@ -42,6 +43,7 @@ struct Contact {
     std::optional<Instant> confirmed_at;         // direct or not; never before echoed_at
     std::bitset<kHistory> late;                  // bit i: the echo was overdue, i units ago
     std::array<HeavyLoss, kNetworksMax> loss{};  // from it, on each network
+    Steadiness steadiness;
 
     // Lapses that Totem's timers would have ridden out, each soon after the one before.
     int short_lapses = 0;

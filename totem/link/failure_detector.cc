@@ -8,8 +8,8 @@
 namespace totem::link {
 
 FailureDetector::FailureDetector(const Settings& settings, const ContactTable& table,
-                                 const QuorumTest& votes)
-    : settings_(&settings), table_(&table), votes_(&votes) {}
+                                 const Holds& holds, const QuorumTest& votes)
+    : settings_(&settings), table_(&table), holds_(&holds), votes_(&votes) {}
 
 void FailureDetector::set_candidates(Instant now, std::span<const NodeId> nodes) {
     std::vector<Candidate> candidates;
@@ -52,7 +52,7 @@ void FailureDetector::review(Instant now, std::span<const NodeId> members, bool 
     for (const Candidate& candidate : candidates_) {
         judge(now, candidate, findings);
     }
-    if (leased && stranded_without(findings.silent)) {
+    if (leased && inquorate_without(findings.silent)) {
         // It may be a stall, so Totem's timers decide. After one, contacts return one by one.
         excused_until_ = std::max(excused_until_, now + settings_->timing.contact / 2);
         findings.overdue = false;
@@ -73,7 +73,8 @@ bool FailureDetector::reached(Instant now, Instant when) {
 }
 
 // A join can name a node before the news of contact with it has come this far. So a new candidate
-// has half of the timeout to be confirmed.
+// has half of the timeout to be confirmed. That also serves one whose hold has ended a little
+// sooner on another member, which would bring it back after each exclusion.
 void FailureDetector::judge(Instant now, const Candidate& candidate, Findings& findings) {
     const Contact* contact = table_->find(candidate.node);
     if (contact == nullptr || !contact->judged()) {
@@ -84,19 +85,20 @@ void FailureDetector::judge(Instant now, const Candidate& candidate, Findings& f
     const Duration timeout =
         TOTEM_MUTANT(excluded_too_early) ? timing.contact * 3 / 4 : timing.contact;
     const Instant lapse = contact->confirmed_at ? *contact->confirmed_at + timeout : grace;
-    if (reached(now, std::max(lapse, grace))) {
+    if (holds_->holds(now, *contact) && reached(now, grace)) {
+        findings.silent.push_back(candidate.node);
+        findings.overdue = reached(now, excused_until_) || findings.overdue;
+    } else if (reached(now, std::max(lapse, grace))) {
         findings.silent.push_back(candidate.node);
         const Duration wait = TOTEM_MUTANT(excluded_too_late) ? timing.contact : 2 * timing.unit;
         const Instant due = std::max({lapse + wait, grace, excused_until_});
-        // Waiting for a peer whose returns are too short for a ring would only stop the others too.
-        const bool awaited = contact->flaps() && !votes_->ring_ended_unused();
-        findings.overdue = (!awaited && reached(now, due)) || findings.overdue;
+        findings.overdue = (!contact->flaps() && reached(now, due)) || findings.overdue;
     } else if (contact->withdrawal != Withdrawal::kNone && contact->echoed_at >= candidate.since) {
         findings.withdrawn.push_back(candidate.node);
     }
 }
 
-bool FailureDetector::stranded_without(std::span<const NodeId> silent) const {
+bool FailureDetector::inquorate_without(std::span<const NodeId> silent) const {
     if (silent.empty()) {
         return false;
     }
@@ -106,7 +108,7 @@ bool FailureDetector::stranded_without(std::span<const NodeId> silent) const {
             rest.push_back(candidate.node);
         }
     }
-    return votes_->stranded_with(rest);
+    return votes_->quorum_of(rest) == SideQuorum::kNone;
 }
 
 }  // namespace totem::link

@@ -10,26 +10,10 @@
 
 #include "totem/core/effects.h"
 #include "totem/link/contact_table.h"
+#include "totem/link/holds.h"
+#include "totem/link/quorum_test.h"
 
 namespace totem::link {
-
-class QuorumTest {
-  public:
-    QuorumTest() = default;
-    QuorumTest(const QuorumTest&) = delete;
-    QuorumTest& operator=(const QuorumTest&) = delete;
-    QuorumTest(QuorumTest&&) = delete;
-    QuorumTest& operator=(QuorumTest&&) = delete;
-    virtual ~QuorumTest() = default;
-
-    // Whether this node would lose quorum with only these members (ascending) left, and might need
-    // an administrator to regain it.
-    [[nodiscard]] virtual bool stranded_with(std::span<const NodeId> /*members*/) const {
-        return false;
-    }
-    // Whether the last ring has ended before it could serve clients.
-    [[nodiscard]] virtual bool ring_ended_unused() const { return false; }
-};
 
 struct Decisions {
     std::vector<Input> for_ring;
@@ -39,7 +23,8 @@ struct Decisions {
 class FailureDetector {
   public:
     // All must outlive the detector.
-    FailureDetector(const Settings& settings, const ContactTable& table, const QuorumTest& votes);
+    FailureDetector(const Settings& settings, const ContactTable& table, const Holds& holds,
+                    const QuorumTest& votes);
 
     // The nodes (ascending) with which this one forms a ring, or has formed one.
     void set_candidates(Instant now, std::span<const NodeId> nodes);
@@ -62,18 +47,19 @@ class FailureDetector {
     };
     // What one review finds; all lists ascend.
     struct Findings {
-        std::vector<NodeId> silent;     // candidates
+        std::vector<NodeId> silent;     // candidates, also those that are held
         std::vector<NodeId> withdrawn;  // candidates of an older release
         bool overdue = false;           // one of `silent` is to be excluded now
     };
 
     void judge(Instant now, const Candidate& candidate, Findings& findings);
-    [[nodiscard]] bool stranded_without(std::span<const NodeId> silent) const;
+    [[nodiscard]] bool inquorate_without(std::span<const NodeId> silent) const;
     // True if `when` has come; otherwise there will be a review then.
     bool reached(Instant now, Instant when);
 
     const Settings* settings_;
     const ContactTable* table_;
+    const Holds* holds_;
     const QuorumTest* votes_;
     std::vector<Candidate> candidates_;
     Instant excused_until_{};  // after a pause or a stall, no node is excluded before then

@@ -23,8 +23,9 @@ Layer::Layer(Instant now, const Config& config, FramePool& pool, const QuorumTes
     : settings_{config, Timing::of(config)},
       pool_(&pool),
       table_(now, settings_),
-      detector_(settings_, table_, votes),
-      admission_(settings_, table_),
+      holds_(settings_, table_, votes),
+      detector_(settings_, table_, holds_, votes),
+      admission_(settings_, table_, holds_),
       router_(settings_, pool),
       relay_(settings_, table_, router_, pool),
       leases_(now, settings_, router_, relay_, pool),
@@ -170,6 +171,7 @@ void Layer::follow_membership(Instant now, FrameType type, Bytes frame, Effects&
         NodeList candidates = join->proc.minus(join->failed);
         candidates.sort();
         detector_.set_candidates(now, candidates.view());
+        holds_.set_candidates(candidates.view());
         leases_.set_candidates(candidates.view());
         admission_.on_failed(now, join->failed.view());
         return;
@@ -178,6 +180,7 @@ void Layer::follow_membership(Instant now, FrameType type, Bytes frame, Effects&
     TOTEM_CHECK(commit);
     members_.assign(commit->addresses.view().begin(), commit->addresses.view().end());
     detector_.set_candidates(now, members_);
+    holds_.set_candidates(members_);
     replan(now, out, out.changes.size());
 }
 
@@ -216,8 +219,8 @@ void Layer::receive_ring_frame(Instant now, const Received& received, Effects& o
         on_introduction(now, *introduction, out);
     }
     const NodeId sender = received.source != kNoNode ? received.source : claimed_sender(bytes);
-    if (all_capable_ && !TOTEM_MUTANT(one_way_peer_admitted) && !admission_.admits(now, sender) &&
-        !(introduction && introduction->leaves)) {
+    if (all_capable_ && !TOTEM_MUTANT(one_way_peer_admitted) &&
+        !admission_.admits(now, sender, bytes) && !(introduction && introduction->leaves)) {
         if (introduction) {
             admission_.keep(now, sender, received);
         }
@@ -381,6 +384,7 @@ void Layer::wake(Instant now, Effects& out) {
     }
     if (round) {
         table_.tick(now, out.decisions.traces);
+        holds_.report(now, all_capable_, out.decisions.traces);
         admission_.release(now, out.frames);
     }
     detector_.review(now, members_, leases_.in_force(), out.decisions);
@@ -404,7 +408,7 @@ void Layer::wake(Instant now, Effects& out) {
 void Layer::update(Instant now, Peer& peer, bool timers, Effects& out) {
     peer.update(now, timers, out.changes);
     if (peer.has_news()) {
-        prober_.send_reports(now, peer, out.datagrams);
+        prober_.send_news(now, peer, out.datagrams);
     }
 }
 
@@ -440,6 +444,8 @@ void Layer::schedule(Instant now) {
     }
     prober_.choose_pacer(peers_);
     prober_.set_slow(std::ranges::all_of(peers_, &Peer::answers_slowly));
+    prober_.set_sparing(std::ranges::any_of(peers_, &Peer::overloaded));
+    prober_.set_verdict_due(std::ranges::any_of(peers_, &Peer::awaits_verdict));
     // A round that is overdue stays so: wake() tells a pause of this node by it.
     const Instant earliest = std::min(now, round_at_.value_or(now));
     round_at_ =
@@ -452,7 +458,9 @@ std::optional<Instant> Layer::deadline() const {
                    carrier_.deadline());
 }
 
-Contacts Layer::contacts() const { return {detector_.in_force(members_), table_.status()}; }
+Contacts Layer::contacts() const {
+    return {detector_.in_force(members_), holds_.marked(table_.status())};
+}
 
 std::vector<PathStatus> Layer::paths() const {
     std::vector<PathStatus> paths;

@@ -20,6 +20,7 @@
 #include "totem/link/contact_table.h"
 #include "totem/link/failure_detector.h"
 #include "totem/link/fragments.h"
+#include "totem/link/holds.h"
 #include "totem/link/leases.h"
 #include "totem/link/path.h"
 #include "totem/link/peer.h"
@@ -98,6 +99,7 @@ class Layer {
     bool all_capable_ = false;     // all of them run this layer
     FramePool* pool_;
     ContactTable table_;
+    Holds holds_;
     FailureDetector detector_;
     Admission admission_;
     Router router_;

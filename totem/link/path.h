@@ -58,11 +58,12 @@ struct PathChange {
     PathStatus status;
 };
 
-// Why a node of release 0.3.0 or earlier stays out of the ring. The values travel in heartbeats.
+// Why a node stays out of the ring. Releases up to 0.3.0 send 1 and 2 in their heartbeats.
 enum class Withdrawal : std::uint8_t {
     kNone = 0,
     kUnresponsive = 1,  // its heartbeats and their echoes are mostly lost or late, with every peer
     kFlapping = 2,      // it has lost contact with all others several times in a short while
+    kHeld = 3,          // this node keeps it out (holds.h)
 };
 
 // Whether frames pass both ways between this node and a peer, directly or through other nodes.

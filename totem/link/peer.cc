@@ -357,6 +357,27 @@ bool Peer::answers_slowly() const {
                                           });
 }
 
+bool Peer::overloaded() const {
+    const auto lossy = [](const Path& path) {
+        return path.out.fault == Fault::kLossy || path.unicast.fault() == Fault::kLossy;
+    };
+    const auto loses = [](const Path& path) {
+        return path.out.loss_percent != 0 || path.unicast.loss_percent() != 0;
+    };
+    return !silent_ && paths_.size() > 1 && std::ranges::any_of(paths_, lossy) &&
+           std::ranges::all_of(paths_, loses);
+}
+
+bool Peer::awaits_verdict() const {
+    const auto open = [](Rank rank, Fault fault) {
+        return fault == Fault::kNone && (rank == Rank::kMissing || rank == Rank::kDead);
+    };
+    return reachable() && std::ranges::any_of(paths_, [&open](const Path& path) {
+               return path.at_peer && (open(path.unicast.rank(), path.told.fault) ||
+                                       open(path.out.rank, path.out.fault));
+           });
+}
+
 // ---- reporting to the administrator -------------------------------------------------------------
 
 std::optional<PathStatus> Peer::verdict(std::size_t network) const {

@@ -50,6 +50,11 @@ class Peer {
     [[nodiscard]] bool wants_fast_rounds(Instant now) const;
     // It is silent, or a round trip takes an interval or more on every network.
     [[nodiscard]] bool answers_slowly() const;
+    // All of several paths lose heartbeats, and one is lossy. Then the cause is not in a network,
+    // and may be the number of datagrams, as with a firewall's limit.
+    [[nodiscard]] bool overloaded() const;
+    // A path has missed two rounds in a row, and has no fault yet that both ends know of.
+    [[nodiscard]] bool awaits_verdict() const;
 
     [[nodiscard]] NodeId node() const noexcept { return node_; }
     [[nodiscard]] bool by_pings() const noexcept { return by_pings_; }

@@ -49,12 +49,20 @@ void Prober::on_round_of(Instant now, NodeId peer) {
 }
 
 // No round is ever put off. Instead the pacer runs a little fast, and so overtakes the others.
+Duration Prober::interval() const {
+    const Duration usual = sparing_ ? settings_->timing.unit : settings_->timing.interval;
+    return pacer_ == settings_->config.self ? usual * 63 / 64 : usual;
+}
+
 Instant Prober::next_round(bool fast) const {
-    const Timing& timing = settings_->timing;
-    const bool leads = pacer_ == settings_->config.self;
-    const Duration interval = leads ? timing.interval * 63 / 64 : timing.interval;
-    const bool early = (fast && !slow_) || suspected_ || paced_;
-    return last_round_ ? *last_round_ + (early ? timing.fast : interval) : Instant{};
+    if (!last_round_) {
+        return {};
+    }
+    const Instant earliest = *last_round_ + settings_->timing.fast;
+    const Instant regular = paced_ ? earliest : *last_round_ + interval();
+    const bool early = (fast && !slow_) || suspected_;
+    const Instant allowed = verdict_due_ ? earliest : budget_.available_at();
+    return early ? std::min(std::max(earliest, allowed), regular) : regular;
 }
 
 Origin Prober::origin(std::uint64_t round) const {
@@ -63,6 +71,9 @@ Origin Prober::origin(std::uint64_t round) const {
 
 void Prober::begin_round(Instant now, std::vector<Datagram>& out) {
     const Timing& timing = settings_->timing;
+    if ((suspected_ || now < next_round(false)) && !budget_.take(now)) {
+        suspected_ = ask_peers_ = false;
+    }
     const Duration between_probes =
         std::exchange(suspected_, false) ? timing.fast * 5 : timing.interval * kIntervalsPerProbe;
     with_probes_ = !last_probes_ || now - *last_probes_ >= between_probes;
@@ -88,6 +99,12 @@ void Prober::send_round(Instant now, Peer& peer, std::vector<Datagram>& out) {
 
 void Prober::send_reports(Instant now, Peer& peer, std::vector<Datagram>& out) {
     send_heartbeats(now, peer, false, out);
+}
+
+void Prober::send_news(Instant now, Peer& peer, std::vector<Datagram>& out) {
+    if (budget_.take(now, table_->contacts().size() - 1) || peer.awaits_verdict()) {
+        send_reports(now, peer, out);
+    }
 }
 
 // Also on an interface that is down: a route may lead over another one.

@@ -58,6 +58,7 @@ Router::Route Router::route_of(const Peer& peer, bool member) const {
     const Config& config = settings_->config;
     Route route{.node = peer.node(), .best = {}, .by_group = {}, .last_data = last_data_};
     route.member = member;
+    route.overloaded = peer.overloaded();
     if (peer.by_pings()) {
         route.by_pings = true;
         route.lossy = peer.outbound(0).loss_percent != 0;
@@ -199,9 +200,17 @@ void Router::send_token(const Datagram& datagram, std::vector<Datagram>& out) {
 
 void Router::copy_token_if_lossy(const Datagram& datagram, std::vector<Datagram>& out) {
     const Route* route = find(datagram.to);
-    if (route != nullptr && route->lossy) {
+    if (route != nullptr && route->lossy && !route->overloaded) {
         std::size_t last = last_token_;  // the originals go on alternating
         send_to(*route, datagram, next_of(route->best, last), out);
+    }
+}
+
+void Router::repeat(const Datagram& datagram, std::vector<Datagram>& out) {
+    if (const Route* route = find(datagram.to); route != nullptr && route->overloaded) {
+        send_token(datagram, out);
+    } else {
+        send_everywhere(datagram, out);
     }
 }
 

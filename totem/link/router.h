@@ -38,6 +38,8 @@ class Router {
     void send_token(const Datagram& datagram, std::vector<Datagram>& out);
     // After send_token(), if a path in use has lately lost a heartbeat: cheaper than a timeout.
     void copy_token_if_lossy(const Datagram& datagram, std::vector<Datagram>& out);
+    // A token or hold_cancel that seems lost: on every network, unless its receiver is overloaded.
+    void repeat(const Datagram& datagram, std::vector<Datagram>& out);
     // In fragments where the envelope has made the frame too large.
     void send_envelope(const Datagram& datagram, std::vector<Datagram>& out);
     // Sends to one node over every network, whatever its health.
@@ -54,10 +56,11 @@ class Router {
         NetworkSet best;
         NetworkSet by_group;  // those on which a frame for all nodes reaches it well
         bool member = false;
-        bool by_pings = false;  // it gets one copy of each frame, and knet chooses the link
-        bool flood = false;     // no reports: send on all of `best`
-        bool absent = false;    // no reports, and not in the ring: it needs no data
-        bool lossy = false;     // one of `best` has lately lost a heartbeat
+        bool by_pings = false;    // it gets one copy of each frame, and knet chooses the link
+        bool flood = false;       // no reports: send on all of `best`
+        bool absent = false;      // no reports, and not in the ring: it needs no data
+        bool lossy = false;       // one of `best` has lately lost a heartbeat
+        bool overloaded = false;  // copies would only displace other frames
         std::array<std::size_t, kNetworksMax> limit{};  // the largest frame, by network
         std::size_t last_data = 0;                      // the network last used
     };

@@ -92,7 +92,7 @@ bool TokenCarrier::release_overdue(Instant now, std::vector<Received>& frames) {
 bool TokenCarrier::repeat(Instant now, std::vector<Datagram>& out) {
     bool suspicious = false;
     while (const auto due = repeater_.take_due(now)) {
-        router_->send_everywhere(due->frame, out);
+        router_->repeat(due->frame, out);
         relay_->send(due->frame, out);
         suspicious = suspicious || due->suspicious;
     }

@@ -391,8 +391,9 @@ std::string Sentences::event(const Event& event) const {
             return node + " reaches " + name(event.peer) + " through " + name(event.via) +
                    ", so both stay members.";
         case Kind::kWithdrawn:
-            return name(event.peer) + " kept itself out of the ring" + at +
-                   ", so as not to hold up the others.";
+            return (event.what == "held" ? node + " kept " + name(event.peer)
+                                         : name(event.peer) + " kept itself") +
+                   " out of the ring" + at + ", so as not to hold up the others.";
         case Kind::kKilled:
             return node + " received that order" + at + '.';
         case Kind::kContactLost:

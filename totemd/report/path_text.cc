@@ -59,6 +59,12 @@ LogLine withdrawal_line(const Trace& trace) {
         return {Severity::kNotice, "TOTEM",
                 fmt::format("Node {} may join the ring again", raw(trace.peer))};
     }
+    if (reason == link::Withdrawal::kHeld) {
+        return {Severity::kWarning, "TOTEM",
+                fmt::format("Node {} is held out of the ring until contact with it is steady: it "
+                            "keeps breaking off before a ring can form. Check its network",
+                            raw(trace.peer))};
+    }
     return {Severity::kWarning, "TOTEM",
             fmt::format("Node {} stays out of the ring: {}. Check its network and its load",
                         raw(trace.peer),

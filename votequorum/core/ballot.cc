@@ -344,16 +344,6 @@ bool Ballot::quorate_with(std::span<const NodeId> nodes) const {
     return smaller.quorate_;
 }
 
-bool Ballot::stranded_with(std::span<const NodeId> nodes) const {
-    if (!quorate_ || quorate_with(nodes)) {
-        return false;
-    }
-    Ballot again = *this;
-    again.decide(Gain::kLost);
-    again.decide(Gain::kAllowed);
-    return options_.waits_for_all() || !again.quorate_;
-}
-
 // Half of the votes keeps quorum and never gains it: who comes back to a half that lost it cannot
 // know what the others became meanwhile. Nor does a member's word count that it is quorate: a real
 // peer says so even in the synchronisation in which it stops being it.

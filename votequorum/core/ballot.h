@@ -100,9 +100,6 @@ class Ballot {
 
     [[nodiscard]] bool quorate() const noexcept { return quorate_ && !suspended_; }
     [[nodiscard]] bool suspended() const noexcept { return suspended_; }
-    // Quorum, suspended or not, would be lost with only `nodes` (ascending) left, and the return of
-    // the other members might not bring it back.
-    [[nodiscard]] bool stranded_with(std::span<const totem::NodeId> nodes) const;
     // Whether quorum, suspended or not, would last if only `nodes` (ascending) were left.
     [[nodiscard]] bool quorate_with(std::span<const totem::NodeId> nodes) const;
     [[nodiscard]] bool waiting_for_all() const noexcept { return waiting_ || held_back_; }

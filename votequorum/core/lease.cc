@@ -89,4 +89,25 @@ bool Lease::quorate_alone() const {
     return alone.quorate() || ballot_->options().votes >= majority(ballot_->all_votes());
 }
 
+// Some of `nodes` may only be joining. One that has never been a member is taken to have one vote.
+totem::link::SideQuorum Lease::quorum_of(std::span<const totem::NodeId> nodes) const {
+    using totem::link::SideQuorum;
+    Votes votes = 0;
+    for (const totem::NodeId node : nodes) {
+        const auto voter = ballot_->voters().find(node);
+        const Votes own = voter != ballot_->voters().end() ? voter->second.votes : 1;
+        votes += ballot_->listed(node) ? own : 0;
+    }
+    const Votes needed =
+        majority(std::max<Votes>(ballot_->tally().highest_expected, ballot_->all_votes()));
+    if (votes >= needed && !ballot_->waiting_for_all()) {
+        return SideQuorum::kExclusive;
+    }
+    if (!ballot_->quorate_with(nodes)) {
+        return SideQuorum::kNone;
+    }
+    const bool contested = ballot_->two_node() || ballot_->options().device;
+    return contested ? SideQuorum::kContested : SideQuorum::kExclusive;
+}
+
 }  // namespace votequorum

@@ -34,6 +34,8 @@ class Lease {
     [[nodiscard]] std::size_t supporters(totem::Instant now) const;
     // Whether this node's own votes would make a ring of one quorate.
     [[nodiscard]] bool quorate_alone() const;
+    // The quorum that `nodes` (ascending) would have alone, with the grants of each other.
+    [[nodiscard]] totem::link::SideQuorum quorum_of(std::span<const totem::NodeId> nodes) const;
 
     // This node has sent its last barrier, so others may complete the ring of `members` without it
     // (Ballot::assume_completed()). Both must last until end_sync().

@@ -179,8 +179,9 @@ class VoteQuorum final : public totem::group::Service {
     [[nodiscard]] bool may_be_quorate(std::span<const totem::NodeId> members) const override {
         return members.size() > 1 || (lease_.quorate_alone() && !ballot_.two_node());
     }
-    [[nodiscard]] bool stranded_with(std::span<const totem::NodeId> members) const override {
-        return ballot_.stranded_with(members);
+    [[nodiscard]] std::optional<totem::link::SideQuorum> quorum_of(
+        std::span<const totem::NodeId> nodes) const override {
+        return lease_.quorum_of(nodes);
     }
     [[nodiscard]] std::uint64_t state_hash() const override;
 

@@ -50,9 +50,16 @@ class Fabric {
         std::vector<std::pair<Instant, totem::Input>> inputs;  // given to the ring
         totem::NodeList failed;
         bool running = true;
-        bool ring_serves = true;
+        std::optional<std::size_t> quorum;  // in nodes; absent: no votes are counted
 
-        [[nodiscard]] bool ring_ended_unused() const override { return !ring_serves; }
+        [[nodiscard]] totem::link::SideQuorum quorum_of(
+            std::span<const NodeId> nodes) const override {
+            if (!quorum) {
+                return QuorumTest::quorum_of(nodes);
+            }
+            return nodes.size() >= *quorum ? totem::link::SideQuorum::kExclusive
+                                           : totem::link::SideQuorum::kNone;
+        }
     };
 
     Fabric(unsigned nodes, unsigned networks, bool multicast = false) : members_(nodes) {

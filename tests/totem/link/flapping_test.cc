@@ -31,16 +31,6 @@ TEST(Flapping, AfterTwoShortLapsesTotemsTimersDecideUntilContactIsSteady) {
     EXPECT_EQ(std::ranges::count(ring.at(1).traces, TraceKind::kFlapping, &totem::Trace::kind), 2);
 }
 
-TEST(Flapping, APeerWhoseReturnWasTooShortForARingIsExcludedQuickly) {
-    Ring ring(3);
-    EXPECT_TRUE(excluded_by_cut(ring, 2 * kTimeout));
-    EXPECT_TRUE(excluded_by_cut(ring, 2 * kTimeout));
-    ring.at(1).ring_serves = false;
-    EXPECT_TRUE(excluded_by_cut(ring, 2 * kTimeout));
-    ring.at(1).ring_serves = true;
-    EXPECT_FALSE(excluded_by_cut(ring, 2 * kTimeout));
-}
-
 TEST(Flapping, LapsesThatOutlastTotemsTimersDoNotCount) {
     Ring ring(3);
     for (int time = 0; time < 3; ++time) {

@@ -185,7 +185,7 @@ TEST(Health, ASmallMtuIsFoundExactlyAndSoIsItsRepair) {
     fabric.settle();
     for (const std::size_t mtu : {1400U, 700U}) {
         fabric.delay_of = dropping([mtu](const Packet& p) { return p.frame.size() + 28 > mtu; });
-        fabric.run(3s);
+        fabric.run(mtu == 1400 ? 3s : 6s);  // the first search has spent the budget of fast rounds
         EXPECT_EQ(fabric.path(1, 2, 0).out.fault, Fault::kSmallMtu);
         EXPECT_EQ(fabric.path(1, 2, 0).out.mtu, mtu);
     }

@@ -1,0 +1,164 @@
+#!/usr/bin/env python3
+"""A node with a bad line harms only itself, and a stall of the whole network harms nobody (docs/admin/failover.md)."""
+
+import contextlib
+import re
+import sys
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+
+import twin_gaps
+from twin_gaps import harness
+from twin_scenario import Scenario
+
+import timeline  # isort: skip (twin_gaps adds its folder to the path)
+
+PROXMOX = """
+totem = { transport = "knet", secauth = true, fast_exclusion = %s }
+quorum.files_follow_quorum = true
+workload = { messages = "1/s", writes = "6/min" }
+"""
+THREE = "nodes = 3\n"
+TWO_AND_A_DEVICE = 'nodes = 2\nquorum.device = "ffsplit"\n'
+
+# Makes one call of twin_ha.py again and again, and prints when and how each has ended.
+CALLER = """
+import sys, time
+sys.path.insert(0, sys.argv[1])
+import twin_ha
+call = getattr(twin_ha.Pmxcfs(), sys.argv[2])
+while True:
+    try:
+        call()
+        twin_ha.report("yes")
+    except PermissionError:
+        twin_ha.report("no")
+    time.sleep(0.05)
+"""
+
+
+@contextlib.contextmanager
+def booted(text, seconds=60, fast="true"):
+    scenario = Scenario('length = "%ds"' % seconds + PROXMOX % fast + text)
+    with contextlib.closing(twin_gaps.Lab(scenario, harness.OURS)) as lab:
+        lab.boot()
+        yield lab
+
+
+def departures(lab, node):
+    return {int(left) for line in re.findall(r"was formed\..* left:([ \d]+)", lab.log_of("daemon%d" % node))
+            for left in line.split()}
+
+
+def flapping_line(latency, up, down=6):
+    line = 'between = [[3], [1, 2]], at = "%ds"'
+    return THREE + 'fault = [{kind = "degrade", %s, latency = "%dms"}, {kind = "cut", %s, for = "%gs", every = "%gs"}]' % (
+        line % 0, latency, line % 3, down, up + down)
+
+
+class FlappingLine(unittest.TestCase):
+    def test_explain_says_that_the_node_is_held(self):
+        with booted(flapping_line(80, 1.2), 24) as lab:
+            lab.play(harness.now() + 1)  # it ends with the line up, 3 s before contact is steady
+            answer = " ".join(lab.run(1, lab.program(1, "pvecm"), "explain", check=False).split())
+            self.assertIn("node3 is held out of the ring, because contact with it keeps breaking off", answer)
+            self.assertIn("Node 3 is held out of the ring", lab.log_of("daemon2"))
+            lab.wait_members([1, 2, 3], 30)
+
+    def assert_spares_the_others(self, seconds, *rhythms):
+        def play(latency, up, fast):
+            with booted(flapping_line(latency, up), seconds, "true" if fast == "yes" else "false") as lab:
+                lab.play(harness.now() + 1)
+                return max(lab.gap(1), lab.gap(2)), [set(ring.split()) for node in (1, 2) for ring in re.findall(
+                    r"Sync members\[\d\]:(.*)", lab.log_of("daemon%d" % node).split("Members[3]", 1)[1])]
+        with ThreadPoolExecutor(len(rhythms)) as pool:
+            for rhythm, (gap, rings) in zip(rhythms, pool.map(play, *zip(*rhythms))):
+                with self.subTest(rhythm):
+                    harness.record("flapping line", "%d ms, up %g s, fast exclusion %s" % rhythm, "gap %.1f s" % gap)
+                    self.assertLess(gap, 45)
+                    self.assertEqual(set.intersection(*rings) - {"3"}, {"1", "2"})
+
+    @harness.long_only
+    def test_it_is_never_up_for_long_enough(self):
+        self.assert_spares_the_others(180, (80, 1.2, "yes"), (80, 1.2, "no"), (40, 1.2, "yes"), (40, 1.2, "no"))
+
+    @harness.long_only
+    def test_it_is_up_for_about_25_round_trips(self):
+        self.assert_spares_the_others(420, (40, 2.1, "yes"), (40, 2.25, "yes"), (40, 2.4, "yes"), (80, 4.4, "yes"),
+                                      (40, 2.3, "no"), (40, 2.6, "no"))
+
+
+class Firewall(unittest.TestCase):
+    @harness.long_only
+    def test_it_admits_50_datagrams_a_second(self):
+        with booted(THREE + "networks = 2", 120) as lab:
+            lab.run(3, "nft", "add table ip wall; add chain ip wall in { type filter hook input priority 0; }; "
+                    "add rule ip wall in iifname != lo meta l4proto udp limit rate over 50/second drop")
+            lab.play(harness.now() + 1)
+            gap = max(map(lab.gap, (1, 2, 3)))
+            harness.record("firewall", "50 datagrams a second", "gap %.1f s" % gap)
+            self.assertLess(gap, 15)
+
+
+class UnderPmxcfs(unittest.TestCase):
+    CALLS = ("check_quorum", "write_load")
+
+    def begin(self, cluster):
+        self.lab = self.enterContext(booted(cluster + "networks = 2\npmxcfs = true"))
+        self.nodes = self.lab.scenario.nodes
+        for node in self.nodes:
+            for call in self.CALLS:
+                self.lab.lab("start", str(node), call + str(node), sys.executable, "-S", "-c", CALLER, twin_gaps.HERE, call)
+        self.wait_writes(self.nodes, harness.now())
+
+    def times(self, node, call, answer, since=0):
+        return [float(line[0]) for line in timeline.lines(self.lab, call, node)
+                if line[1:] == [answer] and float(line[0]) > since]
+
+    def wait_writes(self, nodes, since, answer="yes"):
+        harness.wait_for("the end of a write", lambda: all(self.times(node, "write_load", answer, since) for node in nodes), 30)
+
+    def assert_stalls_fail_nothing(self, cluster):
+        self.begin(cluster)
+        for _ in range(3 if harness.FULL else 1):
+            timeline.stall(self.lab, 4000)
+            began = harness.now()
+            self.wait_writes(self.nodes, began + 6)
+            self.assertGreater(self.times(1, "write_load", "yes", began + 1)[0], began + 3)
+        for node in self.nodes:
+            self.assertEqual([self.times(node, call, "no") for call in self.CALLS], [[], []])
+            self.assertEqual(departures(self.lab, node), set())
+
+    def test_a_stall_of_three_nodes(self):
+        self.assert_stalls_fail_nothing(THREE)
+
+    def test_a_stall_of_two_nodes_with_a_device(self):
+        self.assert_stalls_fail_nothing(TWO_AND_A_DEVICE)
+
+    def test_no_write_succeeds_on_a_node_that_is_cut_off(self):
+        self.begin(THREE)
+        for victim in self.nodes if harness.FULL else [3]:
+            other = victim % 3 + 1
+            cut = timeline.silence(self.lab, victim)
+            self.wait_writes([victim], cut, "no")
+            self.wait_writes([other], cut + 1)
+            self.assertLess(self.times(other, "write_load", "yes", cut + 1)[0], cut + 5)
+            self.assertEqual(self.times(victim, "write_load", "yes", cut + 1), [])
+            self.assertIn(victim, departures(self.lab, other))
+            self.lab.net("heal")
+            self.wait_writes(self.nodes, harness.now())
+
+
+class UnderCfsd(unittest.TestCase):
+    @harness.long_only
+    def test_a_silent_node_of_two_with_a_device_is_excluded_within_4_seconds(self):
+        with booted(TWO_AND_A_DEVICE + "networks = 2") as lab:
+            cut = timeline.silence(lab, 2)
+            harness.wait_for("its exclusion", lambda: departures(lab, 1), 20)
+            seconds = harness.now() - cut
+            harness.record("failover", "two nodes and a device", "%.2f s" % seconds)
+            self.assertLess(seconds, 4)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,157 @@
+// Holding a peer whose contact keeps breaking, and the budget for heartbeats.
+#include <algorithm>
+#include <vector>
+
+#include <gtest/gtest.h>
+
+#include "tests/totem/link/contact_ring.h"
+
+namespace link_test {
+namespace {
+
+// Node 3 is so far away that 25 round trips take kTimeout.
+class Holding : public ::testing::Test {
+  public:
+    Holding() {
+        for (const unsigned node : {1U, 2U, 3U}) {
+            ring.at(node).quorum = 2;
+        }
+        pass(kTimeout, nothing);
+    }
+
+    void pass(Duration time, const std::function<bool(const Packet&)>& drops) {
+        ring.delay_of = [drops](const Packet& p) {
+            const Duration delay = p.from == 3 || p.to == 3 ? kTimeout / 50 : Fabric::kDelay;
+            return drops(p) ? std::nullopt : std::optional(delay);
+        };
+        ring.run(time);
+    }
+    // Too short for fast exclusion.
+    void break_line(Duration up = kTimeout * 4 / 10) {
+        pass(kTimeout * 3 / 4, between(3, {1, 2}));
+        pass(up, nothing);
+    }
+    bool passes(const totem::FrameRef& frame) {
+        ring.at(1).frames.clear();
+        ring.send(3, 0, frame);
+        ring.run(kTimeout / 40);
+        return !ring.at(1).frames.empty();
+    }
+    bool admitted() { return passes(ring.data(1)); }
+    bool ever_held(unsigned node) {
+        return std::ranges::count(ring.at(node).traces, TraceKind::kWithdrawn,
+                                  &totem::Trace::kind) != 0;
+    }
+
+    Ring ring{3};
+};
+
+TEST_F(Holding, BeginsWithTheSecondBreakAndEndsWhenContactIsSteady) {
+    break_line();
+    EXPECT_TRUE(admitted());
+    EXPECT_TRUE(ring.undisturbed());
+    break_line();
+    EXPECT_FALSE(admitted());
+    EXPECT_EQ(ring.excluded(1), Nodes{3});
+    EXPECT_EQ(ring.at(1).layer->contacts().peers.back().withdrawal, totem::link::Withdrawal::kHeld);
+    pass(kTimeout, nothing);
+    EXPECT_TRUE(admitted());
+    EXPECT_TRUE(ever_held(2));
+    EXPECT_FALSE(ever_held(3));
+}
+
+TEST_F(Holding, SparesAPeerThatIsSteadyBetweenItsBreaks) {
+    for (int time = 0; time < 4; ++time) {
+        break_line(kTimeout * 12 / 10);
+    }
+    EXPECT_FALSE(ever_held(1));
+}
+
+TEST_F(Holding, LastsThroughOutagesJustShortOfABreak) {
+    break_line();
+    break_line();
+    for (int time = 0; time < 4; ++time) {
+        pass(kTimeout * 4 / 10, between(3, {1, 2}));
+        pass(kTimeout * 4 / 10, nothing);
+    }
+    EXPECT_FALSE(admitted());
+}
+
+TEST_F(Holding, APeerThatAnotherMemberAdmitsALittleSoonerIsNotExcludedAgain) {
+    break_line();
+    break_line(kTimeout * 3 / 4);
+    ASSERT_FALSE(admitted());
+    ring.at(1).inputs.clear();
+    ring.form_ring(false);
+    pass(kTimeout, nothing);
+    EXPECT_EQ(ring.excluded(1), Nodes{});
+}
+
+TEST_F(Holding, EndsWithARestart) {
+    break_line();
+    break_line(kTimeout / 10);
+    ring.restart(3);
+    pass(kTimeout / 5, nothing);
+    EXPECT_TRUE(admitted());
+}
+
+TEST_F(Holding, SparesAPeerThatQuorumNeeds) {
+    ring.at(1).quorum = 3;
+    break_line();
+    break_line();
+    EXPECT_TRUE(admitted());
+}
+
+TEST_F(Holding, StallsOfTheWholeNetworkAreNotBlamedOnTheFarthestNode) {
+    for (auto stall = kTimeout / 2; stall < 2 * kTimeout; stall += 10ms) {
+        pass(stall, [](const Packet&) { return true; });
+        pass(kTimeout * 4 / 10, nothing);
+    }
+    EXPECT_FALSE(ever_held(1) || ever_held(2) || ever_held(3));
+}
+
+TEST_F(Holding, APeerThatHasJustReturnedCannotAccuseASteadyMember) {
+    const totem::FrameRef join =
+        encode(ring.pool(), totem::Join{NodeId{3}, NodeId{3}, Fabric::kRing.seq,
+                                        totem::NodeList(ring.at(3).config.nodes),
+                                        totem::NodeList(std::vector{NodeId{2}})});
+    break_line();
+    EXPECT_FALSE(passes(join));
+    pass(3 * kTimeout, nothing);
+    EXPECT_TRUE(passes(join));
+}
+
+TEST(Budget, LastingLossAddsNoHeartbeats) {
+    Ring ring(3, 3000ms, 2);
+    const auto sent_to_3 = [&ring] {
+        ring.sent.clear();
+        ring.run(30s);
+        return std::ranges::count(ring.sent, 3U, &Packet::to);
+    };
+    const auto usual = sent_to_3();
+    ring.lose(3, 30);
+    EXPECT_LT(sent_to_3(), usual);
+}
+
+TEST(Budget, ADeadPathIsReportedWithinHalfOfTheTokenTimeoutWhenItIsSpent) {
+    Ring ring(3, 0ms, 2);
+    ring.lose(3, 30);
+    ring.run(5s);
+    ring.delay_of = dropping([](const Packet& p) { return p.from == 3 || network_one(p); });
+    ring.run(kTimeout / 2);
+    EXPECT_EQ(ring.path(1, 2, 1).state, totem::link::PathState::kDown);
+}
+
+TEST(Budget, APeerThatLosesOnAllPathsGetsNoCopiesOfTokens) {
+    Ring ring(3, 3000ms, 2);
+    ring.lose(3, 30);
+    ring.run(10s);
+    ring.sent.clear();
+    ring.send(2, 3, ring.token(1, 1));
+    ring.run(6ms);
+    const auto token_to_3 = [](const Packet& p) { return p.of_ring() && p.to == 3; };
+    EXPECT_EQ(std::ranges::count_if(ring.sent, token_to_3), 2) << "the token and its first repeat";
+}
+
+}  // namespace
+}  // namespace link_test

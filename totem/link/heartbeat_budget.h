@@ -1,0 +1,34 @@
+// HeartbeatBudget: a token bucket for the heartbeats that loss causes beside the regular rounds.
+//
+// Where the number of datagrams is what causes the loss, more heartbeats would only add to it.
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+
+#include "totem/core/types.h"
+
+namespace totem::link {
+
+class HeartbeatBudget {
+  public:
+    // From then on, the bucket holds a whole round.
+    [[nodiscard]] Instant available_at() const { return full_at_ - kRefill * (kRounds - 1); }
+    // Takes a round, or one of its `shares`. False: the bucket is empty.
+    [[nodiscard]] bool take(Instant now, std::size_t shares = 1) {
+        if (now < available_at()) {
+            return false;
+        }
+        full_at_ = std::max(full_at_, now) + kRefill / static_cast<Duration::rep>(shares);
+        return true;
+    }
+
+  private:
+    static constexpr int kRounds = 16;
+    static constexpr Duration kRefill = std::chrono::seconds{1};  // for one round
+
+    Instant full_at_{};
+};
+
+}  // namespace totem::link

@@ -1,0 +1,14 @@
+// SideQuorum: whether a set of nodes would have quorum without all others.
+#pragma once
+
+#include <cstdint>
+
+namespace totem::link {
+
+enum class SideQuorum : std::uint8_t {
+    kNone,
+    kContested,  // the others may count on it too: it rests on a quorum device, or on two_node
+    kExclusive,  // by the votes of these nodes
+};
+
+}  // namespace totem::link
