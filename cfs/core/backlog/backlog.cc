@@ -11,6 +11,7 @@ namespace {
 
 // Between commits that no write waits for: with a wait of 0, and after a failure.
 constexpr std::chrono::seconds kCommitInterval{1};
+constexpr std::chrono::seconds kWriteRetry{1};
 constexpr std::size_t kCompactBytesMin = std::size_t{1} << 20U;
 
 }  // namespace
@@ -42,7 +43,7 @@ void Backlog::keep(Instant since, const Batch& batch) {
 // The replica learns of a failure with its open batch, or with the next one.
 void Backlog::committed(Instant now, Result result) {
     TOTEM_CHECK(committing_ && (open_ ? !open_->result : !reported_.empty()));
-    committing_ = no_room_ = false;
+    committing_ = at_limit_ = false;
     paced_until_ = now + kCommitInterval;
     if (result && !reported_.empty()) {
         reported_.pop_front();
@@ -58,20 +59,21 @@ void Backlog::committed(Instant now, Result result) {
 void Backlog::file_written(bool done) {
     TOTEM_CHECK(open_ && !open_->result);
     if (!done) {
-        no_room_ = true;
         compact_at_ = 0;
         return;
     }
+    write_again_at_ = {};
     has_file_ = true;
     keep(open_->since, *open_->batch);
     open_->result = Store::Committed{};
 }
 
 std::optional<totem::Instant> Backlog::early_at() const {
-    if (!open_ || !wait_ || failing_ || no_room_) {
+    if (!open_ || !wait_ || failing_ || at_limit_) {
         return std::nullopt;
     }
-    return (reported_.empty() ? open_->since : reported_.front().since) + *wait_;
+    const Instant oldest = reported_.empty() ? open_->since : reported_.front().since;
+    return std::max(oldest + *wait_, write_again_at_);
 }
 
 std::optional<totem::Instant> Backlog::commit_at() const {
@@ -98,7 +100,7 @@ std::optional<Backlog::WriteFile> Backlog::write_for_open_batch() {
         append_segment(whole, each.follows, each.batches.batch());
     }
     if (whole.size() + segment.size() > bytes_max_) {
-        no_room_ = true;
+        at_limit_ = true;
         return std::nullopt;
     }
     whole.insert(whole.end(), segment.begin(), segment.end());
@@ -120,6 +122,7 @@ std::optional<Backlog::Action> Backlog::next(Instant now) {
     }
     if (early_at().value_or(Instant::max()) <= now) {
         if (auto write = write_for_open_batch()) {
+            write_again_at_ = now + kWriteRetry;
             return std::move(*write);
         }
     }

@@ -101,8 +101,9 @@ class Backlog {
     // is removed before such a batch, since the database would move past its end.
     bool committing_ = false;
     Instant paced_until_{};
-    bool failing_;          // a commit has failed, and no open batch has been stored since
-    bool no_room_ = false;  // in the file, until the next commit has ended
+    bool failing_;              // a commit has failed, and no open batch has been stored since
+    bool at_limit_ = false;     // the open batch does not fit, until the next commit has ended
+    Instant write_again_at_{};  // after a write to the file has failed
     bool has_file_;
     std::size_t file_bytes_ = 0;
     std::size_t compact_at_ = 0;  // 0: the file's end is unknown, so nothing is appended

@@ -172,6 +172,14 @@ TEST_F(BacklogTest, ABatchThatTheFileCannotTakeWaitsForTheDisk) {
     EXPECT_TRUE(reported() && disk_has_all());
 }
 
+TEST_F(BacklogTest, AFileThatHasRoomAgainIsUsedWhileTheDiskStillStalls) {
+    file_has_room = false;
+    stall();
+    file_has_room = true;
+    pass(milliseconds(1000));
+    EXPECT_TRUE(reported());
+}
+
 TEST_F(BacklogTest, TheFileIsCompacted) {
     stall();
     for (int i = 0; i < 300; ++i) {
