@@ -71,7 +71,8 @@ class OneMachine(unittest.TestCase):
     def test_a_shutdown_waits_for_the_backlog_and_a_restart_does_not(self):
         shutil.copy(harness.library("slow_disk"), self.machine.path("/var/lib/slow_disk.so"))
         self.shell(SLOW_DISK)
-        self.shell("echo 999999 >/run/sync_ms; systemctl restart cfsd; pvecm wait-quorum -timeout 20; echo x >/etc/pve/late")
+        self.shell("echo 999999 >/run/sync_ms; systemctl restart cfsd; pvecm wait-quorum -timeout 20; "
+                   "echo x >/etc/pve/late")
         self.shell("systemctl stop guest cfsd; test -e /run/cfsd.backlog")
         self.assertEqual(self.state("cfsd"), "inactive")
         self.shell("systemctl start cfsd")

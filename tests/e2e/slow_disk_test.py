@@ -54,7 +54,8 @@ class SlowDiskTest(proxmox.ProxmoxTest):
         self.writes_go_on(self.lab.nodes())
 
     def steps(self, node, role):
-        return [(float(at), result) for at, result in re.findall(r"(\S+) %s (\S+)\n" % role, self.lab.log_of("load%d" % node))]
+        return [(float(at), result)
+                for at, result in re.findall(r"(\S+) %s (\S+)\n" % role, self.lab.log_of("load%d" % node))]
 
     def written(self, node):
         return {result for _, result in self.steps(node, "counter") if result.isdigit()}

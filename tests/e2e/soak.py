@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Five nodes on encrypted knet under Proxmox's load, through random faults of links, disks, daemons and power.
 
-It takes 60 minutes, or $SOAK_MINUTES; $QUORATE_SEED repeats a run's faults. In each round, up to two nodes are sick, and
-any disks are slow. Node 1 is never sick, so that its daemons run for long enough to show a leak."""
+It takes 60 minutes, or $SOAK_MINUTES; $QUORATE_SEED repeats a run's faults. In each round, up to two nodes are sick,
+and any disks are slow. Node 1 is never sick, so that its daemons run for long enough to show a leak."""
 
 import collections
 import os
@@ -79,8 +79,8 @@ class Soak(disks.SlowDiskTest):
 
     def one_round(self):
         draw, began = self.draw, harness.now()
-        kinds = [self.cut_off, self.one_way_cut, self.loss, self.dead_link, self.cfsd_ends, self.totemd_ends, self.freeze,
-                 self.power_cut, self.power_cut]
+        kinds = [self.cut_off, self.one_way_cut, self.loss, self.dead_link, self.cfsd_ends, self.totemd_ends,
+                 self.freeze, self.power_cut, self.power_cut]
         sick = {node: draw.choice(kinds) for node in draw.sample(NODES[1:], draw.randint(1, 2))}
         slow, ms = draw.sample(NODES, draw.randint(0, 5)), draw.choice([100, 3000, disks.FOR_EVER])
         times, seconds = draw.choice([(1, 15), (1, 70), (4, 2), (4, 6)])
@@ -105,7 +105,8 @@ class Soak(disks.SlowDiskTest):
     def check_and_remove_files(self):
         written = {node: self.written(node) for node in NODES}
         self.assert_all_writes_stay()
-        self.lab.run(1, "find", MOUNT + "/nodes", "-ignore_readdir_race", "-path", "*/count/*", "-mmin", "+3", "-delete")
+        self.lab.run(1, "find", MOUNT + "/nodes", "-ignore_readdir_race",
+                     "-path", "*/count/*", "-mmin", "+3", "-delete")
         for node in NODES:
             self.checked[node] |= written[node]
 
@@ -128,7 +129,8 @@ class Soak(disks.SlowDiskTest):
         for (node, daemon, what), values in usage.items():
             before, last = max(values[:-third]), statistics.median(values[-third:])
             if node == 1:
-                harness.record("soak", "%s %s" % (daemon, what), "at most %d, and %d in the last third" % (before, last))
+                harness.record("soak", "%s %s" % (daemon, what),
+                               "at most %d, and %d in the last third" % (before, last))
             self.assertLessEqual(last, before * 1.05 + SLACK[what], (node, daemon, what, values))
 
 

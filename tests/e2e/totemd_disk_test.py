@@ -67,7 +67,8 @@ class RingNumbers(DiskTest):
 
     def test_the_filesystem_is_frozen(self):
         image = os.path.join(self.lab.state, "disk")
-        self.lab.run(1, "sh", "-ec", "truncate -s 16M {0}; mkfs.ext4 -q {0}; mount -o loop {0} {1}".format(image, STATE))
+        self.lab.run(1, "sh", "-ec",
+                     "truncate -s 16M {0}; mkfs.ext4 -q {0}; mount -o loop {0} {1}".format(image, STATE))
         self.begin()
         self.lab.run(1, "fsfreeze", "--freeze", STATE)
         try:
@@ -88,7 +89,8 @@ class ConfigFile(DiskTest):
 
     def reload(self, nodes, old, new):
         for node in nodes:
-            self.lab.write(node, CONF, self.lab.conf().replace("config_version: 1", "config_version: 2").replace(old, new))
+            self.lab.write(node, CONF,
+                           self.lab.conf().replace("config_version: 1", "config_version: 2").replace(old, new))
         self.lab.tool(1, "corosync-cfgtool", "-R", check=True)
         wait_for("the reload", lambda: all(self.value(node, "totem.config_version") == "2" for node in nodes), 10)
 

@@ -52,8 +52,8 @@ def departures(lab, node):
 
 def flapping_line(latency, up, down=6):
     line = 'between = [[3], [1, 2]], at = "%ds"'
-    return THREE + 'fault = [{kind = "degrade", %s, latency = "%dms"}, {kind = "cut", %s, for = "%gs", every = "%gs"}]' % (
-        line % 0, latency, line % 3, down, up + down)
+    faults = 'fault = [{kind = "degrade", %s, latency = "%dms"}, {kind = "cut", %s, for = "%gs", every = "%gs"}]'
+    return THREE + faults % (line % 0, latency, line % 3, down, up + down)
 
 
 class FlappingLine(unittest.TestCase):
@@ -108,7 +108,8 @@ class UnderPmxcfs(unittest.TestCase):
         self.nodes = self.lab.scenario.nodes
         for node in self.nodes:
             for call in self.CALLS:
-                self.lab.lab("start", str(node), call + str(node), sys.executable, "-S", "-c", CALLER, twin_gaps.HERE, call)
+                self.lab.lab("start", str(node), call + str(node),
+                             sys.executable, "-S", "-c", CALLER, twin_gaps.HERE, call)
         self.wait_writes(self.nodes, harness.now())
 
     def times(self, node, call, answer, since=0):
@@ -116,7 +117,8 @@ class UnderPmxcfs(unittest.TestCase):
                 if line[1:] == [answer] and float(line[0]) > since]
 
     def wait_writes(self, nodes, since, answer="yes"):
-        harness.wait_for("the end of a write", lambda: all(self.times(node, "write_load", answer, since) for node in nodes), 30)
+        harness.wait_for("the end of a write",
+                         lambda: all(self.times(node, "write_load", answer, since) for node in nodes), 30)
 
     def assert_stalls_fail_nothing(self, cluster):
         self.begin(cluster)

@@ -69,7 +69,8 @@ class Watchdog(GapTest):
         self.assertIn("assumes files_follow_quorum: yes", self.text("run story.toml --compare"))
 
     def test_a_node_cannot_write_while_its_write_waits_for_a_hung_cfsd(self):
-        self.write("story.toml", 'nodes = 2\nlength = "40s"\nquorum.device = "ffsplit"\n' + fault("hang-cfsd", "nodes = 2"))
+        self.write("story.toml",
+                   'nodes = 2\nlength = "40s"\nquorum.device = "ffsplit"\n' + fault("hang-cfsd", "nodes = 2"))
         run = self.json("run story.toml --compare")["runs"][0]
         slowest = run["service"]["writes"]["p99_ms"] / 1000
         self.assertGreater(slowest, 5)
@@ -128,8 +129,10 @@ class Comparison(GapTest):
             self.assertLess(max(column(ha, "peer_longest_gap_s")), 25, quality)
 
     def test_a_stalled_disk_stops_the_model_only_at_a_checkpoint(self):
-        self.write("story.toml", CLUSTER % 'corosync = "all"\npmxcfs = true' + fault("disk-stall", 'nodes = "all"', 'for = "70s"'))
-        gaps = [gap for run in self.json("run story.toml --seeds 4")["runs"] for gap in column(run["ha"], "longest_gap_s")]
+        self.write("story.toml",
+                   CLUSTER % 'corosync = "all"\npmxcfs = true' + fault("disk-stall", 'nodes = "all"', 'for = "70s"'))
+        gaps = [gap for run in self.json("run story.toml --seeds 4")["runs"]
+                for gap in column(run["ha"], "longest_gap_s")]
         self.assertLess(min(gaps), 11)
         self.assertGreater(max(gaps), 40)
 
@@ -179,7 +182,8 @@ class Comparison(GapTest):
         for story in SLOW_DISKS:
             with self.subTest(story.name):
                 self.write("slow.toml", story.read_text())
-                self.write("quick.toml", re.sub(r'\[\[fault]]\nkind = "(slow-disk|disk-stall)"(\n.+)+', "", story.read_text()))
+                self.write("quick.toml",
+                           re.sub(r'\[\[fault]]\nkind = "(slow-disk|disk-stall)"(\n.+)+', "", story.read_text()))
                 slow, quick = (column(self.json("run " + name)["runs"][0]["ha"], "longest_gap_s")
                                for name in ("slow.toml", "quick.toml"))
                 if "pmxcfs = true" not in story.read_text():
