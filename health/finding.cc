@@ -49,6 +49,23 @@ std::string as_pattern(std::string_view text) {
     return pattern;
 }
 
+Finding config_finding(const Event& event) {
+    if (event.what == "rival") {
+        return {Cause::kRivalConfig, {event.peer}, {event.via}, {event}};
+    }
+    if (event.what == "two_clusters") {
+        return {Cause::kRivalConfig, {event.peer}, {event.via}, {event}, "quorate"};
+    }
+    if (event.what == "replaced") {
+        return {Cause::kConfigUnused, {event.peer}, {}, {event}, "replaced"};
+    }
+    if (event.text == "majority") {
+        return {Cause::kRemoved, {event.peer}, {event.via}, {event}, "majority"};
+    }
+    const Cause cause = event.what == "removed" ? Cause::kRemoved : Cause::kStaleConfig;
+    return {cause, {event.peer}, {}, {event}};
+}
+
 }  // namespace
 
 Problem problem_of(const Finding& finding) {
@@ -147,20 +164,7 @@ Finding finding_of(const Event& event) {
             return {Cause::kDuplicateId, {event.peer}, {}, {event}, proven ? "" : "address"};
         }
         case Kind::kStaleConfig:
-            if (event.what == "rival") {
-                return {Cause::kRivalConfig, {event.peer}, {event.via}, {event}};
-            }
-            if (event.what == "two_clusters") {
-                return {Cause::kRivalConfig, {event.peer}, {event.via}, {event}, "quorate"};
-            }
-            if (event.what == "replaced") {
-                return {Cause::kConfigUnused, {event.peer}, {}, {event}, "replaced"};
-            }
-            if (event.text == "majority") {
-                return {Cause::kRemoved, {event.peer}, {event.via}, {event}, "majority"};
-            }
-            return about(event.what == "removed" ? Cause::kRemoved : Cause::kStaleConfig,
-                         event.peer);
+            return config_finding(event);
         case Kind::kKilled:
             return {Cause::kCleanStop, {event.peer}, {event.via}, {event}, "ordered"};
         case Kind::kOffload:

@@ -258,14 +258,16 @@ Port::Arrival Port::receive(Instant now, LinkId link, NodeId source, FrameRef pa
     Peer* peer = header->sender == source && index ? find_peer(source) : nullptr;
     if (const auto* data = std::get_if<Data>(&header->content)) {
         packet = data->channel == 0 ? packet.slice(kDataHeadBytes) : FrameRef{};
-        if (peer != nullptr && !packet.empty()) {
-            if (data->count != 1 || data->compression != 0 || counts_as_data(packet.bytes())) {
-                count_packet(peer->links()[*index].counters.received.data,
-                             kDataHeadBytes + packet.size());
-            }
+        const bool accepted = peer != nullptr && !packet.empty();
+        const bool plain = data->count == 1 && data->compression == 0;
+        if (accepted && (!plain || counts_as_data(packet.bytes()))) {
+            count_packet(peer->links()[*index].counters.received.data,
+                         kDataHeadBytes + packet.size());
+        }
+        if (accepted) {
             packet =
                 expand(*data, peer->on_data(now, *index, *data, std::move(packet)), source, out);
-        } else if (data->count != 1 || data->compression != 0) {
+        } else if (!plain) {
             return arrival;
         }
         arrival.frame = without_target(std::move(packet), shared_.config.self);

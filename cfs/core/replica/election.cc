@@ -81,15 +81,16 @@ Election::Election(const RoundFacts& facts, Voting voting, Halves halves)
     terms_.device_half = halves.allowed;
     std::vector<NodeId> nodes;
     for (const auto& [node, said] : facts.heard) {
-        if (said.voting == votes_ && terms_.voting.listed(node)) {
-            nodes.push_back(node);
-            reports_.emplace(node, said.history);
-            if (rules_.format == Format::k7) {
-                reports_.at(node).version.reset();
-            }
-            const bool later = said.choice.epoch > rules_.earlier_choice.epoch;
-            rules_.earlier_choice = later ? said.choice : rules_.earlier_choice;
+        if (said.voting != votes_ || !terms_.voting.listed(node)) {
+            continue;
         }
+        nodes.push_back(node);
+        reports_.emplace(node, said.history);
+        if (rules_.format == Format::k7) {
+            reports_.at(node).version.reset();
+        }
+        const bool later = said.choice.epoch > rules_.earlier_choice.epoch;
+        rules_.earlier_choice = later ? said.choice : rules_.earlier_choice;
     }
     complete_ = nodes.size() == terms_.voting.voters.size();
     if (halves.two_node && !rules_.contradiction) {

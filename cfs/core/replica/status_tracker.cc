@@ -32,6 +32,11 @@ std::vector<NodeId> members_that_wrote(const std::vector<Side>& sides) {
     return nodes;
 }
 
+bool is_moving(Obstacle obstacle) {
+    return obstacle == Obstacle::kExchange || obstacle == Obstacle::kStalled ||
+           obstacle == Obstacle::kBehind;
+}
+
 }  // namespace
 
 // An exchange takes a moment. One that does not end is reported as stalled.
@@ -236,11 +241,9 @@ void StatusTracker::update(Obstacle obstacle, std::optional<Instant> until) {
     }
     next.members.assign(from_.group->nodes().begin(), from_.group->nodes().end());
     if (obstacle != Obstacle::kNone) {
-        const bool moving = obstacle == Obstacle::kExchange || obstacle == Obstacle::kStalled ||
-                            obstacle == Obstacle::kBehind;
         next.since =
             status_.since && obstacle == status_.obstacle ? status_.since : context_->now();
-        next.until = moving ? context_->awaited() : until;
+        next.until = is_moving(obstacle) ? context_->awaited() : until;
     }
     if (obstacle == Obstacle::kBehind) {
         next.fetched = from_.catch_up->fetched();
