@@ -185,7 +185,7 @@ class OutageStory {
     }
 
     // The holdings whose writes no other has.
-    std::vector<const Machine*> sides_of(const Ids& ring) const {
+    [[nodiscard]] std::vector<const Machine*> sides_of(const Ids& ring) const {
         std::vector<const Machine*> sides;
         for (const std::uint32_t id : ring) {
             const Names& own = machines_.at(id).holding.writes;

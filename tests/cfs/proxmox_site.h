@@ -24,10 +24,7 @@ class ProxmoxSite : public Site {
                 return !node(id).up || node(id).ring != node(ring.front()).ring;
             });
             for (const std::uint32_t id : gains ? ring : Ids{}) {
-                set_voting(id, options.voting);
-                if (!node(id).up) {
-                    power_on(id);
-                }
+                join_with_all_votes_expected(id);
             }
         }
         split(rings);
@@ -72,6 +69,12 @@ class ProxmoxSite : public Site {
     }
 
   private:
+    void join_with_all_votes_expected(std::uint32_t id) {
+        set_voting(id, options.voting);
+        if (!node(id).up) {
+            power_on(id);
+        }
+    }
     void new_disk(std::uint32_t id, const Batch& content) {
         power_cut(id);
         node(id).store.reset();
