@@ -43,6 +43,17 @@ void add_gap_fields(const Gap& gap, const std::string& prefix, Json& node) {
     }
 }
 
+std::map<NodeList, std::size_t> seeds_by_reset_nodes(const std::vector<WatchdogReport>& runs,
+                                                     std::vector<Gap> WatchdogReport::*gaps) {
+    std::map<NodeList, std::size_t> seeds;
+    for (const WatchdogReport& run : runs) {
+        if (!(run.*gaps).empty()) {
+            ++seeds[nodes_whose(run.*gaps, is_reset)];
+        }
+    }
+    return seeds;
+}
+
 }  // namespace
 
 void add_assumption(const Cluster& cluster, bool follows_quorum, report::Answer& answer) {
@@ -82,12 +93,7 @@ void WatchdogReport::compare_seeds(const std::vector<WatchdogReport>& runs,
                                    report::Answer& answer) {
     for (const auto& [gaps, stack] :
          {std::pair{&WatchdogReport::ours_, "Quorate"}, {&WatchdogReport::peer_, "the model"}}) {
-        std::map<NodeList, std::size_t> seeds;  // by the nodes that are reset
-        for (const WatchdogReport& run : runs) {
-            if (!(run.*gaps).empty()) {
-                ++seeds[nodes_whose(run.*gaps, is_reset)];
-            }
-        }
+        const auto seeds = seeds_by_reset_nodes(runs, gaps);
         if (seeds.size() < 2) {
             continue;
         }
