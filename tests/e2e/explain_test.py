@@ -104,6 +104,13 @@ class Explain(harness.LabTest):
 
 
 class Faults(Explain):
+    def test_a_node_that_exchanges_only_heartbeats(self):
+        lab = self.ring(secauth=False)
+        for node, match in (1, "ip saddr 10.99.0.3"), (2, "ip saddr 10.99.0.3"), (3, "iifname != lo"):
+            self.firewall(node, "input", match + " @th,88,8 0-5")  # the types of Totem's frames
+        lab.wait_members((1, 2), 20)
+        self.problem((1, 2), "unresponsive", {3})
+
     def test_crash_pause_and_clean_stop(self):
         lab = self.ring()
         self.assertEqual([problem for problem in self.explain(1)["problems"]
