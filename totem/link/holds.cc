@@ -5,6 +5,17 @@
 
 namespace totem::link {
 
+namespace {
+
+// Of a peer that answers only other members, this node sees neither a restart nor the round trip,
+// and it alone would hold it. After a break, their news may come a little before the direct answer.
+bool known_only_by_gossip(Instant now, const Contact& contact, Duration timeout) {
+    return contact.confirmed_at && contact.echoed_at < *contact.confirmed_at - timeout / 2 &&
+           !contact.steadiness.broke_lately(now, timeout / 9);
+}
+
+}  // namespace
+
 std::vector<NodeId> Holds::steady_quorum(Instant now, const Contact& contact) const {
     std::vector<NodeId> steady;
     for (const NodeId node : candidates_) {
@@ -21,9 +32,9 @@ std::vector<NodeId> Holds::steady_quorum(Instant now, const Contact& contact) co
 }
 
 bool Holds::holds(Instant now, const Contact& contact) const {
-    return contact.judged() && !contact.left &&
-           contact.steadiness.keeps_breaking(now, Steadiness::timeout_of(*settings_)) &&
-           !steady_quorum(now, contact).empty();
+    const Duration timeout = Steadiness::timeout_of(*settings_);
+    return contact.judged() && !contact.left && contact.steadiness.keeps_breaking(now, timeout) &&
+           !known_only_by_gossip(now, contact, timeout) && !steady_quorum(now, contact).empty();
 }
 
 bool Holds::accuses_steady_node(Instant now, const Contact& sender, Bytes frame) const {
