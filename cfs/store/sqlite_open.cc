@@ -103,7 +103,9 @@ StoreError open_error(const Database& database, const std::string& path, std::st
 }
 
 // Small pages: most changes are a row of a hundred bytes, and a page is what is written for it.
+// The file is synced once, when it is complete.
 constexpr const char* kNewDatabase =
+    "PRAGMA synchronous = OFF;"
     "PRAGMA page_size = 1024;"
     "PRAGMA application_id = 1364546132;"
     "PRAGMA user_version = 3;"

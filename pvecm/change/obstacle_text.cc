@@ -91,7 +91,7 @@ std::string obstacle_text(const Context& context, const Obstacle& obstacle,
             return first + " does not run the latest corosync.conf; pvecm status there shows why";
         case Kind::kNotStored:
             return first + " has not stored the latest corosync.conf, and might not find the " +
-                   "cluster after a restart. Free disk space there";
+                   "cluster after a restart. Free disk space there, or wait if its disk is slow";
         case Kind::kNoOtherLink:
             return "no other link reaches " + who +
                    " now; totemctl cfg -s shows the paths. Repair one, or give -force";

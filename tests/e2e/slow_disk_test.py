@@ -163,6 +163,14 @@ class Stall(SlowDiskTest):
             self.shell(node, "rm %s/filler" % STATE)
         self.assert_all_writes_stay()
 
+    def test_a_new_database_needs_few_syncs(self):
+        self.begin(1)
+        self.stop(1)
+        self.shell(1, "rm %s*" % DATABASE)
+        self.syncs_take(500, 1)
+        self.start(1)
+        self.wait_writable([1])
+
     def stop_with_backlog(self):
         self.syncs_take(FOR_EVER, 1)
         self.write(1, "first", "x")
