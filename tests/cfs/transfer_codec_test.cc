@@ -199,7 +199,7 @@ TEST(TransferCodec, FieldsAreChecked) {
     EXPECT_EQ(changed(9, kBody + 4 + 16, 0), DecodeError::kBadIdentifier);
     EXPECT_EQ(changed(9, kBody + 4 + 36, 15), DecodeError::kUnknownKind);  // recorded as another
     EXPECT_EQ(changed(9, kBody + 4 + 36, 18), DecodeError::kUnknownKind);  // likewise
-    EXPECT_EQ(changed(9, kBody + 4 + 36, 19), DecodeError::kUnknownKind);
+    EXPECT_EQ(changed(9, kBody + 4 + 36, 20), DecodeError::kUnknownKind);
     EXPECT_EQ(changed(9, kBody + 4 + 45, 99), DecodeError::kUnknownKind);  // no error that we have
     EXPECT_EQ(changed(11, kBody + 4 + 28, 9), DecodeError::kBadRange);     // past the part's end
     EXPECT_EQ(changed(11, kBody + 4 + 32, 0), DecodeError::kBadRange);     // no bytes

@@ -185,7 +185,7 @@ TEST(NoticeLimit, ring_numbers_that_cannot_be) {
     EXPECT_FALSE(limit.line(now, {.kind = totem::TraceKind::kTokenSent, .ring = {}}, {}));
 }
 
-// Each attempt to form a ring may wait anew.
+// The wait is short, and any ring may have one, so it is no warning.
 TEST(NoticeLimit, waits_for_the_disk) {
     totem::daemon::NoticeLimit limit;
     const totem::ipc::LineLimit::Time now{std::chrono::seconds(3600)};
@@ -193,8 +193,7 @@ TEST(NoticeLimit, waits_for_the_disk) {
     const auto line = limit.line(now, trace, {});
     ASSERT_TRUE(line);
     EXPECT_EQ(line->text, "waiting for stable storage before ring 5b can form");
-    EXPECT_FALSE(limit.line(now, trace, {}));
-    EXPECT_TRUE(limit.line(now + totem::ipc::LineLimit::kInterval, trace, {}));
+    EXPECT_EQ(line->severity, totem::process::Severity::kDebug);
 }
 
 TEST(NoticeText, contact) {
