@@ -6,7 +6,6 @@
 #include <cstdio>
 #include <cstring>
 #include <fcntl.h>
-#include <filesystem>
 #include <optional>
 #include <unistd.h>
 
@@ -22,7 +21,6 @@ namespace cfs::sqlite {
 namespace {
 
 using totem::Unexpected;
-namespace fs = std::filesystem;
 
 // Of the header of a sqlite database: where our words stand, big-endian.
 constexpr std::size_t kHeaderBytes = 100;
