@@ -83,7 +83,7 @@ void expect_reached(const Request& request, std::set<std::string> wanted) {
 }
 
 TEST(Campaigns, ReplaceTheStatusFilesOfHa) {
-    expect_reached(campaign("override-files", 20, "--floor"),
+    expect_reached(campaign("override-files", 26, "--floor"),
                    {"/nodes/host2/lrm_status.tmp.7 -> /nodes/host2/lrm_status",
                     "/ha/manager_status.tmp.7 -> /ha/manager_status"});
 }
