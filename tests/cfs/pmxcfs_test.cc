@@ -130,6 +130,31 @@ TEST_F(Guard, WaitsOutAStallAndReportsADaemonThatStays) {
     EXPECT_EQ(host.guard.states(), (PmxcfsStates{{NodeId{3}, PmxcfsState::kQuorate}}));
 }
 
+// Another cfsd has stopped that corosync, and the node returns with totemd. The new ring delivers
+// the probe before it is announced.
+TEST_F(Guard, StopsNoNodeByAProbeThatWaitedForANewRing) {
+    pass(2800ms);
+    stalled = true;
+    pass(2s);
+    stalled = false;
+    pass(50ms);
+    ring.form(ring.all);
+    denial.emplace(ring.at(3).cpg, ring.at(3).quorum_door);
+    pass(10s);
+    EXPECT_EQ(host.stops, 0U);
+    EXPECT_EQ(host.guard.states(), (PmxcfsStates{{NodeId{3}, PmxcfsState::kDenied}}));
+}
+
+TEST_F(Guard, StopsANodeOnARingThatIsAlwaysSlow) {
+    for (unsigned probe = 0; probe <= 2 * PmxcfsGuard::kProbesBeforeStop; ++probe) {
+        stalled = true;
+        pass(2s);
+        stalled = false;
+        pass(50ms);
+    }
+    EXPECT_EQ(host.stops, 1U);
+}
+
 TEST_F(Guard, StopsNoNodeThatQuorumNeeds) {
     facts.ring_votes.quorum = 3;
     pass(5s);

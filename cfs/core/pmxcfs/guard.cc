@@ -90,11 +90,11 @@ void PmxcfsGuard::drive(Instant now, const client::Input& input, Actions& out) {
     std::ranges::copy_if(effects.actions, std::back_inserter(out),
                          [](const client::Action& each) { return concerns(each, Door::kCpg); });
     for (const client::News& news : effects.news) {
-        on_news(news, out);
+        on_news(now, news, out);
     }
 }
 
-void PmxcfsGuard::on_news(const client::News& news, Actions& out) {
+void PmxcfsGuard::on_news(Instant now, const client::News& news, Actions& out) {
     if (const auto* membership = std::get_if<client::Membership>(&news)) {
         session_.guards = nodes_of(membership->members);
     } else if (const auto* watched = std::get_if<client::WatchedAre>(&news)) {
@@ -107,7 +107,7 @@ void PmxcfsGuard::on_news(const client::News& news, Actions& out) {
         session_ = {};
     } else if (const auto* message = std::get_if<client::Message>(&news);
                message != nullptr && message->own_tag) {
-        on_probe(out);
+        on_probe(now, out);
     }
 }
 
@@ -127,20 +127,21 @@ void PmxcfsGuard::probe(Instant now, Actions& out) {
             session_.probes[node] = before[node];
         }
     }
-    if (session_.probes.empty() || session_.probe_out) {
+    if (session_.probes.empty() || session_.probe_sent) {
         session_.probe_at.reset();
     } else if (!session_.probe_at) {
         session_.probe_at = now + kProbeInterval;
     } else if (now >= *session_.probe_at) {
         session_.probe_at.reset();
-        session_.probe_out = true;
+        session_.probe_sent = now;
         constexpr std::array<std::byte, 1> kProbe{};
         drive(now, client::Send{0, kProbe}, out);
     }
 }
 
-void PmxcfsGuard::on_probe(Actions& out) {
-    session_.probe_out = false;
+void PmxcfsGuard::on_probe(Instant now, Actions& out) {
+    session_.probe_was_late = now > session_.probe_sent.value_or(now) + kProbeInterval;
+    session_.probe_sent.reset();
     for (auto& [node, count] : session_.probes) {
         ++count;
     }
@@ -168,10 +169,13 @@ bool PmxcfsGuard::rest_stays_quorate() const {
     return rest >= ring.quorum || (wins_tie && votes.is_half());
 }
 
+// A late probe may have waited for a new ring, which is announced only after it. A stop would then
+// reach whatever daemon the node has started since. Only a ring that stays slow needs it anyway.
 std::vector<NodeId> PmxcfsGuard::due_to_stop() const {
+    const unsigned limit = session_.probe_was_late ? 2 * kProbesBeforeStop : kProbesBeforeStop;
     std::vector<NodeId> nodes;
     for (const auto& [node, count] : session_.probes) {
-        if (count >= kProbesBeforeStop && rest_stays_quorate()) {
+        if (count >= limit && rest_stays_quorate()) {
             nodes.push_back(node);
         }
     }
@@ -210,7 +214,8 @@ PmxcfsStates PmxcfsGuard::states() const {
         states[node] = PmxcfsState::kStopped;
     }
     for (const auto& [node, count] : session_.probes) {
-        const unsigned limit = rest_stays_quorate() ? 2 * kProbesBeforeStop : kProbesBeforeStop;
+        const bool may_stop = stopped_.contains(node) || rest_stays_quorate();
+        const unsigned limit = may_stop ? 2 * kProbesBeforeStop : kProbesBeforeStop;
         if (count >= limit && !session_.denied.contains(node)) {
             states[node] = PmxcfsState::kQuorate;
         }

@@ -51,12 +51,13 @@ class PmxcfsGuard {
         std::set<NodeId> denied;            // their totemd has confirmed
         std::map<NodeId, unsigned> probes;  // by node to be stopped: returned since, in this ring
         std::optional<totem::Instant> probe_at;
-        bool probe_out = false;  // excludes probe_at
+        std::optional<totem::Instant> probe_sent;  // until it returns; excludes probe_at
+        bool probe_was_late = false;
     };
 
     void drive(totem::Instant now, const totem::client::Input& input, Actions& out);
-    void on_news(const totem::client::News& news, Actions& out);
-    void on_probe(Actions& out);
+    void on_news(totem::Instant now, const totem::client::News& news, Actions& out);
+    void on_probe(totem::Instant now, Actions& out);
     void on_cfg(const totem::client::Input& input, Actions& out);
     void probe(totem::Instant now, Actions& out);
     [[nodiscard]] bool has_older_replica() const;
