@@ -48,10 +48,10 @@ TEST(BesidePmxcfs, NewcomersYield) {
     EXPECT_FALSE(cluster.status(1).established);
 }
 
-// The guard of node 1. Its connection to cfg is noted, and never made.
+// A guard. Its connection to cfg is noted, and never made.
 class GuardHost : public client_test::Doors {
   public:
-    explicit GuardHost(client_test::Ring& ring) : Doors(ring, 1) {}
+    GuardHost(client_test::Ring& ring, std::uint32_t node) : Doors(ring, node) {}
 
     void step(const client::Input& input) override { take(guard.step(now, input)); }
     void take(PmxcfsGuard::Actions actions) {
@@ -60,6 +60,13 @@ class GuardHost : public client_test::Doors {
             return connect != nullptr && connect->door == client::Door::kCfg;
         });
         perform(actions);
+    }
+    void accept_stop() {
+        static_cast<void>(guard.step(now, client::Connected{client::Door::kCfg}));
+        client::Bytes header(24);
+        header[8] = std::byte{24};
+        header[16] = static_cast<std::byte>(client::Error::kOk);
+        static_cast<void>(guard.step(now, client::Reply{client::Door::kCfg, header}));
     }
 
     PmxcfsGuard guard{7};
@@ -81,6 +88,12 @@ class Guard : public ::testing::Test {
         for (const Instant end = host.now + time; host.now < end; host.now += 10ms) {
             host.step(client::Wake{});
             host.run();
+            if (second) {
+                second->now = host.now;
+                second->take(second->guard.update(host.now, facts));
+                second->step(client::Wake{});
+                second->run();
+            }
             pmxcfs.run();
             ring.at(3).out.time = host.now;
             if (denial) {
@@ -93,7 +106,8 @@ class Guard : public ::testing::Test {
     }
 
     client_test::Ring ring{3};
-    GuardHost host{ring};
+    GuardHost host{ring, 1};
+    std::optional<GuardHost> second;
     client_test::Host pmxcfs{ring, 3, {.group = std::string(totem::kPmxcfsGroup), .pid = 1}};
     std::optional<votequorum::PmxcfsDenial> denial;
     PmxcfsGuard::Facts facts{true, {NodeId{3}}, {NodeId{1}}, testing::equal_votes({1, 2, 3})};
@@ -130,29 +144,23 @@ TEST_F(Guard, WaitsOutAStallAndReportsADaemonThatStays) {
     EXPECT_EQ(host.guard.states(), (PmxcfsStates{{NodeId{3}, PmxcfsState::kQuorate}}));
 }
 
-// Another cfsd has stopped that corosync, and the node returns with totemd. The new ring delivers
-// the probe before it is announced.
-TEST_F(Guard, StopsNoNodeByAProbeThatWaitedForANewRing) {
-    pass(2800ms);
-    stalled = true;
-    pass(2s);
-    stalled = false;
-    pass(50ms);
-    ring.form(ring.all);
-    denial.emplace(ring.at(3).cpg, ring.at(3).quorum_door);
-    pass(10s);
-    EXPECT_EQ(host.stops, 0U);
-    EXPECT_EQ(host.guard.states(), (PmxcfsStates{{NodeId{3}, PmxcfsState::kDenied}}));
+// A second request would wait in the broken ring, and stop the next daemon of that node.
+TEST_F(Guard, OnlyOneOfTwoStopsANodeAndBothReportIt) {
+    second.emplace(ring, 2);
+    pass(4s);
+    ASSERT_EQ(host.stops, 1U);
+    host.accept_stop();
+    pass(1s);
+    EXPECT_EQ(host.stops + second->stops, 1U);
+    for (const GuardHost* each : {&host, &*second}) {
+        EXPECT_EQ(each->guard.states(), (PmxcfsStates{{NodeId{3}, PmxcfsState::kStopped}}));
+    }
 }
 
-TEST_F(Guard, StopsANodeOnARingThatIsAlwaysSlow) {
-    for (unsigned probe = 0; probe <= 2 * PmxcfsGuard::kProbesBeforeStop; ++probe) {
-        stalled = true;
-        pass(2s);
-        stalled = false;
-        pass(50ms);
-    }
-    EXPECT_EQ(host.stops, 1U);
+TEST_F(Guard, TheSecondStopsANodeThatStays) {
+    second.emplace(ring, 2);
+    pass(7s);
+    EXPECT_EQ(second->stops, 1U);
 }
 
 TEST_F(Guard, StopsNoNodeThatQuorumNeeds) {

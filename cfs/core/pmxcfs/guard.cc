@@ -20,6 +20,9 @@ constexpr std::uint32_t kFlagAutoTieBreaker = 16;  // of VoteInfo
 constexpr std::string_view kStopReason =
     "this node runs pmxcfs, but the cluster runs cfsd. Install the package quorate here and run: "
     "quorate-move to-cfsd --local";
+// The sender of a last probe stops the nodes when it returns, unless another's came first.
+constexpr std::array kProbe{std::byte{0}};
+constexpr std::array kLastProbe{std::byte{1}};
 
 bool is_among(const std::vector<NodeId>& nodes, NodeId node) {
     return std::ranges::find(nodes, node) != nodes.end();
@@ -90,11 +93,11 @@ void PmxcfsGuard::drive(Instant now, const client::Input& input, Actions& out) {
     std::ranges::copy_if(effects.actions, std::back_inserter(out),
                          [](const client::Action& each) { return concerns(each, Door::kCpg); });
     for (const client::News& news : effects.news) {
-        on_news(now, news, out);
+        on_news(news, out);
     }
 }
 
-void PmxcfsGuard::on_news(Instant now, const client::News& news, Actions& out) {
+void PmxcfsGuard::on_news(const client::News& news, Actions& out) {
     if (const auto* membership = std::get_if<client::Membership>(&news)) {
         session_.guards = nodes_of(membership->members);
     } else if (const auto* watched = std::get_if<client::WatchedAre>(&news)) {
@@ -105,9 +108,14 @@ void PmxcfsGuard::on_news(Instant now, const client::News& news, Actions& out) {
         std::erase_if(stopped_, [this](NodeId node) { return is_among(ring_, node); });
     } else if (std::holds_alternative<client::Expelled>(news)) {
         session_ = {};
-    } else if (const auto* message = std::get_if<client::Message>(&news);
-               message != nullptr && message->own_tag) {
-        on_probe(now, out);
+    } else if (const auto* message = std::get_if<client::Message>(&news)) {
+        if (message->own_tag) {
+            on_probe(out);
+        } else if (stopping_.empty() && std::ranges::equal(message->bytes, kLastProbe)) {
+            for (const auto& [node, count] : session_.probes) {
+                stopped_.insert(node);
+            }
+        }
     }
 }
 
@@ -127,21 +135,19 @@ void PmxcfsGuard::probe(Instant now, Actions& out) {
             session_.probes[node] = before[node];
         }
     }
-    if (session_.probes.empty() || session_.probe_sent) {
+    if (session_.probes.empty() || session_.probe_out) {
         session_.probe_at.reset();
     } else if (!session_.probe_at) {
         session_.probe_at = now + kProbeInterval;
     } else if (now >= *session_.probe_at) {
         session_.probe_at.reset();
-        session_.probe_sent = now;
-        constexpr std::array<std::byte, 1> kProbe{};
-        drive(now, client::Send{0, kProbe}, out);
+        session_.probe_out = true;
+        drive(now, client::Send{0, due_to_stop(1).empty() ? kProbe : kLastProbe}, out);
     }
 }
 
-void PmxcfsGuard::on_probe(Instant now, Actions& out) {
-    session_.probe_was_late = now > session_.probe_sent.value_or(now) + kProbeInterval;
-    session_.probe_sent.reset();
+void PmxcfsGuard::on_probe(Actions& out) {
+    session_.probe_out = false;
     for (auto& [node, count] : session_.probes) {
         ++count;
     }
@@ -169,13 +175,13 @@ bool PmxcfsGuard::rest_stays_quorate() const {
     return rest >= ring.quorum || (wins_tie && votes.is_half());
 }
 
-// A late probe may have waited for a new ring, which is announced only after it. A stop would then
-// reach whatever daemon the node has started since. Only a ring that stays slow needs it anyway.
-std::vector<NodeId> PmxcfsGuard::due_to_stop() const {
-    const unsigned limit = session_.probe_was_late ? 2 * kProbesBeforeStop : kProbesBeforeStop;
+// A node gets time to obey. A second request would wait in the ring that its daemon has left, and
+// could reach the next daemon that it starts.
+std::vector<NodeId> PmxcfsGuard::due_to_stop(unsigned further_probes) const {
     std::vector<NodeId> nodes;
     for (const auto& [node, count] : session_.probes) {
-        if (count >= limit && rest_stays_quorate()) {
+        const unsigned limit = stopped_.contains(node) ? 2 * kProbesBeforeStop : kProbesBeforeStop;
+        if (count + further_probes >= limit && rest_stays_quorate()) {
             nodes.push_back(node);
         }
     }

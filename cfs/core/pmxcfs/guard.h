@@ -51,18 +51,17 @@ class PmxcfsGuard {
         std::set<NodeId> denied;            // their totemd has confirmed
         std::map<NodeId, unsigned> probes;  // by node to be stopped: returned since, in this ring
         std::optional<totem::Instant> probe_at;
-        std::optional<totem::Instant> probe_sent;  // until it returns; excludes probe_at
-        bool probe_was_late = false;
+        bool probe_out = false;  // excludes probe_at
     };
 
     void drive(totem::Instant now, const totem::client::Input& input, Actions& out);
-    void on_news(totem::Instant now, const totem::client::News& news, Actions& out);
-    void on_probe(totem::Instant now, Actions& out);
+    void on_news(const totem::client::News& news, Actions& out);
+    void on_probe(Actions& out);
     void on_cfg(const totem::client::Input& input, Actions& out);
     void probe(totem::Instant now, Actions& out);
     [[nodiscard]] bool has_older_replica() const;
     [[nodiscard]] bool rest_stays_quorate() const;
-    [[nodiscard]] std::vector<NodeId> due_to_stop() const;
+    [[nodiscard]] std::vector<NodeId> due_to_stop(unsigned further_probes = 0) const;
 
     std::uint32_t pid_;
     Facts facts_;
