@@ -1,6 +1,8 @@
 // Outages under Proxmox VE, and which files remain after them.
 #include <gtest/gtest.h>
 
+#include "cfs/core/backlog/disk_wait.h"
+#include "cfs/core/replica/codec/formats.h"
 #include "cfs/core/replica/promise_record.h"
 #include "tests/cfs/proxmox_site.h"
 
@@ -188,6 +190,27 @@ TEST(Outages, AnOverrideEndsAMajoritysService) {
     EXPECT_TRUE(site.all_have("work9"));
 }
 
+// Node 1 stands still too briefly to leave its run, but node 2 has been a cluster meanwhile.
+TEST(Outages, WithTwoNodeTheHigherVersionStaysEvenAgainstANodeInService) {
+    Site site({1, 2});
+    site.node(1).two_node = site.node(2).two_node = true;
+    site.follow_quorum();
+    const auto image = *site.node(2).store->load();
+    ASSERT_TRUE(site.writes(1, "status"));
+    site.node(1).paused = true;
+    site.power_cut(2);
+    site.node(2).disk = std::make_unique<MemoryDisk>();
+    ASSERT_TRUE((*site.node(2).disk->open())->commit(StoredState::as_batch(image)));
+    site.power_on(2);
+    site.cut({{1}, {2}});
+    ASSERT_TRUE(site.writes(2, "a") && site.writes(2, "b") && site.writes(2, "c"));
+    site.heal();
+    site.node(1).paused = false;
+    site.run(8s);
+    EXPECT_TRUE(site.all_have("c"));
+    EXPECT_EQ(site.saved_paths(1), std::vector<std::string>{"/status"});
+}
+
 TEST(Outages, UnacknowledgedWritesDoNotOutweighAnAcknowledgedOne) {
     ProxmoxSite site;
     site.node(2).disk_stuck = site.node(3).disk_stuck = true;
@@ -241,6 +264,42 @@ TEST(Formats, AViewUsesTheLowestAlsoIfThatMemberReportsLate) {
         EXPECT_TRUE(site.status(1).current_format && site.status(3).current_format);
         EXPECT_EQ(stored(), kRecordFormat);
     }
+}
+
+// The new process may be an older release, which can read no Hello in format 8.
+TEST(Formats, AMemberThatRestartsBetweenTwoViewsMustAnnounceItAgain) {
+    replication::Context context(ReplicaOptions{});
+    replication::Formats formats(context);
+    const auto view_with = [](std::uint32_t pid) {
+        return View{{}, {{NodeId{1}, 10}, {NodeId{2}, pid}}, {NodeId{1}, 10}};
+    };
+    formats.enter(view_with(20));
+    for (const NodeId node : {NodeId{1}, NodeId{2}}) {
+        static_cast<void>(formats.receive(node, {.announced = 8}));
+    }
+    formats.enter(view_with(20));
+    EXPECT_TRUE(formats.all_known());
+    formats.enter(view_with(21));
+    EXPECT_FALSE(formats.all_known());
+}
+
+TEST(DiskWait, HasNoLimitBesideAnOlderMemberOrOneWithoutTheOption) {
+    ProxmoxSite site;
+    const auto limited = [&site](std::uint32_t id) {
+        const auto configured = configured_disk_wait(site.node(id).follows_quorum, std::nullopt);
+        return disk_wait(configured, site.status(id)).has_value();
+    };
+    EXPECT_TRUE(limited(1));
+    site.replica_options.announces_format = false;
+    site.restart(3);
+    EXPECT_FALSE(limited(1));
+    site.replica_options.announces_format = true;
+    site.node(3).follows_quorum = false;
+    site.restart(3);
+    EXPECT_FALSE(limited(1));
+    EXPECT_FALSE(limited(3));
+    site.follow_quorum();
+    EXPECT_TRUE(limited(1));
 }
 
 }  // namespace

@@ -432,4 +432,12 @@ TEST(DeviceReload, ComesAndGoes) {
     }
 }
 
+// The other node may count on the device too, so the link layer must not hold it.
+TEST_F(DeviceTest, AQuorumThatRestsOnItIsContested) {
+    using totem::link::SideQuorum;
+    form_with_device();
+    EXPECT_EQ(cluster.at(1).votes.quorum_of(ids({1})), SideQuorum::kContested);
+    EXPECT_EQ(cluster.at(1).votes.quorum_of(ids({1, 2})), SideQuorum::kExclusive);
+}
+
 }  // namespace

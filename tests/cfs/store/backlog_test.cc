@@ -172,12 +172,32 @@ TEST_F(BacklogTest, ABatchThatTheFileCannotTakeWaitsForTheDisk) {
     EXPECT_TRUE(reported() && disk_has_all());
 }
 
+TEST_F(BacklogTest, AFileThatWasAtItsLimitIsUsedInTheNextStall) {
+    start(10'000);
+    put("large", std::string(10'000, 'x'));
+    pass(kDiskWaitDefault);
+    ASSERT_FALSE(report);
+    sync_all();
+    stall();
+    EXPECT_TRUE(reported());
+}
+
 TEST_F(BacklogTest, AFileThatHasRoomAgainIsUsedWhileTheDiskStillStalls) {
     file_has_room = false;
     stall();
     file_has_room = true;
     pass(milliseconds(1000));
     EXPECT_TRUE(reported());
+}
+
+// The daemon may have died between the write to the database and its sync.
+TEST_F(BacklogTest, AFileThatTheDatabaseAlreadyHasGoesAfterTheNextCommit) {
+    stall();
+    ASSERT_TRUE(store->commit(*committing));
+    start();
+    EXPECT_TRUE(fs::exists(file.path()));
+    sync_all();
+    EXPECT_TRUE(files.has("first") && disk_has_all());
 }
 
 TEST_F(BacklogTest, TheFileIsCompacted) {

@@ -169,6 +169,13 @@ TEST_F(Sleeping, EachStepWaitsForAMajorityOfDisks) {
     EXPECT_EQ(obstacle, named(Kind::kNotStored, 1));
 }
 
+TEST_F(Sleeping, TheDiskOfASleeperDoesNotEndTheWait) {
+    start({1, 1, 1});
+    slow_disk = NodeId{2};
+    EXPECT_EQ(sleep(3), (Files{"1 1 1z", "wait"}));
+    EXPECT_EQ(obstacle, named(Kind::kNotStored, 2));
+}
+
 TEST_F(Sleeping, ItEndsWhenTheFilesCountByTheNewVotes) {
     start({1, 1});
     seen.epoch_votes = 2;

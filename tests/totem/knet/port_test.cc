@@ -43,6 +43,15 @@ TEST(KnetPings, ALinkFailsAsQuicklyEveryTimeAndReturnsAfterThreeAnswers) {
     }
 }
 
+TEST(KnetPings, ALinkThatOnlyReceivesGoesDown) {
+    Pair pair;
+    pair.run(1s);
+    pair.drops = [](const Flying& packet) { return packet.from == 1 && packet.link == 0; };
+    pair.run(2s);
+    EXPECT_FALSE(pair.link(1, 0).pings.connected());
+    EXPECT_EQ(pair.chosen(1), Links{1});
+}
+
 TEST(KnetPings, AfterAStallTheFirstAnswerIsEnough) {
     Pair pair;
     pair.run(1s);

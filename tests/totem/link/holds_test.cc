@@ -38,6 +38,10 @@ class Holding : public ::testing::Test {
         return !ring.at(1).frames.empty();
     }
     bool admitted() { return passes(ring.data(1)); }
+    bool held_by(unsigned node) {
+        return ring.at(node).layer->contacts().peers.back().withdrawal ==
+               totem::link::Withdrawal::kHeld;
+    }
     bool ever_held(unsigned node) {
         return std::ranges::count(ring.at(node).traces, TraceKind::kWithdrawn,
                                   &totem::Trace::kind) != 0;
@@ -139,8 +143,27 @@ TEST_F(Holding, EndsWithARestart) {
     EXPECT_TRUE(admitted());
 }
 
+// Node 1 does not see the restart, and would be the only member that holds node 3.
+TEST_F(Holding, EndsForAPeerThatOnlyAnotherMemberReaches) {
+    break_line();
+    break_line(kTimeout / 10);
+    pass(kTimeout * 9 / 10, between(3, {1, 2}));
+    ASSERT_TRUE(held_by(1));
+    ring.restart(3);
+    pass(kTimeout * 6 / 10, between(3, {1}));
+    EXPECT_FALSE(held_by(2));
+    EXPECT_FALSE(held_by(1));
+}
+
 TEST_F(Holding, SparesAPeerThatQuorumNeeds) {
     ring.at(1).quorum = 3;
+    break_line();
+    break_line();
+    EXPECT_TRUE(admitted());
+}
+
+TEST_F(Holding, SparesAPeerIfTheQuorumOfTheRestIsContested) {
+    ring.at(1).quorum = ring.at(2).quorum = std::nullopt;
     break_line();
     break_line();
     EXPECT_TRUE(admitted());

@@ -82,6 +82,16 @@ TEST_F(KnetPeers, ACorosyncGetsOneCopyAndNoHeartbeatsAlthoughThereAreTwoLinks) {
     EXPECT_EQ(fabric.path(1, 3, 1).state, totem::link::PathState::kUnknown);
 }
 
+// Only the pings can tell that a link to it is dead.
+TEST_F(KnetPeers, TheTokenForACorosyncTakesTheLinkThatThePingsChoose) {
+    start();
+    corosync_joins();
+    fabric.sent.clear();
+    fabric.send(1, 3, fabric.token(1, 0));
+    ASSERT_EQ(fabric.sent.size(), 1U);
+    EXPECT_TRUE(fabric.sent.front().by_pings);
+}
+
 TEST_F(KnetPeers, ACorosyncOutsideTheRingGetsNoPiecesOfARetransmission) {
     start();
     corosync_joins();

@@ -11,17 +11,20 @@ namespace {
 
 class Guard : public ::testing::Test {
   protected:
+    void queue(totem::Seq number, std::size_t size) {
+        const totem::NodeId self{1};
+        totem::Datagram frame{.body = pool.allocate(size)};
+        totem::encode_data_header(
+            {.from = self, .system_from = self, .seq = number, .ring = {self, 4}},
+            frame.body.writable().first<totem::kDataHeaderBytes>());
+        guard.on_queued(frame);
+    }
     // Sends bursts of four messages, and retransmits the first `lost()` of each to two peers.
     void send(int bursts, const std::function<unsigned(int burst)>& lost) {
-        const totem::NodeId self{1};
         for (int burst = 0; burst < bursts; ++burst, seq = seq + 4) {
             const unsigned count = lost(burst);
             for (unsigned i = 0; i < 4; ++i) {
-                totem::Datagram frame{.body = pool.allocate(100)};
-                totem::encode_data_header(
-                    {.from = self, .system_from = self, .seq = seq + i, .ring = {self, 4}},
-                    frame.body.writable().first<totem::kDataHeaderBytes>());
-                guard.on_queued(frame);
+                queue(seq + i, 100);
             }
             guard.on_flush();
             for (unsigned copy = 0; copy < 2 * count; ++copy) {
@@ -48,6 +51,19 @@ TEST_F(Guard, LossOnlyWithOffloadEndsItUntilTheOptionChanges) {
     EXPECT_FALSE(guard.gave_up() || guard.offloads());
     guard.enable(true);
     EXPECT_TRUE(guard.offloads());
+}
+
+// knet splits a large message into fragments, which are then offloaded together.
+TEST_F(Guard, LargeMessagesThatAreLostOnlyWithOffloadEndItToo) {
+    for (int time = 0; time < 1000; ++time, seq = seq + 1) {
+        const bool lost = guard.offloads();
+        queue(seq, 4000);
+        guard.on_flush();
+        if (lost) {
+            guard.on_queued({.body = {}, .retransmits = seq});
+        }
+    }
+    EXPECT_TRUE(guard.gave_up());
 }
 
 TEST_F(Guard, SteadyLossIsTheNetworks) {
