@@ -175,12 +175,8 @@ class Comparison(GapTest):
             with self.subTest(story.name):
                 self.write("story.toml", story.read_text())
                 ha = self.json("run story.toml --compare")["runs"][0]["ha"]
-                if story.name == "slow_member.toml":  # the next test has the node of HA's manager
-                    self.assertLess(max(column(ha, "longest_gap_s")[1:]), 45, ha)
-                else:
-                    self.assertNotEqual(ha["comparison"]["result"], "failed", ha)
+                self.assertNotEqual(ha["comparison"]["result"], "failed", ha)
 
-    @unittest.expectedFailure  # slow-rotation in docs/admin/migration.md
     def test_the_manager_beside_a_slow_member(self):
         self.write("story.toml", STORIES[0].with_name("slow_member.toml").read_text())
         self.assertLess(column(self.json("run story.toml")["runs"][0]["ha"], "longest_gap_s")[0], 45)

@@ -19,6 +19,9 @@ constexpr std::uint64_t kUnstoredMax = 1024;
 constexpr std::chrono::milliseconds kAwaitedDelay{2};
 // For news that no caller waits for. Far below the time after which a member is lagging.
 constexpr std::chrono::milliseconds kUnawaitedDelay{10};
+// On a ring with such a round trip, so many reports may be on their way.
+constexpr std::chrono::milliseconds kSlowRoundTrip{500};
+constexpr unsigned kSlowRingReports = 8;
 
 }  // namespace
 
@@ -176,17 +179,24 @@ std::optional<Instant> Ordering::report_time(const Progress& progress, const Epo
     return *report_.news_since + kUnawaitedDelay;
 }
 
-// One report is on its way at a time.
+// One report is on its way at a time, which saves messages. On a slow ring it would be outdated by
+// the time the token comes, and each step of a write would wait for a second rotation.
 void Ordering::report_progress(const Epoch& epoch) {
     const auto progress = own_progress(epoch);
     if (!progress) {
         return;
     }
     const std::optional<Instant> at = report_time(*progress, epoch);
+    const bool has_news = at && !context_->before(*at);
     if (report_.message.back) {
         report_.message = {};
+        report_.under_way = 0;
+    } else if (has_news && report_.under_way < kSlowRingReports &&
+               context_->round_trip() >= kSlowRoundTrip) {
+        report_.message = {};
     }
-    if ((report_.message.at || (at && !context_->before(*at))) && context_->due(report_.message)) {
+    if ((report_.message.at || has_news) && context_->due(report_.message)) {
+        ++report_.under_way;
         report_.sent = *progress;
         report_.news_since = report_.awaited_since = std::nullopt;
         context_->send(*progress);

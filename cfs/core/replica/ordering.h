@@ -37,6 +37,7 @@ class Ordering {
     struct Report {
         Resend message;
         Progress sent;
+        unsigned under_way = 0;  // sent since one came back
         // Since when there is progress that was not sent, and some that another node may wait for.
         std::optional<Instant> news_since, awaited_since;
         std::uint64_t last_of_other_nodes = 0;  // the log index of their last operation
