@@ -122,7 +122,8 @@ void Machine::on(const LinkChange& input) {
     // nothing from another ring.
     const bool found =
         input.up && state_ == State::kOperational && membership_.members().size() > 1;
-    if (started_ && !found) {
+    // A new round would restart the consensus timer, which a link that flaps would never let end.
+    if (started_ && !found && state_ != State::kGather) {
         enter_gather(GatherReason::kInterfaceChange);
     }
 }
