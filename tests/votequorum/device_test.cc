@@ -440,4 +440,15 @@ TEST_F(DeviceTest, AQuorumThatRestsOnItIsContested) {
     EXPECT_EQ(cluster.at(1).votes.quorum_of(ids({1, 2})), SideQuorum::kExclusive);
 }
 
+TEST_F(DeviceTest, TheRingThatItHasChosenIsUncontested) {
+    using totem::link::SideQuorum;
+    form_with_device();
+    cluster.form(ids({1}));
+    cluster.form(ids({2}));
+    EXPECT_EQ(cluster.at(1).votes.quorum_of(ids({1})), SideQuorum::kExclusive);
+    EXPECT_EQ(cluster.at(2).votes.quorum_of(ids({2})), SideQuorum::kNone);
+    cluster.form(both);
+    EXPECT_EQ(cluster.at(1).votes.quorum_of(ids({1})), SideQuorum::kContested);
+}
+
 }  // namespace

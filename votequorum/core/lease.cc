@@ -106,7 +106,12 @@ totem::link::SideQuorum Lease::quorum_of(std::span<const totem::NodeId> nodes) c
     if (!ballot_->quorate_with(nodes)) {
         return SideQuorum::kNone;
     }
-    const bool contested = ballot_->two_node() || ballot_->options().device;
+    // Once these nodes are a ring of their own, the device has chosen between them and the others.
+    const bool chosen = std::ranges::all_of(ballot_->voters(), [&](const auto& entry) {
+        return entry.second.state == VoterState::kDead ||
+               std::ranges::binary_search(nodes, entry.first);
+    });
+    const bool contested = ballot_->two_node() || (ballot_->options().device && !chosen);
     return contested ? SideQuorum::kContested : SideQuorum::kExclusive;
 }
 
