@@ -33,6 +33,17 @@ workload = { messages = "1/s", writes = "6/min" }
 fault = [{ kind = "degrade", at = "0s", between = [[3], [1, 2]], latency = "45ms" },
          { kind = "cut", at = "3s", for = "%dms", every = "%dms", between = [[3], [1, 2]] }]
 """
+AFTERMATH = """
+seed = 7
+nodes = %d
+length = "120s"
+totem = { transport = "knet", secauth = true }
+quorum = { files_follow_quorum = true%s }
+workload = { messages = "0.5/s", writes = "0.2/s" }
+fault = [{ kind = "degrade", at = "2s", between = [[1], %s], latency = "80ms" },
+         { kind = "partition", sides = [[1]], at = "10s", for = "8s" },
+         { kind = "partition", sides = [[1]], at = "18500ms", for = "1s", every = "3s" }]
+"""
 # Node 3 is the distant one. Time up, fast exclusion, the node that crashes, when and for how long.
 CRASHES = list(itertools.product((1200, 2000), ("true", "false"), (1, 2), (12500, 32300, 35000), (1000, 20000)))
 CRASH = '}, { kind = "kill", nodes = [%d], at = "%dms", for = "%dms" }]\nexpect'
@@ -63,6 +74,12 @@ class FlappingLine(SimulatorTest):
         self.write("story.toml", STORY.format(fast="true", sick=3, sound=[1, 2], trip=160, jitter=1600, down=2500,
                                               period=6000))
         self.assertLess(self.longest_gap([1, 2, 3]), 30)
+
+    def test_short_outages_after_a_long_one_cost_no_node(self):
+        for nodes, device in (2, ', device = "ffsplit"'), (3, ""):
+            with self.subTest(nodes=nodes):
+                self.write("story.toml", AFTERMATH % (nodes, device, list(range(2, nodes + 1))))
+                self.assertLess(self.longest_gap(range(1, nodes + 1)), 45)
 
     def test_a_sound_node_crashes_meanwhile(self):
         for _, (up, fast, node, at, lasts) in sample(CRASHES, 15):

@@ -50,7 +50,7 @@ void Steadiness::charge(Instant now, Duration time, const Timing& timing) {
         return;
     }
     const Duration full = debt_max(timing);
-    const bool grave = unsteady_ || silence(now) > timing.contact - break_after(timing);
+    const bool grave = silence(now) > timing.contact - break_after(timing);
     debt_ = std::min(debt_ + time * (grave ? kGraveRate : 1), full);
     unsteady_ = unsteady_ || (returned_in_debt_ && debt_ == full);
     half_full_at_ = debt_ >= full / 2 ? now : half_full_at_;

@@ -1,10 +1,9 @@
 // Steadiness: whether contact with one peer lasts long enough between its breaks for a ring.
 //
 // It is a leaky bucket of two contact timeouts. A short break only delays the token, and adds its
-// time to the peer's debt. One that may end the ring fills the bucket much faster, and so does any
-// break of a peer that is unsteady already. Contact empties a full bucket in 25 round trips, about
-// what a ring needs to form and synchronise, but within two timeouts. So a near peer is steady
-// again at once.
+// time to the peer's debt. One that may end the ring fills the bucket much faster. Contact empties
+// a full bucket in 25 round trips, about what a ring needs to form and synchronise, but within two
+// timeouts. So a near peer is steady again at once.
 //
 // Breaks are measured by the times of contact, not by when news of it arrives. Gossip is rounded,
 // so it can bring a slightly newer time in every round of a break.

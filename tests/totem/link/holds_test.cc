@@ -82,14 +82,19 @@ TEST_F(Holding, SparesAPeerThatIsSteadyBetweenItsBreaks) {
     EXPECT_FALSE(ever_held(1));
 }
 
-TEST_F(Holding, LastsThroughShortOutages) {
+TEST_F(Holding, LastsThroughShortOutagesOnlyIfTheyLeaveTooLittleTime) {
     break_line();
-    break_line();
+    break_line(kTimeout / 4);
     for (int time = 0; time < 4; ++time) {
+        pass(kTimeout * 6 / 10, between(3, {1, 2}));
+        pass(kTimeout / 4, nothing);
+    }
+    EXPECT_FALSE(admitted());
+    for (int time = 0; time < 8; ++time) {
         pass(kTimeout * 4 / 10, between(3, {1, 2}));
         pass(kTimeout * 4 / 10, nothing);
     }
-    EXPECT_FALSE(admitted());
+    EXPECT_TRUE(admitted());
 }
 
 TEST_F(Holding, BeginsAfterShortOutagesThatLeaveTooLittleTime) {
