@@ -31,6 +31,7 @@ OTHERWISE = {
     "./check": ("check", "stage_unit()"),  # it runs this test
     "./quickstart": (QUICKSTART_TEST, "./quickstart >/dev/null"),
     "pvecm sleep": ("tests/e2e/sleep_test.py", 'pvecm(node, "sleep", "-yes")'),
+    "totemctl sleep": ("tests/e2e/sleep_test.py", '"totemctl", "sleep", "--yes"'),
     "pvecm status -watch": ("tests/e2e/sleep_test.py", '"status", "-watch"'),
     "totemctl cfg -s": ("tests/e2e/knet_cluster_test.py", '"totemctl", "cfg", "-s"'),
     "packaging/need build": (FRESH_ROOT_TEST, "mapfile -t steps"),

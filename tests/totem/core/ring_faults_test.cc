@@ -389,18 +389,6 @@ TEST_F(RingFaults, AnAdministratorOrALinkMakesTheRingGatherAnew) {
     EXPECT_EQ(ring_->node(1).ring(), third) << "it had found the others before";
 }
 
-TEST_F(RingFaults, ALinkThatFlapsDoesNotKeepALoneNodeFromItsRing) {
-    form(2);
-    ring_->kill(2);
-    bool alone = false;
-    for (int flap = 0; flap < 100 && !alone; ++flap) {
-        ring_->input(1, totem::LinkChange{.link = {}, .up = flap % 2 == 1});
-        ring_->run_for(milliseconds(200));
-        alone = ring_->formed({1});
-    }
-    EXPECT_TRUE(alone);
-}
-
 // ---- the disk
 
 TEST_F(RingFaults, RingNumbersGrowOverRestarts) {

@@ -28,6 +28,20 @@ TEST(RingForming, FiveNodesFormOneRing) {
     ASSERT_TRUE(ring.form({1, 2, 3, 4, 5}, seconds(2)));
 }
 
+TEST(RingForming, ALinkThatFlapsDoesNotKeepALoneNodeFromItsRing) {
+    MiniRing ring;
+    ring.start_all(2);
+    ASSERT_TRUE(ring.form({1, 2}));
+    ring.kill(2);
+    bool alone = false;
+    for (int flap = 0; flap < 100 && !alone; ++flap) {
+        ring.input(1, totem::LinkChange{.link = {}, .up = flap % 2 == 1});
+        ring.run_for(milliseconds(200));
+        alone = ring.formed({1});
+    }
+    EXPECT_TRUE(alone);
+}
+
 TEST(RingForming, MessagesOfAllAreOrderedAlike) {
     MiniRing ring;
     ring.start_all(3);
