@@ -279,8 +279,9 @@ class FilesCluster(Cluster):
 class PowerCuts(FilesCluster):
     @on_guests
     def test_all_nodes_during_writes(self):
-        writers = []
-        for count in range(2):
+        """A cut counts only if it has lost unsynced data, which the kernel may write at any time."""
+        writers, counted = [], 0
+        for count in range(5):
             self.everywhere("echo 0 >/proc/sys/vm/dirty_writeback_centisecs")  # no periodic writeback
             running = [Writer(guest, "/etc/pve/lines", 0.01) for guest in self.guests]
             writers += running
@@ -290,10 +291,12 @@ class PowerCuts(FilesCluster):
             power_off(*self.guests)
             each(running, Writer.stop)
             each(self.guests, Guest.boot)
-            self.assertFalse(all(guest.succeeds(f"grep -q text /root/unsynced{count}") for guest in self.guests),
-                             "the cut lost no unsynced data, so it proves nothing")
+            counted += not all(guest.succeeds(f"grep -q text /root/unsynced{count}") for guest in self.guests)
             self.settle()
             self.assert_kept(writers)
+            if counted == 2:
+                break
+        self.assertEqual(counted, 2, "too few cuts lost unsynced data, so they prove nothing")
 
 
 class Bond(FilesCluster):
