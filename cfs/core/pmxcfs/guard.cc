@@ -109,12 +109,16 @@ void PmxcfsGuard::on_news(const client::News& news, Actions& out) {
     } else if (std::holds_alternative<client::Expelled>(news)) {
         session_ = {};
     } else if (const auto* message = std::get_if<client::Message>(&news)) {
-        if (message->own_tag) {
-            on_probe(out);
-        } else if (stopping_.empty() && std::ranges::equal(message->bytes, kLastProbe)) {
-            for (const auto& [node, count] : session_.probes) {
-                stopped_.insert(node);
-            }
+        on_message(*message, out);
+    }
+}
+
+void PmxcfsGuard::on_message(const client::Message& message, Actions& out) {
+    if (message.own_tag) {
+        on_probe(out);
+    } else if (stopping_.empty() && std::ranges::equal(message.bytes, kLastProbe)) {
+        for (const auto& [node, count] : session_.probes) {
+            stopped_.insert(node);
         }
     }
 }

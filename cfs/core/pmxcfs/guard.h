@@ -56,6 +56,7 @@ class PmxcfsGuard {
 
     void drive(totem::Instant now, const totem::client::Input& input, Actions& out);
     void on_news(const totem::client::News& news, Actions& out);
+    void on_message(const totem::client::Message& message, Actions& out);
     void on_probe(Actions& out);
     void on_cfg(const totem::client::Input& input, Actions& out);
     void probe(totem::Instant now, Actions& out);
