@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <tuple>
+#include <utility>
 
 namespace health {
 
@@ -10,7 +11,7 @@ namespace {
 
 using std::chrono::minutes;
 
-constexpr std::uint32_t kSightingsMin = 3;
+constexpr std::uint32_t kAppearancesMin = 3;  // of a problem that does not last
 // Sightings that led to no message are forgotten after the first time, and messages after the
 // second.
 constexpr minutes kSightingsKept{2};
@@ -104,7 +105,7 @@ void Incidents::on_peer(Instant now, const Sent& sent) {
 }
 
 void Incidents::on_poll(Instant now, std::vector<Sighting> sightings, const Nodes& away) {
-    now_ = now;
+    const Instant last_poll = std::exchange(now_, now);
     sightings_ = std::move(sightings);
     std::ranges::stable_sort(sightings_, std::greater{}, [](const Sighting& sighting) {
         return std::tuple(sighting.rank, sighting.topics.size(), sighting.own);
@@ -117,12 +118,15 @@ void Incidents::on_poll(Instant now, std::vector<Sighting> sightings, const Node
         if (incident.open() && (contains(away, topic.first) || contains(away, topic.second))) {
             incident.last_seen = now;
         } else if (now - incident.last_seen >= kSightingsKept && !present.contains(topic)) {
-            incident.sightings = 0;
+            incident.appearances = 0;
         }
     }
     for (const Topic& topic : present) {
         Incident& incident = incidents_[topic];
-        incident.first_seen = incident.sightings++ == 0 ? now : incident.first_seen;
+        if (incident.appearances == 0 || incident.last_seen < last_poll) {
+            incident.first_seen = incident.appearances++ == 0 ? now : incident.first_seen;
+            incident.appeared = now;
+        }
         incident.last_seen = now;
     }
     std::erase_if(incidents_, [now](const auto& entry) {
@@ -154,7 +158,7 @@ bool Incidents::waits_for_another_end(const Topic& topic) const {
 }
 
 bool Incidents::is_new(const Incident& incident) const {
-    return !incident.open() && incident.sightings > 0 && incident.last_seen == now_;
+    return !incident.open() && incident.appearances > 0 && incident.last_seen == now_;
 }
 
 // Several nodes see most problems, so a sighting is listed only if it adds a topic. The topics of
@@ -193,7 +197,7 @@ void Incidents::list_ended(Message& message) {
             const Instant began = incident.began.value_or(incident.last_seen);
             lasted = std::max(lasted, to_millis(incident.last_seen - began));
             ++incident.messages;
-            incident.sightings = 0;
+            incident.appearances = 0;
         } else if (incident.open()) {
             open.insert(incident.record);
         }
@@ -207,8 +211,9 @@ void Incidents::list_ended(Message& message) {
 
 std::optional<Incidents::Message> Incidents::take_message() {
     const bool due = std::ranges::any_of(incidents_, [&](const auto& entry) {
-        return is_new(entry.second) && entry.second.sightings >= kSightingsMin &&
-               now_ - entry.second.first_seen >= kSettle;
+        const Incident& incident = entry.second;
+        return is_new(incident) &&
+               (now_ - incident.appeared >= kSettle || incident.appearances >= kAppearancesMin);
     });
     Message message;
     Listed listed;

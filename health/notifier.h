@@ -96,8 +96,9 @@ class Incidents {
         std::string record{};  // this and the next two: valid while it is open
         std::uint32_t place = 0;
         std::optional<Instant> began{};
-        Instant first_seen{};  // since the last message, as is the next
-        std::uint32_t sightings = 0;
+        Instant first_seen{};           // since the last message, as are the next two
+        std::uint32_t appearances = 0;  // runs of successive polls that have seen it
+        Instant appeared{};             // the start of the last run
         Instant last_seen{};
         std::optional<Instant> reported{};  // by this node
 

@@ -87,8 +87,30 @@ TEST_F(Notifier, AShortProblemIsNewsOnlyIfItRepeats) {
         EXPECT_EQ(run(10s, {slow}), "");
         EXPECT_EQ(run(3min, {}), "");
     }
+    for (int i = 0; i < 2; ++i) {
+        EXPECT_EQ(run(10s, {slow}), "");
+        EXPECT_EQ(run(30s, {}), "");
+    }
+    EXPECT_EQ(run(5s, {slow}), "+1;");
+}
+
+// A write waits for each exclusion, and is listed as slow at two or three polls.
+TEST_F(Notifier, TwoFailuresInTwoMinutesBringNoMessageAboutSlowWrites) {
+    const Finding slow = about(Cause::kWritesSlow, 1);
+    for (const std::uint32_t node : {3U, 2U}) {
+        const Finding silent = about(Cause::kSilent, node);
+        EXPECT_EQ(run(5s, {slow}), "");
+        EXPECT_EQ(run(10s, {slow, silent}), "");
+        EXPECT_EQ(run(40s, {silent}), "+1;");
+        EXPECT_EQ(run(40s, {}), "-silent;");
+    }
+}
+
+TEST_F(Notifier, AProblemThatReturnsAndLastsIsNews) {
+    const Finding slow = about(Cause::kWritesSlow, 1);
     EXPECT_EQ(run(10s, {slow}), "");
     EXPECT_EQ(run(30s, {}), "");
+    EXPECT_EQ(run(15s, {slow}), "");
     EXPECT_EQ(run(5s, {slow}), "+1;");
 }
 
