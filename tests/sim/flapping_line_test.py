@@ -44,6 +44,19 @@ fault = [{ kind = "degrade", at = "2s", between = [[1], %s], latency = "80ms" },
          { kind = "partition", sides = [[1]], at = "10s", for = "8s" },
          { kind = "partition", sides = [[1]], at = "18500ms", for = "1s", every = "3s" }]
 """
+# Node 1 is far from the others, and node 2 drops out.
+BESIDE = """
+nodes = %d
+length = "140s"
+totem = { transport = "knet", secauth = true }
+quorum = { files_follow_quorum = true }
+workload = { messages = "0.5/s", writes = "0.2/s" }
+fault = [{ kind = "degrade", at = "2s", between = [[1], %s], rtt = "%dms" },
+         { kind = "%s", nodes = [2], at = "10s", for = "%dms", every = "%dms" }]
+"""
+# Nodes, round trip, kind, time up, time down. Shorter outages end no ring, and cause no hold.
+NEAR_RHYTHMS = list(itertools.product((3, 5), (80, 200, 420), ("freeze", "interface-down"), (1200, 2500, 4100),
+                                      (4500, 6500, 9600)))
 # Node 3 is the distant one. Time up, fast exclusion, the node that crashes, when and for how long.
 CRASHES = list(itertools.product((1200, 2000), ("true", "false"), (1, 2), (12500, 32300, 35000), (1000, 20000)))
 CRASH = '}, { kind = "kill", nodes = [%d], at = "%dms", for = "%dms" }]\nexpect'
@@ -80,6 +93,23 @@ class FlappingLine(SimulatorTest):
             with self.subTest(nodes=nodes):
                 self.write("story.toml", AFTERMATH % (nodes, device, list(range(2, nodes + 1))))
                 self.assertLess(self.longest_gap(range(1, nodes + 1)), 45)
+
+    def test_a_near_node_drops_out_beside_a_distant_one(self):
+        for _, (nodes, trip, kind, up, down) in sample(NEAR_RHYTHMS, 11):
+            with self.subTest(nodes=nodes, trip=trip, kind=kind, up=up, down=down):
+                self.write("story.toml", BESIDE % (nodes, list(range(2, nodes + 1)), trip, kind, down, up + down))
+                self.assertLess(self.longest_gap([1, *range(3, nodes + 1)]), 60)
+
+    def test_short_freezes_of_a_near_node_cost_no_node(self):
+        for trip, up, down in (80, 300, 1200), (80, 1500, 2800), (40, 700, 2800):
+            with self.subTest(trip=trip, up=up, down=down):
+                self.write("story.toml", BESIDE % (3, [2, 3], trip, "freeze", down, up + down))
+                self.assertLess(self.longest_gap([1, 2, 3]), 30)
+
+    def test_two_near_nodes_whose_path_flaps_do_not_hold_each_other(self):
+        story = BESIDE % (3, [2, 3], 400, "cut", 1400, 1900)
+        self.write("story.toml", story.replace("nodes = [2]", "between = [2, 3]"))
+        self.assertLess(self.longest_gap([1, 2, 3]), 30)
 
     def test_a_sound_node_crashes_meanwhile(self):
         for _, (up, fast, node, at, lasts) in sample(CRASHES, 15):

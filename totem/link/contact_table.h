@@ -111,6 +111,7 @@ class ContactTable {
     void confirm(Instant now, Contact& contact, Instant at) const;
     bool take_gossip(Instant now, const Contact& from, const ContactReport& report);
     [[nodiscard]] Gossip gossip_of(Instant now, const Contact& contact) const;
+    void note_ended_rings(Instant now);
     void record_lateness(Instant now, std::size_t units, Contact& contact) const;
 
     const Settings* settings_;

@@ -22,7 +22,7 @@ std::vector<NodeId> Holds::steady_quorum(Instant now, const Contact& contact,
     for (const Contact& other : table_->contacts()) {
         if (other.node == settings_->config.self ||
             (other.node != contact.node && other.judged() && !other.left &&
-             other.steadiness.much_nearer_than(contact.steadiness) &&
+             other.steadiness.can_blame(contact.steadiness) &&
              other.steadiness.silence(now) <= silence)) {
             steady.push_back(other.node);
         }

@@ -34,8 +34,8 @@ class Holds {
 
   private:
     [[nodiscard]] bool finds_unsteady(Instant now, const Contact& contact) const;
-    // The nodes that are much nearer than `contact`, and silent for at most `silence`; none if they
-    // lack quorum. They need not be members: a ring that `contact` keeps from forming admits none.
+    // The nodes that can blame `contact`, and are silent for at most `silence`; none if they lack
+    // quorum. They need not be members: a ring that `contact` keeps from forming admits none.
     [[nodiscard]] std::vector<NodeId> steady_quorum(Instant now, const Contact& contact,
                                                     Duration silence) const;
 

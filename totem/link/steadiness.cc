@@ -25,12 +25,14 @@ void Steadiness::on_contact(Instant now, Instant at, const Timing& timing) {
     if (at - contact_at_ > break_after(timing)) {
         returned_at_ = now;
     } else {
-        const Duration trips = std::min(trip_.value_or(full), full) * kRoundTripsToSteady;
+        const Duration trip = std::max(trip_.value_or(full), ring_trip_.value_or(Duration{}));
+        const Duration trips = std::min(trip, full) * kRoundTripsToSteady;
         const auto percent = full * 100 / std::clamp(trips, timing.unit / 2, full);
         debt_ -= std::min(at - contact_at_, timing.unit) * percent / 100;
     }
     if (debt_ <= Duration{} || gone(now, timing)) {
         debt_ = {};
+        ring_trip_.reset();
         unsteady_ = false;
     }
     contact_at_ = at;

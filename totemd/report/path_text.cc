@@ -62,7 +62,8 @@ LogLine withdrawal_line(const Trace& trace) {
     if (reason == link::Withdrawal::kHeld) {
         return {Severity::kWarning, "TOTEM",
                 fmt::format("Node {} is held out of the ring until contact with it is steady: it "
-                            "keeps breaking off before a ring can form. Check its network",
+                            "keeps breaking off before a ring can form. Check its network and "
+                            "its load",
                             raw(trace.peer))};
     }
     return {Severity::kWarning, "TOTEM",

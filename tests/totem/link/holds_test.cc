@@ -20,8 +20,8 @@ class Holding : public ::testing::Test {
     }
 
     void pass(Duration time, const std::function<bool(const Packet&)>& drops) {
-        ring.delay_of = [drops](const Packet& p) {
-            const Duration delay = p.from == 3 || p.to == 3 ? kTimeout / 50 : Fabric::kDelay;
+        ring.delay_of = [drops, far = distant](const Packet& p) {
+            const Duration delay = p.from == far || p.to == far ? kTimeout / 50 : Fabric::kDelay;
             return drops(p) ? std::nullopt : std::optional(delay);
         };
         ring.run(time);
@@ -47,6 +47,7 @@ class Holding : public ::testing::Test {
                                   &totem::Trace::kind) != 0;
     }
 
+    unsigned distant = 3;
     Ring ring{3};
 };
 
@@ -191,6 +192,55 @@ TEST_F(Holding, APeerThatHasJustReturnedCannotAccuseASteadyMember) {
     EXPECT_FALSE(passes(join));
     pass(3 * kTimeout, nothing);
     EXPECT_TRUE(passes(join));
+}
+
+// Node 3 is near, and node 1 so far away that 25 round trips take kTimeout.
+class HoldingBesideADistantNode : public Holding {
+  public:
+    void SetUp() override {
+        distant = 1;
+        for (const unsigned node : {1U, 2U, 3U}) {
+            ring.at(node).config.token = kTimeout * 12 / 10;
+            ring.restart(node);
+        }
+        ring.form_ring(true);
+        pass(2 * kTimeout, nothing);
+    }
+    void end_ring(Duration up) {
+        pass(2 * kTimeout, between(3, {1, 2}));
+        pass(up, nothing);
+    }
+};
+
+TEST_F(HoldingBesideADistantNode, LastsAsLongAsTheirRingNeeds) {
+    end_ring(kTimeout * 4 / 10);
+    end_ring(kTimeout * 4 / 10);
+    EXPECT_TRUE(held_by(1) && held_by(2));
+    pass(kTimeout, nothing);
+    EXPECT_FALSE(held_by(1) || held_by(2));
+}
+
+TEST_F(HoldingBesideADistantNode, SparesAPeerThatIsSteadyBetweenItsBreaks) {
+    for (int time = 0; time < 4; ++time) {
+        end_ring(kTimeout * 12 / 10);
+    }
+    EXPECT_FALSE(ever_held(1) || ever_held(2));
+}
+
+TEST_F(HoldingBesideADistantNode, SparesAPeerWhoseBreaksEndNoRing) {
+    for (int time = 0; time < 30; ++time) {
+        break_line(kTimeout / 4);
+    }
+    EXPECT_FALSE(ever_held(1) || ever_held(2));
+}
+
+TEST_F(HoldingBesideADistantNode, SparesAPeerInALocalNetwork) {
+    distant = 0;
+    pass(kTimeout, nothing);
+    for (int time = 0; time < 4; ++time) {
+        end_ring(kTimeout * 4 / 10);
+    }
+    EXPECT_FALSE(ever_held(1) || ever_held(2));
 }
 
 TEST(Budget, LastingLossAddsNoHeartbeats) {
