@@ -7,12 +7,6 @@
 
 namespace totem::link {
 
-namespace {
-
-constexpr std::uint64_t kWindow = 64;
-
-}  // namespace
-
 void PathMonitor::restart(std::uint64_t round) {
     top_ = judged_ = highest_ = round - 1;
     lost_ = 0;
@@ -37,6 +31,10 @@ void PathMonitor::on_arrival(Instant now, std::uint64_t round) {
     }
     highest_ = std::max(highest_, round);
     last_arrival_ = now;
+}
+
+bool PathMonitor::has(std::uint64_t round) const noexcept {
+    return round <= highest_ && (top_ - round >= kWindow || ((lost_ >> (top_ - round)) & 1U) == 0);
 }
 
 // Without the rounds that may still be on their way.

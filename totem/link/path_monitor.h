@@ -24,6 +24,7 @@ class PathMonitor {
     static constexpr std::chrono::seconds kHoldMin{2};
     static constexpr std::chrono::seconds kHoldMax{16};
     static constexpr std::chrono::seconds kStable{10};
+    static constexpr std::uint64_t kWindow = 64;  // rounds that it remembers
 
     // Counting starts again at `round`; earlier rounds are not losses. A fault stays.
     void restart(std::uint64_t round);
@@ -31,7 +32,7 @@ class PathMonitor {
     // `cause` is a known reason why nothing can arrive, such as an interface that is down.
     void judge(Instant now, std::uint64_t round, const Timing& timing, Fault cause);
 
-    [[nodiscard]] bool has(std::uint64_t round) const noexcept { return highest_ >= round; }
+    [[nodiscard]] bool has(std::uint64_t round) const noexcept;
     [[nodiscard]] Rank rank() const noexcept;
     [[nodiscard]] Fault fault() const noexcept { return fault_; }
     [[nodiscard]] bool recovering() const noexcept { return clean_since_.has_value(); }

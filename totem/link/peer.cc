@@ -67,7 +67,7 @@ void Peer::reconfigure(Instant now) {
         path.published.since = now;
     }
     paths_ = std::move(paths);
-    open_.reset();
+    open_.clear();
 }
 
 // ---- arrivals -----------------------------------------------------------------------------------
@@ -89,7 +89,7 @@ bool Peer::on_origin(Instant now, const Origin& origin) {
     if (std::exchange(silent_, false) || restarted) {
         newest_round_ = origin.round - 1;
         newest_sequence_ = 0;
-        open_.reset();
+        open_.clear();
         for (Path& path : paths_) {
             path.unicast.restart(origin.round);
             path.multicast.restart(origin.round);
@@ -104,7 +104,9 @@ bool Peer::on_origin(Instant now, const Origin& origin) {
             best = std::min(best, path.round_trip.value_or(Duration::max()));
         }
         const Duration grace = kGrace + (best == Duration::max() ? Duration{} : best / 2);
-        open_ = open_.value_or(OpenRound{origin.round, now, now + grace});
+        if (open_.size() < PathMonitor::kWindow) {
+            open_.push_back({origin.round, now, now + grace});
+        }
     }
     return true;
 }
@@ -183,8 +185,8 @@ void Peer::on_probe(std::size_t network, const Probe& probe) {
 }
 
 void Peer::note_skew(Instant now, std::uint64_t round) {
-    if (open_ && open_->round == round) {
-        skew_ = std::max(skew_, std::min(now, open_->deadline) - open_->began);
+    if (const auto open = std::ranges::find(open_, round, &OpenRound::round); open != open_.end()) {
+        skew_ = std::max(skew_, std::min(now, open->deadline) - open->began);
     }
 }
 
@@ -199,19 +201,19 @@ bool Peer::beacons() const noexcept {
 
 bool Peer::round_complete() const {
     const bool with_beacons = beacons();
+    const std::uint64_t round = open_.front().round;
     return std::ranges::all_of(paths_, [&](const Path& path) {
-        return path.unicast.has(open_->round) &&
-               (!with_beacons || path.multicast.has(open_->round)) &&
+        return path.unicast.has(round) && (!with_beacons || path.multicast.has(round)) &&
                (path.announced_probe.bytes == 0 || path.probe_round >= path.announced_round);
     });
 }
 
 void Peer::update(Instant now, bool timers, std::vector<PathChange>& changes) {
-    if (open_ && (round_complete() || (timers && now >= open_->deadline))) {
+    while (!open_.empty() && (round_complete() || (timers && now >= open_.front().deadline))) {
         for (std::size_t network = 0; network < paths_.size(); ++network) {
             judge(now, network);
         }
-        open_.reset();
+        open_.pop_front();
         skew_ -= skew_ / 16;
     }
     silent_ = silent_ || (timers && now - heard_at_ >= settings_->timing.silence);
@@ -222,7 +224,7 @@ void Peer::update(Instant now, bool timers, std::vector<PathChange>& changes) {
 
 void Peer::judge(Instant now, std::size_t network) {
     Path& path = paths_[network];
-    const std::uint64_t round = open_->round;
+    const std::uint64_t round = open_.front().round;
     Fault cause = path.out.interface_up ? Fault::kNone : Fault::kPeerInterfaceDown;
     cause = networks()[network].up ? cause : Fault::kInterfaceDown;
     for (const auto& [monitor, expected] :
@@ -254,8 +256,8 @@ std::optional<Instant> Peer::deadline() const {
     if (!silent_ || (TOTEM_MUTANT(spins_on_silent_peer) && incarnation_ != 0)) {
         next = heard_at_ + settings_->timing.silence;
     }
-    if (open_) {
-        next = earlier(next, open_->deadline);
+    if (!open_.empty()) {
+        next = earlier(next, open_.front().deadline);
     }
     for (const Path& path : paths_) {
         next = earlier(next, path.publish_at);
@@ -316,7 +318,7 @@ Heartbeat Peer::heartbeat(Instant now, std::size_t network) {
 }
 
 bool Peer::has_news() const {
-    if (silent_ || open_) {
+    if (silent_ || !open_.empty()) {
         return false;
     }
     for (std::size_t network = 0; network < paths_.size(); ++network) {

@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <optional>
 #include <span>
 #include <vector>
@@ -126,8 +127,8 @@ class Peer {
     std::uint64_t previous_incarnation_ = 0;
     std::uint64_t newest_round_ = 0;
     std::uint64_t newest_sequence_ = 0;
-    std::optional<OpenRound> open_;
-    Instant heard_at_{};  // when a new round last arrived
+    std::deque<OpenRound> open_;  // oldest first; on a long line, several await judgement
+    Instant heard_at_{};          // when a new round last arrived
     Duration skew_{};
     bool silent_ = true;
     bool reported_ = false;

@@ -122,6 +122,25 @@ TEST(Health, ANetworkThatFlapsStaysOutAndOneThatRelapsesWaitsLonger) {
     EXPECT_EQ(fabric.path(1, 2, 1).failures, 2U);
 }
 
+// Each outage is over before the receiver has stopped waiting for its first rounds.
+TEST(Health, ANetworkThatFlapsOnALongLineStaysOut) {
+    Fabric fabric(2, 2);
+    const auto pass = [&fabric](Duration time, bool down) {
+        fabric.delay_of = [down](const Packet& p) {
+            return down && network_one(p) ? std::nullopt : std::optional<Duration>(400ms);
+        };
+        fabric.run(time);
+    };
+    pass(8s, false);
+    ASSERT_TRUE(fabric.path(1, 2, 1).in_use);
+    for (int flap = 0; flap < 8; ++flap) {
+        pass(700ms, true);
+        pass(1500ms, false);
+        EXPECT_FALSE(fabric.path(1, 2, 1).in_use) << flap;
+    }
+    EXPECT_EQ(fabric.path(1, 2, 0).failures, 0U);
+}
+
 TEST(Health, ASilentPeerIsNoFaultOfANetworkAndIsBackAtOnce) {
     for (const bool restarts : {false, true}) {
         Fabric fabric(2, 2);
