@@ -34,16 +34,7 @@ struct PvecmConfigChange : testing::Test {
     std::string shared = program.directory / "pve/corosync.conf";
     std::string lock = program.directory / "pve/priv/lock/file-corosync_conf";
     std::stringstream stream;
-    pvecm::Context context{.in = stream,
-                           .out = stream,
-                           .err = stream,
-                           .cluster = program.cluster,
-                           .host = program.host,
-                           .config = program.config,
-                           .daemons = program.daemons,
-                           .lock_path = program.directory / "lock",
-                           .shared_config_path = shared,
-                           .var_lib = program.directory / "var"};
+    pvecm::Context context = program.context_on(stream, stream, stream);
 };
 
 TEST_F(PvecmConfigChange, WritesUnderTheLockWithAHigherVersion) {

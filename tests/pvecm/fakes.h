@@ -206,14 +206,10 @@ inline void write_file(const std::string& path, const std::string& text) {
 
 class Program {
   public:
-    // The exit status; what it wrote is in out and err.
-    int run(const std::vector<std::string>& words, const std::string& typed = "") {
-        std::istringstream in(typed);
-        std::ostringstream out_stream;
-        std::ostringstream err_stream;
+    pvecm::Context context_on(std::istream& in, std::ostream& output, std::ostream& errors) {
         pvecm::Context context{.in = in,
-                               .out = out_stream,
-                               .err = err_stream,
+                               .out = output,
+                               .err = errors,
                                .cluster = cluster,
                                .host = host,
                                .config = config,
@@ -223,6 +219,14 @@ class Program {
                                .shared_config_path = directory / "pve/corosync.conf"};
         context.var_lib = directory / "var";
         context.units = directory / "units";
+        return context;
+    }
+    // The exit status; what it wrote is in out and err.
+    int run(const std::vector<std::string>& words, const std::string& typed = "") {
+        std::istringstream in(typed);
+        std::ostringstream out_stream;
+        std::ostringstream err_stream;
+        pvecm::Context context = context_on(in, out_stream, err_stream);
         const int status = pvecm::run_program(context, words);
         out = out_stream.str();
         err = err_stream.str();

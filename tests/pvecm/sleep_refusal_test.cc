@@ -31,16 +31,7 @@ struct SleepRefusal : testing::Test {
 
     Program program;
     std::stringstream stream;
-    pvecm::Context context{.in = stream,
-                           .out = stream,
-                           .err = stream,
-                           .cluster = program.cluster,
-                           .host = program.host,
-                           .config = program.config,
-                           .daemons = program.daemons,
-                           .lock_path = program.directory / "lock",
-                           .shared_config_path = program.directory / "pve/corosync.conf",
-                           .var_lib = program.directory / "var"};
+    pvecm::Context context = program.context_on(stream, stream, stream);
     reconfig::change::Layout layout;
     reconfig::change::Observation seen;
 };
