@@ -94,6 +94,7 @@ bool Peer::on_origin(Instant now, const Origin& origin) {
             path.unicast.restart(origin.round);
             path.multicast.restart(origin.round);
             path.probe_round = 0;
+            path.announced_probe = {};
         }
     }
     if (origin.round > newest_round_) {
@@ -104,7 +105,9 @@ bool Peer::on_origin(Instant now, const Origin& origin) {
             best = std::min(best, path.round_trip.value_or(Duration::max()));
         }
         const Duration grace = kGrace + (best == Duration::max() ? Duration{} : best / 2);
-        if (open_.size() < PathMonitor::kWindow) {
+        // Rounds that arrive together, as after a stall, are no separate evidence.
+        const bool burst = !open_.empty() && now - open_.back().began < settings_->timing.fast / 2;
+        if (!burst && open_.size() < PathMonitor::kWindow) {
             open_.push_back({origin.round, now, now + grace});
         }
     }
@@ -131,7 +134,8 @@ bool Peer::on_heartbeat(Instant now, std::size_t network, const Heartbeat& heart
         path.unicast.on_arrival(now, heartbeat.origin.round);
         note_skew(now, heartbeat.origin.round);
     }
-    if (heartbeat.probe.bytes != 0) {
+    // On a long line, the next probe is announced before a lost one is judged.
+    if (heartbeat.probe.bytes != 0 && !path.awaits_probe()) {
         path.announced_probe = heartbeat.probe;
         path.announced_round = heartbeat.origin.round;
     }
@@ -204,7 +208,7 @@ bool Peer::round_complete() const {
     const std::uint64_t round = open_.front().round;
     return std::ranges::all_of(paths_, [&](const Path& path) {
         return path.unicast.has(round) && (!with_beacons || path.multicast.has(round)) &&
-               (path.announced_probe.bytes == 0 || path.probe_round >= path.announced_round);
+               !path.awaits_probe();
     });
 }
 

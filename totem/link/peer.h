@@ -96,6 +96,10 @@ class Peer {
 
         PathStatus published;
         std::optional<Instant> publish_at;
+
+        [[nodiscard]] bool awaits_probe() const {
+            return announced_probe.bytes != 0 && probe_round < announced_round;
+        }
     };
     struct OpenRound {
         std::uint64_t round = 0;

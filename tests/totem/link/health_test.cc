@@ -141,6 +141,23 @@ TEST(Health, ANetworkThatFlapsOnALongLineStaysOut) {
     EXPECT_EQ(fabric.path(1, 2, 0).failures, 0U);
 }
 
+// One network has lost the last round before the stall, and ends it a moment later.
+TEST(Health, RoundsThatArriveTogetherAfterAStallCountAsOneMiss) {
+    Fabric fabric(2, 2);
+    fabric.settle();
+    fabric.delay_of = dropping(network_one);
+    fabric.sent.clear();
+    while (fabric.sent.empty() || fabric.sent.back().from != 2) {
+        fabric.run(1ms);
+    }
+    const Instant end = fabric.now() + 300ms;
+    fabric.delay_of = [&](const Packet& p) {
+        return std::max<Duration>(end + p.network * 10ms - fabric.now(), Fabric::kDelay);
+    };
+    fabric.run(2s);
+    EXPECT_EQ(fabric.path(1, 2, 1).failures, 0U);
+}
+
 TEST(Health, ASilentPeerIsNoFaultOfANetworkAndIsBackAtOnce) {
     for (const bool restarts : {false, true}) {
         Fabric fabric(2, 2);
@@ -211,6 +228,16 @@ TEST(Health, ASmallMtuIsFoundExactlyAndSoIsItsRepair) {
     fabric.delay_of = dropping(nothing);
     fabric.run(1500ms);
     EXPECT_EQ(fabric.path(1, 2, 0).state, PathState::kUp);
+}
+
+TEST(Health, ASmallMtuIsFoundOnALongLine) {
+    Fabric fabric(2, 1);
+    fabric.form_ring(true);
+    fabric.delay_of = [](const Packet& p) {
+        return p.frame.size() + 28 > 1400 ? std::nullopt : std::optional<Duration>(150ms);
+    };
+    fabric.run(60s);
+    EXPECT_EQ(fabric.path(1, 2, 0).out.mtu, 1400U);
 }
 
 TEST(Health, AMulticastFaultDuringAHoldDownIsNotReportedAsADeadPath) {
