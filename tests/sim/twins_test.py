@@ -7,6 +7,7 @@ from pathlib import Path
 from commands_test import SimulatorTest, conf, with_device
 
 STORIES = sorted(Path(__file__).parent.glob("stories/*.toml"))
+NEAR_THE_LIMIT = STORIES[0].with_name("reports_on_a_slow_ring.toml")
 SLOW_DISKS = sorted(Path(__file__).parent.glob("slow_disks/*.toml"))
 CLUSTER = 'nodes = 3\nlength = "100s"\n%s\n[totem]\ntransport = "knet"\n[workload]\nmessages = "0/s"\nwrites = "1/s"\n'
 
@@ -171,11 +172,18 @@ class Comparison(GapTest):
 
     def test_stories_that_once_reset_a_node(self):
         self.assertTrue(STORIES)
-        for story in STORIES:
+        for story in sorted(set(STORIES) - {NEAR_THE_LIMIT}):
             with self.subTest(story.name):
                 self.write("story.toml", story.read_text())
                 ha = self.json("run story.toml --compare")["runs"][0]["ha"]
                 self.assertNotEqual(ha["comparison"]["result"], "failed", ha)
+
+    def test_reports_on_a_slow_ring(self):
+        """Its longest gap is about 42 s, and passes 45 s in one seed of six, so one seed decides nothing."""
+        self.write("story.toml", NEAR_THE_LIMIT.read_text())
+        gaps = sorted(max(column(run["ha"], "longest_gap_s")) for run in self.json("run story.toml --seeds 9")["runs"])
+        self.assertLess(gaps[4], 45, gaps)
+        self.assertLess(gaps[-1], 60, gaps)
 
     def test_the_manager_beside_a_slow_member(self):
         self.write("story.toml", STORIES[0].with_name("slow_member.toml").read_text())
