@@ -69,7 +69,9 @@ void PathMonitor::judge(Instant now, std::uint64_t round, const Timing& timing, 
 Fault PathMonitor::evidence(Instant now, const Timing& timing) const {
     const bool lasts = misses_ >= kMissesForFault && now - missing_since_ >= timing.fault_after;
     if (lasts || (TOTEM_MUTANT(burst_is_a_fault) && misses_ > 1)) {
-        const bool arrives_late = last_arrival_ && *last_arrival_ > missing_since_ &&
+        // If a newer round has come in time, the missed ones were lost.
+        const bool arrives_late = highest_ <= judged_ && last_arrival_ &&
+                                  *last_arrival_ > missing_since_ &&
                                   now - *last_arrival_ < timing.interval * kMissesForFault;
         return arrives_late ? Fault::kSlow : Fault::kDead;
     }

@@ -137,6 +137,7 @@ TEST(Health, ANetworkThatFlapsOnALongLineStaysOut) {
         pass(700ms, true);
         pass(1500ms, false);
         EXPECT_FALSE(fabric.path(1, 2, 1).in_use) << flap;
+        EXPECT_EQ(fabric.path(1, 2, 1).in.fault, Fault::kDead) << flap;
     }
     EXPECT_EQ(fabric.path(1, 2, 0).failures, 0U);
 }
