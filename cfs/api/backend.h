@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "cfs/core/status/cluster_log.h"
+#include "cfs/core/tree/access.h"
 #include "cfs/core/tree/tree_view.h"
 
 namespace cfs::api {
@@ -25,6 +26,7 @@ class Backend {
 
     // The newest tree; never null.
     [[nodiscard]] virtual std::shared_ptr<const TreeView> snapshot() = 0;
+    [[nodiscard]] virtual AccessRules access_rules() = 0;
     // The content of a virtual file.
     [[nodiscard]] virtual std::string text(Text which) = 0;
 

@@ -146,7 +146,8 @@ Reply RequestHandler::get_config(const Caller& caller, std::string_view payload)
     const auto view = backend_->snapshot();
     // The error must not tell which private files exist.
     if (!caller.root &&
-        (is_private(*path) || !readable_by_group(*view, *deepest_entry(*view, *path)))) {
+        (is_private(*path) ||
+         !readable_by_group(*view, *deepest_entry(*view, *path), backend_->access_rules()))) {
         return {EPERM};
     }
     const EntryRef file = view->resolve(*path);
@@ -207,15 +208,17 @@ Reply RequestHandler::properties(const Caller& caller, std::uint32_t guest,
         return {EINVAL};
     }
     const auto view = backend_->snapshot();
+    // The web interface reads the configurations of all guests.
+    const bool restricted = !caller.root && backend_->access_rules() != AccessRules::kProxmox;
     if (guest == 0) {
-        auto all = guest_properties_.of_all(view, {std::move(names), !caller.root});
+        auto all = guest_properties_.of_all(view, {std::move(names), restricted});
         return all ? Reply{0, std::move(*all)} : Reply{EMSGSIZE};
     }
     const EntryRef file = find_guest(*view, guest);
     if (!file) {
         return {ENOENT};
     }
-    if (!caller.root && !readable_by_group(*view, *file)) {
+    if (restricted && !readable_by_group(*view, *file)) {
         return {EPERM};
     }
     return {0, GuestProperties::of_guest(guest, *file, names)};

@@ -139,6 +139,7 @@ std::optional<Failure> Daemon::open_all() {
     warn_of_dangling_links();
     published_ = std::make_unique<Published>(host_name(), loaded_->state.snapshot(),
                                              [this](bool on) { set_debug(on); });
+    web_access_.emplace(line_, *published_, log_);
     store_alerts_.attach(published_->alerts());
     MountOptions options;
     options.path = line_.mount_path();
@@ -365,6 +366,7 @@ void Daemon::start_host_files() {
         if (files_lost_) {
             return;
         }
+        web_access_->log_opened_files();
         const auto tree = published_->snapshot();
         if (local_) {
             local_config_->poll(*tree, last);

@@ -26,6 +26,7 @@
 #include "cfs/daemon/polling_thread.h"
 #include "cfs/daemon/published.h"
 #include "cfs/daemon/store_thread.h"
+#include "cfs/daemon/web_access.h"
 #include "cfs/fuse/mount.h"
 #include "totem/process/log.h"
 #include "totem/process/process.h"
@@ -86,6 +87,7 @@ class Daemon {
     bool local_ = false;
     bool disk_full_ = false;  // at the start
     std::unique_ptr<Published> published_;
+    std::optional<WebAccess> web_access_;
     std::unique_ptr<Mount> mount_;
     std::atomic<bool> files_lost_{false};  // with the database; nothing shows the empty tree
     std::unique_ptr<ApiThread> api_;

@@ -155,6 +155,7 @@ totem::host::FollowQuorum Published::follow_quorum() const {
 void Published::publish_setting(const totem::host::FollowQuorum& setting) {
     const std::lock_guard lock(mutex_);
     follow_quorum_ = setting;
+    follows_quorum_ = setting.on;
 }
 
 PmxcfsStates Published::pmxcfs() const {

@@ -33,6 +33,11 @@ class Published final : public Files {
     // Before the first reader.
     void set_forward(Forward forward) { forward_ = std::move(forward); }
     void set_on_abandon(std::function<void(CallerGone)> tell) { on_abandon_ = std::move(tell); }
+    // `follows_quorum` holds until publish_setting().
+    void set_host(bool proxmox, bool follows_quorum) {
+        proxmox_ = proxmox;
+        follows_quorum_ = follows_quorum;
+    }
 
     [[nodiscard]] std::shared_ptr<const TreeView> snapshot() const override;
     [[nodiscard]] bool writable() const override;
@@ -44,6 +49,9 @@ class Published final : public Files {
     [[nodiscard]] std::string node_name() const override { return node_name_; }
     void submit(Wish wish, Completion completion) override;
     void abandon(std::uint64_t caller) override { on_abandon_({caller}); }
+    [[nodiscard]] AccessRules access_rules() const override {
+        return proxmox_ || follows_quorum_ ? AccessRules::kProxmox : AccessRules::kPlain;
+    }
     [[nodiscard]] bool debug() const override { return debug_; }
     void set_debug(bool on) override;
     [[nodiscard]] std::string cluster_log() const override;
@@ -85,6 +93,8 @@ class Published final : public Files {
     std::atomic<Instant> storing_since_{Instant::max()};
     std::atomic<bool> accepting_{false};
     std::atomic<bool> debug_{false};
+    bool proxmox_ = false;  // Proxmox VE is installed
+    std::atomic<bool> follows_quorum_{false};
 
     mutable std::mutex mutex_;
     std::shared_ptr<const TreeView> view_;  // by mutex_, as the rest

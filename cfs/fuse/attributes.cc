@@ -66,11 +66,11 @@ Inode from_kernel(KernelInode inode) noexcept {
     return Inode{raw(inode) == kTreeOne ? raw(kKernelRoot) : raw(inode)};
 }
 
-mode_t permissions(const TreeView& view, const Entry& entry, bool writable) {
+mode_t permissions(const TreeView& view, const Entry& entry, bool writable, AccessRules rules) {
     if (entry.inode == kRootInode) {
         return 0755;
     }
-    const bool secret = is_closed_by_chmod(view, entry) || is_private(view, entry);
+    const bool secret = is_closed_by_chmod(view, entry, rules) || is_private(view, entry);
     const mode_t mode = permissions_of(entry.is_directory(), secret, entry.name);
     return writable ? mode : mode & ~kWriteBits;
 }
@@ -78,7 +78,7 @@ mode_t permissions(const TreeView& view, const Entry& entry, bool writable) {
 struct stat attributes(const TreeView& view, const Entry& entry, Ownership ownership) {
     const bool directory = entry.is_directory();
     struct stat st = filled(entry, directory ? 0 : entry.content.size(), ownership.group);
-    st.st_mode = permissions(view, entry, ownership.writable);
+    st.st_mode = permissions(view, entry, ownership.writable, ownership.rules);
     st.st_mode |= directory ? S_IFDIR : S_IFREG;
     st.st_nlink = directory ? 2 + view.subdirectories(entry.inode) : 1;
     if (entry.inode == kRootInode) {

@@ -32,10 +32,12 @@ inline constexpr std::uint64_t kFirstViewInode = std::uint64_t{1} << 52U;
 struct Ownership {
     gid_t group = 0;
     bool writable = false;
+    AccessRules rules = AccessRules::kPlain;
 };
 
 // The bits of the permissions alone.
-[[nodiscard]] mode_t permissions(const TreeView& view, const Entry& entry, bool writable);
+[[nodiscard]] mode_t permissions(const TreeView& view, const Entry& entry, bool writable,
+                                 AccessRules rules = AccessRules::kPlain);
 
 // `entry` is in `view`.
 [[nodiscard]] struct stat attributes(const TreeView& view, const Entry& entry, Ownership ownership);

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "cfs/core/replica/replica.h"
+#include "cfs/core/tree/access.h"
 #include "cfs/core/tree/operation.h"
 #include "cfs/core/tree/tree_view.h"
 
@@ -84,6 +85,8 @@ class Files {
     virtual void submit(Wish wish, Completion completion) = 0;
     // See CallerGone. The completions are still called.
     virtual void abandon(std::uint64_t caller) = 0;
+
+    [[nodiscard]] virtual AccessRules access_rules() const { return AccessRules::kPlain; }
 
     // More log lines (.debug).
     [[nodiscard]] virtual bool debug() const = 0;

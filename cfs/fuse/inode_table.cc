@@ -136,7 +136,8 @@ void InodeTable::follow(const EntryRef& before, const EntryRef& after, bool dive
     if (after || entry.is_directory()) {
         return;
     }
-    RemovedFile removed{diverged ? nullptr : before, permissions(*view_, entry, true),
+    RemovedFile removed{diverged ? nullptr : before,
+                        permissions(*view_, entry, true, files_->access_rules()),
                         view_->path_of(entry.inode)};
     if (open != open_.end()) {
         open->second.presence = diverged ? Presence::kStale : Presence::kRemoved;

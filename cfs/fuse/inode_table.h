@@ -16,6 +16,7 @@
 #include "cfs/core/replica/replica.h"
 #include "cfs/core/tree/tree_view.h"
 #include "cfs/fuse/attributes.h"
+#include "cfs/fuse/files.h"
 #include "cfs/fuse/known_inodes.h"
 #include "cfs/fuse/notifier.h"
 #include "cfs/fuse/removed_files.h"
@@ -43,7 +44,8 @@ struct FoundInode {
 
 class InodeTable {
   public:
-    explicit InodeTable(ViewRef view) : view_(std::move(view)) {}
+    // `files` outlives it.
+    explicit InodeTable(const Files& files) : files_(&files), view_(files.snapshot()) {}
 
     [[nodiscard]] ViewRef view() const;
     [[nodiscard]] FoundInode find(Inode inode) const;
@@ -82,6 +84,7 @@ class InodeTable {
     void invalidate(const EntryRef& before, const EntryRef& after,
                     std::vector<Notifier::Forget>& out) const;
 
+    const Files* files_;
     KnownInodes known_;
     mutable std::mutex mutex_;
     ViewRef view_;

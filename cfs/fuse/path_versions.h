@@ -14,56 +14,13 @@
 
 #include "cfs/core/replica/replica.h"
 #include "cfs/core/tree/tree_view.h"
+#include "cfs/core/tree/watched_paths.h"
 
 namespace cfs {
 
 class PathVersions {
   public:
-    // In the order in which .version shows them. Clients know most of them by heart, so none of
-    // the peer's is missing.
-    static constexpr std::array<std::string_view, 43> kWatched{"corosync.conf",
-                                                               "corosync.conf.new",
-                                                               "storage.cfg",
-                                                               "user.cfg",
-                                                               "domains.cfg",
-                                                               "notifications.cfg",
-                                                               "priv/notifications.cfg",
-                                                               "priv/shadow.cfg",
-                                                               "priv/acme/plugins.cfg",
-                                                               "priv/tfa.cfg",
-                                                               "priv/token.cfg",
-                                                               "priv/wg-keys.cfg",
-                                                               "datacenter.cfg",
-                                                               "vzdump.cron",
-                                                               "vzdump.conf",
-                                                               "jobs.cfg",
-                                                               "ha/crm_commands",
-                                                               "ha/manager_status",
-                                                               "ha/resources.cfg",
-                                                               "ha/rules.cfg",
-                                                               "ha/groups.cfg",
-                                                               "ha/fence.cfg",
-                                                               "status.cfg",
-                                                               "replication.cfg",
-                                                               "ceph.conf",
-                                                               "sdn/vnets.cfg",
-                                                               "sdn/zones.cfg",
-                                                               "sdn/controllers.cfg",
-                                                               "sdn/subnets.cfg",
-                                                               "sdn/ipams.cfg",
-                                                               "sdn/mac-cache.json",
-                                                               "sdn/pve-ipam-state.json",
-                                                               "sdn/dns.cfg",
-                                                               "sdn/fabrics.cfg",
-                                                               "sdn/route-maps.cfg",
-                                                               "sdn/prefix-lists.cfg",
-                                                               "sdn/.running-config",
-                                                               "virtual-guest/cpu-models.conf",
-                                                               "virtual-guest/profiles.cfg",
-                                                               "firewall/cluster.fw",
-                                                               "mapping/directory.cfg",
-                                                               "mapping/pci.cfg",
-                                                               "mapping/usb.cfg"};
+    static constexpr auto kWatched = kWatchedPaths;
 
     PathVersions() { counts_.fill(1); }
 

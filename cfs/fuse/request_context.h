@@ -28,7 +28,9 @@ struct RequestContext {
     Submitter& submitter;
     gid_t group = 0;  // of everything
 
-    [[nodiscard]] Ownership ownership() const { return {group, files.writable()}; }
+    [[nodiscard]] Ownership ownership() const {
+        return {group, files.writable(), files.access_rules()};
+    }
 
     [[nodiscard]] fuse_entry_param entry_reply(const FoundInode& found) const {
         fuse_entry_param entry{};

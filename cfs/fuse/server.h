@@ -20,7 +20,7 @@ namespace cfs {
 
 struct Server {
     Server(Files& daemon, const MountOptions& options)
-        : inodes(daemon.snapshot()),
+        : inodes(daemon),
           submitter(daemon, inodes, options.on_failed),
           context{daemon, inodes, submitter, options.group},
           virtual_files(context, options.started) {}

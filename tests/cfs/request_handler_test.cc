@@ -23,6 +23,7 @@ class Pve2Requests : public ::testing::Test, public Backend {
     std::shared_ptr<const TreeView> snapshot() override {
         return std::make_shared<const TreeView>(tree.state.snapshot());
     }
+    AccessRules access_rules() override { return rules; }
     std::string text(Text /*which*/) override { return "text"; }
     Errno set_status(std::string_view key, std::string_view data) override {
         return store.set({}, key, data);
@@ -41,6 +42,7 @@ class Pve2Requests : public ::testing::Test, public Backend {
     std::string locks(bool root = true) { return ask(11, "\0\0\0\0lock\0"s, root).data; }
 
     testing::Replica tree;
+    AccessRules rules = AccessRules::kPlain;
     StatusStore store;
     RequestHandler handler{*this};
 };
@@ -149,6 +151,22 @@ TEST_F(Pve2Requests, WwwDataGetsNothingOfAFileThatOnlyRootMayRead) {
         EXPECT_EQ(ask(6, path + '\0', false).error, EPERM);
         tree.apply(SetOwnerOnly{tree.inode(hidden), false});
     }
+}
+
+TEST_F(Pve2Requests, UnderProxmoxWwwDataGetsGuestsWhateverTheirMode) {
+    const std::string path = "nodes/a/lxc/100.conf";
+    tree.mkdirs("nodes/a/lxc");
+    tree.put(path, "lock: x\n");
+    tree.put("nodes/a/notes", "secret");
+    tree.set_owner_only(path, true);
+    tree.set_owner_only("nodes", true);
+    EXPECT_EQ(locks(false), "{\n\n}\n");
+    rules = AccessRules::kProxmox;
+    EXPECT_EQ(locks(false), "{\n\"100\":{\"lock\": \"x\"}\n}\n");
+    EXPECT_EQ(ask(11, "d\0\0\0lock\0"s, false).data, locks());
+    EXPECT_EQ(ask(6, path + '\0', false).data, "lock: x\n");
+    EXPECT_EQ(ask(6, "nodes/a/lxc/101.conf\0"s, false).error, ENOENT);
+    EXPECT_EQ(ask(6, "nodes/a/notes\0"s, false).error, EPERM);
 }
 
 }  // namespace

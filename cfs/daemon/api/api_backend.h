@@ -13,6 +13,7 @@ class ApiBackend final : public api::Backend {
     ApiBackend(Published& published, Mount& mount) : published_(&published), mount_(&mount) {}
 
     [[nodiscard]] std::shared_ptr<const TreeView> snapshot() override;
+    [[nodiscard]] AccessRules access_rules() override { return published_->access_rules(); }
     [[nodiscard]] std::string text(Text which) override;
     [[nodiscard]] Errno set_status(std::string_view key, std::string_view data) override;
     [[nodiscard]] std::string status(std::string_view node, std::string_view key) override;

@@ -6,6 +6,7 @@
 
 #include <gtest/gtest.h>
 
+#include "cfs/core/tree/watched_paths.h"
 #include "cfs/fuse/refusal.h"
 #include "cfs/fuse/views.h"
 #include "tests/cfs/replica.h"
@@ -131,6 +132,61 @@ TEST(Attributes, CertificatesOfTheWebInterfaceStayReadableWhateverIsStored) {
     for (const char* path : {"pve-ssl.key", "nodes/pve-ssl.key", "nodes/n1/lxc/pve-ssl.key",
                              "sub/pve-ssl.key", "nodes/n1/other-ssl.key"}) {
         expect_open(path, false);
+    }
+}
+
+struct ProxmoxTree : Replica {
+    void add(const std::string& path) {
+        if (const std::size_t slash = path.rfind('/'); slash != std::string::npos) {
+            mkdirs(path.substr(0, slash));
+        }
+        create(path);
+    }
+    // As the kernel decides it, from the modes on the way. pve2 must come to the same result.
+    [[nodiscard]] bool group_reads(const std::string& path) const {
+        const TreeView& view = state.tree();
+        bool reads = true;
+        for (EntryRef at = entry(path); at->inode != kRootInode; at = view.find(at->parent)) {
+            reads = reads && (permissions(view, *at, true, AccessRules::kProxmox) & S_IRGRP) != 0;
+        }
+        EXPECT_EQ(readable_by_group(view, *entry(path), AccessRules::kProxmox), reads) << path;
+        return reads;
+    }
+};
+
+// Closes the file, and then each directory above it alone.
+void expect_after_any_chmod(const std::string& path, bool readable) {
+    ProxmoxTree tree;
+    tree.add(path);
+    for (std::size_t end = path.size(); end != std::string::npos; end = path.rfind('/', end - 1)) {
+        const std::string closed = path.substr(0, end);
+        ASSERT_EQ(tree.set_owner_only(closed, true), Errno::kOk);
+        EXPECT_EQ(tree.group_reads(path), readable) << path << " after a chmod of " << closed;
+        tree.set_owner_only(closed, false);
+    }
+}
+
+TEST(Attributes, UnderProxmoxNoChmodClosesWhatTheWebInterfaceReads) {
+    for (const std::string_view path : kWatchedPaths) {
+        expect_after_any_chmod(std::string(path), !path.starts_with("priv/"));
+    }
+    for (const char* path :
+         {"authkey.pub", "authkey.pub.old", "pve-root-ca.pem", "pve-www.key", "firewall/100.fw",
+          "sdn/firewall/vnet0.fw", "nodes/n1/qemu-server/100.conf", "nodes/n1/lxc/101.conf",
+          "nodes/n1/config", "nodes/n1/host.fw", "nodes/n1/lrm_status", "nodes/n1/pve-ssl.key",
+          "nodes/n1/pveproxy-ssl.pem", "nodes/n1/ssh_known_hosts"}) {
+        expect_after_any_chmod(path, true);
+    }
+}
+
+TEST(Attributes, UnderProxmoxEveryOtherFileIsClosedByItsOwnFlagOrADirectorys) {
+    for (const char* path :
+         {"notes", "user.cfg.bak", "user.cfg/inside", "ha", "ha/notes", "copy/user.cfg",
+          "firewall/notes", "firewall/sub/100.fw", "sdn/zones.cfg.bak", "nodes/config",
+          "nodes/n1/notes", "nodes/n1/config/inside", "nodes/n1/sub/deep/config",
+          "nodes/n1/lxc/100.conf.bak", "nodes/n1.old/lxc/100.conf", "nodes/NODE/TYPE/GUEST",
+          "nodes/n1/priv/config", "priv/authkey.key", "ceph/ceph.client.crash.keyring"}) {
+        expect_after_any_chmod(path, false);
     }
 }
 

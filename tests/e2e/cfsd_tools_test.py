@@ -1,0 +1,75 @@
+#!/usr/bin/env python3
+"""Everyday tools on /etc/pve under Proxmox VE: the modes that they bring along."""
+
+import unittest
+from errno import EPERM
+
+import pve2_client as pve2
+from cfsd_api_test import WWW, ApiTest
+from cfsd_history_test import ANSIBLE
+from files import MOUNT
+from harness import OURS
+
+GUEST = "nodes/node1/qemu-server/100.conf"
+# Everything in it is for its owner only.
+PRIVATE_COPY = """umask 077; mkdir -p /run/src/sub /run/copy/nodes/node1/qemu-server /run/copy/priv; cd /run/copy
+    for name in %s nodes/node1/notes priv/key storage.cfg notes ../src/sub/a; do echo text >$name; done""" % GUEST
+OPENED = '"/etc/pve/%s" stays readable by www-data'
+
+
+class Tools(ApiTest):
+    def shell(self, node, script):
+        return self.lab.run(node, "sh", "-ec", "cd %s; %s" % (MOUNT, script))
+
+    def expect(self, node, readable=(), closed=()):
+        """For www-data, through the mount and through pve2."""
+        client = self.connect(node, WWW)
+        for name in (*readable, *closed):
+            said = self.lab.run(node, "setpriv", "--reuid=%d" % WWW[0], "--regid=%d" % WWW[1], "--clear-groups", "cat",
+                                MOUNT + "/" + name, check=False)
+            self.assertIn("text" if name in readable else "Permission denied", said, name)
+            self.assertEqual(client(pve2.get_config(name)), (0, b"text\n") if name in readable else (EPERM, b""), name)
+
+    def test_no_mode_locks_the_web_interface_out(self):
+        self.ring([OURS] * 2, quorum="files_follow_quorum: yes")
+        self.lab.run(1, "sh", "-ec", PRIVATE_COPY)
+        self.shell(1, "t=$(mktemp -p /run); echo text >$t; mv $t user.cfg; install -m 600 /run/copy/notes pve-www.key")
+        self.lab.run(1, "python3", "-c", ANSIBLE.replace("0o644", "0o600"), MOUNT + "/datacenter.cfg")
+        self.spread(1, 2)
+        self.expect(2, ["user.cfg", "pve-www.key", "datacenter.cfg"])
+        # tar leaves the mode of what it creates to open and mkdir, which ignore it.
+        tar = "mkdir nodes; tar -C /run/copy -c . | tar -x; chmod 600 notes"
+        for copy in "cp -a /run/copy/. .", "rsync -a /run/copy/ .", tar:
+            with self.subTest(copy):
+                self.shell(1, "rm -rf nodes priv storage.cfg notes; " + copy)
+                self.spread(1, 2)
+                self.expect(2, [GUEST, "storage.cfg"], ["notes", "nodes/node1/notes", "priv/key"])
+                self.assertEqual(self.connect(2, WWW).json(pve2.guest_property(100, "name")), {})
+        for name in "user.cfg", "pve-www.key", "datacenter.cfg", "nodes", GUEST:
+            self.wait_log(2, OPENED % name)
+        self.assertEqual(self.log(2).count(OPENED % "user.cfg"), 1)
+        self.assertNotIn('notes" stays', self.log(2))
+        # The flag is stored, and counts again under another name.
+        self.shell(2, "mv datacenter.cfg datacenter.old")
+        self.expect(2, closed=["datacenter.old"])
+        # The rule does not depend on the ring daemon.
+        self.stop(2)
+        self.lab.stop(2)
+        self.start(2)
+        self.expect(2, ["user.cfg"], ["notes"])
+
+    def test_proxmox_is_enough_without_the_option(self):
+        self.ring([OURS], quorum="files_follow_quorum: no")
+        self.shell(1, "echo text >user.cfg; chmod 600 user.cfg")
+        self.expect(1, closed=["user.cfg"])
+        self.stop(1)
+        self.lab.run(1, "sh", "-ec", "mkdir /run/upper /run/work; mount -t overlay overlay -o "
+                     "lowerdir=/usr/bin,upperdir=/run/upper,workdir=/run/work /usr/bin; touch /usr/bin/pmxcfs.distrib")
+        self.start(1)
+        self.wait_writable([1])
+        self.expect(1, ["user.cfg"])
+        self.wait_log(1, OPENED % "user.cfg")
+
+
+if __name__ == "__main__":
+    unittest.main()
