@@ -70,6 +70,7 @@ class Machine:
         command += ["--image", image] if image else [harness.BUILD if install else ""]
         if name:
             command = ["nsenter", "-t", str(network), "-n", *command, name]
+        command = ["setpriv", "--pdeathsig", "TERM", *command]  # it ends with a test that a signal ends
         self.child = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=self.console, stderr=subprocess.STDOUT)
 
     def boot(self) -> None:

@@ -28,6 +28,10 @@ BIN = os.path.join(BUILD, "bin")
 os.environ.setdefault("ASAN_OPTIONS", "verify_asan_link_order=0")
 PEER_ENV = ["env", "LD_LIBRARY_PATH=" + os.path.join(PEER, "libs")]
 
+# After KeyboardInterrupt, Python would wait for a test's threads. Each lab goes down when this process has ended.
+if signal.getsignal(signal.SIGINT) is signal.default_int_handler:
+    signal.signal(signal.SIGINT, signal.SIG_DFL)
+
 OURS = "totemd"
 PEERS = "corosync"
 
@@ -122,6 +126,11 @@ class Cluster:
         self.state = tempfile.mkdtemp(prefix="quorate-lab-")
         self.closed = False
         self.children = []
+        # No cleanup runs when a signal ends the test. The guard is no descendant, so it outlives that signal.
+        watched, self.guard = os.pipe()
+        subprocess.run(["setsid", "--fork", LAB, "guard"], env=dict(os.environ, QUORATE_LAB=self.state), check=True,
+                       stdin=watched, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        os.close(watched)
         unpack_peer()
         self.lab("up", str(len(daemons) + strangers), str(networks))
         for node in self.nodes():
@@ -163,6 +172,9 @@ class Cluster:
             child.wait()
             child.stdout.close()
         self.lab("down", check=False)
+        if not self.closed:
+            os.write(self.guard, b"closed\n")
+            os.close(self.guard)
         self.closed = True
         said = self.sanitizers_said() or self.accusations()
         shutil.rmtree(self.state, ignore_errors=True)

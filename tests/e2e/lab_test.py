@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The lab itself: `lab down` leaves nothing behind, wherever `lab up` was killed."""
+"""The lab itself: `lab down` leaves nothing behind, wherever `lab up` was killed. Nor does a terminated ./check."""
 
 import os
 import shutil
@@ -17,6 +17,15 @@ left=$DIE_AT
 set -o functrace
 trap '((--left)) || kill -KILL $$' DEBUG
 """
+# Stands in for the first program that ./check runs.
+TEST_WITH_A_LAB = """#!/bin/sh
+python3 -Bc '
+import harness, signal
+lab = harness.Cluster([harness.OURS])
+lab.lab("start", "1", "daemon", "sleep", "600")
+print(lab.state, signal.getsignal(signal.SIGINT) != signal.SIG_IGN, flush=True)
+signal.pause()'
+"""
 
 
 class Lab(unittest.TestCase):
@@ -32,20 +41,20 @@ class Lab(unittest.TestCase):
         return subprocess.run([harness.LAB, *words], env=dict(os.environ, QUORATE_LAB=self.state, **more),
                               stderr=subprocess.DEVNULL).returncode
 
-    def running(self):
+    def running(self, variable="QUORATE_LAB"):
         """Processes that were started for this lab."""
         found = []
         for pid in filter(str.isdigit, os.listdir("/proc")):
             try:
                 with open("/proc/%s/environ" % pid, "rb") as file:
-                    if b"QUORATE_LAB=" + self.state.encode() in file.read().split(b"\0"):
+                    if ("%s=%s" % (variable, self.state)).encode() in file.read().split(b"\0"):
                         found.append(int(pid))
             except OSError:
                 pass  # it has ended
         return found
 
     def end_all(self):
-        for pid in self.running():
+        for pid in self.running() + self.running("OF_CHECK"):
             os.kill(pid, signal.SIGKILL)
 
     @harness.long_only
@@ -62,6 +71,24 @@ class Lab(unittest.TestCase):
                              lambda: not self.running(), 3)
         self.assertEqual(status, 0)
         self.assertGreater(step, 10)
+
+    def test_a_terminated_check_leaves_nothing(self):
+        check = shutil.copy(os.path.join(harness.SOURCE, "check"), self.state)
+        os.mkdir(os.path.join(self.state, "packaging"))
+        with open(os.path.join(self.state, "packaging", "need"), "w") as file:
+            file.write(TEST_WITH_A_LAB)
+            os.fchmod(file.fileno(), 0o755)
+        env = dict(os.environ, OF_CHECK=self.state, PYTHONPATH=os.path.dirname(harness.__file__), QUORATE_BUILT="")
+        for number, send in (signal.SIGTERM, os.kill), (signal.SIGINT, os.kill), (signal.SIGINT, os.killpg):
+            with subprocess.Popen(["env", "--default-signal", check, "--only", "unit"], env=env, text=True,
+                                  stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, start_new_session=True) as child:
+                state, takes_sigint = child.stdout.readline().split()
+                self.assertEqual(takes_sigint, "True")
+                self.assertGreater(len(self.running("OF_CHECK")), 5)
+                send(child.pid, number)
+                self.assertEqual(child.wait(30), -number)
+            harness.wait_for("the end of all that it started", lambda: not self.running("OF_CHECK"), 30)
+            self.assertFalse(os.path.exists(state))
 
     def test_a_machine_does_not_see_the_cluster_folders_of_the_host(self):
         """The inner lab's host is a machine that has them."""
