@@ -179,7 +179,7 @@ switch_this_node() { # switch_this_node TO
         die "$node could not change to $1. Fix that, and run this again."
     [[ $new_key == no ]] || step "$node" join_with_key "$1" || die "the ring daemon does not start with the cluster's key"
     [[ -e $state/saved-files ]] || return 0
-    if within 30 files_are_writable; then
+    if showing_time "Waiting for writable files" within 30 files_are_writable; then
         step "$node" list_dropped_files
     else
         echo "This node has not joined the cluster yet. Its own files are saved in $(<"$state/saved-files")." \
@@ -207,7 +207,8 @@ switch_all_nodes() { # switch_all_nodes TO
     fi
     [[ $1 == pmxcfs ]] || ! nodes_are_absent ||
         step "$first" start_without_absent_nodes "${fact[$first.Total votes]}" "${fact[$first.Expected votes]}"
-    everywhere on within 60 files_are_writable || stop_here "$1 runs, but /etc/pve is read-only on ${failed[*]}: see pvecm status"
+    showing_time "Waiting for writable files" everywhere on within 60 files_are_writable ||
+        stop_here "$1 runs, but /etc/pve is read-only on ${failed[*]}: see pvecm status"
     [[ $1 == pmxcfs ]] || everywhere step list_dropped_files
 }
 

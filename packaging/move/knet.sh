@@ -59,6 +59,7 @@ to_knet() {
         everywhere step install_new_conf "$new_conf" || die "${failed[*]} could not store $conf. Copy it there, and run this again."
     fi
     everywhere step restart_ring || die "${failed[*]}: no quorum on knet. Link N needs UDP port 5405 + N. See: totemctl explain"
-    ! runs cfsd || within 60 files_are_writable || die "cfsd runs, but /etc/pve is read-only: see pvecm status"
+    ! runs cfsd || showing_time "Waiting for writable files" within 60 files_are_writable ||
+        die "cfsd runs, but /etc/pve is read-only: see pvecm status"
     echo "The cluster runs on knet: ${nodes[*]}."
 }

@@ -159,8 +159,27 @@ on() { # on NODE FUNCTION [ARGUMENT...]
     { definitions && echo "{ $(printf '%q ' "${@:2}") </dev/null; }"; } | run_on "$1" 'exec bash'
 }
 
+tick_seconds=15
+
+# Runs the command, and prints from time to time how long that has taken.
+showing_time() { # showing_time TEXT COMMAND...
+    local ticker status
+    exec {ticker}> >(
+        began=$SECONDS
+        while read -r -t $tick_seconds; (($? > 128)); do
+            printf '%s, %d:%02d so far\n' "$1" $(((SECONDS - began) / 60)) $(((SECONDS - began) % 60)) 2>/dev/null
+        done
+    )
+    "${@:2}" {ticker}>&-
+    status=$?
+    exec {ticker}>&-
+    return $status
+}
+
 # As `on`, for what changes a node. The step goes on to its end if this command is killed or loses its connection.
-step() { # step NODE FUNCTION [ARGUMENT...]
+step() { showing_time "$1: still working" run_step "$@"; } # step NODE FUNCTION [ARGUMENT...]
+
+run_step() {
     {
         definitions
         echo "{ $(printf '%q ' "${@:2}") </dev/null 2>&1 | { tee -p -a $log 2>/dev/null || true; }; }" # its disk may be full
@@ -197,5 +216,6 @@ lock() { # lock NODE
     [[ $answer == locked ]] || die "$1: another quorate-move is at work. Wait until it has ended."
     run_on "$1" "flock -n $step_lock true" </dev/null && return
     echo "$1: waiting for the step that an interrupted run has begun"
-    run_on "$1" "flock -w 1800 $step_lock true" </dev/null || die "$1: that step does not end: see $log there"
+    showing_time "$1: still waiting" run_on "$1" "flock -w 1800 $step_lock true" </dev/null ||
+        die "$1: that step does not end: see $log there"
 }

@@ -133,8 +133,9 @@ wait_for_recovery() {
     local pending
     is_recovering || return 0
     echo "A node is off. Waiting until HA has recovered $pending, which takes two to three minutes."
-    within 360 has_recovered || stop_here "After six minutes, HA has not recovered $pending: see ha-manager status. If no" \
-        "node can run a guest, use: ha-manager set ID --state disabled. Then run this again."
+    showing_time "Still waiting for HA" within 360 has_recovered ||
+        stop_here "After six minutes, HA has not recovered $pending: see ha-manager status. If no" \
+            "node can run a guest, use: ha-manager set ID --state disabled. Then run this again."
     echo "HA has finished its recovery."
 }
 

@@ -229,7 +229,7 @@ stop_here() { # stop_here TEXT: says where things stand, and ends
 }
 
 keeps_its_bar() { on "$1" within 60 is_as_sound_as "${bar[$1]}" >"$work/lack-$1"; }
-all_are_sound() { everywhere keeps_its_bar; }
+all_are_sound() { showing_time "Waiting for a sound cluster" everywhere keeps_its_bar; }
 
 # Since the plan was made, a node may have left or HA may have been started.
 check_next_turn() { # check_next_turn NODE

@@ -92,6 +92,17 @@ class Decisions(unittest.TestCase):
             self.manager({"node": "n3", "state": state})
             self.assertRegex(self.shell(stop % "exit"), r"\AStopping HA")
 
+    def test_a_long_wait_shows_its_time(self):
+        """Each wait ends once the time has been shown."""
+        script = "tick_seconds=0.1; %s >$work/out; echo $?; head -n 2 $work/out; rm $work/out"
+        shown = "within 30 grep -qs so.far $work/out"
+        self.assertRegex(self.shell(script % ("run_on() { %s; return 3; }; definitions() { :; }; "
+                                              "log=- step_lock=-; step n2 work" % shown)),
+                         r"\A3\nn2: still working, 0:\d\d so far")
+        self.assertRegex(self.shell(script % ("is_recovering() { pending=vm:100; }; has_recovered() { %s; }; "
+                                              "wait_for_recovery" % shown)),
+                         r"\A0\nA node is off.*\nStill waiting for HA, 0:\d\d so far\Z")
+
     def test_disarmed_ha_is_left_alone(self):
         script = HA + 'check_ha_is_stopped; echo "${#problems[@]} $(ha_during_turn n1)"; stop_ha_everywhere'
         self.manager({"node": "n1", "state": "freeze"}, disarm={"mode": "freeze", "state": "disarmed"})
