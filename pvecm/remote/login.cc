@@ -256,6 +256,17 @@ std::string Login::failure(std::optional<int> status) const {
     return "cannot run pvecm on '" + host_ + (said.empty() ? "'. " : "': " + said) + remedy(said);
 }
 
+bool Login::was_cut_off() const {
+    const auto state =
+        state_.valid() ? Message::decode(contents(shared_path(state_))) : std::nullopt;
+    if (!state || !state->has("password")) {
+        return false;
+    }
+    const std::string said = contents(shared_path(messages_));
+    return contains(said, "Connection closed by") || contains(said, "Connection reset by") ||
+           contains(said, "Broken pipe");
+}
+
 std::optional<int> Login::answer_for_ssh(const std::string& question) {
     const std::string path = variable(kStateVariable);
     auto state = path.empty() ? std::nullopt : Message::decode(contents(path));

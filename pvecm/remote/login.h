@@ -34,6 +34,10 @@ class Login {
     // The error for the administrator, after ssh has ended with `status` and without a session.
     [[nodiscard]] std::string failure(std::optional<int> status) const;
 
+    // Whether the connection was lost after a password was typed. sshd closes one that is not
+    // authenticated within two minutes. A second ssh gets the same answers without a question.
+    [[nodiscard]] bool was_cut_off() const;
+
     // If ssh has run this process to ask `question`: answers it, and returns the exit status.
     [[nodiscard]] static std::optional<int> answer_for_ssh(const std::string& question);
 

@@ -45,7 +45,11 @@ totem::Result<RemoteHost, std::string> RemoteHost::connect(const std::string& ho
     command.insert(command.begin(),
                    {"ssh", "-T", "-o", "ConnectTimeout=10", "-o", "ServerAliveInterval=5"});
     command.insert(command.end(), {"-l", "root", "--", host, "pvecm", "remote"});
-    return open(host, std::move(command), login);
+    auto session = open(host, command, login);
+    if (!session && login.was_cut_off()) {
+        return open(host, std::move(command), login);
+    }
+    return session;
 }
 
 totem::Result<RemoteHost, std::string> RemoteHost::local(const std::string& name) {

@@ -234,6 +234,16 @@ class Prompts(machines.MachinesTest):
                              % (other, cause, other))
 
     @long_only
+    def test_the_answers_may_take_longer_than_sshd_waits(self):
+        self.lab.shell(1, "sed -i '1iLoginGraceTime 8\\nLogLevel VERBOSE' /etc/ssh/sshd_config; "
+                          "kill -HUP $(pgrep -o -x sshd)")
+        wait_for("sshd", lambda: self.lab.run(1, "grep", "-c", "listening on 0", "/var/log/sshd.log") == "3\n", 10)
+        slow = EXPECT.replace("steps.pop(0)", "steps.pop(0); __import__('time').sleep(5)")
+        self.lab.succeed(2, sys.executable, "-c", slow, json.dumps([PASSWORD, ("fingerprint", "yes")]),
+                         "pvecm", "add", "node1")
+        self.assertEqual(self.lab.run(1, "cat", "/var/log/sshd.log").count("Connection from"), 2)
+
+    @long_only
     def test_a_known_or_given_host_key_and_the_remedy_for_rotate_key(self):
         self.assertIn("ssh-copy-id", self.lab.attempt(2, "pvecm", "add", "node1", "-fingerprint", self.fingerprint)[2])
         self.assertEqual(self.passwords_seen(), 0)
