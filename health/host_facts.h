@@ -74,6 +74,8 @@ struct HostFacts {
     std::map<std::int64_t, std::string> interfaces{};  // by network: which has its address
     MountFacts mount{};
     std::vector<PathFacts> bad_paths{};
+    std::string unfinished_join{};  // the command that finishes it
+    std::string guests_backup{};    // of that join, if it keeps guests
 };
 
 }  // namespace health

@@ -123,6 +123,23 @@ void check_routes(const Facts& facts, Findings& found) {
     }
 }
 
+// It comes first, since it may be the cause of all else.
+void check_join(const Facts& facts, Findings& found) {
+    const HostFacts& host = facts.host;
+    if (host.unfinished_join.empty()) {
+        return;
+    }
+    Finding finding{.cause = Cause::kUnfinishedJoin,
+                    .nodes = {facts.self},
+                    .detail = host.unfinished_join,
+                    .remedy = {{facts.self, host.unfinished_join}}};
+    if (!host.guests_backup.empty()) {
+        finding.variant = "guests";
+        finding.readings = {{.text = host.guests_backup}};
+    }
+    found.insert(found.begin(), finding);
+}
+
 void check_host(const Facts& facts, Findings& found) {
     const MountFacts& mount = facts.host.mount;
     if (!mount.fault.empty()) {

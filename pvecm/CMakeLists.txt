@@ -13,6 +13,7 @@ quorate_shell(pvecm_commands
     commands/preflight.cc preflight/agent.cc preflight/networks.cc preflight/prober.cc preflight/session.cc preflight/verdict.cc
     commands/add.cc commands/delnode.cc commands/leave.cc commands/updatecerts.cc
     membership/join.cc membership/join_checks.cc membership/local_state.cc membership/node_directory.cc
+    membership/guest_transfer.cc membership/join_journal.cc membership/own_files.cc
     membership/node_entry.cc membership/node_list.cc membership/sponsor.cc membership/udp_probe.cc
     commands/apiver.cc commands/complete.cc commands/mtunnel.cc commands/wait_quorum.cc commands/notify.cc
     change/observe.cc change/obstacle_text.cc change/staged_change.cc
@@ -37,7 +38,8 @@ target_link_libraries(pvecm_commands PUBLIC pvecm_channel)
 
 # What a joining node takes along. It stands apart for the same reason.
 quorate_shell(pvecm_guests
-    guests/firewall.cc guests/guest.cc guests/plan.cc guests/storages.cc guests/text.cc DEPENDS cfs_core)
+    guests/consequences.cc guests/definitions.cc guests/firewall.cc guests/guest.cc guests/named_files.cc
+    guests/plan.cc guests/storage_place.cc guests/storages.cc guests/text.cc DEPENDS cfs_core)
 target_compile_options(pvecm_guests PRIVATE -Og)
 target_link_libraries(pvecm_commands PUBLIC pvecm_guests)
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <vector>
 
+#include "pvecm/guests/definitions.h"
+
 namespace pvecm::guests {
 
 namespace {
@@ -61,7 +63,8 @@ bool means_the_same(const FirewallName& name, Lines own, Lines theirs) {
 
 }  // namespace
 
-FirewallFile::FirewallFile(std::string_view text) {
+FirewallFile::FirewallFile(std::string_view text, bool enabled_by_default)
+    : enabled_(enabled_by_default) {
     Name section;
     for (const std::string_view whole : lines_of(text)) {
         const std::string line = lowered(trimmed(whole.substr(0, whole.find('#'))));
@@ -97,41 +100,44 @@ const Lines* FirewallFile::find(const Name& name) const {
     return found != definitions_.end() ? &found->second : nullptr;
 }
 
-std::set<FirewallName> Firewalls::used_by(const FirewallFile& guest) const {
+std::set<FirewallName> Firewalls::used_by(const FirewallFile& rules) const {
     std::vector<FirewallName> open;
-    for (const auto& [definition, lines] : guest.definitions()) {
+    for (const auto& [definition, lines] : rules.definitions()) {
         std::ranges::copy_if(names_in(definition.first, lines), std::back_inserter(open),
-                             [&](const FirewallName& name) { return guest.find(name) == nullptr; });
+                             [&](const FirewallName& name) { return rules.find(name) == nullptr; });
     }
     // No rule needs to name this one.
     const FirewallName blacklist{"IP set", "blacklist"};
     if (const Lines* lines = own_.find(blacklist);
-        guest.enabled() && own_.enabled() && lines != nullptr && !lines->empty()) {
+        rules.enabled() && own_.enabled() && lines != nullptr && !lines->empty()) {
         open.push_back(blacklist);
     }
     std::set<FirewallName> used;
     while (!open.empty()) {
         const FirewallName name{open.back().first, unscoped({open.back().second})[0]};
         open.pop_back();
-        if (const Lines* lines = own_.find(name); lines != nullptr && used.insert(name).second) {
+        if (const Lines* lines = own_.find(name); used.insert(name).second && lines != nullptr) {
             std::ranges::copy(names_in(name.first, *lines), std::back_inserter(open));
         }
     }
     return used;
 }
 
-Lines Firewalls::problems(std::string_view text) const {
-    const FirewallFile guest(text);
+Lines Firewalls::problems(const FirewallFile& rules) const {
     Lines problems;
-    if (guest.enabled() && own_.enabled() && !cluster_.enabled()) {
+    if (rules.enabled() && own_.enabled() && !cluster_.enabled()) {
         problems.emplace_back(
             "would lose its firewall, because the cluster's is off. Enable it in the cluster's "
             "firewall/cluster.fw");
     }
-    for (const FirewallName& name : used_by(guest)) {
+    for (const FirewallName& name : used_by(rules)) {
         const Lines* theirs = cluster_.find(name);
-        if (theirs == nullptr ||
-            !means_the_same(name, unscoped(*own_.find(name)), unscoped(*theirs))) {
+        if (own_.find(name) == nullptr) {
+            std::ranges::copy(
+                name.first == "IP set" ? sdn_set_problems(name.second, sides_) : Lines{},
+                std::back_inserter(problems));
+        } else if (theirs == nullptr ||
+                   !means_the_same(name, unscoped(*own_.find(name)), unscoped(*theirs))) {
             problems.push_back("uses the firewall's " + name.first + " '" + name.second +
                                "', which the cluster " +
                                (theirs == nullptr ? "lacks" : "defines differently") +
@@ -139,6 +145,25 @@ Lines Firewalls::problems(std::string_view text) const {
         }
     }
     return problems;
+}
+
+Lines Firewalls::notes() const {
+    if (own_.enabled() != cluster_.enabled()) {
+        return {cluster_.enabled() ? "the cluster's firewall is on, and will filter this node too"
+                                   : "the cluster's firewall is off, so this node loses its own"};
+    }
+    const auto lines = [](const FirewallFile& file, const FirewallName& name) {
+        return file.find(name) != nullptr ? unscoped(*file.find(name)) : Lines{};
+    };
+    const auto differs = [&](const FirewallName& name) {
+        return !means_the_same(name, lines(own_, name), lines(cluster_, name));
+    };
+    if (own_.enabled() && (differs({"rules", "rules"}) || differs({"IP set", "management"}))) {
+        return {
+            "the rules and the IP set 'management' of the cluster's firewall replace this "
+            "node's, which differ"};
+    }
+    return {};
 }
 
 }  // namespace pvecm::guests

@@ -1,4 +1,4 @@
-// Whether a guest's firewall means the same in the cluster as on its own node.
+// Whether the firewall of a guest or of the host means the same in the cluster as on its own node.
 #pragma once
 
 #include <map>
@@ -13,12 +13,12 @@ namespace pvecm::guests {
 
 inline constexpr std::string_view kClusterFirewall = "firewall/cluster.fw";
 
-// A cluster.fw, or a guest's ID.fw. Case, spacing, comments and disabled rules are dropped.
+// A cluster.fw, host.fw or ID.fw. Case, spacing, comments and disabled rules are dropped.
 class FirewallFile {
   public:
     using Name = std::pair<std::string, std::string>;  // a kind such as "alias", and a name
 
-    explicit FirewallFile(std::string_view text);
+    explicit FirewallFile(std::string_view text, bool enabled_by_default = false);
 
     [[nodiscard]] bool enabled() const { return enabled_; }
     // The lines of a group, alias or IP set, or null.
@@ -28,25 +28,27 @@ class FirewallFile {
   private:
     void add(const Name& section, Lines words);
 
-    bool enabled_ = false;
+    bool enabled_;
     std::map<Name, Lines> definitions_;
 };
 
 class Firewalls {
   public:
     explicit Firewalls(const Sides& sides)
-        : own_(text_of(sides.own, kClusterFirewall)),
+        : sides_(sides),
+          own_(text_of(sides.own, kClusterFirewall)),
           cluster_(text_of(sides.cluster, kClusterFirewall)) {}
 
-    // `text` is the guest's ID.fw. Each line continues "guest 100 ".
-    [[nodiscard]] Lines problems(std::string_view text) const;
-    // Whether the join switches the firewall on for this node.
-    [[nodiscard]] bool begins_to_apply() const { return cluster_.enabled() && !own_.enabled(); }
+    // Each line continues "guest 100 ".
+    [[nodiscard]] Lines problems(const FirewallFile& rules) const;
+    // What the cluster's cluster.fw changes for the host itself.
+    [[nodiscard]] Lines notes() const;
 
   private:
-    // The definitions of this node's cluster.fw on which the guest depends, directly or not.
-    [[nodiscard]] std::set<FirewallFile::Name> used_by(const FirewallFile& guest) const;
+    // The names from outside `rules` on which those depend, directly or not.
+    [[nodiscard]] std::set<FirewallFile::Name> used_by(const FirewallFile& rules) const;
 
+    const Sides& sides_;
     FirewallFile own_;
     FirewallFile cluster_;
 };

@@ -4,27 +4,26 @@
 #include <array>
 
 #include "cfs/core/tree/name.h"
+#include "pvecm/guests/definitions.h"
 
 namespace pvecm::guests {
 
 namespace {
 
-// Something that is defined in a section of `file`, and named in a guest's setting.
+// A definition that a guest's setting names.
 struct Resource {
     std::string_view setting;  // without its number
     std::string_view option;
     bool option_is_default;   // "OPTION=" may be left out
     std::string_view prefix;  // of the name
-    std::string_view file;
-    std::string_view kind;
+    Kind kind;
 };
 
 constexpr std::array kResources{
-    Resource{"hostpci", "mapping", false, "", "mapping/pci.cfg", "PCI mapping"},
-    Resource{"usb", "mapping", false, "", "mapping/usb.cfg", "USB mapping"},
-    Resource{"virtiofs", "dirid", true, "", "mapping/directory.cfg", "directory mapping"},
-    Resource{"net", "bridge", false, "", "sdn/vnets.cfg", "VNet"},
-    Resource{"cpu", "cputype", true, "custom-", "virtual-guest/cpu-models.conf", "CPU model"}};
+    Resource{"hostpci", "mapping", false, "", {"mapping/pci.cfg", "PCI mapping"}},
+    Resource{"usb", "mapping", false, "", {"mapping/usb.cfg", "USB mapping"}},
+    Resource{"virtiofs", "dirid", true, "", {"mapping/directory.cfg", "directory mapping"}},
+    Resource{"cpu", "cputype", true, "custom-", {"virtual-guest/cpu-models.conf", "CPU model"}}};
 
 // One part of a line "SETTING: VALUE,OPTION=VALUE".
 struct Option {
@@ -33,14 +32,13 @@ struct Option {
     std::string value;
 };
 
-std::vector<Option> options_of(std::string_view text) {
+std::vector<Option> options_of(const Guest& guest, const Files& files) {
     std::vector<Option> options;
-    for (const std::string_view whole : lines_of(text)) {
-        const std::string_view line = trimmed(whole);
+    for (const std::string_view line : settings_of(guest, files)) {
         const std::size_t colon = line.find(':');
         std::string_view setting = trimmed(line.substr(0, colon));
         setting = setting.substr(0, setting.find_last_not_of("0123456789") + 1);
-        if (colon == std::string_view::npos || line.starts_with('#') || setting == "description") {
+        if (colon == std::string_view::npos) {
             continue;
         }
         for (const std::string& part : split(line.substr(colon + 1), ",")) {
@@ -51,45 +49,6 @@ std::vector<Option> options_of(std::string_view text) {
         }
     }
     return options;
-}
-
-// What a section means on that node, whatever the order of its lines and options.
-std::set<Lines> meaning_of(const Section& section, const std::string& node) {
-    std::set<Lines> meaning;
-    for (const Property& property : section.properties) {
-        Lines parts = split(property.value, ", ");
-        if (is_one_of(property.key, "description alias") ||
-            (property.key == "map" && std::ranges::count(parts, "node=" + node) == 0)) {
-            continue;
-        }
-        std::ranges::sort(parts);
-        parts.push_back(property.key);
-        meaning.insert(parts);
-    }
-    return meaning;
-}
-
-// Empty if there is none.
-std::string problem_of(const Resource& resource, const std::string& name, const Sides& sides) {
-    const std::string file(resource.file);
-    const bool typed = !file.starts_with("mapping/");
-    const auto own = parse_sections(text_of(sides.own, file), typed);
-    if (own && !own->contains(name)) {
-        return {};
-    }
-    const auto theirs = parse_sections(text_of(sides.cluster, file), typed);
-    if (!own || !theirs) {
-        return "depends on " + file + ", which is invalid " +
-               (own ? "in the cluster: " + theirs.error() : "on this node: " + own.error());
-    }
-    const auto found = theirs->find(name);
-    if (found != theirs->end() &&
-        meaning_of(found->second, sides.node) == meaning_of(own->find(name)->second, sides.node)) {
-        return {};
-    }
-    return "uses the " + std::string(resource.kind) + " '" + name + "', which the cluster " +
-           (found == theirs->end() ? "lacks" : "defines differently for this node") +
-           ". Copy its lines to the cluster's " + file;
 }
 
 }  // namespace
@@ -103,10 +62,22 @@ std::optional<Guest> Guest::at(const std::string& path) {
     return Guest{parts[3].substr(0, parts[3].find('.')), parts[1], path};
 }
 
+std::vector<Guest> guests_in(const Files& files, const std::string& node) {
+    std::vector<Guest> guests;
+    for (const auto& [path, text] : files) {
+        if (auto guest = Guest::at(path); guest && (node.empty() || guest->node == node)) {
+            guests.push_back(std::move(*guest));
+        }
+    }
+    std::ranges::sort(guests, {},
+                      [](const Guest& one) { return std::pair(one.id.size(), one.id); });
+    return guests;
+}
+
 std::set<std::pair<std::string, std::string>> volumes_of(const Guest& guest, const Files& files) {
     const std::string disks = split(guest.path, "/")[2] == "qemu-server" ? "images" : "rootdir";
     std::set<std::pair<std::string, std::string>> volumes;
-    for (const Option& option : options_of(text_of(files, guest.path))) {
+    for (const Option& option : options_of(guest, files)) {
         const Lines parts = split(option.value, ":/");
         if (parts.size() > 1 && option.value.starts_with(parts[0] + ':')) {
             volumes.emplace(parts[0], is_one_of(parts[1], "iso snippets") ? parts[1] : disks);
@@ -115,14 +86,35 @@ std::set<std::pair<std::string, std::string>> volumes_of(const Guest& guest, con
     return volumes;
 }
 
+std::set<std::string> bridges_of(const Guest& guest, const Files& files) {
+    std::set<std::string> bridges;
+    for (const Option& option : options_of(guest, files)) {
+        if (option.setting == "net" && option.name == "bridge") {
+            bridges.insert(option.value);
+        }
+    }
+    return bridges;
+}
+
+Lines settings_of(const Guest& guest, const Files& files) {
+    Lines settings;
+    for (const std::string_view whole : lines_of(text_of(files, guest.path))) {
+        const std::string_view line = trimmed(whole);
+        if (!line.starts_with('#') && !line.starts_with("description:")) {
+            settings.emplace_back(line);
+        }
+    }
+    return settings;
+}
+
 Lines resource_problems(const Guest& guest, const Sides& sides) {
     std::set<std::string> problems;
-    for (const Option& option : options_of(text_of(sides.own, guest.path))) {
+    for (const Option& option : options_of(guest, sides.own)) {
         const auto* resource = std::ranges::find(kResources, option.setting, &Resource::setting);
         if (resource != kResources.end() && option.value.starts_with(resource->prefix) &&
             (option.name.empty() ? resource->option_is_default : option.name == resource->option)) {
-            problems.insert(
-                problem_of(*resource, option.value.substr(resource->prefix.size()), sides));
+            problems.insert(definition_problem(
+                resource->kind, option.value.substr(resource->prefix.size()), sides));
         }
     }
     problems.erase("");

@@ -1,144 +1,257 @@
 #include "pvecm/guests/plan.h"
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
+#include "pvecm/guests/consequences.h"
+#include "pvecm/guests/definitions.h"
 #include "pvecm/guests/firewall.h"
+#include "pvecm/guests/named_files.h"
 #include "pvecm/guests/storages.h"
 
 namespace pvecm::guests {
 
 namespace {
 
-// What the files are whose paths begin so. "local/" stands for the node's own directory.
-constexpr std::array<std::pair<std::string_view, std::string_view>, 9> kKindsOfFiles{
-    {{"users, pools and permissions", "user.cfg domains.cfg priv/shadow priv/tfa priv/token"},
-     {"backup and replication jobs", "jobs.cfg vzdump. replication.cfg"},
-     {"HA", "ha/"},
-     {"firewall of the datacenter and the host", "firewall/cluster.fw local/host.fw"},
-     {"mappings", "mapping/"},
-     {"SDN", "sdn/"},
-     {"notifications", "notifications.cfg priv/notifications.cfg"},
-     {"settings", "datacenter.cfg status.cfg local/config virtual-guest/"},
-     {"keys and certificates",
-      "authkey.pub pve-root-ca pve-www.key priv/authkey priv/authorized_keys priv/known_hosts "
-      "priv/pve-root-ca priv/acme/ local/pve-ssl local/pveproxy-ssl local/ssh_known_hosts"}}};
+// Two guests of one id on one node may have their disks side by side.
+constexpr const char* kSpareDisks = ", but destroy no unreferenced disks, which may be the other's";
 
-std::string kind_of_file(const std::string& path) {
-    for (const auto& [kind, starts] : kKindsOfFiles) {
-        if (std::ranges::any_of(split(starts, " "), [&](const std::string& start) {
-                return path.starts_with(start);
-            })) {
-            return std::string(kind);
+void append(Lines& lines, const Lines& more) {
+    std::ranges::copy_if(more, std::back_inserter(lines), [&](const std::string& line) {
+        return std::ranges::count(lines, line) == 0;
+    });
+}
+
+bool differs(const std::string& path, const Sides& sides) {
+    return text_of(sides.cluster, path) != text_of(sides.own, path);
+}
+
+std::map<std::string, Guest> holders_in(const Files& files) {
+    std::map<std::string, Guest> holders;
+    for (const Guest& guest : guests_in(files)) {
+        holders.emplace(guest.id, guest);
+    }
+    return holders;
+}
+
+std::string other_rules_text(const std::string& path) {
+    return "would get other firewall rules. Make the cluster's " + path +
+           " equal to this node's, or remove it if this node has none";
+}
+
+Lines missing_files_of(const Guest& guest, const Sides& sides) {
+    std::set<std::string> needed = files_named(settings_of(guest, sides.own), sides);
+    needed.insert(guest.firewall_path());
+    std::erase_if(needed, [&](const std::string& path) {
+        return !sides.own.contains(path) || sides.cluster.contains(path);
+    });
+    return {needed.begin(), needed.end()};
+}
+
+class JoinPlanner {
+  public:
+    explicit JoinPlanner(const Sides& sides)
+        : sides_(sides), firewalls_(sides), holders_(holders_in(sides.cluster)) {}
+
+    Plan run(const Arrived& arrived) {
+        const std::vector<Guest> guests = guests_in(sides_.own, sides_.node);
+        list_guests(guests);
+        if (!arrived.files) {
+            plan_storages(sides_, guests, plan_);
+            plan_node_directory();
+            plan_.files_fit = plan_.problems.empty();
+        }
+        for (const Guest& guest : guests) {
+            if (!arrived.guests.contains(guest.id)) {
+                plan_guest(guest);
+            }
+        }
+        Lines notes = consequences_for(guests, sides_);
+        append(notes, firewalls_.notes());
+        plan_.notes.insert(plan_.notes.begin(), notes.begin(), notes.end());
+        list_files_left();
+        if (!plan_.files_fit) {
+            plan_.files.clear();
+            plan_.guests.clear();
+        }
+        return std::move(plan_);
+    }
+
+  private:
+    void list_guests(const std::vector<Guest>& guests) {
+        Lines ids;
+        Lines with_rules;
+        for (const Guest& guest : guests) {
+            of_guests_.insert({guest.path, guest.firewall_path()});
+            ids.push_back(guest.id);
+            if (sides_.own.contains(guest.firewall_path())) {
+                with_rules.push_back(guest.id);
+            }
+        }
+        plan_.taken.push_back("guests: " + (ids.empty() ? "none" : joined(ids)));
+        if (!with_rules.empty()) {
+            plan_.taken.push_back("firewall rules of guests: " + joined(with_rules));
         }
     }
-    return Guest::at(path) ? "guests of other nodes" : "other files";
-}
 
-void list_files_left(const Sides& sides, const std::set<std::string>& of_guests, Plan& plan) {
-    const std::string directory = "nodes/" + sides.node + '/';
-    std::map<std::string, Lines> by_kind;
-    for (const auto& [path, text] : sides.own) {
-        const bool same = is_compared(path) && !Guest::at(path) && sides.cluster.contains(path) &&
-                          text_of(sides.cluster, path) == text;
-        if (same || of_guests.contains(path) || plan.storage_files.contains(path) ||
-            path == kStorageFile || path.ends_with("/lrm_status")) {
-            continue;
+    void plan_node_directory() {
+        Lines missing;
+        Lines problems = compare_files(node_files(sides_), sides_, missing);
+        const std::string rules = sides_.directory() + "host.fw";
+        if (sides_.own.contains(rules)) {
+            append(problems, firewalls_.problems(FirewallFile(sides_.own.at(rules), true)));
+        } else if (sides_.cluster.contains(rules)) {
+            problems.push_back(other_rules_text(rules));
         }
-        const std::string shown =
-            path.starts_with(directory) ? "local/" + path.substr(directory.size()) : path;
-        by_kind[kind_of_file(shown)].push_back(shown);
-    }
-    for (const auto& [kind, paths] : by_kind) {
-        plan.left.push_back(kind + ": " + joined(paths));
-    }
-}
-
-std::vector<Guest> guests_in(const Files& files) {
-    std::vector<Guest> guests;
-    for (const auto& [path, text] : files) {
-        if (auto guest = Guest::at(path)) {
-            guests.push_back(std::move(*guest));
+        for (const std::string& problem : problems) {
+            plan_.problems.push_back("this node " + problem);
+        }
+        for (std::string& path : missing) {
+            plan_.files.emplace(path, sides_.own.at(path));
+            path = shown(path);
+        }
+        if (!missing.empty()) {
+            plan_.taken.push_back("its own files: " + joined(missing));
         }
     }
-    std::ranges::sort(guests, {},
-                      [](const Guest& one) { return std::pair(one.id.size(), one.id); });
-    return guests;
-}
 
-// `holder` is the cluster's guest with the same id, or null. Each line continues "guest 100 ".
-Lines guest_problems(const Guest& guest, const Guest* holder, const Sides& sides,
-                     const Firewalls& firewalls) {
-    const auto differs = [&](const std::string& path) {
-        return text_of(sides.cluster, path) != text_of(sides.own, path);
-    };
-    const std::string rules = guest.firewall_path();
-    Lines problems = firewalls.problems(text_of(sides.own, rules));
-    std::ranges::copy(resource_problems(guest, sides), std::back_inserter(problems));
-    if (holder != nullptr && (holder->path != guest.path || differs(guest.path))) {
-        problems.insert(problems.begin(), "has an id that the cluster uses for " + holder->path +
-                                              ". Remove one of the two, or restore it under a "
-                                              "free id");
-    } else if (sides.cluster.contains(rules) ? !sides.own.contains(rules) || differs(rules)
-                                             : holder != nullptr && sides.own.contains(rules)) {
-        problems.push_back("would get other firewall rules. Make the cluster's " + rules +
-                           " equal to this node's, or remove it if this node has none");
+    void plan_guest(Guest guest) {
+        Lines problems = id_problems(guest);
+        const std::string rules = guest.firewall_path();
+        append(problems, firewalls_.problems(FirewallFile(text_of(sides_.own, rules))));
+        append(problems, resource_problems(guest, sides_));
+        for (const std::string& bridge : bridges_of(guest, sides_.own)) {
+            append(problems, vnet_problems(bridge, sides_));
+            append(problems, vnet_firewall_problems("sdn/firewall/" + bridge + ".fw"));
+        }
+        const auto named = files_named(settings_of(guest, sides_.own), sides_);
+        append(problems, compare_files(named, sides_, guest.files));
+        of_guests_.insert(named.begin(), named.end());
+        if (!guest.files.empty()) {
+            plan_.taken.push_back("files of guest " + guest.id + ": " + joined(guest.files));
+        }
+        if (sides_.own.contains(rules) && !sides_.cluster.contains(rules)) {
+            guest.files.push_back(rules);
+        }
+        for (const std::string& problem : problems) {
+            plan_.problems.push_back("guest " + guest.id + ' ' + problem);
+        }
+        if (problems.empty() && holders_.contains(guest.id)) {
+            plan_.present.push_back(guest.id);
+            for (const std::string& path : guest.files) {
+                plan_.files.emplace(path, sides_.own.at(path));
+            }
+        } else if (problems.empty()) {
+            plan_.guests.push_back(std::move(guest));
+        }
     }
-    return problems;
-}
+
+    [[nodiscard]] Lines id_problems(const Guest& guest) const {
+        const auto holder = holders_.find(guest.id);
+        const bool held = holder != holders_.end();
+        if (held && (holder->second.path != guest.path || differs(guest.path, sides_))) {
+            return {"has an id that the cluster uses for " + holder->second.path +
+                    ". Remove one of the two, or restore it under a free id" +
+                    (holder->second.node == sides_.node ? kSpareDisks : "")};
+        }
+        const std::string rules = guest.firewall_path();
+        const bool has_rules = sides_.own.contains(rules);
+        if (sides_.cluster.contains(rules) ? !has_rules || differs(rules, sides_)
+                                           : held && has_rules) {
+            return {other_rules_text(rules)};
+        }
+        return {};
+    }
+
+    [[nodiscard]] Lines vnet_firewall_problems(const std::string& path) const {
+        return differs(path, sides_) ? Lines{other_rules_text(path)}
+                                     : firewalls_.problems(FirewallFile(text_of(sides_.own, path)));
+    }
+
+    [[nodiscard]] std::string shown(const std::string& path) const {
+        const std::string directory = sides_.directory();
+        return path.starts_with(directory) ? "local/" + path.substr(directory.size()) : path;
+    }
+
+    void list_files_left() {
+        std::map<std::string_view, Lines> by_purpose;
+        for (const auto& [path, text] : sides_.own) {
+            const bool same = sides_.cluster.contains(path) && !differs(path, sides_);
+            if (!same && !of_guests_.contains(path) && !plan_.files.contains(path) &&
+                path != kStorageFile && !is_generated(path)) {
+                const std::string_view purpose = purpose_of(path);
+                by_purpose[purpose.empty() ? "other files" : purpose].push_back(shown(path));
+            }
+        }
+        for (const auto& [purpose, paths] : by_purpose) {
+            plan_.left.push_back(std::string(purpose) + ": " + joined(paths));
+        }
+    }
+
+    const Sides& sides_;
+    Firewalls firewalls_;
+    std::map<std::string, Guest> holders_;  // the cluster's guests, by id
+    std::set<std::string> of_guests_;       // paths
+    Plan plan_;
+};
 
 }  // namespace
 
-bool is_compared(const std::string& path) {
-    return Guest::at(path) || is_storage_secret(path) || path.starts_with("firewall/") ||
-           path.starts_with("mapping/") ||
-           is_one_of(path, "storage.cfg ceph.conf sdn/vnets.cfg virtual-guest/cpu-models.conf");
+Plan plan_join(const Sides& sides, const Arrived& arrived) {
+    return JoinPlanner(sides).run(arrived);
 }
 
-Plan plan_join(const Sides& sides, bool resumed) {
-    std::vector<Guest> own = guests_in(sides.own);
-    std::erase_if(own, [&](const Guest& guest) { return guest.node != sides.node; });
-    std::map<std::string, Guest> holders;
-    for (const Guest& guest : guests_in(sides.cluster)) {
-        holders.emplace(guest.id, guest);
-    }
+Plan plan_return(const Sides& sides, const Arrived& arrived) {
+    const std::map<std::string, Guest> holders = holders_in(sides.cluster);
     Plan plan;
-    plan_storages(sides, own, plan);
-    const bool storages_fit = plan.problems.empty();
-    const Firewalls firewalls(sides);
-    std::set<std::string> of_guests;
-    Lines ids;
-    Lines with_rules;
-    for (const Guest& guest : own) {
-        of_guests.insert({guest.path, guest.firewall_path()});
-        ids.push_back(guest.id);
-        if (sides.own.contains(guest.firewall_path())) {
-            with_rules.push_back(guest.id);
+    Lines twice;
+    for (Guest guest : guests_in(sides.own, sides.node)) {
+        const auto holder = holders.find(guest.id);
+        if (arrived.guests.contains(guest.id)) {
+            continue;
         }
-        const Guest* holder = holders.contains(guest.id) ? &holders[guest.id] : nullptr;
-        const Lines problems = resumed && sides.cluster.contains(guest.path)
-                                   ? Lines{}
-                                   : guest_problems(guest, holder, sides, firewalls);
-        for (const std::string& problem : problems) {
-            plan.problems.push_back("guest " + guest.id + ' ' + problem);
-        }
-        if (storages_fit && problems.empty() && holder == nullptr) {
+        if (holder == holders.end()) {
+            guest.files = missing_files_of(guest, sides);
             plan.guests.push_back(guest);
+        } else if (holder->second.path != guest.path || differs(guest.path, sides)) {
+            twice.push_back("guest " + guest.id +
+                            " exists twice, from before the join and from since. Remove the one "
+                            "that is in /etc/pve now, or restore it under a free id" +
+                            kSpareDisks);
         }
     }
-    if (!with_rules.empty()) {
-        plan.taken.insert(plan.taken.begin(), "firewall rules of guests: " + joined(with_rules));
+    if (!plan.guests.empty()) {
+        plan_storages(sides, plan.guests, plan);
     }
-    plan.taken.insert(plan.taken.begin(), "guests: " + (ids.empty() ? "none" : joined(ids)));
-    if (firewalls.begins_to_apply()) {
-        plan.notes.emplace_back("the cluster's firewall is on, and will filter this node too");
-    }
-    list_files_left(sides, of_guests, plan);
-    if (!storages_fit) {
-        plan.storage_files.clear();
-    }
+    plan.problems = twice;
     return plan;
+}
+
+Files paths_to_compare(const Files& own, const std::string& node) {
+    Files paths;
+    for (const auto& [path, text] : own) {
+        const auto guest = Guest::at(path);
+        if (guest ? guest->node == node : !is_generated(path)) {
+            paths.emplace(path, "");
+        }
+    }
+    return paths;
+}
+
+Files compared_part(const Files& cluster, const Files& own_paths) {
+    Files part;
+    for (const auto& [path, text] : cluster) {
+        if (own_paths.contains(path) || path.starts_with("sdn/") ||
+            (path.starts_with("priv/storage/") && path.ends_with(".enc")) ||
+            is_one_of(path,
+                      "storage.cfg ceph.conf firewall/cluster.fw user.cfg jobs.cfg vzdump.cron "
+                      "replication.cfg ha/resources.cfg")) {
+            part.emplace(path, text);
+        } else if (Guest::at(path) || path.ends_with(".fw")) {
+            part.emplace(path, "");  // only that it exists matters
+        }
+    }
+    return part;
 }
 
 }  // namespace pvecm::guests

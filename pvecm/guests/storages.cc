@@ -3,45 +3,19 @@
 #include <algorithm>
 #include <functional>
 
+#include "pvecm/guests/named_files.h"
+#include "pvecm/guests/storage_place.h"
+
 namespace pvecm::guests {
 
 namespace {
 
-// The properties that say where a local storage is.
-constexpr std::string_view kLocalTypes = "dir btrfs lvm lvmthin zfspool";
-constexpr std::string_view kLocalPlace = "path content-dirs pool vgname thinpool base";
-// Of any other type, which may be a plugin's, all properties say that except these.
-constexpr std::string_view kNoPlace =
-    "content nodes disable shared format options bwlimit preallocation prune-backups maxfiles "
-    "max-protected-backups username domain smbversion fingerprint encryption-key master-pubkey "
-    "krbd fuse sparse blocksize nowritecache mkdir create-base-path create-subdirs";
-
-// Such as "lvmthin, thinpool data, vgname pve".
-std::string place_of(const Section& storage) {
-    const bool local = is_one_of(storage.type, kLocalTypes);
-    std::set<std::string> parts;
-    for (const auto& [key, value, end] : storage.properties) {
-        if (local ? is_one_of(key, kLocalPlace) : !is_one_of(key, kNoPlace)) {
-            Lines words = split(value, key == "monhost" ? " ,;" : "");
-            std::ranges::sort(words);
-            const std::string text = key + ' ' + joined(words, " ");
-            parts.insert(text.substr(0, text.find_last_not_of('/') + 1));
-        }
-    }
-    Lines place{storage.type};
-    place.insert(place.end(), parts.begin(), parts.end());
-    return joined(place) + (local && storage.has_on("shared") ? ", shared" : "");
+bool is_storage_secret(std::string_view path) {
+    return path.starts_with("priv/storage/") || path.starts_with("priv/ceph/") ||
+           path.starts_with("priv/zfs/") || (path.starts_with("priv/") && path.ends_with(".cred"));
 }
 
-bool is_on_node(const Section& storage, const std::string& node) {
-    return storage.value("nodes").empty() || is_one_of(node, storage.value("nodes"));
-}
-
-std::string content_of(const Section& storage) {
-    return storage.find("content") != nullptr ? storage.value("content") : "images,rootdir";
-}
-
-// Proxmox VE has the storage "local" even if the file does not define it.
+// Proxmox VE has the storage "local" on every node, whatever the file says.
 totem::Result<Sections, std::string> storages_of(const Files& files) {
     auto storages = parse_sections(text_of(files, kStorageFile), true);
     if (storages) {
@@ -49,14 +23,16 @@ totem::Result<Sections, std::string> storages_of(const Files& files) {
                               Section{"dir",
                                       {{"path", "/var/lib/vz"},
                                        {"content", "backup,images,iso,rootdir,snippets,vztmpl"}}});
+        std::erase_if(storages->at("local").properties,
+                      [](const Property& property) { return property.key == "nodes"; });
     }
     return storages;
 }
 
 class StorageMerge {
   public:
-    StorageMerge(const Sides& sides, const Sections& own, Plan& plan)
-        : sides_(sides), own_(own), plan_(plan) {}
+    StorageMerge(const Sides& sides, Sections own, Sections theirs, Plan& plan)
+        : sides_(sides), own_(std::move(own)), theirs_(std::move(theirs)), plan_(plan) {}
 
     void note_volumes(const Guest& guest) {
         for (const auto& [storage, content] : volumes_of(guest, sides_.own)) {
@@ -64,36 +40,127 @@ class StorageMerge {
         }
     }
 
-    void merge(const std::string& name, const Section& own, const Section* theirs) {
-        if (!is_on_node(own, sides_.node)) {
-            plan_.left.push_back("storage '" + name + "', which is for other nodes");
-        } else if (is_one_of(own.type, "rbd cephfs") && own.find("monhost") == nullptr &&
-                   text_of(sides_.own, "ceph.conf") != text_of(sides_.cluster, "ceph.conf")) {
-            refuse(name, "is in this node's own Ceph cluster, whose ceph.conf cannot come along");
-        } else if (theirs == nullptr) {
-            add(name, own);
-        } else if (place_of(own) != place_of(*theirs)) {
-            refuse(name, "means two things: (" + place_of(own) + ") here, and (" +
-                             place_of(*theirs) + ") in the cluster. Rename it on one side");
-        } else {
-            share(name, own, *theirs);
+    void run() {
+        for (const auto& [name, own] : own_) {
+            if (own.applies_to(sides_.node)) {
+                merge(name, own);
+            } else {
+                plan_.left.push_back("storage '" + name + "', which is for other nodes");
+            }
+        }
+        for (const auto& [name, theirs] : theirs_) {
+            if (!own_.contains(name) && theirs.applies_to(sides_.node) && is_local(theirs) &&
+                !theirs.has_on("shared") && !theirs.has_on("disable")) {
+                warn_of_local_storage(name, theirs);
+            }
+        }
+        finish();
+    }
+
+  private:
+    void merge(const std::string& name, const Section& own) {
+        const auto theirs = theirs_.find(name);
+        if (is_one_of(own.type, "rbd cephfs") && own.find("monhost") == nullptr &&
+            text_of(sides_.own, "ceph.conf") != text_of(sides_.cluster, "ceph.conf")) {
+            refuse(name,
+                   "is in this node's own Ceph cluster, whose ceph.conf cannot come along. Move "
+                   "its volumes to another storage, and remove it");
+        } else if (theirs == theirs_.end()) {
+            if (check_other_names(name, own)) {
+                add(name, own);
+            }
+        } else if (settings_text(own) != settings_text(theirs->second)) {
+            refuse(name, "means two things: (" + settings_text(own) + ") here, and (" +
+                             settings_text(theirs->second) + ") in the cluster. " +
+                             remedy_for_difference(name, theirs->second));
+        } else if (check_other_names(name, theirs->second)) {
+            share(name, own, theirs->second);
         }
     }
 
-    // Two storages that are mounted in one place would hide each other.
-    void check_path(const std::string& name, const Section& own, const Sections& theirs) {
-        if (theirs.contains(name) || !is_on_node(own, sides_.node) || own.value("path").empty()) {
-            return;
+    // A new name helps only if the places differ. Otherwise one place would have two names.
+    std::string remedy_for_difference(const std::string& name, const Section& theirs) {
+        const Likeness likeness = compare_places(own_.at(name), theirs, sides_);
+        if (likeness == Likeness::kSame || name == "local") {
+            return "Make the two entries equal, by editing storage.cfg on the side whose volumes "
+                   "do not depend on the difference";
         }
-        for (const auto& [other, storage] : theirs) {
-            const bool mounts =
-                !is_one_of(own.type, kLocalTypes) || !is_one_of(storage.type, kLocalTypes);
-            if (mounts && !own_.contains(other) && is_on_node(storage, sides_.node) &&
-                storage.value("path") == own.value("path")) {
+        return (likeness == Likeness::kOtherServer
+                    ? "If that is one server, write it alike on both sides. Otherwise give it a "
+                      "new name"
+                    : "Give it a new name") +
+               how_to_rename(name);
+    }
+
+    std::string how_to_rename(const std::string& name) {
+        std::set<std::string> ids;
+        for (const auto& [content, users] : users_[name]) {
+            ids.insert(users.begin(), users.end());
+        }
+        const std::string guests = joined({ids.begin(), ids.end()});
+        return " on this node: in storage.cfg, in its mount point and its files in priv if it has "
+               "any" +
+               (ids.empty()
+                    ? ""
+                    : ", and in the configuration of guest " + guests + ", after a shutdown");
+    }
+
+    // Compares `storage`, as it will be in the cluster, with the cluster's others on this node.
+    bool check_other_names(const std::string& name, const Section& storage) {
+        const std::size_t before = plan_.problems.size();
+        for (const auto& [other, theirs] : theirs_) {
+            const auto own = own_.find(other);
+            const bool has_both = own != own_.end() && own->second.applies_to(sides_.node);
+            if (other == name || (!has_both && !theirs.applies_to(sides_.node))) {
+                continue;
+            }
+            const bool nothing_new = has_both && theirs_.contains(name) &&
+                                     holds_disks(own->second) && holds_disks(own_.at(name));
+            const bool disks = holds_disks(storage) && holds_disks(theirs) && !nothing_new;
+            const Likeness likeness =
+                disks ? compare_places(own_.at(name), theirs, sides_) : Likeness::kDifferent;
+            // Two storages that are mounted in one place would hide each other.
+            const bool hides =
+                !has_both && !theirs_.contains(name) && !(is_local(storage) && is_local(theirs)) &&
+                !storage.value("path").empty() && storage.value("path") == theirs.value("path");
+            if (likeness == Likeness::kSame) {
+                refuse_second_name(name, other);
+            } else if (hides) {
                 refuse(name, "has the same path as the cluster's storage '" + other +
                                  "'. Give it another");
+            } else if (likeness == Likeness::kOtherServer) {
+                warn_of_second_name(name, other);
             }
         }
+        return plan_.problems.size() == before;
+    }
+
+    void refuse_second_name(const std::string& name, const std::string& other) {
+        std::string remedy = "Give it the name '" + other + '\'' + how_to_rename(name);
+        if (theirs_.contains(name)) {
+            remedy =
+                "In the cluster, let only one of the two hold disks on this node, with pvesm set";
+        } else if (own_.contains(other) &&
+                   settings_text(own_.at(other)) == settings_text(theirs_.at(other))) {
+            remedy = "Shut its guests down, write '" + other +
+                     "' in their configuration instead, and remove it from this node";
+        }
+        refuse(name, "is the cluster's storage '" + other +
+                         "' under another name, so Proxmox VE would offer to delete disks that are "
+                         "in use. " +
+                         remedy);
+    }
+
+    void warn_of_local_storage(const std::string& name, const Section& theirs) {
+        plan_.notes.push_back("this node gets the cluster's storage '" + name + "' (" +
+                              settings_text(theirs) + "). If it has no such disk, run: pvesm set " +
+                              name + " --nodes OTHER,NODES");
+    }
+
+    void warn_of_second_name(const std::string& name, const std::string& other) {
+        plan_.notes.push_back("storage '" + name + "' differs from the cluster's '" + other +
+                              "' only in its server. If that is one machine, Proxmox VE will offer "
+                              "to delete disks that are in use, so give both one name first");
     }
 
     void finish() {
@@ -107,10 +174,9 @@ class StorageMerge {
         while (!added_.empty() && !text.empty() && !text.ends_with("\n\n")) {
             text += '\n';
         }
-        plan_.storage_files.emplace(kStorageFile, text + joined(added_, "\n"));
+        plan_.files.emplace(kStorageFile, text + joined(added_, "\n"));
     }
 
-  private:
     void refuse(const std::string& name, const std::string& why) {
         plan_.problems.push_back("storage '" + name + "' " + why);
     }
@@ -136,19 +202,37 @@ class StorageMerge {
                 key == "nodes" ? "" : '\t' + joined({key, value}, value.empty() ? "" : " ") + '\n';
         }
         added_.push_back(text + "\tnodes " + sides_.node + '\n');
-        Lines taken{"storage '" + name + "', limited to " + sides_.node};
+        std::set<std::string> needed = files_named_by(own);
         for (const auto& [path, secret] : sides_.own) {
-            if (!is_storage_secret(path) || !is_secret_of(path, name)) {
-                continue;
-            }
-            taken.push_back(path);
-            if (!sides_.cluster.contains(path)) {
-                plan_.storage_files.emplace(path, secret);
-            } else if (text_of(sides_.cluster, path) != secret) {
-                refuse(name, "needs " + path + ", but the cluster has another file of that name");
+            if (is_storage_secret(path) && is_secret_of(path, name)) {
+                needed.insert(path);
             }
         }
+        Lines taken = take_files(name, needed);
+        taken.insert(taken.begin(), "storage '" + name + "', limited to " + sides_.node);
         plan_.taken.push_back(joined(taken, ", with "));
+    }
+
+    [[nodiscard]] std::set<std::string> files_named_by(const Section& own) const {
+        Lines values;
+        for (const Property& property : own.properties) {
+            // The storage's path may be /etc/pve itself.
+            values.push_back(property.key == "path" ? property.value + "/snippets" : "");
+            values.push_back(property.value);
+        }
+        return files_named(values, sides_);
+    }
+
+    // Returns those that the cluster lacks.
+    Lines take_files(const std::string& name, const std::set<std::string>& paths) {
+        Lines missing;
+        for (const std::string& problem : compare_files(paths, sides_, missing)) {
+            refuse(name, problem);
+        }
+        for (const std::string& path : missing) {
+            plan_.files.emplace(path, sides_.own.at(path));
+        }
+        return missing;
     }
 
     // The cluster's settings will apply.
@@ -158,12 +242,19 @@ class StorageMerge {
         }
         const std::string key = "priv/storage/" + name + ".enc";
         if (text_of(sides_.own, key) != text_of(sides_.cluster, key)) {
-            refuse(name, "has another encryption key in the cluster. Rename it on one side");
+            refuse(name, "has another encryption key in the cluster. " +
+                             (sides_.own.contains(key)
+                                  ? "Give it a new name"
+                                  : "Copy " + key + " from there, or give the storage a new name") +
+                             how_to_rename(name));
         }
-        if (!is_on_node(theirs, sides_.node)) {
+        if (!theirs.applies_to(sides_.node)) {
             node_lists_.insert(theirs.find("nodes")->end);
             plan_.taken.push_back("storage '" + name + "': " + sides_.node +
                                   " is added to its nodes");
+        }
+        if (const Lines paths = take_files(name, files_named_by(own)); !paths.empty()) {
+            plan_.taken.push_back("files of storage '" + name + "': " + joined(paths));
         }
         const bool off = theirs.has_on("disable");
         for (const std::string& content : split(content_of(own), ", ")) {
@@ -183,7 +274,8 @@ class StorageMerge {
     }
 
     const Sides& sides_;
-    const Sections& own_;
+    Sections own_;
+    Sections theirs_;
     Plan& plan_;
     std::map<std::string, std::map<std::string, Lines>> users_;  // guests, by storage and content
     Lines added_;                                                // new sections
@@ -191,11 +283,6 @@ class StorageMerge {
 };
 
 }  // namespace
-
-bool is_storage_secret(std::string_view path) {
-    return path.starts_with("priv/storage/") || path.starts_with("priv/ceph/") ||
-           path.starts_with("priv/zfs/") || (path.starts_with("priv/") && path.ends_with(".cred"));
-}
 
 void plan_storages(const Sides& sides, const std::vector<Guest>& guests, Plan& plan) {
     const auto own = storages_of(sides.own);
@@ -205,16 +292,11 @@ void plan_storages(const Sides& sides, const std::vector<Guest>& guests, Plan& p
                                     : "this node's storage.cfg, " + own.error());
         return;
     }
-    StorageMerge merge(sides, *own, plan);
+    StorageMerge merge(sides, *own, *theirs, plan);
     for (const Guest& guest : guests) {
         merge.note_volumes(guest);
     }
-    for (const auto& [name, storage] : *own) {
-        merge.check_path(name, storage, *theirs);
-        const auto found = theirs->find(name);
-        merge.merge(name, storage, found != theirs->end() ? &found->second : nullptr);
-    }
-    merge.finish();
+    merge.run();
 }
 
 }  // namespace pvecm::guests

@@ -12,6 +12,4 @@ inline constexpr std::string_view kStorageFile = "storage.cfg";
 // Adds to `plan` what concerns storages.
 void plan_storages(const Sides& sides, const std::vector<Guest>& guests, Plan& plan);
 
-[[nodiscard]] bool is_storage_secret(std::string_view path);
-
 }  // namespace pvecm::guests

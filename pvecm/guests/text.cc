@@ -68,6 +68,10 @@ bool Section::has_on(std::string_view key) const {
     return find(key) != nullptr && is_on(value(key));
 }
 
+bool Section::applies_to(const std::string& node) const {
+    return value("nodes").empty() || is_one_of(node, value("nodes"));
+}
+
 totem::Result<Sections, std::string> parse_sections(std::string_view text, bool typed) {
     Sections sections;
     Section* current = nullptr;  // an empty line ends it
@@ -87,9 +91,10 @@ totem::Result<Sections, std::string> parse_sections(std::string_view text, bool 
                  static_cast<std::size_t>(line.data() - text.data()) + line.size()});
             continue;
         }
-        const Lines words = split(line, ": \t");
-        if (indented || words.size() != (typed ? 2 : 1) ||
-            typed == (line.find(':') == std::string_view::npos)) {
+        // The name of an IPv6 subnet has further colons.
+        const std::size_t colon = std::min(line.find(':'), line.size());
+        const Lines words = split(std::string(line).replace(colon, 1, " "), kBlanks);
+        if (indented || words.size() != (typed ? 2 : 1) || typed == (colon == line.size())) {
             return totem::Unexpected{place + "expected '" + (typed ? "TYPE: NAME" : "NAME") +
                                      "', or an indented property directly below such a line"};
         }

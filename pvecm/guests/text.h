@@ -47,6 +47,8 @@ struct Section {
     [[nodiscard]] std::string value(std::string_view key) const;
     // A switch without a value is on.
     [[nodiscard]] bool has_on(std::string_view key) const;
+    // Whether the list `nodes` is absent, or has that node.
+    [[nodiscard]] bool applies_to(const std::string& node) const;
 };
 using Sections = std::map<std::string, Section, std::less<>>;
 

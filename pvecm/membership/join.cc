@@ -6,7 +6,9 @@
 
 #include "pvecm/cfsd.h"
 #include "pvecm/config_change.h"
+#include "pvecm/membership/join_journal.h"
 #include "pvecm/membership/kept_guests.h"
+#include "pvecm/membership/own_files.h"
 #include "pvecm/membership/sponsor.h"
 #include "pvecm/new_file.h"
 #include "pvecm/proxmox/proxmox.h"
@@ -35,8 +37,37 @@ Error record_knet(const Context& context, const totem::config::ClusterConfig& co
 std::string unfinished_text(const Context& context, const Message& journal) {
     return "This node has joined, but some of its guests may still be only in '" +
            journal.text("backup") + "'. To bring them, repeat 'pvecm add " + journal.text("host") +
-           " -keep-guests'. To leave them there, remove '" +
+           " -keep-guests'. To go back to this node's own files, run 'pvecm leave'. To leave "
+           "those guests in the backup, remove '" +
            LocalState::journal_path(context).string() + '\'';
+}
+
+// corosync.conf is installed last, and the journal says so only after that.
+bool has_config_of_cluster(const Context& context, const Message& journal) {
+    const std::filesystem::path backup = journal.text("backup");
+    const auto text = read_text(context.config.path());
+    const auto old_text = read_text(backup / "corosync.conf");
+    if (std::error_code ignored; !text || !std::filesystem::exists(backup, ignored)) {
+        return false;
+    }
+    const auto file = parse_config(*text);
+    return file && file->config.totem.cluster_name == journal.text("cluster") &&
+           file->config.nodes.size() > 1 && !(old_text && *old_text == *text);
+}
+
+// So that `pvecm add HOST` alone repeats a join.
+void add_missing_options(const Message& journal, NewNode& node) {
+    for (unsigned network = 0; network <= totem::config::kLinkMax; ++network) {
+        if (const std::string field = "ring" + std::to_string(network); journal.has(field)) {
+            node.addresses.emplace(network, journal.text(field));
+        }
+    }
+    for (const auto& [field, value] :
+         {std::pair{"nodeid", &node.id}, std::pair{"votes", &node.votes}}) {
+        if (const auto number = journal.number(field); number && !value->has_value()) {
+            *value = static_cast<std::uint32_t>(*number);
+        }
+    }
 }
 
 }  // namespace
@@ -56,11 +87,13 @@ Error Join::run() {
     if (error) {
         return error;
     }
+    // Only a run that has found the cluster's files here can find new guests among them.
+    const std::string copy_reason = journal_.has("installed") ? "before-undo" : "";
     Error failure = finish();
     const bool joined = !failure;
     failure = failure ? failure : keep_guests();
     if (failure && !journal_.has("guests_begun")) {
-        return undo(*failure);
+        return undo(*failure, copy_reason);
     }
     static_cast<void>(member_->call("done"));  // the end of the session releases the locks too
     const auto proxmox = Proxmox::of(context_);
@@ -80,51 +113,41 @@ totem::Result<bool, std::string> Join::has_guests_in_backup() {
     if (load_journal().has_value() && !journal_.has("cluster")) {
         return false;
     }
-    if (journal_.has("guests_begun")) {
-        return totem::Unexpected{unfinished_text(context_, journal_)};
-    }
     std::error_code ignored;
-    return journal_.has("keep_guests") && std::filesystem::exists(journal_.text("backup"), ignored);
+    if (!journal_.has("keep_guests") ||
+        !std::filesystem::exists(journal_.text("backup"), ignored)) {
+        return false;
+    }
+    if (const Error error = OwnFiles(context_, journal_, local_state(), steps_).check()) {
+        return totem::Unexpected{*error};
+    }
+    return true;
 }
 
-Error Join::give_up() {
-    step("restoring this node's files and guests from '" + journal_.text("backup") + '\'');
-    const LocalState state = local_state();
-    Error error = stop_daemons(context_);
-    error = error ? error : state.back_up(state.new_backup_path("before-leave"));
-    return error ? error : restore_local_state();
-}
+Error Join::give_up() { return end_with_own_files("before-leave"); }
 
 Error Join::load_journal() {
     const std::string path = LocalState::journal_path(context_);
-    std::error_code ignored;
-    if (!std::filesystem::exists(path, ignored)) {
-        return std::nullopt;
+    const auto journal = read_join_journal(path);
+    if (!journal) {
+        return journal.error();
     }
-    const auto text = read_text(path);
-    const auto journal = text ? Message::decode(*text) : std::nullopt;
-    if (!journal || journal->text("format") != "1") {
-        return "cannot read the progress of an earlier join in '" + path + "'. Remove that file";
+    journal_ = *journal;
+    options_.keep_guests = options_.keep_guests || journal_.has("keep_guests");
+    const bool separated_by_hand = journal_.has("installed") && !context_.config.exists();
+    if (separated_by_hand && journal_.has("keep_guests")) {
+        journal_.erase("installed");
+        journal_.set("replaced", "1");
+    } else if (separated_by_hand) {
+        remove_file(path);
+        journal_ = {};
+    } else if (journal_.has("cluster") && has_config_of_cluster(context_, journal_)) {
+        journal_.set("installed", "1");
     }
-    if (journal->has("installed") && !context_.config.exists()) {
-        remove_file(path);  // the node was separated by hand since
-    } else {
-        journal_ = *journal;
-    }
-    if (!journal_.has("keep_guests")) {
-        return std::nullopt;
-    }
-    options_.keep_guests = true;
-    if (journal_.has("installed") || !is_outdated(context_, journal_.text("backup"))) {
-        return std::nullopt;
-    }
-    journal_.set("backup", local_state().new_backup_path("before-join"));
-    return save_journal();
+    return std::nullopt;
 }
 
-Error Join::save_journal() {
-    return overwrite_file(LocalState::journal_path(context_), 0600, journal_.encode());
-}
+Error Join::save_journal() { return save_join_journal(context_, journal_); }
 
 // Before ssh asks for a password.
 Error Join::check_before_login() {
@@ -161,24 +184,51 @@ Error Join::resume_or_begin() {
                journal_.text("host") + "', or give it up with 'pvecm leave'";
     }
     if (find_node(cluster_.file.config, options_.node.name) != nullptr) {
-        if (options_.keep_guests && !journal_.has("keep_guests")) {
-            return "the interrupted join was begun without -keep-guests. Repeat it as it was";
-        }
-        step("Resuming the interrupted join");
-        Message request = journal_;
-        request.set("resume", "1");
-        return ask_to_join(std::move(request));
+        return resume();
     }
+    add_missing_options(journal_, options_.node);
     Error error;
-    if (journal_.has("installed") && Cfsd(context_).status().writable) {
+    if (journal_.has("installed") && !journal_.has("keep_guests") &&
+        Cfsd(context_).status().writable) {
         remove_file(LocalState::journal_path(context_));  // it works, in a cluster of that name
     } else {
         step("Undoing the interrupted join");
-        error = restore_local_state();
+        error = end_with_own_files("before-undo");
     }
     journal_ = {};
     error = error ? error : check_before_login();
     return error ? error : begin(true);
+}
+
+Error Join::resume() {
+    if (journal_.has("installed") && options_.keep_guests && !journal_.has("keep_guests")) {
+        return "the interrupted join was begun without -keep-guests. Repeat it as it was";
+    }
+    step("Resuming the interrupted join");
+    if (Error error = journal_.has("installed") ? std::nullopt : start_from_own_files()) {
+        return error;
+    }
+    Message request = journal_;
+    request.set("resume", "1");
+    return ask_to_join(std::move(request));
+}
+
+// The node may have run since its backup was made, and may have new guests.
+Error Join::start_from_own_files() {
+    if (Error error = OwnFiles(context_, journal_, local_state(), steps_).restore("before-undo")) {
+        return error;
+    }
+    journal_.set("backup", local_state().new_backup_path("before-join"));
+    Error error = save_journal();
+    if (error || journal_.has("keep_guests")) {
+        return error;
+    }
+    if (!options_.keep_guests) {
+        return judge(context_, guest_problems(context_), options_.force);
+    }
+    journal_.set("keep_guests", "1");
+    error = check_guests();
+    return error ? error : save_journal();
 }
 
 Error Join::check_guests() {
@@ -322,15 +372,10 @@ Error Join::keep_guests() {
         return std::nullopt;
     }
     step("adding this node's guests and storages to the cluster");
-    const auto begin = [this] {
-        journal_.set("guests_begun", "1");
-        return save_journal();
-    };
-    return bring_guests(context_, {options_.node.name, journal_.text("backup"),
-                                   journal_.has("guests_begun"), begin});
+    return bring_guests(context_, journal_, steps_);
 }
 
-Error Join::undo(const std::string& why) {
+Error Join::undo(const std::string& why, const std::string& copy_reason) {
     context_.err << why << '\n';
     static_cast<void>(member_->call("done"));
     Error error;
@@ -345,7 +390,7 @@ Error Join::undo(const std::string& why) {
             error ? totem::Unexpected{*error} : member_->call("withdraw", journal_, kMemberTimeout);
         error = reply ? std::nullopt : Error{reply.error()};
     }
-    error = error ? error : restore_local_state();
+    error = error ? error : end_with_own_files(copy_reason);
     if (!error) {
         return "Cluster join aborted! This node and the node list are as they were";
     }
@@ -353,23 +398,10 @@ Error Join::undo(const std::string& why) {
            "it. Repeat 'pvecm add " + options_.host + "' to finish the join";
 }
 
-Error Join::restore_local_state() {
-    Error error = stop_daemons(context_);
-    // Otherwise an interrupted restore would look like a node that was separated by hand.
-    if (!error && journal_.has("installed")) {
-        journal_.erase("installed");
-        error = save_journal();
-    }
-    error = error ? error : local_state().restore(journal_.text("backup"));
-    if (error) {
-        return error;
-    }
-    remove_file(LocalState::journal_path(context_));
-    if (journal_.text("ring_ran") == "1") {
-        error = context_.daemons.start(Daemon::kRing);
-    }
-    if (!error && journal_.text("files_ran") == "1") {
-        error = context_.daemons.start(Daemon::kFiles);
+Error Join::end_with_own_files(const std::string& copy_reason) {
+    Error error = OwnFiles(context_, journal_, local_state(), steps_).restore(copy_reason);
+    if (!error) {
+        remove_file(LocalState::journal_path(context_));
     }
     return error;
 }

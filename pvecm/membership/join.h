@@ -2,9 +2,9 @@
 //
 // It checks both sides, writes a journal, has the member list the node, backs up and replaces the
 // local state, starts the daemons, and waits. Each step can be repeated. A later run that finds the
-// journal finishes the join if the cluster lists the node, and otherwise restores the backup and
-// starts again. A step that fails undoes the join on both sides, unless guests have been
-// written to the cluster (kept_guests.h).
+// journal finishes the join if the cluster lists the node, and otherwise gives the node its own
+// files back (own_files.h) and starts again. A step that fails undoes the join on both sides,
+// unless guests have been written to the cluster (kept_guests.h).
 #pragma once
 
 #include <cstdint>
@@ -37,8 +37,8 @@ class Join {
 
     [[nodiscard]] Error run();
 
-    // For `pvecm leave`: whether an interrupted join has left this node's guests only in its
-    // backup. It is an error if some are in the cluster already.
+    // For `pvecm leave`: whether an interrupted join may have left guests only in its backup. It is
+    // an error if they cannot come back.
     [[nodiscard]] totem::Result<bool, std::string> has_guests_in_backup();
     // After that has said yes: backs up the present state, and restores the one before the join.
     [[nodiscard]] Error give_up();
@@ -55,6 +55,8 @@ class Join {
     Error check_before_login();
     Error log_in();
     Error resume_or_begin();
+    Error resume();
+    Error start_from_own_files();
     Error begin(bool was_interrupted);
     Error check_guests();
     Error ask_to_join(Message request);
@@ -62,8 +64,9 @@ class Join {
     Error install(const Message& files);
     Error wait_for_cluster();
     Error keep_guests();
-    Error undo(const std::string& why);
-    Error restore_local_state();
+    // For `copy_reason`, see OwnFiles::restore().
+    Error undo(const std::string& why, const std::string& copy_reason);
+    Error end_with_own_files(const std::string& copy_reason);
     [[nodiscard]] LocalState local_state() const;
     void step(const std::string& line);
 
@@ -73,11 +76,8 @@ class Join {
     std::optional<RemoteHost> member_;
     ClusterInfo cluster_;
     std::uint32_t node_id_ = 0;
-    Message offer_;  // the reply to "join"
-    // Empty, or the request for the member plus: format, cluster, host, backup, key_path, and the
-    // flags added (by this join), ring_ran, files_ran (before it), installed, keep_guests and
-    // guests_begun.
-    Message journal_;
+    Message offer_;    // the reply to "join"
+    Message journal_;  // empty without one; see join_journal.h
 };
 
 }  // namespace pvecm::membership

@@ -54,6 +54,14 @@ std::string guest_files_text(const Context& context) {
                              : names;
 }
 
+// While the files are mounted.
+void add_guest_problem(const Context& context, Problems& problems) {
+    if (const std::string guests = guest_files_text(context); !guests.empty()) {
+        problems.push_back("this host already contains virtual guests: " + guests +
+                           "\n  To take them along, add -keep-guests");
+    }
+}
+
 // The daemon is asked, since the file may have been deleted after it started.
 bool ring_runs_example(Context& context) {
     auto keys = context.cluster.keys("totem.");
@@ -101,9 +109,8 @@ Problems old_state_problems(Context& context, bool keep_guests) {
             problems.push_back("cluster config '" + context.shared_config_path +
                                "' already exists. To leave that cluster, run 'pvecm leave'");
         }
-        if (const std::string guests = guest_files_text(context); !guests.empty() && !keep_guests) {
-            problems.push_back("this host already contains virtual guests: " + guests +
-                               "\n  To take them along, add -keep-guests");
+        if (!keep_guests) {
+            add_guest_problem(context, problems);
         }
         if (has_saved_changes(context)) {
             problems.emplace_back("this host has saved changes: see pvecm conflict show");
@@ -114,6 +121,15 @@ Problems old_state_problems(Context& context, bool keep_guests) {
     }
     if (context.daemons.is_running(Daemon::kRing) && !ring_runs_example(context)) {
         problems.emplace_back("corosync is already running, is this node already in a cluster?!");
+    }
+    return problems;
+}
+
+Problems guest_problems(Context& context) {
+    Problems problems;
+    if (const Error error =
+            with_files_mounted(context, [&] { add_guest_problem(context, problems); })) {
+        problems.push_back("cannot look for guests on this host: " + *error);
     }
     return problems;
 }

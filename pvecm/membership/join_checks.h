@@ -25,6 +25,8 @@ struct ClusterInfo {
 
 // Signs that this node has, or had, a cluster or guests of its own.
 [[nodiscard]] Problems old_state_problems(Context& context, bool keep_guests);
+// Only the guests of those.
+[[nodiscard]] Problems guest_problems(Context& context);
 // Each address must be configured exactly once on this host.
 [[nodiscard]] Problems address_problems(Context& context, const NewNode& node);
 // Releases, clocks and the quorum device.

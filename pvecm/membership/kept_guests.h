@@ -5,8 +5,6 @@
 // database in the join's backup, and written through the mount. That step can be repeated.
 #pragma once
 
-#include <filesystem>
-#include <functional>
 #include <iosfwd>
 #include <string>
 
@@ -23,16 +21,8 @@ namespace pvecm::membership {
 // has the cluster's files that the plan compares, most of them without content.
 [[nodiscard]] Reply answer_guest_files(Context& context, const Message& request, Channel& caller);
 
-struct GuestTransfer {
-    std::string node;
-    std::filesystem::path backup;
-    bool resumed = false;  // an earlier run has called `begin`
-    // Called before the first write. Until then the join can be undone.
-    std::function<Error()> begin;
-};
-[[nodiscard]] Error bring_guests(Context& context, const GuestTransfer& transfer);
-
-// Whether the node still has the database that was copied to `backup`, and has changed it since.
-[[nodiscard]] bool is_outdated(Context& context, const std::filesystem::path& backup);
+// Writes what `journal` (join_journal.h) does not have as arrived. Until that has "guests_begun",
+// nothing was written.
+[[nodiscard]] Error bring_guests(Context& context, Message& journal, std::ostream& out);
 
 }  // namespace pvecm::membership

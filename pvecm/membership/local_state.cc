@@ -130,6 +130,15 @@ Error LocalState::restore(const fs::path& backup) const {
     return error;
 }
 
+Error LocalState::restore_missing_configuration(const fs::path& backup) const {
+    Error error;
+    for (const Item& item : configuration(backup / "corosync")) {
+        error = error || is_present(item.path) ? error
+                                               : copy_durably(backup / item.in_backup, item.path);
+    }
+    return error;
+}
+
 bool LocalState::has_database() const { return is_present(files_directory_ / "cfs.db"); }
 
 Error LocalState::remove_database() const {

@@ -27,6 +27,8 @@ class LocalState {
     [[nodiscard]] Error back_up(const std::filesystem::path& backup) const;
     // Replaces the present state. Does nothing if the backup does not exist.
     [[nodiscard]] Error restore(const std::filesystem::path& backup) const;
+    // Leaves the database and all present files as they are.
+    [[nodiscard]] Error restore_missing_configuration(const std::filesystem::path& backup) const;
 
     [[nodiscard]] bool has_database() const;
     [[nodiscard]] Error remove_database() const;

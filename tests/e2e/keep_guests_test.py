@@ -2,7 +2,9 @@
 """pvecm add -keep-guests on real daemons: node2 has guests, and joins node1's cluster."""
 
 import itertools
+import json
 import os
+import re
 import sys
 import unittest
 
@@ -26,14 +28,18 @@ THIN = "lvmthin: local-lvm\n\tthinpool data\n\tvgname pve\n\tcontent images,root
 NAS = "cifs: nas\n\tserver nas.example\n\tshare guests\n\tcontent images\n"
 FIREWALL = "[OPTIONS]\nenable: 1\n\n[group web]\nIN HTTP(ACCEPT)\n"
 TAKEN = {
-    VM: "scsi0: nas:100/vm-100-disk-0.qcow2\nparent: old\n\n[PENDING]\nmemory: 512\n\n[old]\nmemory: 256\n",
+    VM: "scsi0: nas:100/vm-100-disk-0.qcow2\nparent: old\n\n[PENDING]\nmemory: 512\n\n[old]\n"
+        "args: -fw_cfg name=opt/com.coreos/config,file=/etc/pve/ignition/100.ign\n",
     CT: "rootfs: local-lvm:vm-101-disk-0,size=8G\n",
     "firewall/100.fw": "[OPTIONS]\nenable: 1\n\n[RULES]\nGROUP web\n",
     "priv/storage/nas.pw": "password=made up\n",
+    "nodes/node2/host.fw": "[OPTIONS]\nnftables: 1\n",
+    "ignition/100.ign": "{}\n",
 }
 OWN = TAKEN | {"storage.cfg": LOCAL + THIN + "\n" + NAS, "firewall/cluster.fw": FIREWALL,
                "user.cfg": "user:guest@pve:1:0::::::\n", "jobs.cfg": "vzdump: nightly\n\tall 1\n"}
 THEIRS = {"storage.cfg": "# ours\n" + LOCAL + THIN + "\tnodes node1\n", "firewall/cluster.fw": FIREWALL}
+LATE = {"nodes/node2/lxc/102.conf": "late\n", "firewall/102.fw": "[OPTIONS]\n"}
 MERGED = "# ours\n" + LOCAL + THIN + "\tnodes node1,node2\n\n" + NAS + "\tnodes node2\n"
 
 
@@ -49,6 +55,7 @@ class KeepGuests(machines.MachinesTest):
         self.lab.start_daemons(2, ["cfsd"])
         self.lab.wait_writable([2])
         self.put(2, OWN)
+        self.lab.shell(2, "cd /etc/pve; chmod 600 ignition/100.ign; chmod 700 ignition")
 
     def start_again(self):
         """Both machines as prepare() has left them."""
@@ -56,7 +63,7 @@ class KeepGuests(machines.MachinesTest):
         self.lab.stop_daemons(2)
         self.lab.wait_writable([1])
         self.lab.shell(2, "rm -r /var/lib/pve-cluster")
-        self.lab.shell(1, "cd /etc/pve; rm -rf nodes/node2 firewall priv/storage")
+        self.lab.shell(1, "cd /etc/pve; rm -rf nodes/node2 firewall ignition priv/storage")
         self.put(1, THEIRS)
         self.fresh_node()
 
@@ -75,6 +82,45 @@ class KeepGuests(machines.MachinesTest):
             self.assert_files(node, TAKEN | {"storage.cfg": MERGED})
         self.lab.shell(2, "test ! -e %s; test ! -e /etc/pve/user.cfg; test ! -e /etc/pve/priv/lock/file-storage_cfg"
                        % JOURNAL)
+        self.assertEqual(self.lab.shell(1, "cd /etc/pve; stat -c %a ignition ignition/*; find -name '.joining*'"),
+                         "700\n600\n")
+        self.assertNotIn("The join of", self.lab.attempt(2, "pvecm", "health")[1])
+
+    def assert_unfinished(self):
+        status, out, err = self.lab.attempt(2, "pvecm", "health")
+        self.assertEqual(status, 2, out + err)
+        self.assertIn("repeat '%s'" % COMMAND, out)
+        problem = json.loads(self.lab.attempt(2, "pvecm", "explain", "-json")[1])["problems"][0]
+        self.assertEqual(problem["cause"], "unfinished_join")
+
+    def guests(self, node):
+        return self.lab.shell(node, "cd /etc/pve/nodes; ls */*/*.conf").split()
+
+    def power_cut(self):
+        self.lab.stop_daemons(2, signal="KILL")
+        self.lab.shell(2, "umount -l /etc/pve || true")
+
+    def boot(self):
+        lab = self.lab
+        lab.start_daemons(2, ["totemd", "cfsd"] if lab.attempt(2, "test", "-e", CONF)[0] == 0 else ["cfsd"])
+        wait_for("cfsd", lambda: lab.files_status(2) or not lab.runs(2, "cfsd"), 30)
+
+    def go_on_without_the_other(self, node):
+        wait_for("node%d to be alone" % node,
+                 lambda: re.search(r"Nodes: +1\n", self.lab.attempt(node, "pvecm", "status")[1]), 30)
+        self.lab.pvecm(node, "expected", "1", "-yes")
+        self.lab.wait_writable([node], 60)
+
+    def removed_during_a_power_cut(self):
+        self.power_cut()
+        self.go_on_without_the_other(1)
+        self.lab.pvecm(1, "delnode", "node2")
+        self.boot()
+
+    def boot_without_a_database(self):
+        self.kill_at(CONF + ".pvecm-new", "unlink,unlinkat")
+        self.boot()
+        self.lab.wait_writable([2])
 
     def assert_as_before(self):
         self.lab.wait_writable([1, 2])
@@ -102,7 +148,8 @@ class Joins(KeepGuests):
         self.put(1, {"nodes/node1/qemu-server/101.conf": "", "firewall/cluster.fw": "",
                      "storage.cfg": "dir: nas\n\tpath /nas\n"})
         self.assertRegex(self.refused(*ADD, "-force"),
-                         r"\* storage 'nas' means two things.*\n\* guest 100 would lose its firewall.*\n"
+                         r"\* storage 'nas' means two things.*\n\* this node would lose its firewall.*\n"
+                         r"\* guest 100 would lose its firewall.*\n"
                          r"\* guest 100 uses the firewall's group 'web'.*\n\* guest 101 has an id.*\nNothing was")
         lab.shell(1, "rm /etc/pve/qemu-server/101.conf")
         self.put(1, THEIRS)
@@ -114,8 +161,115 @@ class Joins(KeepGuests):
         self.assert_joined()
 
 
+class Interruptions(KeepGuests):
+    def test_both_sides_go_on_alone(self):
+        lab = self.prepare()
+        self.kill_at("/etc/pve/priv/lock/file-storage_cfg", "mkdir")
+        self.removed_during_a_power_cut()
+        self.go_on_without_the_other(2)
+        self.assert_unfinished()
+        lab.shell(2, COMMAND + " -force")
+        self.assert_joined()
+
+    def test_a_guest_made_on_the_empty_node(self):
+        lab = self.prepare()
+        self.boot_without_a_database()
+        self.assert_unfinished()
+        self.put(2, LATE | {VM: "its id looked free\n"})
+        self.assertIn("guest 100 exists twice", self.refused(*ADD))
+        lab.shell(2, "rm /etc/pve/" + VM)
+        lab.shell(2, COMMAND)
+        self.assert_joined()
+        self.assert_files(1, LATE)
+
+    def test_guests_that_have_arrived_are_the_clusters(self):
+        lab = self.prepare()
+        self.put(2, {"nodes/node2/lxc/%d.conf" % number: "" for number in (97, 98, 99)})
+        self.kill_at("/etc/pve/nodes/node2/qemu-server/.joining-100", "unlink,unlinkat")
+        self.assert_unfinished()
+        # The journal does not know yet that 99 has arrived.
+        lab.shell(1, "cd /etc/pve/nodes; mv node2/lxc/97.conf node1/lxc; rm node2/lxc/98.conf node2/lxc/99.conf")
+        self.assertIn("moved or removed since: 97, 98, 99.", lab.shell(2, COMMAND))
+        self.assert_joined()
+        self.assertEqual(self.guests(1), ["node1/lxc/97.conf", "node2/lxc/101.conf", "node2/qemu-server/100.conf"])
+
+
 @harness.long_only
 class Troubles(KeepGuests):
+    def test_the_preview_resolves_servers_and_sees_the_clusters_keys(self):
+        lab = self.prepare()
+        pbs = "\npbs: pbs\n\tserver backup.example\n"
+        lab.shell(2, "echo 192.0.2.7 nas.example >>/etc/hosts")
+        self.put(2, {"storage.cfg": OWN["storage.cfg"] + pbs})
+        self.put(1, {"storage.cfg": "cifs: shared\n\tserver 192.0.2.7\n\tshare guests\n" + pbs,
+                     "priv/storage/pbs.enc": "made up"})
+        self.assertRegex(self.refused(*ADD), r"'nas' is the cluster's storage 'shared'.*\n"
+                                             r".*'pbs' has another encryption key.*\nNothing was changed")
+
+    def test_a_journal_of_release_0_5_0(self):
+        lab = self.prepare()
+        self.kill_at("/etc/pve/" + CT, "renameat2")
+        with open(os.path.join(harness.SOURCE, "tests", "data", "released", "unfinished-join-0.5.0")) as file:
+            journal = file.read()
+        lab.shell(2, "cd /var/lib/pve-cluster/backup; mv before-join-* " + re.search(r"before-join-\d{10}", journal)[0])
+        lab.write(2, JOURNAL, journal)
+        self.assert_unfinished()
+        self.put(1, {VM: "edited\n"})
+        lab.shell(2, COMMAND)
+        self.assert_files(2, TAKEN | {VM: "edited\n", "storage.cfg": MERGED})
+
+    def test_removed_when_some_guests_have_arrived(self):
+        lab = self.prepare()
+        self.put(2, {"nodes/node2/lxc/99.conf": ""})
+        self.kill_at("/etc/pve/" + CT, "renameat2")
+        lab.shell(2, "rm /etc/pve/lxc/99.conf; echo edited >/etc/pve/" + VM)
+        self.removed_during_a_power_cut()
+        self.go_on_without_the_other(2)
+        self.put(2, LATE)
+        lab.shell(2, COMMAND)
+        lab.shell(1, "echo seen >/etc/pve/mark")
+        self.assert_files(1, TAKEN | LATE | {VM: "edited\n"})
+        self.assertEqual(len(self.guests(1)), 3)
+
+    def test_a_join_without_guests_finds_one_on_the_empty_node(self):
+        self.lab = lab = self.machines(2)
+        lab.form([1])
+        lab.attempt(2, "strace", "-o", "/dev/null", "-P", CONF + ".pvecm-new", "-e", "inject=unlink:signal=KILL",
+                    "pvecm", "add", "node1")
+        self.boot()
+        self.put(2, LATE)
+        self.assertIn("repeat 'pvecm add node1'", lab.attempt(2, "pvecm", "health")[1])
+        self.assertIn("To take them along, add -keep-guests", self.refused("add", "node1"))
+        lab.shell(2, COMMAND)
+        self.assert_files(2, LATE)
+
+    def test_leave_when_some_guests_have_arrived(self):
+        lab = self.prepare()
+        self.kill_at("/etc/pve/" + CT, "renameat2")
+        self.put(2, LATE | {VM: "edited\n"})
+        lab.pvecm(2, "leave")
+        self.assert_files(2, OWN | LATE | {VM: "edited\n"})
+        lab.shell(2, "test ! -e %s; test ! -e %s" % (CONF, JOURNAL))
+
+    def test_killed_at_each_sync_while_it_gets_its_files_back(self):
+        lab = self.prepare()
+        for count in itertools.count(1):
+            self.boot_without_a_database()
+            self.put(2, LATE)
+            self.assertTrue(killed_at(lab, 2, "fsync", count, *ADD))
+            print("killed at fsync %d" % count, flush=True)
+            back = "before-undo" in lab.shell(2, "ls /var/lib/pve-cluster/backup") and lab.attempt(
+                2, "grep", "-q", "installed", JOURNAL)[0] == 0
+            self.power_cut()
+            self.boot()
+            self.assert_unfinished()
+            lab.shell(2, COMMAND)
+            self.assert_joined()
+            self.assert_files(1, LATE)
+            if back:
+                break
+            self.start_again()
+
     def test_under_proxmox_at_a_terminal(self):
         lab = self.prepare()
         lab.write(2, TOOLS + "/pvecm.distrib", proxmox_test.stand_in(), "755")
@@ -148,7 +302,7 @@ class Troubles(KeepGuests):
         self.kill_at("/etc/pve/" + CT, "renameat2")
         lab.shell(1, "cd /etc/pve; echo theirs >qemu-server/101.conf; echo edited >" + VM)
         self.assertRegex(self.refused(*ADD), r"now:\n\* guest 101 has an id.*\nThis node has joined")
-        self.assertIn("repeat 'pvecm add 10.99.0.1 -keep-guests'", self.refused("leave"))
+        self.assert_unfinished()
         lab.shell(1, "rm /etc/pve/qemu-server/101.conf")
         lab.pvecm(2, "add", "node1")
         self.assert_files(2, TAKEN | {VM: "edited\n", "storage.cfg": MERGED})
@@ -164,11 +318,10 @@ class Troubles(KeepGuests):
         self.kill_at("/var/lib/pve-cluster/cfs.db.mark", "unlink,unlinkat")
         lab.start_daemons(2, ["cfsd"])
         lab.wait_writable([2])
-        late = {"nodes/node2/lxc/102.conf": "late\n"}
-        self.put(2, late)
+        self.put(2, LATE)
         lab.pvecm(2, *ADD)
         self.assert_joined()
-        self.assert_files(1, late)
+        self.assert_files(1, LATE)
 
     def test_killed_while_it_undoes_the_join(self):
         lab = self.prepare()
@@ -209,10 +362,10 @@ class Troubles(KeepGuests):
                 break
             print("killed at %s %d" % (calls, count), flush=True)
             if count % 2:
-                lab.stop_daemons(2, signal="KILL")
-                lab.shell(2, "umount -l /etc/pve || true")
-                lab.start_daemons(2, ["totemd", "cfsd"] if lab.attempt(2, "test", "-e", CONF)[0] == 0 else ["cfsd"])
-                wait_for("cfsd", lambda: lab.files_status(2) or not lab.runs(2, "cfsd"), 30)
+                self.power_cut()
+                self.boot()
+            if lab.attempt(2, "test", "-e", JOURNAL)[0] == 0:
+                self.assert_unfinished()
             status, out, err = lab.attempt(2, "pvecm", *ADD)
             self.assertTrue(status == 0 or "already in a cluster" in err, out + err)
             self.assert_joined()

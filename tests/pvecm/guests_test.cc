@@ -6,6 +6,7 @@
 namespace guests_test {
 namespace {
 
+using pvecm::guests::Arrived;
 using pvecm::guests::Files;
 using pvecm::guests::joined;
 using pvecm::guests::Lines;
@@ -18,8 +19,17 @@ constexpr const char* kOn = "[OPTIONS]\nenable: 1\n";
 
 class KeepGuests : public testing::Test {
   protected:
-    [[nodiscard]] Plan plan(bool resumed = false) const {
-        return pvecm::guests::plan_join({own, cluster, "new"}, resumed);
+    // As the command makes it, from the part of the cluster's files that a member sends.
+    [[nodiscard]] Plan plan(const Arrived& arrived = {}) const {
+        const Files part =
+            pvecm::guests::compared_part(cluster, pvecm::guests::paths_to_compare(own, "new"));
+        const auto resolve = [](const std::string& name) {
+            return name == "nas.example" ? Lines{"192.0.2.7"} : Lines{};
+        };
+        return pvecm::guests::plan_join({own, part, "new", resolve}, arrived);
+    }
+    [[nodiscard]] bool refuses(const std::string& words) const {
+        return joined(plan().problems).find(words) != std::string::npos;
     }
     // Each problem up to its advice.
     [[nodiscard]] Lines problems() const {
@@ -29,9 +39,9 @@ class KeepGuests : public testing::Test {
         }
         return lines;
     }
-    [[nodiscard]] Lines written(bool resumed = false) const {
+    [[nodiscard]] Lines written(const Arrived& arrived = {}) const {
         Lines ids;
-        for (const auto& guest : plan(resumed).guests) {
+        for (const auto& guest : plan(arrived).guests) {
             ids.push_back(guest.id);
         }
         return ids;
@@ -50,15 +60,15 @@ TEST_F(KeepGuests, ListsWhatComesAndWhatStays) {
                 {"nodes/new/lrm_status", ""},
                 {"nodes/old/lxc/7.conf", ""}});
     cluster["firewall/cluster.fw"] = kOn;
-    EXPECT_EQ(plan().taken, (Lines{"guests: 99, 100", "firewall rules of guests: 100"}));
+    EXPECT_EQ(plan().taken, (Lines{"guests: 99, 100", "firewall rules of guests: 100",
+                                   "its own files: local/host.fw"}));
     EXPECT_EQ(plan().left,
               (Lines{"backup and replication jobs: jobs.cfg",
-                     "firewall of the datacenter and the host: local/host.fw",
                      "guests of other nodes: nodes/old/lxc/7.conf", "other files: firewall/5.fw",
                      "users, pools and permissions: user.cfg"}));
     EXPECT_EQ(plan().notes, Lines{"the cluster's firewall is on, and will filter this node too"});
     EXPECT_EQ(written(), (Lines{"99", "100"}));
-    EXPECT_TRUE(plan().storage_files.empty());
+    EXPECT_EQ(plan().files, (Files{{"nodes/new/host.fw", ""}}));
 }
 
 TEST_F(KeepGuests, AnIdClashesAcrossNodesAndTypes) {
@@ -66,7 +76,7 @@ TEST_F(KeepGuests, AnIdClashesAcrossNodesAndTypes) {
     EXPECT_EQ(problems(),
               (Lines{"guest 99 has an id that the cluster uses for nodes/new/qemu-server/99.conf",
                      "guest 100 has an id that the cluster uses for nodes/a/lxc/100.conf"}));
-    EXPECT_EQ(written(true), Lines{});
+    EXPECT_EQ(written(), Lines{});
 }
 
 TEST_F(KeepGuests, AGuestThatTheClusterHasOnThisNodeIsNeverReplaced) {
@@ -75,8 +85,31 @@ TEST_F(KeepGuests, AGuestThatTheClusterHasOnThisNodeIsNeverReplaced) {
     EXPECT_EQ(written(), Lines{"99"});
     cluster[kVm] = "name: edited\n";
     EXPECT_EQ(problems().size(), 1U);
-    EXPECT_EQ(plan(true).problems, Lines{});
-    EXPECT_EQ(written(true), Lines{"99"});
+    EXPECT_EQ(written(), Lines{"99"});
+}
+
+TEST_F(KeepGuests, WhatHasArrivedIsNeitherComparedNorWrittenAgain) {
+    own.insert({{"storage.cfg", kThin}, {"nodes/new/config", "old"}});
+    cluster["nodes/new/config"] = "edited";
+    for (const char* path : {"destroyed", kVm, "nodes/other/qemu-server/100.conf"}) {
+        cluster[path] = "name: edited\n";
+        const Arrived arrived{{"100"}, true};
+        EXPECT_EQ(plan(arrived).problems, Lines{});
+        EXPECT_EQ(plan(arrived).files, Files{});
+        EXPECT_EQ(written(arrived), Lines{"99"});
+    }
+}
+
+TEST_F(KeepGuests, GuestsFromSinceReturnWithWhatTheyNeed) {
+    own[kVm] = "scsi0: thin:vm-100-disk-0\nargs: /etc/pve/a\n";
+    own.insert({{"storage.cfg", kThin}, {"a", ""}, {"firewall/100.fw", kOn}, {"user.cfg", ""}});
+    cluster[kCt] = "hostname: older\n";
+    const Plan back = pvecm::guests::plan_return({own, cluster, "new"});
+    ASSERT_EQ(back.guests.size(), 1U);
+    EXPECT_EQ(back.guests[0].files, (Lines{"a", "firewall/100.fw"}));
+    EXPECT_EQ(back.files, (Files{{"storage.cfg", std::string(kThin) + "\tnodes new\n"}}));
+    ASSERT_EQ(back.problems.size(), 1U);
+    EXPECT_TRUE(back.problems[0].starts_with("guest 99 exists twice"));
 }
 
 TEST_F(KeepGuests, AddsStoragesWithTheirSecretsAndKeepsTheClustersText) {
@@ -88,7 +121,7 @@ TEST_F(KeepGuests, AddsStoragesWithTheirSecretsAndKeepsTheClustersText) {
                 {"priv/storage/nas.old.pw", "3"},
                 {"priv/ceph/ceph.keyring", "4"}});
     cluster["storage.cfg"] = "# ours\ndir:   big\n    path /big";
-    const Files files = plan().storage_files;
+    const Files files = plan().files;
     EXPECT_EQ(files, (Files{{"priv/ceph/ceph.keyring", "4"},
                             {"priv/storage/nas.master.pem", "2"},
                             {"priv/storage/nas.pw", "1"},
@@ -97,7 +130,7 @@ TEST_F(KeepGuests, AddsStoragesWithTheirSecretsAndKeepsTheClustersText) {
                              "\tnodes new\n\npbs: nas\n\tserver b\n\tdisable\n\tnodes new\n"}}));
     cluster = files;
     EXPECT_EQ(problems(), Lines{});
-    EXPECT_EQ(plan().storage_files, Files{});
+    EXPECT_EQ(plan().files, Files{});
     cluster = {{"priv/storage/nas.pw", "another"}};
     EXPECT_EQ(problems(), Lines{"storage 'nas' needs priv/storage/nas.pw, but the cluster has "
                                 "another file of that name"});
@@ -110,7 +143,7 @@ TEST_F(KeepGuests, TheSameStorageGainsThisNode) {
                "\tvgname pve\n\tthinpool data\n\tnodes a,b" + more;
     };
     cluster["storage.cfg"] = text("");
-    EXPECT_EQ(plan().storage_files, (Files{{"storage.cfg", text(",new")}}));
+    EXPECT_EQ(plan().files, (Files{{"storage.cfg", text(",new")}}));
 }
 
 TEST_F(KeepGuests, OneStorageNameMustMeanOneThing) {
@@ -128,6 +161,188 @@ TEST_F(KeepGuests, OneStorageNameMustMeanOneThing) {
     EXPECT_FALSE(clashes("nfs: s\n\tserver a\n\tnodes a\n", "nfs: s\n\tserver b\n"));
     EXPECT_TRUE(clashes("plugin: s\n\tarray a\n", "plugin: s\n\tarray b\n"));
     EXPECT_EQ(written(), Lines{});
+}
+
+TEST_F(KeepGuests, ADifferenceInOnePlaceIsNeverMendedByANewName) {
+    const auto differs = [&](const std::string& here, const std::string& there) {
+        own["storage.cfg"] = here;
+        cluster["storage.cfg"] = there;
+        EXPECT_FALSE(refuses("new name")) << here;
+        return refuses("Make the two entries equal");
+    };
+    const std::string dir = "dir: d\n\tpath /d\n";
+    EXPECT_TRUE(differs(dir + "\tsnapshot-as-volume-chain 1\n", dir));
+    EXPECT_TRUE(differs(dir, dir + "\ta-future-key 0\n"));
+    EXPECT_TRUE(differs("", "dir: local\n\tpath /var/lib/vz\n\tshared 1\n"));
+    EXPECT_TRUE(differs("nfs: n\n\tserver nas.example\n", "nfs: n\n\tserver 192.0.2.7\n"));
+    EXPECT_FALSE(differs(dir + "\tsnapshot-as-volume-chain 0\n\tshared\n", dir + "\tshared 1\n"));
+    EXPECT_FALSE(differs("nfs: n\n\tshared 1\n", "nfs: n\n"));
+    EXPECT_FALSE(
+        differs("zfspool: z\n\tpool a/b\n\tmountpoint /a/b\n", "zfspool: z\n\tpool a/b\n"));
+}
+
+TEST_F(KeepGuests, OnePlaceMustHaveOneName) {
+    const auto aliased = [&](const std::string& here, const std::string& there) {
+        own["storage.cfg"] = here;
+        cluster["storage.cfg"] = there;
+        return refuses("is the cluster's storage 'b' under another name");
+    };
+    cluster["ceph.conf"] = "[global]\n\tmon_host = 192.0.2.1 192.0.2.2\n";
+    EXPECT_TRUE(aliased("rbd: a\n\tmonhost 192.0.2.2:6789\n", "rbd: b\n\tpool rbd\n"));
+    EXPECT_TRUE(aliased(kThin, "lvmthin: b\n\tvgname pve\n\tthinpool data\n"));
+    EXPECT_TRUE(aliased("dir: a\n\tpath /d\n\tshared 1\n", "btrfs: b\n\tpath //d/\n"));
+    EXPECT_TRUE(aliased("cifs: a\n\tserver s\n\tshare VM\n", "cifs: b\n\tserver S\n\tshare vm\n"));
+    EXPECT_TRUE(aliased("x: a\n\tapi_host nas.example\n\tset 1\n",
+                        "x: b\n\tapi_host 192.0.2.7\n\tset 1\n"));
+    EXPECT_FALSE(aliased("x: a\n\tset 1\n", "x: b\n\tset 2\n"));
+    EXPECT_FALSE(aliased("pbs: a\n\tserver s\n", "pbs: b\n\tserver s\n"));
+
+    const std::string nas = "nfs: a\n\tserver nas.example\n\texport /vm/\n\tpath /mnt/pve/a\n";
+    const std::string shared = "nfs: b\n\tserver 192.0.2.7\n\texport /vm\n\tpath /mnt/pve/b\n";
+    own[kVm] = "scsi0: a:100/vm-100-disk-0.raw\n";
+    EXPECT_FALSE(aliased(nas, shared + "\tnodes other\n"));
+    EXPECT_FALSE(aliased(nas, shared + "\tcontent backup\n"));
+    EXPECT_FALSE(aliased(nas, shared + "\tserver 192.0.2.8\n"));
+    EXPECT_NE(joined(plan().notes).find("only in its server"), std::string::npos);
+    EXPECT_TRUE(aliased(nas + '\n' + shared, shared + "\tnodes other\n"));
+    EXPECT_TRUE(aliased(nas, shared));
+    EXPECT_TRUE(refuses("Give it the name 'b' on this node") && refuses("of guest 100"));
+    EXPECT_FALSE(aliased(shared, shared));
+    EXPECT_EQ(problems(), Lines{});
+}
+
+TEST_F(KeepGuests, AKeyThatOnlyTheClusterHasIsSeen) {
+    own["storage.cfg"] = cluster["storage.cfg"] = "pbs: b\n\tserver s\n";
+    cluster["priv/storage/b.enc"] = "key";
+    EXPECT_TRUE(refuses("another encryption key in the cluster. Copy priv/storage/b.enc from"));
+    own["priv/storage/b.enc"] = "key";
+    EXPECT_EQ(problems(), Lines{});
+}
+
+TEST_F(KeepGuests, ADefaultInstallationJoinsWithoutAnEdit) {
+    const std::string local = "dir: local\n\tpath /var/lib/vz\n\tcontent iso,vztmpl,backup\n\n";
+    const std::string lvm =
+        "lvmthin: local-lvm\n\tthinpool data\n\tvgname pve\n\tcontent rootdir,images\n";
+    const std::string zfs =
+        "zfspool: local-zfs\n\tpool rpool/data\n\tsparse\n\tcontent images,rootdir\n";
+    const std::string more =
+        "\nnfs: nas\n\texport /vm\n\tpath /mnt/pve/nas\n\tserver nas.example\n\tcontent images\n\n"
+        "pbs: pbs\n\tdatastore d\n\tserver pbs.example\n\tcontent backup\n\tusername a@pbs\n";
+    for (const char* path : {"nodes/new/pve-ssl.key", "nodes/new/lrm_status", "authkey.pub",
+                             "user.cfg", "priv/authorized_keys", "vzdump.cron", "datacenter.cfg"}) {
+        own[path] = "# here\n";
+        cluster[path] = "# there\n";
+    }
+    own["priv/storage/pbs.pw"] = "made up";
+    own[kVm] =
+        "net0: virtio=BC:24,bridge=vmbr0,firewall=1\n[snap]\nscsi0: nas:100/vm-100-disk-0.qcow2\n";
+    for (const std::string& here : {lvm, zfs}) {
+        for (const std::string& there : {lvm, zfs}) {
+            own["storage.cfg"] = std::string(local).append(here).append(more);
+            cluster["storage.cfg"] = local + there;
+            EXPECT_EQ(written(), (Lines{"99", "100"})) << joined(plan().problems);
+            EXPECT_EQ(plan().files.size(), 2U);
+            EXPECT_EQ(
+                joined(plan().notes).starts_with("this node gets the cluster's storage 'local-"),
+                here != there);
+        }
+    }
+}
+
+TEST_F(KeepGuests, TheNodesDirectoryComesAlongAndItsRulesAreChecked) {
+    const Files brought{{"nodes/new/host.fw", "[OPTIONS]\nnftables: 1\n[RULES]\nGROUP ssh\n"},
+                        {"nodes/new/pveproxy-ssl.key", "key"}};
+    own.insert(brought.begin(), brought.end());
+    own.insert({{"nodes/new/pve-ssl.pem", ""}, {"nodes/new/lxc/.joining-99", ""}});
+    EXPECT_EQ(plan().files, brought);
+    own["firewall/cluster.fw"] = std::string(kOn) + "[group ssh]\nIN SSH(ACCEPT)\n";
+    cluster["nodes/new/pveproxy-ssl.key"] = "older";
+    EXPECT_EQ(problems(),
+              (Lines{"this node needs nodes/new/pveproxy-ssl.key, but the cluster has another file "
+                     "of that name",
+                     "this node would lose its firewall, because the cluster's is off",
+                     "this node uses the firewall's group 'ssh', which the cluster lacks"}));
+    EXPECT_EQ(written(), Lines{});
+    own.erase("nodes/new/host.fw");
+    cluster = {{"nodes/new/host.fw", ""}};
+    EXPECT_EQ(problems(), Lines{"this node would get other firewall rules"});
+}
+
+TEST_F(KeepGuests, NamedFilesComeAlong) {
+    own[kVm] =
+        "# see /etc/pve/notes\n[snap]\nargs: -fw_cfg name=a,file=/etc/pve/ignition/100.ign,x=1 "
+        "-b '/etc/pve/my file' -c /etc/pve/local/pve-ssl.key -d /etc/pve/absent\n";
+    own["storage.cfg"] = "x: nas\n\tkey_file /etc/pve/priv//nas.key\n\ndir: s\n\tpath /etc/pve/s\n";
+    for (const char* path : {"notes", "ignition/100.ign", "ignition/100.ign.old", "my file",
+                             "priv/nas.key", "s/snippets/a", "nodes/new/pve-ssl.key"}) {
+        own[path] = "here";
+    }
+    EXPECT_EQ(plan().guests.at(1).files, (Lines{"ignition/100.ign", "my file"}));
+    EXPECT_TRUE(plan().files.contains("priv/nas.key") && plan().files.contains("s/snippets/a"));
+    EXPECT_EQ(plan().left, Lines{"other files: ignition/100.ign.old, notes"});
+    cluster = {{"priv/nas.key", "there"}, {"my file", "there"}, {"ignition/100.ign", "here"}};
+    own[kCt] = "lxc.mount.entry: /etc/pve/user.cfg a none bind\n";
+    own["user.cfg"] = "";
+    EXPECT_EQ(
+        problems(),
+        (Lines{"storage 'nas' needs priv/nas.key, but the cluster has another file of that name",
+               "guest 99 needs user.cfg, of which the cluster's version will apply",
+               "guest 100 needs my file, but the cluster has another file of that name"}));
+}
+
+TEST_F(KeepGuests, AVnetNeedsItsZoneAndSubnets) {
+    const Files sdn{{"sdn/vnets.cfg", "vnet: office\n\tzone z\n\nvnet: unused\n\tzone y\n"},
+                    {"sdn/zones.cfg", "evpn: z\n\tcontroller c\n\nsimple: y\n"},
+                    {"sdn/controllers.cfg", "evpn: c\n\tasn 65000\n"},
+                    {"sdn/subnets.cfg", "subnet: z-2001:db8::-64\n\tvnet office\n"},
+                    {"sdn/.running-config", R"({"vnets":{"ids":{"office":{}}}})"}};
+    own.insert(sdn.begin(), sdn.end());
+    const std::string start = "guest 100 uses the ";
+    const Lines all{start + "VNet 'office', which the cluster lacks",
+                    start + "SDN zone 'z', which the cluster lacks",
+                    start + "SDN controller 'c', which the cluster lacks",
+                    start + "subnet 'z-2001:db8::-64', which the cluster lacks",
+                    start + "VNet 'office', which is not applied in the cluster"};
+    for (const char* set : {"+sdn/office-all", "+office-no-gateway"}) {
+        own["firewall/100.fw"] = std::string("[RULES]\nOUT DROP -dest ") + set;
+        EXPECT_EQ(problems(), all);
+    }
+    own.erase("firewall/100.fw");
+    own[kVm] = "net0: virtio=BC:24,bridge=office\n";
+    EXPECT_EQ(problems(), all);
+    cluster = sdn;
+    cluster["sdn/zones.cfg"] = "evpn: z\n\tcontroller c\n\tnodes a,new\n";
+    EXPECT_EQ(problems(), Lines{});
+    cluster["sdn/zones.cfg"] = "evpn: z\n\tcontroller c\n\tnodes a\n";
+    cluster["sdn/subnets.cfg"] += "\nsubnet: more\n\tvnet office\n";
+    own["sdn/firewall/office.fw"] = kOn;
+    own["firewall/100.fw"] = "[RULES]\nIN ACCEPT -source +sdn/guest-ipam-99\n";
+    EXPECT_EQ(problems(),
+              (Lines{start + "IP set 'guest-ipam-99', which comes from this node's IPAM",
+                     start + "SDN zone 'z', which the cluster defines differently for this node",
+                     start + "VNet 'office', to which the cluster adds the subnet more",
+                     "guest 100 would get other firewall rules"}));
+}
+
+TEST_F(KeepGuests, TellsWhatEachGuestLosesAndGets) {
+    own.insert(
+        {{"user.cfg", "pool:web::100::\nacl:1:/vms/99:anna@pve:PVEVMUser:\n"},
+         {"jobs.cfg",
+          "vzdump: nightly\n\tschedule 21:00\n\tall 1\n\tstorage pbs\n\nvzdump: off\n\tall 1\n"
+          "\tenabled 0\n\nvzdump: web\n\tpool web\n\nvzdump: both\n\tvmid 99,100\n"},
+         {"vzdump.cron", "PATH=/bin\n0 2 * * *  root vzdump 99 --quiet 1\n"},
+         {"ha/resources.cfg", "ct: 99\n"},
+         {"replication.cfg", "local: 100-0\n\ttarget b\n"}});
+    cluster["jobs.cfg"] =
+        "vzdump: both\n\tvmid 99,100\n\nvzdump: a\n\tall 1\n\tnode a\n\nvzdump: rest\n\tall "
+        "1\n\texclude 99\n";
+    EXPECT_EQ(plan().notes,
+              (Lines{"guests 99, 100 lose the backup job 'nightly' (21:00 to pbs)",
+                     "guest 99 loses the backup job 'vzdump.cron:1' (0 2 * * *)",
+                     "guest 100 loses the backup job 'web'",
+                     "guest 99 loses the permissions of anna@pve", "guest 100 loses the pool 'web'",
+                     "guest 99 loses the protection of HA", "guest 100 loses the replication to b",
+                     "guest 100 gets the backup job 'rest' from the cluster"}));
 }
 
 TEST_F(KeepGuests, ARenamedStorageNeedsAnotherMountPoint) {
@@ -217,8 +432,8 @@ TEST_F(KeepGuests, NeedsItsMappingsForThisNode) {
         problems(),
         (Lines{start + "CPU model 'old', which the cluster lacks",
                start + "PCI mapping 'gpu', which the cluster defines differently for this node",
-               start + "VNet 'dmz', which the cluster lacks",
-               start + "directory mapping 'share', which the cluster lacks"}));
+               start + "directory mapping 'share', which the cluster lacks",
+               start + "VNet 'dmz', which the cluster lacks"}));
     EXPECT_EQ(written(), Lines{"99"});
     cluster["mapping/pci.cfg"] += "\tmap node=new,path=0:1,id=1:2\n";
     EXPECT_EQ(problems().size(), 3U);

@@ -15,6 +15,7 @@
 #include "totemctl/health/mount_probe.h"
 #include "totemctl/health/ring_query.h"
 #include "totemctl/health/start_probe.h"
+#include "totemctl/health/unfinished_join.h"
 
 namespace totemctl::health {
 
@@ -150,6 +151,7 @@ Snapshot SnapshotSource::take() {
         }
     }
     read_facts(sources_, snapshot);
+    read_unfinished_join(sources_, snapshot.facts);
     if (options_.check_starts && is_this_host(sources_)) {
         check_starts(snapshot);
     }

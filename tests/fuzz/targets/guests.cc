@@ -20,11 +20,10 @@ void run(Bytes input) {
     for (std::size_t i = 0; i < texts.size() && i < kPaths.size() + 3; ++i) {
         (i < kPaths.size() ? own : cluster)[kPaths[i % kPaths.size()]] = as_text(texts[i]);
     }
-    for (const auto& [path, text] :
-         pvecm::guests::plan_join({own, cluster, "new"}, false).storage_files) {
+    for (const auto& [path, text] : pvecm::guests::plan_join({own, cluster, "new"}).files) {
         cluster[path] = text;
     }
-    TOTEM_CHECK(pvecm::guests::plan_join({own, cluster, "new"}, true).storage_files.empty());
+    TOTEM_CHECK(pvecm::guests::plan_join({own, cluster, "new"}).files.empty());
 }
 
 Buffers seeds() {

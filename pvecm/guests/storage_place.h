@@ -1,0 +1,30 @@
+// Where an entry of storage.cfg keeps its volumes, and which of its settings they depend on.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "pvecm/guests/guest.h"
+
+namespace pvecm::guests {
+
+// Whether it is on a disk or in a directory of each node, and has no server.
+[[nodiscard]] bool is_local(const Section& storage);
+// The list `content`, or the default of its type.
+[[nodiscard]] std::string content_of(const Section& storage);
+[[nodiscard]] bool holds_disks(const Section& storage);
+
+// The type and all settings that are not known to be harmless, in one spelling. For example:
+// "lvmthin, thinpool data, vgname pve".
+[[nodiscard]] std::string settings_text(const Section& storage);
+
+enum class Likeness : std::uint8_t {
+    kDifferent,
+    kOtherServer,  // the servers have no address in common, but one machine may have several
+    kSame,
+};
+// Whether a storage of this node and one of the cluster would show the same volumes on this node.
+[[nodiscard]] Likeness compare_places(const Section& own, const Section& theirs,
+                                      const Sides& sides);
+
+}  // namespace pvecm::guests

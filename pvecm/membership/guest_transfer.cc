@@ -1,0 +1,183 @@
+#include "pvecm/membership/guest_transfer.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdio>
+#include <fcntl.h>
+#include <fstream>
+#include <ostream>
+#include <span>
+#include <sys/stat.h>
+#include <system_error>
+#include <unistd.h>
+
+#include "cfs/backup/cfsd_reader.h"
+#include "pvecm/backup/snapshot.h"
+#include "pvecm/config_change.h"
+#include "pvecm/conflict/files_report.h"
+#include "pvecm/guests/named_files.h"
+#include "pvecm/guests/storages.h"
+
+namespace pvecm::membership {
+
+namespace {
+
+// 0, or the errno.
+int rename_staged(const std::filesystem::path& from, const std::filesystem::path& to,
+                  unsigned flags) {
+    return ::renameat2(AT_FDCWD, from.c_str(), AT_FDCWD, to.c_str(), flags) == 0 ? 0 : errno;
+}
+
+std::string cannot_write(const std::string& path, int error) {
+    return "cannot write " + path + ": " +
+           (error == EEXIST ? "the file, or another configuration of this guest, exists"
+                            : std::generic_category().message(error));
+}
+
+}  // namespace
+
+TreeResult running_tree(const Context& context) {
+    auto state = fetch_tree(Cfsd(context));
+    return state ? TreeResult{std::move(*state)} : totem::Unexpected{state.error().text};
+}
+
+TreeResult saved_tree(const std::filesystem::path& backup) {
+    if (std::error_code error; !std::filesystem::exists(backup, error)) {
+        return totem::Unexpected{"the backup '" + backup.string() + "' is missing"};
+    }
+    if (std::error_code error; !std::filesystem::exists(backup / "cfs.db", error) && !error) {
+        return cfs::State{};
+    }
+    return cfs::read_cfsd_database(backup / "cfs.db");
+}
+
+guests::Files files_of(const cfs::TreeView& tree) {
+    guests::Files files;
+    tree.visit_below(cfs::kRootInode, [&](const cfs::EntryRef& entry) {
+        if (!entry->is_directory()) {
+            std::string& text = files[tree.path_of(entry->inode).substr(1)];
+            text.resize(entry->content.size());
+            entry->content.read(0, std::as_writable_bytes(std::span(text)));
+        }
+    });
+    return files;
+}
+
+std::string listed_under(const std::string& title, const guests::Lines& lines) {
+    std::string text = lines.empty() ? "" : title + '\n';
+    for (const std::string& line : lines) {
+        text += "* " + printable_path(line) + '\n';
+    }
+    return text;
+}
+
+Error problems_under(const std::string& title, const guests::Lines& problems) {
+    const std::string text = listed_under(title, problems);
+    return text.empty() ? Error{} : text.substr(0, text.size() - 1);
+}
+
+void report_departed(const Message& journal, const guests::Files& files, std::ostream& out) {
+    guests::Lines ids = guests::split(journal.text("arrived"), " ");
+    for (const guests::Guest& guest : guests::guests_in(files, journal.text("name"))) {
+        std::erase(ids, guest.id);
+    }
+    if (!ids.empty()) {
+        out << "These guests had arrived, and were moved or removed since: " << guests::joined(ids)
+            << ". Their old files stay in '" << journal.text("backup") << "'.\n";
+    }
+}
+
+Error GuestTransfer::save_journal() {
+    set_arrived(journal_, arrived_);
+    return save_join_journal(context_, journal_);
+}
+
+bool GuestTransfer::copy_mode(const std::string& path, const std::filesystem::path& to) const {
+    const cfs::EntryRef entry = source_.resolve(path);
+    return !entry || !entry->owner_only ||
+           ::chmod(to.c_str(), entry->is_directory() ? 0700 : 0600) == 0;
+}
+
+Error GuestTransfer::stage(const std::string& path, const std::string& text,
+                           const std::filesystem::path& staged) const {
+    std::filesystem::path directory;
+    for (const auto& name : std::filesystem::path(path).parent_path()) {
+        directory /= name;
+        const std::filesystem::path mounted = mount_of(context_) / directory;
+        if (::mkdir(mounted.c_str(), 0755) == 0 ? !copy_mode(directory, mounted)
+                                                : errno != EEXIST) {
+            return cannot_write(path, errno);
+        }
+    }
+    ::unlink(staged.c_str());  // of a killed run, perhaps with another mode
+    std::ofstream stream(staged, std::ios::binary);
+    if (stream && copy_mode(path, staged)) {
+        stream << text;
+        stream.close();
+        if (stream) {
+            return std::nullopt;
+        }
+    }
+    return cannot_write(path, errno);
+}
+
+Error GuestTransfer::put_file(const std::string& path, const std::string& text) const {
+    const std::filesystem::path target = mount_of(context_) / path;
+    if (const auto present = read_text(target); present && *present == text) {
+        return std::nullopt;  // several guests may name one file
+    }
+    const std::filesystem::path staged = target.parent_path() / guests::kStagedPrefix;
+    Error error = stage(path, text, staged);
+    const unsigned flags = path == guests::kStorageFile ? 0 : RENAME_NOREPLACE;
+    if (const int failure = error ? 0 : rename_staged(staged, target, flags); failure != 0) {
+        error = cannot_write(path, failure);
+    }
+    if (error) {
+        ::unlink(staged.c_str());
+    }
+    return error;
+}
+
+Error GuestTransfer::put_guests(const std::vector<guests::Guest>& guests,
+                                const guests::Files& own) {
+    for (const guests::Guest& guest : guests) {
+        if (Error error = put_guest(guest, own)) {
+            return error;
+        }
+    }
+    return save_journal();
+}
+
+// Its rules and other files come first, so that the guest never starts without them.
+Error GuestTransfer::put_guest(const guests::Guest& guest, const guests::Files& own) {
+    const std::filesystem::path mount = mount_of(context_);
+    const std::filesystem::path staged = mount / staged_path(guest);
+    Error error;
+    for (const std::string& path : guest.files) {
+        error = error ? error : put_file(path, own.at(path));
+    }
+    error = error ? error : stage(guest.path, own.at(guest.path), staged);
+    if (error) {
+        return error;
+    }
+    set_arrived(journal_, arrived_);
+    journal_.set("arriving", guest.id);
+    if (Error unsaved = save_join_journal(context_, journal_)) {
+        return unsaved;
+    }
+    const int failure = rename_staged(staged, mount / guest.path, RENAME_NOREPLACE);
+    if (failure == 0) {
+        arrived_.insert(guest.id);
+        return std::nullopt;
+    }
+    // The id is another guest's now. After any other error, the rename may yet take effect.
+    if (failure == EEXIST && !save_journal()) {
+        ::unlink(staged.c_str());
+        if (std::ranges::count(guest.files, guest.firewall_path()) != 0) {
+            ::unlink((mount / guest.firewall_path()).c_str());
+        }
+    }
+    return cannot_write(guest.path, failure);
+}
+
+}  // namespace pvecm::membership

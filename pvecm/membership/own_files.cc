@@ -1,0 +1,182 @@
+#include "pvecm/membership/own_files.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <ostream>
+#include <system_error>
+
+#include "pvecm/config_change.h"
+
+namespace pvecm::membership {
+
+namespace {
+
+constexpr const char* kCannotReturn = "This node cannot get all its guests back:";
+
+}  // namespace
+
+// A database that was made after the join had removed the old one has a younger "nodes".
+bool OwnFiles::is_own(const cfs::TreeView& present, const cfs::TreeView& saved) const {
+    const cfs::EntryRef before = saved.resolve("nodes");
+    const cfs::EntryRef after = present.resolve("nodes");
+    return !journal_.has("installed") && !journal_.has("replaced") && before && after &&
+           before->mtime == after->mtime && present.version() >= saved.version();
+}
+
+// A node that joins in the place of a dead one finds that node's guests, which stay the cluster's.
+bool OwnFiles::keeps_present_guests() const {
+    return journal_.has("keep_guests") || (!journal_.has("installed") && !journal_.has("replaced"));
+}
+
+Error OwnFiles::check() const {
+    const TreeResult saved = saved_tree(journal_.text("backup"));
+    const TreeResult present = running_tree(context_);
+    // Without them, restore() finds such a guest later.
+    if (!saved || !present || !keeps_present_guests() || is_own(present->tree(), saved->tree())) {
+        return std::nullopt;
+    }
+    const std::string node = journal_.text("name");
+    const guests::Files now = files_of(present->tree());
+    const guests::Files before = files_of(saved->tree());
+    const guests::Arrived arrived = arrivals_of(journal_, {before, now, node}, false);
+    return problems_under(kCannotReturn,
+                          guests::plan_return({now, before, node}, arrived).problems);
+}
+
+totem::Result<bool, std::string> OwnFiles::set_aside(const std::string& reason) {
+    const std::string copy = state_.new_backup_path(reason);
+    const Error backlog_error = context_.daemons.store_backlog();
+    if (const Error error = state_.back_up(copy)) {
+        return totem::Unexpected{*error};
+    }
+    const TreeResult saved = saved_tree(journal_.text("backup"));
+    const TreeResult present = saved_tree(copy);  // an interrupted restore leaves a broken one
+    if (!saved || (present && backlog_error)) {
+        return totem::Unexpected{saved ? *backlog_error : saved.error()};
+    }
+    if (std::error_code ignored; present && is_own(present->tree(), saved->tree())) {
+        std::filesystem::remove_all(copy, ignored);
+        return true;
+    }
+    steps_ << "backup present database to '" << copy << "'\n" << std::flush;
+    if (present && keeps_present_guests()) {
+        const guests::Files now = files_of(present->tree());
+        const guests::Files before = files_of(saved->tree());
+        const guests::Sides sides{before, now, journal_.text("name")};
+        set_arrived(journal_, journal_.has("guests_begun")
+                                  ? arrivals_of(journal_, sides, false).guests
+                                  : std::set<std::string>{});
+        report_departed(journal_, now, steps_);
+        journal_.set("interim", copy + '\n' + journal_.text("interim"));
+    }
+    return false;
+}
+
+Error OwnFiles::replace_state(const std::string& reason) {
+    const std::string backup = journal_.text("backup");
+    const auto own = !reason.empty() && state_.has_database() ? set_aside(reason) : false;
+    if (!own || *own) {
+        return own ? state_.restore_missing_configuration(backup) : own.error();
+    }
+    // Without the cluster's files, nothing shows what has become of the guests that had arrived.
+    if (!journal_.has("interim")) {
+        set_arrived(journal_, {});
+    }
+    // Otherwise an interrupted restore would look like a node that was separated by hand.
+    if (journal_.has("installed")) {
+        journal_.erase("installed");
+        journal_.set("replaced", "1");
+    }
+    steps_ << "restoring this node's files from '" << backup << "'\n" << std::flush;
+    Error error = save_join_journal(context_, journal_);
+    error = error ? error : state_.restore(backup);
+    if (error) {
+        return error;
+    }
+    journal_.erase("replaced");
+    return save_join_journal(context_, journal_);
+}
+
+Error OwnFiles::remove_arrived_guests() {
+    const TreeResult saved = saved_tree(journal_.text("backup"));
+    if (!saved) {
+        return saved.error();
+    }
+    const guests::Files before = files_of(saved->tree());
+    guests::Lines paths;
+    for (const guests::Guest& guest : guests::guests_in(before, journal_.text("name"))) {
+        if (guests::is_one_of(guest.id, journal_.text("arrived"))) {
+            paths.insert(paths.end(), {guest.path, guest.firewall_path()});
+        }
+    }
+    for (const std::string& path : paths) {
+        // A file that differs was written after an interrupted run.
+        const auto text = read_text(mount_of(context_) / path);
+        if (std::error_code error; text && *text == guests::text_of(before, path) &&
+                                   !std::filesystem::remove(mount_of(context_) / path, error)) {
+            return "cannot remove " + path + ": " + error.message();
+        }
+    }
+    set_arrived(journal_, {});
+    journal_.erase("guests_begun");
+    return save_join_journal(context_, journal_);
+}
+
+Error OwnFiles::add_guests_of(const std::string& interim) {
+    const TreeResult saved = saved_tree(interim);
+    const TreeResult present = saved ? running_tree(context_) : totem::Unexpected{saved.error()};
+    if (!present) {
+        return present.error();
+    }
+    const guests::Files own = files_of(saved->tree());
+    const guests::Files now = files_of(present->tree());
+    const guests::Sides sides{own, now, journal_.text("name")};
+    const guests::Arrived arrived = arrivals_of(journal_, sides, true);
+    const guests::Plan plan = guests::plan_return(sides, arrived);
+    GuestTransfer transfer(context_, journal_, saved->tree(), arrived.guests);
+    Error error = transfer.save_journal();
+    for (const auto& [path, text] : plan.files) {
+        error = error ? error : transfer.put_file(path, text);
+    }
+    error = error ? error : transfer.put_guests(plan.guests, own);
+    if (!error && !plan.guests.empty()) {
+        guests::Lines ids;
+        std::ranges::transform(plan.guests, std::back_inserter(ids), &guests::Guest::id);
+        steps_ << "keeping these guests as they were in '" << interim
+               << "': " << guests::joined(ids) << '\n'
+               << std::flush;
+    }
+    return error ? error : problems_under(kCannotReturn, plan.problems);
+}
+
+Error OwnFiles::restore(const std::string& reason) {
+    Error error = reason.empty() ? std::nullopt : check();
+    error = error ? error : stop_daemons(context_);
+    if (std::error_code ignored;
+        !error && std::filesystem::exists(journal_.text("backup"), ignored)) {
+        error = replace_state(reason);
+    }
+    const guests::Lines interims = guests::split(journal_.text("interim"), "\n");
+    if (!error && journal_.text("ring_ran") == "1") {
+        error = context_.daemons.start(Daemon::kRing);
+    }
+    if (!error && (journal_.text("files_ran") == "1" || !interims.empty())) {
+        error = context_.daemons.start(Daemon::kFiles);
+    }
+    if (!error && !interims.empty()) {
+        error = wait_writable(context_);
+        error = error || !journal_.has("guests_begun") ? error : remove_arrived_guests();
+    }
+    for (const std::string& interim : interims) {
+        error = error ? error : add_guests_of(interim);
+    }
+    if (error) {
+        return error;
+    }
+    for (const char* field : {"guests_begun", "files_arrived", "arrived", "arriving", "interim"}) {
+        journal_.erase(field);
+    }
+    return std::nullopt;
+}
+
+}  // namespace pvecm::membership

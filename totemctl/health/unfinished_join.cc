@@ -1,0 +1,51 @@
+#include "totemctl/health/unfinished_join.h"
+
+#include <algorithm>
+#include <charconv>
+#include <vector>
+
+#include "totemctl/health/mount_probe.h"
+
+namespace totemctl::health {
+
+namespace {
+
+// Each name and each value is written as LENGTH, a colon and the bytes.
+Keys journal_fields(std::string_view text) {
+    std::vector<std::string> parts;
+    for (std::size_t colon = 0; (colon = text.find(':')) != std::string_view::npos;) {
+        std::size_t length = 0;
+        std::from_chars(text.data(), text.data() + colon, length);
+        parts.emplace_back(text.substr(colon + 1, length));
+        text.remove_prefix(colon + 1 + parts.back().size());
+    }
+    Keys fields;
+    for (std::size_t i = 1; i < parts.size(); i += 2) {
+        fields[parts[i - 1]] = parts[i];
+    }
+    return fields;
+}
+
+}  // namespace
+
+void read_unfinished_join(const Sources& sources, ::health::Facts& facts) {
+    const bool disk_hangs = std::ranges::any_of(
+        facts.host.bad_paths, [](const ::health::PathFacts& path) { return path.error.empty(); });
+    if (!sources.whole_stack || disk_hangs) {
+        return;
+    }
+    Keys journal = journal_fields(text_or_empty(sources.var_lib + "/pve-cluster/unfinished-join"));
+    if (!journal.contains("host")) {
+        return;
+    }
+    const std::string command = "pvecm add " + journal["host"];
+    const bool separated_by_hand = journal.contains("installed") && !facts.config.exists;
+    if (journal.contains("keep_guests")) {
+        facts.host.unfinished_join = command + " -keep-guests";
+        facts.host.guests_backup = journal["backup"];
+    } else if (!separated_by_hand) {
+        facts.host.unfinished_join = command;
+    }
+}
+
+}  // namespace totemctl::health
