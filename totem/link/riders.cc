@@ -14,6 +14,8 @@ namespace {
 constexpr std::chrono::milliseconds kMulticastEvery{100};
 // With longer hops, the wait for the token costs more than the datagrams.
 constexpr std::chrono::microseconds kHopMax{500};
+// A ring whose rotations have all been slower for so long has a slow line, and is not merely busy.
+constexpr std::chrono::seconds kSlowFor{2};
 // Of a token with riders, where the transport has larger frames and fragments them by itself.
 constexpr std::size_t kLoadedBytesMax = 4096;
 
@@ -75,7 +77,7 @@ bool Riders::board_all(std::span<const Datagram> frames, const OrfToken& token) 
 std::span<const Datagram> Riders::board(Instant now, std::span<const Datagram> step) {
     const auto last = std::ranges::find_if(step, is_token);
     if (last == step.begin() || last == step.end() || last->to == settings_->config.self ||
-        settings_->config.multicast || fastest_ > members_ * kHopMax) {
+        settings_->config.multicast || slow_for_ >= kSlowFor) {
         return {};
     }
     const auto token = decode_orf_token(last->body.bytes());
@@ -102,10 +104,23 @@ std::span<const Datagram> Riders::board(Instant now, std::span<const Datagram> s
     return {};
 }
 
+// The token of an idle ring may have been held, so only a rotation after new messages is slow.
+void Riders::time_rotation(Instant now, const OrfToken& token) {
+    const Duration rotation = now - sent_at_;
+    if (!(token.ring == sent_.ring)) {
+        slow_for_ = kSlowFor;
+    } else if (rotation <= members_ * kHopMax) {
+        slow_for_ = {};
+    } else if (busy_ && slow_for_ < kSlowFor) {
+        slow_for_ += rotation;
+    }
+    busy_ = !(token.seq == sent_.seq);
+}
+
 Datagram Riders::load(Instant now, const Datagram& datagram, const OrfToken& token,
                       std::vector<Datagram>& out) {
     drop_arrived(token, datagram.to);
-    fastest_ = token.ring == sent_.ring ? std::min(fastest_, now - sent_at_) : Duration::max();
+    time_rotation(now, token);
     sent_ = SentToken::of(token);
     sent_at_ = now;
     while (!aboard_.empty() && !fit(token)) {

@@ -46,6 +46,7 @@ class Riders {
 
   private:
     void drop_arrived(const OrfToken& token, NodeId successor);
+    void time_rotation(Instant now, const OrfToken& token);
     [[nodiscard]] bool fit(const OrfToken& token) const;
     [[nodiscard]] bool board_all(std::span<const Datagram> frames, const OrfToken& token);
 
@@ -59,8 +60,9 @@ class Riders {
     std::optional<Instant> multicast_at_;  // of this node's last new frame that did not ride
     SentToken sent_;
     Instant sent_at_{};
-    Duration fastest_ = Duration::max();  // rotation of this ring: its time on the wire
-    std::vector<Rider> aboard_;           // came with the token, or have boarded since
+    bool busy_ = false;                    // `sent_` had new messages
+    Duration slow_for_ = Duration::max();  // the sum of the slow rotations since the last fast one
+    std::vector<Rider> aboard_;            // came with the token, or have boarded since
 };
 
 }  // namespace totem::link

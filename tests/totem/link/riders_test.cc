@@ -84,6 +84,14 @@ class Circle : public Fabric {
         given(1);
     }
 
+    // The token is at node 1 before and after.
+    void turn(int rotations, Duration hop, const std::vector<std::size_t>& sizes) {
+        hop_ = hop;
+        for (int i = 0; i < rotations * int{kNodes}; ++i) {
+            visit(sizes);
+        }
+    }
+
     std::ptrdiff_t packets = 0;  // of the last visit
 
   private:
@@ -129,6 +137,24 @@ TEST(Riders, NothingRidesOverMulticastOrLongHopsOrOnAnotherRing) {
         circle->visit({100});
         EXPECT_EQ(circle->packets, 4);
     }
+}
+
+TEST(Riders, TheyFollowALineThatTurnsSlowAndFastAgain) {
+    Circle circle;
+    circle.turn(10, 10ms, {100});
+    EXPECT_EQ(circle.packets, 1) << "a ring that is busy for a moment";
+    circle.turn(50, 10ms, {100});
+    EXPECT_EQ(circle.packets, 4);
+    circle.turn(3, 300us, {100});
+    EXPECT_EQ(circle.packets, 1);
+}
+
+TEST(Riders, TheyStillRideAfterAnIdleTokenWasHeld) {
+    Circle circle;
+    circle.turn(20, 50ms, {});
+    circle.visit({100});
+    circle.visit({100});
+    EXPECT_EQ(circle.packets, 1);
 }
 
 // As on knet. A token with riders would be the first frame to be lost when the MTU shrinks.
