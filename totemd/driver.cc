@@ -470,7 +470,7 @@ bool Driver::token_is_coming() {
         tokens_seen_ = stats.orf_token_rx;
     }
     return node.state() == State::kOperational && !node.token_rests() &&
-           stats.orf_token_rx < tokens_seen_ + kIdleTurns;
+           !parts_.stack.token_waits() && stats.orf_token_rx < tokens_seen_ + kIdleTurns;
 }
 
 void Driver::publish() {

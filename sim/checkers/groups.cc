@@ -81,6 +81,7 @@ void Groups::on(const GroupExpelled& event) {
     client.view_hash = 0;
     client.heard.clear();
     client.told_ring = false;
+    client.before = 0;
     client.anchored = false;
 }
 
@@ -177,6 +178,19 @@ void Groups::on(const GroupHeard& event) {
         combine(combine(totem::raw(event.sender.node), event.sender.pid), event.number);
     compare_view(event.at, client, item);
     follow(event.at, client, item, true);
+    check_vouched(event, client, item);
+}
+
+// Unlike follow(), this also compares the last messages of a ring between the sides of a split.
+void Groups::check_vouched(const GroupHeard& event, Client& client, std::uint64_t item) {
+    const std::uint64_t before = std::exchange(client.before, item);
+    const std::uint64_t place = combine(combine(client.ring, before), event.at.client % 2);
+    if (event.vouched && before != 0 && vouched_.put(place, item) != item) {
+        violate(event.at, "E8.5",
+                "the daemon vouches for " + text(event.sender) + " number " +
+                    std::to_string(event.number) +
+                    ", where another has vouched for another message");
+    }
 }
 
 void Groups::on(const GroupView& event) {
@@ -210,6 +224,8 @@ void Groups::on(const GroupRing& event) {
         }
     }
     const bool beginning = std::exchange(client.told_ring, true);
+    client.ring = combine(totem::raw(event.ring.representative), event.ring.seq);
+    client.before = beginning ? kRingBegins : 0;
     if (!beginning || !(event.ring == event.at.ring)) {
         return;
     }

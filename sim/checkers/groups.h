@@ -1,5 +1,5 @@
-// E8.2, E8.4, E5 and E3b at the clients: who is in a closed process group, and what its members
-// hear, in the order and without holes (properties.md section 2).
+// E8.2, E8.4, E8.5, E5 and E3b at the clients: who is in a closed process group, and what its
+// members hear, in the order and without holes (properties.md section 2).
 #pragma once
 
 #include <compare>
@@ -67,6 +67,9 @@ class Groups : public Checker {
         bool anchored = false;                       // `place` is one of last_ring
         std::uint64_t place = 0;  // the last message, or the ring's beginning, and the views since
         RingId last_ring;         // of the daemon after the step that brought the last item
+        std::uint64_t ring = 0;   // hash of the last one that it was told of
+        // In that ring: its last message, or the ring's beginning. 0: it has joined later.
+        std::uint64_t before = 0;
     };
     // Of a process, over its life.
     struct Said {
@@ -84,6 +87,7 @@ class Groups : public Checker {
     [[nodiscard]] NodeMask backlogged(Instant now) const;
     void check_number(const GroupHeard& event, const Said& said, std::uint64_t& last);
     void follow(const GroupWhere& at, Client& client, std::uint64_t item, bool message);
+    void check_vouched(const GroupHeard& event, Client& client, std::uint64_t item);
     void check_settled(const Settled& event, std::uint32_t group);
     // `place` is a message, or the beginning of the ring.
     void compare_view(const GroupWhere& at, const Client& client, std::uint64_t place);
@@ -91,8 +95,9 @@ class Groups : public Checker {
     std::map<Name, Client> clients_;
     std::map<GroupMember, Said> said_;
     std::map<std::uint32_t, SendQueue> queues_;
-    FollowTable next_;   // after the same place in the same ring everybody hears the same
-    FollowTable views_;  // the group at a place in a ring
+    FollowTable next_;     // after the same place in the same ring everybody hears the same
+    FollowTable vouched_;  // the same of vouched messages, on whichever side they are heard
+    FollowTable views_;    // the group at a place in a ring
 };
 
 }  // namespace sim

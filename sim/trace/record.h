@@ -239,6 +239,7 @@ struct GroupHeard {
     std::uint64_t number = 0;
     std::uint64_t content = 0;  // as in GroupSaid
     bool own = false;           // the client says that it sent this
+    bool vouched = false;       // by the daemon, for a client that has asked
 };
 struct GroupView {
     GroupWhere at;

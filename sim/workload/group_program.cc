@@ -48,6 +48,7 @@ void GroupProgram::start(const GroupWhere& at) {
     client::GroupClientOptions options;
     options.group = group_;
     options.pid = at.pid;
+    options.vouched = at.client == 0;
     options.reconnect = milliseconds{50};
     client_ = std::make_unique<client::GroupClient>(options);
     numbers_ = 0;
@@ -64,6 +65,9 @@ void GroupProgram::crash(const GroupWhere& at) {
 void GroupProgram::step(const GroupWhere& at, const client::Input& input, Doors& doors) {
     effects_.clear();
     client_->step(at.where.at, input, effects_);
+    if (client_->token_waits()) {
+        client_->step(at.where.at, client::NothingMore{}, effects_);
+    }
     for (const client::News& news : effects_.news) {
         hear(at, news);
     }
@@ -82,7 +86,8 @@ void GroupProgram::hear(const GroupWhere& at, const client::News& news) {
                                       {message->sender.node, message->sender.pid},
                                       client::field<std::uint64_t>(message->bytes, 0),
                                       hash_bytes(message->bytes),
-                                      message->own_tag.has_value()});
+                                      message->own_tag.has_value(),
+                                      message->vouched});
     } else if (const auto* view = std::get_if<client::Membership>(&news)) {
         const std::uint64_t hash =
             combine(combine(hash_members(view->members), hash_changes(view->joined)),
@@ -100,6 +105,8 @@ void GroupProgram::hear(const GroupWhere& at, const client::News& news) {
         --open_sends_;
     } else if (std::get_if<client::Expelled>(&news) != nullptr) {
         recorder_->publish(GroupExpelled{at});
+    } else if (std::holds_alternative<client::MessagesMissed>(news)) {
+        recorder_->publish(GroupTrouble{at, "the reassembly has dropped a member's frame"});
     } else if (const auto* trouble = std::get_if<client::Trouble>(&news)) {
         recorder_->publish(GroupTrouble{at, std::string(trouble->text)});
     }

@@ -37,6 +37,9 @@ enum Request : std::uint32_t {
 };
 constexpr std::array<std::size_t, 13> kRequestBytes{168, 160, 40, 152, 16, 160, 24,
                                                     24,  16,  24, 24,  24, 56};
+// Quorate's own request, for a client that has joined with kFlagVouch. It has no reply.
+constexpr std::uint32_t kAnswered = 64;
+constexpr std::size_t kAnsweredBytes = 24;
 
 enum Reply : std::uint32_t {
     kJoinReply = 0,
@@ -60,6 +63,7 @@ constexpr std::size_t kIterationReplyBytes = 168;
 
 constexpr std::uint32_t kGuaranteeSafe = 3;
 constexpr std::uint32_t kFlagInitialRing = 1;
+constexpr std::uint32_t kFlagVouch = 0x200;
 // A client that opens iterations and never ends them is stopped here.
 constexpr std::size_t kIterationsMax = 256;
 
@@ -114,6 +118,10 @@ bool CpgDoor::on_request(ConnectionId connection, std::span<const std::byte> byt
     }
     const RequestHeader header = read_request_header(bytes);
     const StructReader request(bytes);
+    if (header.id == kAnswered && at->second.vouched && request.has(0, kAnsweredBytes)) {
+        vouched_.answered(connection, request.u64(16));
+        return true;
+    }
     if (header.id >= kRequestBytes.size() || !request.has(0, kRequestBytes.at(header.id))) {
         // A multicast has no reply, so its sender must not find one in its way.
         if (StructReader(bytes).u32(0) == kMcast) {
@@ -194,6 +202,7 @@ CsError CpgDoor::try_join(Client& client, const StructReader& request, Outbox& o
     client.group = *group;
     client.pid = pid;
     client.wants_ring = (request.u32(160) & kFlagInitialRing) != 0;
+    client.vouched = (request.u32(160) & kFlagVouch) != 0 && vouched_.is_offered();
     client.part_total = 0;
     client.part_sent = 0;
     return CsError::kOk;
@@ -221,6 +230,7 @@ CpgDoor::Client* CpgDoor::find_local(const GroupName& group, std::uint32_t pid) 
 }
 
 void CpgDoor::forget_listener(const Client& client) {
+    vouched_.forget(client.connection);
     const auto at = listeners_.find(client.group);
     if (at != listeners_.end()) {
         std::erase(at->second, client.connection);
@@ -320,6 +330,7 @@ void CpgDoor::on_group_message(const CpgMessage& message, Outbox& out) {
     for (const ConnectionId connection : at->second) {
         event.connection = connection;
         withheld_.pass(message.group, event, message.sender.node == service_.self(), out);
+        vouched_.delivered(connection, out.now());
     }
 }
 
@@ -346,6 +357,9 @@ void CpgDoor::on_group_change(const CpgChange& change, Outbox& out) {
     const auto at = listeners_.find(change.group);
     if (at == listeners_.end()) {
         return;
+    }
+    if (newcomer != nullptr && newcomer->vouched) {
+        vouched_.add(newcomer->connection, change.group, out);
     }
     ClientMessage event = change_event(change, out.pool());
     for (const ConnectionId connection : at->second) {

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "totem/api/layout.h"
+#include "totem/api/vouched_clients.h"
 #include "totem/api/withheld_events.h"
 #include "totem/group/cpg_service.h"
 
@@ -27,6 +28,13 @@ class CpgDoor final : public group::Door, private group::CpgObserver {
     void on_close(ConnectionId connection, Outbox& out) override;
     [[nodiscard]] bool on_request(ConnectionId connection, std::span<const std::byte> bytes,
                                   Outbox& out) override;
+    void on_vouching(bool vouching, Outbox& out) override { vouched_.on_vouching(vouching, out); }
+    void on_frame_dropped(NodeId sender, Outbox& out) override {
+        vouched_.on_frame_dropped(sender, service_.table(), out);
+    }
+    [[nodiscard]] std::optional<Instant> await_answers(Instant horizon, Outbox& out) override {
+        return vouched_.await_answers(horizon, out);
+    }
 
     // Whether a client has sent some parts of a message, and not yet the last.
     [[nodiscard]] bool awaits_parts() const;
@@ -47,6 +55,7 @@ class CpgDoor final : public group::Door, private group::CpgObserver {
         group::GroupName group;
         std::uint32_t pid = 0;
         bool wants_ring = false;       // asked for the ring right after its join
+        bool vouched = false;          // asked for vouching at its join, and gets it
         bool finalized = false;        // wants no more events
         std::uint32_t part_total = 0;  // of the message that is being sent in parts
         std::uint32_t part_sent = 0;
@@ -94,6 +103,7 @@ class CpgDoor final : public group::Door, private group::CpgObserver {
     // Connections that receive a group's events: JOIN_COMPLETED and LEAVE_STARTED, ascending.
     std::map<group::GroupName, std::vector<ConnectionId>> listeners_;
     WithheldEvents withheld_;
+    VouchedClients vouched_{withheld_};
 };
 
 }  // namespace totem::ipc

@@ -99,6 +99,7 @@ void GroupClient::lose_membership(Effects& out) {
     }
     const bool was_quorate = quorate();
     ring_.reset();
+    order_ = {};
     watch_at_.reset();
     watched_.reset();
     if (std::exchange(member_, false)) {
@@ -121,6 +122,7 @@ void GroupClient::finish(Effects& out) {
     quorum_link_.door = Door::kQuorum;
     member_ = false;
     ring_.reset();
+    order_ = {};
     watch_at_.reset();
     watched_.reset();
     quorum_ = {};
@@ -178,7 +180,7 @@ void GroupClient::pump(Link& link, Instant now, Effects& out) {
         return;
     }
     link.not_before.reset();
-    const GroupRequest group{options_.group, options_.pid};
+    const GroupRequest group{options_.group, options_.pid, options_.vouched};
     switch (link.stage) {
         case Stage::kConnect:
             link.awaits = Awaits::kConnection;
@@ -223,6 +225,10 @@ void GroupClient::pump_member(Instant now, Effects& out) {
         cpg_.message_out = true;
         cpg_.awaits = Awaits::kAcceptance;
         out.actions.emplace_back(Request{Door::kCpg, queue_.front().request});
+    } else if (order_.answered) {
+        // It is not repeated if it is not taken: the token's wait is over by then.
+        cpg_.request = cpg_answered(*std::exchange(order_.answered, std::nullopt));
+        request(cpg_, Awaits::kAcceptance, out);
     } else if (leave_asked_) {
         cpg_.leave_out = true;
         cpg_.request = cpg_leave({options_.group, options_.pid});
@@ -253,6 +259,10 @@ void GroupClient::on(const Forget& /*input*/, Instant /*now*/, Effects& out) {
         out.news.emplace_back(SendRefused{message->tag});
     }
     queue_.erase(kept, queue_.end());
+}
+
+void GroupClient::on(const NothingMore& /*input*/, Instant /*now*/, Effects& /*out*/) {
+    order_.answered = std::max(order_.answered, std::exchange(order_.asked, std::nullopt));
 }
 
 void GroupClient::on(const Leave& /*input*/, Instant /*now*/, Effects& out) {
@@ -369,6 +379,8 @@ void GroupClient::on_cpg_event(ByteView bytes, Instant now, Effects& out) {
         on_membership(*membership, out);
     } else if (const auto* message = std::get_if<GroupMessage>(&*event)) {
         on_group_message(*message, out);
+    } else if (const auto* news = std::get_if<OrderNews>(&*event)) {
+        on_order_news(*news, out);
     } else if (auto* ring = std::get_if<RingMembership>(&*event)) {
         const bool was_quorate = quorate();
         ring_ = ring->ring;
@@ -407,7 +419,7 @@ void GroupClient::on_group_message(const GroupMessage& message, Effects& out) {
     if (!member_) {
         return;
     }
-    Message news{message.sender, message.bytes, std::nullopt};
+    Message news{message.sender, message.bytes, std::nullopt, order_.vouching};
     if (message.sender == self_ && accepted_.empty()) {
         settle_front();  // delivered before the host said that it was accepted
     }
@@ -416,6 +428,17 @@ void GroupClient::on_group_message(const GroupMessage& message, Effects& out) {
         accepted_.pop_front();
     }
     out.news.emplace_back(news);
+}
+
+void GroupClient::on_order_news(const OrderNews& news, Effects& out) {
+    order_.offered = true;
+    if (news.kind == OrderNews::Kind::kFrameDropped) {
+        out.news.emplace_back(MessagesMissed{});
+    } else if (news.kind == OrderNews::Kind::kTokenWaits) {
+        order_.asked = news.messages;
+    } else {
+        order_.vouching = news.kind == OrderNews::Kind::kVouching;
+    }
 }
 
 void GroupClient::on_quorum_event(ByteView bytes, Instant now, Effects& out) {

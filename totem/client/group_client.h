@@ -77,10 +77,12 @@ struct Send {
 struct Leave {};
 // What is queued and not on its way is not sent any more, and told as refused.
 struct Forget {};
+// Lets a waiting token go on, once all that was queued is accepted. See token_waits().
+struct NothingMore {};
 struct Wake {};
 
 using Input = std::variant<Open, Connected, ConnectFailed, Disconnected, Accepted, NotTaken, Reply,
-                           Event, Send, Leave, Forget, Wake>;
+                           Event, Send, Leave, Forget, NothingMore, Wake>;
 
 // ---- effects ------------------------------------------------------------------------------------
 
@@ -111,7 +113,12 @@ struct Message {
     Process sender;
     ByteView bytes;
     std::optional<std::uint64_t> own_tag;  // when this client sent it
+    // With the option `vouched`: no message of the ring's order is missing before this one, unless
+    // MessagesMissed has said so.
+    bool vouched = false;
 };
+// With the option `vouched`: here the other members may get messages that this one does not.
+struct MessagesMissed {};
 // The ring that orders what follows.
 struct RingChanged {
     RingId ring;
@@ -144,7 +151,7 @@ struct Trouble {
     std::string_view text;
 };
 using News = std::variant<Joined, Membership, Message, RingChanged, QuorumChanged, SendRefused,
-                          Unresolved, Expelled, WatchedAre, Stopped, Trouble>;
+                          Unresolved, Expelled, WatchedAre, Stopped, Trouble, MessagesMissed>;
 
 // Reused from step to step.
 struct Effects {
@@ -174,6 +181,8 @@ struct GroupClientOptions {
     std::chrono::milliseconds watch_every{1000};
     // Follow the lease of totemd, whose clock must be the one that step() is given.
     bool lease = false;
+    // Ask totemd to vouch for messages, and to keep the token until NothingMore.
+    bool vouched = false;
 };
 
 class GroupClient {
@@ -195,6 +204,10 @@ class GroupClient {
     // That time has passed, and this client has acted on it.
     [[nodiscard]] bool lease_ended() const noexcept { return lease_ended_; }
     [[nodiscard]] std::size_t queued() const noexcept { return queue_.size(); }
+    // The daemon heeds the option `vouched`. This is known before Joined.
+    [[nodiscard]] bool daemon_vouches() const noexcept { return order_.offered; }
+    // The token waits for this client's answers to the messages so far.
+    [[nodiscard]] bool token_waits() const noexcept { return order_.asked.has_value(); }
 
   private:
     enum class Stage : std::uint8_t {
@@ -225,6 +238,13 @@ class GroupClient {
         std::uint64_t tag = 0;
         Bytes request;
     };
+    // What OrderNews have said since the join.
+    struct Order {
+        bool offered = false;
+        bool vouching = false;
+        std::optional<std::uint64_t> asked;     // of the last kTokenWaits, until NothingMore
+        std::optional<std::uint64_t> answered;  // the same from then on, until it is sent
+    };
 
     void on(const Open& input, Instant now, Effects& out);
     void on(const Connected& input, Instant now, Effects& out);
@@ -237,6 +257,7 @@ class GroupClient {
     void on(const Send& input, Instant now, Effects& out);
     void on(const Leave& input, Instant now, Effects& out);
     void on(const Forget& input, Instant now, Effects& out);
+    void on(const NothingMore& input, Instant now, Effects& out);
     void on(const Wake& input, Instant now, Effects& out);
 
     [[nodiscard]] Link& link(Door door) { return door == Door::kCpg ? cpg_ : quorum_link_; }
@@ -246,6 +267,7 @@ class GroupClient {
     void on_quorum_event(ByteView bytes, Instant now, Effects& out);
     void on_membership(GroupMembership& change, Effects& out);
     void on_group_message(const GroupMessage& message, Effects& out);
+    void on_order_news(const OrderNews& news, Effects& out);
 
     void pump(Link& link, Instant now, Effects& out);
     void pump_member(Instant now, Effects& out);
@@ -267,6 +289,7 @@ class GroupClient {
     bool member_ = false;
     bool leave_asked_ = false;
     std::optional<RingId> ring_;
+    Order order_;
     QuorumNotification quorum_;
     Instant lease_end_ = Instant::max();
     std::optional<Instant> lease_check_at_;

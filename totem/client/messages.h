@@ -56,6 +56,7 @@ inline constexpr std::size_t kMessageMax = std::size_t{1024} * 1024 - 1024;
 struct GroupRequest {
     std::string_view group;
     std::uint32_t pid = 0;
+    bool vouched = false;  // of a join: asks for OrderNews, which only totemd sends
 };
 enum class InitialRing : std::uint8_t { kNotWanted, kWanted };
 [[nodiscard]] Bytes cpg_join(const GroupRequest& group, InitialRing ring);
@@ -64,6 +65,10 @@ enum class InitialRing : std::uint8_t { kNotWanted, kWanted };
 [[nodiscard]] Bytes cpg_multicast(Guarantee guarantee, ByteView message);
 // Who is in a group, member of it or not.
 [[nodiscard]] Bytes cpg_membership_get(std::string_view group);
+// The reply to OrderNews::Kind::kTokenWaits: nothing more follows from so many messages.
+[[nodiscard]] Bytes cpg_answered(std::uint64_t messages);
+// Whether the daemon replies to this request.
+[[nodiscard]] bool cpg_has_reply(ByteView request);
 [[nodiscard]] Bytes cpg_local_get();
 [[nodiscard]] Bytes cpg_finalize();
 
@@ -174,7 +179,14 @@ struct RingMembership {
     RingId ring;
     std::vector<NodeId> members;
 };
-using CpgEvent = std::variant<GroupMembership, GroupMessage, GroupMessagePart, RingMembership>;
+// See docs/internals/ipc.md, "Vouching".
+struct OrderNews {
+    enum class Kind : std::uint32_t { kVouching = 1, kNotVouching, kFrameDropped, kTokenWaits };
+    Kind kind{};
+    std::uint64_t messages = 0;  // delivered to this client since its join
+};
+using CpgEvent =
+    std::variant<GroupMembership, GroupMessage, GroupMessagePart, RingMembership, OrderNews>;
 [[nodiscard]] Decoded<CpgEvent> decode_cpg_event(ByteView event);
 
 struct QuorumNotification {

@@ -115,6 +115,16 @@ Decoded<CpgEvent> decode_ring_membership(ByteView event) {
     return CpgEvent{std::move(membership)};
 }
 
+Decoded<CpgEvent> decode_order_news(ByteView event) {
+    constexpr std::size_t kBytes = 40;
+    const OrderNews::Kind kind{u32_field(event, 24)};
+    if (event.size() < kBytes || kind < OrderNews::Kind::kVouching ||
+        kind > OrderNews::Kind::kTokenWaits) {
+        return Unexpected<Malformed>{"news of the order too short, or of an unknown kind"};
+    }
+    return CpgEvent{OrderNews{kind, field<std::uint64_t>(event, 32)}};
+}
+
 // The reply is a whole one, of at least `bytes`, and says OK.
 Decoded<Header> expect_ok(ByteView reply, std::size_t bytes) {
     const auto header = decode_header(reply);
@@ -225,6 +235,8 @@ Decoded<CpgEvent> decode_cpg_event(ByteView event) {
             return decode_ring_membership(event);
         case 17:
             return decode_message_part(event);
+        case 65:
+            return decode_order_news(event);
         default:
             return Unexpected<Malformed>{"unknown event of cpg"};
     }

@@ -7,6 +7,9 @@ namespace {
 
 constexpr std::size_t kRequestHeaderBytes = 16;
 constexpr std::size_t kKeyMax = 255;
+constexpr std::uint32_t kCpgMulticast = 2;
+constexpr std::uint32_t kCpgAnswered = 64;
+constexpr std::uint32_t kCpgFlagVouch = 0x200;
 
 Bytes request(std::uint32_t id, std::size_t size) {
     Bytes bytes(size);
@@ -48,7 +51,9 @@ void set_key(Bytes& bytes, std::string_view key) {
 Bytes cpg_join(const GroupRequest& group, InitialRing ring) {
     Bytes bytes = request(0, 168);
     set_group(bytes, group);
-    set_field<std::uint32_t>(bytes, 160, ring == InitialRing::kWanted ? 1 : 0);
+    set_field<std::uint32_t>(
+        bytes, 160,
+        (ring == InitialRing::kWanted ? 1U : 0U) | (group.vouched ? kCpgFlagVouch : 0U));
     return bytes;
 }
 
@@ -63,7 +68,7 @@ Bytes cpg_multicast(Guarantee guarantee, ByteView message) {
     constexpr std::uint32_t kAgreed = 2;
     constexpr std::uint32_t kSafe = 3;
     TOTEM_CHECK(message.size() <= kMessageMax);
-    Bytes bytes = request(2, kFixed + message.size());
+    Bytes bytes = request(kCpgMulticast, kFixed + message.size());
     set_field(bytes, 24, guarantee == Guarantee::kSafe ? kSafe : kAgreed);
     set_field(bytes, 32, static_cast<std::uint32_t>(message.size()));
     set_bytes(bytes, kFixed, message);
@@ -74,6 +79,17 @@ Bytes cpg_membership_get(std::string_view group) {
     Bytes bytes = request(3, 152);
     set_group(bytes, group);
     return bytes;
+}
+
+Bytes cpg_answered(std::uint64_t messages) {
+    Bytes bytes = request(kCpgAnswered, 24);
+    set_field(bytes, 16, messages);
+    return bytes;
+}
+
+bool cpg_has_reply(ByteView request) {
+    const std::uint32_t id = u32_field(request, 0);
+    return id != kCpgMulticast && id != kCpgAnswered;
 }
 
 Bytes cpg_local_get() { return request(4, kRequestHeaderBytes); }

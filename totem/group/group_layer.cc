@@ -26,6 +26,9 @@ void GroupLayer::on_delivery(const Delivery& delivery) {
 // The rest of the old ring is still to come after a transitional configuration, so reassembly
 // changes sets only at the regular one, while sending does so at once.
 void GroupLayer::on_configuration(const Configuration& change) {
+    if (change.kind == Configuration::Kind::kRegular || !TOTEM_MUTANT(vouches_after_gap)) {
+        set_vouching(false);
+    }
     if (change.kind == Configuration::Kind::kTransitional) {
         multiplexer_.on_configuration(change);
         packer_.begin_transition();
@@ -60,6 +63,11 @@ void GroupLayer::on_message(const DeliveredMessage& message) {
         notice.text = "packed frame";
         outbox_.notice(std::move(notice));
     }
+    if (outcome != Reassembly::Outcome::kTaken && !is_filler(message.payload.bytes())) {
+        for (Door* door : doors_) {
+            door->on_frame_dropped(message.sender, outbox_);
+        }
+    }
     for (const FrameRef& whole : messages_) {
         const bool was_synchronising = multiplexer_.synchronising();
         multiplexer_.on_message(message.sender, whole);
@@ -73,6 +81,24 @@ void GroupLayer::on_message(const DeliveredMessage& message) {
 void GroupLayer::end_synchronisation() {
     packer_.end_transition(std::exchange(joined_since_sync_, false));
     reassembly_.select(Lane::kNormal);
+    set_vouching(true);
+}
+
+void GroupLayer::set_vouching(bool vouching) {
+    if (!vouches_) {
+        return;
+    }
+    for (Door* door : doors_) {
+        door->on_vouching(vouching, outbox_);
+    }
+}
+
+std::optional<Instant> GroupLayer::await_answers(Instant horizon) {
+    std::optional<Instant> last;
+    for (Door* door : doors_) {
+        last = std::max(last, door->await_answers(horizon, outbox_));
+    }
+    return last;
 }
 
 void GroupLayer::open(const ClientOpened& client) {

@@ -37,6 +37,9 @@ class GroupLayer {
     // Announced from the next synchronisation on (capabilities.h).
     void offer_feature(std::uint64_t feature) noexcept { outbox_.offer_feature(feature); }
 
+    // Before the first synchronisation: the doors are told when deliveries have no gap.
+    void offer_vouching() noexcept { vouches_ = true; }
+
     void on_delivery(const Delivery& delivery);
     void on_grants(std::span<const link::Grant> grants, bool bound) {
         multiplexer_.on_grants(grants, bound);
@@ -62,6 +65,8 @@ class GroupLayer {
     // False: offer it again once room_available().
     [[nodiscard]] bool request(const ClientRequest& request);
     void host_reply(const HostReply& reply);
+    // As Door::await_answers(), of all doors.
+    [[nodiscard]] std::optional<Instant> await_answers(Instant horizon);
 
     [[nodiscard]] MessageSource& source() noexcept { return packer_; }
     [[nodiscard]] std::optional<Instant> wake_at() const { return multiplexer_.wake_at(); }
@@ -87,6 +92,7 @@ class GroupLayer {
     void on_configuration(const Configuration& change);
     void on_message(const DeliveredMessage& message);
     void end_synchronisation();
+    void set_vouching(bool vouching);
     [[nodiscard]] std::vector<Connection>::const_iterator find(ConnectionId id) const;
 
     Packer packer_;
@@ -98,6 +104,7 @@ class GroupLayer {
     std::vector<FrameRef> messages_;       // of the frame at hand
     std::vector<NodeId> left_;             // with the transitional configuration that is in force
     bool joined_since_sync_ = false;       // some member may lack the head of a message of ours
+    bool vouches_ = false;
     // How much had left the queue when a request was refused.
     std::optional<std::uint64_t> refused_at_;
 };

@@ -27,6 +27,12 @@ struct Filler {
 
 }  // namespace
 
+bool is_filler(std::span<const std::byte> frame) {
+    const Filler filler;
+    return frame.size() == kPackedHeadBytes + kPackedLengthBytes + filler.bytes.size() &&
+           std::ranges::equal(frame.last(filler.bytes.size()), filler.bytes);
+}
+
 Packer::Packer(FramePool& pool, std::size_t frame_data_max)
     : lanes_{SendLane(pool, frame_data_max), SendLane(pool, frame_data_max),
              SendLane(pool, frame_data_max)} {

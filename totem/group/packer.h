@@ -26,6 +26,9 @@ namespace totem::group {
 
 enum class Lane : std::uint8_t { kNormal, kTransitional, kRingBound };
 
+// Whether a packed frame holds only the message that ends a broken chain of fragments.
+[[nodiscard]] bool is_filler(std::span<const std::byte> frame);
+
 class Packer final : public MessageSource {
   public:
     // `pool` must outlive the packer and the frames that it hands out. The transitional lane is

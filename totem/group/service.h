@@ -229,6 +229,18 @@ class Door {
         static_cast<void>(error);
         static_cast<void>(out);
     }
+
+    // Whether the messages that are delivered from now on continue the ring's order without a gap.
+    // A stack that stands for corosync never calls this.
+    virtual void on_vouching(bool /*vouching*/, Outbox& /*out*/) {}
+    // The reassembly has dropped a frame here, whose messages the other nodes may deliver.
+    virtual void on_frame_dropped(NodeId /*sender*/, Outbox& /*out*/) {}
+    // The token waits. Tells that to the clients that may still answer a message delivered after
+    // `horizon`, and returns the time of the last such delivery. Absent: there is none.
+    [[nodiscard]] virtual std::optional<Instant> await_answers(Instant /*horizon*/,
+                                                               Outbox& /*out*/) {
+        return std::nullopt;
+    }
 };
 
 }  // namespace totem::group

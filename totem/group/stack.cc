@@ -6,11 +6,14 @@
 #include <utility>
 #include <variant>
 
+#include "totem/core/codec.h"
 #include "totem/core/mutant.h"
+#include "totem/core/stats.h"
 #include "totem/group/capabilities.h"
 #include "totem/group/fencing_clients.h"
 #include "totem/group/group_layer.h"
 #include "totem/group/state_hash.h"
+#include "totem/group/token_wait.h"
 #include "totem/link/layer.h"
 
 namespace totem::group {
@@ -29,6 +32,9 @@ struct Stack::Parts final : link::QuorumTest {
     void on_input(Instant now, const Input& input, StackEffects& out);
     void take_link_effects(Instant now, StackEffects& out);
     void take_link_decisions(Instant now, StackEffects& out);
+    void on_frame(Instant now, Received frame, StackEffects& out);
+    void follow_token_wait(Instant now, bool may_go_on, StackEffects& out);
+    void pass_token(Instant now, std::optional<TokenWait::Token> token, StackEffects& out);
     void trace(Trace trace, StackEffects& out) const;
     void follow_leases(Instant now, StackEffects& out);
     void deliver(Instant now, const Delivery& delivery, StackEffects& out);
@@ -43,6 +49,7 @@ struct Stack::Parts final : link::QuorumTest {
     Node node;
     std::optional<link::Layer> link;
     link::Effects link_effects;
+    TokenWait token_wait;
     std::optional<Instant> ring_wake;
     bool running = false;    // between Start and Leave
     bool announced = false;  // the ring knows that the source is not empty
@@ -58,6 +65,7 @@ void Stack::Parts::set_networks(Instant now, const link::Config& config, StackEf
     } else {
         link.emplace(now, config, *pool, *this);
         layer.offer_feature(kOwnFeatures);
+        layer.offer_vouching();
     }
 }
 
@@ -81,10 +89,12 @@ void Stack::Parts::on_input(Instant now, const Input& input, StackEffects& out) 
         }
     } else {
         if (running && std::holds_alternative<Wake>(input)) {
+            follow_token_wait(now, true, out);
             link->wake(now, link_effects);
             take_link_effects(now, out);
             take_link_decisions(now, out);
         } else if (running && std::holds_alternative<Leave>(input)) {
+            follow_token_wait(now, false, out);
             link->leases().leave(now, out.ring.datagrams);
         }
         on_ring_input(now, input, out);
@@ -97,9 +107,47 @@ void Stack::Parts::take_link_effects(Instant now, StackEffects& out) {
     std::ranges::copy(link_effects.changes, std::back_inserter(out.paths));
     link_effects.changes.clear();
     for (Received& frame : link_effects.frames) {
-        step_ring(now, std::move(frame), out);
+        on_frame(now, std::move(frame), out);
     }
     link_effects.frames.clear();
+}
+
+void Stack::Parts::on_frame(Instant now, Received frame, StackEffects& out) {
+    const auto token = decode_orf_token(frame.frame.bytes());
+    if (!token) {
+        step_ring(now, std::move(frame), out);
+        return;
+    }
+    const bool waited = token_wait.deadline().has_value();
+    pass_token(now,
+               token_wait.receive(now, {std::move(frame), link::SentToken::of(*token)},
+                                  link->config().token),
+               out);
+    if (!waited) {
+        follow_token_wait(now, true, out);
+    }
+}
+
+// Clients cannot send while a ring forms or synchronises.
+void Stack::Parts::follow_token_wait(Instant now, bool may_go_on, StackEffects& out) {
+    if (!token_wait.deadline()) {
+        return;
+    }
+    const bool useful = may_go_on && node.state() == State::kOperational && !layer.synchronising();
+    const auto unanswered = useful ? layer.await_answers(token_wait.horizon(now)) : std::nullopt;
+    pass_token(now, token_wait.follow(now, unanswered), out);
+}
+
+void Stack::Parts::pass_token(Instant now, std::optional<TokenWait::Token> token,
+                              StackEffects& out) {
+    if (!token) {
+        return;
+    }
+    const std::uint64_t visits = node.stats().orf_token_rx;
+    step_ring(now, std::move(token->frame), out);
+    if (node.stats().orf_token_rx != visits) {
+        token_wait.passed(now, token->name, node.token_rests());
+    }
 }
 
 void Stack::Parts::take_link_decisions(Instant now, StackEffects& out) {
@@ -149,6 +197,7 @@ void Stack::Parts::deliver(Instant now, const Delivery& delivery, StackEffects& 
             return;
         }
     } else if (change->kind == Configuration::Kind::kRegular) {
+        token_wait.on_ring(change->members.size());
         link->leases().on_ring(now, change->ring.seq, change->members, out.ring.datagrams);
     }
     follow_leases(now, out);
@@ -239,6 +288,7 @@ void Stack::step(Instant now, const StackInput& input, StackEffects& out) {
         parts_->on_input(now, *ring_input, out);
     } else if (const auto* request = std::get_if<ClientRequest>(&input)) {
         parts_->taken = layer.request(*request);
+        parts_->follow_token_wait(now, true, out);
     } else if (const auto* opened = std::get_if<ClientOpened>(&input)) {
         layer.open(*opened);
     } else if (const auto* reply = std::get_if<HostReply>(&input)) {
@@ -255,12 +305,15 @@ void Stack::step(Instant now, const StackInput& input, StackEffects& out) {
     if (parts_->link && parts_->running) {
         out.ring.wake_at = earlier(out.ring.wake_at, parts_->link->deadline());
         out.ring.wake_at = earlier(out.ring.wake_at, parts_->link->leases().deadline());
+        out.ring.wake_at = earlier(out.ring.wake_at, parts_->token_wait.deadline());
     }
 }
 
 bool Stack::request_taken() const noexcept { return parts_->taken; }
 
 bool Stack::sends_next() const noexcept { return parts_->layer.source().backlog() > 0; }
+
+bool Stack::token_waits() const noexcept { return parts_->token_wait.deadline().has_value(); }
 
 bool Stack::room_available() const noexcept { return parts_->layer.room_available(); }
 

@@ -111,6 +111,8 @@ class Stack {
     [[nodiscard]] bool room_available() const noexcept;
     // Messages of this node wait for the token.
     [[nodiscard]] bool sends_next() const noexcept;
+    // The token is here, and waits for a client's answer.
+    [[nodiscard]] bool token_waits() const noexcept;
     [[nodiscard]] SendLevel send_level() const noexcept;
     [[nodiscard]] SendRoom send_room() const noexcept;
     // Messages of services since the start.

@@ -26,7 +26,6 @@ using client::Error;
 constexpr std::array kDoors{Door::kCmap, Door::kCfg, Door::kCpg, Door::kQuorum, Door::kVotequorum};
 constexpr std::size_t kBufferBytes = std::size_t{8192} * 128;  // what the client libraries ask for
 constexpr int kEventsAtOnce = 64;                              // of one door, before the others
-constexpr std::uint32_t kMulticast = 2;                        // of cpg: has no reply
 
 // ipc.md 5.
 Error error_of(int code) {
@@ -239,10 +238,8 @@ void ClientTransport::request(Instant now, const client::Request& request) {
     } else if (sent < 0) {
         lose(connection);
     } else {
-        const bool multicast =
-            request.door == Door::kCpg && client::u32_field(request.bytes, 0) == kMulticast;
-        connection.reply_due = !multicast;
-        connection.look_at = multicast ? std::nullopt : std::optional(now);
+        connection.reply_due = request.door != Door::kCpg || client::cpg_has_reply(request.bytes);
+        connection.look_at = connection.reply_due ? std::optional(now) : std::nullopt;
         answers_.emplace_back(client::Accepted{request.door});
     }
 }

@@ -6,7 +6,6 @@
 
 #include "totem/core/check.h"
 #include "totem/core/codec.h"
-#include "totem/core/config.h"
 #include "totem/core/mutant.h"
 
 namespace totem::link {
@@ -15,11 +14,6 @@ namespace {
 
 // A token waits this long for its messages, plus twice the measured skew between the networks.
 constexpr std::chrono::microseconds kTokenWaitMin{500};
-// All members' pauses lengthen a slow rotation by at most this fraction.
-constexpr int kRotationPerPauses = 32;
-constexpr std::chrono::milliseconds kTokenPauseMax{10};
-// After so many rotations without a message, a late token may only have been held.
-constexpr int kBusyRotations = 4;
 
 void pass_up(std::optional<Received> frame, std::vector<Received>& frames) {
     if (frame) {
@@ -59,11 +53,7 @@ bool TokenCarrier::send(Instant now, const Datagram& datagram, std::vector<Datag
         relay_->send(datagram, out);
         return !token->rtr.empty();
     }
-    last_sent_at_ = now;
     successor_ = datagram.to;
-    if (!(sent.ring == last_busy_.ring) || !(sent.seq == last_busy_.seq)) {
-        last_busy_ = sent;
-    }
     const Datagram loaded = riders_.load(now, datagram, *token, out);
     router_->send_token(loaded, out);
     if (successor_takes_copies()) {
@@ -84,9 +74,8 @@ bool TokenCarrier::release_overdue(Instant now, std::vector<Received>& frames) {
     if (!deadline || now < *deadline) {
         return false;
     }
-    const bool in_vain = gate_.awaits_messages();
     pass_up(gate_.release(), frames);
-    return in_vain;
+    return true;
 }
 
 bool TokenCarrier::repeat(Instant now, std::vector<Datagram>& out) {
@@ -120,9 +109,7 @@ void TokenCarrier::receive(Instant now, const Received& received, std::vector<Re
         receive_data({received.link, rider.frame, received.source}, rider.header, frames);
     }
     repeater_.on_token(now, *token);
-    if (const auto pause = pause_for(now, *token)) {
-        gate_.pause(received, now + *pause);
-    } else if (all_capable_ && settings_->config.redundant()) {
+    if (all_capable_ && settings_->config.redundant()) {
         pass_up(gate_.on_token(received, *token, now + longest_wait()), frames);
     } else {
         frames.push_back(received);
@@ -136,20 +123,6 @@ void TokenCarrier::receive_data(const Received& received, const DataHeader& head
     if (all_capable_) {
         pass_up(gate_.on_data(header), frames);
     }
-}
-
-// A token comes right behind its messages, so a client's answer would miss it by a moment and wait
-// for a whole rotation. A ring that is slow because it carries many messages gains nothing.
-std::optional<Duration> TokenCarrier::pause_for(Instant now, const OrfToken& token) const {
-    const Duration rotation = now - last_sent_at_;
-    const Duration::rep messages = token.seq - last_.seq;
-    const Duration::rep idle_visits = last_.token_seq - last_busy_.token_seq;
-    if (rotation < kSlowRotation || !last_.followed_by(token) || messages == 0 ||
-        messages > 2 * members_ || idle_visits >= kBusyRotations * members_) {
-        return std::nullopt;
-    }
-    const Duration share = rotation / (kRotationPerPauses * members_);
-    return std::max(std::min<Duration>(share, kTokenPauseMax), longest_wait());
 }
 
 // Even if every member waits in one rotation, the token stays far from its timeout.

@@ -51,7 +51,6 @@ class TokenCarrier {
                       std::vector<Received>& frames);
     [[nodiscard]] bool successor_takes_copies() const;
     [[nodiscard]] Duration longest_wait() const;
-    [[nodiscard]] std::optional<Duration> pause_for(Instant now, const OrfToken& token) const;
 
     const Settings* settings_;
     Router* router_;
@@ -60,8 +59,6 @@ class TokenCarrier {
     TokenGate gate_;
     TokenRepeater repeater_;
     SentToken last_;
-    Instant last_sent_at_{};
-    SentToken last_busy_;  // the last one that had new messages
     NodeId successor_ = kNoNode;
     std::vector<NodeId> capable_;
     bool all_capable_ = false;

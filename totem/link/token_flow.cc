@@ -42,14 +42,6 @@ std::optional<Received> TokenGate::on_token(const Received& frame, const OrfToke
     return std::nullopt;
 }
 
-void TokenGate::pause(const Received& frame, Instant until) {
-    if (!held_) {
-        held_ = frame;
-        announced_ = kWindow + 1;
-        held_until_ = until;
-    }
-}
-
 std::optional<Received> TokenGate::release() { return std::exchange(held_, std::nullopt); }
 
 Duration TokenRepeater::timeout() const {

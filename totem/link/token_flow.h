@@ -40,9 +40,6 @@ class TokenGate {
     // Returns the token unless it has to wait.
     [[nodiscard]] std::optional<Received> on_token(const Received& frame, const OrfToken& token,
                                                    Instant wait_until);
-    // Holds a new token until then, even if its messages have arrived.
-    void pause(const Received& frame, Instant until);
-    [[nodiscard]] bool awaits_messages() const { return held_ && announced_ <= kWindow; }
     // Returns the held token, complete or not.
     [[nodiscard]] std::optional<Received> release();
 
@@ -57,7 +54,7 @@ class TokenGate {
     std::bitset<kWindow> seen_;  // bit i: message sent_.seq + 1 + i
     std::size_t seen_count_ = 0;
     std::optional<Received> held_;
-    std::size_t announced_ = 0;  // by the held token; above kWindow in a pause
+    std::size_t announced_ = 0;  // by the held token
     Instant held_until_{};
 };
 

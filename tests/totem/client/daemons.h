@@ -67,6 +67,7 @@ class Ring {
         for (const NodeId node : members) {
             Daemon& each = *daemons.at(node);
             each.ring = ring;
+            each.cpg_door.on_vouching(false, each.out);
             const Configuration transitional{
                 Configuration::Kind::kTransitional, ring, along[node], {}, {}};
             const Configuration regular{Configuration::Kind::kRegular, ring, members, {}, {}};
@@ -93,6 +94,7 @@ class Ring {
             for (auto* service : daemons.at(node)->services()) {
                 service->on_sync_complete(daemons.at(node)->out);
             }
+            daemons.at(node)->cpg_door.on_vouching(true, daemons.at(node)->out);
         }
         settle(members);
     }

@@ -128,12 +128,16 @@ class LayerBus {
             at.notices.push_back(std::move(notice));
         }
         at.requests.insert(at.requests.end(), at.effects.host.begin(), at.effects.host.end());
+        if (after_step) {
+            after_step(at);
+        }
     }
     // A frame whose payload is `payload`, from `sender` to everybody on its ring.
     void inject(BusNode& sender, std::span<const std::byte> payload) {
         deliver(sender, payload, Guarantee::kAgreed);
     }
 
+    std::function<void(BusNode& at)> after_step;
     // When set: false loses the frame at that receiver.
     std::function<bool(NodeId sender, NodeId receiver)> passes;
     // What is delivered of the old ring between the two configurations.
