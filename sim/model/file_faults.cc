@@ -269,6 +269,9 @@ void draw_files(Options& options) {
     for (std::uint32_t node = options.nodes / 2 + 1; node < options.nodes; ++node) {
         files.readers |= draws.chance(200) ? mask_of(node) : 0;
     }
+    if (Draws release(options.seed, Purpose::kFiles, 109); release.chance(200)) {
+        files.older = mask_of(release.between(0, options.nodes - 1));
+    }
     draw_variety(options);
     options.wait_for_all = draws.chance(100);
     files.acknowledger_stays_down =

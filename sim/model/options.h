@@ -50,6 +50,7 @@ struct FileLoad {
     Duration think{};           // mean time between an answer and the next wish
     std::uint32_t bytes_max = 256;
     NodeMask readers = 0;  // nodes whose callers change nothing
+    NodeMask older = 0;    // nodes whose cfsd acts as that of 0.5.0, without vouching
     Duration disk_latency{};
     Duration settle{};  // what a cluster that has formed may need to be writable and the same
     Duration cut_at{};  // the power of all nodes is cut then, and comes back

@@ -83,6 +83,7 @@ void CfsProgram::start(const GroupWhere& at) {
     options.replica.life = cfs::Life{life | 1U};
     options.pid = at.pid;
     options.reconnect = options_->host.reconnect;
+    options.vouched = (options_->files.older & mask_of(node_)) == 0;
     member_ = std::make_unique<cfs::Member>(options);
     inputs_.clear();
     wake_at_.reset();

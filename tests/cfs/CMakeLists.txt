@@ -27,7 +27,7 @@ quorate_test(cfs_replica_test
     replica_test.cc replica_catch_up_test.cc replica_disk_test.cc replica_refusal_test.cc replica_votes_test.cc
     other_cluster_test.cc earlier_votes_test.cc messages_test.cc replica_gathering_test.cc diverged_test.cc
     lost_changes_test.cc two_node_test.cc imported_test.cc replica_slow_donor_test.cc lost_database_test.cc
-    replica_resend_test.cc write_hold_test.cc sides_test.cc follow_quorum_test.cc
+    replica_resend_test.cc write_hold_test.cc sides_test.cc follow_quorum_test.cc vouching_test.cc
     DEPENDS cfs_test_cluster)
 quorate_test(cfs_replica_random_test
     replica_random_test.cc replica_schedule.cc
@@ -43,7 +43,7 @@ target_compile_definitions(cfs_replica_with_mutants PRIVATE QUORATE_MUTANTS)
 target_compile_options(cfs_replica_with_mutants PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
 quorate_test(cfs_replica_mutants_test
     replica_mutants_test.cc other_cluster_test.cc replica_schedule.cc cluster.cc cluster_checks.cc
-    diverged_test.cc lost_changes_test.cc
+    diverged_test.cc lost_changes_test.cc vouching_test.cc
     # stdc++ first, or lld takes a std::string function for GoogleTest from the replica in cfs_core.
     DEPENDS cfs_replica_with_mutants stdc++ cfs_core)
 target_compile_definitions(cfs_replica_mutants_test PRIVATE QUORATE_MUTANTS)

@@ -213,12 +213,15 @@ void Cluster::move(const std::vector<NodeId>& group, const std::shared_ptr<Ring>
         for (const NodeId id : together) {
             common = std::max(common, nodes_.at(id).delivered);
         }
+        bool gap = false;
         for (std::size_t i = 0; i < old->log.size(); ++i) {
-            const Event& event = old->log[i];
+            Event event = old->log[i];
+            event.after_gap = gap;
             const bool own = std::ranges::count(together, event.sender.node) != 0;
             const bool seen = i < common || own ||
                               (!event.view && gaps != kOnlyOwn &&
                                drawn(gaps, raw(group.front()) * 1000 + i) % 2 == 0);
+            gap = gap || !seen;
             for (const NodeId id : together) {
                 Node& node = nodes_.at(id);
                 if (seen && i >= node.delivered && node.replica) {
@@ -269,6 +272,7 @@ void Cluster::read(Node& node) {
     Event event = std::move(node.inbox.front());
     node.inbox.pop_front();
     const Process self{node.id, node.starts};
+    const bool vouching = !options.unvouched.contains(raw(node.id));
     if (!event.view) {
         std::vector<Event> events;
         events.push_back(std::move(event));
@@ -278,7 +282,7 @@ void Cluster::read(Node& node) {
         }
         std::vector<Delivered> messages;
         for (const Event& each : events) {
-            messages.push_back({each.sender, each.bytes});
+            messages.push_back({each.sender, each.bytes, vouching && !each.after_gap});
         }
         step(node, AllDelivered{messages});
         return;
@@ -287,6 +291,7 @@ void Cluster::read(Node& node) {
         return;
     }
     event.view->self = self;
+    event.view->vouching = vouching;
     const bool quorate = event.quorate;
     step(node, std::move(*event.view));
     if (node.replica) {

@@ -351,18 +351,15 @@ TEST(QuorumDevice, AHalfThatLostQuorumStaysReadOnly) {
 // The dead node alone has stored a write of the last shared epoch.
 TEST(QuorumDevice, AnUnacknowledgedWriteDoesNotBeatTheSurvivor) {
     Site site({1, 2}, true);
-    site.node(2).disk_stuck = true;
-    site.make(1, "tail");
-    while (!site.has(1, "tail")) {
-        ASSERT_TRUE(site.act(0));
-    }
-    ASSERT_FALSE(site.has(2, "tail"));
-    site.node(2).paused = true;
+    site.node(2).deaf = true;
+    site.input(2, cfs::CallerGone{site.make(2, "tail")});  // so that it is not sent again
     site.run(20ms);
+    ASSERT_TRUE(site.has(1, "tail"));
+    site.split({{1}, {2}}, Site::kOnlyOwn);
     site.power_cut(1);
-    std::erase_if(site.node(2).inbox, [](const auto& event) { return !event.view; });
-    site.node(2).paused = site.node(2).disk_stuck = false;
+    site.node(2).deaf = false;
     site.run(1s);
+    ASSERT_FALSE(site.has(2, "tail"));
     ASSERT_TRUE(site.writes(2, "a"));
     site.power_on(1);
     site.meet();

@@ -138,6 +138,32 @@ TEST_F(MemberTest, OpensAnEpochAndWrites) {
     EXPECT_NE(host(3).member.replica().snapshot().resolve("a"), nullptr);
 }
 
+TEST_F(MemberTest, ANodeWhoseDaemonDropsAFrameWritesAgainAtOnce) {
+    const auto lost = host(1).make("lost");
+    host(1).run();
+    ring.settle({NodeId{1}, NodeId{2}});
+    ring.at(3).cpg_door.on_frame_dropped(NodeId{1}, ring.at(3).out);
+    const auto next = host(2).make("next");
+    const auto own = host(3).make("own");
+    pass(100ms);
+    EXPECT_TRUE(host(1).done(lost) && host(2).done(next) && host(3).done(own));
+    EXPECT_EQ(host(3).member.replica().state().digest(), host(1).member.replica().state().digest());
+}
+
+TEST_F(MemberTest, ReleasesTheTokenOnceItHasAnswered) {
+    client_test::Daemon& daemon = ring.at(2);
+    const totem::Instant horizon = daemon.out.time - 1ms;
+    host(1).make("a");
+    settle();
+    EXPECT_TRUE(daemon.cpg_door.await_answers(horizon, daemon.out));
+    host(2).run();
+    EXPECT_TRUE(daemon.cpg_door.await_answers(horizon, daemon.out)) << "it has not read them";
+    host(2).wake(now);
+    host(2).run();
+    EXPECT_EQ(daemon.out.sent.size(), 1U);
+    EXPECT_FALSE(daemon.cpg_door.await_answers(horizon, daemon.out));
+}
+
 TEST_F(MemberTest, NoRoomAtTheDoorDelaysAndLosesNothing) {
     std::uint64_t asked = 0;
     for (const auto& each : hosts) {

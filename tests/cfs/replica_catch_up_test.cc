@@ -199,15 +199,17 @@ TEST(ReplicaCatchUp, AProposerThatFallsSilentBeforeItsEpochIsOpenIsLeftOut) {
 }
 
 // Node 3 starts at each moment of a write, which one of the others may then have applied alone.
+// That happens only on corosync, where the first half of the rounds run.
 TEST(ReplicaCatchUp, AMemberThatAJoinLeavesOneWriteBehindRefusesNothing) {
     int transfers = 0;
-    for (std::uint64_t round = 0; round < 120; ++round) {
-        RunningCluster cluster;
+    for (std::uint64_t round = 0; round < 240; ++round) {
+        RunningCluster cluster(
+            {.unvouched = round < 120 ? std::set{1U, 2U, 3U} : std::set<unsigned>{}});
         cluster.kill(3);
         cluster.run(50ms);
         const auto first = cluster.make(1, "a");
         for (std::uint64_t step = 0; step < round % 15; ++step) {
-            cluster.act(round / 15 * (step + 1));
+            cluster.act(round % 120 / 15 * (step + 1));
         }
         cluster.start(3);
         const auto end = cluster.now + 100ms;

@@ -95,8 +95,8 @@ TEST(ReplicaProgress, AWriteWaitsUntilAllShowItButOnlyForTheDisksOfAMajority) {
     }
 }
 
-TEST(ReplicaProgress, TheWriterSendsOneMessageAndEachOtherNodeTwo) {
-    RunningCluster cluster;
+TEST(ReplicaProgress, OnCorosyncTheWriterSendsOneMessageAndEachOtherNodeTwo) {
+    RunningCluster cluster({.unvouched = {1, 2, 3}});
     cluster.run(50ms);
     const std::size_t before = cluster.multicasts;
     const auto ticket = cluster.make(1, "a");

@@ -59,10 +59,11 @@ TEST(ReplicaVotes, FindsThatEarlierOnesAreForgotten) {
     totem::planted_bug = "earlier_votes_forgotten";
     EXPECT_EQ(cfs::testing::run_votes_of_two_more().front(), 'S');
     std::string caught;
-    for (std::uint64_t seed = 1; caught.empty() && seed < 20000; ++seed) {
+    // A standstill does not count.
+    for (std::uint64_t seed = 1; !caught.starts_with('S') && seed < 20000; ++seed) {
         caught = cfs::testing::run_schedule_with_votes(seed).broken;
     }
-    EXPECT_EQ(caught.front(), 'S') << caught;
+    EXPECT_TRUE(caught.starts_with('S')) << caught;
     totem::planted_bug = {};
 }
 

@@ -273,22 +273,33 @@ ClusterOptions options_of(std::uint64_t seed) {
     }
     options.always_quorate = seed % 3 == 0;
     options.disk = milliseconds{1 + seed % 20};
+    if (seed % 7 == 0) {
+        options.unvouched.insert(options.nodes.begin(), options.nodes.end());
+    } else if (seed % 7 == 1) {
+        options.unvouched.insert(options.nodes[seed / 7 % size]);
+    }
     return options;
 }
 
 // Node 3 did not get the others' last messages, and they did not get its own.
 void lose_last_messages(Cluster& cluster) {
     for (const std::uint32_t id : {1U, 2U, 3U}) {
-        std::erase_if(cluster.node(id).inbox, [&](const Cluster::Event& event) {
+        const auto lost = [&](const Cluster::Event& event) {
             return !event.view && (event.sender.node == NodeId{3}) != (id == 3);
-        });
+        };
+        bool gap = false;
+        for (Cluster::Event& event : cluster.node(id).inbox) {
+            gap = gap || lost(event);
+            event.after_gap = event.after_gap || gap;
+        }
+        std::erase_if(cluster.node(id).inbox, lost);
     }
 }
 
 }  // namespace
 
 std::string run_power_cut_of_all() {
-    Cluster cluster;
+    Cluster cluster({.unvouched = {1, 2, 3}});
     for (const std::uint32_t id : {1U, 2U, 3U}) {
         cluster.start(id);
     }

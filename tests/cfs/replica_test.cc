@@ -253,28 +253,23 @@ TEST(Replica, AWriteIsUncertainAsSoonAsItsNodeKnowsThatItIsCutOff) {
     EXPECT_EQ(cluster.refusal(ticket), Refusal::kUncertain);
 }
 
-// Only the node that was cut off has stored it: who had received it as well lost its power. Its
-// caller has looked on the others meanwhile.
+// Only the node that was cut off has stored it: its sender has lost its power before it heard of
+// that. Its caller has looked on the others meanwhile.
 TEST(Replica, WhatTheOthersWentOnWithoutDoesNotAppearLater) {
     RunningCluster cluster;
     cluster.make(2, "before");
     cluster.run(20ms);
-    cluster.node(2).deaf = true;
-    const auto ticket = cluster.make(3, "late");
-    const auto& log = cluster.node(1).ring->log;
-    while (log.back().sender.node != NodeId{1}) {  // it says that it has it
-        ASSERT_TRUE(cluster.act(0));
-    }
-    cluster.node(1).deaf = true;
+    cluster.node(1).deaf = cluster.node(2).deaf = true;
+    cluster.make(1, "late");
     cluster.run(10ms);
     ASSERT_EQ(cluster.node(3).durable.size(), 2U);
+    ASSERT_EQ(cluster.node(1).durable.size(), 1U);
     cluster.split({{1}, {2}, {3}}, Cluster::kOnlyOwn);
     cluster.power_cut(1);
     cluster.node(1).deaf = cluster.node(2).deaf = false;
     cluster.power_on(1);
     cluster.split({{1, 2}, {3}});
     cluster.run(20s);
-    ASSERT_EQ(cluster.refusal(ticket), Refusal::kUncertain);
     ASSERT_TRUE(cluster.replica(1).writable());
     ASSERT_FALSE(cluster.has(1, "late"));
     cluster.heal();

@@ -28,6 +28,9 @@ class Callers {
     void abandon(std::uint64_t caller);
     void drop_abandoned();
 
+    // A caller has just been answered, and its next operation has not been sent.
+    [[nodiscard]] bool expects_caller() const { return gathering_.expects_caller(context_->now()); }
+
     // Before the epoch is dropped.
     void end_epoch();
     void delivered(const OperationId& id, std::uint64_t turn);

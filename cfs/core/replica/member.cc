@@ -20,6 +20,7 @@ client::GroupClientOptions client_options(const Member::Options& options) {
     made.group = kGroupName;
     made.watched = kForeignGroupName;
     made.lease = true;
+    made.vouched = options.vouched;
     made.pid = options.pid;
     made.queue_max = kQueueMax;
     made.queue_bytes_max = kQueueBytesMax;
@@ -84,7 +85,10 @@ void Member::wake(Instant now, MemberEffects& out) {
     finish(now, out);
 }
 
-void Member::finish(Instant now, MemberEffects& out) const {
+void Member::finish(Instant now, MemberEffects& out) {
+    if (client_.token_waits() && heard_.empty() && !replica_.has_more_to_send()) {
+        drive(now, client::NothingMore{}, out);
+    }
     out.wake_at = heard_.empty() ? client_wake_ : now;
     if (replica_wake_ && (!out.wake_at || *replica_wake_ < *out.wake_at)) {
         out.wake_at = replica_wake_;
@@ -115,7 +119,11 @@ void Member::hear(Instant now, const std::vector<client::News>& news, MemberEffe
             ring_nodes_ = ring->members;
             show_view(now, out);
         } else if (const auto* message = std::get_if<client::Message>(&each)) {
-            heard_.push_back({message->sender, {message->bytes.begin(), message->bytes.end()}});
+            heard_.push_back({message->sender,
+                              {message->bytes.begin(), message->bytes.end()},
+                              message->vouched});
+        } else if (std::holds_alternative<client::MessagesMissed>(each)) {
+            drive(now, MessagesMissed{}, out);
         } else if (const auto* quorum = std::get_if<client::QuorumChanged>(&each)) {
             had_quorum_ = quorum->notification.quorate && !client_.lease_ended();
             drive(now, TOTEM_MUTANT(quorum_gained_unheard) ? QuorumIs{} : this->quorum(), out);
@@ -150,7 +158,7 @@ void Member::show_view(Instant now, MemberEffects& out) {
     }
     take_heard(now, true, out);
     drive(now, client::Forget{}, out);  // whatever it is, it names a view that is gone
-    drive(now, View{*ring_, members_, self, ring_nodes_}, out);
+    drive(now, View{*ring_, members_, self, ring_nodes_, client_.daemon_vouches()}, out);
     drive(now, quorum(), out);
 }
 
@@ -199,7 +207,7 @@ void Member::take_heard(Instant now, bool more, MemberEffects& out) {
     std::vector<Delivered> messages;
     messages.reserve(heard.size());
     for (const Heard& each : heard) {
-        messages.push_back({each.sender, each.bytes});
+        messages.push_back({each.sender, each.bytes, each.vouched});
     }
     drive(now, AllDelivered{messages, more}, out);
 }

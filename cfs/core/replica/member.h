@@ -38,6 +38,7 @@ class Member {
         ReplicaOptions replica;
         std::uint32_t pid = 0;
         std::chrono::milliseconds reconnect{1000};
+        bool vouched = true;  // false: it acts as 0.5.0 does, for tests of mixed groups
     };
     explicit Member(Options options);
 
@@ -62,11 +63,12 @@ class Member {
     void open(Instant now, MemberEffects& out);
     void leave(Instant now, MemberEffects& out);
     void take_heard(Instant now, bool more, MemberEffects& out);
-    void finish(Instant now, MemberEffects& out) const;
+    void finish(Instant now, MemberEffects& out);
 
     struct Heard {
         Process sender;
         std::vector<std::byte> bytes;
+        bool vouched = false;
     };
 
     bool local_ = false;

@@ -19,13 +19,13 @@ constexpr std::uint64_t kUnstoredMax = 1024;
 constexpr std::chrono::milliseconds kAwaitedDelay{2};
 // For news that no caller waits for. Far below the time after which a member is lagging.
 constexpr std::chrono::milliseconds kUnawaitedDelay{10};
-// On a ring with such a round trip, so many reports may be on their way.
-constexpr std::chrono::milliseconds kSlowRoundTrip{500};
-constexpr unsigned kSlowRingReports = 8;
+// A report that has been on its way for so long lets the next one follow, up to so many.
+constexpr std::chrono::milliseconds kReportSpacing{2};
+constexpr unsigned kReportsUnderWayMax = 8;
 
 }  // namespace
 
-bool Ordering::on(NodeId sender, const Operate& operate, Epoch& epoch) {
+bool Ordering::on(NodeId sender, const Operate& operate, bool one_order, Epoch& epoch) {
     if (!epoch.is_open() || operate.epoch != epoch.name() || !epoch.turns().synced(sender)) {
         return true;
     }
@@ -39,6 +39,13 @@ bool Ordering::on(NodeId sender, const Operate& operate, Epoch& epoch) {
         } else {
             return false;
         }
+    }
+    // This replica counts itself in count_own_progress(), and only while it may.
+    report_.senders_count = one_order;
+    if (one_order && sender == context_->self()) {
+        report_.implied = epoch.turns().received();
+    } else if (one_order) {
+        epoch.turns().count_as_received(sender);
     }
     return true;
 }
@@ -67,17 +74,29 @@ void Ordering::apply_ordered(Epoch& epoch) {
     if (!epoch.is_following() || !epoch.is_promised()) {
         return;
     }
-    const bool early = TOTEM_MUTANT(store_at_delivery) || TOTEM_MUTANT(ack_on_delivery);
+    const bool early = TOTEM_MUTANT(store_at_delivery) || TOTEM_MUTANT(ack_on_delivery) ||
+                       (TOTEM_MUTANT(store_when_vouched) && report_.senders_count);
     const std::uint64_t ready = early ? epoch.turns().received() : epoch.turns().ordered();
     while (epoch.applied() < ready && epoch.applied() - epoch.handed_over() < kUnstoredMax) {
         apply_next(epoch);
     }
 }
 
+// A receiver may have stored what this replica has sent, on the strength of that Operate alone. If
+// the others go on without it, that receiver would have to save the operation as a divergent
+// change.
+void Ordering::goes_on_in(const View& view, const Epoch& epoch) {
+    std::vector<NodeId> nodes(view.members.size());
+    std::ranges::transform(view.members, nodes.begin(), &Process::node);
+    nodes.erase(std::unique(nodes.begin(), nodes.end()), nodes.end());
+    rest_ = epoch.terms().quorum.sufficient(nodes) ? epoch.turns().received() : 0;
+}
+
 // The members that acknowledged these operations may be gone from the next view. A replica that has
 // not promised the epoch takes them as a learner, whose promise counts for nothing.
 void Ordering::apply_rest(Epoch& epoch) {
-    if (!epoch.is_following() || epoch.applied() >= epoch.turns().ordered()) {
+    const std::uint64_t ready = std::max(epoch.turns().ordered(), rest_);
+    if (!epoch.is_following() || epoch.applied() >= ready) {
         return;
     }
     if (!epoch.is_promised()) {
@@ -87,7 +106,7 @@ void Ordering::apply_rest(Epoch& epoch) {
         }
         storage_->learn(epoch);
     }
-    while (epoch.applied() < epoch.turns().ordered() && storage_->fits_next_batch()) {
+    while (epoch.applied() < ready && storage_->fits_next_batch()) {
         apply_next(epoch);
     }
 }
@@ -149,28 +168,41 @@ void Ordering::count_own_progress(Epoch& epoch) {
     }
 }
 
+bool Ordering::owes(const Epoch& epoch) const {
+    const auto progress = epoch.is_open() ? own_progress(epoch) : std::nullopt;
+    const std::uint64_t others = report_.last_of_other_nodes;
+    return progress && (std::max(report_.sent.received, report_.implied) < others ||
+                        report_.sent.durable < std::min(progress->durable, others));
+}
+
 // When to send what is new. Each message wakes every member, so it goes out at once only if another
 // node waits for it. Of this node's own operations the others need no news while they are a replica
-// quorum themselves, and "shown" can travel with "durable" if the disk is quick.
+// quorum themselves. "Shown" can travel with "durable" if the disk is quick, and so can "received"
+// if this replica is storing already.
 std::optional<Instant> Ordering::report_time(const Progress& progress, const Epoch& epoch) {
-    const Progress& sent = report_.sent;
-    if (progress == sent) {
+    if (progress == report_.sent) {
         return std::nullopt;
     }
+    Progress known = report_.sent;  // to the other members
+    known.received = std::max(known.received, report_.implied);
     const auto concerns_others = [&](std::uint64_t Progress::*what) {
-        return sent.*what < std::min(progress.*what, report_.last_of_other_nodes);
+        return known.*what < std::min(progress.*what, report_.last_of_other_nodes);
     };
     const auto others_lack_quorum_at = [&](std::uint64_t received) {
-        return sent.received < progress.received &&
-               !epoch.turns().sufficient_without(context_->self(), received);
+        return !epoch.turns().sufficient_without(context_->self(), received);
     };
+    // Also after its own Operate, which a member that lacks another's Hello does not count.
+    const bool needed = report_.sent.received < progress.received && others_lack_quorum_at(0);
+    const bool storing =
+        report_.senders_count && epoch.turns().ordered() >= report_.last_of_other_nodes;
     const Instant now = context_->now();
-    if (sent.epoch != progress.epoch || concerns_others(&Progress::received) ||
-        concerns_others(&Progress::durable) || others_lack_quorum_at(0)) {
+    if (known.epoch != progress.epoch || (concerns_others(&Progress::received) && !storing) ||
+        concerns_others(&Progress::durable) || needed) {
         return now;
     }
     report_.news_since = report_.news_since.value_or(now);
-    if (concerns_others(&Progress::shown) || others_lack_quorum_at(progress.received)) {
+    if (concerns_others(&Progress::received) || concerns_others(&Progress::shown) ||
+        (known.received < progress.received && others_lack_quorum_at(progress.received))) {
         report_.awaited_since = report_.awaited_since.value_or(now);
         return std::min(*report_.awaited_since + kAwaitedDelay,
                         *report_.news_since + kUnawaitedDelay);
@@ -179,8 +211,9 @@ std::optional<Instant> Ordering::report_time(const Progress& progress, const Epo
     return *report_.news_since + kUnawaitedDelay;
 }
 
-// One report is on its way at a time, which saves messages. On a slow ring it would be outdated by
-// the time the token comes, and each step of a write would wait for a second rotation.
+// On a fast ring one report is on its way at a time, which saves messages. On a slow one it would
+// be outdated by the time the token comes, and each step of a write would wait for a second
+// rotation.
 void Ordering::report_progress(const Epoch& epoch) {
     const auto progress = own_progress(epoch);
     if (!progress) {
@@ -191,8 +224,8 @@ void Ordering::report_progress(const Epoch& epoch) {
     if (report_.message.back) {
         report_.message = {};
         report_.under_way = 0;
-    } else if (has_news && report_.under_way < kSlowRingReports &&
-               context_->round_trip() >= kSlowRoundTrip) {
+    } else if (has_news && report_.message.at && report_.under_way < kReportsUnderWayMax &&
+               !context_->before(*report_.message.at + kReportSpacing)) {
         report_.message = {};
     }
     if ((report_.message.at || has_news) && context_->due(report_.message)) {

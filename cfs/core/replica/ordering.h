@@ -19,7 +19,8 @@ class Ordering {
           catch_up_(&catch_up) {}
 
     // Returns false at an operation of a later format, which other members may have counted.
-    [[nodiscard]] bool on(NodeId sender, const Operate& operate, Epoch& epoch);
+    // `one_order`: as Vouching::has_one_order().
+    [[nodiscard]] bool on(NodeId sender, const Operate& operate, bool one_order, Epoch& epoch);
     void on(NodeId sender, const Progress& progress, Epoch& epoch);
 
     // For an open epoch.
@@ -28,9 +29,16 @@ class Ordering {
     void apply_ordered(Epoch& epoch);
     void watch_lagging_members(Epoch& epoch);
     void report_progress(const Epoch& epoch);
+    // Whether another node awaits a report that has not been sent.
+    [[nodiscard]] bool owes(const Epoch& epoch) const;
+    // The epoch has one order, and is about to end in this view.
+    void goes_on_in(const View& view, const Epoch& epoch);
     // Before the epoch is dropped: applies what was ordered while this replica or its disk stalled.
     void apply_rest(Epoch& epoch);
-    void end_epoch() { report_ = {}; }
+    void end_epoch() {
+        report_ = {};
+        rest_ = 0;
+    }
 
   private:
     // What this replica has reported of its progress in the current epoch.
@@ -41,6 +49,8 @@ class Ordering {
         // Since when there is progress that was not sent, and some that another node may wait for.
         std::optional<Instant> news_since, awaited_since;
         std::uint64_t last_of_other_nodes = 0;  // the log index of their last operation
+        bool senders_count = false;             // the last Operate counted as its sender's report
+        std::uint64_t implied = 0;              // the log index up to which its own operations did
     };
 
     void apply_next(Epoch& epoch);
@@ -55,6 +65,7 @@ class Ordering {
     Callers* callers_;
     CatchUp* catch_up_;
     Report report_;
+    std::uint64_t rest_ = 0;  // apply_rest() goes at least up to this log index
 };
 
 }  // namespace cfs::replication

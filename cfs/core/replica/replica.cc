@@ -14,6 +14,7 @@
 #include "cfs/core/replica/durable_version.h"
 #include "cfs/core/replica/ordering.h"
 #include "cfs/core/replica/status_tracker.h"
+#include "cfs/core/replica/vouching.h"
 #include "totem/core/mutant.h"
 
 namespace cfs {
@@ -33,6 +34,9 @@ class Replica::Machine {
     [[nodiscard]] const Status& status() const noexcept { return tracker_.status(); }
     [[nodiscard]] const auto& tree() const noexcept { return publisher_.tree(); }
     [[nodiscard]] std::uint64_t durable_version() const noexcept { return durable_.value(); }
+    [[nodiscard]] bool has_more_to_send() const {
+        return storage_.busy() || callers_.expects_caller() || (epoch_ && ordering_.owes(*epoch_));
+    }
     [[nodiscard]] const replication::Storage& storage() const noexcept { return storage_; }
     [[nodiscard]] std::optional<std::string_view> broken_invariant() const {
         const auto broken = epoch_ ? epoch_->broken_invariant() : std::nullopt;
@@ -59,6 +63,7 @@ class Replica::Machine {
     void on(const AllDelivered& input) {
         std::ranges::for_each(input.messages, [this](const Delivered& each) { on(each); });
     }
+    void on(const MessagesMissed& /*input*/) { vouching_.messages_missed(); }
     void on(const QuorumIs& input) { group_.on(input); }
     void on(VotingIs& input);
     void on(ForeignAre& input) { group_.on(input); }
@@ -115,6 +120,7 @@ class Replica::Machine {
     replication::AutomaticOverride override_{context_, group_, storage_, exchange_};
     replication::Proposer proposer_{context_, group_, storage_, exchange_, override_};
     replication::Acceptor acceptor_{context_, group_, storage_, exchange_, catch_up_};
+    replication::Vouching vouching_{exchange_.formats()};
     replication::Ordering ordering_{context_, storage_, publisher_, callers_, catch_up_};
     replication::Chooser chooser_{context_, storage_};
     replication::StatusTracker tracker_{
@@ -164,6 +170,9 @@ void Replica::Machine::agree_on_epoch() {
         acceptor_.step(*epoch_);
     } else {
         proposer_.step();
+    }
+    if (vouching_.needs_new_round()) {
+        exchange_.want_next_round();
     }
     exchange_.ask_for_next_round(epoch_ && !epoch_->is_open() && override_.others_are_late({}));
 }
@@ -235,6 +244,7 @@ void Replica::Machine::end_epoch() {
     }
     acceptor_.end_epoch();
     ordering_.end_epoch();
+    vouching_.end_round(epoch_);
     catch_up_.end_epoch(epoch_ && epoch_->is_open() && epoch_->turns().synced(context_.self()));
     donor_.end_epoch();
     callers_.end_epoch();
@@ -264,6 +274,9 @@ void Replica::Machine::on(const View& input) {
     if (context_.options().local || (phase_ != Phase::kRunning && phase_ != Phase::kDraining)) {
         return;
     }
+    if (epoch_ && vouching_.has_one_order(*epoch_) && group_.may_act() && !service_.is_resuming()) {
+        ordering_.goes_on_in(input, *epoch_);
+    }
     end_epoch();
     group_.enter(input, storage_.record().newcomer);
     exchange_.formats().enter(input);
@@ -281,6 +294,7 @@ void Replica::Machine::on(VotingIs& input) {
 
 void Replica::Machine::on(const Delivered& input) {
     const NodeId sender = input.sender.node;
+    vouching_.delivered(input.vouched);
     if (newer_record_ || group_.newer_format() || !group_.nodes().contains(sender)) {
         return;
     }
@@ -330,7 +344,8 @@ void Replica::Machine::handle(NodeId sender, const Promised& promised) {
 void Replica::Machine::handle(NodeId sender, const Operate& operate) {
     if (operate.epoch == EpochName{}) {
         exchange_.formats().unwrap(sender, operate);
-    } else if (epoch_ && !ordering_.on(sender, operate, *epoch_)) {
+    } else if (epoch_ && !vouching_.ignores_operations() &&
+               !ordering_.on(sender, operate, vouching_.has_one_order(*epoch_), *epoch_)) {
         met_newer_format(sender, "an operation");
     }
 }
@@ -454,6 +469,7 @@ const TreeView& Replica::snapshot() const noexcept { return *machine_->tree(); }
 std::shared_ptr<const TreeView> Replica::shared_snapshot() const { return machine_->tree(); }
 const State& Replica::state() const noexcept { return machine_->storage().state(); }
 std::uint64_t Replica::durable_version() const noexcept { return machine_->durable_version(); }
+bool Replica::has_more_to_send() const { return machine_->has_more_to_send(); }
 
 std::uint64_t Replica::promised() const noexcept { return machine_->storage().stored_promise(); }
 std::optional<std::string_view> Replica::broken_invariant() const {

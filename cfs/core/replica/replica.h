@@ -48,6 +48,8 @@ struct View {
     Process self;
     std::vector<NodeId>
         ring_nodes{};  // nodes whose ring daemon is on the ring, with or without cfsd
+    // The ring daemon vouches for deliveries. That holds for as long as this process is a member.
+    bool vouching = false;
 };
 // No longer a member: the connection or the daemon is gone.
 struct ViewLost {};
@@ -55,7 +57,11 @@ struct ViewLost {};
 struct Delivered {
     Process sender;
     Bytes bytes;
+    // The ring daemon vouches that no earlier message of this view is missing.
+    bool vouched = false;
 };
+// An exception to that: here the other members may get messages that this one does not.
+struct MessagesMissed {};
 // Several that are there at the same moment: what follows from them is done once, after the last.
 struct AllDelivered {
     std::span<const Delivered> messages;
@@ -117,7 +123,7 @@ struct Tick {};  // the deadline has passed
 
 using ReplicaInput =
     std::variant<Loaded, View, ViewLost, Delivered, AllDelivered, QuorumIs, VotingIs, ForeignAre,
-                 Submit, CallerGone, Keep, Stored, StoreFailed, Stop, Tick>;
+                 Submit, CallerGone, Keep, Stored, StoreFailed, Stop, Tick, MessagesMissed>;
 
 // ---- effects ------------------------------------------------------------------------------------
 
@@ -323,6 +329,8 @@ class Replica {
     [[nodiscard]] std::shared_ptr<const TreeView> shared_snapshot() const;
     // Up to this version of the tree, a replica quorum has stored the changes. 0 without an epoch.
     [[nodiscard]] std::uint64_t durable_version() const noexcept;
+    // The last step has left a message that is about to follow, and worth keeping the token for.
+    [[nodiscard]] bool has_more_to_send() const;
     // For checkers and tests.
     [[nodiscard]] const State& state() const noexcept;
     [[nodiscard]] std::uint64_t promised() const noexcept;

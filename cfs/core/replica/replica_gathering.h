@@ -21,6 +21,7 @@ class Gathering {
     void answered(totem::Instant now, totem::Duration took) noexcept {
         expected_ = (now < until_ ? expected_ : 0) + 1;
         until_ = now + std::min(took / 2, kLongest);
+        answered_at_ = now;
     }
     // Whether it is time to send these `due`, while `underway` are not answered.
     [[nodiscard]] bool complete(totem::Instant now, std::size_t due,
@@ -28,15 +29,21 @@ class Gathering {
         return due >= underway && (due >= expected_ || now >= until_);
     }
     void sent() noexcept { expected_ = 0; }
+    [[nodiscard]] bool expects_caller(totem::Instant now) const noexcept {
+        return expected_ != 0 && now < answered_at_ + kCallerReturns;
+    }
     // When expecting ends.
     [[nodiscard]] totem::Instant until() const noexcept { return until_; }
 
   private:
     // What took long was held up by something that is over: the next one is not.
     static constexpr totem::Duration kLongest = std::chrono::milliseconds(5);
+    // A caller that has not gone on by then is done. The token does not wait longer either.
+    static constexpr totem::Duration kCallerReturns = std::chrono::milliseconds(20);
 
     std::size_t expected_ = 0;  // callers, until then
     totem::Instant until_;
+    totem::Instant answered_at_;
 };
 
 }  // namespace cfs

@@ -122,6 +122,11 @@ void Turns::on_progress(NodeId node, const Progress& progress) {
     }
 }
 
+void Turns::count_as_received(NodeId node) {
+    members_.at(node).received = received_;
+    ordered_ = std::max(ordered_, sufficient_at(&Standing::received));
+}
+
 // The highest number that a sufficient set has reached.
 std::uint64_t Turns::sufficient_at(std::uint64_t Standing::*what) const {
     std::vector<std::pair<std::uint64_t, NodeId>> reached;

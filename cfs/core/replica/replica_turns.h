@@ -61,6 +61,8 @@ class Turns {
 
     // What a synced member said. Words about an order other than this member's count nothing.
     void on_progress(NodeId node, const Progress& progress);
+    // Counts the member as having received all that this member has.
+    void count_as_received(NodeId node);
     // Up to here a sufficient set has received what this member has received.
     [[nodiscard]] std::uint64_t ordered() const noexcept { return ordered_; }
     // Up to here a sufficient set has it on stable storage.

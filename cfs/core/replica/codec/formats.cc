@@ -6,6 +6,7 @@
 namespace cfs::replication {
 
 void Formats::enter(const View& view) {
+    own_ = view.vouching ? Format::k9 : Format::k8;
     const std::map<NodeId, Known> before = std::exchange(members_, {});
     for (const Process& each : view.members) {
         const auto old = before.find(each.node);
@@ -28,10 +29,22 @@ bool Formats::all_known() const {
     });
 }
 
+bool Formats::all_know(Format format) const {
+    return all_known() && std::ranges::all_of(members_, [&](const auto& each) {
+               return each.second.highest >= format;
+           });
+}
+
+bool Formats::all_may_know(Format format) const {
+    return own_ >= format && std::ranges::all_of(members_, [&](const auto& each) {
+               return each.second.highest.value_or(format) >= format;
+           });
+}
+
 void Formats::send(Hello hello) {
     if (context_->options().announces_format) {
         hello.format = Format::k8;
-        hello.announced = static_cast<std::uint8_t>(Format::k8);
+        hello.announced = static_cast<std::uint8_t>(own_);
         if (all_known() && lowest() == Format::k8) {
             context_->send(hello);
             return;

@@ -31,6 +31,10 @@ class Formats {
     [[nodiscard]] Format lowest() const;
     // Whether every member has sent one.
     [[nodiscard]] bool all_known() const;
+    // Whether every member has announced at least this format.
+    [[nodiscard]] bool all_know(Format format) const;
+    // Whether that can still become true: no member has announced a lower one.
+    [[nodiscard]] bool all_may_know(Format format) const;
 
   private:
     struct Known {
@@ -40,6 +44,7 @@ class Formats {
     };
 
     Context* context_;
+    Format own_ = Format::k8;  // what this replica announces
     std::map<NodeId, Known> members_;
 };
 
