@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 
 #include "cfs/core/backlog/disk_wait.h"
+#include "cfs/core/replica/replica_changes.h"
 #include "cfs/daemon/alerts/override_alerts.h"
 #include "cfs/daemon/history/history_thread.h"
 #include "cfs/daemon/instants.h"
@@ -312,8 +313,7 @@ void GroupThread::show_tree(Instant now) {
         bool renamed = false;
         for (const Changed& change : effects_.replica.changed) {
             if (change.name_after == "corosync.conf" && change.parent_after == kRootInode) {
-                renamed = !change.name_before.empty() && (change.name_before != change.name_after ||
-                                                          change.parent_before != kRootInode);
+                renamed = is_renamed(change);
             }
         }
         host_config_.look(now, *view, self_, renamed);

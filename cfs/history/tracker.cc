@@ -85,6 +85,13 @@ EntryRef replaced_by(const std::vector<Changed>& changed, std::size_t at) {
     return found ? changed[at + 1].before : nullptr;
 }
 
+// What the Put that made the file at changed[at] replaced, or null.
+EntryRef replaced_by_put(const std::vector<Changed>& changed, std::size_t at) {
+    const bool found = at != 0 && !changed[at - 1].after &&
+                       changed[at - 1].cause.version == changed[at].cause.version;
+    return found ? changed[at - 1].before : nullptr;
+}
+
 void merge_into(Version& earlier, Version later) {
     later.id = earlier.id;
     later.before = earlier.before;
@@ -157,7 +164,11 @@ void Tracker::follow(const TreeView& view, const std::vector<Changed>& changed) 
         paths[change.inode] = to;
         const Step step{change.before, change.after,
                         change.carried ? directory_moved : change.cause};
-        if (!from.empty() && !to.empty() && from != to) {
+        if (is_kind<Put>(step.cause)) {
+            if (change.after && !is_ignored(to)) {
+                begin(to, {replaced_by_put(changed, at), change.after, step.cause});
+            }
+        } else if (!from.empty() && !to.empty() && from != to) {
             const EntryRef replaced = replaced_by(changed, at);
             rename(from, to, step, replaced);
             at += static_cast<std::size_t>(replaced != nullptr);
@@ -309,7 +320,7 @@ void Tracker::extend(Recent& recent, const Step& step) {
     recent.more_to_append = false;
     if (is_kind<Create>(cause)) {
         version.other.clear();
-        recent.end = 0;
+        recent.end = version.after.size;
     } else if (is_kind<Write>(cause)) {
         recent.end = cause.end;
     } else if (is_kind<Truncate>(cause)) {

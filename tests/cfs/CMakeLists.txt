@@ -4,7 +4,7 @@ quorate_test(cfs_values_test
     DEPENDS cfs_core)
 quorate_test(cfs_tree_test
     tree_rules_test.cc guest_test.cc lock_test.cc tree_view_test.cc state_test.cc history_test.cc
-    move_test.cc
+    move_test.cc put_test.cc
     DEPENDS cfs_core)
 # A random walk against a naive model. The seed is fixed here so that a failure comes back.
 find_package(rapidcheck REQUIRED)
@@ -28,6 +28,7 @@ quorate_test(cfs_replica_test
     other_cluster_test.cc earlier_votes_test.cc messages_test.cc replica_gathering_test.cc diverged_test.cc
     lost_changes_test.cc two_node_test.cc imported_test.cc replica_slow_donor_test.cc lost_database_test.cc
     replica_resend_test.cc write_hold_test.cc sides_test.cc follow_quorum_test.cc vouching_test.cc
+    replica_put_test.cc
     DEPENDS cfs_test_cluster)
 quorate_test(cfs_replica_random_test
     replica_random_test.cc replica_schedule.cc

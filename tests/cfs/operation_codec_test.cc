@@ -103,6 +103,12 @@ TEST_F(Corpus, MeansWhatTheTableSays) {
     EXPECT_EQ(move.new_name, "100.conf");
     EXPECT_TRUE(move.exclusive);
     EXPECT_EQ(decoded<RaiseVersion>(19).above, 9U);
+    const Put& put = change<Put>(20);
+    EXPECT_EQ(put.parent, Inode{4});
+    EXPECT_EQ(put.name, "100.conf");
+    EXPECT_EQ(put.file, Inode{(std::uint64_t{1} << 50U) + 9});
+    EXPECT_TRUE(put.replaces);
+    EXPECT_EQ(put.data.size(), 3U);
 }
 
 // ---- what is refused ----------------------------------------------------------------------------
@@ -125,9 +131,9 @@ TEST(OperationCodec, HeaderIsChecked) {
     EXPECT_EQ(error_of({}), DecodeError::kTooShort);
     EXPECT_EQ(error_of(changed(0, 0, 0)), DecodeError::kUnknownFormat);
     EXPECT_EQ(error_of(changed(0, 0, 2)), DecodeError::kUnknownFormat);
-    EXPECT_EQ(error_of(changed(0, 0, 6)), DecodeError::kNewerFormat);
+    EXPECT_EQ(error_of(changed(0, 0, 7)), DecodeError::kNewerFormat);
     EXPECT_EQ(error_of(changed(15, 0, 1)), DecodeError::kUnknownKind);
-    EXPECT_EQ(error_of(changed(15, 0, 6)), DecodeError::kNewerFormat);
+    EXPECT_EQ(error_of(changed(15, 0, 7)), DecodeError::kNewerFormat);
     EXPECT_EQ(error_of(changed(15, 1, 16)), DecodeError::kUnknownKind);
     EXPECT_EQ(error_of(changed(0, 1, 0)), DecodeError::kUnknownKind);
     EXPECT_EQ(error_of(changed(0, 1, 15)), DecodeError::kUnknownKind);
@@ -154,6 +160,8 @@ TEST(OperationCodec, FieldsAreChecked) {
     EXPECT_EQ(error_of(changed(0, kHeader + 9, 0xFF)), DecodeError::kBadName);
     EXPECT_EQ(error_of(changed(13, kHeader, 0)), DecodeError::kBadIdentifier);
     EXPECT_EQ(error_of(changed(14, kHeader + 7, 1)), DecodeError::kBadLimits);
+    EXPECT_EQ(error_of(changed(20, kHeader + 24, 0)), DecodeError::kBadIdentifier);  // an old inode
+    EXPECT_EQ(error_of(changed(20, kHeader + 24, 8)), DecodeError::kBadIdentifier);  // too high
     const std::size_t ranges = kHeader + 8;
     EXPECT_EQ(error_of(changed(3, ranges, 0)), DecodeError::kBadRange);         // none
     EXPECT_EQ(error_of(changed(3, ranges + 3, 0xFF)), DecodeError::kTooShort);  // too many

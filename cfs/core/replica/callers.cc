@@ -36,6 +36,9 @@ PendingOperation Callers::make(const Change& change, std::uint64_t time) {
     pending.since = context_->now();
     pending.id = {context_->self(), context_->options().life, ++number_};
     encode(Operation{pending.id, time, change}, pending.operation);
+    if (std::holds_alternative<Put>(change)) {
+        encode(Operation{pending.id, time, kPutStandIn}, pending.stand_in);
+    }
     return pending;
 }
 
@@ -225,7 +228,7 @@ std::vector<PendingOperation*> Callers::due_to_send() {
     return due;
 }
 
-void Callers::send() {
+void Callers::send(bool all_read_put) {
     if (pending_.empty()) {
         return;
     }
@@ -246,7 +249,8 @@ void Callers::send() {
         }
         pending->out = context_->now();
         pending->sent = true;
-        together.operations.emplace_back(pending->operation);
+        const bool readable = all_read_put || pending->stand_in.empty();
+        together.operations.emplace_back(readable ? pending->operation : pending->stand_in);
         bytes += pending->operation.size();
     }
     if (bytes != 0) {

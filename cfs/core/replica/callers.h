@@ -45,7 +45,7 @@ class Callers {
     void answer_durable();
     // For a writable replica in a group.
     void submit_bookkeeping();
-    void send();
+    void send(bool all_read_put);
 
     // Fails what has waited too long, and what cannot be sent because of the obstacle.
     void fail_overdue(Obstacle obstacle);

@@ -32,6 +32,7 @@ struct PendingOperation {
     bool earlier = false;               // it was an earlier epoch that had it first
     std::uint64_t caller = 0;           // as in Submit
     bool abandoned = false;             // its caller has ended
+    std::vector<std::byte> stand_in;    // of a Put: sent while a member cannot read that
 };
 
 class PendingOperations {

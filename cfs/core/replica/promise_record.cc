@@ -40,6 +40,13 @@ EpochTerms terms_of_old_record(const PromiseRecord& stored, std::uint64_t promis
     return {stored.epoch, overridden ? SuccessionName{} : kFirstSuccession};
 }
 
+// By how much the operation raised the tree's version; 1 if the one before it is forgotten.
+std::uint64_t versions_taken(const Record& record, const History& history) {
+    const auto& records = history.records();
+    const std::size_t at = record.position.index - records.front().position.index;
+    return at == 0 ? 1 : record.outcome.version - records[at - 1].outcome.version;
+}
+
 // Without a stored lineage, the operations before the oldest record count as one write.
 void add_forgotten(PromiseRecord& stored, std::uint64_t promised, const Record& oldest) {
     Position before{oldest.position.epoch, oldest.position.index - 1};
@@ -58,14 +65,14 @@ void add_forgotten(PromiseRecord& stored, std::uint64_t promised, const Record& 
 
 }  // namespace
 
-void PromiseRecord::add(const Record& record) {
+void PromiseRecord::add(const Record& record, const History& history) {
     const bool local = branch && record.position.index > branch->position.index;
     if (local) {
         lineage.add(local_terms(record), record.position, is_write(record));
     } else {
         lineage.add(terms, record.position, is_write(record));
     }
-    lineage.count(record);
+    lineage.count(record, versions_taken(record, history));
     lineage_index = record.position.index;
 }
 
@@ -87,7 +94,7 @@ void PromiseRecord::complete(std::uint64_t promised, const History& history) {
         if (old_format) {
             terms = terms_of_old_record(*this, promised, record.position);
         }
-        add(record);
+        add(record, history);
     }
 }
 

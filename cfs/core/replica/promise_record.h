@@ -41,8 +41,8 @@ struct PromiseRecord {
     // Whether this replica may help to open an epoch from a state at `parent`.
     [[nodiscard]] bool allows(const Position& parent) const { return !lost || parent >= *lost; }
 
-    // Adds the next operation to the lineage.
-    void add(const Record& record);
+    // Adds the next operation to the lineage. `history` holds it.
+    void add(const Record& record, const History& history);
     // After loading: adds the operations that were stored later than this record. For an older
     // format, or a database that has never promised, derives the whole lineage from `history`.
     void complete(std::uint64_t promised, const History& history);

@@ -143,7 +143,7 @@ void Replica::Machine::pump(bool more) {
     const Obstacle now = obstacle();
     if (now == Obstacle::kNone && epoch_) {
         callers_.submit_bookkeeping();
-        callers_.send();
+        callers_.send(exchange_.formats().all_know(Format::k9));
     }
     if (!more) {
         if (cut_off(now) && !hold_.holding()) {

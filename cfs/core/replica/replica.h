@@ -231,6 +231,7 @@ struct Status {
     bool holding = false;
     // No member runs 0.4.0 or older. It keeps its value while a new member's format is not known.
     bool current_format = false;
+    bool all_read_put = false;  // otherwise a Put is answered with kPutNotApplied
 
     // Whether the mount shows the write bits as before: quorum is not known to be lost.
     [[nodiscard]] bool keeps_modes() const noexcept {

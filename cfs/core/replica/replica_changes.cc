@@ -13,6 +13,9 @@ ChangeWatch::ChangeWatch(const TreeView& before, const Operation& operation)
         cause_.begin = write->ranges.front().offset;
         cause_.end = write->ranges.back().offset + write->ranges.back().data.size();
     }
+    if (const auto* put = std::get_if<Put>(&operation.change); put != nullptr && !put->replaces) {
+        cause_.kind = static_cast<std::uint8_t>(Change{Create{}}.index());
+    }
     const auto watch = [&](const EntryRef& entry) {
         if (entry) {
             before_.push_back(entry);
@@ -66,12 +69,18 @@ Changed changed(const EntryRef& before, const EntryRef& after) {
     return change;
 }
 
+bool is_renamed(const Changed& change) {
+    if (change.name_before.empty()) {
+        return change.cause.kind == Change{Put{}}.index();
+    }
+    return !change.name_after.empty() &&
+           (change.parent_before != change.parent_after || change.name_before != change.name_after);
+}
+
 void add_carried(const TreeView& after, std::vector<Changed>& changed) {
     std::vector<Inode> renamed;
     for (const Changed& change : changed) {
-        const bool stays = !change.name_before.empty() && !change.name_after.empty();
-        if (stays && (change.parent_before != change.parent_after ||
-                      change.name_before != change.name_after)) {
+        if (is_renamed(change)) {
             renamed.push_back(change.inode);
         }
     }

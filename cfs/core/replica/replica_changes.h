@@ -14,6 +14,7 @@ class ChangeWatch {
   public:
     ChangeWatch(const TreeView& before, const Operation& operation);
     // `made`: the inode of the outcome. Appends; of a rename, the source before what it replaced.
+    // Of a Put, the new file comes last. Its cause is a Create, unless the Put `replaces`.
     void finish(const TreeView& after, Inode made, std::vector<Changed>& out);
 
   private:
@@ -22,6 +23,9 @@ class ChangeWatch {
 };
 
 [[nodiscard]] Changed changed(const EntryRef& before, const EntryRef& after);
+
+// Whether the entry got its name by a rename, or by a Put that stands for one.
+[[nodiscard]] bool is_renamed(const Changed& change);
 
 // Appends what lies below the directories that `changed` shows as renamed.
 void add_carried(const TreeView& after, std::vector<Changed>& changed);

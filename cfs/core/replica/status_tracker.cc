@@ -228,6 +228,7 @@ void StatusTracker::update(Obstacle obstacle, std::optional<Instant> until) {
     const Formats& formats = from_.exchange->formats();
     next.current_format = next.local || (formats.lowest() == Format::k8 &&
                                          (formats.all_known() || status_.current_format));
+    next.all_read_put = next.local || formats.all_know(Format::k9);
     next.in_sync = in_sync();
     if (from_.group->joined()) {
         next.foreign = from_.group->foreign();

@@ -70,7 +70,7 @@ Applied Storage::apply(const Operation& operation) {
 void Storage::note(const Operation& operation, const Applied& applied) {
     if (applied.turn == Applied::Turn::kFirst) {
         unstored_ = true;
-        record_.add(state_.history().records().back());
+        record_.add(state_.history().records().back(), state_.history());
         if (*epoch_ && is_write(state_.history().records().back())) {
             unconfirmed_.push_back({(*epoch_)->applied() + 1, state_.tree().version()});
         }

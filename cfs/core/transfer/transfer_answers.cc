@@ -16,6 +16,7 @@ constexpr std::size_t kSummaryBytes = 8 + 8 + kDigestBytes;
 constexpr std::size_t kListedBytes = 8 + 8 + kDigestBytes;
 constexpr std::uint8_t kRenameExclusive = 15;  // in no history: recorded as a rename
 constexpr std::uint8_t kMove = 18;             // likewise
+constexpr std::uint8_t kPut = 20;              // likewise
 static_assert(kRangesPerQuestion * (2 + kListedMax * kListedBytes) + 4 <= kTransferDataMax);
 static_assert(kListedMax * kListedBytes >= kShares * kSummaryBytes);
 static_assert(kBlocksPerQuestion * (2 + kBlockBytes) + 4 <= kTransferDataMax);
@@ -198,7 +199,7 @@ Record read_record(FieldReader& in) {
     value.id = in.operation_id();
     value.kind = in.u8();
     in.require(value.kind >= 1 && value.kind <= std::variant_size_v<Change> &&
-                   value.kind != kRenameExclusive && value.kind != kMove,
+                   value.kind != kRenameExclusive && value.kind != kMove && value.kind != kPut,
                DecodeError::kUnknownKind);
     value.time = in.u64();
     value.outcome.error = static_cast<Errno>(in.u8());

@@ -153,9 +153,26 @@ struct RaiseVersion {
     std::uint64_t above = 0;
 };
 
-using Change = std::variant<Create, MakeDirectory, Write, Truncate, Rename, Unlink, RemoveDirectory,
-                            SetTime, RequestUnlock, Unlock, Chunk, CommitChunks, DiscardChunks,
-                            SetLimits, RenameExclusive, Append, SetOwnerOnly, Move, RaiseVersion>;
+// A new file with its content, all or nothing. If it `replaces`, it has the checks, the outcome and
+// the versions of creating a temporary file, writing it and renaming it to `name`. Otherwise it has
+// those of an exclusive Create and a Write. Without data, the write is left out.
+struct Put {
+    Inode parent{};
+    std::string_view name{};
+    Inode file{};  // chosen by the sender, among the numbers of inode_for()
+    bool replaces = false;
+    Bytes data{};
+};
+
+// Is sent with the id of a Put that a member could not read, and changes nothing. If the Put has
+// been applied, it gets the Put's result. Otherwise it gets kPutNotApplied, which no Put does.
+inline constexpr Unlink kPutStandIn{kRootInode, ""};
+inline constexpr Errno kPutNotApplied = Errno::kNotFound;
+
+using Change =
+    std::variant<Create, MakeDirectory, Write, Truncate, Rename, Unlink, RemoveDirectory, SetTime,
+                 RequestUnlock, Unlock, Chunk, CommitChunks, DiscardChunks, SetLimits,
+                 RenameExclusive, Append, SetOwnerOnly, Move, RaiseVersion, Put>;
 
 struct Operation {
     OperationId id{};

@@ -214,6 +214,26 @@ void read(FieldReader& in, Move& value) {
 void write(FieldWriter& out, const RaiseVersion& value) { out.u64(value.above); }
 void read(FieldReader& in, RaiseVersion& value) { value.above = in.u64(); }
 
+bool is_new_inode(Inode inode) {
+    return raw(inode) >= kInodeCeiling / 2 && raw(inode) < kInodeCeiling;
+}
+
+void write(FieldWriter& out, const Put& value) {
+    TOTEM_CHECK(is_new_inode(value.file));
+    write_by_name(out, value);
+    out.inode(value.file);
+    out.u8(value.replaces ? 1 : 0);
+    out.u32(static_cast<std::uint32_t>(value.data.size()));
+    out.bytes(value.data);
+}
+void read(FieldReader& in, Put& value) {
+    read_by_name(in, value);
+    value.file = in.inode();
+    in.require(is_new_inode(value.file), DecodeError::kBadIdentifier);
+    value.replaces = in.flag();
+    value.data = in.view(in.u32());
+}
+
 // Kinds on the wire are the places in Change, counted from 1: new kinds are added at its end only.
 template <std::size_t kind = 0>
 void read_change(FieldReader& in, std::size_t wanted, Change& change) {
@@ -232,6 +252,7 @@ constexpr std::uint8_t format_of(std::size_t kind) {
     constexpr std::size_t kKindsOfFormat2 = 15;
     constexpr std::size_t kKindsOfFormat3 = 16;
     constexpr std::size_t kKindsOfFormat4 = 18;
+    constexpr std::size_t kKindsOfFormat5 = 19;
     if (kind <= kKindsOfFormat1) {
         return 1;
     }
@@ -241,7 +262,10 @@ constexpr std::uint8_t format_of(std::size_t kind) {
     if (kind <= kKindsOfFormat3) {
         return 3;
     }
-    return kind <= kKindsOfFormat4 ? 4 : 5;
+    if (kind <= kKindsOfFormat4) {
+        return 4;
+    }
+    return kind <= kKindsOfFormat5 ? 5 : 6;
 }
 
 }  // namespace

@@ -16,7 +16,7 @@
 
 namespace cfs {
 
-inline constexpr std::uint8_t kOperationFormat = 5;  // the latest
+inline constexpr std::uint8_t kOperationFormat = 6;  // the latest
 // No operation has more bytes: header, two names or the head of the ranges, then data.
 inline constexpr std::size_t kOperationBytesMax = kOperationDataMax + std::size_t{8} * 1024;
 
@@ -30,7 +30,7 @@ enum class DecodeError : std::uint8_t {
     kBadFlag,        // a flag that is neither 0 nor 1, or a filler that is not 0
     kBadName,        // a name above kNameBytesCeiling
     kBadRange,       // empty, out of order, overlapping, or past 2^64
-    kBadIdentifier,  // node 0 or number 0
+    kBadIdentifier,  // node 0, number 0, or an inode that no new file can have
     kBadLimits,      // beyond the ceilings
     kBadCount,       // a list that is empty or too long
     kBadOrder,       // a list that is not ascending

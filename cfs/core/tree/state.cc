@@ -21,15 +21,16 @@ std::string joined(std::string directory, std::string_view name) {
     return directory;
 }
 
-// The history records all three kinds of rename as one, and both kinds of bookkeeping. Older
-// releases can then fetch it.
+// The history records all three kinds of rename and Put as one, and both kinds of bookkeeping.
+// Older releases can then fetch it.
 std::uint8_t recorded_kind(const Change& change) {
     if (std::holds_alternative<RaiseVersion>(change)) {
         return static_cast<std::uint8_t>(Change{DiscardChunks{}}.index() + 1);
     }
     const Change plain = Rename{};
-    const bool renames =
-        std::holds_alternative<RenameExclusive>(change) || std::holds_alternative<Move>(change);
+    const bool renames = std::holds_alternative<RenameExclusive>(change) ||
+                         std::holds_alternative<Move>(change) ||
+                         std::holds_alternative<Put>(change);
     const Change& shown = renames ? plain : change;
     return static_cast<std::uint8_t>(shown.index() + 1);
 }

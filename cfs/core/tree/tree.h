@@ -86,6 +86,7 @@ class Tree {
     [[nodiscard]] Outcome apply(const Append& change, Author author);
     [[nodiscard]] Outcome apply(const SetOwnerOnly& change, Author author);
     [[nodiscard]] Outcome apply(const Move& change, Author author);
+    [[nodiscard]] Outcome apply(const Put& change, Author author);
     // The parts of one large write, in order, all or none of them.
     [[nodiscard]] Outcome write_parts(Inode inode, const std::vector<Ranges>& parts, Author author);
 
@@ -118,6 +119,8 @@ class Tree {
     [[nodiscard]] Outcome change_content(const EntryRef& file, Content content, Author author);
     [[nodiscard]] Inode unused_inode(Inode wanted) const;
     [[nodiscard]] Errno check_directory(Inode inode) const;
+    [[nodiscard]] Errno check_new(Inode parent, std::string_view name, FileType type) const;
+    [[nodiscard]] Errno check_put(const Put& change, const EntryRef& target) const;
     [[nodiscard]] totem::Result<EntryRef, Errno> removable(Inode parent,
                                                            std::string_view name) const;
     [[nodiscard]] Errno check_growth(const EntryRef& file, std::uint64_t size) const;

@@ -121,30 +121,28 @@ bool Tree::below_lock_root(const EntryRef& entry) const {
 
 // ---- names --------------------------------------------------------------------------------------
 
-Outcome Tree::make(Inode parent, std::string_view name, FileType type, Author author) {
+Errno Tree::check_new(Inode parent, std::string_view name, FileType type) const {
     if (const Errno error = check_directory(parent); error != Errno::kOk) {
-        return refuse(error);
+        return error;
     }
     if (const Errno error = check_name(name, view_.limits().name_bytes_max); error != Errno::kOk) {
+        return error;
+    }
+    if ((parent == kRootInode && is_view(name)) || view_.child(parent, name) ||
+        (type == FileType::kRegular && guest_taken(parent, name, nullptr))) {
+        return Errno::kExists;
+    }
+    return view_.summary().inodes < view_.limits().inodes_max ? Errno::kOk : Errno::kNoSpace;
+}
+
+Outcome Tree::make(Inode parent, std::string_view name, FileType type, Author author) {
+    if (const Errno error = check_new(parent, name, type); error != Errno::kOk) {
         return refuse(error);
-    }
-    if ((parent == kRootInode && is_view(name)) || view_.child(parent, name)) {
-        return refuse(Errno::kExists);
-    }
-    if (type == FileType::kRegular && guest_taken(parent, name, nullptr)) {
-        return refuse(Errno::kExists);
-    }
-    if (view_.summary().inodes >= view_.limits().inodes_max) {
-        return refuse(Errno::kNoSpace);
     }
     const Stamp stamp = advance(author);
     const Inode inode =
         TOTEM_MUTANT(inode_number_reused) ? Inode{stamp.version} : unused_inode(author.new_inode);
-    Entry entry;
-    entry.inode = inode;
-    entry.parent = parent;
-    entry.type = type;
-    entry.name = name;
+    Entry entry{.inode = inode, .parent = parent, .type = type, .name = std::string(name)};
     put(nullptr, stamped(std::move(entry), stamp));
     touch(parent, stamp);
     return {Errno::kOk, inode, stamp.version};
@@ -384,6 +382,50 @@ Outcome Tree::apply(const Truncate& change, Author author) {
     }
     const std::uint64_t size = TOTEM_MUTANT(truncate_misses) ? change.size / 2 : change.size;
     return change_content(file, file->content.resized(size), author);
+}
+
+// In the order of the three calls. The temporary file's name is not known here, and is not checked.
+Errno Tree::check_put(const Put& change, const EntryRef& target) const {
+    const Inode parent = change.parent;
+    Errno error = change.replaces ? check_directory(parent)
+                                  : check_new(parent, change.name, FileType::kRegular);
+    if (error != Errno::kOk || view_.find(change.file)) {
+        return error != Errno::kOk ? error : Errno::kStale;
+    }
+    const auto empty = std::make_shared<const Entry>(Entry{.inode = change.file, .parent = parent});
+    const bool room = view_.summary().inodes < view_.limits().inodes_max;
+    error = room ? check_growth(empty, change.data.size()) : Errno::kNoSpace;
+    if (error != Errno::kOk || !change.replaces) {
+        return error;
+    }
+    const bool view = parent == kRootInode && is_view(change.name);
+    error = view ? Errno::kAccess : check_name(change.name, view_.limits().name_bytes_max);
+    const Move rename{parent, {}, parent, change.name};
+    return error != Errno::kOk ? error : check_move(rename, empty, target, false);
+}
+
+// Each call that it stands for takes a version, since versions decide between histories.
+Outcome Tree::apply(const Put& change, Author author) {
+    const EntryRef target = view_.child(change.parent, change.name);
+    if (const Errno error = check_put(change, target); error != Errno::kOk) {
+        return refuse(error);
+    }
+    Entry file{.inode = change.file, .parent = change.parent, .name = std::string(change.name)};
+    Stamp stamp = advance(author);
+    touch(change.parent, stamp);
+    if (!change.data.empty()) {
+        stamp = advance(author);
+        file.content = file.content.written({{0, change.data}});
+    }
+    if (change.replaces) {
+        stamp = advance(author);
+        touch(change.parent, stamp);
+    }
+    if (target) {
+        put(target, nullptr);
+    }
+    put(nullptr, stamped(std::move(file), stamp));
+    return {Errno::kOk, change.file, stamp.version};
 }
 
 // ---- modes, times and locks ---------------------------------------------------------------------

@@ -144,6 +144,29 @@ TEST_F(FileHistory, ASlowSaveIsOneChangeWithItsNodeAndTime) {
     EXPECT_EQ(all[0].previous, all[1].number);
 }
 
+TEST_F(FileHistory, APutIsWhatItStandsFor) {
+    std::uint64_t files = 0;
+    const auto put = [&](const std::string& path, const std::string& text, bool replaces) {
+        run(Put{fs.place(path).first, fs.place(path).second, inode_for({.number = ++files}),
+                replaces, testing::bytes_of(text)});
+    };
+    fs.mkdirs("ha");
+    batching = true;
+    put("f", "second", true);
+    put("f", "third", true);
+    put("g", "new", true);
+    put("ha/manager_status", "idle", true);
+    put("f.tmp.1", "fou", false);
+    write("f.tmp.1", "rth", 3);
+    publish();
+    EXPECT_EQ(log(), (Lines{"created /f.tmp.1 fourth", "created /g new", "changed /f third",
+                            "changed /f second"}));
+    rename("f.tmp.1", "f");
+    publish();
+    EXPECT_EQ(log(), (Lines{"changed /f fourth", "created /g new", "changed /f third",
+                            "changed /f second"}));
+}
+
 TEST_F(FileHistory, AReplaceIsAChangeOfTheTarget) {
     save("f.tmp.1", "second");
     EXPECT_EQ(log(), (Lines{"created /f.tmp.1 second"}));

@@ -89,7 +89,7 @@ Buffer operations() {
              Chunk{1, 0, {{0, text}}}, CommitChunks{file, 1, 1}, SetOwnerOnly{file, true},
              SetTime{lock, 2000}, Unlock{lock, 13}, Rename{guests, "100.conf", guests, "101.conf"},
              Move{nodes, "a", nodes, "b"}, Unlink{guests, "100.conf"}, RemoveDirectory{locks, "a"},
-             SetLimits{}}) {
+             Put{guests, "101.conf", inode_for({}), true, text}, SetLimits{}}) {
         add(change);
     }
     return joined(all);

@@ -52,7 +52,7 @@ bool is_change(const Record& record) {
     return !status && is_write(record);
 }
 
-void Lineage::count(const Record& record) {
+void Lineage::count(const Record& record, std::uint64_t versions) {
     // The count is encoded among these voters, and older releases must see when they are unknown.
     if (regular_quorum.voters.empty() && last_write().regular()) {
         changes = {};
@@ -63,7 +63,7 @@ void Lineage::count(const Record& record) {
     }
     changes.to = record.position.index;
     if (is_change(record)) {
-        ++changes.count;
+        changes.count += has_kind<Rename>(record) ? std::max<std::uint64_t>(versions, 1) : 1;
         changes.last = record.position;
     }
 }

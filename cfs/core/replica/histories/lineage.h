@@ -92,8 +92,9 @@ struct Lineage {
 
     // Adds the next operation.
     void add(const EpochTerms& terms, const Position& position, bool write);
-    // Counts the operation that was added last.
-    void count(const Record& record);
+    // Counts the operation that was added last. A Put counts as the changes that it stands for,
+    // which shows in the number of `versions` that it took.
+    void count(const Record& record, std::uint64_t versions = 1);
 
     [[nodiscard]] WriteMark last_write() const;
     [[nodiscard]] const Succession* find(SuccessionName name) const;
