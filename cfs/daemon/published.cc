@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "cfs/core/deferred/may_defer.h"
 #include "cfs/daemon/instants.h"
 
 namespace cfs {
@@ -33,6 +34,11 @@ std::shared_ptr<const TreeView> Published::snapshot() const {
 }
 
 bool Published::writable() const { return writable_ && clock_now() < lease_end_.load(); }
+
+bool Published::defers_files() const {
+    const std::lock_guard lock(mutex_);
+    return may_defer(status_, follow_quorum_.on, writable());
+}
 
 Status Published::status() const {
     const std::lock_guard lock(mutex_);

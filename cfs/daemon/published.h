@@ -43,6 +43,7 @@ class Published final : public Files {
     [[nodiscard]] bool writable() const override;
     // The mount asks only on behalf of a change, so a no counts as a failed write.
     [[nodiscard]] bool accepting() const override;
+    [[nodiscard]] bool defers_files() const override;
     [[nodiscard]] Status status() const override;
     [[nodiscard]] std::string date_and_time(Instant instant) const override;
     [[nodiscard]] ClusterInfo cluster() const override;

@@ -7,6 +7,23 @@
 
 namespace cfs {
 
+namespace {
+
+// Each takes its place by name, behind "." and "..". A removed directory has no entries.
+void add_deferred(const std::vector<EntryRef>& files, std::vector<DirectoryEntry>& entries) {
+    if (entries.empty()) {
+        return;
+    }
+    for (const EntryRef& file : files) {
+        auto at = std::ranges::lower_bound(entries.begin() + 2, entries.end(), file->name, {},
+                                           &DirectoryEntry::name);
+        at = at != entries.end() && at->name == file->name ? entries.erase(at) : at;
+        entries.insert(at, {file->name, to_kernel(file->inode), S_IFREG});
+    }
+}
+
+}  // namespace
+
 std::vector<DirectoryEntry> list_directory(const TreeView& view, const Entry& directory) {
     std::vector<DirectoryEntry> entries{{".", to_kernel(directory.inode), S_IFDIR},
                                         {"..", to_kernel(directory.parent), S_IFDIR}};
@@ -50,9 +67,12 @@ void DirectoryRequests::read(fuse_req_t request, const fuse_file_info& info, std
     }
     std::vector<DirectoryEntry>& entries = found->second.entries;
     if (offset == 0) {
+        // These first: one that is stored meanwhile is then in the tree.
+        const std::vector<EntryRef> deferred = deferred_.children(found->second.inode);
         const ViewRef view = inodes_.view();
         const EntryRef directory = view->find(found->second.inode);
         entries = directory ? list_directory(*view, *directory) : std::vector<DirectoryEntry>{};
+        add_deferred(deferred, entries);
         std::size_t bytes = entries.capacity() * sizeof(DirectoryEntry);
         for (const DirectoryEntry& entry : entries) {
             bytes += entry.name.size();

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "cfs/fuse/attributes.h"
+#include "cfs/fuse/deferred_requests.h"
 #include "cfs/fuse/handle_budget.h"
 #include "cfs/fuse/inode_table.h"
 #include "cfs/fuse/low_level.h"
@@ -27,7 +28,8 @@ struct DirectoryEntry {
 
 class DirectoryRequests {
   public:
-    explicit DirectoryRequests(const InodeTable& inodes) : inodes_(inodes) {}
+    DirectoryRequests(const InodeTable& inodes, const DeferredRequests& deferred)
+        : inodes_(inodes), deferred_(deferred) {}
 
     void open(fuse_req_t request, Inode inode, fuse_file_info info);
     void read(fuse_req_t request, const fuse_file_info& info, std::size_t size,
@@ -45,6 +47,7 @@ class DirectoryRequests {
     };
 
     const InodeTable& inodes_;
+    const DeferredRequests& deferred_;
     std::map<std::uint64_t, OpenDirectory> open_;  // by handle
     HandleBudget budget_;
     std::uint64_t last_handle_ = 0;

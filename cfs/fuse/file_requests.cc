@@ -75,13 +75,17 @@ void FileRequests::answer_create(Ticket ticket, Inode inode, const fuse_file_inf
             fuse_reply_err(request, ESTALE);
             return;
         }
-        const fuse_entry_param entry = context_.entry_reply(file);
-        const fuse_file_info handle = opened(info);
-        if (fuse_reply_create(request, &entry, &handle) == -ENOENT) {
-            known.forget(to_kernel(inode), 1);  // the kernel did not take it
-            release(inode, handle);
-        }
+        reply_create(request, context_.entry_reply(file), info);
     });
+}
+
+void FileRequests::reply_create(fuse_req_t request, const fuse_entry_param& entry,
+                                const fuse_file_info& info) {
+    const fuse_file_info handle = opened(info);
+    if (fuse_reply_create(request, &entry, &handle) == -ENOENT) {
+        context_.inodes.known().forget(KernelInode{entry.ino}, 1);  // the kernel did not take it
+        release(from_kernel(KernelInode{entry.ino}), handle);
+    }
 }
 
 void FileRequests::open(fuse_req_t request, Inode inode, const fuse_file_info& info) {

@@ -14,6 +14,9 @@ class FileRequests {
     explicit FileRequests(RequestContext context) : context_(context) {}
 
     void create(fuse_req_t request, Place place, const fuse_file_info& info);
+    // For a file that is counted as known and as open.
+    void reply_create(fuse_req_t request, const fuse_entry_param& entry,
+                      const fuse_file_info& info);
     void open(fuse_req_t request, Inode inode, const fuse_file_info& info);
     void read(fuse_req_t request, Inode inode, std::size_t size, std::uint64_t offset);
     // With O_APPEND the offset is only the kernel's guess, and ignored.

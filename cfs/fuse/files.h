@@ -72,6 +72,8 @@ class Files {
     // Whether a change may be asked for now: it is done, or waits, or is refused for a reason of
     // its own. Else it would be refused as not writable, and need not be asked for.
     [[nodiscard]] virtual bool accepting() const = 0;
+    // Whether a temporary file that is created now may stay in memory until its rename.
+    [[nodiscard]] virtual bool defers_files() const = 0;
     [[nodiscard]] virtual Status status() const = 0;
     // Local time at an instant of the status, with the date.
     [[nodiscard]] virtual std::string date_and_time(Instant instant) const = 0;

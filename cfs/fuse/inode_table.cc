@@ -60,9 +60,16 @@ FoundInode InodeTable::open(Inode inode, bool reads) {
 
 void InodeTable::close(Inode inode, bool reads) {
     const std::lock_guard lock(mutex_);
+    close_locked(inode, reads);
+}
+
+void InodeTable::close_locked(Inode inode, bool reads) {
     const auto open = open_.find(inode);
     if (open == open_.end()) {
         return;
+    }
+    if (open->second.renumbered) {
+        close_locked(*open->second.renumbered, reads);
     }
     open->second.readers -= reads ? 1 : 0;
     if (--open->second.descriptors == 0) {
@@ -105,6 +112,35 @@ std::vector<Inode> InodeTable::open_inodes() const {
         all.push_back(inode);
     }
     return all;
+}
+
+// ---- deferred files -----------------------------------------------------------------------------
+
+void InodeTable::open_deferred(Inode inode) {
+    const std::lock_guard lock(mutex_);
+    open_[inode] = {.descriptors = 1, .presence = Presence::kStale};
+}
+
+void InodeTable::unlink_deferred(const EntryRef& file) {
+    const std::lock_guard lock(mutex_);
+    if (const auto open = open_.find(file->inode); open != open_.end()) {
+        open->second.presence = Presence::kUnlinked;
+        open->second.removed = {file, permissions(*view_, *file, true)};
+    }
+}
+
+void InodeTable::renumber(Inode deferred, Inode stored) {
+    const std::lock_guard lock(mutex_);
+    if (const auto open = open_.find(deferred); open != open_.end() && view_->find(stored)) {
+        open->second.renumbered = stored;
+        open_[stored].descriptors += 1;
+    }
+}
+
+Inode InodeTable::renumbered(Inode inode) const {
+    const std::lock_guard lock(mutex_);
+    const auto open = open_.find(inode);
+    return open == open_.end() ? inode : open->second.renumbered.value_or(inode);
 }
 
 // ---- a new tree ---------------------------------------------------------------------------------

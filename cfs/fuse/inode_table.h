@@ -10,6 +10,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -59,6 +60,14 @@ class InodeTable {
     // While a write of this node waits, the kernel is sure to ask for new attributes afterwards.
     void set_writing(Inode inode, bool writing);
 
+    // Counts the descriptor of a new deferred file, which is stale here until it is in the tree.
+    void open_deferred(Inode inode);
+    // A deferred file was removed, and lives on for its descriptor.
+    void unlink_deferred(const EntryRef& file);
+    // A deferred file was stored with another inode, which its descriptor means from now on.
+    void renumber(Inode deferred, Inode stored);
+    [[nodiscard]] Inode renumbered(Inode inode) const;
+
     // A process of this node has removed the file, or renamed another over it.
     void set_unlinked(Inode inode);
     // Changes the content of a file that is kUnlinked.
@@ -76,9 +85,11 @@ class InodeTable {
         std::size_t readers = 0;  // only they can have mapped pages
         bool writing = false;
         Presence presence = Presence::kInTree;
-        RemovedFile removed{};  // when it is not in the tree
+        RemovedFile removed{};              // when it is not in the tree
+        std::optional<Inode> renumbered{};  // that file counts this one's descriptor too
     };
 
+    void close_locked(Inode inode, bool reads);
     [[nodiscard]] FoundInode find_locked(Inode inode) const;
     void follow(const EntryRef& before, const EntryRef& after, bool diverged);
     void invalidate(const EntryRef& before, const EntryRef& after,

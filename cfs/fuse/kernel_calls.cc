@@ -31,7 +31,7 @@ void on_lookup(fuse_req_t request, fuse_ino_t parent, const char* name) {
     if (const ViewEntry* file = place.parent == kKernelRoot ? find_view(place.name) : nullptr) {
         server_of(request).virtual_files.lookup(request, *file);
     } else {
-        server_of(request).names.lookup(request, place);
+        server_of(request).deferred.lookup(request, place);
     }
 }
 
@@ -51,7 +51,7 @@ void on_getattr(fuse_req_t request, fuse_ino_t inode, fuse_file_info* info) {
     if (const ViewEntry* file = virtual_file(inode)) {
         server_of(request).virtual_files.get_attributes(request, *file, info);
     } else {
-        server_of(request).attributes.get(request, in_tree(inode));
+        server_of(request).deferred.get_attributes(request, in_tree(inode));
     }
 }
 
@@ -60,7 +60,7 @@ void on_setattr(fuse_req_t request, fuse_ino_t inode, struct stat* wanted, int w
     if (const ViewEntry* file = virtual_file(inode)) {
         server_of(request).virtual_files.set_attributes(request, *file, {*wanted, which});
     } else {
-        server_of(request).attributes.set(request, in_tree(inode), {*wanted, which});
+        server_of(request).deferred.set_attributes(request, in_tree(inode), {*wanted, which});
     }
 }
 
@@ -83,11 +83,11 @@ void on_mkdir(fuse_req_t request, fuse_ino_t parent, const char* name, mode_t /*
 }
 
 void on_unlink(fuse_req_t request, fuse_ino_t parent, const char* name) {
-    server_of(request).names.unlink(request, {KernelInode{parent}, name});
+    server_of(request).deferred.unlink(request, {KernelInode{parent}, name});
 }
 
 void on_rmdir(fuse_req_t request, fuse_ino_t parent, const char* name) {
-    server_of(request).names.remove_directory(request, {KernelInode{parent}, name});
+    server_of(request).deferred.remove_directory(request, {KernelInode{parent}, name});
 }
 
 void on_symlink(fuse_req_t request, const char* /*target*/, fuse_ino_t /*parent*/,
@@ -98,8 +98,8 @@ void on_symlink(fuse_req_t request, const char* /*target*/, fuse_ino_t /*parent*
 // NOLINTNEXTLINE(readability-function-size): the parameters are libfuse's
 void on_rename(fuse_req_t request, fuse_ino_t parent, const char* name, fuse_ino_t new_parent,
                const char* new_name, unsigned flags) {
-    server_of(request).names.rename(request, {KernelInode{parent}, name},
-                                    {KernelInode{new_parent}, new_name}, flags);
+    server_of(request).deferred.rename(request, {KernelInode{parent}, name},
+                                       {KernelInode{new_parent}, new_name}, flags);
 }
 
 void on_link(fuse_req_t request, fuse_ino_t /*inode*/, fuse_ino_t /*new_parent*/,
@@ -111,13 +111,13 @@ void on_open(fuse_req_t request, fuse_ino_t inode, fuse_file_info* info) {
     if (const ViewEntry* file = virtual_file(inode)) {
         server_of(request).virtual_files.open(request, *file, *info);
     } else {
-        server_of(request).files.open(request, in_tree(inode), *info);
+        server_of(request).deferred.open(request, in_tree(inode), *info);
     }
 }
 
 void on_create(fuse_req_t request, fuse_ino_t parent, const char* name, mode_t /*mode*/,
                fuse_file_info* info) {
-    server_of(request).files.create(request, {KernelInode{parent}, name}, *info);
+    server_of(request).deferred.create(request, {KernelInode{parent}, name}, *info);
 }
 
 void on_read(fuse_req_t request, fuse_ino_t inode, std::size_t size, off_t offset,
@@ -138,8 +138,8 @@ void on_write(fuse_req_t request, fuse_ino_t inode, const char* data, std::size_
         server_of(request).virtual_files.write(request, *file, {data, size}, from);
     } else {
         // These are the flags that the descriptor has now: fcntl(2) can change them.
-        server_of(request).files.write(request, in_tree(inode),
-                                       {from, std::as_bytes(std::span(data, size))}, *info);
+        server_of(request).deferred.write(request, in_tree(inode),
+                                          {from, std::as_bytes(std::span(data, size))}, *info);
     }
 }
 
@@ -147,7 +147,7 @@ void on_fsync(fuse_req_t request, fuse_ino_t inode, int /*data_only*/, fuse_file
     if (virtual_file(inode) != nullptr) {
         fuse_reply_err(request, 0);
     } else {
-        server_of(request).files.sync(request, in_tree(inode));
+        server_of(request).deferred.sync(request, in_tree(inode));
     }
 }
 

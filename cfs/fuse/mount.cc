@@ -102,18 +102,22 @@ void Mount::run() {
     ::pthread_setname_np(::pthread_self(), "cfsd-mount");
     fuse_buf buffer{};
     RequestWait wait;
-    std::array<pollfd, 2> polled{{{fuse_session_fd(session_), POLLIN, 0}, {wake_, POLLIN, 0}}};
+    DeferredRequests& deferred = server_->deferred;
+    std::array<pollfd, 3> polled{{{fuse_session_fd(session_), POLLIN, 0},
+                                  {wake_, POLLIN, 0},
+                                  {deferred.wake_fd(), POLLIN, 0}}};
     while (fuse_session_exited(session_) == 0) {
         server_->virtual_files.answer_quorum_checks();
-        const int ready = wait(polled, server_->submitter.let_killed_go());
-        if (ready == 0) {
-            continue;
-        }
+        const int ready = wait(polled, server_->submitter.let_killed_go(), deferred.timeout_ms());
         if (ready < 0 && errno != EINTR) {
             break;
         }
         if (polled[1].revents != 0) {
             break;
+        }
+        deferred.run();
+        if (polled[0].revents == 0) {
+            continue;
         }
         const int received = fuse_session_receive_buf(session_, &buffer);
         unserved_.store(0, std::memory_order_relaxed);

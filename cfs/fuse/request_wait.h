@@ -14,8 +14,12 @@ namespace cfs {
 class RequestWait {
   public:
     // As poll(2). With a timeout, changes wait for the cluster: their threads need the processor.
-    int operator()(std::span<pollfd> polled, int timeout_ms) {
+    // `idle_timeout_ms` limits the wait too, but does not mean that.
+    int operator()(std::span<pollfd> polled, int timeout_ms, int idle_timeout_ms) {
         const int ready = timeout_ms < 0 ? spin(polled) : 0;
+        if (timeout_ms < 0 || (idle_timeout_ms >= 0 && idle_timeout_ms < timeout_ms)) {
+            timeout_ms = idle_timeout_ms;
+        }
         return ready != 0 ? ready : ::poll(polled.data(), polled.size(), timeout_ms);
     }
 

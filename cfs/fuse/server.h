@@ -7,6 +7,7 @@
 #pragma once
 
 #include "cfs/fuse/attribute_requests.h"
+#include "cfs/fuse/deferred_requests.h"
 #include "cfs/fuse/directory_requests.h"
 #include "cfs/fuse/file_requests.h"
 #include "cfs/fuse/files.h"
@@ -33,7 +34,8 @@ struct Server {
     NameRequests names{context};
     FileRequests files{context};
     AttributeRequests attributes{context};
-    DirectoryRequests directories{inodes};
+    DeferredRequests deferred{context, {names, files, attributes}};
+    DirectoryRequests directories{inodes, deferred};
 };
 
 }  // namespace cfs

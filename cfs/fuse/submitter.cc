@@ -41,6 +41,8 @@ Wish with_own_copies(Change change) {
         write->ranges.front().data = copies->keep(write->ranges.front().data);
     } else if (auto* append = std::get_if<Append>(&change)) {
         append->data = copies->keep(append->data);
+    } else if (auto* put = std::get_if<Put>(&change)) {
+        put->data = copies->keep(put->data);
     }
     return {wall_clock(), std::move(change), copies};
 }
@@ -92,6 +94,27 @@ void Submitter::submit(Ticket ticket, Change change, Then then) {
     };
     if (files_.accepting() && pending_.waits(ticket)) {
         files_.submit(std::move(wish), std::move(completion));
+    } else {
+        completion({.refusal = Refusal::kNotWritable});
+    }
+}
+
+void Submitter::send(const Wish& wish, Files::Completion ended) {
+    Wish own = with_own_copies(wish.change);
+    own.time = wish.time;
+    own.caller = wish.caller;
+    Files::Completion completion = [this, owner = owner_, own,
+                                    ended = std::move(ended)](const Done& done) {
+        if (const auto alive = owner.lock()) {
+            const int error = errno_of(done);
+            if (error != 0 && error != static_cast<int>(kPutNotApplied)) {
+                log(path_of(inodes_, own.change), error);
+            }
+            ended(done);
+        }
+    };
+    if (files_.accepting()) {
+        files_.submit(std::move(own), std::move(completion));
     } else {
         completion({.refusal = Refusal::kNotWritable});
     }

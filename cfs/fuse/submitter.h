@@ -40,6 +40,9 @@ class Submitter {
     void submit(fuse_req_t request, Change change, Then then);
     // A further change for a request that waits already.
     void submit(Ticket ticket, Change change, Then then);
+    // A change whose request, if any, `ended` answers. Names and data are copied, and a failure is
+    // logged.
+    void send(const Wish& wish, Files::Completion ended);
     // Fails a request for a change of `inode` that cannot be submitted, and logs that.
     void refuse(fuse_req_t request, Inode inode, int error);
     void refuse(fuse_req_t request, const Change& change, int error);

@@ -4,8 +4,8 @@ quorate_test(cfs_values_test
     DEPENDS cfs_core)
 quorate_test(cfs_tree_test
     tree_rules_test.cc guest_test.cc lock_test.cc tree_view_test.cc state_test.cc history_test.cc
-    move_test.cc put_test.cc
-    DEPENDS cfs_core)
+    move_test.cc put_test.cc deferred_files_test.cc
+    DEPENDS cfs_core cfs_deferred)
 # A random walk against a naive model. The seed is fixed here so that a failure comes back.
 find_package(rapidcheck REQUIRED)
 quorate_test(cfs_model_test tree_model_test.cc DEPENDS cfs_core rapidcheck)
@@ -65,7 +65,7 @@ add_executable(cfs_fake_mount fuse/fake_mount.cc)
 target_link_libraries(cfs_fake_mount PRIVATE cfs_fake_files quorate_options)
 quorate_test(cfs_fuse_mount_test
     fuse/mounted.cc fuse/mount_names_test.cc fuse/mount_content_test.cc fuse/mount_cluster_test.cc
-    fuse/mount_killed_test.cc fuse/mount_point_test.cc
+    fuse/mount_killed_test.cc fuse/mount_point_test.cc fuse/mount_deferred_test.cc
     DEPENDS cfs_fake_files)
 add_dependencies(cfs_fuse_mount_test cfs_fake_mount)
 set_tests_properties(cfs_fuse_mount_test PROPERTIES LABELS lab TIMEOUT 300)

@@ -62,6 +62,7 @@ quorate_lab_test(e2e_waiting_writes ${CMAKE_CURRENT_SOURCE_DIR}/waiting_writes_t
 quorate_lab_test(e2e_cfsd_bounds ${CMAKE_CURRENT_SOURCE_DIR}/cfsd_bounds_test.py)
 quorate_lab_test(e2e_riders ${CMAKE_CURRENT_SOURCE_DIR}/riders_test.py)
 quorate_lab_test(e2e_cfsd_history ${CMAKE_CURRENT_SOURCE_DIR}/cfsd_history_test.py)
+quorate_lab_test(e2e_cfsd_replace ${CMAKE_CURRENT_SOURCE_DIR}/cfsd_replace_test.py)
 quorate_lab_test(e2e_cfsd_tools ${CMAKE_CURRENT_SOURCE_DIR}/cfsd_tools_test.py)
 quorate_lab_test(e2e_cfsd_slow_line ${CMAKE_CURRENT_SOURCE_DIR}/cfsd_slow_line_test.py)
 quorate_lab_test(e2e_cfsd_chaos ${CMAKE_CURRENT_SOURCE_DIR}/cfsd_chaos_test.py)

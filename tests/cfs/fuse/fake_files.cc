@@ -203,7 +203,9 @@ std::vector<std::size_t> FakeFiles::kinds() const {
 
 Done FakeFiles::apply(const Asked& asked) {
     const OperationId id{asked.node, Life{7}, ++last_number_[asked.node]};
-    const Applied applied = state_.apply(1, {id, asked.wish.time, asked.wish.change});
+    const bool stand_in = older_member && std::holds_alternative<Put>(asked.wish.change);
+    const Applied applied =
+        state_.apply(1, {id, asked.wish.time, stand_in ? kPutStandIn : asked.wish.change});
     std::vector<Changed> changed = changed_of(state_.take_batch());
     add_carried(state_.tree(), changed);
     publish(changed, false);

@@ -2,6 +2,7 @@
 // came, in a thread of its own, as slowly and with such refusals as a test wants.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <condition_variable>
 #include <cstdint>
@@ -32,6 +33,7 @@ class FakeFiles : public Files {
     [[nodiscard]] std::shared_ptr<const TreeView> snapshot() const override;
     [[nodiscard]] bool writable() const override;
     [[nodiscard]] bool accepting() const override;
+    [[nodiscard]] bool defers_files() const override { return defers && writable(); }
     [[nodiscard]] Status status() const override;
     [[nodiscard]] std::string date_and_time(Instant instant) const override;
     [[nodiscard]] ClusterInfo cluster() const override;
@@ -68,6 +70,9 @@ class FakeFiles : public Files {
     void adopt_other_history(const std::string& name);
     // Kinds of the wishes so far, as places in Change.
     [[nodiscard]] std::vector<std::size_t> kinds() const;
+
+    std::atomic<bool> defers{false};
+    std::atomic<bool> older_member{false};  // so a Put's stand-in is applied
 
   private:
     struct Asked {

@@ -1,0 +1,116 @@
+#!/usr/bin/env python3
+"""Files are replaced with Proxmox's calls, which files_follow_quorum makes one operation."""
+
+import json
+import os
+import unittest
+
+import files
+import harness
+from files import DATABASE, MOUNT
+from harness import OURS, wait_for
+
+GUEST = "nodes/node1/qemu-server/100.conf"
+# Replaces file ARGV[1] with each further argument. At the text "wait" it says the temporary name, and reads a line
+# before the rename. Prints the errors, and how many replaces took so long that their file was stored meanwhile.
+REPLACE = """
+import errno, json, os, sys, time
+path, errors, slow = sys.argv[1], [], 0
+temporary = '%s.tmp.%d' % (path, os.getpid())
+for text in sys.argv[2:]:
+    began = time.monotonic()
+    try:
+        fd = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL)
+        os.write(fd, text.encode())
+        os.close(fd)
+        if text == 'wait':
+            print(os.path.basename(temporary), flush=True)
+            sys.stdin.readline()
+        os.rename(temporary, path)
+    except OSError as error:
+        errors.append(errno.errorcode[error.errno])
+        if os.path.exists(temporary):
+            os.unlink(temporary)
+    slow += time.monotonic() - began > 0.9
+print(json.dumps({'errors': errors, 'slow': slow}))
+"""
+COUNT_RECORDS = """
+import sqlite3, sys
+print(sqlite3.connect(sys.argv[1]).execute("select count(*) from record where cast(subject as text) like ?",
+                                           [sys.argv[2] + '%']).fetchone()[0])
+"""
+
+
+class Replace(files.FilesTest):
+    def replace(self, node, name, *texts):
+        return json.loads(self.lab.run(node, "python3", "-c", REPLACE, MOUNT + "/" + name, *texts))
+
+    def begin_replace(self, name):
+        """On node 1. Returns the temporary name, and a function that renames the file and returns the errors."""
+        child = self.lab.popen(1, "python3", "-c", REPLACE, MOUNT + "/" + name, "wait", stdin=harness.subprocess.PIPE)
+        return child.stdout.readline().strip(), lambda: json.loads(child.communicate("\n", timeout=60)[0])["errors"]
+
+    def guests(self, node):
+        return json.loads(self.read(node, ".vmlist"))["ids"]
+
+    def others_see_what_three_changes_do(self):
+        self.assertEqual(self.replace(1, GUEST, "first")["errors"], [])
+        self.spread(1, 2)
+        before, guest = self.status(2)["version"], self.guests(2)["100"]
+        texts = ["memory: %d" % size for size in range(10)]
+        done = self.replace(1, GUEST, *texts)
+        self.spread(1, 2, 3)
+        self.assertEqual((done["errors"], self.read(2, GUEST)), ([], texts[-1]))
+        self.assertEqual(self.status(2)["version"], before + 3 * len(texts))
+        self.assertGreater(self.guests(2)["100"]["version"], guest["version"])
+        self.assertEqual(self.listing(2, os.path.dirname(GUEST)), ["100.conf"])
+        log = json.loads(self.lab.run(2, os.path.join(harness.BIN, "pvecm"), "log", "-json", GUEST))["changes"]
+        self.assertEqual([(each["action"], each["node"]["name"]) for each in log],
+                         [("changed", "node1")] * len(texts) + [("created", "node1")])
+
+    def a_replace_is_one_operation(self):
+        done = self.replace(1, "counted", *"abcdefghij")
+        self.spread(1, 3)
+        self.stop(3)
+        operations = int(self.lab.run(3, "python3", "-c", COUNT_RECORDS, DATABASE, "/counted"))
+        self.assertTrue(10 <= operations <= 10 + 2 * done["slow"], (operations, done))
+        self.start(3)
+        self.wait_status([1, 2, 3], writable=True, synced=[1, 2, 3])
+
+    def a_guest_gets_no_second_configuration(self):
+        self.assertEqual(self.replace(2, "nodes/node2/qemu-server/100.conf", "twin")["errors"], ["EEXIST"])
+        self.assertEqual(self.listing(2, "nodes/node2/qemu-server"), [])
+
+    def the_configuration_is_installed(self):
+        text = self.lab.conf().replace("  version: 2\n", "  version: 2\n  config_version: 77\n")
+        self.assertEqual(self.replace(1, "corosync.conf", text)["errors"], [])
+        wait_for("the new file on node 2", lambda: self.lab.run(2, "cat", "/etc/corosync/corosync.conf") == text, 20)
+
+    def a_file_that_waits_is_stored(self):
+        temporary, rename = self.begin_replace("slow")
+        wait_for("the file on node 2", lambda: temporary in self.listing(2), 20)
+        self.assertEqual(self.read(2, temporary), "wait")
+        self.assertEqual((rename(), self.read(1, "slow")), ([], "wait"))
+
+    def a_restart_leaves_the_old_or_the_new_content(self):
+        self.write(1, "kept", "old")
+        rename = self.begin_replace("kept")[1]
+        self.kill(1)
+        self.start(1)
+        self.wait_status([1, 2, 3], writable=True, synced=[1, 2, 3])
+        self.assertIn((rename(), self.read(1, "kept")), [(["ENOENT"], "old"), ([], "wait")])
+
+    def test_replacing_files(self):
+        self.ring([OURS] * 3, quorum="files_follow_quorum: yes\n")
+        self.wait_status([1, 2, 3], synced=[1, 2, 3])
+        self.lab.run(1, "mkdir", "-p", *("%s/nodes/node%d/qemu-server" % (MOUNT, node) for node in (1, 2)))
+        self.others_see_what_three_changes_do()
+        self.a_replace_is_one_operation()
+        self.a_guest_gets_no_second_configuration()
+        self.a_file_that_waits_is_stored()
+        self.a_restart_leaves_the_old_or_the_new_content()
+        self.the_configuration_is_installed()
+
+
+if __name__ == "__main__":
+    unittest.main()
