@@ -2,7 +2,7 @@
 # for its tests.
 quorate_shell(cfs_daemon_lib
     asides.cc config_copy.cc daemon.cc first_config.cc group_thread.cc host_config.cc instants.cc mode.cc options.cc published.cc
-    status_log.cc status_text.cc store_thread.cc mount_guard.cc opened_store.cc web_access.cc
+    status_log.cc status_text.cc store_thread.cc mount_guard.cc opened_store.cc precedence.cc web_access.cc
     api/api_backend.cc api/api_thread.cc api/rrd_writer.cc api/shared_status.cc api/status_group.cc
     control/control_peers.cc control/control_socket.cc control/control_thread.cc control/file_pages.cc
     control/saved_changes.cc control/snapshot_pages.cc control/start_check.cc

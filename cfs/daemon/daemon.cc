@@ -7,7 +7,6 @@
 #include <cstdlib>
 #include <filesystem>
 #include <grp.h>
-#include <malloc.h>
 #include <sys/mount.h>
 #include <sys/random.h>
 #include <unistd.h>
@@ -22,6 +21,7 @@
 #include "cfs/daemon/instants.h"
 #include "cfs/daemon/mount_guard.h"
 #include "cfs/daemon/pmxcfs/live_export.h"
+#include "cfs/daemon/precedence.h"
 #include "cfs/fuse/view_text.h"
 #include "health/repeats.h"
 #include "totem/host/example_config.h"
@@ -255,7 +255,7 @@ std::optional<Failure> Daemon::open_store() {
                                           path.string(), disk_name(path)));
     }
     opened_ = std::move(opened->store);
-    ::malloc_trim(0);  // loading has freed several megabytes between the files
+    return_freed_memory();  // loading has freed several megabytes between the files
     const Summary& summary = loaded_->state.tree().summary();
     say(Severity::kNotice,
         fmt::format("{}: {} files and directories, {} bytes, version {}", path.string(),

@@ -12,6 +12,7 @@
 #include "cfs/daemon/daemon.h"
 #include "cfs/daemon/exit_codes.h"
 #include "cfs/daemon/pmxcfs/takeover.h"
+#include "cfs/daemon/precedence.h"
 #include "totem/host/boot.h"
 #include "totem/process/fatal_error.h"
 #include "totem/process/last_words.h"
@@ -50,6 +51,7 @@ int start(const CommandLine& line, totem::process::Log& log) {
     }
     constexpr mode_t kUmask = 027;
     ::umask(kUmask);
+    const std::string refused = take_precedence();
     log.go_to_background([] {
         ::pthread_setname_np(::pthread_self(), "cfsd-log");
         sigset_t all{};
@@ -57,6 +59,9 @@ int start(const CommandLine& line, totem::process::Log& log) {
         ::pthread_sigmask(SIG_BLOCK, &all, nullptr);  // signals are for the main thread
     });
     log.write(Severity::kNotice, "MAIN", "Quorate cfsd " QUORATE_VERSION " starts");
+    if (!refused.empty()) {
+        log.write(Severity::kWarning, "MAIN", refused);
+    }
     const int status = serve(line, log, background);
     if (status != 0) {
         totem::process::leave_fatal_errors();

@@ -48,6 +48,7 @@ class Units(unittest.TestCase):
         # With severities that the journal knows, and no second time of day.
         self.wait_journal("\n[MAIN  ] /etc/pve is mounted\n", "-u", "cfsd", "-p", "notice")
         wait_for("its status", lambda: "writable" in self.property("cfsd", "StatusText"), 10)
+        self.check_precedence()
 
         # A ring daemon that fails stays away until somebody has looked; the files can be read.
         run("systemctl", "kill", "-s", "KILL", "totemd")
@@ -69,6 +70,14 @@ class Units(unittest.TestCase):
         for unit in ("cfsd", "totemd"):
             self.assertEqual(self.property(unit, "Result"), "success")
         self.assertNotIn("/etc/pve", run("cat", "/proc/mounts"))
+
+    def check_precedence(self):
+        """Guests are in siblings of these control groups, with the default weight of 100."""
+        for unit in ("cfsd", "totemd"):
+            self.assertEqual(self.property(unit, "ControlGroup"), "/%s.service" % unit)
+        for weight in ("CPUWeight", "IOWeight"):
+            self.assertTrue(100 < int(self.property("cfsd", weight)) < int(self.property("totemd", weight)))
+        self.assertEqual(self.property("cfsd", "MemorySwapMax"), "0")
 
     def check_the_host_is_out_of_reach(self):
         for path in ("/proc/sys/fs/protected_regular", "/sys/kernel"):

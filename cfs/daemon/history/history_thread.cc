@@ -4,10 +4,10 @@
 #include <ctime>
 #include <filesystem>
 #include <iterator>
-#include <malloc.h>
 #include <utility>
 
 #include "cfs/daemon/history/history_requests.h"
+#include "cfs/daemon/precedence.h"
 #include "totem/process/process.h"
 
 namespace cfs {
@@ -139,7 +139,7 @@ void HistoryThread::store_queued() {
     // Otherwise the process would keep the size that it had in the disk's longest stall.
     if (bytes > kBytesWorthReturning) {
         changes.clear();
-        ::malloc_trim(0);
+        return_freed_memory();
     }
 }
 
