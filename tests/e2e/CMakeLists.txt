@@ -76,6 +76,7 @@ quorate_lab_test(e2e_cfsd_follow_quorum ${CMAKE_CURRENT_SOURCE_DIR}/cfsd_follow_
 quorate_lab_test(e2e_boot ${CMAKE_CURRENT_SOURCE_DIR}/boot_test.py)
 quorate_lab_test(e2e_report ${CMAKE_CURRENT_SOURCE_DIR}/report_test.py)
 quorate_lab_test(e2e_takeover ${CMAKE_CURRENT_SOURCE_DIR}/takeover_test.py)
+quorate_lab_test(e2e_released_state ${CMAKE_CURRENT_SOURCE_DIR}/released_state_test.py)
 quorate_lab_test(e2e_host_files ${CMAKE_CURRENT_SOURCE_DIR}/host_files_test.py)
 quorate_lab_test(e2e_pvecm ${CMAKE_CURRENT_SOURCE_DIR}/pvecm_test.py)
 quorate_lab_test(e2e_membership ${CMAKE_CURRENT_SOURCE_DIR}/membership_test.py)
