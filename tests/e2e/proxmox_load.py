@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""proxmox_load.py ROLE...: uses /etc/pve in the rhythm of Proxmox's programs, a thread for each role.
+"""proxmox_load.py ROLE...: uses /etc/pve in the rhythm of Proxmox's programs, a process for each role.
 
 Prints "TIME ROLE RESULT" for each step; TIME is monotonic, and RESULT is "ok" or the error. The role `counter` prints
 the name of each file that it has written, in place of "ok"."""
@@ -7,10 +7,10 @@ the name of each file that it has written, in place of "ok"."""
 import contextlib
 import errno
 import itertools
+import multiprocessing
 import os
 import socket
 import sys
-import threading
 import time
 
 import pve2_client as pve2
@@ -38,9 +38,23 @@ def rest(until):
 
 
 def put(path, text):
-    with open("%s.tmp.%d" % (path, os.getpid()), "w") as file:
-        file.write(text)
-    os.rename(file.name, path)
+    """As Proxmox's file_set_contents. FUSE names the calling thread, which has the pid only if it is the first."""
+    temporary, flags = "%s.tmp.%d" % (path, os.getpid()), os.O_WRONLY | os.O_CREAT | os.O_EXCL
+    try:
+        try:
+            file = os.open(temporary, flags, 0o644)
+        except FileExistsError:
+            os.unlink(temporary)
+            file = os.open(temporary, flags, 0o644)
+        try:
+            os.write(file, text.encode())
+        finally:
+            os.close(file)
+        os.rename(temporary, path)
+    except OSError:
+        with contextlib.suppress(OSError):
+            os.unlink(temporary)
+        raise
 
 
 def locked(name, work):
@@ -137,4 +151,4 @@ if __name__ == "__main__":
     while not (quorate() and step("start", make_directories)):
         time.sleep(0.2)
     for name in sys.argv[1:]:
-        threading.Thread(target=globals()[name]).start()
+        multiprocessing.Process(target=globals()[name]).start()
