@@ -94,8 +94,10 @@ void create(const std::string& path, const std::string& data) {
 }
 
 void replace(const std::string& path, const std::string& data) {
-    create(path + ".tmp", data);
-    if (::rename((path + ".tmp").c_str(), path.c_str()) != 0) {
+    // Proxmox's name. Its writers are processes; of a thread, FUSE reports the thread's id.
+    const std::string temporary = path + ".tmp." + std::to_string(::gettid());
+    create(temporary, data);
+    if (::rename(temporary.c_str(), path.c_str()) != 0) {
         fail("rename " + path);
     }
 }
