@@ -342,7 +342,7 @@ class ThreeNodes(ApiTest):
     def test_beside_a_released_cfsd(self):
         self.lab = self.cluster([OURS] * 3)
         self.lab.start()
-        self.lab.programs[3] = harness.released()
+        self.lab.programs[3] = harness.released("0641bc7")
         self.start(1)
         self.start(2)
         self.start(3)

@@ -289,9 +289,9 @@ class OtherRings(Explain):
         self.healthy()
         self.departure((1,), "crash", {3})
 
-    def test_with_the_last_release(self):
+    def test_with_release_0641bc7(self):
         lab = self.ring(start=False)
-        lab.programs[2] = harness.released()
+        lab.programs[2] = harness.released("0641bc7")
         lab.start()
         self.healthy()
         self.crash_beside_corosync()

@@ -175,8 +175,8 @@ class SilentNode(FailoverTest):
     def test_a_ring_with_corosync_on_knet(self):
         self.until_the_last_node_leaves(harness.PEERS, transport="knet", secauth=True)
 
-    def test_a_ring_with_the_last_release(self):
-        self.until_the_last_node_leaves(harness.OURS, programs={5: harness.released()})
+    def test_a_ring_with_release_0641bc7(self):
+        self.until_the_last_node_leaves(harness.OURS, programs={5: harness.released("0641bc7")})
 
 
 @long_only

@@ -230,7 +230,7 @@ class Rejoin(harness.LabTest):
         for daemons, secauth in (([OURS, PEERS, OURS], False), ([OURS] * 3, True)):
             with self.subTest(secauth=secauth):
                 self.lab = self.cluster(daemons, secauth=secauth)
-                self.lab.programs = dict.fromkeys((1, 2), harness.released())
+                self.lab.programs = dict.fromkeys((1, 2), harness.released("0641bc7"))
                 for node in (1, 2, 3):
                     self.lab.write(node, CONF, self.conf(2))
                 self.lab.start()

@@ -40,7 +40,7 @@ class Riders(files.FilesTest):
         self.assertLess(self.share_that_came_alone({}), 0.8)
 
     @harness.long_only  # it builds the release first
-    def test_none_rides_beside_the_last_release(self):
+    def test_none_rides_beside_release_94bb336(self):
         self.assertGreaterEqual(self.share_that_came_alone({5: harness.released("94bb336")}), 1)
 
 

@@ -8,6 +8,7 @@ import unittest
 
 import files
 import harness
+import slow_disk_test as disks
 from traffic import READER, WRITER
 
 NODES = (1, 2, 3)
@@ -90,10 +91,10 @@ class RollingUpgrade(UpgradeTest):
         self.assert_nothing_saved()
         self.stop(2)
         self.assertIn("made by a later version", self.lab.run(
-            2, os.path.join(harness.released(), "cfsd"), "-f", check=False))
+            2, os.path.join(harness.released("0641bc7"), "cfsd"), "-f", check=False))
 
     def upgrade(self, transport):
-        released = harness.released()
+        released = harness.released("0641bc7")
         self.old_cluster(released, transport=transport)
         for node in NODES:
             self.replace(node, harness.BIN, released)
@@ -201,6 +202,59 @@ class RollingUpgradeOfBothDaemons(UpgradeTest):
     def test_with_two_node(self):
         """Node 2 comes first: of the old replicas, only the tie-break node writes alone."""
         self.upgrade((2, 1), quorum="two_node: 1")
+
+
+@harness.long_only  # it builds the release first
+class UnderProxmoxLoad(disks.SlowDiskTest):
+    """From release a1b94d6 and back. The programs of all nodes go on writing, also of the one that restarts."""
+
+    RELEASE = "a1b94d6"
+
+    def cluster(self, daemons, **options):
+        lab = super().cluster(daemons, **options)
+        lab.programs = dict.fromkeys(lab.nodes(), harness.released(self.RELEASE))
+        return lab
+
+    def restart_with(self, node, programs):
+        """No step fails but those of that node while it is away. Then it writes beside the others."""
+        nodes, began = self.lab.nodes(), harness.now()
+        self.stop(node)
+        self.lab.stop(node)
+        self.writes_go_on([other for other in nodes if other != node])
+        self.lab.programs[node] = programs
+        self.lab.start(node)
+        self.start(node)
+        self.wait_regular(nodes)
+        self.writes_go_on(nodes)
+        self.away.append((node, began, harness.now()))
+        self.writes_go_on(nodes, 4)
+        self.assert_all_writes_stay()
+
+    def failures(self, node):
+        steps = [line.split() for line in self.lab.log_of("load%d" % node).splitlines()]
+        return [(at, role, result) for at, role, result in steps
+                if result != "ok" and not result.isdigit() and not any(
+                    who == node and began - 0.01 <= float(at) <= ended for who, began, ended in self.away)]
+
+    def there_and_back(self, count, sync_ms=0):
+        self.begin(count)
+        nodes, self.away = self.lab.nodes(), []
+        self.syncs_take(sync_ms, *nodes)
+        self.run_load("statistics")
+        for programs in harness.BIN, harness.released(self.RELEASE):
+            for node in nodes:
+                self.restart_with(node, programs)
+        for node in nodes:
+            self.assertEqual(self.failures(node), [], node)
+            self.assertEqual(self.files_status(node)["saved"], [])
+        self.assert_gaps(nodes, 45)
+
+    def test_three_nodes(self):
+        self.there_and_back(3)
+
+    def test_four_nodes_with_backlogs(self):
+        """Each cfsd starts from the backlog that the other release has left."""
+        self.there_and_back(4, disks.FOR_EVER)
 
 
 if __name__ == "__main__":
