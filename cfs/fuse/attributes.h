@@ -39,7 +39,7 @@ struct Ownership {
 [[nodiscard]] mode_t permissions(const TreeView& view, const Entry& entry, bool writable,
                                  AccessRules rules = AccessRules::kPlain);
 
-// `entry` is in `view`.
+// `entry` is in `view`. Its ctime is its mtime here, until InodeTable puts its own in.
 [[nodiscard]] struct stat attributes(const TreeView& view, const Entry& entry, Ownership ownership);
 // The same for a file that was removed, and had these permissions then.
 [[nodiscard]] struct stat removed_attributes(const Entry& entry, mode_t last, Ownership ownership);

@@ -5,8 +5,11 @@
 namespace cfs {
 
 struct stat FoundInode::attributes(Ownership ownership) const {
-    return presence == Presence::kInTree ? cfs::attributes(*view, *entry, ownership)
-                                         : removed_attributes(*entry, last_permissions, ownership);
+    struct stat st = presence == Presence::kInTree
+                         ? cfs::attributes(*view, *entry, ownership)
+                         : removed_attributes(*entry, last_permissions, ownership);
+    st.st_ctim = ctime;
+    return st;
 }
 
 ViewRef InodeTable::view() const {
@@ -21,14 +24,15 @@ FoundInode InodeTable::find(Inode inode) const {
 
 FoundInode InodeTable::find_locked(Inode inode) const {
     if (EntryRef entry = view_->find(inode)) {
-        return {Presence::kInTree, std::move(entry), view_};
+        return {Presence::kInTree, std::move(entry), view_, 0, times_.of(inode)};
     }
     if (const auto open = open_.find(inode); open != open_.end()) {
         const OpenFile& file = open->second;
-        return {file.presence, file.removed.entry, view_, file.removed.permissions};
+        return {file.presence, file.removed.entry, view_, file.removed.permissions,
+                file.removed.ctime};
     }
     if (const RemovedFile* removed = removed_.find(inode)) {
-        return {Presence::kRemoved, removed->entry, view_, removed->permissions};
+        return {Presence::kRemoved, removed->entry, view_, removed->permissions, removed->ctime};
     }
     return {Presence::kStale, nullptr, view_};
 }
@@ -149,6 +153,8 @@ std::vector<Notifier::Forget> InodeTable::publish(ViewRef view, const std::vecto
                                                   bool diverged) {
     std::vector<Notifier::Forget> forget;
     const std::lock_guard lock(mutex_);
+    // Under the lock, so that the time is later than any stat that showed the old state.
+    times_.record(std::chrono::system_clock::now(), *view_, *view, changed);
     for (const Changed& change : changed) {
         const EntryRef before = view_->find(change.inode);
         const EntryRef after = view->find(change.inode);
@@ -174,7 +180,7 @@ void InodeTable::follow(const EntryRef& before, const EntryRef& after, bool dive
     }
     RemovedFile removed{diverged ? nullptr : before,
                         permissions(*view_, entry, true, files_->access_rules()),
-                        view_->path_of(entry.inode)};
+                        view_->path_of(entry.inode), times_.latest()};
     if (open != open_.end()) {
         open->second.presence = diverged ? Presence::kStale : Presence::kRemoved;
         open->second.removed = removed;

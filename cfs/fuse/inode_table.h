@@ -17,6 +17,7 @@
 #include "cfs/core/replica/replica.h"
 #include "cfs/core/tree/tree_view.h"
 #include "cfs/fuse/attributes.h"
+#include "cfs/fuse/change_times.h"
 #include "cfs/fuse/files.h"
 #include "cfs/fuse/known_inodes.h"
 #include "cfs/fuse/notifier.h"
@@ -38,6 +39,7 @@ struct FoundInode {
     EntryRef entry{};  // null when stale
     ViewRef view{};
     mode_t last_permissions = 0;  // when it is not in the tree
+    timespec ctime{};
 
     // Not when stale.
     [[nodiscard]] struct stat attributes(Ownership ownership) const;
@@ -101,6 +103,7 @@ class InodeTable {
     ViewRef view_;
     std::map<Inode, OpenFile> open_;
     RemovedFiles removed_;
+    ChangeTimes times_{std::chrono::system_clock::now()};
 };
 
 }  // namespace cfs

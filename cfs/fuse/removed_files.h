@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <ctime>
 #include <deque>
 #include <string>
 #include <sys/types.h>
@@ -21,6 +22,7 @@ struct RemovedFile {
     EntryRef entry{};
     mode_t permissions = 0;
     std::string path{};
+    timespec ctime{};
 };
 
 class RemovedFiles {

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Everyday tools on /etc/pve under Proxmox VE: the modes that they bring along."""
+"""Everyday tools on /etc/pve under Proxmox VE: the modes that they bring along, and what backup tools see."""
 
 import unittest
 from errno import EPERM
@@ -69,6 +69,24 @@ class Tools(ApiTest):
         self.wait_writable([1])
         self.expect(1, ["user.cfg"])
         self.wait_log(1, OPENED % "user.cfg")
+
+    def test_an_incremental_backup_sees_a_rename(self):
+        def restored_after(script, level, meanwhile=lambda: None):
+            self.shell(1, script)
+            self.spread(1, 2)
+            meanwhile()
+            self.shell(2, "tar -g /run/snapshot -cf /run/%d.tar d; tar -G -xf /run/%d.tar -C /run" % (level, level))
+            return self.shell(2, "cat /run/d/user.cfg; stat -c %Y d/user.cfg").split()
+
+        def restart():
+            self.stop(2)
+            self.start(2)
+        self.ring([OURS] * 2)
+        first = "mkdir d; cd d; for n in cfg a b untouched; do echo $n >user.$n; done; touch -d @1000 user.*"
+        self.assertEqual(restored_after(first, 0), ["cfg", "1000"])
+        self.assertEqual(restored_after("mv d/user.a d/user.cfg", 1), ["a", "1000"])
+        self.assertEqual(self.shell(2, "tar -tf /run/1.tar").split(), ["d/", "d/user.cfg"])
+        self.assertEqual(restored_after("mv d/user.b d/user.cfg", 2, restart), ["b", "1000"])
 
 
 if __name__ == "__main__":
