@@ -26,6 +26,12 @@ class FirstConfig {
     // For the one member that does it, whenever the tree may be written: the next operation, to be
     // asked for again when it is done. `untouched`: nothing was ever done in this tree.
     [[nodiscard]] std::optional<Wish> next(const TreeView& tree, bool untouched) const;
+    // Whether to ask for the next step at once. One that has timed out may have taken effect, and
+    // no change of the status need follow.
+    [[nodiscard]] static bool goes_on_after(const Done& done) {
+        return done.refusal == Refusal::kUncertain ||
+               (done.refusal == Refusal::kNone && done.outcome.error == Errno::kOk);
+    }
 
   private:
     std::string text_;

@@ -360,7 +360,7 @@ void GroupThread::import_host_config() {
     wish->time = wall_seconds();
     Files::Completion then = [this](const Done& done) {
         importing_ = false;
-        if (done.refusal == Refusal::kNone && done.outcome.error == Errno::kOk) {
+        if (FirstConfig::goes_on_after(done)) {
             import_host_config();  // what was refused is tried again at the next change of status
         }
     };

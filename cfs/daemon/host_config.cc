@@ -128,6 +128,7 @@ void HostConfig::follow_timer(Instant now) {
 }
 
 void HostConfig::on_written(Instant now, const Written& written) {
+    logged_silence_ = false;
     if (written.replaced) {
         timer_.on_replaced(now, written.version, written.leaving);
     } else if (written.found) {
@@ -178,7 +179,16 @@ std::string HostConfig::on_door(Instant now, const client::Input& input,
     } else if (std::holds_alternative<client::ConnectFailed>(input) ||
                std::holds_alternative<client::Disconnected>(input)) {
         asking_ = Asking::kNo;
-        return "the ring daemon does not answer; it reads the new corosync.conf when it starts";
+        const auto* failed = std::get_if<client::ConnectFailed>(&input);
+        if (failed != nullptr && failed->error == client::Error::kTryAgain) {
+            timer_.reload_again(now);
+        } else {
+            timer_.reload_later(now);
+        }
+        if (!std::exchange(logged_silence_, true)) {
+            return "the ring daemon does not answer; cfsd asks it again until it runs with the new "
+                   "corosync.conf";
+        }
     }
     return {};
 }

@@ -73,6 +73,7 @@ class HostConfig {
     InstallTimer timer_;
     NodeId self_ = totem::kNoNode;
     bool regular_ = false;
+    bool logged_silence_ = false;  // since the last copy
     Asking asking_ = Asking::kNo;
     totem::client::Bytes request_;
 };

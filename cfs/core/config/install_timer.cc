@@ -74,7 +74,17 @@ void InstallTimer::on_running(std::uint64_t version) {
     }
 }
 
-void InstallTimer::reload_again(Instant now) { reload_at_ = now + kAskAgain; }
+void InstallTimer::reload_again(Instant now) {
+    if (running_version_ < host_version_ || same_version_) {
+        reload_at_ = now + kAskAgain;
+    }
+}
+
+void InstallTimer::reload_later(Instant now) {
+    if (running_version_ < host_version_ && !reload_at_) {
+        reload_at_ = now + kStillOldAfter;
+    }
+}
 
 bool InstallTimer::take_reload(Instant now) {
     const bool due = reload_at_ && now >= *reload_at_;

@@ -37,8 +37,11 @@ class InstallTimer {
     void on_found(Instant now, std::uint64_t version);
     // The version that the ring daemon runs with.
     void on_running(std::uint64_t version);
-    // The ring daemon did not take the request.
+    // The ring daemon did not take the request, or did not answer in time.
     void reload_again(Instant now);
+    // The connection was refused or lost. A daemon that starts reads the file by itself, so the
+    // request is repeated only for as long as the old version is known to run.
+    void reload_later(Instant now);
 
     // The text to copy, if that is due.
     [[nodiscard]] std::optional<std::string> take_copy(Instant now);

@@ -28,6 +28,7 @@ namespace {
 using totem::process::Severity;
 
 constexpr std::chrono::seconds kListenAgain{2};
+constexpr std::chrono::seconds kLookUpPauseMax{60};
 
 std::optional<std::uint32_t> reader_gid() {
     const group* www = ::getgrnam("www-data");  // NOLINT(concurrency-mt-unsafe): the only caller
@@ -152,11 +153,16 @@ class ApiThread::Loop {
         }
     }
 
-    // A resolver may take long, and cannot be interrupted.
+    // A resolver may take long, and cannot be interrupted. At a boot it may not answer yet.
     void look_up_address() {
         std::thread([inbox = inbox_, name = around_.published.node_name()] {
             totem::process::become_helper("cfsd-resolver");
-            static_cast<void>(inbox->push(address_of_host(name)));
+            std::string address = address_of_host(name);
+            for (std::chrono::seconds pause{1}; address.empty(); address = address_of_host(name)) {
+                std::this_thread::sleep_for(pause);
+                pause = std::min(2 * pause, kLookUpPauseMax);
+            }
+            static_cast<void>(inbox->push(std::move(address)));
         }).detach();
     }
 
@@ -165,7 +171,7 @@ class ApiThread::Loop {
         bool running = true;
         for (const Item& item : inbox_->take()) {
             const auto* address = std::get_if<std::string>(&item);
-            if (address != nullptr && !address->empty()) {
+            if (address != nullptr) {
                 static_cast<void>(backend_.set_status(kAddressKey, *address + '\0'));
             }
             running = running && address != nullptr;

@@ -144,4 +144,11 @@ TEST_F(FirstConfigTest, SeveralAtOnceMakeOneWholeFile) {
     }
 }
 
+TEST(FirstConfigSteps, GoOnAfterATimeoutButNotAfterARefusal) {
+    EXPECT_TRUE(cfs::FirstConfig::goes_on_after({}));
+    EXPECT_TRUE(cfs::FirstConfig::goes_on_after({.refusal = cfs::Refusal::kUncertain}));
+    EXPECT_FALSE(cfs::FirstConfig::goes_on_after({.refusal = cfs::Refusal::kNotWritable}));
+    EXPECT_FALSE(cfs::FirstConfig::goes_on_after({.outcome = {cfs::Errno::kNoSpace}}));
+}
+
 }  // namespace

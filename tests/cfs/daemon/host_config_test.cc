@@ -387,4 +387,32 @@ TEST_F(HostConfigTest, ADaemonWithoutRoomIsAskedAgain) {
     EXPECT_EQ(wake().size(), 1U);
 }
 
+TEST_F(HostConfigTest, ADaemonThatDoesNotAnswerIsAskedUntilItRunsTheNewFile) {
+    constexpr auto kCfg = client::Door::kCfg;
+    on_host(conf(1));
+    host_->on_running(now, 1);
+    in_tree(conf(2), 1);
+    now += seconds(1);
+    std::vector<client::Action> actions;
+    std::size_t lines = 0;
+    const auto fails = [&](const client::Input& how) {
+        ASSERT_EQ(wake().size(), 1U);
+        lines += host_->on_door(now, how, actions).empty() ? 0U : 1U;
+    };
+    for (int i = 0; i < 3; ++i) {
+        fails(client::ConnectFailed{kCfg, client::Error::kTryAgain});
+        now += milliseconds(100);
+        fails(client::ConnectFailed{kCfg, client::Error::kLibrary});
+        now += seconds(6);
+        fails(client::Disconnected{kCfg});
+        now += seconds(6);
+    }
+    EXPECT_EQ(lines, 1U);
+    ASSERT_EQ(wake().size(), 1U);
+    host_->on_running(now, 2);  // another node has asked meanwhile
+    EXPECT_EQ(host_->on_door(now, client::ConnectFailed{kCfg, client::Error::kTryAgain}, actions),
+              "");
+    EXPECT_EQ(host_->wake_at(), std::nullopt);
+}
+
 }  // namespace
