@@ -14,6 +14,9 @@ namespace cfs::control {
 inline constexpr std::string_view kHistoryList = "history-list";
 // node, path, version, offset -> data, next
 inline constexpr std::string_view kHistoryRead = "history-read";
+// The error of both while cfsd still stores earlier changes. It goes on with that, so ask again.
+inline constexpr std::string_view kHistoryBusy =
+    "the disk under the history is busy: try again, or ask another node with -node";
 
 namespace action {
 inline constexpr std::string_view kCreated = "created";

@@ -1,6 +1,8 @@
 #include "pvecm/history/file_history.h"
 
 #include <algorithm>
+#include <chrono>
+#include <thread>
 #include <utility>
 
 #include "pvecm/conflict/files_report.h"
@@ -18,6 +20,20 @@ std::string see_log(const std::string& path) { return ": see pvecm log " + file_
 // cfsd gives no digest for these.
 bool is_in_priv(const FileVersion& version) { return version.exists && version.digest.empty(); }
 
+// cfsd answers only when it has stored all earlier changes, which takes a while after a burst.
+Cfsd::Result<cfs::control::Reply> call_until_stored(const Cfsd& cfsd,
+                                                    const cfs::control::Request& request) {
+    const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(20);
+    while (true) {
+        auto reply = cfsd.call(request);
+        if (reply || reply.error().text != cfs::control::kHistoryBusy ||
+            std::chrono::steady_clock::now() >= deadline) {
+            return reply;
+        }
+        std::this_thread::sleep_for(std::chrono::milliseconds(100));
+    }
+}
+
 }  // namespace
 
 std::string file_label(const std::string& path) {
@@ -33,7 +49,7 @@ FileHistory::Result<std::string> FileHistory::visit(
     cfs::control::Request request{
         .command = std::string(cfs::control::kHistoryList), .node = node_, .path = path};
     while (true) {
-        const auto reply = cfsd_->call(request);
+        const auto reply = call_until_stored(*cfsd_, request);
         if (!reply) {
             return totem::Unexpected{reply.error()};
         }
@@ -88,7 +104,7 @@ FileHistory::Result<FileContent> FileHistory::read(const FileVersion& version) c
                                   .path = version.path,
                                   .version = version.number};
     do {
-        const auto page = cfsd_->call(request);
+        const auto page = call_until_stored(*cfsd_, request);
         if (!page) {
             return history_error(version_label(version) + ": " + page.error().text);
         }

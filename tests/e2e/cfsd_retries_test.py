@@ -1,11 +1,13 @@
 #!/usr/bin/env python3
-"""What does not answer cfsd at first is asked again."""
+"""A request that is not answered in time is repeated."""
 
 import json
 import signal
+import subprocess
 import unittest
 
 import files
+from cfsd_bounds_test import SWEEP
 from files import MOUNT
 from harness import OURS, wait_for
 
@@ -35,6 +37,19 @@ class Retries(files.FilesTest):
         self.assertEqual(address(), "10.99.0.1")  # that of the node list
         self.lab.run(1, "sh", "-c", "echo 10.99.0.101 node1 >>/etc/hosts")
         wait_for("the host's address", lambda: address() == "10.99.0.101", 40)
+
+    def test_the_history_is_listed_once_it_has_stored_a_burst(self):
+        self.lab = self.cluster([OURS], quorum="files_follow_quorum: yes")
+        self.lab.start()
+        self.start(1, env=files.SLOW_SYNCS)
+        self.wait_writable([1])
+        self.lab.run(1, "sh", "-c", "echo 1000000 >/run/sync_ms")
+        self.lab.run(1, "python3", "-c", SWEEP, "30", "200000")  # enough to make the history sync
+        listing = self.lab.popen(1, self.lab.program(1, "pvecm"), "log")
+        with self.assertRaises(subprocess.TimeoutExpired):
+            listing.wait(3)  # cfsd waits for 2 s
+        self.lab.run(1, "rm", "/run/sync_ms")
+        self.assertIn("moved-here", listing.communicate(timeout=30)[0])
 
 
 if __name__ == "__main__":

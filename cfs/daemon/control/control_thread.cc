@@ -257,7 +257,7 @@ control::Reply ControlThread::ask_history(const control::Request& request) {
             return history_.get();
         }
     }
-    return {"the disk under the history is busy: try again, or ask another node with -node"};
+    return {std::string(control::kHistoryBusy)};
 }
 
 void ControlThread::keep(std::uint64_t ticket, std::uint32_t node) {
