@@ -336,7 +336,7 @@ void GroupThread::show_status(Instant now) {
 void GroupThread::tell_of_status(Instant now) {
     const Status& status = member_->replica().status();
     if (status_log_.look(now, status)) {
-        const Line line = to_line(status, words_);
+        const Line line = to_line(status_log_.logged(), words_);
         say(line);
         options_.on_status(line.text);
     }

@@ -1,5 +1,8 @@
 #include "cfs/daemon/status_log.h"
 
+#include <algorithm>
+#include <utility>
+
 namespace cfs {
 
 namespace {
@@ -13,8 +16,21 @@ bool passing(const Status& status) {
 
 }  // namespace
 
-bool StatusLog::look(Instant now, const Status& status) {
+void StatusLog::drop_brief_lags(Instant now, std::vector<NodeId>& lagging) {
+    std::erase_if(lagging_since_,
+                  [&](const auto& each) { return std::ranges::count(lagging, each.first) == 0; });
+    std::erase_if(lagging, [&](NodeId node) {
+        const Instant due = lagging_since_.try_emplace(node, now).first->second + kBriefLag;
+        if (now < due) {
+            wake_at_ = totem::earlier(wake_at_, std::optional(due));
+        }
+        return now < due;
+    });
+}
+
+bool StatusLog::look(Instant now, Status status) {
     wake_at_.reset();
+    drop_brief_lags(now, status.lagging);
     if (!passing(status)) {
         passing_since_.reset();
     } else if (!passing_since_) {
@@ -24,10 +40,10 @@ bool StatusLog::look(Instant now, const Status& status) {
         return false;
     }
     if (passing_since_ && now < *passing_since_ + kPassing) {
-        wake_at_ = *passing_since_ + kPassing;
+        wake_at_ = totem::earlier(wake_at_, std::optional(*passing_since_ + kPassing));
         return false;
     }
-    told_ = status;
+    told_ = std::move(status);
     return true;
 }
 

@@ -23,16 +23,16 @@ Severity severity_of(Kind kind) {
         case Kind::kDiskFull:
             return Severity::kError;
         case Kind::kMemberSilent:
-        case Kind::kMemberLagging:
         case Kind::kTailAside:
         case Kind::kMalformed:
         case Kind::kUncertain:
         case Kind::kOverridden:
             return Severity::kWarning;
         case Kind::kEpochOpened:
+        case Kind::kMemberLagging:
+        case Kind::kMemberCaughtUp:
             return Severity::kDebug;  // the line of the status says it, with whom
         case Kind::kSynced:
-        case Kind::kMemberCaughtUp:
         case Kind::kDiskRoom:
             break;
     }
@@ -53,7 +53,7 @@ std::string text_of(const Notice& notice, const Words& words) {
         case Kind::kMemberSilent:
             return "going on without " + who;
         case Kind::kMemberLagging:
-            return who + " is slow to store, writers do not wait for it any more";
+            return who + " lags behind, and writes do not wait for it";
         case Kind::kMemberCaughtUp:
             return who + " has caught up";
         case Kind::kTailAside:
@@ -109,7 +109,8 @@ std::string writable(const Status& status, const Words& words) {
         text += "; without " + names(status.absent, words);
     }
     if (!status.lagging.empty()) {
-        text += "; not waited for: " + names(status.lagging, words);
+        text += "; not waited for: " + names(status.lagging, words) +
+                " (slowed by disk, load or network)";
     }
     return text;
 }

@@ -145,9 +145,9 @@ class Stalls(files.FilesTest):
         longest = self.longest_write(1, "stopped", 50)
         harness.record("cfsd", "writes, a replica stopped", "longest %d ms" % longest)
         self.assertLess(longest, 200)  # waited for 100 ms, once
-        wait_for("node 3 is named", lambda: "node3 is slow to store" in self.log(1), 5)
+        wait_for("node 3 is named", lambda: "not waited for: node3" in self.log(1), 5)
         self.signal(3, signal.SIGCONT)
-        wait_for("node 3 is back", lambda: "node3 has caught up" in self.log(1), 10)
+        wait_for("node 3 is back", lambda: "node1, node2, node3\n" in self.log(1).split("not waited for")[-1], 10)
         self.assertEqual(self.listing(3), self.listing(1))
 
     def test_a_disk_that_hangs(self):
@@ -156,7 +156,7 @@ class Stalls(files.FilesTest):
         self.kill(3)
         self.start(3, env=files.SLOW_DISK)
         self.wait_writable([1, 2, 3])
-        hang = 10000 if harness.FULL else 4000
+        hang = 10000 if harness.FULL else 5000
         self.hang_disk(3, hang)
         longest = self.longest_write(1, "hang", 50)
         harness.record("cfsd", "writes, a disk hangs", "longest %d ms" % longest)
@@ -165,7 +165,7 @@ class Stalls(files.FilesTest):
         self.read(3, "hang0")
         self.assertLess(time.monotonic() - start, 0.5)
         wait_for("the disk is named", lambda: "is the disk stuck" in self.log(3), 5)
-        self.wait_log(1, "node3 is slow to store")
+        self.wait_log(1, "not waited for: node3")
         wait_for("the disk's end", lambda: "the disk took" in self.log(3), hang / 1000 + 5)
         self.assertEqual(self.listing(3), self.listing(1))
         # Told to stop while it hangs: in time, and the reason is said.

@@ -70,6 +70,22 @@ TEST_F(StatusLogTest, WhatRefusesIsToldAtOnce) {
     EXPECT_TRUE(log_.look(at(3002ms), writable(7, kAll)));
 }
 
+TEST_F(StatusLogTest, AMemberBehindALongLineIsNamedOnlyIfItsLagLasts) {
+    Status lags = writable(6, kAll);
+    lags.lagging = {NodeId{3}};
+    for (auto write = 1000ms; write < 9000ms; write += 1000ms) {
+        EXPECT_FALSE(log_.look(at(write), lags));
+        EXPECT_FALSE(log_.look(at(write + 600ms), writable(6, kAll)));
+    }
+    EXPECT_FALSE(log_.look(at(10s), lags));
+    ASSERT_EQ(log_.wake_at(), at(12s));
+    lags.lagging = {NodeId{2}, NodeId{3}};
+    EXPECT_TRUE(log_.look(at(12s), lags));
+    EXPECT_EQ(log_.logged().lagging, std::vector{NodeId{3}});
+    EXPECT_TRUE(log_.look(at(13s), writable(6, kAll)));
+    EXPECT_FALSE(log_.wake_at());
+}
+
 // It comes back to what was told last: nothing happened.
 TEST_F(StatusLogTest, QuorumThatComesBackInTheSameEpoch) {
     EXPECT_FALSE(log_.look(at(1000ms), waits(Obstacle::kExchange)));

@@ -37,7 +37,7 @@ TEST(StatusText, SaysWhoWritesWithWhom) {
     status.override_epoch = true;
     EXPECT_EQ(line(status),
               "writable, epoch 3 (votes in force were lowered), with pve1, pve2; not waited for: "
-              "node 9");
+              "node 9 (slowed by disk, load or network)");
     Status alone = status_of(Obstacle::kNone);
     alone.local = true;
     EXPECT_EQ(line(alone), "writable, alone (local mode)");
@@ -74,7 +74,7 @@ TEST(StatusText, TimesAloneAreNotWorthALine) {
 
 TEST(StatusText, NoticesNameNodes) {
     EXPECT_EQ(line({Notice::Kind::kMemberLagging, NodeId{3}, 0, ""}),
-              "pve3 is slow to store, writers do not wait for it any more");
+              "pve3 lags behind, and writes do not wait for it");
     EXPECT_EQ(line({Notice::Kind::kForeign, NodeId{2}, 0, ""}),
               "another configuration filesystem (pmxcfs) runs on pve2: see pvecm explain");
     EXPECT_EQ(line({Notice::Kind::kTailAside, NodeId{1}, 4, "backup in /b"}),
