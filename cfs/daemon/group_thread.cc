@@ -170,7 +170,7 @@ void GroupThread::do_what_is_due(Instant now) {
         transport_.perform(now, action);
     }
     const DiskLag lag = store_->lag();
-    around_.published.publish_storing(lag.open_since);
+    around_.published.publish_storing(lag);
     disk_alerts_.update(now, lag);
     tell_of_silence(now);
     if (status_log_.wake_at() && now >= *status_log_.wake_at()) {

@@ -101,6 +101,12 @@ totem::Duration Published::storing() const {
     return since == Instant::max() ? totem::Duration{} : clock_now() - since;
 }
 
+BacklogSize Published::backlog() const {
+    const Instant since = backlog_since_;
+    const auto age = since == Instant::max() ? totem::Duration{} : clock_now() - since;
+    return {backlog_changes_, static_cast<std::uint64_t>(age / std::chrono::seconds(1))};
+}
+
 void Published::set_debug(bool on) {
     debug_ = on;
     tell_debug_(on);

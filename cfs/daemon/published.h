@@ -12,6 +12,7 @@
 #include <optional>
 #include <string>
 
+#include "cfs/core/backlog/backlog.h"
 #include "cfs/core/pmxcfs/state.h"
 #include "cfs/daemon/alerts/alerts.h"
 #include "cfs/daemon/api/shared_status.h"
@@ -50,6 +51,7 @@ class Published final : public Files {
     [[nodiscard]] std::string node_name() const override { return node_name_; }
     void submit(Wish wish, Completion completion) override;
     void abandon(std::uint64_t caller) override { on_abandon_({caller}); }
+    [[nodiscard]] BacklogSize backlog() const override;
     [[nodiscard]] AccessRules access_rules() const override {
         return proxmox_ || follows_quorum_ ? AccessRules::kProxmox : AccessRules::kPlain;
     }
@@ -66,8 +68,10 @@ class Published final : public Files {
     [[nodiscard]] PmxcfsStates pmxcfs() const;
 
     // By the group thread.
-    void publish_storing(std::optional<Instant> since) noexcept {
-        storing_since_ = since.value_or(Instant::max());
+    void publish_storing(const DiskLag& lag) noexcept {
+        storing_since_ = lag.open_since.value_or(Instant::max());
+        backlog_since_ = lag.reported_since.value_or(Instant::max());
+        backlog_changes_ = lag.changes;
     }
     void publish(std::shared_ptr<const TreeView> view);
     void publish(Status status);
@@ -92,6 +96,8 @@ class Published final : public Files {
     std::atomic<bool> writable_{false};
     std::atomic<Instant> lease_end_{Instant::max()};
     std::atomic<Instant> storing_since_{Instant::max()};
+    std::atomic<Instant> backlog_since_{Instant::max()};
+    std::atomic<std::uint64_t> backlog_changes_{0};
     std::atomic<bool> accepting_{false};
     std::atomic<bool> debug_{false};
     bool proxmox_ = false;  // Proxmox VE is installed

@@ -54,6 +54,12 @@ struct ClusterInfo {
     StatusVersions status_versions{};  // for .version; Files::cluster() leaves it empty
 };
 
+// The changes that this node has acknowledged, and that its disk still lacks.
+struct BacklogSize {
+    std::uint64_t changes = 0;
+    std::uint64_t seconds = 0;  // the age of the oldest
+};
+
 class Files {
   public:
     using Completion = std::function<void(const Done&)>;
@@ -88,6 +94,7 @@ class Files {
     // See CallerGone. The completions are still called.
     virtual void abandon(std::uint64_t caller) = 0;
 
+    [[nodiscard]] virtual BacklogSize backlog() const { return {}; }
     [[nodiscard]] virtual AccessRules access_rules() const { return AccessRules::kPlain; }
 
     // More log lines (.debug).

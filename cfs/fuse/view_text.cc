@@ -120,7 +120,7 @@ std::string guests_text(const TreeView& view, const PathVersions& versions) {
 }
 
 std::string status_text(const Status& status, const TreeView& view,
-                        const std::function<std::string(Instant)>& time) {
+                        const std::function<std::string(Instant)>& time, BacklogSize backlog) {
     const Limits& limits = view.limits();
     const auto when = [&time](const std::optional<Instant>& instant) {
         return instant ? Json(time(*instant)) : Json();
@@ -139,6 +139,7 @@ std::string status_text(const Status& status, const TreeView& view,
         {"members", numbers(status.members)},
         {"synced", numbers(status.synced)},
         {"lagging", numbers(status.lagging)},
+        {"backlog", {{"changes", backlog.changes}, {"seconds", backlog.seconds}}},
         {"version", view.version()},
         {"bytes", {{"used", view.summary().bytes}, {"limit", limits.total_bytes_max}}},
         {"inodes", {{"used", view.summary().inodes}, {"limit", limits.inodes_max}}},

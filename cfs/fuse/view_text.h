@@ -20,7 +20,8 @@ namespace cfs {
 [[nodiscard]] std::string guests_text(const TreeView& view, const PathVersions& versions);
 // `time` has the words for an instant.
 [[nodiscard]] std::string status_text(const Status& status, const TreeView& view,
-                                      const std::function<std::string(Instant)>& time);
+                                      const std::function<std::string(Instant)>& time,
+                                      BacklogSize backlog);
 // What .clusterlog shows as long as nothing keeps a log.
 [[nodiscard]] std::string empty_log_text();
 

@@ -60,8 +60,10 @@ std::string VirtualFiles::text(ViewKind kind) {
         case ViewKind::kLimits:
             return limits_text(context_.inodes.view()->limits());
         case ViewKind::kStatus:
-            return status_text(files.status(), *context_.inodes.view(),
-                               [&files](Instant instant) { return files.date_and_time(instant); });
+            return status_text(
+                files.status(), *context_.inodes.view(),
+                [&files](Instant instant) { return files.date_and_time(instant); },
+                files.backlog());
         default:
             return link_target(kind, files.node_name());
     }

@@ -138,8 +138,11 @@ class Stall(SlowDiskTest):
                          r"\d\d s and \d+ changes behind")
         self.assertRegex(self.pvecm(1, "metrics"), r"quorate_disk_behind_changes\S* [1-9]")
         self.assertRegex(self.pvecm(1, "metrics"), r"quorate_disk_behind_seconds\S* [1-9]")
+        backlog = self.status(2)["backlog"]
+        self.assertTrue(backlog["changes"] > 0 and backlog["seconds"] >= 10, backlog)
         self.end_stall(*ALL)
         wait_for("its end", lambda: "disk_behind" not in self.problems(2), 15)
+        self.wait_status(ALL, backlog={"changes": 0, "seconds": 0})
 
     def test_a_disk_that_turns_out_to_be_full(self):
         self.begin(3)

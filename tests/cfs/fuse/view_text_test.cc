@@ -151,7 +151,8 @@ TEST(ViewText, StatusSaysWhyForWhomSinceWhenAndUntilWhen) {
     const auto time = [](Instant instant) {
         return std::to_string(instant.time_since_epoch().count()) + " ns";
     };
-    auto json = nlohmann::json::parse(status_text(status, tree.state.tree(), time));
+    auto json = nlohmann::json::parse(status_text(status, tree.state.tree(), time, {4, 2}));
+    EXPECT_EQ(json["backlog"], nlohmann::json({{"changes", 4}, {"seconds", 2}}));
     EXPECT_EQ(json["writable"], false);
     EXPECT_EQ(json["obstacle"], "insufficient");
     EXPECT_EQ(json["waiting_for"], nlohmann::json({2, 3}));
@@ -163,7 +164,7 @@ TEST(ViewText, StatusSaysWhyForWhomSinceWhenAndUntilWhen) {
     status.obstacle = Obstacle::kStopped;  // the last one has a word too
     status.since = Instant{std::chrono::nanoseconds(5)};
     status.until = Instant{std::chrono::nanoseconds(7)};
-    json = nlohmann::json::parse(status_text(status, tree.state.tree(), time));
+    json = nlohmann::json::parse(status_text(status, tree.state.tree(), time, {}));
     EXPECT_EQ(json["obstacle"], "stopped");
     EXPECT_EQ(json["since"], "5 ns");
     EXPECT_EQ(json["until"], "7 ns");
