@@ -20,7 +20,6 @@
 #include "cfs/daemon/alerts/node_directories.h"
 #include "cfs/daemon/instants.h"
 #include "cfs/daemon/mount_guard.h"
-#include "cfs/daemon/pmxcfs/live_export.h"
 #include "cfs/daemon/precedence.h"
 #include "cfs/fuse/view_text.h"
 #include "health/repeats.h"
@@ -358,11 +357,10 @@ void Daemon::make_group() {
 }
 
 void Daemon::start_host_files() {
-    const auto config_db = std::make_shared<LiveExport>(
-        line_, loaded_->state.tree(), published_->alerts(),
-        [this](Severity severity, const std::string& text) { say(severity, text); });
+    config_db_.emplace(line_, loaded_->state.tree(), published_->alerts(),
+                       [this](Severity severity, const std::string& text) { say(severity, text); });
     const auto directories = std::make_shared<NodeDirectories>();
-    host_files_.start("cfsd-host", [this, config_db, directories](bool last) {
+    host_files_.start("cfsd-host", [this, directories](bool last) {
         if (files_lost_) {
             return;
         }
@@ -372,7 +370,7 @@ void Daemon::start_host_files() {
             local_config_->poll(*tree, last);
         }
         directories->check(*published_);
-        config_db->poll(clock_now(), *tree, last);
+        config_db_->poll(clock_now(), *tree, last);
     });
 }
 
@@ -474,10 +472,12 @@ int Daemon::stop() {
         say(Severity::kWarning, "changes that are not on disk stay in " + line_.backlog_path());
     }
     const int status = failed_ ? kExitStart : 0;
+    const bool host_ended = stuck.empty() && host_files_.ends_by(leave_at_ + kExportLonger);
+    config_db_->end();
     if (!stuck.empty()) {
         leave_behind(stuck, only_disk ? status : kExitStuck);
     }
-    if (!host_files_.ends_by(leave_at_ + kExportLonger)) {
+    if (!host_ended) {
         leave_behind({"updating config.db or corosync.conf; the next start does that"}, status);
     }
     return status;

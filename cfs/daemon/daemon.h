@@ -22,6 +22,7 @@
 #include "cfs/daemon/history/history_thread.h"
 #include "cfs/daemon/opened_store.h"
 #include "cfs/daemon/options.h"
+#include "cfs/daemon/pmxcfs/live_export.h"
 #include "cfs/daemon/pmxcfs/takeover.h"
 #include "cfs/daemon/polling_thread.h"
 #include "cfs/daemon/published.h"
@@ -96,6 +97,7 @@ class Daemon {
     std::unique_ptr<StoreThread> store_;
     std::unique_ptr<GroupThread> group_;
     std::optional<LocalConfig> local_config_;
+    std::optional<LiveExport> config_db_;
     PollingThread host_files_;
     std::uint64_t rounds_seen_ = 0;
     std::chrono::steady_clock::time_point rounds_seen_at_{};

@@ -4,6 +4,7 @@
 #include <ostream>
 #include <utility>
 
+#include "cfs/daemon/pmxcfs/takeover_files.h"
 #include "totem/host/example_config.h"
 #include "totem/process/read_file.h"
 
@@ -63,6 +64,9 @@ totem::Result<OpenedStore, StoreError> open_store(const CommandLine& line,
 }
 
 int run_store_backlog(const CommandLine& line, std::ostream& err) {
+    if (const auto problem = TakeoverFiles(line).store_unfinished_stop()) {
+        err << "cfsd: warning: " << *problem << '\n';
+    }
     BacklogFile file(line.backlog_path());
     if (std::error_code error; !std::filesystem::exists(file.path(), error) && !error) {
         return line.store_backlog ? close_database(line, err) : 0;

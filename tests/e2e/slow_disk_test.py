@@ -190,6 +190,32 @@ class Stall(SlowDiskTest):
         self.boot(1)
         self.assertEqual(self.read(1, proxmox.GUEST), "late")
 
+    def test_a_config_db_that_is_put_back_after_a_stop_with_a_backlog_is_imported(self):
+        def exported(node):
+            return "memory: 512" in self.lab.run(node, "cat", STATE + "/config.db", check=False)
+        self.begin(3)
+        for node in ALL:
+            self.shell(node, "touch %s/config.db" % STATE)
+        for node in ALL:
+            wait_for("the export", lambda: exported(node), 30)
+            wait_for("its record", lambda: re.search("digest=.", self.shell(node, "cat %s/*-takeover" % STATE)), 30)
+            self.shell(node, "cp -p %s/config.db /run/nightly" % STATE)
+        self.syncs_take(FOR_EVER, *ALL)
+        self.shell(1, "cd %s; rm %s; echo written-late >late" % (MOUNT, proxmox.GUEST))
+        self.spread(1, 2, 3)
+        for node in ALL:
+            self.stop(node)
+        self.syncs_take(0, *ALL)
+        for node in ALL:
+            self.assertTrue(self.has_backlog(node))
+            self.shell(node, "cp -p /run/nightly %s/config.db" % STATE)
+            self.start(node)
+        self.wait_regular(ALL)
+        for node in ALL:
+            self.assertEqual(self.read(node, proxmox.GUEST), "memory: 512")
+            self.assertIn("imported %s/config.db" % STATE, self.log(node))
+            self.shell(node, "grep -q written-late %s/backup/cfs.db.replaced.*" % STATE)
+
     def test_a_restored_database_does_not_take_the_backlog(self):
         self.begin(1)
         self.stop(1)

@@ -65,6 +65,16 @@ void LiveExport::poll(totem::Instant now, const TreeView& tree, bool last) {
         next_at_ = problem ? next_at_ : std::max(next_at_, charge_budget(now));
     }
     report(last && !intact && !problem ? files_.record_stop(tree) : problem);
+    finished_ = last && !reported_;
+}
+
+void LiveExport::end() {
+    if (finished_ || !files_.read_record() || claimed_.exchange(true)) {
+        return;
+    }
+    if (const Problem problem = files_.record_unfinished_stop()) {
+        log_(Severity::kWarning, *problem);
+    }
 }
 
 // Charges the export that was just written. Returns when the budget has room for another, which
@@ -147,7 +157,11 @@ LiveExport::Problem LiveExport::save_previous(totem::Instant now, TakeoverFiles:
                                               const TreeView& tree) {
     using Found = TakeoverFiles::Found;
     std::string saved;
+    if (claimed_.exchange(true)) {
+        return "cfsd is stopping";
+    }
     Problem problem = files_.move_away(files_.config_db(), saved);
+    claimed_ = false;
     if (problem || saved.empty()) {
         return problem;
     }

@@ -6,6 +6,7 @@
 // Source: docs/internals/files.md, "The import of config.db".
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <string>
 
@@ -24,6 +25,9 @@ class LiveExport {
 
     // About once a second, and a `last` time at a clean stop.
     void poll(totem::Instant now, const TreeView& tree, bool last);
+    // In any thread, just before the process ends, while the last poll() may still wait for the
+    // disk. Unless that has finished, it lets the next start see what is done to config.db next.
+    void end();
 
   private:
     using Problem = TakeoverFiles::Problem;
@@ -48,6 +52,9 @@ class LiveExport {
     totem::Instant next_at_{};
     totem::Instant paid_until_{};  // when the disk's budget has covered all exports so far
     Problem reported_;
+    std::atomic<bool> finished_{false};  // the last poll() has left a true export
+    // Taken by save_previous() or by end(), so that config.db never looks deleted by moving away.
+    std::atomic<bool> claimed_{false};
 };
 
 }  // namespace cfs

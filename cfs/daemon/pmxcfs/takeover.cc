@@ -10,6 +10,7 @@
 #include "cfs/core/config/config_file.h"
 #include "cfs/daemon/pmxcfs/takeover_files.h"
 #include "cfs/daemon/store_thread.h"
+#include "cfs/store/backlog_file.h"
 #include "cfs/store/mark_file.h"
 #include "cfs/store/sqlite_store.h"
 #include "totem/process/read_file.h"
@@ -64,7 +65,7 @@ Problem import(const TakeoverFiles& files, Takeover& result) {
     if (!moved_to.empty()) {
         result.notices.push_back("the previous database is now " + moved_to);
     }
-    result.warnings = std::move(read->notes);
+    result.warnings.insert(result.warnings.end(), read->notes.begin(), read->notes.end());
     if (tree.limits() != Limits{}) {
         result.warnings.emplace_back(
             "the limits were raised for these files: see /etc/pve/.limits");
@@ -88,40 +89,64 @@ bool is_member(const CommandLine& line, const TreeView& tree) {
            (host ? strange_cluster(text_of(*shared), *host).empty() : host.error() != ENOENT);
 }
 
+// cfs.db may be about to become a backup, which must hold all that was acknowledged. A backlog that
+// cannot be stored stays, and the start then saves its files as divergent changes.
+void store_backlog(Store& store, const CommandLine& line, Takeover& result) {
+    BacklogFile file(line.backlog_path());
+    if (std::error_code error; !std::filesystem::exists(file.path(), error)) {
+        return;
+    }
+    const auto opened = file.open(store, line.backup_directory());
+    if (opened && opened->replay.file == Replay::File::kFits) {
+        static_cast<void>(file.flush(opened->replay, store));
+    } else if (opened && opened->replay.file == Replay::File::kUnreadable) {
+        result.warnings.push_back(opened->warning);
+    }
+}
+
 // What cfs.db does about a config.db that was deleted or replaced.
 enum class Database : std::uint8_t { kYields, kStays, kInUse };
 
-Database examine_database(const TakeoverFiles& files, const CommandLine& line) {
+Database examine_database(const TakeoverFiles& files, const CommandLine& line, Takeover& result) {
     if (!files.has_database()) {
         const bool lost = files.has_mark() && totem::process::read_file(line.corosync_conf());
         return lost ? Database::kStays : Database::kYields;
     }
-    Loaded loaded;
-    const auto store = SqliteStore::open({files.database(), line.backup_directory()}, loaded.state,
-                                         loaded.promise);
+    const auto store = SqliteStore::open({files.database(), line.backup_directory()});
     if (!store) {
         return store.error().kind == StoreErrorKind::kInUse ? Database::kInUse : Database::kStays;
     }
-    const TreeView& tree = loaded.state.tree();
-    const bool fresh = is_untouched(tree) && loaded.promise.epoch == 0;
-    return fresh || (files.recorded_stop() == fingerprint_of(tree) && !is_member(line, tree))
-               ? Database::kYields
-               : Database::kStays;
+    store_backlog(**store, line, result);
+    const auto loaded = load_whole(**store);
+    if (!loaded) {
+        return Database::kStays;
+    }
+    const TreeView& tree = loaded->state.tree();
+    const bool fresh = is_untouched(tree) && loaded->promise.epoch == 0;
+    const bool stopped =
+        files.recorded_stop() == fingerprint_of(tree) || files.changed_after_unfinished_stop();
+    return fresh || (stopped && !is_member(line, tree)) ? Database::kYields : Database::kStays;
 }
 
 enum class Step : std::uint8_t { kServe, kImport, kReset, kWarn };
 
-Step first_step(const TakeoverFiles& files, const CommandLine& line) {
+Step first_step(const TakeoverFiles& files, const CommandLine& line, Takeover& result) {
     auto record = files.read_record();
     if (files.has_config_db() && !files.has_database() && (!record || files.has_staged())) {
         return Step::kImport;
     }
+    const std::string last_export = record ? record->digest : "";
     const Found found = files.identify(record);
-    const bool replaced = found == Found::kForeign;
-    if (!replaced && (found != Found::kNothing || files.recorded_stop().empty())) {
+    // After an unfinished stop the last export is older than the tree, so a copy of it is a backup
+    // like any other. The export that was under way may have appeared by itself.
+    const bool changed = files.changed_after_unfinished_stop();
+    const bool put_back = changed && found == Found::kKnown && record->digest == last_export;
+    const bool replaced = found == Found::kForeign || put_back;
+    const bool deleted = found == Found::kNothing && (changed || !files.recorded_stop().empty());
+    if (!replaced && !deleted) {
         return Step::kServe;
     }
-    const Database database = examine_database(files, line);
+    const Database database = examine_database(files, line, result);
     if (database == Database::kYields) {
         return replaced ? Step::kImport : Step::kReset;
     }
@@ -144,7 +169,7 @@ Problem reset(const TakeoverFiles& files, Takeover& result) {
 }
 
 Problem at_start(const TakeoverFiles& files, const CommandLine& line, Takeover& result) {
-    const Step step = first_step(files, line);
+    const Step step = first_step(files, line, result);
     if (step == Step::kImport) {
         return import(files, result);
     }
@@ -169,6 +194,9 @@ Problem import_on_request(const TakeoverFiles& files, const CommandLine& line, T
         const auto store = SqliteStore::open({files.database(), line.backup_directory()});
         if (!store && store.error().kind == StoreErrorKind::kInUse) {
             return kStopCfsd;
+        }
+        if (store) {
+            store_backlog(**store, line, result);
         }
     }
     return import(files, result);
@@ -299,7 +327,7 @@ Takeover take_over(const CommandLine& line) {
 
 std::string takeover_refusal(const CommandLine& line) {
     const TakeoverFiles files(line);
-    if (takeover::first_step(files, line) != takeover::Step::kImport) {
+    if (Takeover unused; takeover::first_step(files, line, unused) != takeover::Step::kImport) {
         return {};
     }
     const auto read = read_pmxcfs_database(files.config_db());

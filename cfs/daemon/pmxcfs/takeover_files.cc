@@ -1,9 +1,11 @@
 #include "cfs/daemon/pmxcfs/takeover_files.h"
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdio>
 #include <fcntl.h>
 #include <filesystem>
+#include <fstream>
 #include <sstream>
 #include <sys/file.h>
 #include <sys/stat.h>
@@ -47,6 +49,14 @@ TakeoverFiles::Problem unlink_durably(const std::string& path) {
                   path, "cannot be removed");
 }
 
+// A line that differs after any change of the file, even by `cp -p` of an equal one.
+std::string identity_of(const std::string& path) {
+    struct stat info {};
+    ::stat(path.c_str(), &info);
+    return std::to_string(info.st_ino) + ',' + std::to_string(info.st_ctim.tv_sec) + ',' +
+           std::to_string(info.st_ctim.tv_nsec) + '\n';
+}
+
 }  // namespace
 
 bool is_untouched(const TreeView& tree) {
@@ -75,6 +85,8 @@ TakeoverFiles::TakeoverFiles(const CommandLine& line)
       record_(directory_ + "/pmxcfs-takeover"),
       staged_(directory_ + "/pmxcfs-import.db"),
       stop_(record_ + ".stopped"),
+      unfinished_(std::filesystem::path(line.backlog_path()).replace_extension(".unfinished")),
+      stored_unfinished_(record_ + ".unfinished"),
       proxmox_(line.database.empty() ? line.root + "/usr/bin/pmxcfs.distrib" : "") {}
 
 // A log alone is what is left of a database, unless an interrupted import was moving both away.
@@ -204,9 +216,34 @@ std::string TakeoverFiles::recorded_stop() const {
     return text ? *text : "";
 }
 
+TakeoverFiles::Problem TakeoverFiles::record_unfinished_stop() const {
+    std::ofstream file(unfinished_);
+    file << identity_of(record_) << identity_of(config_db_) << std::flush;
+    return unless(file.good(), unfinished_, "cannot be written");
+}
+
+TakeoverFiles::Problem TakeoverFiles::store_unfinished_stop() const {
+    const auto text = totem::process::read_file(unfinished_);
+    errno = text ? totem::host::replace_durably(stored_unfinished_, *text, {.mode = 0600}) : 0;
+    return unless(errno == 0, stored_unfinished_, "cannot be written");
+}
+
+bool TakeoverFiles::changed_after_unfinished_stop() const {
+    const auto text =
+        totem::process::read_file(path_exists(unfinished_) ? unfinished_ : stored_unfinished_);
+    const std::string record = identity_of(record_);
+    return text && std::ranges::count(*text, '\n') == 2 && text->starts_with(record) &&
+           *text != record + identity_of(config_db_);
+}
+
 // The directory is synced before the database or the record changes.
 TakeoverFiles::Problem TakeoverFiles::forget_stop() const {
-    return unless(!path_exists(stop_) || ::unlink(stop_.c_str()) == 0, stop_, "cannot be removed");
+    for (const std::string& path : {stop_, unfinished_, stored_unfinished_}) {
+        if (path_exists(path) && ::unlink(path.c_str()) != 0) {
+            return unless(false, path, "cannot be removed");
+        }
+    }
+    return std::nullopt;
 }
 
 TakeoverFiles::Problem TakeoverFiles::stage(State& imported) const {

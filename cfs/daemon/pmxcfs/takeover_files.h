@@ -65,6 +65,15 @@ class TakeoverFiles {
     [[nodiscard]] Problem record_stop(const TreeView& tree) const;
     // The fingerprint of that tree; empty if no stop is recorded.
     [[nodiscard]] std::string recorded_stop() const;
+    // cfsd stops without having updated config.db, perhaps because the disk stalls. So this goes
+    // to /run: how config.db and the record look now.
+    [[nodiscard]] Problem record_unfinished_stop() const;
+    // Copies that to the disk, before /run is lost.
+    [[nodiscard]] Problem store_unfinished_stop() const;
+    // config.db was written, replaced or deleted after such a stop. The record was not, as it would
+    // be by a copy of the whole directory, or by another run of cfsd.
+    [[nodiscard]] bool changed_after_unfinished_stop() const;
+    // Either kind of stop.
     [[nodiscard]] Problem forget_stop() const;
 
     [[nodiscard]] Problem stage(State& imported) const;
@@ -87,6 +96,8 @@ class TakeoverFiles {
     std::string record_;
     std::string staged_;
     std::string stop_;
+    std::string unfinished_;  // in /run
+    std::string stored_unfinished_;
     std::string proxmox_;  // exists under Proxmox VE; empty with --database
     totem::net::FileDescriptor lock_;
 };

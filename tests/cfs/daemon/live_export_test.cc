@@ -1,4 +1,7 @@
 // config.db follows the tree, and a node outside a cluster follows config.db.
+#include "cfs/backup/pmxcfs_writer.h"
+#include "cfs/backup/tree_stream.h"
+#include "cfs/daemon/opened_store.h"
 #include "tests/cfs/daemon/taking_over.h"
 
 namespace cfs::takeover_test {
@@ -93,6 +96,108 @@ TEST_F(TakingOver, AMemberFollowsAReplacementButNoDeletion) {
     EXPECT_EQ(takeover_refusal(line()), "");
     EXPECT_PRED2(mentions, take_over(line()).notices.at(1), path("backup/cfs.db.replaced."));
     EXPECT_NE(serve(), files);
+}
+
+// cfsd stops while the disk stalls: a change is only in the backlog, and config.db lacks it.
+class StalledStop : public TakingOver {
+  protected:
+    void SetUp() override {
+        TakingOver::SetUp();
+        fs::create_directory(path("run"));
+        run_and_stop();
+        serve([&](testing::Replica& replica) {
+            LiveExport live = live_export(replica.state.tree());
+            live.poll({}, replica.state.tree(), false);
+            copy("config.db", "nightly");
+            live.end();
+        });
+        auto store = SqliteStore::open({path("cfs.db"), path("backup")});
+        testing::Replica replica;
+        replica.state = load_whole(**store).value().state;
+        replica.life = Life{99};
+        replica.put("late", "x");
+        std::vector<std::byte> bytes = backlog_header();
+        append_segment(bytes, StoreFingerprint::of((*store)->load().value()),
+                       replica.state.take_batch());
+        ASSERT_TRUE(BacklogFile(line().backlog_path()).write({bytes}));
+    }
+    // As `cp -p`, which keeps the target's inode, and gives it the source's mtime.
+    void copy(const std::string& from, const std::string& to) const {
+        fs::copy_file(path(from), path(to), fs::copy_options::overwrite_existing);
+        fs::last_write_time(path(to), fs::last_write_time(path(from)));
+    }
+    void put_back() const {
+        // The kernel's clock for files advances in ticks.
+        const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(10);
+        do {
+            copy("nightly", "config.db");
+        } while (!TakeoverFiles(line()).changed_after_unfinished_stop() &&
+                 std::chrono::steady_clock::now() < deadline);
+    }
+    [[nodiscard]] bool backup_has_the_backlog() const {
+        return std::any_of(fs::directory_iterator(path("backup")), {}, [&](const auto& file) {
+            if (!file.path().filename().string().starts_with("cfs.db.replaced.")) {
+                return false;
+            }
+            auto store = SqliteStore::open({file.path(), path("other")});
+            return store && load_whole(**store).value().state.tree().resolve("late") != nullptr;
+        });
+    }
+    void expect_no_import() const {
+        EXPECT_TRUE(take_over(line()).notices.empty());
+        EXPECT_TRUE(fs::exists(line().backlog_path()));
+    }
+};
+
+TEST_F(StalledStop, ACopyOfTheLastExportIsImported) {
+    put_back();
+    EXPECT_PRED2(mentions, take_over(line()).notices.at(0), "imported " + path("config.db"));
+    EXPECT_TRUE(backup_has_the_backlog());
+    EXPECT_FALSE(fs::exists(line().backlog_path()));
+    EXPECT_TRUE(take_over(line()).notices.empty());
+}
+
+TEST_F(StalledStop, ItIsImportedAfterARebootToo) {
+    std::ostringstream errors;
+    ASSERT_EQ(run_store_backlog(line(), errors), 0) << errors.str();
+    fs::remove_all(path("run"));
+    put_back();
+    EXPECT_PRED2(mentions, take_over(line()).notices.at(0), "imported");
+    EXPECT_TRUE(backup_has_the_backlog());
+}
+
+TEST_F(StalledStop, AnImportOnRequestBacksTheBacklogUp) {
+    EXPECT_PRED2(mentions, option("import"), "0 imported");
+    EXPECT_TRUE(backup_has_the_backlog());
+}
+
+TEST_F(StalledStop, ADeletionResetsANodeOutsideACluster) {
+    fs::remove(path("config.db"));
+    EXPECT_EQ(serve().size(), 1U);
+    EXPECT_TRUE(backup_has_the_backlog());
+}
+
+TEST_F(StalledStop, AnUntouchedExportIsNotImported) { expect_no_import(); }
+
+TEST_F(StalledStop, ACopyOfTheWholeDirectoryIsNotImported) {
+    put_back();
+    copy("pmxcfs-takeover", "record");
+    fs::rename(path("record"), path("pmxcfs-takeover"));
+    expect_no_import();
+}
+
+TEST_F(StalledStop, AnExportThatLandsAfterTheStopIsNotImported) {
+    TakeoverFiles files(line());
+    testing::Replica replica;
+    replica.put("other", "x");
+    DatabaseDraft draft(files.config_db());
+    ASSERT_FALSE(draft.write(replica.state.tree(), DatabaseDraft::Purpose::kExport));
+    TakeoverRecord record = files.read_record().value();
+    record.exported = hex_of(draft.digest());
+    ASSERT_FALSE(files.write_record(record));
+    ASSERT_FALSE(files.record_unfinished_stop());
+    ASSERT_FALSE(draft.publish(true));
+    expect_no_import();
 }
 
 TEST_F(TakingOver, AnEmptyOrDamagedExportIsMadeAgain) {
