@@ -63,7 +63,13 @@ TEST(Vouching, TheSyncsOfTwoNodesOverlap) {
 // Node 3 loses the first of two operations. It would store the second in the place of the first.
 class LostOperation : public RunningCluster {
   public:
-    LostOperation() {
+    LostOperation() { lose(); }
+
+    std::uint64_t first = 0;
+    std::uint64_t second = 0;
+
+  private:
+    void lose() {
         node(3).paused = true;
         first = make(1, "first");
         settle();
@@ -72,8 +78,6 @@ class LostOperation : public RunningCluster {
         node(3).inbox.pop_front();
         node(3).paused = false;
     }
-    std::uint64_t first = 0;
-    std::uint64_t second = 0;
 };
 
 TEST(Vouching, AnOperationBehindAGapIsIgnored) {
@@ -186,6 +190,8 @@ bool acknowledged_write_stays(const Ids& lost, const Ids& survivors) {
         site.make(lost.front(), name);
         site.run(10ms);
     }
+    site.make(survivors.front(), "other");  // it says nothing of those before it
+    site.run(10ms);
     site.split({lost, survivors}, Cluster::kOnlyOwn);
     for (const std::uint32_t id : lost) {
         site.power_cut(id);

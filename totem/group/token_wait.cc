@@ -24,7 +24,7 @@ std::optional<TokenWait::Token> TokenWait::receive(Instant now, Token token, Dur
         return token;
     }
     if (waiting_) {
-        return std::nullopt;
+        return token.name == waiting_->name ? std::nullopt : std::optional(std::move(token));
     }
     // The shorter of two rotations, since one alone may have had a lost token in it.
     const Duration last = passed_at_ ? now - *passed_at_ : rotation_;

@@ -29,6 +29,7 @@ bool Ordering::on(NodeId sender, const Operate& operate, bool one_order, Epoch& 
     if (!epoch.is_open() || operate.epoch != epoch.name() || !epoch.turns().synced(sender)) {
         return true;
     }
+    const std::uint64_t before = epoch.turns().received();
     for (const Bytes bytes : operate.operations) {
         const auto operation = decode_operation(bytes);
         if (operation && operation->id.node == sender) {
@@ -42,10 +43,10 @@ bool Ordering::on(NodeId sender, const Operate& operate, bool one_order, Epoch& 
     }
     // This replica counts itself in count_own_progress(), and only while it may.
     report_.senders_count = one_order;
-    if (one_order && sender == context_->self()) {
+    if (one_order && sender != context_->self()) {
+        epoch.turns().count_as_sent(sender, before);
+    } else if (one_order && std::max(report_.sent.received, report_.implied) >= before) {
         report_.implied = epoch.turns().received();
-    } else if (one_order) {
-        epoch.turns().count_as_received(sender);
     }
     return true;
 }

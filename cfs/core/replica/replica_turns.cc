@@ -122,9 +122,12 @@ void Turns::on_progress(NodeId node, const Progress& progress) {
     }
 }
 
-void Turns::count_as_received(NodeId node) {
-    members_.at(node).received = received_;
-    ordered_ = std::max(ordered_, sufficient_at(&Standing::received));
+void Turns::count_as_sent(NodeId node, std::uint64_t before) {
+    Standing& standing = members_.at(node);
+    if (std::max(standing.received, ordered_) >= before) {
+        standing.received = received_;
+        ordered_ = std::max(ordered_, sufficient_at(&Standing::received));
+    }
 }
 
 // The highest number that a sufficient set has reached.

@@ -61,8 +61,9 @@ class Turns {
 
     // What a synced member said. Words about an order other than this member's count nothing.
     void on_progress(NodeId node, const Progress& progress);
-    // Counts the member as having received all that this member has.
-    void count_as_received(NodeId node);
+    // The member has sent the turns after `before`. That counts as its report of them, but never
+    // helps to order an earlier turn, which it may lack.
+    void count_as_sent(NodeId node, std::uint64_t before);
     // Up to here a sufficient set has received what this member has received.
     [[nodiscard]] std::uint64_t ordered() const noexcept { return ordered_; }
     // Up to here a sufficient set has it on stable storage.

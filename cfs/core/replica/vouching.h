@@ -1,5 +1,5 @@
 // Vouching: whether every member's log is a prefix of one order, so that an Operate can count as
-// its sender's report of having received the log up to it.
+// its sender's report of having received it.
 //
 // See docs/internals/replication.md, "Why the sender counts".
 #pragma once

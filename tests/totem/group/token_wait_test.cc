@@ -93,6 +93,8 @@ TEST(TokenWait, ACopyDoesNotOvertakeItButAnotherRingsTokenDoes) {
     EXPECT_TRUE(member.receive());
     member.name.ring.seq += 4;
     EXPECT_FALSE(member.receive());
+    member.wait.passed(member.now, member.name, false);
+    EXPECT_FALSE(member.arrive());
 }
 
 }  // namespace token_wait_test
