@@ -155,6 +155,32 @@ void add_problem(ScreenLines& lines, const Sentences& say, const health::Finding
     }
 }
 
+std::size_t rows_of(const ScreenLines& lines, const Screen& screen) {
+    return static_cast<std::size_t>(std::ranges::count(screen.printed(lines), '\n'));
+}
+
+// As many problems and warnings as fit into `rows`, and at least one.
+ScreenLines findings_within(const Snapshot& snapshot, const Screen& screen, std::size_t rows) {
+    const Sentences say(snapshot);
+    const auto& [problems, warnings] = snapshot.health;
+    const std::size_t all = problems.size() + warnings.size();
+    for (std::size_t shown = all;; --shown) {
+        ScreenLines lines;
+        for (std::size_t i = 0; i < std::min(shown, problems.size()); ++i) {
+            add_problem(lines, say, problems[i]);
+        }
+        for (std::size_t i = 0; problems.size() + i < shown; ++i) {
+            lines.push_back({"Warning: " + say.problem(warnings[i]), Tone::kWarning});
+        }
+        if (shown < all) {
+            lines.push_back({std::to_string(all - shown) + " more in 'pvecm explain'."});
+        }
+        if (shown <= 1 || rows_of(lines, screen) <= rows) {
+            return lines;
+        }
+    }
+}
+
 void add_remedies(ScreenLines& lines, const Sentences& say,
                   const std::vector<const health::Finding*>& findings) {
     for (const health::Finding* finding : findings) {
@@ -231,26 +257,29 @@ std::string device_cell(health::Device device) {
 
 }  // namespace
 
-ScreenLines watch_view(const Snapshot& snapshot, bool figures, std::size_t width) {
+ScreenLines watch_view(const Snapshot& snapshot, bool figures, const Screen& screen) {
     const Sentences say(snapshot);
     ScreenLines lines{{say.quorum(), snapshot.exit_status() == 0 ? Tone::kPlain : Tone::kTrouble}};
     if (const std::string line = files_sentence(snapshot.files); !line.empty()) {
         lines.push_back({line, files_tone(snapshot.files)});
     }
-    for (const health::Finding& finding : snapshot.health.problems) {
-        add_problem(lines, say, finding);
-    }
-    for (const health::Finding& finding : snapshot.health.warnings) {
-        lines.push_back({"Warning: " + say.problem(finding), Tone::kWarning});
-    }
+    ScreenLines table;
     if (snapshot.ring.view) {
-        lines.push_back({""});
-        lines.push_back({"Ring " + totemctl::ring_text(snapshot.ring.view->ring)});
-        const ScreenLines wide = wide_table(snapshot, figures);
-        const bool fits = std::ranges::all_of(
-            wide, [width](const ScreenLine& line) { return line.text.size() <= width; });
-        std::ranges::copy(fits ? wide : narrow_table(snapshot, figures), std::back_inserter(lines));
+        table = wide_table(snapshot, figures);
+        if (rows_of(table, screen) > table.size()) {
+            table = narrow_table(snapshot, figures);
+        }
+        table.insert(
+            table.begin(),
+            {ScreenLine{""}, ScreenLine{"Ring " + totemctl::ring_text(snapshot.ring.view->ring)}});
     }
+    // A long list of problems must not push the table off a terminal, nor a long table the list.
+    constexpr std::size_t kFrame = 3;  // the date, and the rows that Screen::redrawn() keeps free
+    const std::size_t taken = kFrame + rows_of(lines, screen) + rows_of(table, screen);
+    const std::size_t rows =
+        std::max(screen.height - std::min(screen.height, taken), screen.height / 3);
+    std::ranges::copy(findings_within(snapshot, screen, rows), std::back_inserter(lines));
+    std::ranges::copy(table, std::back_inserter(lines));
     return lines;
 }
 

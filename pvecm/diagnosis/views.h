@@ -8,9 +8,9 @@
 namespace pvecm {
 
 // `figures`: with round trips, loss and ages, which change all the time. A table that is wider than
-// `width` gets a row for each path.
+// the screen gets a row for each path. Problems that would push it off the screen are only counted.
 [[nodiscard]] ScreenLines watch_view(const totemctl::health::Snapshot& snapshot, bool figures,
-                                     std::size_t width);
+                                     const Screen& screen);
 [[nodiscard]] ScreenLines summary_view(const totemctl::health::Snapshot& snapshot);
 [[nodiscard]] ScreenLines links_view(const totemctl::health::Snapshot& snapshot);
 [[nodiscard]] ScreenLines device_view(const totemctl::health::Snapshot& snapshot);

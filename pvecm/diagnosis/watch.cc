@@ -26,7 +26,7 @@ int watch_status(Context& context, std::optional<std::uint32_t> count) {
     for (std::uint32_t views = 0;;) {
         const totemctl::health::Snapshot snapshot = source.take();
         const Screen screen = Screen::of_stdout(context.terminal);
-        ScreenLines lines = watch_view(snapshot, context.terminal, screen.width);
+        ScreenLines lines = watch_view(snapshot, context.terminal, screen);
         const std::string view = screen.printed(lines);
         if (context.terminal || view != shown) {
             lines.insert(lines.begin(), ScreenLine{context.host.date()});

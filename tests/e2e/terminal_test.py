@@ -40,6 +40,10 @@ class Terminal(harness.LabTest):
         self.screen("sound", r"Links: +link 0 up; link 1 up *\nFiles: .*\n.*Health: .*\n.*pvecm status -watch\s*$")
         self.assertNotRegex(lab.run(1, PVECM, "status"), "Links:|-watch")
 
+        # As on a busy machine. With these problems, a narrow terminal has no room for the whole list and the table.
+        for node in 1, 2:
+            lab.run(node, "sh", "-c", "kill -STOP $0; sleep 1.2; kill -CONT $0", str(lab.pid(node)))
+        self.screen("live", "was paused")
         lab.lab("network", "1", "cut", "1", "3")
         self.screen("live", RED + r"3 +node3 +member +up .* down")
         self.open("plain", "NO_COLOR=1 %s status -watch" % PVECM)
@@ -47,7 +51,8 @@ class Terminal(harness.LabTest):
         self.assertNotIn("\x1b", plain)
         self.assertLessEqual(max(map(len, plain.splitlines())), 80)
         self.open("narrow", "NO_COLOR=1 %s status -watch" % PVECM, 36)
-        self.assertLessEqual(max(map(len, self.screen("narrow", "Network 1 +down").splitlines())), 36)
+        narrow = self.screen("narrow", r"(?s)Problem: .*\d more in 'pvecm explain'.*Network 1 +down")
+        self.assertLessEqual(max(map(len, narrow.splitlines())), 36)
         self.open("cut", PVECM + " status")
         self.screen("cut", RED + r"Links: +link 0 up; link 1 down to node3(?s:.*)Health: +WARNING")
         self.open("links", PVECM + " link status")

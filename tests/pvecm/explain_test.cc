@@ -187,7 +187,7 @@ TEST(Watch, FitsTheScreenWithEightLossyLinksAndADiskThatIsBehind) {
     snapshot.health.warnings = {health::finding_of(
         totem::NodeId{2}, {.cause = "disk_behind", .text = std::string(200, 'x')})};
     const std::string text =
-        pvecm::Screen{.width = 79}.printed(pvecm::watch_view(snapshot, true, 79));
+        pvecm::Screen{.width = 79}.printed(pvecm::watch_view(snapshot, true, {.width = 79}));
     expect_in(text, {"this node\n", "member, disk behind\n",
                      "Network 7  degraded 0.25 ms, loss 25 % in, 30 % out\n"});
     std::istringstream lines(text);
