@@ -116,6 +116,11 @@ class FileCheck {
             merge(*found_, {.cause = Cause::kUnchecked,
                             .nodes = {replica.node},
                             .variant = transfer_runs() ? "cfsd" : "line"});
+        } else if (!remote && facts_->host.cfsd_is_busy && facts_->host.load.is_overload()) {
+            merge(*found_, {.cause = Cause::kFilesHung,
+                            .nodes = {replica.node},
+                            .variant = "load",
+                            .detail = facts_->host.load.text()});
         } else {
             merge(*found_, {Cause::kFilesHung, {replica.node}});
         }

@@ -59,6 +59,12 @@ Finding why_ring_gives_no_answer(const Facts& facts) {
         return disk.name.find("/dev/shm") != std::string::npos &&
                (disk.free < kClientBytes || disk.lacks_inodes);
     });
+    if (facts.host.ring_is_busy && facts.host.load.is_overload()) {
+        return {.cause = Cause::kRingHung,
+                .nodes = {facts.self},
+                .variant = "load",
+                .detail = facts.host.load.text()};
+    }
     const char* silence = facts.host.ring_is_busy ? "busy" : "";
     const char* refusal = full ? "no-room" : "refuses";
     return {.cause = Cause::kRingHung,
@@ -186,7 +192,8 @@ int Health::level() const {
 
 const Finding* Health::blocker() const {
     const auto found = std::ranges::find_if(problems, [](const Finding& finding) {
-        return finding.severity == Severity::kCritical &&
+        // While a daemon is too slow to answer, quorum is not known.
+        return (finding.severity == Severity::kCritical || finding.variant == "load") &&
                !problem_of(finding).is(kBlocksNoStart | kEverywhere);
     });
     return found == problems.end() ? nullptr : &*found;

@@ -57,6 +57,18 @@ struct RouteFacts {
     bool diverted = false;
 };
 
+struct LoadFacts {
+    std::int64_t tasks = 0;  // that want a processor or wait for a disk
+    std::int64_t processors = 1;
+
+    // A daemon that spins, and the program that asks it, do not make a host overloaded.
+    [[nodiscard]] bool is_overload() const { return tasks > processors + 1; }
+    [[nodiscard]] std::string text() const {
+        return std::to_string(tasks) + " on " + std::to_string(processors) +
+               (processors == 1 ? " processor" : " processors");
+    }
+};
+
 struct HostFacts {
     // The first two are host names up to the first dot.
     std::string name{};
@@ -64,6 +76,7 @@ struct HostFacts {
     std::string listed_name{};    // in the node list
     std::string connect_error{};  // of a ring daemon that runs, but refuses clients
     bool ring_is_busy = false;    // the ring daemon gives no answer, but its process does run
+    bool cfsd_is_busy = false;    // the same for cfsd
     bool lacks_socket = false;    // a cfsd runs without its control socket
     std::string notify_errors{};  // of the last notification, a line each
     std::vector<DaemonFacts> daemons{};
@@ -72,6 +85,7 @@ struct HostFacts {
     Settings joined{};                 // when this node was last in a ring with others
     std::vector<RouteFacts> routes{};  // of the networks whose interface is up
     std::map<std::int64_t, std::string> interfaces{};  // by network: which has its address
+    LoadFacts load{};
     MountFacts mount{};
     std::vector<PathFacts> bad_paths{};
     std::string unfinished_join{};  // the command that finishes it

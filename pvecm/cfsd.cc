@@ -18,6 +18,8 @@ constexpr std::chrono::seconds kCfsdCallTimeout{20};
 
 Cfsd::Cfsd(const Context& context) : paths_(paths_of(context)), mount_(paths_.mount()) {}
 
+FilesStatus Cfsd::status() const { return read_files_status(paths_, kCfsdCallTimeout); }
+
 Cfsd::Result<control::Reply> Cfsd::call(const control::Request& request) const {
     auto reply = control::call(paths_.cfsd_socket, request, kCfsdCallTimeout);
     if (!reply) {

@@ -27,7 +27,8 @@ class Cfsd {
     // "/etc/pve"
     [[nodiscard]] const std::string& mount() const { return mount_; }
 
-    [[nodiscard]] FilesStatus status() const { return read_files_status(paths_); }
+    // Commands decide by it, so it waits for a slow cfsd as long as call() does.
+    [[nodiscard]] FilesStatus status() const;
 
     [[nodiscard]] Result<cfs::control::Reply> call(const cfs::control::Request& request) const;
     // The files of a saved set on `node`, or its current files if `set` is empty.

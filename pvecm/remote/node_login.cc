@@ -7,6 +7,7 @@
 
 #include "pvecm/membership/node_directory.h"
 #include "pvecm/system/run_program.h"
+#include "totemctl/health/load.h"
 
 namespace pvecm {
 
@@ -16,7 +17,7 @@ using totem::config::IpAddress;
 
 // A child reads it, since that hangs if cfsd does.
 totem::Result<std::string, std::string> read_from_mount(const std::string& path) {
-    return run_to_end({"cat", path}, std::chrono::seconds{3});
+    return run_to_end({"cat", path}, totemctl::health::under_load(std::chrono::seconds{3}));
 }
 
 std::optional<IpAddress> announced_address(const Context& context, const std::string& name) {

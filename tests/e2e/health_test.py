@@ -1036,6 +1036,7 @@ class Busy(health_lab.HealthTest):
 
     def test_a_daemon_that_runs_too_slowly_is_not_called_frozen(self):
         lab = self.start(1, daemons=("totemd",))
+        lab.shell(1, "echo '0.10 0.10 0.10 1/99 99' >/run/load; mount --bind /run/load /proc/loadavg")  # an idle host
         lab.background(1, "strace", "-o", "/dev/null", "-e", "inject=all:delay_exit=200000", "-p",
                        lab.run(1, "cat", "/run/corosync.pid").strip())
         finding = self.until("no answer", 1, lambda: [

@@ -7,6 +7,7 @@
 #include "pvecm/diagnosis/views.h"
 #include "tests/pvecm/fakes.h"
 #include "totemctl/health/snapshot.h"
+#include "totemctl/health/verdicts.h"
 
 namespace pvecm_test::explain {
 namespace {
@@ -194,6 +195,23 @@ TEST(Watch, FitsTheScreenWithEightLossyLinksAndADiskThatIsBehind) {
     for (std::string line; std::getline(lines, line);) {
         EXPECT_LE(line.size(), 79U) << line;
     }
+}
+
+TEST(HealthLine, NamesTheLoadIfCfsdWaitsForAProcessor) {
+    totemctl::health::Snapshot snapshot;
+    health::Facts& facts = snapshot.facts;
+    facts.self = totem::NodeId{1};
+    facts.config.exists = false;
+    facts.replicas = {{.node = facts.self, .presence = health::Presence::kNoAnswer}};
+    const auto line = [&](bool runs, std::int64_t load) {
+        facts.host.cfsd_is_busy = runs;
+        facts.host.load = {.tasks = load, .processors = 2};
+        snapshot.health = health::assess(facts);
+        return health_verdict(snapshot).text;
+    };
+    expect_in(line(true, 45), {"WARNING: cfsd", "at a load of 45 on 2 processors"});
+    expect_in(line(false, 45), {"CRITICAL: cfsd"});
+    expect_in(line(true, 1), {"CRITICAL: cfsd"});
 }
 
 TEST(QdeviceStatus, ShowsEachMembersVote) {

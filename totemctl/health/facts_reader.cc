@@ -15,6 +15,7 @@
 #include "totem/host/history.h"
 #include "totem/process/fatal_error.h"
 #include "totem/process/read_file.h"
+#include "totemctl/health/load.h"
 #include "totemctl/health/mount_probe.h"
 #include "totemctl/health/own_addresses.h"
 #include "totemctl/health/start_probe.h"
@@ -431,6 +432,9 @@ class FactsReader {
         } else if (facts_->ring == Presence::kNoAnswer) {
             host.ring_is_busy = ring_process_runs();
         }
+        host.cfsd_is_busy =
+            snapshot_->files.reason == kCfsdNoAnswer && has_runnable_thread("/run/cfsd.pid");
+        host.load = read_load();
         std::error_code error;
         host.lacks_socket = !fs::is_socket(sources_->cfsd_socket, error);
         host.notify_errors = text_or_empty(kNotifyErrorsFile);

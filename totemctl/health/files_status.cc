@@ -18,14 +18,12 @@ namespace control = cfs::control;
 
 namespace {
 
-constexpr std::chrono::seconds kCfsdTimeout{3};
-
 FilesStatus unavailable(std::string_view reason, std::string text) {
     return {.reason = std::string(reason), .reason_text = std::move(text)};
 }
 
-auto ask_cfsd(const Sources& sources, std::uint32_t node) {
-    return control::call(sources.cfsd_socket, {std::string(control::kState), node}, kCfsdTimeout);
+auto ask_cfsd(const Sources& sources, std::uint32_t node, std::chrono::seconds timeout) {
+    return control::call(sources.cfsd_socket, {std::string(control::kState), node}, timeout);
 }
 
 // The mount point alone does not tell: a failed cfsd leaves it with any stray files.
@@ -66,11 +64,11 @@ FilesStatus status_from_mount(const Sources& sources) {
 }
 
 // Whatever is mounted there may hang.
-FilesStatus probe_status(const Sources& sources) {
+FilesStatus probe_status(const Sources& sources, std::chrono::seconds timeout) {
     totem::process::Probe probe([&sources] {
         return control::encode(control::Reply{.state = status_from_mount(sources)});
     });
-    const auto outcome = probe.wait(kCfsdTimeout);
+    const auto outcome = probe.wait(timeout);
     auto reply = control::decode_reply(outcome ? outcome->output : std::string());
     return reply
                ? std::move(reply->state)
@@ -98,27 +96,29 @@ void compare_clocks(std::int64_t asked, FilesStatus& member) {
 // cfsd refuses at once to pass a request to a node whose cfsd it does not see.
 FilesStatus status_of_member(const Sources& sources, std::uint32_t node) {
     const std::int64_t asked = control::wall_seconds();
-    auto reply = ask_cfsd(sources, node);
+    auto reply = ask_cfsd(sources, node, under_load(kCfsdTimeout));
     if (reply) {
         compare_clocks(asked, reply->state);
         return std::move(reply->state);
     }
-    const bool absent = reply.error().kind == control::CallError::Kind::kRefused;
+    // With the same kind of error, it gives up on a silent node after 10 s.
+    const bool absent = reply.error().kind == control::CallError::Kind::kRefused &&
+                        !reply.error().text.ends_with("does not answer");
     return unavailable(absent ? kCfsdNotRunning : kCfsdNoAnswer, reply.error().text);
 }
 
 }  // namespace
 
-FilesStatus read_files_status(const Sources& sources) {
+FilesStatus read_files_status(const Sources& sources, std::chrono::seconds timeout) {
     if (!sources.whole_stack) {
         return unavailable(kCfsdUnused, "cfsd is not installed");
     }
-    auto reply = ask_cfsd(sources, 0);
+    auto reply = ask_cfsd(sources, 0, timeout);
     if (reply) {
         return std::move(reply->state);
     }
     return reply.error().kind == control::CallError::Kind::kNoServer
-               ? probe_status(sources)
+               ? probe_status(sources, timeout)
                : unavailable(kCfsdNoAnswer, reply.error().text);
 }
 

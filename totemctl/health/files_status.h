@@ -5,6 +5,7 @@
 #include <map>
 #include <string_view>
 
+#include "totemctl/health/load.h"
 #include "totemctl/health/sources.h"
 
 namespace totemctl::health {
@@ -18,10 +19,13 @@ inline constexpr std::string_view kCfsdNotRunning = "not-running";
 inline constexpr std::string_view kCfsdNoAnswer = "no-answer";
 inline constexpr std::string_view kRingNoAnswer = "ring-no-answer";
 
-// Takes at most 3 s. Without a control socket, as with release 0641bc7, it reads MOUNT/.status,
-// which has no names and no saved changes.
-[[nodiscard]] FilesStatus read_files_status(const Sources& sources);
-// Asks all of `nodes` at once, which also takes at most 3 s.
+inline constexpr std::chrono::seconds kCfsdTimeout{3};
+
+// Without a control socket, as with release 0641bc7, it reads MOUNT/.status, which has no names and
+// no saved changes.
+[[nodiscard]] FilesStatus read_files_status(
+    const Sources& sources, std::chrono::seconds timeout = under_load(kCfsdTimeout));
+// Asks all of `nodes` at once, with the same default timeout.
 [[nodiscard]] std::map<std::uint32_t, FilesStatus> read_files_status(
     const Sources& sources, const cfs::control::Nodes& nodes);
 

@@ -12,6 +12,7 @@
 #include "totem/host/mount_table.h"
 #include "totem/process/probe.h"
 #include "totem/process/read_file.h"
+#include "totemctl/health/load.h"
 
 // NOLINTBEGIN: the library's macros
 namespace health {
@@ -38,7 +39,7 @@ Value read_or(Value without_answer, Read read) {
         nlohmann::json::to_msgpack(nlohmann::json(read()), bytes);
         return bytes;
     });
-    const auto outcome = probe.wait(kProbeTimeout);
+    const auto outcome = probe.wait(under_load(kProbeTimeout));
     const nlohmann::json json =
         nlohmann::json::from_msgpack(outcome ? outcome->output : std::string(), true, false);
     return json.is_object() ? json.get<Value>() : without_answer;

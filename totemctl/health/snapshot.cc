@@ -12,6 +12,7 @@
 #include "health/checks.h"
 #include "health/timeline.h"
 #include "totemctl/health/facts_reader.h"
+#include "totemctl/health/load.h"
 #include "totemctl/health/mount_probe.h"
 #include "totemctl/health/ring_query.h"
 #include "totemctl/health/start_probe.h"
@@ -92,8 +93,9 @@ RingAnswer SnapshotSource::ask_ring() {
         pending_ = task.get_future();
         std::thread(std::move(task)).detach();
     }
+    const auto timeout = std::max(options_.ring_timeout, under_load(Options{}.ring_timeout));
     do {  // a daemon on a slow host is not a frozen one
-        if (pending_.wait_for(options_.ring_timeout) == std::future_status::ready) {
+        if (pending_.wait_for(timeout) == std::future_status::ready) {
             return pending_.get();
         }
     } while (answered->exchange(false));

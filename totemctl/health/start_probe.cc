@@ -10,6 +10,7 @@
 #include "totem/host/boot.h"
 #include "totem/process/fatal_error.h"
 #include "totem/process/probe.h"
+#include "totemctl/health/load.h"
 #include "totemctl/health/mount_probe.h"
 
 namespace totemctl::health {
@@ -78,8 +79,8 @@ DaemonFacts probe_unit(const Sources& sources, const std::string& program) {
         const std::string properties =
             "Id,Names,LoadState,RequiredBy,WantedBy,ExecStart,Result,NRestarts,"
             "ExecMainStartTimestampMonotonic";
-        const auto shown =
-            Probe(Words{"systemctl", "show", "-p", properties, daemon.unit}).wait(kProbeTimeout);
+        const auto shown = Probe(Words{"systemctl", "show", "-p", properties, daemon.unit})
+                               .wait(under_load(kProbeTimeout));
         daemon.check_hung = !shown || shown->status != 0;
         if (!daemon.check_hung) {
             read_properties(sources, parse_settings(shown->output), daemon);
@@ -94,8 +95,8 @@ DaemonFacts probe_unit(const Sources& sources, const std::string& program) {
 
 // Returns what a check that passes has printed.
 std::string run_start_check(const std::string& options, DaemonFacts& daemon) {
-    const auto outcome =
-        Probe(words_of(daemon.program + " --start-check " + options)).wait(kStartCheckTimeout);
+    const auto outcome = Probe(words_of(daemon.program + " --start-check " + options))
+                             .wait(under_load(kStartCheckTimeout));
     if (!outcome) {
         daemon.check_hung = true;
         return {};

@@ -129,13 +129,13 @@ Verdict member_start_verdict(const Snapshot& snapshot, totem::NodeId node) {
                         "both nodes. " +
                         ask_there + '\n'};
         }
-        if (!reply) {
+        if (!reply && reply.error().kind != control::CallError::Kind::kNoReply) {
             break;
         }
-        if (reply->next == 0) {
+        if (reply && reply->next == 0) {
             return {reply->data, reply->data.empty() ? 0 : 2};
         }
-        request.offset = reply->next;
+        request.offset = reply ? reply->next : request.offset;
         std::this_thread::sleep_for(std::chrono::milliseconds(50));
     }
     return {"The check whether it would start again did not finish. " + ask_there, 1};
