@@ -7,7 +7,7 @@ quorate_shell(pvecm_commands
     new_file.cc parameters.cc program.cc usage.cc help_index.cc screen.cc
     cfsd.cc
     commands/remote.cc remote/remote_host.cc system/run_program.cc
-    cluster_lock.cc config_change.cc
+    cluster_lock.cc config_change.cc interrupt_cleanup.cc
     proxmox/proxmox.cc remote/login.cc remote/node_login.cc
     commands/conflict.cc conflict/comparison.cc conflict/restore.cc
     commands/preflight.cc preflight/agent.cc preflight/networks.cc preflight/prober.cc preflight/session.cc preflight/verdict.cc

@@ -46,6 +46,10 @@ class LockMarker {
         return file.valid() ? 0 : errno;
     }
 
+    [[nodiscard]] std::unique_ptr<InterruptCleanup> cleanup_of(std::string directory) const {
+        return std::make_unique<InterruptCleanup>(std::move(directory), in_memory_, on_disk_);
+    }
+
     void clear() const {
         if (!on_disk_.empty()) {
             remove_file(on_disk_);
@@ -104,6 +108,7 @@ totem::Result<ClusterLock, std::string> ClusterLock::take(const Place& place,
     }
     const std::string directory = lock_directory(place);
     const LockMarker marker{place};
+    auto cleanup = marker.cleanup_of(directory);
     int error = make_directory(place.mount + "/priv");
     error = error == 0 || error == EEXIST ? make_directory(place.mount + "/priv/lock") : error;
     const auto deadline = Clock::now() + timeout;
@@ -130,7 +135,7 @@ totem::Result<ClusterLock, std::string> ClusterLock::take(const Place& place,
         return totem::Unexpected{"error with cfs lock '" + place.name +
                                  "': " + lock_error_text(error)};
     }
-    return ClusterLock{std::move(*local), place};
+    return ClusterLock{std::move(*local), place, std::move(cleanup)};
 }
 
 bool ClusterLock::is_taken(const Place& place) {
@@ -150,6 +155,7 @@ void ClusterLock::free_abandoned(const Place& place) {
 ClusterLock::ClusterLock(ClusterLock&& other) noexcept
     : local_(std::move(other.local_)),
       place_(std::move(other.place_)),
+      cleanup_(std::move(other.cleanup_)),
       held_(std::exchange(other.held_, false)) {}
 
 bool ClusterLock::renew() { return held_ && ::utime(lock_directory(place_).c_str(), nullptr) == 0; }
@@ -159,6 +165,7 @@ void ClusterLock::release() noexcept {
         (::rmdir(lock_directory(place_).c_str()) == 0 || errno == ENOENT)) {
         LockMarker{place_}.clear();
     }
+    cleanup_.reset();
     const LocalLock released = std::move(local_);
 }
 

@@ -3,16 +3,18 @@
 
 #include <chrono>
 #include <iosfwd>
+#include <memory>
 #include <string>
 #include <utility>
 
+#include "pvecm/interrupt_cleanup.h"
 #include "pvecm/local_lock.h"
 #include "totem/core/result.h"
 
 namespace pvecm {
 
-// Held until it is released or destroyed. The lock of a pvecm that was killed is free at once for
-// the same node, also after a power cut, and after 120 s for the others.
+// Held until it is released or destroyed, or the program is interrupted. After SIGKILL or a power
+// cut, it is free at once for the same node, and after 120 s for the others.
 class ClusterLock {
   public:
     struct Place {
@@ -45,11 +47,12 @@ class ClusterLock {
     void release() noexcept;
 
   private:
-    ClusterLock(LocalLock local, Place place)
-        : local_(std::move(local)), place_(std::move(place)) {}
+    ClusterLock(LocalLock local, Place place, std::unique_ptr<InterruptCleanup> cleanup = {})
+        : local_(std::move(local)), place_(std::move(place)), cleanup_(std::move(cleanup)) {}
 
     LocalLock local_;
     Place place_;
+    std::unique_ptr<InterruptCleanup> cleanup_;
     bool held_ = true;
 };
 

@@ -36,15 +36,42 @@ Result<std::string, std::string> text_or_nothing(const std::string& path) {
     return read_text(path);
 }
 
+std::string changed_meanwhile(const std::string& path) {
+    return path + " was changed meanwhile: repeat the command";
+}
+
+// commit_last() renames its file without the lock. So the next holder deletes that file before it
+// reads corosync.conf: either the rename fails, or the holder sees its result.
+constexpr std::string_view kLastWriteSuffix = ".pvecm-last-";
+
+void cancel_last_writes(const std::filesystem::path& path) {
+    const std::string prefix = path.string() + std::string{kLastWriteSuffix};
+    std::error_code error;
+    for (std::filesystem::directory_iterator at(path.parent_path(), error), end; at != end;
+         at.increment(error)) {
+        if (at->path().string().starts_with(prefix)) {
+            std::remove(at->path().c_str());
+        }
+    }
+}
+
 // Empty, or why `path` is as before. The name corosync.conf.new is left to administrators, who
 // prepare their edits under it.
-std::string replace_by_rename(const std::string& path, const std::string& text) {
-    const std::string temporary = path + ".pvecm-new";
+std::string replace_by_rename(const std::string& path, const std::string& text,
+                              const std::string& suffix = ".pvecm-new",
+                              const std::function<void()>& before_rename = {}) {
+    const std::string temporary = path + suffix;
     std::ofstream file(temporary, std::ios::binary | std::ios::trunc);
     file << text;
     file.close();
+    if (file && before_rename) {
+        before_rename();
+    }
     if (file && std::rename(temporary.c_str(), path.c_str()) == 0) {
         return {};
+    }
+    if (errno == ENOENT && before_rename) {
+        return changed_meanwhile(path);
     }
     const std::string why = std::generic_category().message(errno);
     std::remove(temporary.c_str());
@@ -206,19 +233,39 @@ Result<WrittenConfig, std::string> ConfigChange::preview(std::uint64_t above) co
 }
 
 Result<WrittenConfig, std::string> ConfigChange::commit(std::uint64_t above) {
+    return write(above, {});
+}
+
+Result<WrittenConfig, std::string> ConfigChange::commit_last(
+    const std::function<void()>& release_other_locks) {
+    return write(0, release_other_locks);
+}
+
+Result<WrittenConfig, std::string> ConfigChange::write(
+    std::uint64_t above, const std::function<void()>& release_other_locks) {
     auto written = preview(above);
     if (!written) {
         return written;
     }
     const std::string& path = context_->shared_config_path;
-    const auto lock = ClusterLock::take(config_lock(*context_), context_->err);
+    auto lock = ClusterLock::take(config_lock(*context_), context_->err);
     if (!lock) {
         return Unexpected{lock.error()};
     }
+    cancel_last_writes(path);
     if (const auto now = text_or_nothing(path); !now || *now != shared_text_) {
-        return Unexpected{now ? path + " was changed meanwhile: repeat the command" : now.error()};
+        return Unexpected{now ? changed_meanwhile(path) : now.error()};
     }
-    if (std::string wrong = replace_by_rename(path, written->text); !wrong.empty()) {
+    // This lock goes last, since Proxmox VE's own tools know only that one.
+    const auto release_locks = [&] {
+        release_other_locks();
+        lock->release();
+    };
+    const std::string own_suffix = std::string{kLastWriteSuffix} + context_->host.host_name();
+    std::string wrong = release_other_locks
+                            ? replace_by_rename(path, written->text, own_suffix, release_locks)
+                            : replace_by_rename(path, written->text);
+    if (!wrong.empty()) {
         return Unexpected{std::move(wrong)};
     }
     context_->host.log("corosync.conf version " + std::to_string(written->version) +

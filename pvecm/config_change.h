@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 
@@ -65,6 +66,10 @@ class ConfigChange {
     [[nodiscard]] totem::Result<WrittenConfig, std::string> preview(std::uint64_t above = 0) const;
     // Writes that, unless the cluster's file has changed since it was read.
     [[nodiscard]] totem::Result<WrittenConfig, std::string> commit(std::uint64_t above = 0);
+    // The same for a file after which this node cannot write, and so could not release its locks.
+    // Just before the file takes effect, it releases its own lock and calls `release_other_locks`.
+    [[nodiscard]] totem::Result<WrittenConfig, std::string> commit_last(
+        const std::function<void()>& release_other_locks);
 
   private:
     explicit ConfigChange(Context& context) : context_(&context) {}
@@ -73,6 +78,8 @@ class ConfigChange {
     [[nodiscard]] std::string start_from(const std::string& text, const std::string& file_name);
     // Why nodes would not take `text`, one line each; empty if they would.
     [[nodiscard]] std::string objections(const std::string& text) const;
+    [[nodiscard]] totem::Result<WrittenConfig, std::string> write(
+        std::uint64_t above, const std::function<void()>& release_other_locks);
 
     Context* context_;
     std::string shared_text_;

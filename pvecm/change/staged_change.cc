@@ -10,6 +10,7 @@
 #include "pvecm/change/observe.h"
 #include "pvecm/change/review.h"
 #include "pvecm/new_file.h"
+#include "reconfig/change/forecast.h"
 #include "totem/config/timers.h"
 
 namespace pvecm {
@@ -193,6 +194,7 @@ totem::Result<change::Action, std::string> StagedChange::await_action() {
         if (!seen) {
             return Unexpected{seen.error()};
         }
+        seen_ = *seen;
         change::Action action = change_->next(*seen);
         if (const auto* refuse = std::get_if<change::Refuse>(&action)) {
             return Unexpected{obstacle_text(context_, refuse->why, options_.request, names_)};
@@ -243,6 +245,13 @@ StagedChange::Error StagedChange::set_expected(std::uint32_t votes,
     return std::nullopt;
 }
 
+bool StagedChange::is_last_write(change::Stage stage) const {
+    const change::Layout& to = options_.request.to;
+    return stage == change::Stage::kTarget && !to.nodes.empty() &&
+           (!to.nodes.contains(seen_.self) ||
+            (options_.may_end_without_quorum && !has_quorum(to, seen_)));
+}
+
 StagedChange::Error StagedChange::write(change::Stage stage) {
     // Its commit fails if the file changes after this, and hold_lock() if it has changed before.
     auto file = ConfigChange::replace(context_, options_.stages.at(stage), file_name_);
@@ -254,7 +263,8 @@ StagedChange::Error StagedChange::write(change::Stage stage) {
     if (options_.before_write) {
         options_.before_write(stage);
     }
-    auto written = file->commit();
+    auto written =
+        is_last_write(stage) ? file->commit_last([this] { lock_.reset(); }) : file->commit();
     if (!written) {
         return written.error();
     }

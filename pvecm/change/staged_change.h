@@ -39,6 +39,8 @@ class StagedChange {
         std::map<reconfig::change::Stage, std::string> stages = {};
         // Longer than cfsd takes to repeat a reload that a node has missed.
         std::chrono::seconds reload_timeout{30};
+        // The command does not wait for a quorum that the change costs, as until a new node starts.
+        bool may_end_without_quorum = false;
         // Called when a step is about to be written, and when it has been.
         std::function<void(reconfig::change::Stage)> before_write = {};
         std::function<void()> after_write = {};
@@ -92,6 +94,8 @@ class StagedChange {
                                      const reconfig::change::Observation& seen);
     [[nodiscard]] Error run_steps();
     void name_nodes_left_behind() const;
+    // Whether this node cannot write after that step, for as long as the command runs.
+    [[nodiscard]] bool is_last_write(reconfig::change::Stage stage) const;
     [[nodiscard]] Error write(reconfig::change::Stage stage);
 
     Context& context_;
@@ -103,6 +107,7 @@ class StagedChange {
     Options options_;
     std::optional<reconfig::change::Change> change_;
     totem::config::ClusterConfig running_;
+    reconfig::change::Observation seen_;  // the last
     NodeNames names_;
     std::string file_name_;
     std::string shared_text_;  // what the cluster's file must hold before the next write

@@ -135,6 +135,9 @@ class Admission {
 
     [[nodiscard]] bool listed() const { return placement_.listed; }
 
+    // The node starts only after the command has ended.
+    void expect_late_start() { starts_late_ = true; }
+
     void finish() { change_.finish(); }
 
   private:
@@ -150,7 +153,8 @@ class Admission {
             return preview.error();
         }
         text_ = preview->text;
-        return change_.plan(*draft, {.request = {.joining = totem::NodeId{placement_.id}}});
+        return change_.plan(*draft, {.request = {.joining = totem::NodeId{placement_.id}},
+                                     .may_end_without_quorum = starts_late_});
     }
 
     // After an interrupted join, the members may not run the file that lists the node yet.
@@ -180,6 +184,7 @@ class Admission {
     NewNode node_;
     Placement placement_;
     std::string text_;
+    bool starts_late_ = false;
     StagedChange change_;
 };
 
@@ -290,6 +295,7 @@ Error add_node(Context& context, const NewNode& node, bool force) {
         return error;
     }
     Admission admission(context, node);
+    admission.expect_late_start();
     if (const Reply reply = admission.prepare(force ? IfListed::kAccept : IfListed::kRefuse);
         !reply) {
         return reply.error();
