@@ -19,6 +19,7 @@ quorate_shell(pvecm_commands
     change/observe.cc change/obstacle_text.cc change/staged_change.cc
     change/links.cc change/report.cc change/review.cc commands/config.cc commands/link.cc
     change/node_sessions.cc change/qdevice_tools.cc commands/qdevice.cc commands/rotate_key.cc
+    change/qnetd_archive.cc change/qnetd_probe.cc
     backup/restore_plan.cc backup/snapshot.cc membership/kept_guests.cc commands/backup.cc tree_path.cc
     commands/sleep.cc sleep/preview.cc sleep/sleep_change.cc
     commands/report.cc report/archive.cc report/node_report.cc report/redaction.cc
@@ -29,7 +30,8 @@ quorate_shell(pvecm_commands
 # It waits for ssh and the cluster, not for the processor, and compiles in half the time so.
 target_compile_options(pvecm_commands PRIVATE -Og)
 find_package(nlohmann_json REQUIRED)
-target_link_libraries(pvecm_commands PRIVATE nlohmann_json::nlohmann_json)
+pkg_check_modules(TLS REQUIRED IMPORTED_TARGET openssl>=3)
+target_link_libraries(pvecm_commands PRIVATE nlohmann_json::nlohmann_json PkgConfig::TLS)
 target_compile_definitions(pvecm_commands PRIVATE QUORATE_RELEASE="${PROJECT_VERSION}")
 
 # What one pvecm reads from another. It stands apart so that the fuzzer need not build all commands.

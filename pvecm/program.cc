@@ -164,10 +164,12 @@ int run_program(Context& context, std::span<const std::string> words) {
         return kFailed;
     }
     if (const auto proxmox = Proxmox::of(context); proxmox && pmxcfs_is_in_charge(context)) {
-        if (std::ranges::count(kProxmoxCommands, command.name) != 0) {
+        const bool only_ours =
+            command.name == "leave" || (values && values->find("archive") != nullptr);
+        if (!only_ours && std::ranges::count(kProxmoxCommands, command.name) != 0) {
             return proxmox->run({words.begin(), words.end()}, context.err);
         }
-        if (command.name == "leave") {
+        if (only_ours) {
             context.err
                 << "pmxcfs still serves /etc/pve on this node. Run 'quorate-move to-cfsd' first\n";
             return kFailed;

@@ -62,7 +62,8 @@ totem::Result<std::string, std::string> run_on_arbiter(const std::string& host,
         return Unexpected{child.error()};
     }
     if (child->wait(std::chrono::minutes{5}) != 0) {
-        return Unexpected{"preparing the qnetd server " + host + " over ssh failed"};
+        return Unexpected{"preparing the qnetd server " + host +
+                          " over ssh failed. Without root's ssh there, add: -archive FILE"};
     }
     auto output = read_text("/proc/self/fd/" + std::to_string(out.get()));
     if (!output) {

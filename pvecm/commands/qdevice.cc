@@ -6,6 +6,7 @@
 #include "pvecm/change/node_sessions.h"
 #include "pvecm/change/observe.h"
 #include "pvecm/change/qdevice_tools.h"
+#include "pvecm/change/qnetd_archive.h"
 #include "pvecm/change/report.h"
 #include "pvecm/change/staged_change.h"
 #include "pvecm/commands/all.h"
@@ -56,10 +57,14 @@ void add_device(ConfigChange& change, const std::string& host) {
     editor.set("quorum.device.net.tls", "on");
 }
 
+// Without `archive`, the authority is reached over ssh.
 std::string make_certificates(Context& context, NodeSessions& sessions, const std::string& host,
-                              const std::string& cluster_name) {
-    inform(context, "initializing qnetd server");
-    const auto authority = qnetd_authority(host);
+                              const std::string& cluster_name,
+                              const std::optional<QnetdArchive>& archive) {
+    if (!archive) {
+        inform(context, "initializing qnetd server");
+    }
+    const auto authority = archive ? archive->authority() : qnetd_authority(host);
     if (!authority) {
         return authority.error();
     }
@@ -75,9 +80,12 @@ std::string make_certificates(Context& context, NodeSessions& sessions, const st
     if (!request) {
         return request.error();
     }
-    inform(context, "copying exported cert request to qnetd server");
+    if (!archive) {
+        inform(context, "copying exported cert request to qnetd server");
+    }
     inform(context, "sign and export cluster cert");
-    const auto certificate = qnetd_sign(host, cluster_name, request->text("data"));
+    const auto certificate = archive ? archive->sign(request->text("data"))
+                                     : qnetd_sign(host, cluster_name, request->text("data"));
     if (!certificate) {
         return certificate.error();
     }
@@ -131,8 +139,13 @@ std::string why_no_device(const ClusterNodes& cluster, bool force) {
                  : "a certificate needs a totem.cluster_name of letters, digits and hyphens";
 }
 
+struct DeviceSetup {
+    bool replace = false;  // a device and certificates that exist already
+    std::optional<QnetdArchive> archive{};
+};
+
 std::string install_device(Context& context, const Values& values, const ClusterNodes& cluster,
-                           StagedChange& change, bool replace) {
+                           StagedChange& change, const DeviceSetup& setup) {
     const std::string* network = values.find("network");
     auto sessions = NodeSessions::open(context, cluster, network != nullptr ? *network : "");
     if (!sessions) {
@@ -142,14 +155,14 @@ std::string install_device(Context& context, const Values& values, const Cluster
     if (!states) {
         return states.error();
     }
-    if (!replace &&
+    if (!setup.replace &&
         std::ranges::any_of(*states, [](const Message& one) { return one.has("store"); })) {
         return "QDevice certificate store already initialised, set force to delete!";
     }
     std::string error = change.begin().value_or("");
     if (error.empty()) {
         error = make_certificates(context, *sessions, values.text("address"),
-                                  cluster.config.totem.cluster_name);
+                                  cluster.config.totem.cluster_name, setup.archive);
     }
     if (error.empty()) {
         inform(context, "add QDevice to cluster configuration");
@@ -158,9 +171,35 @@ std::string install_device(Context& context, const Values& values, const Cluster
     return error.empty() ? start_devices(context, *sessions) : error;
 }
 
+// The wait for the administrator comes before the lock and the change. A device that is listed but
+// does not vote would cost a cluster with two_node its tolerance of a failure.
+totem::Result<QnetdArchive, std::string> deliver_archive(Context& context, const Values& values,
+                                                         bool replace) {
+    const auto cluster = ClusterNodes::read(context);
+    const std::string refusal =
+        cluster ? check_mounted(context).value_or(why_no_device(*cluster, replace))
+                : cluster.error();
+    if (!refusal.empty()) {
+        return totem::Unexpected{refusal};
+    }
+    const std::string& path = values.text("archive");
+    auto archive = QnetdArchive::open(context, path);
+    const auto error =
+        archive ? archive->await_qnetd(context, values.text("address"), path) : std::nullopt;
+    return error ? totem::Unexpected{*error} : std::move(archive);
+}
+
 std::string set_up_device(Context& context, const Values& values) {
     const std::string subject = "qdevice setup " + values.text("address");
     const bool replace = values.flag("force") || StagedChange::was_interrupted(context, subject);
+    DeviceSetup setup{replace};
+    if (values.find("archive") == nullptr) {
+        setup.archive = QnetdArchive::used_by(context, values.text("address"));
+    } else if (auto delivered = deliver_archive(context, values, replace)) {
+        setup.archive = std::move(*delivered);
+    } else {
+        return delivered.error();
+    }
     StagedChange change{context, subject};
     const auto cluster = ClusterNodes::read(context);
     auto draft = cluster ? ConfigChange::begin(context) : totem::Unexpected{cluster.error()};
@@ -172,7 +211,7 @@ std::string set_up_device(Context& context, const Values& values) {
         add_device(*draft, values.text("address"));
         error = change.plan(*draft, {.request = {.concerns_all = true}}).value_or("");
     }
-    error = error.empty() ? install_device(context, values, *cluster, change, replace) : error;
+    error = error.empty() ? install_device(context, values, *cluster, change, setup) : error;
     if (error.empty()) {
         change.finish();
     }
@@ -318,7 +357,10 @@ Command qdevice_setup_command() {
     return {"qdevice setup",
             "Add a quorum device: a vote from corosync-qnetd on another machine.",
             {.arguments = {{"address", Format::kAddress, "The machine that runs corosync-qnetd."}},
-             .options = {{"force", Format::kFlag,
+             .options = {{"archive", Format::kText,
+                          "Use no ssh to that machine: write its certificate database to this "
+                          "file, and wait until it is unpacked there."},
+                         {"force", Format::kFlag,
                           "Replace a device or its certificates; allow an odd node count."},
                          {"network", Format::kText,
                           "CIDR of the ring network over which ssh reaches the nodes."}}},

@@ -1,0 +1,229 @@
+#include "pvecm/change/qnetd_archive.h"
+
+#include <algorithm>
+#include <cctype>
+#include <cerrno>
+#include <cstdio>
+#include <cstdlib>
+#include <filesystem>
+#include <fstream>
+#include <map>
+#include <ostream>
+#include <span>
+#include <sys/stat.h>
+#include <system_error>
+#include <thread>
+#include <unistd.h>
+
+#include "pvecm/change/qnetd_probe.h"
+#include "pvecm/config_change.h"
+#include "pvecm/membership/node_directory.h"
+#include "pvecm/new_file.h"
+#include "pvecm/system/run_program.h"
+
+namespace pvecm {
+
+namespace {
+
+constexpr unsigned kQnetdArchiveMode = 0600;
+constexpr off_t kQnetdArchiveBytesMax = off_t{1} << 20U;  // as for a file in /etc/pve
+constexpr std::chrono::minutes kUnpackTimeout{30};
+
+// qnetd and corosync-qdevice look for these nicknames and subjects. Certificates are valid from a
+// year ago, since the clock of a router may be behind. Debian's qnetd reads its database through
+// the group coroqnetd, and tar looks up that name when it unpacks.
+constexpr std::string_view kMakeDatabase = R"(
+mkdir nssdb
+head -c 64 /dev/urandom >noise
+certutil -N -d sql:nssdb --empty-password
+issue() { certutil -S -d sql:nssdb -z noise -w -12 -v 1200 "$@"; }
+printf 'y\n0\ny\n' | issue -n 'QNet CA' -s 'CN=QNet CA' -x -t CT,, -m 1 -2 >/dev/null
+issue -n 'QNetd Cert' -s 'CN=Qnetd Server' -c 'QNet CA' -t u,u,u -m 2
+certutil -L -d sql:nssdb -n 'QNet CA' -a >nssdb/qnetd-cacert.crt
+rm nssdb/pkcs11.txt
+tar -czf result --owner=root:0 --group=coroqnetd:0 --mode=u=rwX,g=rX,o= nssdb
+)";
+// An archive that the administrator has packed may have the files at any depth.
+constexpr std::string_view kUnpackDatabase = R"(
+tar -xf archive --no-same-owner --transform='s|.*/||' --no-anchored cert9.db key4.db
+)";
+constexpr std::string_view kExportAuthority = R"(
+certutil -L -d sql:. | grep -q '^QNet CA .*u,' || { echo "it lacks the authority's key"; exit 1; }
+certutil -L -d sql:. -n 'QNet CA' -a >result
+)";
+constexpr std::string_view kSignRequest = R"(
+certutil -C -d sql:. -c 'QNet CA' -w -12 -v 1200 -i request -o result
+)";
+
+QnetdArchive::Result<std::string> run_with_files(const std::string& directory,
+                                                 const std::map<std::string, std::string>& files,
+                                                 const std::string& script) {
+    for (const auto& [name, text] : files) {
+        if (auto error = create_file(std::filesystem::path(directory) / name, kQnetdArchiveMode,
+                                     std::as_bytes(std::span(text)))) {
+            return totem::Unexpected{std::move(*error)};
+        }
+    }
+    auto ended =
+        run_for_output({"sh", "-ec", "cd \"$0\"" + script, directory}, std::chrono::minutes{5});
+    if (!ended || ended->status == 0) {
+        return ended ? read_text(directory + "/result") : totem::Unexpected{ended.error()};
+    }
+    ended->output.erase(ended->output.find_last_not_of('\n') + 1);
+    return totem::Unexpected{ended->status ? ended->output : "certutil got timeout"};
+}
+
+// Runs `script` in a private directory in memory that has `files`, and returns its file "result".
+QnetdArchive::Result<std::string> run_certutil(const std::string& script,
+                                               const std::map<std::string, std::string>& files) {
+    if (!run_to_end({"sh", "-c", "command -v certutil"}, std::chrono::minutes{1})) {
+        return totem::Unexpected<std::string>{
+            "certutil is missing: install the package corosync-qdevice on all nodes"};
+    }
+    std::string directory = "/run/pvecm-qnetd-XXXXXX";
+    if (::mkdtemp(directory.data()) == nullptr) {
+        return totem::Unexpected{"cannot create a directory in /run - " +
+                                 std::generic_category().message(errno)};
+    }
+    auto result = run_with_files(directory, files, script);
+    std::error_code ignored;
+    std::filesystem::remove_all(directory, ignored);
+    return result;
+}
+
+// It outlasts `qdevice remove`, so that any node can set the device up again for a new node list.
+std::string kept_archive_path(const Context& context) {
+    return membership::mount_of(context) / "priv/qnetd.tar.gz";
+}
+
+std::optional<std::string> keep_archive(const Context& context, const std::string& bytes) {
+    const std::string path = kept_archive_path(context);
+    if (const auto kept = read_text(path); kept && *kept == bytes) {
+        return std::nullopt;
+    }
+    const std::string temporary = path + '.' + std::to_string(::getpid());
+    std::error_code ignored;
+    std::filesystem::create_directory(std::filesystem::path(path).parent_path(), ignored);
+    std::ofstream file(temporary, std::ios::binary);
+    file << bytes;
+    file.close();
+    if (file && std::rename(temporary.c_str(), path.c_str()) == 0) {
+        return std::nullopt;
+    }
+    const std::string why = std::generic_category().message(errno);
+    std::remove(temporary.c_str());
+    return "cannot write '" + path + "' - " + why + ". See pvecm status";
+}
+
+std::optional<std::string> write_new_archive(const Context& context, const std::string& path) {
+    std::error_code ignored;
+    const std::string kept = kept_archive_path(context);
+    const auto bytes = std::filesystem::exists(kept, ignored)
+                           ? read_text(kept)
+                           : run_certutil(std::string{kMakeDatabase}, {});
+    if (!bytes) {
+        return bytes.error();
+    }
+    const auto error = keep_archive(context, *bytes);
+    return error ? error : create_file(path, kQnetdArchiveMode, std::as_bytes(std::span(*bytes)));
+}
+
+// The file's name in a command that the administrator will paste.
+std::string name_for_shell(const std::string& path) {
+    const std::string name = std::filesystem::path(path).filename();
+    const bool plain = std::ranges::all_of(name, [](unsigned char c) {
+        return std::isalnum(c) != 0 || c == '.' || c == '-' || c == '_';
+    });
+    return plain ? name : "FILE";
+}
+
+std::string unpack_instructions(const std::string& host, const std::string& path) {
+    return "The certificate database for corosync-qnetd is in '" + path +
+           "'. Keep it secret.\n\n"
+           "It replaces qnetd's own, and so locks out any other cluster that uses this qnetd.\n"
+           "If 'corosync-qnetd-tool -l' lists one, pack qnetd's database instead, and repeat\n"
+           "this command with that file:\n\n"
+           "    tar -C /etc/corosync/qnetd -czf in-use.tar.gz nssdb\n\n"
+           "Otherwise copy the archive to " +
+           host +
+           ", and run there as root:\n\n"
+           "    tar -C /etc/corosync/qnetd -xzf " +
+           name_for_shell(path) +
+           "\n    systemctl restart corosync-qnetd\n\n"
+           "For a container, unpack it into the volume for that directory, give nssdb to the\n"
+           "user that runs qnetd (chown -R), and restart the container.\n\n"
+           "The cluster stays as it is until qnetd is ready. You can interrupt this command,\n"
+           "and repeat it later.\n\n";
+}
+
+}  // namespace
+
+QnetdArchive::Result<QnetdArchive> QnetdArchive::read(const std::string& path) {
+    auto bytes = read_text(path);
+    if (!bytes) {
+        return totem::Unexpected{bytes.error()};
+    }
+    auto authority = run_certutil(std::string{kUnpackDatabase} + std::string{kExportAuthority},
+                                  {{"archive", *bytes}});
+    if (!authority) {
+        return totem::Unexpected{"cannot use '" + path +
+                                 "' as a tar archive of qnetd's directory nssdb:\n" +
+                                 authority.error()};
+    }
+    return QnetdArchive{std::move(*bytes), std::move(*authority)};
+}
+
+QnetdArchive::Result<QnetdArchive> QnetdArchive::open(const Context& context,
+                                                      const std::string& path) {
+    struct stat status {};
+    if (::lstat(path.c_str(), &status) != 0) {
+        const auto error = write_new_archive(context, path);
+        return error ? totem::Unexpected{*error} : read(path);
+    }
+    // Another user could have put an authority of their own there.
+    if (!S_ISREG(status.st_mode) || status.st_uid != ::geteuid() ||
+        status.st_size > kQnetdArchiveBytesMax) {
+        return totem::Unexpected{"-archive: '" + path +
+                                 "' must be a new name, or a file of root's of at most 1 MiB"};
+    }
+    auto archive = read(path);
+    if (archive && (status.st_mode & (S_IRWXG | S_IRWXO)) != 0 &&
+        ::chmod(path.c_str(), kQnetdArchiveMode) != 0) {
+        return totem::Unexpected{"cannot make '" + path + "' private - " +
+                                 std::generic_category().message(errno)};
+    }
+    return archive;
+}
+
+std::optional<QnetdArchive> QnetdArchive::used_by(const Context& context, const std::string& host) {
+    auto archive = read(kept_archive_path(context));
+    return archive && !check_qnetd(host, archive->authority_) ? std::optional{std::move(*archive)}
+                                                              : std::nullopt;
+}
+
+std::optional<std::string> QnetdArchive::await_qnetd(Context& context, const std::string& host,
+                                                     const std::string& path) const {
+    const auto deadline = std::chrono::steady_clock::now() + kUnpackTimeout;
+    std::string shown;
+    while (const auto lack = check_qnetd(host, authority_)) {
+        if (std::chrono::steady_clock::now() >= deadline) {
+            return "gave up after " + std::to_string(kUnpackTimeout.count()) +
+                   " minutes: " + *lack + ". The cluster is unchanged. Repeat the command to go on";
+        }
+        if (*lack != shown) {
+            context.out << (shown.empty() ? unpack_instructions(host, path) : "") << "waiting for "
+                        << host << ": " << *lack << '\n'
+                        << std::flush;
+            shown = *lack;
+        }
+        std::this_thread::sleep_for(std::chrono::seconds{2});
+    }
+    return keep_archive(context, bytes_);
+}
+
+QnetdArchive::Result<std::string> QnetdArchive::sign(const std::string& request) const {
+    return run_certutil(std::string{kUnpackDatabase} + std::string{kSignRequest},
+                        {{"archive", bytes_}, {"request", request}});
+}
+
+}  // namespace pvecm

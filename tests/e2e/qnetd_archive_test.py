@@ -1,0 +1,145 @@
+#!/usr/bin/env python3
+"""pvecm qdevice setup -archive: Debian's corosync-qnetd votes on a machine without sshd."""
+
+import os
+import re
+import sys
+import unittest
+
+import changes
+import harness
+from harness import wait_for
+from machines import SHARED_CONF, TOOLS
+
+sys.path.append(os.path.join(harness.SOURCE, "tests", "docs"))
+import shown  # noqa: E402
+
+NAS = 3
+ARCHIVE = "/run/qnetd.tar.gz"
+SETUP = "pvecm qdevice setup 10.99.0.3 -archive qnetd.tar.gz"
+UNPACK = ["tar -C /etc/corosync/qnetd -xzf qnetd.tar.gz", "systemctl restart corosync-qnetd"]
+# As Debian's unit does, but TLS is required. The user needs a copy of the programs that it can read.
+RESTART = """#!/bin/sh
+pid=$(pgrep -x corosync-qnetd) && kill $pid
+while pgrep -x corosync-qnetd >/dev/null; do sleep 0.05; done
+install -d -o coroqnetd /run/corosync-qnetd
+LD_LIBRARY_PATH=/run/peer/libs setsid --fork setpriv --reuid coroqnetd --regid coroqnetd --clear-groups \\
+    /run/peer/corosync-qnetd -f -s ${TLS:-req} </dev/null >>/var/log/qnetd.log 2>&1
+"""
+# What Debian's package does when it is installed.
+INSTALL = """
+kill $(pgrep -x sshd)
+sed -i /^coroqnetd:/d /etc/passwd /etc/group
+echo coroqnetd:x:4711:4712::/:/bin/false >>/etc/passwd; echo coroqnetd:x:4712: >>/etc/group
+mkdir -p /run/peer /etc/corosync/qnetd; cp -a {0}/libs {0}/usr/bin/corosync-qnetd /run/peer
+corosync-qnetd-certutil -i -G 2>&1
+cd /etc/corosync/qnetd/nssdb; chgrp coroqnetd . cert9.db key4.db
+""".format(harness.PEER)
+
+
+class Archive(changes.ChangeTest):
+    def start_with_nas(self, spare=1):
+        lab = self.start(2, spare=spare, transport="knet", quorum="  two_node: 1\n")
+        changes.install_device_programs(lab)
+        lab.write(NAS, TOOLS + "/systemctl", RESTART, "755")
+        lab.shell(NAS, INSTALL)
+        return lab
+
+    def read_until(self, child, text):
+        printed = ""
+        while text not in printed:
+            line = child.stdout.readline()
+            self.assertTrue(line, "it ended without %r:\n%s" % (text, printed))
+            printed += line
+        return printed
+
+    def begin(self, node, text):
+        """Starts the setup, and returns it with its output up to `text`."""
+        child = self.lab.background(node, "timeout", "120", "sh", "-c", "cd /run; echo $$; exec " + SETUP)
+        return child, self.read_until(child, text)
+
+    def copy(self, source, target, path=ARCHIVE):
+        self.lab.lab("run", str(target), "tee", path, capture_output=True,
+                     input=self.lab.lab("run", str(source), "cat", path, capture_output=True).stdout)
+
+    def assert_votes(self, nodes):
+        for node in nodes:
+            self.assertRegex(self.lab.pvecm(node, "status"), r"Total votes: +3")
+        clients = self.lab.shell(NAS, "corosync-qnetd-tool -lv")
+        self.assertEqual(len(re.findall(r"TLS active:\s+Yes \(client certificate verified\)", clients)), len(nodes))
+
+    def test_as_the_guide_shows_it(self):
+        self.assertLessEqual({SETUP, *UNPACK}, set(shown.other_commands(shown.read(shown.GUIDE))))
+        lab = self.start_with_nas()
+        before = lab.run(1, "cat", SHARED_CONF)
+        first, printed = self.begin(1, "TCP port 5403 does not answer")
+        self.assertIn("".join("    %s\n" % command for command in UNPACK), printed)
+        self.assertEqual(lab.shell(1, "stat -c '%a %U' " + ARCHIVE), "600 root\n")
+        lab.shell(NAS, UNPACK[1])
+        self.read_until(first, "runs with another certificate database")
+        self.assertEqual(lab.shell(2, "cat %s; ls /etc/pve/priv/lock || true" % SHARED_CONF), before)
+        lab.run(1, "kill", "-KILL", printed.split()[0])
+
+        second, _ = self.begin(2, "waiting for")
+        self.assertEqual(lab.shell(2, "sha256sum " + ARCHIVE), lab.shell(1, "sha256sum " + ARCHIVE))
+        self.copy(1, NAS)
+        lab.shell(NAS, "cd /run\n" + "\n".join(UNPACK))
+        printed = second.communicate()[0]
+        self.assertEqual(second.returncode, 0, printed)
+        self.assertIn("The QDevice votes for all nodes.", printed)
+        self.assert_votes([1, 2])
+        self.assertEqual(lab.shell(NAS, "find /etc/corosync/qnetd/nssdb -perm /o=rwx"), "")
+
+    def unpack_while_it_waits(self):
+        child, _ = self.begin(1, "waiting for")
+        self.copy(1, NAS)
+        self.lab.shell(NAS, "cd /run\n" + "\n".join(UNPACK))
+        return child
+
+    def test_a_node_that_joins_later(self):
+        """It takes the place of the node that has made the archive."""
+        lab = self.start_with_nas(spare=2)
+        self.assertEqual(self.unpack_while_it_waits().wait(), 0)
+        lab.pvecm(2, "qdevice", "remove")
+        lab.pvecm(4, "add", "node2")
+        lab.pvecm(1, "leave")
+        lab.pvecm(4, "qdevice", "setup", "10.99.0.3")
+        self.assert_votes([2, 4])
+        lab.stop_daemons(2, ["corosync-qdevic", "cfsd", "totemd"], "KILL")
+        wait_for("quorum alone", lambda: (lab.members(4) or ())[::2] == (True, (3,)), 60)  # its id is 3
+        lab.wait_writable([4])
+
+    @harness.long_only
+    def test_it_is_killed_after_each_step(self):
+        lab = self.start_with_nas()
+        self.assertEqual(self.unpack_while_it_waits().wait(), 0)
+        words = ["qdevice", "setup", "10.99.0.3", "-archive", ARCHIVE]
+        for calls, count in ("link", 1), ("/^rename", 1), ("sendto", 3):
+            lab.pvecm(1, "qdevice", "remove")
+            lab.run(1, "rm", ARCHIVE)
+            self.assertTrue(changes.killed_at(lab, 1, calls, count, *words), calls)
+            lab.pvecm(1, *words)
+            self.assert_votes([1, 2])
+
+    @harness.long_only
+    def test_a_qnetd_that_serves_another_cluster_keeps_its_database(self):
+        lab = self.start_with_nas()
+        lab.shell(NAS, "TLS=off " + UNPACK[1])
+        child, printed = self.begin(1, "offers no TLS")
+        lab.run(1, "kill", printed.split()[0])
+        lab.shell(NAS, "cd /run; %s; %s" % (UNPACK[1], re.search(r"tar .* -czf .*", printed).group()))
+        self.copy(NAS, 1, "/run/in-use.tar.gz")
+        wait_for("qnetd", lambda: lab.attempt(NAS, "corosync-qnetd-tool", "-s")[0] == 0, 30)
+
+        setup = ["qdevice", "setup", "10.99.0.3", "-archive"]
+        lab.shell(1, "cd /run; echo notes >notes; cp in-use.tar.gz theirs; chown nobody theirs")
+        self.assertIn("cannot use '/run/notes' as a tar archive", self.refused(1, *setup, "/run/notes"))
+        self.assertEqual(lab.shell(1, "cat /run/notes"), "notes\n")
+        self.assertIn("a file of root's", self.refused(1, *setup, "/run/theirs"))
+        self.assertNotIn("waiting for", lab.pvecm(1, *setup, "/run/in-use.tar.gz"))
+        self.assert_votes([1, 2])
+        lab.shell(1, "cd /run; test $(stat -c %a in-use.tar.gz) = 600; cmp in-use.tar.gz /etc/pve/priv/qnetd.tar.gz")
+
+
+if __name__ == "__main__":
+    unittest.main()
