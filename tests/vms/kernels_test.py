@@ -1,4 +1,4 @@
-"""The package on real kernels: under GFS2, under Pacemaker with sbd, through power cuts, and on a bond.
+"""The package on real kernels: under GFS2, under Pacemaker with sbd, through power cuts, on a bond, and overloaded.
 
 Start it with tests/vms/run. The ring has its default timers throughout.
 """
@@ -10,6 +10,7 @@ import sys
 import time
 import unittest
 
+import overload
 import switch
 from guests import Guest, Writer, each, log, new_guests, power_off, wait_for
 
@@ -61,6 +62,7 @@ class Cluster(unittest.TestCase):
     """A subclass has `install`, which runs once on new guests, and `settle`, which runs before each case."""
 
     guests = None
+    size = 3
 
     @classmethod
     def tearDownClass(cls):
@@ -73,7 +75,7 @@ class Cluster(unittest.TestCase):
         if self.guests is None:
             type(self).guests = []
             switch.create()
-            self.guests.extend(new_guests())
+            self.guests.extend(new_guests()[:self.size])
             each(self.guests, Guest.resume_template)
             self.install()
         else:
@@ -404,6 +406,42 @@ class Bond(FilesCluster):
         self.assert_unicast_in_use(self.guests)
         self.set_querier(True)
         self.assert_unharmed()
+
+
+class Overload(Cluster):
+    """Of two nodes, the first is the tie-break node, so each write needs it. It swaps, and its processor is busy."""
+
+    size = 2
+
+    def install(self):
+        conf = re.sub(r"node {\nname: vm3[^}]*}\n", "", COROSYNC_CONF)
+        conf = conf.replace("quorum {", "quorum {\nfiles_follow_quorum: yes")
+        self.everywhere("cat >/etc/corosync/corosync.conf", conf)
+        self.everywhere("umask 077; cat >/etc/corosync/authkey", os.urandom(128).hex())
+        self.everywhere("systemctl start corosync cfsd")
+
+    def settle(self):
+        self.wait_everywhere("echo probe >/etc/pve/probe; tr -d ' \\n' </etc/pve/.status | grep -F '\"synced\":[1,2]'")
+
+    def measure(self, name):
+        self.settle()
+        figures = overload.measure(sound=self.guests[1], overloaded=self.guests[0])
+        print(f"\n{name}:", "; ".join(f"{what} {value:.4g}" for what, value in figures.items()), file=sys.stderr)
+        return figures
+
+    @on_guests
+    def test_cfsd_is_not_swapped(self):
+        """Release 0.5.0 shows that the overload reaches an unprotected cfsd. Times are only printed."""
+        overload.install_release(self.guests[0], "a1b94d6")
+        old = self.measure("0.5.0")
+        overload.remove_release(self.guests[0])
+        new = self.measure("this build")
+        self.assertGreater(old["swapped KiB"], 0)
+        self.assertEqual(new["swapped KiB"], 0)
+        self.assertLess(new["major faults"], old["major faults"] / 10)
+        self.guests[0].run("grep -x 5000 /sys/fs/cgroup/cfsd.service/cpu.weight")
+        self.assertNotIn("may delay writes", self.guests[0].run("journalctl -u cfsd"))
+        self.assert_only_left()
 
 
 if __name__ == "__main__":
