@@ -75,7 +75,16 @@ bool KnetCipher::load_hash(const KnetCrypto& crypto) {
         return false;
     }
     protection_.hash = ::EVP_MAC_CTX_get_mac_size(mac_.get());
-    return true;
+    // OpenSSL 3.0.0 to 3.0.2 start a new MAC only if they get the key again, which is slower.
+    // Distributions backport fixes, so the version number does not tell.
+    const std::array text{std::byte{1}};
+    std::array<std::byte, EVP_MAX_MD_SIZE> first{};
+    std::array<std::byte, EVP_MAX_MD_SIZE> second{};
+    if (!try_to_sign(text, first) || !try_to_sign(text, second) || first != second) {
+        ::ERR_clear_error();
+        key_for_each_packet_ = crypto.key;
+    }
+    return try_to_sign(text, second) && first == second;
 }
 
 // The cipher takes as much of the start of the key as it needs.
@@ -97,12 +106,19 @@ bool KnetCipher::load_cipher(const KnetCrypto& crypto) {
     return load(encryption_, 1) && load(decryption_, 0);
 }
 
-void KnetCipher::sign(std::span<const std::byte> text, std::span<std::byte> tag) {
+bool KnetCipher::try_to_sign(std::span<const std::byte> text, std::span<std::byte> tag) {
+    const auto key =
+        key_for_each_packet_ ? key_for_each_packet_->bytes() : std::span<const std::byte>{};
     std::size_t written = 0;
-    const bool done = ::EVP_MAC_init(mac_.get(), nullptr, 0, nullptr) == 1 &&
-                      ::EVP_MAC_update(mac_.get(), as_unsigned(text), text.size()) == 1 &&
-                      ::EVP_MAC_final(mac_.get(), as_unsigned(tag), &written, tag.size()) == 1;
-    TOTEM_CHECK(done && written == protection_.hash);
+    return ::EVP_MAC_init(mac_.get(), as_unsigned(key), key.size(), nullptr) == 1 &&
+           ::EVP_MAC_update(mac_.get(), as_unsigned(text), text.size()) == 1 &&
+           ::EVP_MAC_final(mac_.get(), as_unsigned(tag), &written, tag.size()) == 1 &&
+           written == protection_.hash;
+}
+
+void KnetCipher::sign(std::span<const std::byte> text, std::span<std::byte> tag) {
+    const bool done = try_to_sign(text, tag);
+    TOTEM_CHECK(done);
 }
 
 void KnetCipher::fill_random(std::span<std::byte> block) {

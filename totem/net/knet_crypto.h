@@ -52,11 +52,13 @@ class KnetCipher {
     KnetCipher() = default;
     [[nodiscard]] bool load_hash(const KnetCrypto& crypto);
     [[nodiscard]] bool load_cipher(const KnetCrypto& crypto);
+    [[nodiscard]] bool try_to_sign(std::span<const std::byte> text, std::span<std::byte> tag);
     void sign(std::span<const std::byte> text, std::span<std::byte> tag);
     void fill_random(std::span<std::byte> block);
 
     knet::Protection protection_;
     std::unique_ptr<evp_mac_ctx_st, Free> mac_;
+    std::shared_ptr<const SecretBytes> key_for_each_packet_;  // null: `mac_` restarts without it
     std::unique_ptr<evp_cipher_ctx_st, Free> encryption_;
     std::unique_ptr<evp_cipher_ctx_st, Free> decryption_;
     std::array<std::byte, 4096> random_{};  // drawn in bulk, since each draw is a system call

@@ -8,3 +8,4 @@ quorate_test(packet_seal_test packet_seal_test.cc replay_window_test.cc seal_key
     seal_links_test.cc seal_subkey_test.cc DEPENDS totem_seal)
 quorate_test(net_allocation_test net_allocation_test.cc DEPENDS totem_net)
 quorate_test(send_queue_test send_queue_test.cc offload_test.cc offload_guard_test.cc DEPENDS totem_net)
+quorate_test(old_openssl_test old_openssl_test.cc DEPENDS totem_knet_transport ${CMAKE_DL_LIBS})
