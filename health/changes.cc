@@ -10,6 +10,8 @@ namespace {
 
 // How far the times of two nodes may differ.
 constexpr Millis kClockSlack = 1000;
+// A daemon that starts has begun to join after this long, unless something else keeps it out.
+constexpr Millis kJoinsWithin = 30'000;
 
 // From the earliest time at which the cause of a membership change can have begun.
 Period period_of(const Event& change) {
@@ -50,6 +52,18 @@ const Event* account_of(const Timeline& timeline, const Event& change, NodeId pe
 
 std::optional<Finding> finding_if(const Event* event) {
     return event == nullptr ? std::nullopt : std::optional(finding_of(*event));
+}
+
+// The others kept this node out of their ring at some time in the period.
+std::optional<Finding> own_quarantine(const Timeline& timeline, const Period& period) {
+    const NodeId self = timeline.self();
+    const Event* start = timeline.last({Kind::kStarted, self, kNoNode, {0, period.to}});
+    const Event* event = timeline.last({Kind::kWithdrawn, self, self, period, "held"});
+    if (event == nullptr) {
+        event = timeline.last(
+            {Kind::kWithdrawn, self, self, {start == nullptr ? 0 : start->time, period.from}});
+    }
+    return finding_if(event != nullptr && event->what == "held" ? event : nullptr);
 }
 
 // A fault of `node` itself that keeps it out of a ring.
@@ -157,7 +171,8 @@ class Departure {
 
     [[nodiscard]] std::optional<Finding> faulty_node() const {
         const auto own = local_fault(*timeline_, self(), period_);
-        return own ? own : local_fault(*timeline_, peer_, period_);
+        const auto fault = own ? own : local_fault(*timeline_, peer_, period_);
+        return fault ? fault : own_quarantine(*timeline_, period_);
     }
 
     [[nodiscard]] std::optional<Finding> misconfigured() const {
@@ -254,10 +269,12 @@ Finding explain_arrival(const Timeline& timeline, const Event& change, NodeId pe
     if (met || own_start != nullptr) {
         apart.from = met ? period_of(timeline, *departure, peer).from : own_start->time;
     }
-    Finding finding{Cause::kReconnected, {peer}};
-    if (const Event* start = timeline.last({Kind::kStarted, peer, kNoNode, apart})) {
+    Period lately = period_of(change);
+    lately.from = std::max(apart.from, lately.from - kJoinsWithin);
+    Finding finding{Cause::kReconnected, {peer}, {}, {}, met ? "" : "first"};
+    if (const Event* start = timeline.last({Kind::kStarted, peer, kNoNode, lately})) {
         finding = {Cause::kStarted, {peer}, {}, {*start}};
-    } else if (!met && own_start != nullptr) {
+    } else if (!met && own_start != nullptr && own_start->time >= lately.from) {
         finding = {Cause::kStarted, {self}, {}, {*own_start}};
     }
     // What kept them apart meanwhile.
@@ -285,6 +302,9 @@ Finding explain_renewal(const Timeline& timeline, const Event& change) {
     if (const auto twin =
             finding_if(timeline.last({Kind::kDuplicateId, kNoNode, kNoNode, period}))) {
         return *twin;
+    }
+    if (const auto quarantine = own_quarantine(timeline, period)) {
+        return *quarantine;
     }
     if (!change.failed.empty()) {
         return {Cause::kNotReceiving, change.failed};

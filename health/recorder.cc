@@ -140,9 +140,10 @@ void Recorder::on_trace(const totem::Trace& trace) {
     } else if (trace.kind == totem::TraceKind::kJoinReceived && contains(members_, trace.peer)) {
         joins_[trace.peer] = journal_->now();
     } else if (trace.kind == totem::TraceKind::kWithdrawn) {
-        journal_->record({.kind = Kind::kWithdrawn,
-                          .peer = trace.peer,
-                          .what = withdrawal_name(static_cast<totem::link::Withdrawal>(trace.a))});
+        const auto reason = static_cast<totem::link::Withdrawal>(trace.a);
+        kept_out_ = trace.peer == journal_->self() ? reason : kept_out_;
+        journal_->record(
+            {.kind = Kind::kWithdrawn, .peer = trace.peer, .what = withdrawal_name(reason)});
     } else if (trace.kind == totem::TraceKind::kContactLost) {
         quorate_.reset();
         journal_->record({.kind = Kind::kContactLost, .count = static_cast<std::int64_t>(trace.a)});
@@ -364,7 +365,8 @@ std::vector<Event> Recorder::present(const Observation& seen) const {
         events.push_back(std::move(event));
     };
     const Instant now = journal_->now();
-    add({.kind = Kind::kWithdrawn, .peer = journal_->self(), .what = "none"}, now);
+    add({.kind = Kind::kWithdrawn, .peer = journal_->self(), .what = withdrawal_name(kept_out_)},
+        now);
     Nodes peers;
     for (const totem::link::PathStatus& path : seen.paths) {
         insert(peers, path.peer);

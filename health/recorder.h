@@ -114,6 +114,7 @@ class Recorder {
     std::optional<Gathering> gathering_;  // since the last membership
     std::map<NodeId, Instant> joins_;     // the last join message of each member
     std::optional<bool> quorate_;         // as last recorded; empty while the ring changes
+    totem::link::Withdrawal kept_out_{};  // why the others keep this node out of their ring
     std::map<ConditionKey, Condition> conditions_;
     std::map<std::string, Write> writes_;
     std::map<NodeId, Relay> relays_;

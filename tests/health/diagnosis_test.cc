@@ -227,6 +227,50 @@ TEST(Changes, AStartExplainsOnlyTheFirstArrivalAfterIt) {
     EXPECT_EQ(summary(changes[1].findings), "reconnected 3");
 }
 
+// Why node 4 arrives for the first time at 400000.
+std::string why_four_joined(const std::string& more) {
+    const Records records =
+        records_with(more + "membership 1 30 400000 duration=4000 members=1,2,3,4 joined=4\n");
+    return summary(explain_changes(records, 1).front().findings);
+}
+
+TEST(Changes, OnlyARecentStartExplainsAnArrival) {
+    EXPECT_EQ(why_four_joined("started 4 1 390000\n"), "started 4");
+    EXPECT_EQ(why_four_joined("started 4 1 400500\n"), "started 4");  // its clock is ahead
+    EXPECT_EQ(why_four_joined("started 4 1 220000\n"), "reconnected 4");
+    EXPECT_EQ(why_four_joined(""), "reconnected 4");
+    EXPECT_EQ(why_four_joined("started 1 20 220000\nmembership 1 21 220000 members=1\n"),
+              "reconnected 4");
+    EXPECT_EQ(why_four_joined("started 1 20 398000\nmembership 1 21 398000 members=1\n"),
+              "started 1");
+}
+
+TEST(Changes, AQuarantinedNodeNamesItsQuarantine) {
+    const auto why = [](const std::string& lines) {
+        return summary(explain_changes(records_with(lines), 1).front().findings);
+    };
+    const std::string held = "withdrawn 1 8 90000 peer=1 what=held\n";
+    const std::string alone = "membership 1 11 100000 duration=4000 members=1 left=2,3\n";
+    const std::string retry = "membership 1 12 110000 duration=4000 members=1 failed=2\n";
+    EXPECT_EQ(why(held + alone), "flapping 1");
+    EXPECT_EQ(why(held + alone + retry), "flapping 1");
+    EXPECT_EQ(why(held + "withdrawn 1 9 99000 peer=1 what=none\n" + alone), "flapping 1");
+    EXPECT_EQ(why(held + "withdrawn 1 9 91000 peer=1 what=none\n" + alone), "isolated 1>23");
+}
+
+TEST(Problems, OfAQuarantinedNodeAreItsQuarantineWhileThatLasts) {
+    Journal journal(kOne);
+    Recorder recorder(journal);
+    const auto problems_after = [&](totem::link::Withdrawal reason) {
+        recorder.on_trace(
+            {totem::TraceKind::kWithdrawn, kOne, {}, static_cast<std::uint64_t>(reason)});
+        const Situation situation{{kOne}, {kTwo, kThree}, {kOne, recorder.present({})}};
+        return summary(explain_problems(records_with(""), situation));
+    };
+    EXPECT_EQ(problems_after(totem::link::Withdrawal::kHeld), "flapping 1");
+    EXPECT_EQ(problems_after(totem::link::Withdrawal::kNone), "silent 23");
+}
+
 std::string problems(const Nodes& missing, const std::string& present,
                      const std::string& past = "") {
     Situation situation{{kOne, kTwo, kThree},

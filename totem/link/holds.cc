@@ -14,6 +14,11 @@ bool known_only_by_gossip(Instant now, const Contact& contact, Duration timeout)
            now - contact.steadiness.returned_at() >= timeout / 3;
 }
 
+// The last report stands during this node's own breaks, until the others would take it for gone.
+bool held_by_others(Instant now, const Contact& self, Duration timeout) {
+    return self.held_by != kNoNode && now - self.held_by_at < Steadiness::kGoneAfter * timeout;
+}
+
 }  // namespace
 
 std::vector<NodeId> Holds::steady_quorum(Instant now, const Contact& contact,
@@ -72,7 +77,9 @@ void Holds::tick(Instant now, bool in_force, std::vector<Trace>& traces) {
         if (const bool own = in_force && finds_unsteady(now, contact); own != contact.held) {
             table_->set_held(contact.node, own);
         }
-        const bool held = in_force && holds(now, contact);
+        const bool held = contact.node == settings_->config.self
+                              ? held_by_others(now, contact, timing.contact)
+                              : in_force && holds(now, contact);
         if (held) {
             reported_.push_back(contact.node);
         }

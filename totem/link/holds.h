@@ -27,7 +27,7 @@ class Holds {
     [[nodiscard]] bool accuses_steady_node(Instant now, const Contact& sender, Bytes frame) const;
 
     // In each round. Charges the peers for their breaks, and traces the holds that have begun or
-    // ended; there are none unless `in_force`.
+    // ended; there are none unless `in_force`. That includes a hold of this node by the others.
     void tick(Instant now, bool in_force, std::vector<Trace>& traces);
     // Marks the peers that were held at the last report.
     [[nodiscard]] std::vector<ContactStatus> marked(std::vector<ContactStatus> peers) const;

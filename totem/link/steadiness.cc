@@ -10,8 +10,7 @@ namespace {
 constexpr int kRoundTripsToSteady = 25;
 // With each echo. A peer that wakes from a pause must not seem far away.
 constexpr Duration kTripRise = std::chrono::milliseconds{5};
-constexpr int kGraveRate = 8;   // fills the bucket in a quarter of the contact timeout
-constexpr int kGoneAfter = 10;  // contact timeouts of silence
+constexpr int kGraveRate = 8;  // fills the bucket in a quarter of the contact timeout
 
 Duration debt_max(const Timing& timing) { return 2 * timing.contact; }
 

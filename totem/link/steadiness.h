@@ -19,6 +19,8 @@ namespace totem::link {
 
 class Steadiness {
   public:
+    static constexpr int kGoneAfter = 10;  // contact timeouts of silence
+
     // It has become known that there was contact at `at`.
     void on_contact(Instant now, Instant at, const Timing& timing);
     void on_round_trip(Duration trip);

@@ -397,8 +397,9 @@ std::string Sentences::event(const Event& event) const {
             return node + " reaches " + name(event.peer) + " through " + name(event.via) +
                    ", so both stay members.";
         case Kind::kWithdrawn:
-            return (event.what == "held" ? node + " kept " + name(event.peer)
-                                         : name(event.peer) + " kept itself") +
+            return (event.what != "held"       ? name(event.peer) + " kept itself"
+                    : event.node == event.peer ? "The other nodes kept " + node
+                                               : node + " kept " + name(event.peer)) +
                    " out of the ring" + at + ", so as not to hold up the others.";
         case Kind::kKilled:
             return node + " received that order" + at + '.';

@@ -43,8 +43,19 @@ class Holding : public ::testing::Test {
                totem::link::Withdrawal::kHeld;
     }
     bool ever_held(unsigned node) {
-        return std::ranges::count(ring.at(node).traces, TraceKind::kWithdrawn,
-                                  &totem::Trace::kind) != 0;
+        return std::ranges::any_of(ring.at(node).traces, [node](const totem::Trace& trace) {
+            return trace.kind == TraceKind::kWithdrawn && trace.peer != NodeId{node};
+        });
+    }
+    // What `node` has traced about itself: 1 for the start of a hold, and 0 for its end.
+    std::vector<int> own_holds(unsigned node) {
+        std::vector<int> holds;
+        for (const totem::Trace& trace : ring.at(node).traces) {
+            if (trace.kind == TraceKind::kWithdrawn && trace.peer == NodeId{node}) {
+                holds.push_back(trace.a != 0 ? 1 : 0);
+            }
+        }
+        return holds;
     }
 
     unsigned distant = 3;
@@ -63,6 +74,23 @@ TEST_F(Holding, BeginsWithTheSecondBreakAndEndsWhenContactIsSteady) {
     EXPECT_TRUE(admitted());
     EXPECT_TRUE(ever_held(2));
     EXPECT_FALSE(ever_held(3));
+}
+
+TEST_F(Holding, IsKnownToTheHeldNodeAlsoDuringItsBreaks) {
+    for (int time = 0; time < 4; ++time) {
+        break_line();
+    }
+    EXPECT_EQ(own_holds(3), std::vector{1});
+    pass(2 * kTimeout, nothing);
+    EXPECT_EQ(own_holds(3), (std::vector{1, 0}));
+    EXPECT_TRUE(own_holds(1).empty());
+}
+
+TEST_F(Holding, IsForgottenByAHeldNodeThatStaysCutOff) {
+    break_line();
+    break_line();
+    pass(11 * kTimeout, between(3, {1, 2}));
+    EXPECT_EQ(own_holds(3), (std::vector{1, 0}));
 }
 
 TEST_F(Holding, IsSharedByTheSteadyNodes) {
