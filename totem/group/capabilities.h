@@ -42,6 +42,12 @@ inline constexpr std::size_t kCapabilitiesBodyBytes = 16;
 
 class Capabilities {
   public:
+    struct Member {
+        NodeId node = kNoNode;
+        bool announced = false;
+        std::uint64_t features = 0;
+    };
+
     // A synchronisation of `members` (ascending) begins: nothing is known of them.
     void begin(std::span<const NodeId> members);
     // An announcement; `message` starts with the service header. One of a format that is newer than
@@ -50,16 +56,11 @@ class Capabilities {
 
     // Features that every member announced.
     [[nodiscard]] std::uint64_t common() const noexcept;
+    [[nodiscard]] std::span<const Member> members() const noexcept { return members_; }
 
     void hash(StateHash& into) const;
 
   private:
-    struct Member {
-        NodeId node = kNoNode;
-        bool announced = false;
-        std::uint64_t features = 0;
-    };
-
     std::vector<Member> members_;
 };
 

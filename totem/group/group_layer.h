@@ -50,6 +50,9 @@ class GroupLayer {
     [[nodiscard]] std::optional<std::size_t> take_lease_ended() noexcept {
         return outbox_.take_lease_ended();
     }
+    [[nodiscard]] std::span<const Capabilities::Member> take_announcements() noexcept {
+        return multiplexer_.take_announcements();
+    }
     [[nodiscard]] std::string_view fencing_client() const noexcept {
         return outbox_.fencing_client();
     }

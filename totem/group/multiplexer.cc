@@ -139,6 +139,11 @@ std::optional<Instant> Multiplexer::wake_at() const {
     return earlier(earlier(out_->next_wake(), sync_.notice_at()), held_until_);
 }
 
+std::span<const Capabilities::Member> Multiplexer::take_announcements() noexcept {
+    return std::exchange(announcements_due_, false) ? capabilities_.members()
+                                                    : std::span<const Capabilities::Member>{};
+}
+
 void Multiplexer::hash(StateHash& into) const {
     sync_.hash(into);
     capabilities_.hash(into);
@@ -233,6 +238,7 @@ void Multiplexer::on_sync_message(NodeId sender, const FrameRef& message) {
     }
     if (decoded->kind == SyncMessageKind::kServiceBuild) {
         if (sync_.on_service_build(sender, decoded->ring, decoded->services)) {
+            announcements_due_ = true;  // each member sends its announcement before its list
             take_turn();
         }
         return;

@@ -48,6 +48,8 @@ class Multiplexer {
     [[nodiscard]] bool ready() const noexcept { return ready_; }
     // Features that all members of this ring have (capabilities.h), once it is synchronised.
     [[nodiscard]] std::uint64_t features() const noexcept { return features_; }
+    // Every member with its features, once in each synchronisation, as soon as all are known.
+    [[nodiscard]] std::span<const Capabilities::Member> take_announcements() noexcept;
 
     void hash(StateHash& into) const;
 
@@ -67,6 +69,7 @@ class Multiplexer {
     std::vector<Service*> services_;  // ascending by id
     Sync sync_;
     Capabilities capabilities_;
+    bool announcements_due_ = false;
     std::uint64_t features_ = 0;
     std::vector<NodeId> transitional_;  // members of the last transitional configuration
     std::vector<NodeId> left_;          // those that left with it

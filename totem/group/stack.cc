@@ -37,6 +37,7 @@ struct Stack::Parts final : link::QuorumTest {
     void pass_token(Instant now, std::optional<TokenWait::Token> token, StackEffects& out);
     void trace(Trace trace, StackEffects& out) const;
     void follow_leases(Instant now, StackEffects& out);
+    void follow_announcements(Instant now, const RingId& ring, StackEffects& out);
     void deliver(Instant now, const Delivery& delivery, StackEffects& out);
     void route(Instant now, std::size_t first, StackEffects& out);
     void step_ring(Instant now, const Input& input, StackEffects& out);
@@ -184,6 +185,25 @@ void Stack::Parts::follow_leases(Instant now, StackEffects& out) {
     }
 }
 
+// Once the ring has ended, another program may run on a member. The next ring will show which.
+void Stack::Parts::follow_announcements(Instant now, const RingId& ring, StackEffects& out) {
+    for (const Capabilities::Member& member : layer.take_announcements()) {
+        if (node.state() != State::kOperational || node.ring() != ring ||
+            TOTEM_MUTANT(announcements_ignored)) {
+            return;
+        }
+        link::Effects effects;  // the caller may be reading `link_effects`
+        // Leases came in the same release as riders.
+        link->on_announcement(now,
+                              {.sender = member.node,
+                               .has_layer = (member.features & kFeatureLinkLayer) != 0,
+                               .has_leases = (member.features & kFeatureRiders) != 0},
+                              effects);
+        std::ranges::move(effects.datagrams, std::back_inserter(out.ring.datagrams));
+        std::ranges::copy(effects.changes, std::back_inserter(out.paths));
+    }
+}
+
 void Stack::Parts::deliver(Instant now, const Delivery& delivery, StackEffects& out) {
     layer.on_delivery(delivery);
     const auto* change = std::get_if<Configuration>(&delivery);
@@ -196,6 +216,7 @@ void Stack::Parts::deliver(Instant now, const Delivery& delivery, StackEffects& 
         if (!layer.synchronising()) {
             return;
         }
+        follow_announcements(now, std::get<DeliveredMessage>(delivery).ring, out);
     } else if (change->kind == Configuration::Kind::kRegular) {
         token_wait.on_ring(change->members.size());
         link->leases().on_ring(now, change->ring.seq, change->members, out.ring.datagrams);

@@ -117,6 +117,13 @@ void ContactTable::on_introduction(Instant now, const Introduction& introduction
     contact->differs = introduction.marked && introduction.fingerprint != own_.fingerprint;
 }
 
+// Its settings are unknown, so it is not judged before its first heartbeat.
+bool ContactTable::set_capable(NodeId peer) {
+    Contact& contact = *entry(peer);
+    contact.differs = contact.differs || !contact.capable;
+    return !std::exchange(contact.capable, true);
+}
+
 bool ContactTable::on_heartbeat(Instant now, std::size_t network, const Heartbeat& heartbeat) {
     Contact* contact = entry(heartbeat.origin.from);
     if (contact == nullptr) {

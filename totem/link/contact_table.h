@@ -28,7 +28,7 @@ struct Contact {
     static constexpr std::size_t kHistory = 128;
 
     NodeId node = kNoNode;
-    // Its joins or heartbeats show that it keeps such a table. Otherwise no field below is valid.
+    // It is known to keep such a table. Otherwise no field below is valid.
     bool capable = false;
     bool left = false;     // it has announced its leave
     bool differs = false;  // it has another node list or other timers
@@ -79,6 +79,8 @@ class ContactTable {
     bool reconfigure();
 
     void on_introduction(Instant now, const Introduction& introduction);
+    // `peer`, which is listed, keeps such a table. True: that is news.
+    bool set_capable(NodeId peer);
     // `heartbeat` has a contact report. True: a peer may be newly capable, or have another route.
     bool on_heartbeat(Instant now, std::size_t network, const Heartbeat& heartbeat);
     // In each round. Records which echoes are late, and traces what has changed.

@@ -236,7 +236,7 @@ void Layer::on_introduction(Instant now, const Introduction& introduction, Effec
     const Contact& contact = *table_.find(peer->node());
     const bool known = contact.capable && !contact.left;
     table_.on_introduction(now, introduction);
-    leases_.set_support(peer->node(), introduction.leases);
+    leases_.on_introduction(introduction);
     if (!introduction.marked && !introduction.leaves) {
         set_by_pings(now, *peer, true, out);
     }
@@ -258,6 +258,23 @@ void Layer::on_introduction(Instant now, const Introduction& introduction, Effec
     const std::size_t first = out.changes.size();
     update(now, *peer, false, out);
     replan(now, out, first);
+}
+
+void Layer::on_announcement(Instant now, const Announcement& announcement, Effects& out) {
+    Peer* peer = find_peer(announcement.sender);
+    if (peer == nullptr) {
+        return;
+    }
+    const bool joins_missed = announcement.has_layer && table_.set_capable(peer->node());
+    leases_.on_announcement(peer->node(), announcement.has_leases, joins_missed);
+    if (!announcement.has_layer) {
+        on_introduction(now, {.sender = peer->node()}, out);
+    } else if (joins_missed) {
+        prober_.send_reports(now, *peer, out.datagrams);  // its answer brings the rest
+    } else {
+        return;
+    }
+    replan(now, out, out.changes.size());
 }
 
 void Layer::set_by_pings(Instant now, Peer& peer, bool by_pings, Effects& out) {

@@ -38,6 +38,13 @@ struct Effects {
     Decisions decisions;  // only from wake()
 };
 
+// What the release of a member can do, as the synchronisation of its ring has shown.
+struct Announcement {
+    NodeId sender = kNoNode;
+    bool has_layer = false;
+    bool has_leases = false;  // whether they are on shows only in its joins and heartbeats
+};
+
 class Layer {
   public:
     // `pool` and `votes` must outlive the layer.
@@ -51,6 +58,8 @@ class Layer {
     // Paths whose peer and network stay keep their state.
     void reconfigure(Instant now, const Config& config, Effects& out);
     void on_interface(Instant now, const LinkChange& change, Effects& out);
+    // For each member of each ring. A ring can form although this node has missed a member's joins.
+    void on_announcement(Instant now, const Announcement& announcement, Effects& out);
 
     // A datagram of the ring. One to this node itself passes unchanged.
     void send(Instant now, const Datagram& datagram, Effects& out);

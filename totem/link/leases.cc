@@ -117,6 +117,24 @@ void Leases::set_support(NodeId node, bool supported) {
     }
 }
 
+// A corosync that replaces a crashed member is not that member. If it switched the leases of the
+// installed ring off, a quorum that has ended would return. The next ring's announcements do that.
+void Leases::on_introduction(const Introduction& introduction) {
+    const Entry* entry = find(introduction.sender);
+    if (entry != nullptr &&
+        (introduction.marked || !entry->member_since || entry->support != Support::kYes)) {
+        set_support(introduction.sender, introduction.leases);
+    }
+}
+
+void Leases::on_announcement(NodeId node, bool has_leases, bool joins_missed) {
+    const Entry* entry = find(node);
+    if (entry != nullptr && (!has_leases || joins_missed || entry->support == Support::kUnknown)) {
+        set_support(node, has_leases);
+        was_in_force_ = true;  // unlike after a reload, the barrier waits for the first grants
+    }
+}
+
 void Leases::on_report(Instant now, const Origin& origin, const std::optional<LeaseReport>& report,
                        std::vector<Datagram>& out) {
     set_support(origin.from, report.has_value());

@@ -36,8 +36,11 @@ class Leases {
     // Members outside of `nodes` (ascending) are being left out, and get no more grants.
     void set_candidates(std::span<const NodeId> nodes);
 
-    // A join or merge_detect has shown whether `node` uses leases.
-    void set_support(NodeId node, bool supported);
+    // A join or merge_detect shows whether its sender uses leases.
+    void on_introduction(const Introduction& introduction);
+    // Whether the release of the member `node` has leases. If so, it is taken to use them, unless
+    // its own frames show otherwise. `joins_missed`: those so far were from another program.
+    void on_announcement(NodeId node, bool has_leases, bool joins_missed);
     // From a heartbeat. One without a report shows that its sender uses no leases.
     void on_report(Instant now, const Origin& origin, const std::optional<LeaseReport>& report,
                    std::vector<Datagram>& out);
@@ -92,6 +95,7 @@ class Leases {
     };
 
     [[nodiscard]] Entry* find(NodeId node);
+    void set_support(NodeId node, bool supported);
     [[nodiscard]] bool ends_soon(Instant now, const Entry& entry) const;
     // True: it has become a member, or has ceased to be one.
     bool follow_ring(Entry& entry) const;
