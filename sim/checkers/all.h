@@ -37,6 +37,7 @@
 #include "sim/checkers/safe_line.h"
 #include "sim/checkers/seal.h"
 #include "sim/checkers/service.h"
+#include "sim/checkers/shared_quorum.h"
 #include "sim/checkers/silence.h"
 #include "sim/checkers/slow_line.h"
 #include "sim/checkers/stale_quorum.h"
@@ -79,6 +80,9 @@ inline void add_promise_checkers(Recorder& recorder, const Options& options) {
     if (!runs_config(options) && options.quorum.downscale_to == 0 && !options.quorum.tracks_votes &&
         options.quorum.device_votes == 0) {
         recorder.add_checker<LastingOverride>(options.nodes);
+    }
+    if (migrates(options) && options.networks.detection.count() != 0) {
+        recorder.add_checker<SharedQuorum>(options);
     }
     if (has_slow_line(options)) {
         recorder.add_checker<SlowLineService>();

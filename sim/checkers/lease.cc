@@ -3,6 +3,8 @@
 #include <cstdint>
 #include <string>
 
+#include "sim/model/profile.h"
+
 namespace sim {
 
 Lease::Lease(Findings& findings, const Options& options)
@@ -10,11 +12,15 @@ Lease::Lease(Findings& findings, const Options& options)
       options_(options),
       votes_(options),
       overridden_(options.nodes),
+      totemds_(options.networks.link_layer),
       needs_fencing_(needs_fencing(options, first_config(options))),
       nodes_(options.nodes) {}
 
 void Lease::on(const Started& event) {
     overridden_.on(event);
+    const NodeMask self = mask_of(event.where.node);
+    totemds_ = runs_totemd(options_, event.where.node, event.where.life) ? totemds_ | self
+                                                                         : totemds_ & ~self;
     Node& node = nodes_[event.where.node];
     node.view = {};
     node.left_out_by = {};
@@ -57,7 +63,7 @@ const char* Lease::cause_of_two_sides(const QuorumView& view, std::uint32_t othe
 
 const char* Lease::excuse(const QuorumView& ring, std::uint32_t node) const {
     const NodeMask both = ring.members | nodes_[node].view.members;
-    if (options_.networks.detection.count() == 0 || (both & ~options_.networks.link_layer) != 0) {
+    if (options_.networks.detection.count() == 0 || (both & ~totemds_) != 0) {
         return "a ring without fast exclusion";
     }
     const auto rate = [this](std::uint32_t of) {

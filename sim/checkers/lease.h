@@ -64,6 +64,7 @@ class Lease : public Checker {
     Options options_;
     ConfiguredVotes votes_;
     Overridden overridden_;
+    NodeMask totemds_;    // the other nodes run corosync, or did so last
     bool needs_fencing_;  // under some version of the file
     std::vector<Node> nodes_;
 };

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "sim/model/options.h"
+#include "sim/model/profile.h"
 #include "sim/trace/checker.h"
 
 namespace sim {
@@ -18,13 +19,18 @@ class LinkSending : public Checker {
   public:
     LinkSending(Findings& findings, const Options& options)
         : Checker("link-sending", findings),
-          link_layer_(options.networks.link_layer),
+          options_(&options),
+          link_layer_(migrates(options) ? 0 : options.networks.link_layer),
           everybody_(all_nodes(options.nodes)),
           wakes_max_(100 + 4 * options.nodes),
           nodes_(options.nodes) {}
 
     using Checker::on;
-    void on(const Started& event) override { nodes_[event.where.node] = {}; }
+    void on(const Started& event) override {
+        const Where& where = event.where;
+        nodes_[where.node] = {};
+        link_layer_ |= runs_totemd(*options_, where.node, where.life) ? mask_of(where.node) : 0;
+    }
     void on(const Spoke& event) override {
         Node& node = nodes_[event.where.node];
         const auto kind = static_cast<totem::FrameType>(event.kind);
@@ -35,7 +41,7 @@ class LinkSending : public Checker {
             check_sent(event.where);
         }
         node.spoke = kind;
-        node.unsent = (link_layer_ & mask_of(event.where.node)) != 0;
+        node.unsent = runs_totemd(*options_, event.where.node, event.where.life);
     }
     void on(const DatagramSent& event) override {
         Node& node = nodes_[event.where.node];
@@ -79,7 +85,8 @@ class LinkSending : public Checker {
         }
     }
 
-    NodeMask link_layer_;
+    const Options* options_;
+    NodeMask link_layer_;  // have run it; a corosync that replaces it may still get heartbeats
     NodeMask everybody_;
     std::uint32_t wakes_max_;
     std::vector<Node> nodes_;

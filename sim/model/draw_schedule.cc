@@ -6,6 +6,7 @@
 #include "sim/model/config_faults.h"
 #include "sim/model/draw_group.h"
 #include "sim/model/file_faults.h"
+#include "sim/model/migration.h"
 #include "sim/model/options.h"
 #include "sim/model/profile.h"
 #include "sim/model/quorum_faults.h"
@@ -264,6 +265,7 @@ Schedule draw_schedule(const Options& options) {
         draw_single_faults(options, schedule);
         draw_slow_line(options, schedule);
         draw_sleep_faults(options, schedule);
+        draw_migration(options, schedule);
         return schedule;
     }
     const Span span = span_of(options);

@@ -187,7 +187,7 @@ std::optional<std::string> networks_error(const Options& options, std::uint32_t 
     if (count > 1 && options.layer == Layer::kRing) {
         return "the layer \"ring\" has no link layer; use the layer \"stack\" for several networks";
     }
-    if (only_partitions(options.profile) && options.layer == Layer::kRing) {
+    if ((only_partitions(options.profile) || migrates(options)) && options.layer == Layer::kRing) {
         return "the profile " + options.profile + " needs the link layer; use the layer \"stack\"";
     }
     return std::nullopt;
@@ -196,7 +196,7 @@ std::optional<std::string> networks_error(const Options& options, std::uint32_t 
 void draw_networks(Options& options, std::uint32_t count, std::optional<Transport> transport) {
     Draws draws(options.seed, Purpose::kNetworks);
     Draws of_knet(options.seed, Purpose::kNetworks, 3);
-    const bool drawn_knet = of_knet.chance(333) && can_run_knet(options);
+    const bool drawn_knet = (of_knet.chance(333) || migrates(options)) && can_run_knet(options);
     const bool knet = transport ? transport == Transport::kKnet : drawn_knet;
     Networks& networks = options.networks;
     networks.count = count;
@@ -206,7 +206,7 @@ void draw_networks(Options& options, std::uint32_t count, std::optional<Transpor
     // On one network, and on knet, some nodes may be a corosync or an older totemd.
     if ((count == 1 || knet) && draws.chance(400) && !only_partitions(options.profile) &&
         !only_network_faults(options.profile) && !runs_config(options) &&
-        !is_healthy_cluster(options.profile)) {
+        !is_healthy_cluster(options.profile) && !migrates(options)) {
         networks.link_layer &= ~draw_group(draws, options.nodes);
     }
     if (count > 1 && draws.chance(400)) {
@@ -222,7 +222,7 @@ void draw_networks(Options& options, std::uint32_t count, std::optional<Transpor
 }
 
 void draw_network_faults(const Options& options, Schedule& schedule) {
-    if (options.networks.count == 1 || options.profile == "calm" ||
+    if (options.networks.count == 1 || options.profile == "calm" || migrates(options) ||
         only_partitions(options.profile) || is_healthy_cluster(options.profile)) {
         return;
     }

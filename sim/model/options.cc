@@ -249,6 +249,12 @@ Options draw_options(std::uint64_t seed, std::uint32_t nodes, Duration duration,
         options.ring = timers(milliseconds{draws.chance(150) ? 2000 : 1000}, draws);
         draw_healthy_cluster(options);
     }
+    if (migrates(options)) {
+        options.core = all_nodes(nodes);
+        options.votes = {};
+        options.wait_for_all = false;
+        options.load.every *= 5;  // a ring that is mostly idle costs less
+    }
     if (draws_sleep(options)) {
         draw_sleep_options(options);
     } else if (runs_config(options)) {

@@ -207,7 +207,7 @@ void draw_contact_options(Options& options) {
     }
     Draws draws(options.seed, Purpose::kContacts);
     const milliseconds detection = options.ring.token * draws.pick(std::array{6, 6, 4, 2}) / 6;
-    if (draws.chance(800) || options.profile == "exclusion") {
+    if (draws.chance(800) || options.profile == "exclusion" || migrates(options)) {
         options.networks.detection = std::max(detection, kDetectionLeast);
     }
     if (is_healthy_cluster(options.profile)) {
@@ -217,7 +217,7 @@ void draw_contact_options(Options& options) {
         options.networks.detection = shipped_detection();
     }
     const bool undisturbed = options.profile == "calm" || is_healthy_cluster(options.profile) ||
-                             only_network_faults(options.profile);
+                             only_network_faults(options.profile) || migrates(options);
     if (undisturbed || runs_config(options) ||
         !(draws.chance(500) || only_partitions(options.profile))) {
         return;

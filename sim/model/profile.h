@@ -50,7 +50,7 @@ inline constexpr std::uint32_t kDrawnKinds = 20;
 inline constexpr KindMask kEverything =
     kLossy | kDisorder | kSplits | kDeaths | kAmbushes | kStalls | kBits<fault::Corrupt>;
 
-inline constexpr std::array<Profile, 30> kProfiles = {{
+inline constexpr std::array<Profile, 31> kProfiles = {{
     {"calm", 0, 0, 0, 1},
     {"loss", kLossy, 2, 12, 1},
     {"disorder", kDisorder | kLossy, 2, 14, 1},
@@ -81,6 +81,7 @@ inline constexpr std::array<Profile, 30> kProfiles = {{
     {"one-fault-files", 0, 0, 0, 1},
     {"slow-line-files", 0, 0, 0, 1},
     {"config-sleep-files", 0, 0, 0, 1},
+    {"migration", 0, 0, 0, 1},
 }};
 
 // The first client of each node replicates status values, in place of the usual load.
@@ -120,6 +121,15 @@ inline bool one_fault_at_a_time(std::string_view profile) noexcept {
 // A node returns behind a slow line (slow_line.h).
 inline bool has_slow_line(const Options& options) noexcept {
     return options.files.on && options.profile == "slow-line-files";
+}
+
+// totemd replaces corosync, node by node (migration.h).
+inline bool migrates(const Options& options) noexcept { return options.profile == "migration"; }
+
+// In a migration, each start of a node runs the other program, beginning with corosync.
+inline bool runs_totemd(const Options& options, std::uint32_t node, std::uint32_t life) noexcept {
+    return (options.networks.link_layer & mask_of(node)) != 0 &&
+           (life % 2 == 0 || !migrates(options));
 }
 
 // Default timers and a LAN, and no faults but those of the profile's own episodes.

@@ -40,6 +40,8 @@ std::size_t KnetPorts::wire_bytes(std::size_t plain) const {
 }
 
 void KnetPorts::start(Instant now, std::uint32_t node, std::uint32_t life) {
+    End& end = ends_[node];
+    end.life = life;
     totem::knet::Config config = is_corosync(node) ? libknet_.config() : *config_;
     libknet_.start(now, node);
     config.self = id_of(node);
@@ -47,9 +49,7 @@ void KnetPorts::start(Instant now, std::uint32_t node, std::uint32_t life) {
         config.nodes.push_back(id_of(other));
     }
     config.incarnation = draw(options_->seed, Purpose::kIncarnation, node, life);
-    End& end = ends_[node];
     end.port = std::make_unique<totem::knet::Port>(config, pool_, static_cast<Host&>(*this));
-    end.life = life;
     end.armed.reset();
     wake(now, node);
 }

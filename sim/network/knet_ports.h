@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "sim/model/options.h"
+#include "sim/model/profile.h"
 #include "sim/network/event_queue.h"
 #include "sim/network/libknet_links.h"
 #include "sim/network/packet_network.h"
@@ -59,7 +60,7 @@ class KnetPorts final : private totem::knet::Host {
     }
 
     [[nodiscard]] bool is_corosync(std::uint32_t node) const {
-        return (options_->networks.link_layer & mask_of(node)) == 0;
+        return !runs_totemd(*options_, node, ends_[node].life);
     }
     void ping_like_libknet(Instant now, Direction path, totem::Bytes packet);
     void collect(Instant now, std::uint32_t node, std::optional<totem::FrameType> kind);

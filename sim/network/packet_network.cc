@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "sim/model/profile.h"
 #include "sim/model/random.h"
 #include "sim/model/schedule.h"
 
@@ -23,7 +24,7 @@ PacketNetwork::PacketNetwork(const Options& options)
       nodes_(options.nodes),
       networks_(options.networks.count),
       multicast_(options.networks.multicast),
-      relays_(options.networks.link_layer == all_nodes(options.nodes)),
+      relays_(options.networks.link_layer == all_nodes(options.nodes) && !migrates(options)),
       latency_(options.latency),
       loss_per_mille_(options.loss_per_mille),
       commit_(options.ring.commit),

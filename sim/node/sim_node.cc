@@ -68,7 +68,7 @@ void SimNode::make_machine() {
         machine_ = std::move(ring);
         return;
     }
-    const bool is_totemd = (world_.options.networks.link_layer & mask_of(index_)) != 0;
+    const bool is_totemd = runs_totemd(world_.options, index_, life_);
     if (!is_totemd) {
         config.slow_rotation = {};
     }
@@ -84,6 +84,8 @@ void SimNode::make_machine() {
         }
         effects_.unrouted.emplace();
         machine_->step(clock_.local(now_), *networks_->next_change(), effects_);
+    } else {
+        effects_.unrouted.reset();
     }
 }
 

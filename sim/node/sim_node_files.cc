@@ -90,7 +90,7 @@ void SimNode::set_disk_latency(Duration latency) {
 
 void SimNode::stall_disk_until(Instant end) {
     // corosync does not sync its ring id.
-    if ((world_.options.networks.link_layer & mask_of(index_)) != 0) {
+    if (runs_totemd(world_.options, index_, life_)) {
         ring_ids_.stall_until(end);
     }
     if (files_ != nullptr) {

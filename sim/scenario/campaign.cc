@@ -94,7 +94,8 @@ bool counts(const Outcome& outcome, const Request& request) {
         return !outcome.violation && outcome.deliveries >= kDeliveriesLeast &&
                outcome.path_failures > 0;
     }
-    if (only_partitions(request.profile) || is_healthy_cluster(request.profile)) {
+    if (only_partitions(request.profile) || is_healthy_cluster(request.profile) ||
+        request.profile == "migration") {
         return !outcome.violation && outcome.deliveries >= kDeliveriesLeast / 10;
     }
     if (outcome.violation || outcome.ring_changes < kRingsLeast) {
@@ -317,6 +318,10 @@ std::optional<std::string> request_error(const Request& request) {
         draw_options(1, 1, seconds{request.seconds}, request.profile, request.layer);
     if (request.transport == Transport::kKnet && !can_run_knet(options)) {
         return "the transport knet needs the layer \"stack\", and a profile without our seal";
+    }
+    if (migrates(options) && request.networks > 1U &&
+        request.transport.value_or(Transport::kKnet) != Transport::kKnet) {
+        return "corosync runs on several networks only with the transport knet";
     }
     return networks_error(options, request.networks.value_or(default_networks(request.profile)));
 }

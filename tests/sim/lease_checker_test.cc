@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "sim/checkers/lease.h"
+#include "sim/checkers/shared_quorum.h"
 
 namespace sim {
 namespace {
@@ -114,6 +115,27 @@ TEST(LeaseChecker, ExcusesADeviceOnlyWhereItsVotesDecide) {
         voted.checker.on(QuorumInput{LeftOut::at(2, 2), QuorumInput::Kind::kDeviceVote, 1});
         EXPECT_EQ(voted.others_go_on(), votes == 1);
     }
+}
+
+// Node 2 lacks quorum from 1 s until `end`, and node 1 has it from 2 s on.
+bool lacks_quorum_too_long(int end, std::uint64_t ring_of_first = 8) {
+    Findings findings;
+    const Options options = LeftOut::with_leases();
+    SharedQuorum checker(findings, options);
+    checker.on(Started{LeftOut::at(1, 0)});
+    const RingId ring{totem::NodeId{1}, 8};
+    const RingId first{totem::NodeId{1}, ring_of_first};
+    checker.on(QuorumView{LeftOut::at(1, 1), false, false, ring, ring, 0b011, 3, 3});
+    checker.on(QuorumView{LeftOut::at(0, 2), true, false, first, first, 0b011, 3, 3});
+    checker.on(QuorumView{LeftOut::at(1, end), true, false, ring, ring, 0b011, 3, 3});
+    checker.on(Woke{LeftOut::at(1, 100)});
+    return findings.first().has_value();
+}
+
+TEST(SharedQuorumChecker, AMemberOfAQuorateRingMayLackQuorumForTheDetectionTime) {
+    EXPECT_FALSE(lacks_quorum_too_long(5));
+    EXPECT_TRUE(lacks_quorum_too_long(6));
+    EXPECT_FALSE(lacks_quorum_too_long(6, 12));
 }
 
 }  // namespace
