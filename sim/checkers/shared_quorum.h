@@ -1,9 +1,14 @@
 // Q18: while a member of a ring is quorate, no other member of that ring lacks quorum for longer
-// than the detection time. It holds only where faults leave a formed ring alone.
+// than the detection time.
+//
+// A link can go down when only some members have seen the last barrier. No protocol can prevent
+// that, so for a member that still synchronises, the time in which the token is lost does not
+// count.
 #pragma once
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "sim/model/options.h"
@@ -25,12 +30,25 @@ class SharedQuorum : public Checker {
         update({.where = event.where, .ring = {}, .node_ring = {}});
     }
     void on(const QuorumView& event) override { update(event); }
+    void on(const TokenTaken& event) override {
+        Node& node = nodes_[event.where.node];
+        if (event.ring != node.view.node_ring) {
+            return;
+        }
+        const Instant now = event.where.at;
+        const Instant last = std::exchange(node.token_at, now);
+        if (node.lacks_since && node.view.synchronising &&
+            now - last > options_->ring.token_retransmit) {
+            *node.lacks_since += now - std::max(last, *node.lacks_since);
+        }
+    }
     void on(const Woke& event) override { check(event.where.at); }
 
   private:
     struct Node {
         QuorumView view;
         std::optional<Instant> lacks_since;
+        Instant token_at{};
     };
 
     void update(const QuorumView& view) {
@@ -52,9 +70,10 @@ class SharedQuorum : public Checker {
 
     void check(Instant now) {
         for (const Node& node : nodes_) {
-            if (node.lacks_since && now - *node.lacks_since > options_->networks.detection) {
+            const Instant until = node.view.synchronising ? node.token_at : now;
+            if (node.lacks_since && until - *node.lacks_since > options_->networks.detection) {
                 violate(Where{now, node.view.where.node, node.view.where.life}, "Q18",
-                        "has had no quorum for " + text(now - *node.lacks_since) +
+                        "has had no quorum for " + text(until - *node.lacks_since) +
                             " in the quorate ring of " + members_text(node.view.members));
             }
         }

@@ -132,6 +132,26 @@ bool lacks_quorum_too_long(int end, std::uint64_t ring_of_first = 8) {
     return findings.first().has_value();
 }
 
+TEST(SharedQuorumChecker, ASynchronisingMemberIsExcusedOnlyWhileTheTokenIsLost) {
+    Findings findings;
+    const Options options = LeftOut::with_leases();
+    SharedQuorum checker(findings, options);
+    const RingId ring{totem::NodeId{1}, 8};
+    checker.on(Started{LeftOut::at(1, 0)});
+    checker.on(QuorumView{LeftOut::at(1, 1), false, true, ring, ring, 0b011, 3, 3});
+    checker.on(QuorumView{LeftOut::at(0, 2), true, false, ring, ring, 0b011, 3, 3});
+    checker.on(Woke{LeftOut::at(1, 9)});
+    // The token comes back at 10 s.
+    Where where = LeftOut::at(1, 10);
+    for (; !findings.first() && where.at < Instant{seconds{20}};
+         where.at += options.ring.token_retransmit) {
+        checker.on(TokenTaken{where, ring, 1, {}});
+        checker.on(Woke{where});
+    }
+    EXPECT_GT(where.at, Instant{seconds{13}});
+    EXPECT_LT(where.at, Instant{seconds{15}});
+}
+
 TEST(SharedQuorumChecker, AMemberOfAQuorateRingMayLackQuorumForTheDetectionTime) {
     EXPECT_FALSE(lacks_quorum_too_long(5));
     EXPECT_TRUE(lacks_quorum_too_long(6));
