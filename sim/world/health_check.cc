@@ -9,6 +9,7 @@
 #include "health/health.h"
 #include "health/recorder.h"
 #include "health/redundancy.h"
+#include "sim/model/profile.h"
 #include "sim/trace/promise_record.h"
 #include "sim/world/true_problems.h"
 
@@ -254,7 +255,9 @@ void HealthCheck::on(const Settled& event) {
                                    &totem::link::PathStatus::recovering);
     });
     // A node without the link layer is one of an older release.
-    const bool mixed = (event.members & ~options_->networks.link_layer) != 0;
+    const bool mixed = !std::ranges::all_of(members, [this](std::uint32_t node) {
+        return runs_totemd(*options_, node, (*nodes_)[node]->life());
+    });
     for (const std::uint32_t node : members) {
         health::Facts facts = facts_of(node, event.where.at);
         facts.records = {facts.self, records_};
