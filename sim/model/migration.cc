@@ -33,6 +33,15 @@ void add_restart(Draws& draws, const Options& options, const Fault& step, Schedu
 
 }  // namespace
 
+void set_migration_options(Options& options) {
+    if (migrates(options)) {
+        options.core = all_nodes(options.nodes);
+        options.votes = {};
+        options.wait_for_all = false;
+        options.load.every *= 5;  // a ring that is mostly idle costs less
+    }
+}
+
 void draw_migration(const Options& options, Schedule& schedule) {
     if (!migrates(options)) {
         return;

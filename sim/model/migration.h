@@ -8,6 +8,8 @@
 
 namespace sim {
 
+// Both do nothing in other profiles.
+void set_migration_options(Options& options);
 void draw_migration(const Options& options, Schedule& schedule);
 
 }  // namespace sim

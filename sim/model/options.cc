@@ -7,6 +7,7 @@
 #include "sim/model/config_faults.h"
 #include "sim/model/draw_group.h"
 #include "sim/model/file_faults.h"
+#include "sim/model/migration.h"
 #include "sim/model/profile.h"
 #include "sim/model/quorum_faults.h"
 #include "sim/model/random.h"
@@ -249,12 +250,7 @@ Options draw_options(std::uint64_t seed, std::uint32_t nodes, Duration duration,
         options.ring = timers(milliseconds{draws.chance(150) ? 2000 : 1000}, draws);
         draw_healthy_cluster(options);
     }
-    if (migrates(options)) {
-        options.core = all_nodes(nodes);
-        options.votes = {};
-        options.wait_for_all = false;
-        options.load.every *= 5;  // a ring that is mostly idle costs less
-    }
+    set_migration_options(options);
     if (draws_sleep(options)) {
         draw_sleep_options(options);
     } else if (runs_config(options)) {
