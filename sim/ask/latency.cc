@@ -102,6 +102,7 @@ totem::Result<Sweep, std::string> plan_sweep(Setup setup, LatencyQuestion questi
         return totem::Unexpected{"a sweep has at most " + std::to_string(kRunsMax / 2) +
                                  " combinations of size, latency and loss"};
     }
+    setup.workload.replaces = true;
     Sweep sweep{.question = question};
     for (const std::uint32_t size : question.sizes) {
         setup.nodes = size;

@@ -187,7 +187,9 @@ std::string load_sentence(const Experiment& experiment) {
     if (load.files) {
         parts.push_back(load.writes_in_flight > 0
                             ? "a flood of file writes"
-                            : per_second(load.writes_per_second, "file write") + " a second");
+                            : per_second(load.writes_per_second,
+                                         load.replaces ? "file replacement" : "file write") +
+                                  " a second");
     }
     return "Load: " + listed(parts) +
            (load.files ? "; a disk syncs in " + duration_text(experiment.hardware.disk) : "") + '.';

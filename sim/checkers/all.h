@@ -137,7 +137,7 @@ inline void add_all_checkers(Recorder& recorder, const Options& options) {
     recorder.add_checker<FileHistory>(recorder.files());
     recorder.add_checker<FileOrder>(recorder.files(), options.nodes);
     recorder.add_checker<FileAuthority>(recorder.files());
-    recorder.add_checker<FileContent>(recorder.files());
+    recorder.add_checker<FileContent>(recorder.files(), options.files.older);
     recorder.add_checker<FileTransfer>(recorder.files());
     recorder.add_checker<FileSides>(recorder.files(), options.nodes, options.files.follows_quorum);
     if (options.files.follows_quorum) {

@@ -13,6 +13,8 @@ std::string text(const cfs::Outcome& outcome) {
            std::to_string(raw(outcome.inode)) + " version " + std::to_string(outcome.version);
 }
 
+constexpr std::uint8_t kUnlink = 6;  // as a record's kind
+
 // More than a run of a minute has. What begins further back in a longer one is not judged.
 constexpr std::size_t kModelsMax = 8192;
 
@@ -65,6 +67,9 @@ std::optional<cfs::Change> FileContent::change_of(const cfs::Record& record) con
     if (record.kind == kUnlock && request != nullptr) {
         return cfs::Unlock{request->inode, request->version};
     }
+    if (record.kind == kUnlink && std::holds_alternative<cfs::Put>(wish->what->change)) {
+        return cfs::kPutStandIn;
+    }
     return wish->what->change;
 }
 
@@ -89,6 +94,10 @@ void FileContent::on(const FileApplied& event) {
     const cfs::Record& record = *event.record;
     const State* const before = ledger_->fresh() ? state_at(event.before) : nullptr;
     const auto change = change_of(record);
+    if (change && std::holds_alternative<cfs::Put>(*change) &&
+        (older_ & mask_of(event.where.node)) != 0) {
+        violate(event.where, "S26", "a Put would make this node's release read-only");
+    }
     if (before == nullptr || !change) {
         return;
     }

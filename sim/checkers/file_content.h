@@ -22,8 +22,9 @@ namespace sim {
 
 class FileContent : public Checker {
   public:
-    FileContent(Findings& findings, const FileLedger& ledger)
-        : Checker("file-content", findings), ledger_(&ledger) {
+    // `older`: the nodes that stand for a release without Put.
+    FileContent(Findings& findings, const FileLedger& ledger, NodeMask older = 0)
+        : Checker("file-content", findings), ledger_(&ledger), older_(older) {
         states_[FileLedger::kRoot];
     }
 
@@ -48,6 +49,7 @@ class FileContent : public Checker {
     void check_new_inode(const FileApplied& event);
 
     const FileLedger* ledger_;
+    NodeMask older_;
     std::map<FileLedger::Ref, State> states_;
     std::size_t models_ = 1;                              // different ones in states_
     std::map<cfs::Inode, FileModel::Identity> creators_;  // in all histories

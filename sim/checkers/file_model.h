@@ -95,6 +95,23 @@ class FileModel {
     Done perform(const cfs::Append& change);
     Done perform(const cfs::SetOwnerOnly& change);
     Done perform(const cfs::Move& change) { return move(change, true); }
+    // The calls that it stands for, all or none. No caller uses the temporary name.
+    Done perform(const cfs::Put& change) {
+        const Files before = files_;
+        const std::string_view first = change.replaces ? "~" : change.name;
+        created_ = change.file;
+        Done done = perform(cfs::Create{change.parent, first, true});
+        if (done.error == cfs::Errno::kOk && !change.data.empty()) {
+            done = perform(cfs::Write{done.inode, {{0, change.data}}});
+        }
+        if (done.error == cfs::Errno::kOk && change.replaces) {
+            done = perform(cfs::Rename{change.parent, first, change.parent, change.name});
+        }
+        if (done.error != cfs::Errno::kOk) {
+            files_ = before;
+        }
+        return done;
+    }
     // No caller sends the other kinds, and a replica's own leave the files as they are.
     template <typename Other>
     Done perform(const Other& /*change*/) {

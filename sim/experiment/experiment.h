@@ -56,10 +56,11 @@ struct Workload {
     // A flood, for throughput: each sender keeps so many under way. Not 0: it replaces the rate.
     std::uint32_t messages_in_flight = 0;
     std::uint32_t writes_in_flight = 0;
-    NodeList senders{};  // empty: all nodes
-    bool safe = false;   // safe delivery, not agreed
-    bool files = true;   // every node runs a cfsd; without, nothing is written
-    bool ha = true;      // every node also writes as Proxmox VE's HA does
+    NodeList senders{};     // empty: all nodes
+    bool safe = false;      // safe delivery, not agreed
+    bool files = true;      // every node runs a cfsd; without, nothing is written
+    bool ha = true;         // every node also writes as Proxmox VE's HA does
+    bool replaces = false;  // the writes that come at a rate replace their file as Proxmox does
 
     [[nodiscard]] bool runs_ha() const noexcept {
         return ha && files && messages_in_flight == 0 && writes_in_flight == 0;

@@ -111,7 +111,8 @@ Refusal volume_error(const Experiment& experiment) {
                            ? std::min(options.netmtu, 1500U)
                            : options.netmtu;
     const double messages =
-        sent * (1 + load.message_bytes / mtu) + writes * (1 + 2 * nodes + load.write_bytes / mtu);
+        sent * (1 + load.message_bytes / mtu) +
+        writes * ((load.replaces ? 3 : 1) * (1 + 2 * nodes) + load.write_bytes / mtu);
     const double share = std::max({messages / kMessagesMax, messages * nodes / kFramesMax,
                                    writes * load.write_bytes * nodes / kStoredBytesMax});
     if (share > 1) {

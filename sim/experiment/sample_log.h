@@ -32,7 +32,9 @@ class SampleLog : public Checker {
     }
     void on(const FileAsked& event) override {
         if (!HaService::owns(event.ticket)) {
-            open_[event.ticket] = {event.where.node, since_start(event.where)};
+            const Instant began = event.what->began.value_or(event.where.at);
+            open_[event.ticket] = {event.where.node, began - started_};
+            wishes_[event.ticket] = event.what;
         }
     }
     void on(const FileAnswered& event) override {
@@ -42,7 +44,12 @@ class SampleLog : public Checker {
         const WriteSample sample = ended(open_.at(event.ticket), event.where);
         const bool done =
             event.refusal == cfs::Refusal::kNone && event.outcome.error == cfs::Errno::kOk;
-        (done ? writes_ : failed_).push_back(sample);
+        const WishRef wish = wishes_.extract(event.ticket).mapped();
+        const bool falls_back = std::holds_alternative<cfs::Put>(wish->change) &&
+                                event.outcome.error == cfs::kPutNotApplied;
+        if (done ? !wish->continued : !falls_back) {
+            (done ? writes_ : failed_).push_back(sample);
+        }
         open_.erase(event.ticket);
     }
     void on(const FilesFailed& event) override {
@@ -93,6 +100,7 @@ class SampleLog : public Checker {
     std::vector<MessageSample> messages_;
     std::vector<std::vector<std::size_t>> sent_;  // by node and number: the place in messages_
     std::map<std::uint64_t, WriteSample> open_;   // by ticket
+    std::map<std::uint64_t, WishRef> wishes_;     // likewise
     std::vector<WriteSample> writes_;
     std::vector<WriteSample> failed_;
 };

@@ -99,10 +99,12 @@ void SteadyLoad::on_event(const Event& event) {
     if (event.a == kMessage) {
         node.submit_large(event.at, workload_.message_bytes);
     } else if (node.client(kCfsd).alive() && !(node.paused() && node.client(kCfsd).paused())) {
-        if (node.files() != nullptr) {
-            node.files()->writer().submit();
+        if (node.files() == nullptr) {
+            node.pmxcfs()->submit(event.at, workload_.write_bytes, workload_.replaces);
+        } else if (workload_.replaces) {
+            node.files()->writer().submit_replace(event.at);
         } else {
-            node.pmxcfs()->submit(workload_.write_bytes);
+            node.files()->writer().submit();
         }
         node.client(kCfsd).poke(event.at);
     }

@@ -408,18 +408,20 @@ void CfsProgram::let_callers_act(const Where& where) {
         recorder_->publish(FileAsked{where, write->ticket, write->wish});
         inputs_.emplace_back(cfs::Submit{write->ticket, write->ticket, write->wish->change});
     }
-    while (const auto write = writer_.act(where.at, *readers_tree_, shown_)) {
+    const bool defers = defers_files(where.at);
+    while (const auto write = writer_.act(where.at, *readers_tree_, shown_, defers)) {
         recorder_->publish(FileAsked{where, write->ticket, write->wish});
         inputs_.emplace_back(cfs::Submit{write->ticket, write->ticket, write->wish->change});
     }
-    if (const auto act =
-            callers_.stopped() ? std::nullopt : proxmox_.act(where.at, *readers_tree_, shown_)) {
+    if (const auto act = callers_.stopped()
+                             ? std::nullopt
+                             : proxmox_.act(where.at, *readers_tree_, shown_, defers)) {
         recorder_->publish(FileAsked{where, act->ticket, act->wish});
         inputs_.emplace_back(cfs::Submit{act->ticket, act->ticket, act->wish->change});
     }
     for (HaService* service : ha_.services()) {
         if (service->act(where.at, clock_.local(where.at) < writable_until_, accepting_)) {
-            const auto act = service->request(*readers_tree_, shown_);
+            const auto act = service->request(*readers_tree_, shown_, defers);
             recorder_->publish(FileAsked{where, act.ticket, act.wish});
             inputs_.emplace_back(cfs::Submit{act.ticket, act.ticket, act.wish->change});
         }
@@ -445,7 +447,8 @@ void CfsProgram::answer(const Where& where, const cfs::Answer& answer) {
     recorder_->publish(
         FileAnswered{where, answer.ticket, answer.refusal, answer.outcome, answer.epoch});
     writer_.answered(where.at, answer);
-    ha_.answered(where.at, answer.ticket, answer.refusal == cfs::Refusal::kNone);
+    ha_.answered(where.at, answer.ticket, answer.refusal == cfs::Refusal::kNone,
+                 falls_back(answer));
     churner_.answered(answer);
     proxmox_.answered(where.at, answer);
     if (config_ != nullptr) {

@@ -13,6 +13,7 @@
 #include <tuple>
 #include <utility>
 
+#include "cfs/core/deferred/may_defer.h"
 #include "cfs/core/replica/member.h"
 #include "sim/model/options.h"
 #include "sim/node/node_clock.h"
@@ -91,6 +92,10 @@ class CfsProgram final : public Program {
     void let_callers_act(const Where& where);
     void watch_override(const Where& where);
     void watch_modes(const Where& where);
+    [[nodiscard]] bool defers_files(Instant now) const {
+        return cfs::may_defer(member_->replica().status(), options_->files.follows_quorum,
+                              clock_.local(now) < writable_until_);
+    }
     [[nodiscard]] std::uint64_t next_draw();
     [[nodiscard]] StoreDisk::Takes commit_takes();
     void crash_store(const Where& where, DiskFate fate);

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -39,6 +40,9 @@ struct FileWish {
     bool lock = false;             // it takes, renews or releases a lock
     std::string name, other_name;
     std::vector<std::byte> data;
+    // Of the changes of a replace, which is timed as one write.
+    std::optional<totem::Instant> began;  // its first change was asked for
+    bool continued = false;               // if this one succeeds, another follows
 };
 using WishRef = std::shared_ptr<const FileWish>;
 

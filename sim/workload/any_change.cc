@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "sim/model/random.h"
+#include "sim/workload/file_callers.h"
 
 namespace sim {
 
@@ -16,7 +17,9 @@ class AnyChange {
     AnyChange(const cfs::TreeView& tree, const FilePlace& place, std::uint64_t h, FileWish& request)
         : tree_(&tree), place_(&place), draws_(h, Purpose::kFiles), request_(&request) {}
 
-    cfs::Change draw() { return draws_.chance(300) ? on_an_inode() : on_a_name(); }
+    cfs::Change draw(std::uint64_t ticket) {
+        return draws_.chance(300) ? on_an_inode() : on_a_name(ticket);
+    }
 
   private:
     [[nodiscard]] std::vector<cfs::EntryRef> children(cfs::Inode directory) const {
@@ -77,13 +80,18 @@ class AnyChange {
             cfs::RequestUnlock{file.inode, entry->version}});
     }
 
-    cfs::Change on_a_name() {
+    cfs::Change on_a_name(std::uint64_t ticket) {
         const OpenFile from = open(50);
         const std::uint32_t what = draws_.below(10);
         request_->name = name_in(from.inode, what < 4 ? 150 : 850);
         const std::string& name = request_->name;
         note_path(from.path + "/" + name);
         const bool exclusive = draws_.chance(300);
+        if ((what == 1 || what == 6) && draws_.chance(500)) {
+            request_->data.assign(draws_.below(30), std::byte{'p'});
+            request_->lock = false;  // it is recorded as a rename
+            return cfs::Put{from.inode, name, inode_of_put(ticket), !exclusive, request_->data};
+        }
         if (what < 6) {
             return std::array<cfs::Change, 6>{cfs::Create{from.inode, name, exclusive},
                                               cfs::Create{from.inode, name, exclusive},
@@ -113,8 +121,8 @@ class AnyChange {
 }  // namespace
 
 cfs::Change any_change(const cfs::TreeView& tree, const FilePlace& place, std::uint64_t h,
-                       FileWish& request) {
-    return AnyChange(tree, place, h, request).draw();
+                       std::uint64_t ticket, FileWish& request) {
+    return AnyChange(tree, place, h, request).draw(ticket);
 }
 
 }  // namespace sim

@@ -12,6 +12,6 @@ namespace sim {
 
 // `tree` is the state at `place`. The views in the result point into `request`.
 [[nodiscard]] cfs::Change any_change(const cfs::TreeView& tree, const FilePlace& place,
-                                     std::uint64_t h, FileWish& request);
+                                     std::uint64_t h, std::uint64_t ticket, FileWish& request);
 
 }  // namespace sim

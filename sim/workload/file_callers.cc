@@ -168,7 +168,7 @@ FileCallers::Request FileCallers::make_missing(const std::string& path) {
 
 // The bytes begin with the ticket that this request will get.
 cfs::Bytes FileCallers::data(std::uint64_t h, std::uint32_t bytes) {
-    const std::uint64_t ticket = kTickets * (node_ + 1) + tickets_ + 1;
+    const std::uint64_t ticket = next_ticket();
     wish_->data.resize(sizeof(ticket) + bytes);
     for (std::size_t at = 0; at < wish_->data.size(); ++at) {
         wish_->data[at] = static_cast<std::byte>(((h + at) % 251) & 0xFFU);
@@ -189,6 +189,9 @@ FileCallers::Request FileCallers::choose(Caller& caller, std::uint64_t h) {
     if (caller.replace != Replace::kNone || what < 6) {
         return replace_file(caller, mix(h));
     }
+    if ((options_->files.follows_quorum || options_->files.older != 0) && chance(mix(h + 10), 60)) {
+        return put_file(mix(h + 11));
+    }
     if (options_->files.tools && chance(mix(h + 1), 450)) {
         return chance(mix(h + 9), 500) ? use_tools(mix(h + 2)) : move_guest(mix(h + 2));
     }
@@ -199,7 +202,7 @@ FileCallers::Request FileCallers::choose(Caller& caller, std::uint64_t h) {
         return use_many_files(mix(h + 6));
     }
     if (options_->files.anywhere && chance(mix(h + 7), 350)) {
-        return any_change(*tree_, place_, mix(h + 8), *wish_);
+        return any_change(*tree_, place_, mix(h + 8), next_ticket(), *wish_);
     }
     if (what < 32) {
         return open_and_change(caller, mix(h));
@@ -333,6 +336,17 @@ FileCallers::Request FileCallers::replace_file(Caller& caller, std::uint64_t h) 
     const cfs::Inode directory = open(caller.directory)->inode;
     wish_->other_name = numbered("f", below(h, kFiles));
     return cfs::Rename{directory, wish_->name, directory, wish_->other_name};
+}
+
+// It is also sent beside members that cannot read it, where the mount would defer no file.
+cfs::Change FileCallers::put_file(std::uint64_t h) {
+    const std::string guests = numbered("/nodes/n", below(mix(h + 1), 2)) + "/lxc";
+    const bool guest = chance(mix(h + 2), 300) && tree_->resolve(guests);
+    wish_->name = guest ? numbered("10", below(mix(h + 3), kGuests)) + ".conf" : some_name(h);
+    const cfs::Bytes bytes = data(h, below(mix(h + 4), options_->files.bytes_max));
+    return cfs::Put{open(guest ? guests : some_directory(mix(h + 5)))->inode, wish_->name,
+                    inode_of_put(next_ticket()), chance(mix(h + 6), 800),
+                    chance(mix(h + 7), 900) ? bytes : cfs::Bytes{}};
 }
 
 // Few guests on two nodes, each of which may be of either type: they are made, moved and removed.

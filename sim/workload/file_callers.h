@@ -21,6 +21,11 @@ namespace sim {
 
 using totem::Instant;
 
+// The inode that the request with this ticket gives to the file of its Put.
+[[nodiscard]] inline cfs::Inode inode_of_put(std::uint64_t ticket) {
+    return cfs::inode_for({.number = ticket});
+}
+
 class FileCallers {
   public:
     FileCallers(const Options& options, std::uint32_t node);
@@ -70,6 +75,7 @@ class FileCallers {
     [[nodiscard]] Request use_descriptor(Caller& caller, std::uint64_t h);
     [[nodiscard]] cfs::Change change_content(cfs::Inode file, std::uint64_t h);
     [[nodiscard]] Request replace_file(Caller& caller, std::uint64_t h);
+    [[nodiscard]] cfs::Change put_file(std::uint64_t h);
     [[nodiscard]] cfs::Change move_guest(std::uint64_t h);
     [[nodiscard]] Request use_lock(std::uint64_t h);
     [[nodiscard]] Request use_large_file(std::uint64_t h);
@@ -80,6 +86,9 @@ class FileCallers {
     [[nodiscard]] cfs::EntryRef open(const std::string& path);
     [[nodiscard]] std::string some_directory(std::uint64_t h) const;
     [[nodiscard]] Request make_missing(const std::string& path);
+    [[nodiscard]] std::uint64_t next_ticket() const {
+        return kTickets * (node_ + 1) + tickets_ + 1;
+    }
     [[nodiscard]] cfs::Bytes data(std::uint64_t h, std::uint32_t bytes);
 
     const Options* options_;

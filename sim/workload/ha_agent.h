@@ -25,9 +25,9 @@ struct HaAgent {
         agent.see(writable, accepting);
         manager.see(writable, accepting);
     }
-    void answered(Instant now, std::uint64_t ticket, bool written) {
-        agent.answered(now, ticket, written);
-        manager.answered(now, ticket, written);
+    void answered(Instant now, std::uint64_t ticket, bool written, bool not_found = false) {
+        agent.answered(now, ticket, written, not_found);
+        manager.answered(now, ticket, written, not_found);
     }
 
     HaService agent;

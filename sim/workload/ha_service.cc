@@ -38,7 +38,8 @@ HaService HaService::manager(std::uint32_t node) {
 }
 
 void HaService::add_replacement(const std::string& path, bool empty) {
-    steps_.insert(steps_.end(), empty ? 1 : 2, {Call::kCreateOrWrite, path + kHaSuffix});
+    steps_.push_back({Call::kCreateOrWrite, path + kHaSuffix, empty ? 2U : 3U});
+    steps_.insert(steps_.end(), empty ? 0 : 1, {Call::kCreateOrWrite, path + kHaSuffix});
     steps_.push_back({Call::kRename, path + kHaSuffix});
 }
 
@@ -79,8 +80,16 @@ std::optional<std::uint64_t> HaService::act(Instant now, bool quorate, bool acce
     return std::nullopt;
 }
 
-FileCallers::Act HaService::request(const cfs::TreeView& tree, const FilePlace& place) {
-    const auto& [call, path] = steps_[step_];
+FileCallers::Act HaService::request(const cfs::TreeView& tree, const FilePlace& place,
+                                    bool defers) {
+    const auto& [call, path, replace] = steps_[step_];
+    const std::size_t bytes = replace == 3 ? sizeof(ticket_) : 0;
+    const auto put =
+        defers && replace != 0 ? deferred_replace(path, ticket_, bytes, tree, place) : std::nullopt;
+    puts_ = put.has_value();
+    if (put) {
+        return *put;
+    }
     const cfs::EntryRef found = tree.resolve(path);
     if (call == Call::kCreateOrWrite || !found) {
         const PathRequest next = request_for(path, ticket_, tree, place);
@@ -102,7 +111,7 @@ FileCallers::Act HaService::request(const cfs::TreeView& tree, const FilePlace& 
     return {0, ticket_, change};
 }
 
-void HaService::answered(Instant now, std::uint64_t ticket, bool written) {
+void HaService::answered(Instant now, std::uint64_t ticket, bool written, bool not_found) {
     if (ticket != ticket_ || !waits_) {
         return;
     }
@@ -110,6 +119,11 @@ void HaService::answered(Instant now, std::uint64_t ticket, bool written) {
     due_ = now;
     if (!written) {
         fail(now);
+    } else if (puts_) {
+        if (!not_found) {
+            step_ += steps_[step_].replace - 1;
+            succeed(now);
+        }
     } else if (!prepares_) {
         succeed(now);
     } else if (step_ == kRenewal) {

@@ -19,9 +19,9 @@ class HaService {
   public:
     static constexpr std::chrono::seconds kRound{10};
 
-    // The local resource manager, which makes four changes in a round.
+    // The local resource manager, which renews its lock and replaces a file in a round.
     [[nodiscard]] static HaService agent(std::uint32_t node);
-    // The cluster's manager, which makes eight.
+    // The cluster's manager, which also makes a locked update.
     [[nodiscard]] static HaService manager(std::uint32_t node);
     [[nodiscard]] static bool owns(std::uint64_t ticket) noexcept {
         return ticket % kTickets / kFirstTicket == 1;
@@ -36,10 +36,12 @@ class HaService {
 
     // The ticket of a change, if one is due.
     [[nodiscard]] std::optional<std::uint64_t> act(Instant now, bool quorate, bool accepting);
-    // That change, for a daemon that keeps files. `tree` is the state at `place`.
-    [[nodiscard]] FileCallers::Act request(const cfs::TreeView& tree, const FilePlace& place);
-    // Replies to other callers are ignored.
-    void answered(Instant now, std::uint64_t ticket, bool written);
+    // That change, for a daemon that keeps files. `tree` is the state at `place`. If the mount
+    // `defers` files, the changes of a replace become one.
+    [[nodiscard]] FileCallers::Act request(const cfs::TreeView& tree, const FilePlace& place,
+                                           bool defers);
+    // Replies to other callers are ignored. `not_found`: see falls_back().
+    void answered(Instant now, std::uint64_t ticket, bool written, bool not_found);
 
     [[nodiscard]] const std::vector<Instant>& renewals() const noexcept { return renewals_; }
     // When it gave up its lock.
@@ -54,6 +56,7 @@ class HaService {
     struct Step {
         Call call{};
         std::string path{};
+        std::size_t replace = 0;  // if it begins a replace, the number of its steps
     };
 
     HaService(std::uint64_t ticket, const std::string& lock);
@@ -70,6 +73,7 @@ class HaService {
     bool waits_ = false;          // for a reply
     bool checks_ = false;         // its check for quorum has waited since due_
     bool prepares_ = false;       // the last request only makes something that the step needs
+    bool puts_ = false;           // it stands for all steps of a replace
     std::vector<Instant> renewals_;
     std::vector<Instant> losses_;
 };

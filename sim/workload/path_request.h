@@ -1,10 +1,13 @@
 // The next request of a program that wants to write a file, or to hold a lock, by its path.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <cstring>
 #include <memory>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "sim/workload/file_callers.h"
 
@@ -17,6 +20,14 @@ struct PathRequest {
     FileCallers::Act act;
     bool last = false;  // it completes the job
 };
+
+// They begin with the ticket, so that no two writes are equal.
+[[nodiscard]] inline std::vector<std::byte> bytes_with(std::uint64_t ticket, std::size_t size) {
+    std::vector<std::byte> bytes(std::max(size, sizeof(ticket)));
+    std::memcpy(bytes.data(), &ticket, sizeof(ticket));
+    bytes.resize(size);
+    return bytes;
+}
 
 // `tree` is the state at `place`. A path below /priv/lock is a lock.
 [[nodiscard]] inline PathRequest request_for(const std::string& path, std::uint64_t ticket,
@@ -33,8 +44,7 @@ struct PathRequest {
     wish->opened.push_back({found->inode, place, path.substr(0, end)});
     wish->lock = lock && missing != "/priv";
     wish->name = missing.substr(missing.rfind('/') + 1);
-    wish->data.resize(sizeof(ticket));
-    std::memcpy(wish->data.data(), &ticket, sizeof(ticket));
+    wish->data = bytes_with(ticket, sizeof(ticket));
     if (end != path.size()) {
         wish->change = lock || missing != path
                            ? cfs::Change{cfs::MakeDirectory{found->inode, wish->name}}
@@ -49,6 +59,31 @@ struct PathRequest {
                             : cfs::Write{found->inode, {{0, wish->data}}};
     }
     return {{0, ticket, wish}, missing == path && !temporary};
+}
+
+// The one change that the mount makes of Proxmox's calls on a temporary file, if it defers the
+// file. Absent if its directory is missing, or the name is taken.
+[[nodiscard]] inline std::optional<FileCallers::Act> deferred_replace(const std::string& temporary,
+                                                                      std::uint64_t ticket,
+                                                                      std::size_t bytes,
+                                                                      const cfs::TreeView& tree,
+                                                                      const FilePlace& place) {
+    const std::size_t slash = temporary.rfind('/');
+    const cfs::EntryRef directory = tree.resolve(temporary.substr(0, slash));
+    if (!directory || tree.resolve(temporary)) {
+        return std::nullopt;
+    }
+    const auto wish = std::make_shared<FileWish>();
+    wish->opened.push_back({directory->inode, place, temporary.substr(0, slash)});
+    wish->name = temporary.substr(slash + 1, temporary.rfind(".tmp.") - slash - 1);
+    wish->data = bytes_with(ticket, bytes);
+    wish->change = cfs::Put{directory->inode, wish->name, inode_of_put(ticket), true, wish->data};
+    return FileCallers::Act{0, ticket, wish};
+}
+
+// Whether a Put has met a member that cannot read it. The mount then makes three changes.
+[[nodiscard]] inline bool falls_back(const cfs::Answer& answer) {
+    return answer.refusal == cfs::Refusal::kNone && answer.outcome.error == cfs::kPutNotApplied;
 }
 
 }  // namespace sim

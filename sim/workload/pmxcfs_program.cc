@@ -1,6 +1,7 @@
 #include "sim/workload/pmxcfs_program.h"
 
 #include <algorithm>
+#include <iterator>
 #include <string>
 #include <utility>
 #include <variant>
@@ -22,10 +23,10 @@ void PmxcfsProgram::start(const GroupWhere& at) {
 void PmxcfsProgram::crash(const GroupWhere& at) {
     checkpoint_ends_ = {};
     replies_.clear();
+    std::ranges::copy(std::exchange(queued_, {}), std::back_inserter(open_));
     fail_all(at.where.at);
     client_.reset();
     effects_.clear();
-    queued_.clear();
 }
 
 void PmxcfsProgram::step(const GroupWhere& at, const totem::client::Input& input, Doors& doors) {
@@ -38,9 +39,8 @@ void PmxcfsProgram::step(const GroupWhere& at, const totem::client::Input& input
     for (const auto& [ticket, done] : std::exchange(replies_, {})) {
         finish(now, ticket, done);
     }
-    for (const std::uint32_t bytes : std::exchange(queued_, {})) {
-        writes_.push_back({now});
-        write(now, writes_.size() - 1, bytes, doors);
+    for (const std::uint64_t ticket : std::exchange(queued_, {})) {
+        write(now, ticket, writes_[ticket].bytes, doors);
     }
     for (HaService* service : ha_.services()) {
         if (const auto ticket = service->act(now, writable(), false)) {
@@ -103,7 +103,9 @@ void PmxcfsProgram::finish(Instant now, std::uint64_t ticket, bool done) {
     if (std::erase(open_, ticket) == 0) {
         return;
     }
-    if (ticket < writes_.size()) {
+    if (ticket < writes_.size() && done && --writes_[ticket].changes_left != 0) {
+        queued_.push_back(ticket);
+    } else if (ticket < writes_.size()) {
         writes_[ticket].ended = now;
         writes_[ticket].done = done;
     } else {

@@ -22,6 +22,8 @@ class PmxcfsProgram final : public Program {
         Instant began{};
         std::optional<Instant> ended{};
         bool done = false;
+        std::uint32_t bytes = 0;
+        std::uint32_t changes_left = 1;
     };
 
     PmxcfsProgram(std::uint64_t seed, std::uint32_t node);
@@ -37,8 +39,11 @@ class PmxcfsProgram final : public Program {
         return client_.get();
     }
 
-    // One more write of the workload.
-    void submit(std::uint32_t bytes) { queued_.push_back(bytes); }
+    // One more write of the workload. A replace is three changes.
+    void submit(Instant now, std::uint32_t bytes, bool replace) {
+        queued_.push_back(writes_.size());
+        writes_.push_back({.began = now, .bytes = bytes, .changes_left = replace ? 3U : 1U});
+    }
     [[nodiscard]] const std::vector<Write>& writes() const noexcept { return writes_; }
     [[nodiscard]] HaAgent& ha() noexcept { return ha_; }
     void set_disk_latency(Duration latency) { sync_ = latency; }
@@ -66,8 +71,8 @@ class PmxcfsProgram final : public Program {
     Instant stalled_until_{};
     Instant checkpoint_ends_{};
     std::vector<std::pair<std::uint64_t, bool>> replies_;  // that wait for it: ticket and success
-    std::vector<std::uint32_t> queued_;
-    std::vector<std::uint64_t> open_;  // tickets
+    std::vector<std::uint64_t> queued_;                    // tickets
+    std::vector<std::uint64_t> open_;                      // tickets
     std::vector<Write> writes_;
 };
 

@@ -25,14 +25,21 @@ class ProxmoxWriter {
     }
     [[nodiscard]] std::optional<Instant> due() const { return due_; }
 
-    // The next request, if one is due. `tree` is the state at `place`.
+    // The next request, if one is due. `tree` is the state at `place`. `defers`: see may_defer().
     [[nodiscard]] std::optional<FileCallers::Act> act(Instant now, const cfs::TreeView& tree,
-                                                      const FilePlace& place) {
+                                                      const FilePlace& place, bool defers) {
         if (!due_ || now < *due_) {
             return std::nullopt;
         }
         due_.reset();
-        const PathRequest request = request_for(next_path(), ++ticket_, tree, place);
+        const std::string path = next_path();
+        ++ticket_;
+        const auto put = defers && path.ends_with(kTemporary)
+                             ? deferred_replace(path, ticket_, sizeof(ticket_), tree, place)
+                             : std::nullopt;
+        const PathRequest request =
+            put ? PathRequest{*put, true} : request_for(path, ticket_, tree, place);
+        puts_ = put.has_value();
         finishes_ = request.last;
         return request.act;
     }
@@ -43,7 +50,7 @@ class ProxmoxWriter {
             return;
         }
         due_ = now + kPause;
-        if (answer.refusal == cfs::Refusal::kNone &&
+        if (answer.refusal == cfs::Refusal::kNone && !(puts_ && falls_back(answer)) &&
             (finishes_ || answer.outcome.error != cfs::Errno::kOk)) {
             next_ = following_job();
         }
@@ -79,6 +86,7 @@ class ProxmoxWriter {
     std::optional<Instant> due_;
     Job next_ = Job::kBoot;
     bool finishes_ = false;  // the last request completes the job
+    bool puts_ = false;      // it is a Put
 };
 
 }  // namespace sim

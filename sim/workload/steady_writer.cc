@@ -6,17 +6,22 @@
 #include <memory>
 #include <string>
 
+#include "sim/workload/path_request.h"
+
 namespace sim {
 
 std::optional<Instant> SteadyWriter::due() const {
-    if (queued_ > 0 || (adding_ > 0 && in_flight_ == 0)) {
+    if (queued_ > 0 || !ready_.empty() || (adding_ > 0 && in_flight_ == 0)) {
         return Instant{};
     }
     return in_flight_ < wanted_ ? std::optional(retry_at_) : std::nullopt;
 }
 
 std::optional<FileCallers::Act> SteadyWriter::act(Instant now, const cfs::TreeView& tree,
-                                                  const FilePlace& place) {
+                                                  const FilePlace& place, bool defers) {
+    if (!ready_.empty()) {
+        return next_step(tree, place, defers);
+    }
     if (const auto when = due(); !when || *when > now) {
         return std::nullopt;
     }
@@ -44,8 +49,49 @@ std::optional<FileCallers::Act> SteadyWriter::act(Instant now, const cfs::TreeVi
     return FileCallers::Act{0, ticket, request};
 }
 
+FileCallers::Act SteadyWriter::next_step(const cfs::TreeView& tree, const FilePlace& place,
+                                         bool defers) {
+    using Step = Replace::Step;
+    const std::uint64_t ticket = first_ticket_ + writes_++;
+    Replace& replace = waiting_[ticket] = ready_.front();
+    ready_.pop_front();
+    replace.step = replace.step == Step::kPut && !defers ? Step::kCreate : replace.step;
+    const auto wish = std::make_shared<FileWish>();
+    wish->other_name = "load" + std::to_string(node_ + 1);
+    wish->name = wish->other_name + ".tmp." + std::to_string(replace.number);
+    wish->data = bytes_with(ticket, bytes_);
+    wish->opened = {{cfs::kRootInode, place, ""}};
+    wish->began = replace.began;
+    wish->continued = replace.step == Step::kCreate || replace.step == Step::kWrite;
+    const cfs::EntryRef file = tree.child(cfs::kRootInode, wish->name);
+    if (replace.step == Step::kPut) {
+        wish->change =
+            cfs::Put{cfs::kRootInode, wish->other_name, inode_of_put(ticket), true, wish->data};
+    } else if (replace.step == Step::kCreate) {
+        wish->change = cfs::Create{cfs::kRootInode, wish->name, true};
+    } else if (replace.step == Step::kWrite && file) {
+        wish->opened = {{file->inode, place, "/" + wish->name}};
+        wish->change = cfs::Write{file->inode, {{0, wish->data}}};
+    } else {  // this fails if the file was lost with its history
+        wish->change = cfs::Rename{cfs::kRootInode, wish->name, cfs::kRootInode, wish->other_name};
+    }
+    return {0, ticket, wish};
+}
+
 void SteadyWriter::answered(Instant now, const cfs::Answer& answer) {
+    using Step = Replace::Step;
     if (answer.ticket < first_ticket_) {
+        return;
+    }
+    if (auto waited = waiting_.extract(answer.ticket)) {
+        Replace& replace = waited.mapped();
+        const bool done =
+            answer.refusal == cfs::Refusal::kNone && answer.outcome.error == cfs::Errno::kOk;
+        if (replace.step == Step::kPut ? falls_back(answer)
+                                       : done && replace.step != Step::kRename) {
+            replace.step = static_cast<Step>(static_cast<int>(replace.step) + 1);
+            ready_.push_back(replace);
+        }
         return;
     }
     --in_flight_;

@@ -261,6 +261,13 @@ class Latency(SimulatorTest):
         self.assertAlmostEqual(far["failover_s"], 3.3, delta=0.5)
         self.assertIn("is not needed to hold the ring together", answer["verdict"][0])
 
+    def test_a_replace_is_one_change_as_under_proxmox(self):
+        three, one = (self.json("latency --nodes 3 --round-trip 2ms --loss 0% --for 11s" + option)["rows"][0]["steady"]
+                      for option in ("", " --compare"))
+        self.assertEqual((one["failed_writes"], three["failed_writes"]), (0, 0))
+        self.assertEqual(one["writes"]["count"], three["writes"]["count"])
+        self.assertLess(2 * one["writes"]["p50_ms"], three["writes"]["p50_ms"])
+
     def test_heavy_loss_breaks_the_ring_within_the_rule(self):
         self.assertIn("Keeping the manual's rule of 2 ms is not enough",
                       self.text("latency --nodes 3 --latency 1ms --loss 75% --token 150ms", 1))

@@ -18,6 +18,7 @@ void compare_model_with_tree(bool tools) {
     options.nodes = 3;
     options.files = {
         .on = true, .callers = 2, .think = 1ms, .bytes_max = 1024, .tools = tools, .disk_wait = {}};
+    options.files.follows_quorum = true;  // for Put
     std::vector<FileCallers> nodes;
     for (std::uint32_t node = 0; node < 3; ++node) {
         nodes.emplace_back(options, node).start(Instant{});
@@ -115,6 +116,25 @@ TEST(FileContent, IsSilentWhenWhatWasAskedForIsDone) {
     h.look();
     h.settle();
     EXPECT_EQ(h.property(), "");
+}
+
+TEST(FileContent, KnowsPutAndItsStandIn) {
+    WorkingReplica h;
+    h.perform(cfs::Put{cfs::kRootInode, "file", inode_of_put(1), true, kBytes});
+    h.perform(cfs::Put{cfs::kRootInode, "new", inode_of_put(2), false, kBytes});
+    h.perform(cfs::Put{cfs::kRootInode, "other", inode_of_put(3), true}, cfs::kPutStandIn);
+    h.settle();
+    EXPECT_EQ(h.property(), "");
+}
+
+TEST(FileContent, CatchesAPutWithAnotherInodeOrFewerVersions) {
+    const cfs::Put asked{cfs::kRootInode, "new", inode_of_put(1), true, kBytes};
+    for (const cfs::Put& done : {cfs::Put{asked.parent, "new", inode_of_put(2), true, kBytes},
+                                 cfs::Put{asked.parent, "new", asked.file, false, kBytes}}) {
+        WorkingReplica h;
+        h.perform(asked, done);
+        EXPECT_EQ(h.property(), "S4");
+    }
 }
 
 TEST(FileContent, FollowsAnOpenFileThroughARename) {
