@@ -85,16 +85,16 @@ void DeferredRequests::perform(std::unique_lock<std::mutex>& lock) {
     for (const DeferredFiles::Reply& each : effects.replies) {
         reply(each);
     }
-    std::vector<Wish> wishes;
+    std::vector<std::pair<Inode, Wish>> wishes;
     for (const DeferredFiles::Send& send : effects.sends) {
         const Ticket caller = send.caller != 0 ? waiting_.at(send.caller).ticket : Ticket{};
-        wishes.push_back({send.time, send.change, {}, static_cast<std::uint64_t>(caller)});
+        wishes.emplace_back(send.file,
+                            Wish{send.time, send.change, {}, static_cast<std::uint64_t>(caller)});
     }
     lock.unlock();
-    for (std::size_t i = 0; i < wishes.size(); ++i) {
-        context_.submitter.send(wishes[i], [this, file = effects.sends[i].file](const Done& done) {
-            on_result(file, done);
-        });
+    for (const auto& each : wishes) {
+        context_.submitter.send(
+            each.second, [this, file = each.first](const Done& done) { on_result(file, done); });
     }
 }
 

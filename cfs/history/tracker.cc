@@ -165,9 +165,7 @@ void Tracker::follow(const TreeView& view, const std::vector<Changed>& changed) 
         const Step step{change.before, change.after,
                         change.carried ? directory_moved : change.cause};
         if (is_kind<Put>(step.cause)) {
-            if (change.after && !is_ignored(to)) {
-                begin(to, {replaced_by_put(changed, at), change.after, step.cause});
-            }
+            replace(to, {replaced_by_put(changed, at), change.after, step.cause});
         } else if (!from.empty() && !to.empty() && from != to) {
             const EntryRef replaced = replaced_by(changed, at);
             rename(from, to, step, replaced);
@@ -262,6 +260,13 @@ void Tracker::rename(const std::string& from, const std::string& to, const Step&
     }
     if (!is_ignored(to)) {
         begin(to, {replaced, step.after, step.cause}).version.other = unlisted ? "" : from;
+    }
+}
+
+// The file that a Put removes comes with an empty path, which is ignored.
+void Tracker::replace(const std::string& path, const Step& step) {
+    if (!is_ignored(path)) {
+        begin(path, step);
     }
 }
 

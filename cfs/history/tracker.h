@@ -97,6 +97,7 @@ class Tracker {
     void edit(const std::string& path, const Step& step);
     void rename(const std::string& from, const std::string& to, const Step& step,
                 const EntryRef& replaced);
+    void replace(const std::string& path, const Step& step);
     [[nodiscard]] bool withdraw_temporary(const std::string& path, std::uint64_t time);
     FileChange& begin(const std::string& path, const Step& step);
     void extend(Recent& recent, const Step& step);

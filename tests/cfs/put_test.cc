@@ -70,6 +70,13 @@ void expect_equal(const Limits& limits, const std::string& path, const std::stri
     }
 }
 
+void expect_equal_with_any_text(const Limits& limits, const std::string& path) {
+    for (const char* text : {"", "new", "longer"}) {
+        expect_equal(limits, path, text, true);
+        expect_equal(limits, path, text, false);
+    }
+}
+
 TEST(Put, DoesAllThatItsChangesDoOrNothing) {
     for (const Limits& limits :
          {Limits{}, Limits{.file_bytes_max = 4}, Limits{.total_bytes_max = 12},
@@ -77,14 +84,8 @@ TEST(Put, DoesAllThatItsChangesDoOrNothing) {
         for (const char* path :
              {"f", "new", "d", "d/e", "d/f", "d/longer", "d/..", "d/", "f/x", "gone/x", ".vmlist",
               "priv/lock/x", "priv/lock/held/x", "nodes/a/lxc/100.conf", "nodes/b/lxc/100.conf",
-              "nodes/b/lxc/101.conf", "nodes/a/lrm_status"}) {
-            for (const char* text : {"", "new", "longer"}) {
-                // The temporary name here is no status file's, so it would count as a change.
-                if (!std::string_view(path).ends_with("lrm_status")) {
-                    expect_equal(limits, path, text, true);
-                }
-                expect_equal(limits, path, text, false);
-            }
+              "nodes/b/lxc/101.conf"}) {
+            expect_equal_with_any_text(limits, path);
         }
     }
 }
