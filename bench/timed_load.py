@@ -3,7 +3,7 @@
 MESSAGES and WRITES are rates per second. Each line of the output begins with the time in milliseconds:
 
     NOW delivered SENT    a message of any node, which was sent at SENT
-    NOW written BEGAN     a write of 1 KiB has returned
+    NOW written BEGAN     a file of 1 KiB has been replaced, in three changes
     NOW writable MEMBERS  the files have become writable with so many members
 """
 
@@ -48,13 +48,11 @@ def at_random(rate: float, action: Callable[[], object]) -> None:
 
 def write(node: str) -> None:
     try:
-        file = os.open("%s/load%s" % (MOUNT, node), os.O_WRONLY | os.O_CREAT)
-        try:
-            began = now()
-            os.write(file, bytes(1024))
-            say("written", began)
-        finally:
-            os.close(file)
+        path, began = "%s/load%s" % (MOUNT, node), now()
+        with open(path + ".new", "wb") as file:
+            file.write(bytes(1024))
+        os.rename(path + ".new", path)
+        say("written", began)
     except OSError:
         pass  # not mounted yet, or without quorum: there is no latency to report
 
