@@ -27,6 +27,7 @@ class Daemon final : public cfs::api::Backend {
     std::shared_ptr<const cfs::TreeView> snapshot() override {
         return std::make_shared<const cfs::TreeView>(files_.state.snapshot());
     }
+    cfs::AccessRules access_rules() override { return cfs::AccessRules::kProxmox; }
     std::string text(Text /*which*/) override { return store_.metrics.text({}); }
     cfs::Errno set_status(std::string_view key, std::string_view data) override {
         return store_.set({}, key, data);
