@@ -44,7 +44,7 @@ target_compile_definitions(cfs_replica_with_mutants PRIVATE QUORATE_MUTANTS)
 target_compile_options(cfs_replica_with_mutants PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
 quorate_test(cfs_replica_mutants_test
     replica_mutants_test.cc other_cluster_test.cc replica_schedule.cc cluster.cc cluster_checks.cc
-    diverged_test.cc lost_changes_test.cc vouching_test.cc
+    diverged_test.cc lost_changes_test.cc
     # stdc++ first, or lld takes a std::string function for GoogleTest from the replica in cfs_core.
     DEPENDS cfs_replica_with_mutants stdc++ cfs_core)
 target_compile_definitions(cfs_replica_mutants_test PRIVATE QUORATE_MUTANTS)

@@ -4,7 +4,6 @@
 #include "cfs/core/replica/messages.h"
 #include "tests/cfs/running_cluster.h"
 #include "tests/cfs/site.h"
-#include "totem/core/mutant.h"
 
 namespace vouching_test {
 
@@ -178,19 +177,21 @@ TEST(Vouching, TheTokenIsWantedForTheDiskAndForTheCallersNextOperation) {
     EXPECT_FALSE(cluster.replica(1).has_more_to_send());
 }
 
-// One half sends several writes that only it receives, and loses its power. The other half writes
-// once with the device. Had the first half stored its writes, its higher version would win.
-bool acknowledged_write_stays(const Ids& lost, const Ids& survivors) {
+// Node `writer` sends several writes that only the half `lost` receives, and its callers give up.
+// That half loses its power, and the other one writes once with the device.
+Site lose_a_half(const Ids& lost, const Ids& survivors, std::uint32_t writer) {
     Ids all = lost;
     all.insert(all.end(), survivors.begin(), survivors.end());
     Site site(all, true);
     site.follow_quorum();
+    EXPECT_TRUE(site.writes(1, "before"));
     set_deaf(site, survivors, true);
     for (const char* name : {"b", "c", "d", "e"}) {
-        site.make(lost.front(), name);
+        const auto ticket = site.make(writer, name);
         site.run(10ms);
+        site.input(writer, cfs::CallerGone{ticket});
     }
-    site.make(survivors.front(), "other");  // it says nothing of those before it
+    site.input(survivors.front(), cfs::CallerGone{site.make(survivors.front(), "other")});
     site.run(10ms);
     site.split({lost, survivors}, Cluster::kOnlyOwn);
     for (const std::uint32_t id : lost) {
@@ -203,18 +204,39 @@ bool acknowledged_write_stays(const Ids& lost, const Ids& survivors) {
         site.power_on(id);
     }
     site.meet();
-    return site.all_have("acknowledged");
+    return site;
 }
 
+TEST(Vouching, AHalfDoesNotStoreWhatTheOtherHasNeitherSentNorReported) {
+    for (const auto& [lost, survivors] : {std::pair<Ids, Ids>{{1}, {2}}, {{1, 2}, {3, 4}}}) {
+        Site site = lose_a_half(lost, survivors, 1);
+        EXPECT_TRUE(site.all_have("acknowledged"));
+        EXPECT_EQ(site.saved(1), 0U);
+    }
+}
+
+// The lost half has stored them, and so has the higher version.
 TEST(Vouching, UnacknowledgedWritesDoNotBeatADeviceHalf) {
-    EXPECT_TRUE(acknowledged_write_stays({1}, {2}));
-    EXPECT_TRUE(acknowledged_write_stays({1, 2}, {3, 4}));
-#ifdef QUORATE_MUTANTS
-    totem::planted_bug = "store_when_vouched";
-    EXPECT_FALSE(acknowledged_write_stays({1}, {2}));
-    EXPECT_FALSE(acknowledged_write_stays({1, 2}, {3, 4}));
-    totem::planted_bug = {};
-#endif
+    EXPECT_TRUE(lose_a_half({1}, {2}, 2).all_have("acknowledged"));
+    EXPECT_TRUE(lose_a_half({1, 2}, {3, 4}, 3).all_have("acknowledged"));
+}
+
+TEST(Vouching, AWriteThatItsSenderHasRepeatedIsNoDivergentChange) {
+    Site site({1, 2}, true);
+    site.follow_quorum();
+    site.node(2).deaf = true;
+    const auto ticket = site.make(2, "a");
+    site.run(10ms);
+    ASSERT_TRUE(site.has(1, "a"));
+    site.split({{1}, {2}}, Cluster::kOnlyOwn);
+    site.power_cut(1);
+    site.node(2).deaf = false;
+    site.run(1s);
+    ASSERT_TRUE(site.done(ticket));
+    site.power_on(1);
+    site.meet();
+    EXPECT_TRUE(site.all_have("a"));
+    EXPECT_EQ(site.saved(1), 0U);
 }
 
 }  // namespace vouching_test

@@ -22,7 +22,8 @@ bool wins_against(const Epoch& epoch, const Exchange& exchange, NodeId self, boo
     ResolutionRules rules{.voting = epoch.proposal().voting,
                           .earlier_choice = epoch.proposal().choice,
                           .two_node = two_node,
-                          .format = epoch.proposal().format};
+                          .format = epoch.proposal().format,
+                          .trusts_device_half = exchange.formats().all_know(Format::k9)};
     const Hello own = exchange.own_hello();
     const std::map<NodeId, Claims> claims = exchange.facts().claims();
     if (claims.contains(epoch.proposer())) {

@@ -77,6 +77,8 @@ Election::Election(const RoundFacts& facts, Voting voting, Halves halves)
     : facts_(&facts), votes_(name_of(voting)) {
     rules_ = {voting, {}, facts.kept, !facts.contradicting.empty(), halves.two_node};
     rules_.format = facts.lowest_format();
+    rules_.trusts_device_half = std::ranges::all_of(
+        facts.heard, [](const auto& each) { return Format{each.second.announced} >= Format::k9; });
     terms_.voting = halves.overridden ? voting.overridden() : std::move(voting);
     terms_.device_half = halves.allowed;
     std::vector<NodeId> nodes;

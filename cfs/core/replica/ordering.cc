@@ -75,8 +75,7 @@ void Ordering::apply_ordered(Epoch& epoch) {
     if (!epoch.is_following() || !epoch.is_promised()) {
         return;
     }
-    const bool early = TOTEM_MUTANT(store_at_delivery) || TOTEM_MUTANT(ack_on_delivery) ||
-                       (TOTEM_MUTANT(store_when_vouched) && report_.senders_count);
+    const bool early = TOTEM_MUTANT(store_at_delivery) || TOTEM_MUTANT(ack_on_delivery);
     const std::uint64_t ready = early ? epoch.turns().received() : epoch.turns().ordered();
     while (epoch.applied() < ready && epoch.applied() - epoch.handed_over() < kUnstoredMax) {
         apply_next(epoch);

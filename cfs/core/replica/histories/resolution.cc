@@ -7,6 +7,7 @@
 #include "cfs/core/replica/histories/sides.h"
 #include "totem/core/check.h"
 #include "totem/core/mutant.h"
+#include "totem/core/votes.h"
 
 namespace cfs::replication {
 
@@ -197,11 +198,22 @@ class Comparison {
         return went_on && write.position.epoch == epoch && !maybe_acknowledged(owner, write);
     }
 
+    // Whether `other` has gone on from the last epoch of `owner` as a half with the quorum device.
+    // Only a cfsd that has not restarted since can do that, so it has lost nothing.
+    [[nodiscard]] bool went_on_with_device(const Lineage& other, const Lineage& owner) const {
+        const Voting& votes = other.override_quorum;
+        return rules_->trusts_device_half && rules_->voting.has_device() && !rules_->two_node &&
+               votes.expected == rules_->voting.total() &&
+               totem::Votes{votes.total(), votes.expected}.is_half() &&
+               other.regular_epoch() == owner.regular_epoch();
+    }
+
     // A disk that was rolled back lacks writes that it has acknowledged. With files_follow_quorum
     // its node goes on unattended, so only a tree version as high is taken as evidence.
     [[nodiscard]] bool may_have_forgotten(NodeId other, NodeId owner) const {
         return is_too_old(of(other), of(owner)) ||
                (rules_->follows_quorum() && of(other).lineage.ends_in_override() &&
+                !went_on_with_device(of(other).lineage, of(owner).lineage) &&
                 of(other).lineage.regular_epoch() <= of(owner).lineage.regular_epoch() &&
                 rules_->claims.at(other).age.version < rules_->claims.at(owner).age.version);
     }

@@ -29,6 +29,7 @@ struct ResolutionRules {
     // Of every member. Empty beside an older one: a majority then wins, or else `unbroken`.
     std::map<NodeId, Claims> claims{};
     Format format = Format::k8;  // the lowest of all Hellos; in format 7 no report has a version
+    bool trusts_device_half = false;  // all announce format 9; 0.5.0 expects another proposer
 
     [[nodiscard]] bool follows_quorum() const {
         return !claims.empty() && std::ranges::all_of(claims, [](const auto& each) {
