@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cctype>
 #include <cerrno>
+#include <csignal>
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
@@ -85,9 +86,18 @@ QnetdArchive::Result<std::string> run_certutil(const std::string& script,
         return totem::Unexpected{"cannot create a directory in /run - " +
                                  std::generic_category().message(errno)};
     }
+    // The directory will hold keys, so a signal ends the program only after it is removed.
+    sigset_t ending{};
+    sigset_t before{};
+    sigemptyset(&ending);
+    for (const int number : {SIGINT, SIGTERM, SIGHUP}) {
+        sigaddset(&ending, number);
+    }
+    ::pthread_sigmask(SIG_BLOCK, &ending, &before);
     auto result = run_with_files(directory, files, script);
     std::error_code ignored;
     std::filesystem::remove_all(directory, ignored);
+    ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
     return result;
 }
 
@@ -117,6 +127,14 @@ std::optional<std::string> keep_archive(const Context& context, const std::strin
 
 std::optional<std::string> write_new_archive(const Context& context, const std::string& path) {
     std::error_code ignored;
+    const std::string directory = std::filesystem::absolute(path, ignored).parent_path();
+    if (!std::filesystem::is_directory(directory, ignored)) {
+        return "-archive: there is no directory '" + directory + "'";
+    }
+    const std::string mount = membership::mount_of(context);
+    if ((std::filesystem::canonical(directory, ignored).string() + '/').starts_with(mount + '/')) {
+        return "-archive: name a file outside " + mount + ", such as /root/qnetd.tar.gz";
+    }
     const std::string kept = kept_archive_path(context);
     const auto bytes = std::filesystem::exists(kept, ignored)
                            ? read_text(kept)

@@ -126,10 +126,12 @@ std::string start_devices(Context& context, NodeSessions& sessions) {
                  "5403 is open; corosync-qdevice-tool -s has details";
 }
 
+constexpr std::string_view kDeviceExists = "QDevice already configured!";
+
 std::string why_no_device(const ClusterNodes& cluster, bool force) {
     const std::string& name = cluster.config.totem.cluster_name;
     if (!force && !cluster.config.quorum.device.model.empty()) {
-        return "QDevice already configured!";
+        return std::string{kDeviceExists};
     }
     if (!force && cluster.nodes.size() % 2 != 0) {
         return "Clusters with an odd node count are not officially supported!";
@@ -155,7 +157,8 @@ std::string install_device(Context& context, const Values& values, const Cluster
     if (!states) {
         return states.error();
     }
-    if (!setup.replace &&
+    // With an archive, certificates are made again at no loss, so any node can repeat the command.
+    if (!setup.replace && !setup.archive &&
         std::ranges::any_of(*states, [](const Message& one) { return one.has("store"); })) {
         return "QDevice certificate store already initialised, set force to delete!";
     }
@@ -179,6 +182,11 @@ totem::Result<QnetdArchive, std::string> deliver_archive(Context& context, const
     const std::string refusal =
         cluster ? check_mounted(context).value_or(why_no_device(*cluster, replace))
                 : cluster.error();
+    if (refusal == kDeviceExists) {
+        return totem::Unexpected{refusal +
+                                 " If qnetd's database was replaced, or the setup was interrupted, "
+                                 "repeat the command with -force"};
+    }
     if (!refusal.empty()) {
         return totem::Unexpected{refusal};
     }

@@ -109,6 +109,29 @@ class Archive(changes.ChangeTest):
         wait_for("quorum alone", lambda: (lab.members(4) or ())[::2] == (True, (3,)), 60)  # its id is 3
         lab.wait_writable([4])
 
+    def test_mistakes_and_interruptions(self):
+        lab = self.start_with_nas()
+        setup = ["qdevice", "setup", "10.99.0.3", "-archive"]
+        self.assertIn("no directory '/run/no/such'", self.refused(1, *setup, "/run/no/such/x.tgz"))
+        self.assertIn("a file outside /etc/pve", self.refused(1, *setup, "/etc/pve/q.tgz"))
+        lab.write(1, "/run/certutil", "#!/bin/sh\nkill -INT $PVECM\n", "755")
+        interrupted = lab.attempt(1, "sh", "-c", "PVECM=$$ PATH=/run:$PATH exec env --default-signal " + SETUP)
+        self.assertIn(interrupted[0], (-2, 130), interrupted)
+        self.assertEqual(lab.shell(1, "find /run -maxdepth 1 -name no -o -name 'pvecm-qnetd-*'"), "")
+
+        # The signal comes when both nodes have their certificates.
+        child = lab.background(1, "timeout", "120", "env", "--default-signal", "strace", "-o", "/dev/null", "-P",
+                               SHARED_CONF + ".pvecm-new", "-e", "inject=close:signal=INT", "pvecm", *setup, ARCHIVE)
+        self.read_until(child, "waiting for")
+        self.copy(1, NAS)
+        lab.shell(NAS, "cd /run\n" + "\n".join(UNPACK))
+        self.assertIn("copy and import pk12 cert", child.communicate()[0])
+        lab.pvecm(2, *setup, ARCHIVE)
+        self.assert_votes([1, 2])
+        self.assertRegex(self.refused(2, *setup, ARCHIVE), "^QDevice already configured! .* -force")
+        lab.pvecm(2, *setup, ARCHIVE, "-force")
+        self.assert_votes([1, 2])
+
     @harness.long_only
     def test_it_is_killed_after_each_step(self):
         lab = self.start_with_nas()
