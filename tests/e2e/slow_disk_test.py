@@ -208,7 +208,7 @@ class Stall(SlowDiskTest):
         self.syncs_take(0, *ALL)
         for node in ALL:
             self.assertTrue(self.has_backlog(node))
-            self.shell(node, "cp -p /run/nightly %s/config.db" % STATE)
+            self.shell(node, "cp /run/nightly %s/config.db" % STATE)
             self.start(node)
         self.wait_regular(ALL)
         for node in ALL:

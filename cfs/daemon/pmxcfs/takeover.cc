@@ -37,9 +37,22 @@ std::string digest_of_config_db(const TakeoverFiles& files) {
     return read ? hex_of(read->state.tree().summary().digest) : std::string();
 }
 
+bool database_is_newer(const TakeoverFiles& files, const CommandLine& line, const TreeView& than) {
+    if (!files.has_database()) {
+        return false;
+    }
+    const auto store = SqliteStore::open({files.database(), line.backup_directory()});
+    if (!store) {
+        return false;
+    }
+    const auto loaded = load_whole(**store);
+    return loaded && loaded->state.tree().version() > than.version() &&
+           fingerprint_of(loaded->state.tree()) != fingerprint_of(than);
+}
+
 // From before the record is written until the database is in place, the staged file exists. So a
 // record without it means that the import is complete, and any other state can be started anew.
-Problem import(const TakeoverFiles& files, Takeover& result) {
+Problem import(const TakeoverFiles& files, const CommandLine& line, Takeover& result) {
     if (Problem problem = files.check_unused()) {
         return problem;
     }
@@ -51,6 +64,7 @@ Problem import(const TakeoverFiles& files, Takeover& result) {
                "--ignore-pmxcfs to go on without its files";
     }
     const TreeView& tree = read->state.tree();
+    const bool drops_changes = database_is_newer(files, line, tree);
     std::string moved_to;
     Problem problem = files.has_database() ? std::nullopt : files.remove_record();
     problem = problem ? problem : files.stage(read->state);
@@ -64,6 +78,10 @@ Problem import(const TakeoverFiles& files, Takeover& result) {
     result.notices.push_back("imported " + files.config_db() + ": " + size_text(tree));
     if (!moved_to.empty()) {
         result.notices.push_back("the previous database is now " + moved_to);
+    }
+    if (drops_changes) {
+        result.warnings.push_back("the imported files lack newer changes, which are kept in " +
+                                  moved_to);
     }
     result.warnings.insert(result.warnings.end(), read->notes.begin(), read->notes.end());
     if (tree.limits() != Limits{}) {
@@ -123,8 +141,8 @@ Database examine_database(const TakeoverFiles& files, const CommandLine& line, T
     }
     const TreeView& tree = loaded->state.tree();
     const bool fresh = is_untouched(tree) && loaded->promise.epoch == 0;
-    const bool stopped =
-        files.recorded_stop() == fingerprint_of(tree) || files.changed_after_unfinished_stop();
+    const bool stopped = files.recorded_stop() == fingerprint_of(tree) ||
+                         files.after_unfinished_stop() == AfterStop::kWritten;
     return fresh || (stopped && !is_member(line, tree)) ? Database::kYields : Database::kStays;
 }
 
@@ -135,12 +153,24 @@ Step first_step(const TakeoverFiles& files, const CommandLine& line, Takeover& r
     if (files.has_config_db() && !files.has_database() && (!record || files.has_staged())) {
         return Step::kImport;
     }
-    const std::string last_export = record ? record->digest : "";
+    const AfterStop after = files.after_unfinished_stop();
+    if (record && after == AfterStop::kTouched) {
+        record->stamp.clear();  // only the content can tell
+    }
     const Found found = files.identify(record);
     // After an unfinished stop the last export is older than the tree, so a copy of it is a backup
-    // like any other. The export that was under way may have appeared by itself.
-    const bool changed = files.changed_after_unfinished_stop();
-    const bool put_back = changed && found == Found::kKnown && record->digest == last_export;
+    // like any other. But the export that was under way may have appeared by itself, and may have
+    // the same files as the last.
+    const bool changed = after == AfterStop::kWritten;
+    const bool known = record && found == Found::kKnown;
+    const bool put_back = changed && known && record->digest != record->exported;
+    if (known && !put_back && after != AfterStop::kNothing) {
+        result.warnings.push_back(files.config_db() +
+                                  " was touched after the last stop, but is not imported, because "
+                                  "it holds cfsd's own export. "
+                                  "To restore a copy of it, stop cfsd, put the copy in place, and "
+                                  "run cfsd --import-pmxcfs");
+    }
     const bool replaced = found == Found::kForeign || put_back;
     const bool deleted = found == Found::kNothing && (changed || !files.recorded_stop().empty());
     if (!replaced && !deleted) {
@@ -171,7 +201,7 @@ Problem reset(const TakeoverFiles& files, Takeover& result) {
 Problem at_start(const TakeoverFiles& files, const CommandLine& line, Takeover& result) {
     const Step step = first_step(files, line, result);
     if (step == Step::kImport) {
-        return import(files, result);
+        return import(files, line, result);
     }
     files.remove_staged();
     const std::string instead = "To use its files instead, stop cfsd and run cfsd --import-pmxcfs";
@@ -199,7 +229,7 @@ Problem import_on_request(const TakeoverFiles& files, const CommandLine& line, T
             store_backlog(**store, line, result);
         }
     }
-    return import(files, result);
+    return import(files, line, result);
 }
 
 Problem ignore(const TakeoverFiles& files, Takeover& result) {

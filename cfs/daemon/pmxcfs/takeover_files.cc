@@ -49,12 +49,15 @@ TakeoverFiles::Problem unlink_durably(const std::string& path) {
                   path, "cannot be removed");
 }
 
-// A line that differs after any change of the file, even by `cp -p` of an equal one.
+// A line of the note of an unfinished stop: inode number, size and mtime, then the ctime.
 std::string identity_of(const std::string& path) {
     struct stat info {};
     ::stat(path.c_str(), &info);
-    return std::to_string(info.st_ino) + ',' + std::to_string(info.st_ctim.tv_sec) + ',' +
-           std::to_string(info.st_ctim.tv_nsec) + '\n';
+    std::ostringstream text;
+    text << info.st_ino << ',' << info.st_size << ',' << info.st_mtim.tv_sec << ','
+         << info.st_mtim.tv_nsec << ' ' << info.st_ctim.tv_sec << ',' << info.st_ctim.tv_nsec
+         << '\n';
+    return text.str();
 }
 
 }  // namespace
@@ -75,6 +78,15 @@ std::string fingerprint_of(const TreeView& tree) {
         return true;
     });
     return hex_of(sum);
+}
+
+AfterStop compare_stop_notes(std::string_view noted, std::string_view present) {
+    const std::string_view record = present.substr(0, present.find('\n') + 1);
+    if (noted == present || std::ranges::count(noted, '\n') != 2 || !noted.starts_with(record)) {
+        return AfterStop::kNothing;
+    }
+    const std::string_view before_ctime = present.substr(0, present.rfind(' ') + 1);
+    return noted.starts_with(before_ctime) ? AfterStop::kTouched : AfterStop::kWritten;
 }
 
 TakeoverFiles::TakeoverFiles(const CommandLine& line)
@@ -228,12 +240,11 @@ TakeoverFiles::Problem TakeoverFiles::store_unfinished_stop() const {
     return unless(errno == 0, stored_unfinished_, "cannot be written");
 }
 
-bool TakeoverFiles::changed_after_unfinished_stop() const {
+AfterStop TakeoverFiles::after_unfinished_stop() const {
     const auto text =
         totem::process::read_file(path_exists(unfinished_) ? unfinished_ : stored_unfinished_);
-    const std::string record = identity_of(record_);
-    return text && std::ranges::count(*text, '\n') == 2 && text->starts_with(record) &&
-           *text != record + identity_of(config_db_);
+    return text ? compare_stop_notes(*text, identity_of(record_) + identity_of(config_db_))
+                : AfterStop::kNothing;
 }
 
 // The directory is synced before the database or the record changes.

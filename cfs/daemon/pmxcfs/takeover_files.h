@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "cfs/core/tree/state.h"
 #include "cfs/daemon/options.h"
@@ -25,6 +26,15 @@ struct TakeoverRecord {
 [[nodiscard]] bool is_untouched(const TreeView& tree);
 // Changes with the tree, except with locks, HA's status files and the times of directories.
 [[nodiscard]] std::string fingerprint_of(const TreeView& tree);
+
+// What was done to config.db after a stop that could not update it.
+enum class AfterStop : std::uint8_t {
+    kNothing,  // or the record has changed too: the directory was copied, or cfsd has run
+    kTouched,  // only its ctime differs, as after chmod, ln, or `cp -p` of an equal file
+    kWritten,  // or replaced, or deleted
+};
+// Compares the note of such a stop with the one that would be written now.
+[[nodiscard]] AfterStop compare_stop_notes(std::string_view noted, std::string_view present);
 
 class TakeoverFiles {
   public:
@@ -70,9 +80,7 @@ class TakeoverFiles {
     [[nodiscard]] Problem record_unfinished_stop() const;
     // Copies that to the disk, before /run is lost.
     [[nodiscard]] Problem store_unfinished_stop() const;
-    // config.db was written, replaced or deleted after such a stop. The record was not, as it would
-    // be by a copy of the whole directory, or by another run of cfsd.
-    [[nodiscard]] bool changed_after_unfinished_stop() const;
+    [[nodiscard]] AfterStop after_unfinished_stop() const;
     // Either kind of stop.
     [[nodiscard]] Problem forget_stop() const;
 

@@ -3,6 +3,7 @@
 #include "cfs/backup/tree_stream.h"
 #include "cfs/daemon/opened_store.h"
 #include "tests/cfs/daemon/taking_over.h"
+#include "totem/process/read_file.h"
 
 namespace cfs::takeover_test {
 namespace {
@@ -126,13 +127,34 @@ class StalledStop : public TakingOver {
         fs::copy_file(path(from), path(to), fs::copy_options::overwrite_existing);
         fs::last_write_time(path(to), fs::last_write_time(path(from)));
     }
+    // As `cp`. The kernel's clock for files advances in ticks, so this sets the time.
     void put_back() const {
-        // The kernel's clock for files advances in ticks.
+        copy("nightly", "config.db");
+        fs::last_write_time(path("config.db"),
+                            fs::last_write_time(path("nightly")) + std::chrono::seconds(1));
+    }
+    void change_ctime() const {
+        const auto ctime = [&] {
+            struct stat info {};
+            ::stat(path("config.db").c_str(), &info);
+            return std::pair(info.st_ctim.tv_sec, info.st_ctim.tv_nsec);
+        };
+        const auto before = ctime();
         const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(10);
-        do {
-            copy("nightly", "config.db");
-        } while (!TakeoverFiles(line()).changed_after_unfinished_stop() &&
-                 std::chrono::steady_clock::now() < deadline);
+        while (ctime() == before && std::chrono::steady_clock::now() < deadline) {
+            fs::permissions(path("config.db"), fs::perms::owner_read | fs::perms::owner_write);
+        }
+    }
+    // The rename of an export of `tree` lands after the stop has written its note.
+    void export_late(const TreeView& tree) const {
+        const TakeoverFiles files(line());
+        DatabaseDraft draft(files.config_db());
+        ASSERT_FALSE(draft.write(tree, DatabaseDraft::Purpose::kExport));
+        TakeoverRecord record = files.read_record().value_or(TakeoverRecord{});
+        record.exported = hex_of(draft.digest());
+        ASSERT_FALSE(files.write_record(record));
+        ASSERT_FALSE(files.record_unfinished_stop());
+        ASSERT_FALSE(draft.publish(true));
     }
     [[nodiscard]] bool backup_has_the_backlog() const {
         return std::any_of(fs::directory_iterator(path("backup")), {}, [&](const auto& file) {
@@ -147,11 +169,21 @@ class StalledStop : public TakingOver {
         EXPECT_TRUE(take_over(line()).notices.empty());
         EXPECT_TRUE(fs::exists(line().backlog_path()));
     }
+    void expect_one_warning_and_no_import() const {
+        const Takeover start = take_over(line());
+        EXPECT_TRUE(start.notices.empty());
+        EXPECT_TRUE(fs::exists(line().backlog_path()));
+        ASSERT_EQ(start.warnings.size(), 1U);
+        EXPECT_PRED2(mentions, start.warnings.front(), "cfsd --import-pmxcfs");
+        EXPECT_TRUE(take_over(line()).warnings.empty());
+    }
 };
 
 TEST_F(StalledStop, ACopyOfTheLastExportIsImported) {
     put_back();
-    EXPECT_PRED2(mentions, take_over(line()).notices.at(0), "imported " + path("config.db"));
+    const Takeover start = take_over(line());
+    EXPECT_PRED2(mentions, start.notices.at(0), "imported " + path("config.db"));
+    EXPECT_PRED2(mentions, start.warnings.at(0), path("backup/cfs.db.replaced."));
     EXPECT_TRUE(backup_has_the_backlog());
     EXPECT_FALSE(fs::exists(line().backlog_path()));
     EXPECT_TRUE(take_over(line()).notices.empty());
@@ -179,6 +211,28 @@ TEST_F(StalledStop, ADeletionResetsANodeOutsideACluster) {
 
 TEST_F(StalledStop, AnUntouchedExportIsNotImported) { expect_no_import(); }
 
+TEST_F(StalledStop, ACommandThatDoesNotWriteImportsNothing) {
+    change_ctime();
+    fs::create_hard_link(path("config.db"), path("link"));
+    fs::rename(path("config.db"), path("away"));
+    fs::rename(path("away"), path("config.db"));
+    expect_one_warning_and_no_import();
+}
+
+TEST_F(StalledStop, AnEqualCopyWithTheSameInodeAndTimeOnlyWarns) {
+    copy("nightly", "config.db");
+    change_ctime();
+    expect_one_warning_and_no_import();
+}
+
+TEST_F(StalledStop, OtherFilesWithTheSameInodeSizeAndTimeAreImported) {
+    pmxcfs(kChange);
+    fs::last_write_time(path("config.db"), fs::last_write_time(path("nightly")));
+    change_ctime();
+    ASSERT_EQ(fs::file_size(path("config.db")), fs::file_size(path("nightly")));
+    EXPECT_PRED2(mentions, take_over(line()).notices.at(0), "imported");
+}
+
 TEST_F(StalledStop, ACopyOfTheWholeDirectoryIsNotImported) {
     put_back();
     copy("pmxcfs-takeover", "record");
@@ -187,17 +241,32 @@ TEST_F(StalledStop, ACopyOfTheWholeDirectoryIsNotImported) {
 }
 
 TEST_F(StalledStop, AnExportThatLandsAfterTheStopIsNotImported) {
-    TakeoverFiles files(line());
     testing::Replica replica;
     replica.put("other", "x");
-    DatabaseDraft draft(files.config_db());
-    ASSERT_FALSE(draft.write(replica.state.tree(), DatabaseDraft::Purpose::kExport));
-    TakeoverRecord record = files.read_record().value();
-    record.exported = hex_of(draft.digest());
-    ASSERT_FALSE(files.write_record(record));
-    ASSERT_FALSE(files.record_unfinished_stop());
-    ASSERT_FALSE(draft.publish(true));
+    export_late(replica.state.tree());
     expect_no_import();
+}
+
+// The first export after a start usually has the same files as the last one before it.
+TEST_F(StalledStop, AnEqualExportThatLandsAfterTheStopIsNotImported) {
+    export_late(read_pmxcfs_database(path("config.db")).value().state.tree());
+    expect_no_import();
+}
+
+TEST(StopNote, TheStoredFormatIsRead) {
+    const std::string noted =
+        totem::process::read_file(QUORATE_SOURCE_DIR "/tests/data/unfinished1/cfsd.unfinished")
+            .value();
+    const std::string record = "131,214,1798596000,5000 1798596000,6000\n";
+    const auto with = [&](const std::string& config_db) {
+        return compare_stop_notes(noted, record + config_db + '\n');
+    };
+    EXPECT_EQ(with("140,8192,1798595999,70 1798595999,80"), AfterStop::kNothing);
+    EXPECT_EQ(with("140,8192,1798595999,70 1798597000,80"), AfterStop::kTouched);
+    EXPECT_EQ(with("141,8192,1798595999,70 1798597000,80"), AfterStop::kWritten);
+    EXPECT_EQ(with("140,4096,1798595999,70 1798597000,80"), AfterStop::kWritten);
+    EXPECT_EQ(with("140,8192,1798595999,7 1798597000,80"), AfterStop::kWritten);
+    EXPECT_EQ(compare_stop_notes(record, noted), AfterStop::kNothing);
 }
 
 TEST_F(TakingOver, AnEmptyOrDamagedExportIsMadeAgain) {
