@@ -19,9 +19,12 @@ constexpr std::uint64_t kUnstoredMax = 1024;
 constexpr std::chrono::milliseconds kAwaitedDelay{2};
 // For news that no caller waits for. Far below the time after which a member is lagging.
 constexpr std::chrono::milliseconds kUnawaitedDelay{10};
-// A report that has been on its way for so long lets the next one follow, up to so many.
+// On a ring with such a round trip, so many reports may be on their way.
+constexpr std::chrono::milliseconds kSlowRoundTrip{500};
+constexpr unsigned kSlowRingReports = 8;
+// On any ring, a report that everything is stored may follow one that has been on its way so long.
 constexpr std::chrono::milliseconds kReportSpacing{2};
-constexpr unsigned kReportsUnderWayMax = 8;
+constexpr unsigned kReportsUnderWayMax = 2;
 
 }  // namespace
 
@@ -211,9 +214,18 @@ std::optional<Instant> Ordering::report_time(const Progress& progress, const Epo
     return *report_.news_since + kUnawaitedDelay;
 }
 
-// On a fast ring one report is on its way at a time, which saves messages. On a slow one it would
+// One report is on its way at a time, which saves messages and bandwidth. On a slow ring it would
 // be outdated by the time the token comes, and each step of a write would wait for a second
 // rotation.
+bool Ordering::may_follow_last_report(const Progress& progress) {
+    if (context_->round_trip() >= kSlowRoundTrip) {
+        return report_.under_way < kSlowRingReports;
+    }
+    return report_.message.at && report_.under_way < kReportsUnderWayMax &&
+           progress.durable == progress.received &&
+           !context_->before(*report_.message.at + kReportSpacing);
+}
+
 void Ordering::report_progress(const Epoch& epoch) {
     const auto progress = own_progress(epoch);
     if (!progress) {
@@ -224,8 +236,7 @@ void Ordering::report_progress(const Epoch& epoch) {
     if (report_.message.back) {
         report_.message = {};
         report_.under_way = 0;
-    } else if (has_news && report_.message.at && report_.under_way < kReportsUnderWayMax &&
-               !context_->before(*report_.message.at + kReportSpacing)) {
+    } else if (has_news && may_follow_last_report(*progress)) {
         report_.message = {};
     }
     if ((report_.message.at || has_news) && context_->due(report_.message)) {

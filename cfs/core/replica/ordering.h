@@ -57,6 +57,7 @@ class Ordering {
     void receive(const OperationId& id, Bytes bytes, Epoch& epoch);
     [[nodiscard]] std::optional<Progress> own_progress(const Epoch& epoch) const;
     [[nodiscard]] std::optional<Instant> report_time(const Progress& progress, const Epoch& epoch);
+    [[nodiscard]] bool may_follow_last_report(const Progress& progress);
     void answer_unlock(const Operation& operation, const Epoch& epoch);
 
     Context* context_;
