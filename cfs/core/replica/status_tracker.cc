@@ -219,16 +219,20 @@ std::vector<NodeId> StatusTracker::waiting_for(Obstacle obstacle) const {
     }
 }
 
+void StatusTracker::add_formats(Status& next) const {
+    const Formats& formats = from_.exchange->formats();
+    next.current_format = next.local || (formats.lowest() == Format::k8 &&
+                                         (formats.all_known() || status_.current_format));
+    next.all_read_put = next.local || formats.all_know(Format::k9);
+}
+
 void StatusTracker::update(Obstacle obstacle, std::optional<Instant> until) {
     Status next;
     next.obstacle = obstacle;
     next.holding = from_.hold->holding();
     next.waiting_for = waiting_for(obstacle);
     next.local = context_->options().local;
-    const Formats& formats = from_.exchange->formats();
-    next.current_format = next.local || (formats.lowest() == Format::k8 &&
-                                         (formats.all_known() || status_.current_format));
-    next.all_read_put = next.local || formats.all_know(Format::k9);
+    add_formats(next);
     next.in_sync = in_sync();
     if (from_.group->joined()) {
         next.foreign = from_.group->foreign();

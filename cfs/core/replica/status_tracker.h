@@ -34,6 +34,7 @@ class StatusTracker {
     [[nodiscard]] bool in_sync() const;
 
   private:
+    void add_formats(Status& next) const;
     [[nodiscard]] bool catches_up_in_exchange() const;
     [[nodiscard]] bool has_state_of(const Epoch& epoch) const;
     [[nodiscard]] Obstacle group_obstacle() const;

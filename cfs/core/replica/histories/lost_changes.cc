@@ -197,10 +197,12 @@ std::optional<Aside> lost_changes(const ReportedState& own, const ReportedState&
     const std::uint64_t common = last_common(history, kept.state->history());
     if (common != 0) {
         Aside aside = make_aside(own.state->tree(), history, changes, common);
-        // The sender of a write that had no reply repeats it in the next epoch.
+        // The sender of a write without a reply repeats it in the next epoch. If the files are
+        // then the same, there is nothing to bring back.
         const auto is_lost = [&](const Record& record) {
             return is_write(record) &&
-                   kept.state->history().known(record.id) != History::Known::kRepeated;
+                   (has_files(aside) ||
+                    kept.state->history().known(record.id) != History::Known::kRepeated);
         };
         const bool lost = std::ranges::count_if(aside.tail, is_lost) >
                           (TOTEM_MUTANT(lone_lost_write_unsaved) ? 1 : 0);
