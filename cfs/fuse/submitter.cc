@@ -105,13 +105,15 @@ void Submitter::send(const Wish& wish, Files::Completion ended) {
     own.caller = wish.caller;
     Files::Completion completion = [this, owner = owner_, own,
                                     ended = std::move(ended)](const Done& done) {
-        if (const auto alive = owner.lock()) {
-            const int error = errno_of(done);
-            if (error != 0 && error != static_cast<int>(kPutNotApplied)) {
-                log(path_of(inodes_, own.change), error);
-            }
-            ended(done);
+        const auto alive = owner.lock();
+        if (!alive) {
+            return;
         }
+        const int error = errno_of(done);
+        if (error != 0 && error != static_cast<int>(kPutNotApplied)) {
+            log(path_of(inodes_, own.change), error);
+        }
+        ended(done);
     };
     if (files_.accepting()) {
         files_.submit(std::move(own), std::move(completion));
