@@ -1,0 +1,36 @@
+// Fingerprint: a hash of disks and Hellos that does not depend on how things were named.
+//
+// Epochs, runs and states are named by hashes of ring numbers and incarnations, which differ
+// between any two stories. Replicas compare those names for equality, so each is replaced by the
+// order of its first appearance. Node ids stay, since they break ties.
+#pragma once
+
+#include <initializer_list>
+#include <string>
+#include <vector>
+
+#include "cfs/core/replica/messages.h"
+#include "tests/cfs/explorer/machine.h"
+
+namespace cfs::explorer {
+
+class Fingerprint {
+  public:
+    void add(std::initializer_list<std::uint64_t> numbers);
+    void add(const Disk& disk);
+    void add(Hello hello);
+    [[nodiscard]] std::uint64_t value() const;
+
+  private:
+    template <typename Name>
+    void rename(Name& name);
+    void rename(Digest& digest);
+    void rename(Lineage& lineage);
+    void rename(HistoryChoice& choice);
+    void add_bytes(std::span<const std::byte> bytes);
+
+    std::vector<std::uint64_t> names_{0};  // 0 means "none", and stays
+    std::vector<std::byte> bytes_;
+};
+
+}  // namespace cfs::explorer

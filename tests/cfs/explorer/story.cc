@@ -1,0 +1,299 @@
+#include "tests/cfs/explorer/story.h"
+
+#include <algorithm>
+
+#include "tests/cfs/explorer/fingerprint.h"
+
+namespace cfs::explorer {
+
+using Kind = Move::Kind;
+
+const char* text(Property property) {
+    switch (property) {
+        case Property::kSameFiles:
+            return "all nodes end writable, with the same files";
+        case Property::kKeptOrSaved:
+            return "an acknowledged write stays, or is saved and reported";
+        case Property::kKept:
+            return "without an override or a rollback, an acknowledged write stays";
+        case Property::kOnlyWriterKept:
+            return "if only one side has written and no disk has lost anything, its writes stay";
+        case Property::kInvariants:
+            return "the replicas keep their invariants, and come to rest";
+    }
+    return "";
+}
+
+Story::Story(const Configuration& configuration) : network_(configuration) {
+    network_.connect_all();
+    play({Kind::kWrite, only(1)});
+    for (const Machine& machine : network_.machines()) {
+        snapshots_.push_back(machine.disk());
+    }
+    // Two writes, since a disk cannot show that its last write was acknowledged.
+    play({Kind::kWrite, only(1)});
+    play({Kind::kWrite, only(1)});
+}
+
+// ---- the moves that are possible ----------------------------------------------------------------
+
+std::vector<Move> Story::moves() const {
+    std::vector<Move> moves;
+    add_connections(moves);
+    for (const Machine& machine : network_.machines()) {
+        const NodeSet ring = network_.membership(machine.node()).ring;
+        if (ring != 0 && lowest(ring) == machine.node()) {
+            add_moves_of_ring(ring, moves);
+        }
+        add_moves_of_node(machine, moves);
+    }
+    return moves;
+}
+
+// The device is out of everyone's reach only when each node is cut off.
+void Story::add_connections(std::vector<Move>& moves) const {
+    const Configuration& configuration = network_.configuration();
+    const bool has_device = configuration.quorum == Configuration::Quorum::kDevice;
+    for (NodeSet together = 0; together <= configuration.all(); ++together) {
+        if (std::has_single_bit(together)) {
+            continue;
+        }
+        moves.push_back({Kind::kConnect, together, has_device ? together : NodeSet{}});
+        for (unsigned node = 1; has_device && node <= configuration.nodes; ++node) {
+            if ((together & only(node)) == 0) {
+                moves.push_back({Kind::kConnect, together, only(node)});
+            }
+        }
+    }
+}
+
+void Story::add_moves_of_ring(NodeSet ring, std::vector<Move>& moves) const {
+    const unsigned first = lowest(ring);
+    const Status& status = network_.machine(first).replica().status();
+    if (status.obstacle == Obstacle::kNone) {
+        moves.push_back({Kind::kWrite, only(first)});
+    } else if (ring != network_.configuration().all() && !network_.membership(first).overridden) {
+        moves.push_back({Kind::kOverride, ring});
+    }
+    for (const Side& side : status.sides) {
+        moves.push_back({Kind::kKeep, only(raw(side.nodes.front()))});
+    }
+    if (!std::has_single_bit(ring)) {
+        moves.push_back({Kind::kPowerLoss, ring});
+        moves.push_back({Kind::kBacklogLoss, ring});
+    }
+}
+
+void Story::add_moves_of_node(const Machine& machine, std::vector<Move>& moves) const {
+    const NodeSet node = only(machine.node());
+    if (machine.is_on()) {
+        moves.push_back({Kind::kPowerLoss, node});
+        moves.push_back({Kind::kBacklogLoss, node});
+        if (machine.replica().writable() && network_.membership(machine.node()).ring != node) {
+            moves.push_back({Kind::kInterruptedWrite, node});
+        }
+    }
+    moves.push_back({Kind::kRollback, node});
+    moves.push_back({Kind::kEmpty, node});
+    if (machine.disk().files != 0) {
+        moves.push_back({Kind::kImport, node});
+    }
+}
+
+// ---- playing ------------------------------------------------------------------------------------
+
+void Story::play(const Move& move) {
+    switch (move.kind) {
+        case Kind::kWrite:
+        case Kind::kInterruptedWrite:
+            write(lowest(move.nodes), move.kind == Kind::kInterruptedWrite);
+            break;
+        case Kind::kConnect:
+            network_.connect(move.nodes, move.device);
+            break;
+        case Kind::kOverride:
+            network_.override_votes(move.nodes);
+            overridden_ = true;
+            break;
+        case Kind::kKeep:
+            network_.request(lowest(move.nodes), Keep{0, NodeId{lowest(move.nodes)}});
+            break;
+        case Kind::kPowerLoss:
+            network_.power_off(move.nodes);
+            break;
+        default:
+            lose_disks(move);
+    }
+    for (const Machine& machine : network_.machines()) {
+        // The cluster's files replace an import without saving it, since config.db still has it.
+        held_.at(machine.node() - 1) |= machine.disk().imported ? 0 : machine.disk().files;
+        overridden_ = overridden_ || machine.saw_override();
+    }
+}
+
+void Story::write(unsigned node, bool interrupted) {
+    const FileSet file = FileSet{1} << writes_;
+    forked_ = forked_ || network_.machine(node).disk().files != file - 1;
+    const std::string name = file_name(writes_++);
+    const Submit submit{file, 1000 + writes_, Create{kRootInode, name, true}};
+    if (interrupted) {
+        network_.interrupt_request(node, submit);
+    } else {
+        network_.request(node, submit);
+    }
+}
+
+Disk Story::disk_after(Kind kind, const Machine& machine) const {
+    switch (kind) {
+        case Kind::kBacklogLoss:
+            return machine.disk_without_backlog();
+        case Kind::kRollback:
+            return snapshots_[machine.node() - 1];
+        case Kind::kImport:
+            return machine.disk().as_import();
+        default:
+            return {};
+    }
+}
+
+void Story::lose_disks(const Move& move) {
+    for (unsigned node = 1; node <= network_.configuration().nodes; ++node) {
+        if ((move.nodes & only(node)) == 0) {
+            continue;
+        }
+        Machine& machine = network_.machine(node);
+        const Disk disk = disk_after(move.kind, machine);
+        const FileSet left = disk.imported ? 0 : disk.files | disk.saved;
+        taken_ |= held_.at(node - 1) & ~left;
+        held_.at(node - 1) &= left;
+        machine.power_off();
+        machine.replace_disk(disk);
+    }
+    network_.power_off(move.nodes);
+    const bool replaces = move.kind == Kind::kEmpty || move.kind == Kind::kImport;
+    replaced_ = replaced_ || replaces;
+    rolled_back_ = rolled_back_ || !replaces;
+}
+
+// `pvecm explain` names the first of the nodes that have written (health/file_problems.cc).
+std::optional<Move> Story::end() {
+    network_.connect_all();
+    const Status& status = network_.machine(1).replica().status();
+    if (status.obstacle != Obstacle::kConflict || status.waiting_for.empty()) {
+        return std::nullopt;
+    }
+    const NodeId kept = status.waiting_for.front();
+    network_.request(1, Keep{0, kept});
+    return Move{Kind::kKeep, only(raw(kept))};
+}
+
+// ---- the properties -----------------------------------------------------------------------------
+
+FileSet Story::acknowledged() const {
+    FileSet files = 0;
+    for (const Machine& machine : network_.machines()) {
+        files |= machine.acknowledged();
+    }
+    return files;
+}
+
+// With two_node, both nodes may write while they are apart, as under an override.
+bool Story::must_keep_all() const {
+    const bool two_node = network_.configuration().quorum == Configuration::Quorum::kTwoNode;
+    return !overridden_ && !rolled_back_ && !(two_node && forked_);
+}
+
+bool Story::has_only_one_writer() const { return !forked_ && !rolled_back_ && !replaced_; }
+
+std::string_view Story::broken_invariant() const {
+    for (const Machine& machine : network_.machines()) {
+        if (!machine.broken_invariant().empty()) {
+            return machine.broken_invariant();
+        }
+    }
+    return network_.is_restless() ? "a ring never comes to rest" : "";
+}
+
+std::optional<Violation> Story::violation() const {
+    const Machine& first = network_.machine(1);
+    FileSet saved = 0;
+    FileSet held = 0;
+    for (const Machine& machine : network_.machines()) {
+        if (!machine.replica().writable() || machine.disk().files != first.disk().files ||
+            machine.replica().state().digest() != first.replica().state().digest()) {
+            return Violation{Property::kSameFiles};
+        }
+        saved |= machine.disk().saved;
+        held |= held_.at(machine.node() - 1);
+    }
+    const FileSet lost_everywhere = taken_ & ~held;
+    const FileSet missing = acknowledged() & ~lost_everywhere & ~first.disk().files;
+    if ((missing & ~saved) != 0) {
+        return Violation{Property::kKeptOrSaved, missing & ~saved};
+    }
+    if (missing != 0 && (must_keep_all() || has_only_one_writer())) {
+        return Violation{must_keep_all() ? Property::kKept : Property::kOnlyWriterKept, missing};
+    }
+    return broken_invariant().empty() ? std::nullopt
+                                      : std::optional(Violation{Property::kInvariants});
+}
+
+// ---- descriptions -------------------------------------------------------------------------------
+
+Fingerprints Story::take_fingerprints() {
+    Fingerprint print;
+    print.add({acknowledged(), taken_, must_keep_all(), has_only_one_writer(),
+               !broken_invariant().empty()});
+    for (const Machine& machine : network_.machines()) {
+        const unsigned node = machine.node();
+        print.add({held_.at(node - 1), machine.is_on(), network_.is_override_due(node)});
+        print.add(machine.disk());
+        if (machine.is_on()) {
+            print.add(network_.take_hello(node));
+        }
+    }
+    const std::uint64_t ending = print.value();
+    print.add({writes_});
+    for (const Machine& machine : network_.machines()) {
+        const Network::Membership& member = network_.membership(machine.node());
+        print.add({member.ring, member.has_device, member.overridden, member.has_seen_all});
+        if (machine.is_on()) {
+            print.add(machine.disk_without_backlog());
+        }
+    }
+    // Every story has the same snapshots, but it matters which disks still share their names.
+    print.add(snapshots_.front());
+    return {ending, print.value()};
+}
+
+std::uint64_t Story::outcome() const {
+    Fingerprint print;
+    for (const Machine& machine : network_.machines()) {
+        print.add(
+            {machine.disk().files, machine.disk().saved, machine.replica().snapshot().version()});
+    }
+    return print.value();
+}
+
+std::string Story::nodes_state() const {
+    std::string lines;
+    for (const Machine& machine : network_.machines()) {
+        lines += "       " + nodes_text(only(machine.node())) + " has " +
+                 files_text(machine.disk().files);
+        if (machine.disk().saved != 0) {
+            lines += "; has saved " + files_text(machine.disk().saved);
+        }
+        if (!machine.is_on()) {
+            lines += "; is off\n";
+        } else if (const Status& status = machine.replica().status();
+                   machine.replica().writable()) {
+            lines += "; is writable in epoch " + std::to_string(status.epoch) +
+                     (status.automatic_override ? ", an automatic override\n" : "\n");
+        } else {
+            lines += std::string("; is read-only: ") + to_string(status.obstacle) + "\n";
+        }
+    }
+    return lines;
+}
+
+}  // namespace cfs::explorer
