@@ -20,6 +20,17 @@ void give_votes(Node& node, std::uint32_t votes) {
     node.own_votes = votes == own ? std::nullopt : std::optional(own);
 }
 
+// Only going to sleep adds the spare vote, and other requests keep it. So a keeper that lacks it,
+// as release 0.5.0 leaves one, writes no file when it boots, perhaps from an old image.
+std::uint32_t spare_votes(const Layout& file, const Layout& target, const SleepRequest& request) {
+    const Nodes awake = target.awake();
+    if (awake.size() != 1 || target.votes_of(target.sleepers()) == 0) {
+        return 0;
+    }
+    const totem::Votes with_new_node{file.votes_of(awake), file.node_votes() + 1};
+    return request.sleeps != kNoNode || with_new_node.is_majority(totem::Tie::kLoses) ? 1 : 0;
+}
+
 // The cluster once the sleepers of `layout` are off.
 Observation awake_only(const Layout& layout, Observation seen) {
     for (const NodeId sleeper : layout.sleepers()) {
@@ -142,7 +153,10 @@ Layout sleep_target(const Layout& file, const SleepRequest& request, const Obser
         node.asleep = id == request.sleeps || (node.asleep && id != request.wakes);
     }
     const Nodes awake = target.awake();
-    const totem::Votes share{target.votes_of(awake), target.node_votes() + request.joining_votes};
+    // The node of an earlier join may never have started.
+    const Nodes voters = request.joining_votes != 0 ? seen.online(awake) : awake;
+    const std::uint32_t room = std::max(request.joining_votes, spare_votes(file, target, request));
+    const totem::Votes share{target.votes_of(voters), target.node_votes() + room};
     // A device gives one of two nodes its majority.
     if (awake.empty() || target.device_votes != 0 || share.is_majority(totem::Tie::kLoses)) {
         return target;

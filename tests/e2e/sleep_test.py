@@ -70,7 +70,7 @@ class Sleeping(SleepTest):
         self.assertIn("The keeper is node1", lab.pvecm(2, "sleep", "-yes"))
         lab.stop_daemons(2, signal="KILL")
         self.assert_one_cluster([1])
-        self.assertEqual(self.votes(1), "3k 1z 1z")
+        self.assertEqual(self.votes(1), "4k 1z 1z")
         self.assertIn("last node that is awake", self.refused(1, "sleep", "-yes"))
         self.assertIn("node2 is not running", self.refused(1, "wake", "node2"))
         self.assertIn("last node that is awake", self.refused(1, "leave", "-yes"))
@@ -93,11 +93,29 @@ class Sleeping(SleepTest):
 
     def check_views(self):
         wait_for("health", lambda: self.said(1, "health").startswith("OK: "), 15)
-        self.assertIn("Asleep: node2 node3 Keeper: node1, with 3 votes", self.said(1, "status"))
+        self.assertIn("Asleep: node2 node3 Keeper: node1, with 4 votes", self.said(1, "status"))
         status = json.loads(self.lab.pvecm(1, "status", "-json"))
         self.assertEqual([[node["id"] for node in status[key]] for key in ("asleep", "keepers")], [[2, 3], [1]])
         self.assertIn("1 node1 this node, keeper 2 node2 asleep 3 node3 asleep",
                       self.said(1, "status", "-watch", "-count", "1"))
+
+    def test_the_keeper_keeps_quorum_when_another_tool_lists_a_node(self):
+        """As Proxmox's addnode does, it only writes the file. The new node starts later, or never."""
+        lab = self.start(3, transport="knet", token=1000)
+        self.switch_off(3, 2)
+        self.watch_quorum(1)
+        entry = "  node {\n    name: node4\n    nodeid: 4\n    quorum_votes: 1\n    ring0_addr: 10.99.0.4\n  }\n"
+        text = lab.run(1, "cat", SHARED_CONF).replace("nodelist {\n", "nodelist {\n" + entry)
+        text = re.sub(r"(?<=config_version: )\d+", lambda old: str(int(old[0]) + 1), text)
+        lab.write(1, "/run/new.conf", text)
+        lab.shell(1, "cp /run/new.conf {0}.new; mv {0}.new {0}".format(SHARED_CONF))
+        wait_for("the reload", lambda: "Expected votes: 7" in self.said(1, "status"), 30)
+        self.assert_one_cluster([1])
+        lab.pvecm(1, "sleep", "node4", "-yes")
+        self.assertEqual(self.votes(1), "1z 5k 1z 1z")
+        harness.finish([self.boot(2)], 60)
+        self.wait_votes([1, 2], "1z 2k 1 1z")
+        self.assert_kept_quorum(1)
 
     def test_refusals(self):
         lab = self.start(2, token=1000, quorum="  two_node: 1\n  expected_votes: 2\n")
@@ -133,7 +151,7 @@ class Sleeping(SleepTest):
         lab.stop_daemons(3, ["totemd"])
         for _ in range(10 if harness.FULL else 2):
             self.assertIn("corosync-quorumtool -e", lab.succeed(1, "totemctl", "sleep", "--yes"))
-            self.assertEqual(self.votes(2), "1z 3k 1z")
+            self.assertEqual(self.votes(2), "1z 4k 1z")
             lab.succeed(2, "totemctl", "wake", "node1")
         harness.finish([self.boot(3, ["totemd"])], 30)
         self.wait_votes([1, 2, 3], "1 1 1")
@@ -145,7 +163,7 @@ class Troubles(SleepTest):
     def test_a_killed_command_is_repeated(self):
         lab = self.start(3, token=1000)
         self.switch_off(3)
-        for command, votes in (["sleep", "-yes"], "3k 1z 1z"), (["wake"], "1 1 1z"):
+        for command, votes in (["sleep", "-yes"], "4k 1z 1z"), (["wake"], "1 1 1z"):
             for count in itertools.count(1):
                 if not changes.killed_at(lab, 2, "rename,rmdir,mkdir,utimensat", count, *command):
                     break
@@ -176,14 +194,14 @@ class Troubles(SleepTest):
         self.switch_off(4, 3)
         self.assertEqual(self.votes(1), "2k 1 1z 1z")
         lab.pvecm(2, "delnode", "node1", "-yes")
-        self.assertEqual(self.votes(2), "3k 1z 1z")
+        self.assertEqual(self.votes(2), "4k 1z 1z")
         lab.pvecm(2, "delnode", "node4", "-yes")
-        self.assertEqual(self.votes(2), "2k 1z")
+        self.assertEqual(self.votes(2), "3k 1z")
         lab.pvecm(2, "addnode", "node9", "-link0", "10.99.0.9")  # a join that ends before the node starts
         self.assert_one_cluster([2])
         self.assertEqual(self.votes(2), "3k 1z 1")
         lab.pvecm(2, "delnode", "node9", "-yes")
-        self.assertEqual(self.votes(2), "2k 1z")
+        self.assertEqual(self.votes(2), "3k 1z")
         lab.pvecm(5, "add", lab.address(2), "-nodeid", "5", *lab.links(5))
         self.assert_one_cluster([2, 5])
         self.assertEqual(self.votes(2), "1 1z 1")
@@ -196,7 +214,7 @@ class Troubles(SleepTest):
         lab.stop_daemons(1, signal="KILL")
         waking = [self.boot(2), self.boot(3)]
         lab.wait_members([2, 3], 20, quorate=False)
-        self.wait_votes([2, 3], "3k 1z 1z")
+        self.wait_votes([2, 3], "4k 1z 1z")
         lab.pvecm(2, "delnode", "node1", "-yes")
         harness.finish(waking, 90)
         self.assert_one_cluster([2, 3])

@@ -87,7 +87,7 @@ TEST(Sleeping, NoStepCostsTheKeeperItsQuorum) {
         World world(options, {{5s, 35s, fault::Sleep{0b11110}}});
         const auto& files = world.recorder().add_checker<Files>();
         EXPECT_EQ(world.run().violation.value_or(Violation{}).evidence, "");
-        EXPECT_GE(files.loaded.at(0).config.version, 12U);
+        EXPECT_GE(files.loaded.at(0).config.version, 14U);
         EXPECT_EQ(files.losses, 0) << seed;
     }
 }

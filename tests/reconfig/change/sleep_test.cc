@@ -83,7 +83,7 @@ TEST_F(Sleeping, ThreeNodesGoDownToOneAndBack) {
     start({1, 1, 1});
     EXPECT_EQ(sleep(3), Files{"1 1 1z"});
     off(3);
-    EXPECT_EQ(sleep(2), (Files{"2 1 1z", "3 1z 1z"}));
+    EXPECT_EQ(sleep(2), (Files{"2 1 1z", "3 1 1z", "4 1z 1z"}));
     EXPECT_EQ(file.nodes.at(NodeId{1}).own_votes, 1U);
     EXPECT_EQ(sleep(2), Files{});
     off(2);
@@ -92,7 +92,7 @@ TEST_F(Sleeping, ThreeNodesGoDownToOneAndBack) {
     EXPECT_EQ(wake(3), Files{"refuse"});
     EXPECT_EQ(obstacle, named(Kind::kNotStarted, 3));
     boot(3);
-    EXPECT_EQ(wake(3), (Files{"2 1z 1", "1 1z 1"}));
+    EXPECT_EQ(wake(3), (Files{"3 1z 1", "2 1z 1", "1 1z 1"}));
     boot(2);
     EXPECT_EQ(wake(2), Files{"1 1 1"});
     EXPECT_FALSE(file.uses_sleep());
@@ -103,7 +103,7 @@ TEST_F(Sleeping, AKeeperPassesItsRoleOnFirst) {
     switch_off({4});
     EXPECT_EQ(sleep(3, 2), Files{"1 2 1z 1z"});
     off(3);
-    EXPECT_EQ(sleep(2), (Files{"2 2 1z 1z", "3 2 1z 1z", "4 2 1z 1z", "4 1z 1z 1z"}));
+    EXPECT_EQ(sleep(2), (Files{"2 2 1z 1z", "3 2 1z 1z", "4 2 1z 1z", "5 2 1z 1z", "5 1z 1z 1z"}));
 }
 
 TEST_F(Sleeping, TheKeeperStaysUnlessAnotherIsChosen) {
@@ -117,11 +117,54 @@ TEST_F(Sleeping, TheKeeperStaysUnlessAnotherIsChosen) {
 TEST_F(Sleeping, AJoinThatFailsCostsNoQuorum) {
     start({1, 1, 1});
     switch_off({3, 2});
+    EXPECT_EQ(run({.joining_votes = 2}), Files{"5 1z 1z"});
     EXPECT_EQ(run({.joining_votes = 1}), Files{"4 1z 1z"});
     file.nodes[NodeId{4}] = {};
     EXPECT_EQ(run({}), Files{"refuse"});
+    EXPECT_EQ(run({.joining_votes = 1}), Files{"5 1z 1z 1"});
     boot(4);
     EXPECT_EQ(run({}).back(), "2 1z 1z 1");
+}
+
+TEST_F(Sleeping, TheOnlyAwakeNodeKeepsQuorumWhenAnotherToolListsANode) {
+    for (const auto& votes : {std::vector{1U, 1U}, {1U, 1U, 1U}, {2U, 1U}, {1U, 3U, 1U, 1U}}) {
+        start(votes);
+        for (std::uint32_t id = 2; id <= votes.size(); ++id) {
+            switch_off({id});
+        }
+        EXPECT_EQ(file.votes_of(file.awake()), file.votes_of(file.sleepers()) + 2);
+        EXPECT_EQ(run({}), Files{});
+        file.nodes[NodeId{9}] = {};
+        EXPECT_TRUE(file.share_of({NodeId{1}}).is_majority(totem::Tie::kLoses)) << text_of(file);
+    }
+}
+
+TEST_F(Sleeping, ANodeThatAnotherToolHasListedSleepsAndWakes) {
+    start({1, 1, 1});
+    switch_off({3, 2});
+    file.nodes[NodeId{4}] = {};
+    EXPECT_EQ(sleep(4), Files{"5 1z 1z 1z"});
+    boot(4);
+    EXPECT_EQ(wake(4).back(), "2 1z 1z 1");
+    boot(2);
+    EXPECT_EQ(wake(2), Files{"1 1 1z 1"});
+}
+
+TEST_F(Sleeping, AKeeperWithoutTheSpareVoteGetsItOnlyBySleep) {
+    start({1, 1, 1});
+    switch_off({3, 2});
+    file.nodes.at(NodeId{1}).votes = 3;
+    const Layout of_older_release = file;
+    EXPECT_EQ(wake(1), Files{});
+    EXPECT_EQ(sleep(2), Files{"4 1z 1z"});
+    file = of_older_release;
+    boot(3);
+    EXPECT_EQ(wake(3), (Files{"2 1z 1", "1 1z 1"}));
+}
+
+TEST_F(Sleeping, NoSpareVoteIsGivenWhereNoVoteSleeps) {
+    start({1, 0});
+    EXPECT_EQ(sleep(2), Files{"1 0z"});
 }
 
 TEST_F(Sleeping, UnequalVotesComeBack) {
@@ -165,7 +208,7 @@ TEST_F(Sleeping, EachStepWaitsForAMajorityOfDisks) {
     EXPECT_EQ(obstacle, named(Kind::kNotStored, 2));
     boot(2);
     slow_disk = NodeId{1};
-    EXPECT_EQ(sleep(2), (Files{"3 1z 1z", "wait"}));
+    EXPECT_EQ(sleep(2), (Files{"3 1 1z", "wait"}));
     EXPECT_EQ(obstacle, named(Kind::kNotStored, 1));
 }
 
@@ -179,8 +222,10 @@ TEST_F(Sleeping, TheDiskOfASleeperDoesNotEndTheWait) {
 TEST_F(Sleeping, ItEndsWhenTheFilesCountByTheNewVotes) {
     start({1, 1});
     seen.epoch_votes = 2;
-    EXPECT_EQ(sleep(2), (Files{"2 1z", "wait"}));
+    EXPECT_EQ(sleep(2), (Files{"2 1", "wait"}));
     seen.epoch_votes = 3;
+    EXPECT_EQ(sleep(2), (Files{"3 1z", "wait"}));
+    seen.epoch_votes = 4;
     EXPECT_EQ(sleep(2), Files{});
 }
 
