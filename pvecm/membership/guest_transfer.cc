@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <chrono>
 #include <cstdio>
 #include <fcntl.h>
 #include <fstream>
+#include <nlohmann/json.hpp>
 #include <ostream>
 #include <span>
 #include <sys/stat.h>
@@ -17,6 +19,7 @@
 #include "pvecm/conflict/files_report.h"
 #include "pvecm/guests/named_files.h"
 #include "pvecm/guests/storages.h"
+#include "totem/process/wait_until.h"
 
 namespace pvecm::membership {
 
@@ -32,6 +35,25 @@ std::string cannot_write(const std::string& path, int error) {
     return "cannot write " + path + ": " +
            (error == EEXIST ? "the file, or another configuration of this guest, exists"
                             : std::generic_category().message(error));
+}
+
+// A slow disk gets a write only after it was acknowledged, so a power loss can take it back. A busy
+// cluster's backlog may never be empty: it is enough that its oldest change is younger than ours.
+Error wait_for_disk(const Context& context) {
+    constexpr std::chrono::seconds kDiskTimeout{60};
+    const auto start = std::chrono::steady_clock::now();
+    const auto stored = [&] {
+        const auto waited = (std::chrono::steady_clock::now() - start) / std::chrono::seconds{1};
+        const auto text = read_text(mount_of(context) / ".status");
+        auto status = nlohmann::json::parse(text ? *text : "", nullptr, false);
+        // A cfsd that reports no backlog has none.
+        return status.is_object() &&
+               (!status.contains("backlog") || status["backlog"]["changes"] == 0 ||
+                status["backlog"]["seconds"] < waited);
+    };
+    return totem::process::wait_until(stored, kDiskTimeout)
+               ? Error{}
+               : "this node's disk has not stored the files within a minute; see pvecm health";
 }
 
 }  // namespace
@@ -87,8 +109,14 @@ void report_departed(const Message& journal, const guests::Files& files, std::os
     }
 }
 
-Error GuestTransfer::save_journal() {
+Error GuestTransfer::save_journal(const std::string& arriving) {
+    if (Error error = wait_for_disk(context_)) {
+        return error;
+    }
     set_arrived(journal_, arrived_);
+    if (!arriving.empty()) {
+        journal_.set("arriving", arriving);
+    }
     return save_join_journal(context_, journal_);
 }
 
@@ -157,13 +185,9 @@ Error GuestTransfer::put_guest(const guests::Guest& guest, const guests::Files& 
         error = error ? error : put_file(path, own.at(path));
     }
     error = error ? error : stage(guest.path, own.at(guest.path), staged);
+    error = error ? error : save_journal(guest.id);
     if (error) {
         return error;
-    }
-    set_arrived(journal_, arrived_);
-    journal_.set("arriving", guest.id);
-    if (Error unsaved = save_join_journal(context_, journal_)) {
-        return unsaved;
     }
     const int failure = rename_staged(staged, mount / guest.path, RENAME_NOREPLACE);
     if (failure == 0) {

@@ -33,7 +33,8 @@ class GuestTransfer {
                   std::set<std::string> arrived)
         : context_(context), journal_(journal), source_(source), arrived_(std::move(arrived)) {}
 
-    [[nodiscard]] Error save_journal();
+    // It first waits until this node's disk has what was written. `arriving` is a staged guest.
+    [[nodiscard]] Error save_journal(const std::string& arriving = {});
     // Only storage.cfg is ever replaced.
     [[nodiscard]] Error put_file(const std::string& path, const std::string& text) const;
     // Ends at the first that fails.

@@ -350,6 +350,25 @@ class Troubles(KeepGuests):
         self.assertEqual(joining.returncode, 0, said)
         self.assert_joined()
 
+    def test_both_sides_lose_power_with_a_backlog(self):
+        lab = self.prepare()
+        lab.shell(1, r"""sed 's/^quorum {/&\n  files_follow_quorum: yes/' %s >/run/new.conf
+                         pvecm config apply /run/new.conf""" % CONF)
+        self.kill_at("/etc/pve/priv/lock/file-storage_cfg", "mkdir")
+        for node in 1, 2:
+            lab.stop_daemons(node, ["cfsd"])
+            lab.shell(node, "%s setsid --fork cfsd -f </dev/null &>>/var/log/corosync/cfsd.log" % " ".join(SLOW_SYNCS))
+        lab.wait_writable([1, 2])
+        for node in 1, 2:
+            lab.shell(node, "echo 3000 >/run/sync_ms")
+        lab.shell(2, COMMAND)
+        for node in 1, 2:
+            lab.stop_daemons(node, signal="KILL")
+            lab.shell(node, "umount -l /etc/pve || true; rm -f /run/cfsd.backlog")
+        for node in 1, 2:
+            lab.start_daemons(node)
+        self.assert_joined()
+
     def kill_at_each(self, calls, sync_ms=0):
         """The node also loses power after every second kill."""
         lab = self.prepare()
