@@ -43,6 +43,7 @@ quorate_shell(pvecm_guests
     guests/consequences.cc guests/definitions.cc guests/firewall.cc guests/guest.cc guests/named_files.cc
     guests/plan.cc guests/storage_place.cc guests/storages.cc guests/text.cc DEPENDS cfs_core)
 target_compile_options(pvecm_guests PRIVATE -Og)
+target_link_libraries(pvecm_guests PRIVATE nlohmann_json::nlohmann_json)
 target_link_libraries(pvecm_commands PUBLIC pvecm_guests)
 
 add_executable(pvecm main.cc client_doors.cc system_host.cc system/system_daemons.cc)

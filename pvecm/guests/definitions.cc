@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <nlohmann/json.hpp>
 
 namespace pvecm::guests {
 
@@ -76,9 +77,39 @@ void check_subnets(const std::string& vnet, const Sides& sides, Lines& problems)
     }
 }
 
-// Bridges and IP sets are made from this file, which is JSON with the names as keys.
-bool is_applied(const std::string& vnet, const Files& files) {
-    return text_of(files, "sdn/.running-config").find('"' + vnet + "\":") != std::string_view::npos;
+// The object at KIND.ids.NAME, without a type if there is none. A list such as `nodes` is an
+// object.
+Section applied_object(const nlohmann::json& running, const char* kind, const std::string& name) {
+    const nlohmann::json* object = &running;
+    for (const char* key : {kind, "ids", name.c_str()}) {
+        if (!object->contains(key)) {
+            return {};
+        }
+        object = &object->at(key);
+    }
+    Section section{kind};
+    for (const auto& property : object->items()) {
+        Lines words;
+        for (const auto& part : property.value().items()) {
+            const bool plain = part.key().empty() && part.value().is_primitive();
+            words.push_back(plain ? joined(split(part.value().dump(), "\"")) : part.key());
+        }
+        section.properties.push_back({property.key(), joined(words, ",")});
+    }
+    return section;
+}
+
+// Bridges and IP sets are made from the objects as they were last applied. Empty if it is not.
+std::vector<std::set<Lines>> applied_meaning(const std::string& name, const Files& files,
+                                             const std::string& node) {
+    const auto running =
+        nlohmann::json::parse(text_of(files, "sdn/.running-config"), nullptr, false);
+    const Section vnet = applied_object(running, "vnets", name);
+    if (vnet.type.empty()) {
+        return {};
+    }
+    return {meaning_of(vnet, node),
+            meaning_of(applied_object(running, "zones", vnet.value("zone")), node)};
 }
 
 }  // namespace
@@ -100,8 +131,12 @@ std::string definition_problem(const Kind& kind, const std::string& name, const 
         meaning_of(found->second, sides.node) == meaning_of(own->find(name)->second, sides.node)) {
         return {};
     }
+    // Only the API enters a subnet in IPAM, without which no guest starts in a zone with DHCP.
+    const std::string add = kind.file == kSubnets.file
+                                ? "Create it there in the web interface, as it is in this node's "
+                                : "Copy its lines to the cluster's ";
     return "uses the " + std::string(kind.name) + " '" + name + "', which the cluster " +
-           (found == theirs->end() ? "lacks. Copy its lines to the cluster's " + file
+           (found == theirs->end() ? "lacks. " + add + file
                                    : "defines differently for this node. Define it alike in " +
                                          file + " on both sides");
 }
@@ -111,11 +146,16 @@ Lines vnet_problems(const std::string& name, const Sides& sides) {
     if (const Sections own = sdn_objects(sides.own, kVnets); own.contains(name)) {
         check_references(own.at(name), sides, problems);
         check_subnets(name, sides, problems);
-        if (is_applied(name, sides.own) && !is_applied(name, sides.cluster)) {
+        const auto applied = applied_meaning(name, sides.own, sides.node);
+        if (!applied.empty() && applied != applied_meaning(name, sides.cluster, sides.node)) {
             problems.push_back("uses the VNet '" + name +
-                               "', which is not applied in the cluster. Once it is defined there, "
-                               "run there: pvesh set /cluster/sdn");
+                               "', which is not applied alike in the cluster. Once it is defined "
+                               "alike, run on both sides: pvesh set /cluster/sdn");
         }
+    } else if (sdn_objects(sides.cluster, kVnets).contains(name)) {
+        problems.push_back("uses the bridge '" + name +
+                           "', which is a VNet in the cluster. Give the bridge another name, or "
+                           "replace it with the same VNet on this node");
     }
     std::erase(problems, "");
     return problems;

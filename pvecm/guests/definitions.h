@@ -18,7 +18,7 @@ struct Kind {
 [[nodiscard]] std::string definition_problem(const Kind& kind, const std::string& name,
                                              const Sides& sides);
 
-// With its subnets, its zone, and what the zone refers to.
+// With its subnets, its zone, and what the zone refers to. A plain bridge must not become a VNet.
 [[nodiscard]] Lines vnet_problems(const std::string& name, const Sides& sides);
 // For an IP set that SDN may generate, such as "sdn/office-all", in lower case.
 [[nodiscard]] Lines sdn_set_problems(std::string name, const Sides& sides);

@@ -52,13 +52,23 @@ Lines unscoped(Lines lines) {
 }
 
 bool means_the_same(const FirewallName& name, Lines own, Lines theirs) {
-    if (name.first == "IP set") {
+    if (name.first == "IP set" || name.first == "options") {
         std::ranges::sort(own);
         std::ranges::sort(theirs);
     }
     // The cluster may block more.
     return name == FirewallName{"IP set", "blacklist"} ? std::ranges::includes(theirs, own)
                                                        : own == theirs;
+}
+
+Lines with_enabled_rules(const std::vector<Guest>& guests, const Files& files) {
+    Lines ids;
+    for (const Guest& guest : guests) {
+        if (FirewallFile(text_of(files, guest.firewall_path())).enabled()) {
+            ids.push_back(guest.id);
+        }
+    }
+    return ids;
 }
 
 }  // namespace
@@ -85,6 +95,12 @@ void FirewallFile::add(const Name& section, Lines words) {
     if (section.first == "options") {
         words = split(joined(words, " "), ": ");
         enabled_ = words.size() == 2 && words[0] == "enable" ? is_on(words[1]) : enabled_;
+        // Those that are not the default.
+        if (const std::string option = joined(words, "=");
+            option.starts_with("policy_") &&
+            !is_one_of(option, "policy_in=drop policy_out=accept policy_forward=accept")) {
+            definitions_[section].push_back(option);
+        }
     } else if (section.first == "aliases") {
         definitions_[{"alias", words[0]}] = {words.back()};
     } else {
@@ -147,10 +163,16 @@ Lines Firewalls::problems(const FirewallFile& rules) const {
     return problems;
 }
 
-Lines Firewalls::notes() const {
-    if (own_.enabled() != cluster_.enabled()) {
-        return {cluster_.enabled() ? "the cluster's firewall is on, and will filter this node too"
-                                   : "the cluster's firewall is off, so this node loses its own"};
+Lines Firewalls::notes(const std::vector<Guest>& guests) const {
+    if (own_.enabled() && !cluster_.enabled()) {
+        return {"the cluster's firewall is off, so this node loses its own"};
+    }
+    if (!own_.enabled() && cluster_.enabled()) {
+        const Lines ids = with_enabled_rules(guests, sides_.own);
+        return {"the cluster's firewall is on, and will filter this node too" +
+                (ids.empty()
+                     ? ""
+                     : ", and these guests, whose rules have no effect now: " + joined(ids))};
     }
     const auto lines = [](const FirewallFile& file, const FirewallName& name) {
         return file.find(name) != nullptr ? unscoped(*file.find(name)) : Lines{};
@@ -158,10 +180,11 @@ Lines Firewalls::notes() const {
     const auto differs = [&](const FirewallName& name) {
         return !means_the_same(name, lines(own_, name), lines(cluster_, name));
     };
-    if (own_.enabled() && (differs({"rules", "rules"}) || differs({"IP set", "management"}))) {
+    if (own_.enabled() && (differs({"rules", "rules"}) || differs({"options", "options"}) ||
+                           differs({"IP set", "management"}))) {
         return {
-            "the rules and the IP set 'management' of the cluster's firewall replace this "
-            "node's, which differ"};
+            "the rules, the policies and the IP set 'management' of the cluster's firewall replace "
+            "this node's, which differ"};
     }
     return {};
 }

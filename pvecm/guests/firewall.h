@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "pvecm/guests/guest.h"
 
@@ -41,8 +42,8 @@ class Firewalls {
 
     // Each line continues "guest 100 ".
     [[nodiscard]] Lines problems(const FirewallFile& rules) const;
-    // What the cluster's cluster.fw changes for the host itself.
-    [[nodiscard]] Lines notes() const;
+    // What the cluster's cluster.fw changes for the host itself, and whose rules it switches on.
+    [[nodiscard]] Lines notes(const std::vector<Guest>& guests) const;
 
   private:
     // The names from outside `rules` on which those depend, directly or not.

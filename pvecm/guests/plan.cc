@@ -13,7 +13,7 @@ namespace pvecm::guests {
 
 namespace {
 
-// Two guests of one id on one node may have their disks side by side.
+// Two guests of one id on one node or one shared storage may have their disks side by side.
 constexpr const char* kSpareDisks = ", but destroy no unreferenced disks, which may be the other's";
 
 void append(Lines& lines, const Lines& more) {
@@ -67,7 +67,7 @@ class JoinPlanner {
             }
         }
         Lines notes = consequences_for(guests, sides_);
-        append(notes, firewalls_.notes());
+        append(notes, firewalls_.notes(guests));
         plan_.notes.insert(plan_.notes.begin(), notes.begin(), notes.end());
         list_files_left();
         if (!plan_.files_fit) {
@@ -151,8 +151,7 @@ class JoinPlanner {
         const bool held = holder != holders_.end();
         if (held && (holder->second.path != guest.path || differs(guest.path, sides_))) {
             return {"has an id that the cluster uses for " + holder->second.path +
-                    ". Remove one of the two, or restore it under a free id" +
-                    (holder->second.node == sides_.node ? kSpareDisks : "")};
+                    ". Remove one of the two, or restore it under a free id" + kSpareDisks};
         }
         const std::string rules = guest.firewall_path();
         const bool has_rules = sides_.own.contains(rules);

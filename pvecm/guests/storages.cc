@@ -129,7 +129,7 @@ class StorageMerge {
                 refuse(name, "has the same path as the cluster's storage '" + other +
                                  "'. Give it another");
             } else if (likeness == Likeness::kOtherServer) {
-                warn_of_second_name(name, other);
+                doubt_second_name(name, other, has_both || theirs_.contains(name));
             }
         }
         return plan_.problems.size() == before;
@@ -157,10 +157,32 @@ class StorageMerge {
                               name + " --nodes OTHER,NODES");
     }
 
-    void warn_of_second_name(const std::string& name, const std::string& other) {
-        plan_.notes.push_back("storage '" + name + "' differs from the cluster's '" + other +
-                              "' only in its server. If that is one machine, Proxmox VE will offer "
-                              "to delete disks that are in use, so give both one name first");
+    // `side_by_side`: this node or the cluster uses both already.
+    void doubt_second_name(const std::string& name, const std::string& other, bool side_by_side) {
+        const std::string doubt = "differs from the cluster's '" + other +
+                                  "' only in its server. If that is one machine, Proxmox VE would "
+                                  "offer to delete disks that are in use, so give ";
+        if (side_by_side) {
+            plan_.notes.push_back("storage '" + name + "' " + doubt + "both one name first");
+        } else {
+            refuse(name, doubt + "it the name and the server of '" + other + '\'' +
+                             how_to_rename(name) + ". Otherwise run in the cluster: pvesm set " +
+                             other + " --nodes OTHER,NODES");
+        }
+    }
+
+    void warn_of_backup_settings(const std::string& name, const Section& theirs) {
+        const auto warn = [&](const std::string& key, const std::string& result) {
+            const std::string value = theirs.value(key);
+            if (!value.empty() && value != "keep-all=1" && value != own_.at(name).value(key)) {
+                plan_.notes.push_back("storage '" + name + "' gets the cluster's " + key + ' ' +
+                                      value + ", so " + result);
+            }
+        };
+        warn("prune-backups", "the next backup may delete older ones");
+        if (theirs.type == "pbs") {
+            warn("username", "backups fail until that user owns the older ones");
+        }
     }
 
     void finish() {
@@ -256,6 +278,7 @@ class StorageMerge {
         if (const Lines paths = take_files(name, files_named_by(own)); !paths.empty()) {
             plan_.taken.push_back("files of storage '" + name + "': " + joined(paths));
         }
+        warn_of_backup_settings(name, theirs);
         const bool off = theirs.has_on("disable");
         for (const std::string& content : split(content_of(own), ", ")) {
             if (content != "none" && (off || !is_one_of(content, content_of(theirs)))) {

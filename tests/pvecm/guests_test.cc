@@ -66,7 +66,8 @@ TEST_F(KeepGuests, ListsWhatComesAndWhatStays) {
               (Lines{"backup and replication jobs: jobs.cfg",
                      "guests of other nodes: nodes/old/lxc/7.conf", "other files: firewall/5.fw",
                      "users, pools and permissions: user.cfg"}));
-    EXPECT_EQ(plan().notes, Lines{"the cluster's firewall is on, and will filter this node too"});
+    EXPECT_EQ(plan().notes, Lines{"the cluster's firewall is on, and will filter this node too, "
+                                  "and these guests, whose rules have no effect now: 100"});
     EXPECT_EQ(written(), (Lines{"99", "100"}));
     EXPECT_EQ(plan().files, (Files{{"nodes/new/host.fw", ""}}));
 }
@@ -76,6 +77,7 @@ TEST_F(KeepGuests, AnIdClashesAcrossNodesAndTypes) {
     EXPECT_EQ(problems(),
               (Lines{"guest 99 has an id that the cluster uses for nodes/new/qemu-server/99.conf",
                      "guest 100 has an id that the cluster uses for nodes/a/lxc/100.conf"}));
+    EXPECT_TRUE(plan().problems.at(1).ends_with("disks, which may be the other's"));
     EXPECT_EQ(written(), Lines{});
 }
 
@@ -202,13 +204,40 @@ TEST_F(KeepGuests, OnePlaceMustHaveOneName) {
     own[kVm] = "scsi0: a:100/vm-100-disk-0.raw\n";
     EXPECT_FALSE(aliased(nas, shared + "\tnodes other\n"));
     EXPECT_FALSE(aliased(nas, shared + "\tcontent backup\n"));
-    EXPECT_FALSE(aliased(nas, shared + "\tserver 192.0.2.8\n"));
-    EXPECT_NE(joined(plan().notes).find("only in its server"), std::string::npos);
     EXPECT_TRUE(aliased(nas + '\n' + shared, shared + "\tnodes other\n"));
     EXPECT_TRUE(aliased(nas, shared));
     EXPECT_TRUE(refuses("Give it the name 'b' on this node") && refuses("of guest 100"));
     EXPECT_FALSE(aliased(shared, shared));
     EXPECT_EQ(problems(), Lines{});
+}
+
+TEST_F(KeepGuests, OneServerMayHaveTwoAddresses) {
+    const std::string nas = "nfs: a\n\tserver 192.0.2.7\n\texport /vm\n\n";
+    const std::string shared = "nfs: b\n\tserver 198.51.100.7\n\texport /vm\n";
+    own["storage.cfg"] = nas;
+    cluster["storage.cfg"] = shared;
+    EXPECT_EQ(problems(), Lines{"storage 'a' differs from the cluster's 'b' only in its server"});
+    EXPECT_TRUE(refuses("name and the server of 'b'") && refuses("pvesm set b --nodes"));
+    // Both remedies, and then a side that has both already.
+    for (const auto& [here, there] : {std::pair{shared, shared},
+                                      {nas, shared + "\tnodes other\n"},
+                                      {nas + shared, shared},
+                                      {nas, nas + shared}}) {
+        own["storage.cfg"] = here;
+        cluster["storage.cfg"] = there;
+        EXPECT_EQ(problems(), Lines{}) << here << there;
+    }
+}
+
+TEST_F(KeepGuests, TellsWhatTheClustersSettingsDoToBackups) {
+    own["storage.cfg"] = "pbs: b\n\tusername new@pbs\n\tprune-backups keep-all=1\n";
+    cluster["storage.cfg"] = own["storage.cfg"];
+    EXPECT_EQ(plan().notes, Lines{});
+    cluster["storage.cfg"] = "pbs: b\n\tusername all@pbs\n\tprune-backups keep-last=2\n";
+    EXPECT_EQ(plan().notes, (Lines{"storage 'b' gets the cluster's prune-backups keep-last=2, so "
+                                   "the next backup may delete older ones",
+                                   "storage 'b' gets the cluster's username all@pbs, so backups "
+                                   "fail until that user owns the older ones"}));
 }
 
 TEST_F(KeepGuests, AKeyThatOnlyTheClusterHasIsSeen) {
@@ -302,7 +331,7 @@ TEST_F(KeepGuests, AVnetNeedsItsZoneAndSubnets) {
                     start + "SDN zone 'z', which the cluster lacks",
                     start + "SDN controller 'c', which the cluster lacks",
                     start + "subnet 'z-2001:db8::-64', which the cluster lacks",
-                    start + "VNet 'office', which is not applied in the cluster"};
+                    start + "VNet 'office', which is not applied alike in the cluster"};
     for (const char* set : {"+sdn/office-all", "+office-no-gateway"}) {
         own["firewall/100.fw"] = std::string("[RULES]\nOUT DROP -dest ") + set;
         EXPECT_EQ(problems(), all);
@@ -310,6 +339,7 @@ TEST_F(KeepGuests, AVnetNeedsItsZoneAndSubnets) {
     own.erase("firewall/100.fw");
     own[kVm] = "net0: virtio=BC:24,bridge=office\n";
     EXPECT_EQ(problems(), all);
+    EXPECT_TRUE(refuses("-64', which the cluster lacks. Create it"));
     cluster = sdn;
     cluster["sdn/zones.cfg"] = "evpn: z\n\tcontroller c\n\tnodes a,new\n";
     EXPECT_EQ(problems(), Lines{});
@@ -322,6 +352,25 @@ TEST_F(KeepGuests, AVnetNeedsItsZoneAndSubnets) {
                      start + "SDN zone 'z', which the cluster defines differently for this node",
                      start + "VNet 'office', to which the cluster adds the subnet more",
                      "guest 100 would get other firewall rules"}));
+}
+
+TEST_F(KeepGuests, ABridgeMeansWhatWasLastApplied) {
+    own[kVm] = "net0: virtio=BC:24,bridge=lan\n";
+    cluster["sdn/vnets.cfg"] = "vnet: lan\n\tzone z\n\ttag 5\n";
+    EXPECT_EQ(problems(), Lines{"guest 100 uses the bridge 'lan', which is a VNet in the cluster"});
+    own["sdn/vnets.cfg"] = cluster["sdn/vnets.cfg"];
+    const auto applied = [](const std::string& tag, const std::string& zone) {
+        return R"({"vnets":{"ids":{"lan":{"zone":"z","tag":)" + tag +
+               R"(}}},"zones":{"ids":{"z":{"type":"vlan")" + zone + "}}}}";
+    };
+    own["sdn/.running-config"] = applied("5", "");
+    for (const std::string& text : {applied("6", ""), applied("5", R"(,"nodes":{"a":1})"),
+                                    std::string(R"({"zones":{"ids":{"lan":{}}}})")}) {
+        cluster["sdn/.running-config"] = text;
+        EXPECT_TRUE(refuses("not applied alike")) << text;
+    }
+    cluster["sdn/.running-config"] = applied("\"5\"", R"(,"nodes":{"a":1,"new":1})");
+    EXPECT_EQ(problems(), Lines{});
 }
 
 TEST_F(KeepGuests, TellsWhatEachGuestLosesAndGets) {
@@ -398,6 +447,14 @@ TEST_F(KeepGuests, AGuestKeepsItsFirewall) {
     own.erase("firewall/99.fw");
     cluster["firewall/99.fw"] = "";
     EXPECT_EQ(problems(), Lines{"guest 99 would get other firewall rules"});
+}
+
+TEST_F(KeepGuests, TellsOfAnotherPolicyForTheHost) {
+    own["firewall/cluster.fw"] = std::string(kOn) + "policy_in: DROP\npolicy_out: ACCEPT\n";
+    cluster["firewall/cluster.fw"] = kOn;
+    EXPECT_EQ(plan().notes, Lines{});
+    cluster["firewall/cluster.fw"] += "policy_in: ACCEPT\n";
+    EXPECT_TRUE(joined(plan().notes).starts_with("the rules, the policies"));
 }
 
 TEST_F(KeepGuests, FollowsGroupsAndSetsToTheirAliases) {
