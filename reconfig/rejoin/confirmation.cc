@@ -68,8 +68,11 @@ bool is_forced(const Candidate& file, const RingState& ring, const Peers& peers)
 
 bool is_confirmed(const Candidate& file, const RingState& ring, const Peers& peers) {
     const Holders holders = holders_of(file, ring, peers);
-    // A lone node without a record cannot tell the first file of a cluster from a draft.
-    if (holders.know_more || (!file.previous && !file.own.forced && holders.nodes.size() < 2)) {
+    // A lone node without a record cannot tell the first file of a cluster from a draft. A keeper
+    // can: only a change of the whole cluster has made it one, and it has merely lost its record.
+    const bool is_known =
+        file.previous || file.own.forced || (file.own.keeper && !file.rolled_back);
+    if (holders.know_more || (!is_known && holders.nodes.size() < 2)) {
         return false;
     }
     if (holders.nodes.size() == file.setup.nodes.size() && (file.own.forced || !file.previous)) {

@@ -16,6 +16,7 @@ struct Candidate {
     const std::optional<Confirmed>& previous;
     // The ring had a majority by confirmed votes when this node loaded the file, and ever since.
     bool loaded_in_majority = false;
+    bool rolled_back = false;  // this node has confirmed a later file before
 };
 
 // Whether the running file is confirmed now. It is if the ring members that have stored it

@@ -26,6 +26,7 @@ constexpr unsigned kRefusalShift = 2;    // two bits
 constexpr std::uint8_t kFlagForks = 16;  // forks and outvoted nodes follow the listed nodes
 constexpr std::uint8_t kFlagForced = 32;
 constexpr std::uint8_t kFlagCommitted = 64;
+constexpr std::uint8_t kFlagKeeper = 128;
 
 // The ring's magic, version 3, type hold cancel.
 constexpr std::array<std::byte, 4> kPlainStart{std::byte{0x70}, std::byte{0xC0}, std::byte{3},
@@ -66,6 +67,7 @@ void write(totem::ByteWriter& out, const std::optional<Standing>& standing) {
     out.u8(static_cast<std::uint8_t>(
         (standing->managed ? kFlagManaged : 0) | (standing->stored ? kFlagStored : 0) | kFlagForks |
         (standing->forced ? kFlagForced : 0) | (standing->committed ? kFlagCommitted : 0) |
+        (standing->keeper ? kFlagKeeper : 0) |
         (static_cast<int>(standing->refusal) << kRefusalShift)));
     out.u16(static_cast<std::uint16_t>(standing->listed.size()));
     for (const NodeId node : standing->listed) {
@@ -124,6 +126,7 @@ bool read(totem::ByteReader& in, std::optional<Standing>& found) {
     standing.managed = (flags & kFlagManaged) != 0;
     standing.stored = (flags & kFlagStored) != 0;
     standing.committed = (flags & kFlagCommitted) != 0;
+    standing.keeper = (flags & kFlagKeeper) != 0;
     standing.refusal = static_cast<Refusal>((flags >> kRefusalShift) & 3U);
     const std::size_t count = in.u16();
     if (standing.quorum > Quorum::kMajority || standing.refusal > Refusal::kInReturn ||

@@ -69,6 +69,7 @@ void OwnFile::load(const Setup& setup) {
         setup.synced_version.value_or(setup.version_on_disk.value_or(setup.version));
     own_.managed = setup.managed;
     own_.committed = setup.committed;
+    own_.keeper = setup.keeper && share_of({setup.self}, running_).is_majority(totem::Tie::kLoses);
     own_.listed.clear();
     for (const auto& [node, votes] : running_.votes) {
         own_.listed.push_back(node);
@@ -160,7 +161,7 @@ void OwnFile::learn(const Standing& theirs) {
 }
 
 void OwnFile::confirm(const Setup& setup, const RingState& ring, const Peers& peers) {
-    const Candidate file{setup, own_, origin_.confirmed, loaded_in_majority_};
+    const Candidate file{setup, own_, origin_.confirmed, loaded_in_majority_, rolled_back_};
     if (!own_.is_confirmed()) {
         if (origin_.confirmed && is_forced(file, ring, peers)) {
             force(*origin_.confirmed);
@@ -207,7 +208,9 @@ bool OwnFile::yield_to(const Standing& donor) {
     if (rolled_back_ || (own_.is_draft() && own_.file.version >= donor.file.version)) {
         origin_.replaced = own_.file.version;
     }
-    return rolled_back_ || own_.is_edited() || is_forked_from(own_, donor);
+    // A keeper that was rolled back may have confirmed edits of its own since.
+    const bool kept_alone = own_.keeper && own_.members != donor.members;
+    return rolled_back_ || kept_alone || own_.is_edited() || is_forked_from(own_, donor);
 }
 
 void OwnFile::update_standing() {

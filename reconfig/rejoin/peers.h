@@ -34,6 +34,8 @@ struct Peer {
     std::optional<Instant> frames_since;   // the first of these without a gap of kAnswerLife
     std::optional<RingMember> membership;  // as of the last step; absent outside the ring
 
+    bool unlisted = false;  // this node's file does not have its address
+
     Refusal refusal = Refusal::kNone;  // ours of it
 
     std::optional<Standing> told;  // our standing in the last query to it

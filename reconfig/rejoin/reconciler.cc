@@ -4,8 +4,8 @@
 #include <tuple>
 #include <utility>
 
+#include "reconfig/rejoin/assessment.h"
 #include "reconfig/rejoin/confirmation.h"
-#include "reconfig/rejoin/rules.h"
 
 namespace reconfig::rejoin {
 
@@ -28,6 +28,7 @@ Reconciler::Reconciler(Setup setup, Origin stored, std::uint64_t seed)
 void Reconciler::reconfigure(Setup setup) {
     if (setup.text != setup_.text) {
         fetcher_ = {};
+        unlisted_.clear();
     }
     setup_ = std::move(setup);
     file_.load(setup_);
@@ -60,18 +61,49 @@ Standing Reconciler::standing_for(NodeId node) const {
     return standing;
 }
 
+// All nodes that this one lists may have left since. Their successors list it, and ask it.
+Peer* Reconciler::sender_of(const Endpoint& from, const Message& message) {
+    const NodeId node = setup_.node_at(from);
+    const auto* query = std::get_if<Query>(&message.body);
+    if (query != nullptr && (query->cluster != digest_of(setup_.cluster_name) ||
+                             (node != kNoNode && node != message.sender))) {
+        return nullptr;
+    }
+    if (node != kNoNode) {
+        const auto listed = peers_.find(node);
+        return listed != peers_.end() ? &listed->second : nullptr;
+    }
+    if (query != nullptr && query->standing && setup_.sealed && unlisted_.size() < kUnlistedMax &&
+        takes_confirmed(standing(), *query->standing, false)) {
+        Peer& sender = unlisted_[message.sender];
+        sender.unlisted = true;
+        sender.endpoint = sender.answered ? sender.endpoint : from;
+    }
+    const auto known = unlisted_.find(message.sender);
+    return known != unlisted_.end() ? &known->second : nullptr;
+}
+
+void Reconciler::forget_unlisted(Instant now) {
+    std::erase_if(unlisted_, [&](const Peers::value_type& entry) {
+        const Peer& peer = entry.second;
+        return (peer.answered ? !peer.fresh(now) : peer.heard < now - kAnswerLife) ||
+               !peer.standing || !takes_confirmed(standing(), *peer.standing, false);
+    });
+}
+
+void Reconciler::start_after(Instant now, Duration usual) {
+    start_at_ = earlier(start_at_, now + (listens_after_boot(now) ? kSettleAfterBoot : usual));
+}
+
 void Reconciler::on_message(Instant now, const Endpoint& from, const Message& message,
                             Effects& out) {
-    const NodeId node = setup_.node_at(from);
-    responder_.answer({now, from, message}, standing_for(node), out);
-    const auto peer = peers_.find(node);
-    if (peer == peers_.end()) {
+    responder_.answer({now, from, message}, standing_for(setup_.node_at(from)), out);
+    Peer* const peer = sender_of(from, message);
+    if (peer == nullptr) {
         return;
     }
     if (const auto* query = std::get_if<Query>(&message.body)) {
-        if (message.sender == node && query->cluster == digest_of(setup_.cluster_name)) {
-            peer->second.on_query(now, *query);
-        }
+        peer->on_query(now, *query);
         return;
     }
     const auto asked = asked_at(now, message.nonce);
@@ -81,9 +113,9 @@ void Reconciler::on_message(Instant now, const Endpoint& from, const Message& me
     if (const auto* piece = std::get_if<Piece>(&message.body)) {
         fetcher_.on_piece(now, from, *piece);
     } else if (const auto* status = std::get_if<Status>(&message.body)) {
-        peer->second.on_status(now, *asked, from, *status);
+        peer->on_status(now, *asked, from, *status);
         answered_ = true;
-        start_at_ = earlier(start_at_, now + kSettle);
+        start_after(now, kSettle);
     }
 }
 
@@ -97,7 +129,7 @@ Reconciler::Verdict Reconciler::on_frame(Instant now, NodeId node) {
     }
     Verdict verdict{.passes = started_ && !closed_, .step = !started_ && !start_at_};
     if (!started_) {
-        start_at_ = earlier(start_at_, now + kGrace);
+        start_after(now, kGrace);
     }
     if (found == peers_.end()) {
         verdict.passes = verdict.passes || standing().members.size() > 1;
@@ -145,14 +177,15 @@ Instant Reconciler::step(Instant now, const RingState& ring, Effects& out) {
     file_.follow(now, setup_, ring, peers_);
     out.resets_expected = waits_in_vain(ring);
     finish_start(now);
-    const Rules rules(now, setup_, file_, peers_);
-    const std::optional<Notice> newer = fetch(now, rules, out);
-    const auto would_stop = met_others_ ? std::nullopt : rules.newer_in_old_release();
-    closed_ = would_stop || rules.stays_out(newer, met_others_);
-    decide_admission(rules);
+    forget_unlisted(now);
+    const Assessment assessment(now, setup_, file_, peers_);
+    const std::optional<Notice> newer = fetch(now, assessment, out);
+    const auto would_stop = met_others_ ? std::nullopt : assessment.newer_in_old_release();
+    closed_ = would_stop || assessment.stays_out(newer, met_others_);
+    decide_admission(assessment);
     decide_quorum(now, out);
     const std::optional<Notice>& outdated = newer ? newer : would_stop;
-    report(now, outdated ? outdated : rules.difference(), out);
+    report(now, outdated ? outdated : assessment.difference(), out);
     Instant next = ask(now, out);
     next = std::min(next, report_at_.value_or(next));
     next = std::min(next, started_ ? next : start_at_.value_or(next));
@@ -201,10 +234,14 @@ void Reconciler::finish_start(Instant now) {
                std::ranges::all_of(peers_, has_answered);
 }
 
-std::optional<Notice> Reconciler::fetch(Instant now, const Rules& rules, Effects& out) {
-    std::optional<Notice> newer = rules.newer_file(fetcher_.failed_donor());
-    const Peer* donor =
-        newer && newer->kind == Notice::Kind::kFetching ? &peers_.at(newer->node) : nullptr;
+std::optional<Notice> Reconciler::fetch(Instant now, const Assessment& assessment, Effects& out) {
+    std::optional<Notice> newer = assessment.newer_file(unlisted_, fetcher_.failed_donor());
+    const Peer* donor = nullptr;
+    if (newer && newer->kind == Notice::Kind::kFetching) {
+        const auto other = unlisted_.find(newer->node);
+        const bool unlisted = other != unlisted_.end() && other->second.endpoint == newer->endpoint;
+        donor = unlisted ? &other->second : &peers_.at(newer->node);
+    }
     if (donor != nullptr && (!setup_.sealed || donor->size > kTextMax)) {
         newer->kind = setup_.sealed ? Notice::Kind::kTooLarge : Notice::Kind::kNotSealed;
         donor = nullptr;
@@ -228,8 +265,9 @@ std::optional<Notice> Reconciler::fetch(Instant now, const Rules& rules, Effects
         progress.fetched->replaces_rival = file_.yield_to(*donor->standing);
         progress.fetched->ends_override =
             standing().quorum == Quorum::kOverride && donor->standing->quorum == Quorum::kMajority;
-        progress.fetched->may_restart =
-            standing().quorum == Quorum::kNone || progress.fetched->ends_override;
+        progress.fetched->may_restart = standing().quorum == Quorum::kNone ||
+                                        progress.fetched->ends_override ||
+                                        (standing().keeper && !donor->membership);
         out.fetched = std::move(progress.fetched);
     }
     return newer;
@@ -243,14 +281,14 @@ bool Reconciler::keeps_dropped_member(const Peer& member) const {
                                [&member](NodeId id) { return member.standing->lists(id); });
 }
 
-void Reconciler::decide_admission(const Rules& rules) {
+void Reconciler::decide_admission(const Assessment& assessment) {
     for (auto& [node, peer] : peers_) {
         if (setup_.version == 0) {
             peer.refusal = Refusal::kNone;
         } else if (peer.membership) {
-            peer.refusal = keeps_dropped_member(peer) ? Refusal::kOwn : rules.refusal(peer);
+            peer.refusal = keeps_dropped_member(peer) ? Refusal::kOwn : assessment.refusal(peer);
         } else {
-            peer.refusal = closed_ ? Refusal::kOwn : rules.refusal(peer);
+            peer.refusal = closed_ ? Refusal::kOwn : assessment.refusal(peer);
         }
     }
 }
@@ -259,7 +297,7 @@ void Reconciler::decide_admission(const Rules& rules) {
 void Reconciler::decide_quorum(Instant now, Effects& out) {
     if (!started_ && !listen_until_ &&
         share_of({setup_.self}, record_of(setup_, {})).is_majority(totem::Tie::kLoses)) {
-        listen_until_ = now + kListen;
+        listen_until_ = now + (booted_ && standing().keeper ? kListenAfterBoot : kListen);
     }
     const bool listens = !started_ && listen_until_ > now;
     auto former = (closed_ || listens) && standing().quorum == Quorum::kNone
@@ -308,7 +346,8 @@ void Reconciler::ask_if_due(Instant now, NodeId node, Peer& peer, Effects& out) 
         peer.on_asked(now);
         const Query query{digest_of(setup_.cluster_name), setup_.version, setup_.own_name(),
                           standing};
-        for (const Endpoint& endpoint : setup_.find(node)->endpoints) {
+        const std::vector<Endpoint> only{peer.endpoint};
+        for (const Endpoint& endpoint : peer.unlisted ? only : setup_.find(node)->endpoints) {
             out.send.push_back({endpoint, {setup_.self, nonce(now), query}});
         }
     }
@@ -321,6 +360,10 @@ Instant Reconciler::ask(Instant now, Effects& out) {
         if (setup_.version == 0 && (!peer.membership || peer.membership->version == 0)) {
             continue;
         }
+        ask_if_due(now, node, peer, out);
+        next = std::min(next, peer.next_question().value_or(next));
+    }
+    for (auto& [node, peer] : unlisted_) {
         ask_if_due(now, node, peer, out);
         next = std::min(next, peer.next_question().value_or(next));
     }

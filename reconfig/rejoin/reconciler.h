@@ -1,8 +1,9 @@
 // Reconciler: brings this node to the cluster's corosync.conf, and keeps rings apart whose files do
 // not fit together. It is the core that totemd and the simulator run; rules.h has its rules.
 //
-// It believes only messages from listed addresses. It drops a ring member's frames only where the
-// two node lists would otherwise stall the ring or keep it from the cluster.
+// It believes only messages from listed addresses, except that on a sealed ring any node may offer
+// a later confirmed file. It drops a ring member's frames only where the two node lists would
+// otherwise stall the ring or keep it from the cluster.
 #pragma once
 
 #include <chrono>
@@ -17,7 +18,7 @@
 
 namespace reconfig::rejoin {
 
-class Rules;
+class Assessment;
 
 class Reconciler {
   public:
@@ -27,6 +28,12 @@ class Reconciler {
     static constexpr Duration kGrace = std::chrono::milliseconds(500);
     // A starting node that is a majority alone waits so long for a first answer.
     static constexpr Duration kListen = std::chrono::seconds(1);
+    // After a boot, a keeper waits so long instead. It may have been restored from an old image, a
+    // switch port can take 30 s to forward, and guests start as soon as there is quorum.
+    static constexpr Duration kListenAfterBoot = std::chrono::seconds(30);
+    // Then this replaces kSettle and kGrace. Behind a port that has just come up, the next question
+    // and the resolution of an address can take 1.5 s.
+    static constexpr Duration kSettleAfterBoot = std::chrono::seconds(2);
     // Files differ for a moment during every change, so a difference is reported only after this.
     static constexpr Duration kRivalAfter = std::chrono::seconds(3);
     static constexpr Duration kDiffersAfter = std::chrono::seconds(15);
@@ -40,6 +47,9 @@ class Reconciler {
     Reconciler(Reconciler&&) = delete;
     Reconciler& operator=(Reconciler&&) = delete;
     ~Reconciler() = default;
+
+    // Before the first step, if this is the daemon's first start since the machine has booted.
+    void on_boot() noexcept { booted_ = true; }
 
     // Inputs. Call step() after each, and whenever the ring's state has changed.
     void reconfigure(Setup setup);
@@ -81,10 +91,20 @@ class Reconciler {
     [[nodiscard]] const std::optional<votequorum::FormerVotes::Table>& former_votes() const {
         return former_votes_;
     }
+    // Whether this node is a keeper that has just booted, and still waits for another node.
+    [[nodiscard]] bool listens_after_boot(Instant now) const noexcept {
+        return booted_ && standing().keeper && !started_ && listen_until_ > now;
+    }
     // Whether any node has answered since the start.
     [[nodiscard]] bool answered() const noexcept { return answered_; }
 
   private:
+    static constexpr std::size_t kUnlistedMax = 8;
+
+    // Null if the message is to be ignored.
+    [[nodiscard]] Peer* sender_of(const Endpoint& from, const Message& message);
+    void forget_unlisted(Instant now);
+    void start_after(Instant now, Duration usual);
     [[nodiscard]] std::uint64_t nonce(Instant now) const;
     // When the question with this nonce was sent; absent unless it was ours and recent.
     [[nodiscard]] std::optional<Instant> asked_at(Instant now, std::uint64_t echo) const;
@@ -92,10 +112,11 @@ class Reconciler {
     void follow_ring(Instant now, const RingState& ring);
     [[nodiscard]] bool waits_in_vain(const RingState& ring) const;
     void finish_start(Instant now);
-    [[nodiscard]] std::optional<Notice> fetch(Instant now, const Rules& rules, Effects& out);
+    [[nodiscard]] std::optional<Notice> fetch(Instant now, const Assessment& assessment,
+                                              Effects& out);
     [[nodiscard]] bool keeps_dropped_member(const Peer& member) const;
     void decide_quorum(Instant now, Effects& out);
-    void decide_admission(const Rules& rules);
+    void decide_admission(const Assessment& assessment);
     void report(Instant now, std::optional<Notice> finding, Effects& out);
     void ask_if_due(Instant now, NodeId node, Peer& peer, Effects& out) const;
     [[nodiscard]] Instant ask(Instant now, Effects& out);
@@ -104,12 +125,14 @@ class Reconciler {
     const std::uint64_t seed_;
     OwnFile file_;
     Peers peers_;                  // all listed nodes but this one
+    Peers unlisted_;               // nodes that joined while this one was away, and offer a file
     std::vector<NodeId> dropped_;  // members of the ring that the file does not list
     bool hears_dropped_ = false;   // since then, a frame has come from an unlisted address
     Responder responder_{setup_};
     Fetcher fetcher_;
 
     std::optional<votequorum::FormerVotes::Table> former_votes_;
+    bool booted_ = false;
     bool answered_ = false;
     bool met_others_ = false;
     bool started_ = false;  // until then no frame passes

@@ -28,6 +28,15 @@ bool is_forced_after(const Standing& later, const Standing& earlier) {
 
 }  // namespace
 
+bool lists_members(const Standing& one, const Standing& other) {
+    return one.listed.empty() || std::ranges::includes(one.listed, other.members);
+}
+
+bool other_votes(const Standing& one, const Standing& other) {
+    return one.votes_digest != other.votes_digest && one.votes_digest != 0 &&
+           other.votes_digest != 0 && one.file.version != 0 && other.file.version != 0;
+}
+
 bool is_committed_after(const Standing& later, const Standing& earlier) {
     return later.committed && later.forks == earlier.forks && !earlier.forced &&
            earlier.file.version != 0 && later.file.version > earlier.file.version &&

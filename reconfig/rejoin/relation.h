@@ -24,4 +24,10 @@ enum class Relation : std::uint8_t {
 // Whether a forced change lies behind the file of `one` that the file of `other` does not build on.
 [[nodiscard]] bool is_forked_from(const Standing& one, const Standing& other);
 
+// Whether the file of `one` lists all members of the ring of `other`.
+[[nodiscard]] bool lists_members(const Standing& one, const Standing& other);
+
+// Whether the two files are known to have different nodes or votes.
+[[nodiscard]] bool other_votes(const Standing& one, const Standing& other);
+
 }  // namespace reconfig::rejoin

@@ -1,10 +1,13 @@
 #include "reconfig/rejoin/rules.h"
 
 #include <algorithm>
-#include <tuple>
+#include <array>
+#include <compare>
+#include <string_view>
 
 #include "reconfig/rejoin/confirmation.h"
 #include "reconfig/rejoin/relation.h"
+#include "totem/core/check.h"
 #include "totem/core/mutant.h"
 #include "totem/core/votes.h"
 
@@ -12,24 +15,347 @@ namespace reconfig::rejoin {
 
 namespace {
 
-bool lists_members(const Standing& one, const Standing& other) {
-    return one.listed.empty() || std::ranges::includes(one.listed, other.members);
+template <typename Verdict>
+struct Rule {
+    std::string_view name;  // as in docs/internals/config-sync.md
+    Verdict verdict;
+    bool (*applies)(const Encounter&);
+};
+
+bool otherwise(const Encounter& /*e*/) { return true; }
+
+template <typename Rules>
+auto first_verdict(const Rules& rules, const Encounter& e) {
+    const auto rule = std::ranges::find_if(rules, [&e](const auto& one) { return one.applies(e); });
+    TOTEM_CHECK(rule != rules.end());
+    return rule->verdict;
 }
 
-bool other_votes(const Standing& one, const Standing& other) {
-    return one.votes_digest != other.votes_digest && one.votes_digest != 0 &&
-           other.votes_digest != 0 && one.file.version != 0 && other.file.version != 0;
+// ---- whether this node takes the other's file
+
+bool has_not_answered(const Encounter& e) { return !e.peer.answered; }
+
+// Only the cluster's key vouches for such a node, so it may do no more than pass on a file that the
+// cluster has confirmed.
+bool is_unlisted_sender(const Encounter& e) {
+    return e.peer.unlisted && !(e.lists_us() && takes_confirmed(e.own, e.theirs, false));
 }
 
-// Whether the files of two members differ in a way that must end. Without cfsd, hosts may have
-// their own variants of each version, and confirm none.
-bool are_at_odds(const Standing& one, const Standing& other) {
-    return relate(one, other) != Relation::kSame &&
-           (one.file.version != other.file.version || one.managed || other_votes(one, other) ||
-            one.confirmed.version != 0 || other.confirmed.version != 0);
+// It holds while the peer is away, so that removed nodes form no ring of their own then. Release
+// 78ee305 also calls a file confirmed that lists only the nodes which forced it.
+bool is_confirmed_removal(const Encounter& e) {
+    return !e.lists_us() && relate(e.own, e.theirs) == Relation::kLater &&
+           e.theirs.file.version > e.own.file.version && !e.in_use &&
+           !e.own.outvotes(e.theirs.listed);
 }
 
-// Whether a ring with at least that quorum runs this node's file.
+bool may_follow_forced(const Encounter& e) {
+    return relate(e.own, e.theirs) == Relation::kLaterForced && !e.in_use &&
+           !e.own.outvotes(e.theirs.members);
+}
+
+// Outside its ring, this node must not have been in a majority since it last saw that side.
+bool follows_forced_ring(const Encounter& e) {
+    if (!may_follow_forced(e) || e.theirs.forks.empty() || e.theirs.quorum == Quorum::kNone) {
+        return false;
+    }
+    const auto was_seen = [&e](NodeId node) { return is_among(e.origin.seen, node); };
+    return e.is_member() || (e.own.quorum == Quorum::kNone && e.peer.fresh(e.now) &&
+                             std::ranges::any_of(e.theirs.members, was_seen));
+}
+
+bool is_forced_removal(const Encounter& e) { return !e.lists_us() && follows_forced_ring(e); }
+
+bool omits_us(const Encounter& e) { return !e.lists_us(); }
+
+bool offers_nothing(const Encounter& e) {
+    return !(e.peer.fresh(e.now) || e.peer.current()) || e.theirs.file.digest == 0 ||
+           (e.is_member() && TOTEM_MUTANT(members_leave_file_to_cfsd));
+}
+
+bool is_change_under_way(const Encounter& e) {
+    const auto runs_ours = [&e](const Peers::value_type& entry) {
+        const Peer& member = entry.second;
+        return member.current() && member.standing && member.standing->file == e.own.file;
+    };
+    return e.is_member() && e.own.file.version > e.theirs.file.version &&
+           std::ranges::any_of(e.peers, runs_ours);
+}
+
+// A forced majority keeps its file too, when one of its nodes restarts.
+bool is_in_forced_majority(const Encounter& e) {
+    return !e.is_member() && e.in_use && is_forked_from(e.own, e.theirs);
+}
+
+// The change must go on, since cfsd may open no epoch while votes differ.
+bool is_interrupted_change(const Encounter& e) {
+    return is_committed_after(e.theirs, e.own) && e.setup.sealed && other_votes(e.own, e.theirs) &&
+           (e.is_member() || (e.own.quorum == Quorum::kNone && !e.in_use));
+}
+
+// An edit that leaves nodes and votes alone changes no quorum.
+bool has_forced_options(const Encounter& e) {
+    return e.theirs.votes_digest == e.own.votes_digest && may_follow_forced(e) &&
+           (!e.own.is_edited() || !e.own.forks.empty());
+}
+
+bool has_forced_votes(const Encounter& e) {
+    return e.theirs.votes_digest != e.own.votes_digest && follows_forced_ring(e);
+}
+
+// Nothing outside changes a ring with a majority, and only a majority ends an override.
+bool yields_to_confirmed(const Standing& own, const Standing& theirs, bool member) {
+    const bool yields = member || own.quorum == Quorum::kNone ||
+                        (own.quorum == Quorum::kOverride && theirs.quorum == Quorum::kMajority);
+    const bool may_replace =
+        own.file.version < theirs.file.version || (own.managed && !TOTEM_MUTANT(rival_file_kept));
+    return relate(own, theirs) == Relation::kLater && yields && may_replace;
+}
+
+bool has_later_confirmed(const Encounter& e) {
+    return yields_to_confirmed(e.own, e.theirs, e.is_member());
+}
+
+// No later file could be confirmed without the keeper's votes. So the keeper has had it, and its
+// majority rests on a file that was restored.
+bool was_rolled_back(const Standing& own, const Standing& theirs) {
+    return own.keeper && relate(own, theirs) == Relation::kLater &&
+           own.file.version < theirs.file.version && !is_forked_from(own, theirs);
+}
+
+bool is_rolled_back_keeper(const Encounter& e) { return was_rolled_back(e.own, e.theirs); }
+
+constexpr auto kFileRules = std::to_array<Rule<FileVerdict>>({
+    {"no answer", FileVerdict::kKeep, has_not_answered},
+    {"unlisted sender", FileVerdict::kKeep, is_unlisted_sender},
+    {"confirmed removal", FileVerdict::kRemoved, is_confirmed_removal},
+    {"forced removal", FileVerdict::kRemoved, is_forced_removal},
+    {"not listed", FileVerdict::kKeep, omits_us},
+    {"no offer", FileVerdict::kKeep, offers_nothing},
+    {"change under way", FileVerdict::kKeep, is_change_under_way},
+    {"forced majority", FileVerdict::kKeep, is_in_forced_majority},
+    {"interrupted change", FileVerdict::kTake, is_interrupted_change},
+    {"forced options", FileVerdict::kTake, has_forced_options},
+    {"forced votes", FileVerdict::kTake, has_forced_votes},
+    {"later confirmed file", FileVerdict::kTake, has_later_confirmed},
+    {"rolled-back keeper", FileVerdict::kTake, is_rolled_back_keeper},
+    {"otherwise", FileVerdict::kKeep, otherwise},
+});
+
+// ---- whether the two rings may merge
+
+// Such rings would never agree on a membership.
+bool omits_a_member(const Encounter& e) {
+    const auto omits_theirs = [&e](const Peers::value_type& entry) {
+        const Peer& member = entry.second;
+        return member.current() && member.standing && !lists_members(*member.standing, e.theirs);
+    };
+    return !e.lists_us() || !lists_members(e.theirs, e.own) || !lists_members(e.own, e.theirs) ||
+           std::ranges::any_of(e.peers, omits_theirs);
+}
+
+bool counts_us_as_member(const Encounter& e) { return e.theirs.has_member(e.setup.self); }
+
+// A draft can hide forced votes, which the tree behind it still has.
+bool hides_fork(const Encounter& e) {
+    const auto hides = [](const Standing& side, const Standing& other) {
+        return side.is_draft() && is_forked_from(side, other);
+    };
+    return e.own.file != e.theirs.file && (hides(e.own, e.theirs) || hides(e.theirs, e.own));
+}
+
+bool has_same_votes(const Encounter& e) { return !other_votes(e.own, e.theirs); }
+
+// A ring in which both kinds of file meet already must answer as one.
+bool has_met_in_a_ring(const Encounter& e) {
+    const auto has_member_like = [&e](const Standing& ring, const Standing& other) {
+        return std::ranges::any_of(ring.members, [&](NodeId member) {
+            const auto found = e.peers.find(member);
+            return found != e.peers.end() && !other.has_member(member) && found->second.standing &&
+                   found->second.standing->votes_digest == other.votes_digest;
+        });
+    };
+    return has_member_like(e.own, e.theirs) || has_member_like(e.theirs, e.own);
+}
+
+// With a quorum device, two halves can each have confirmed a file of one version.
+bool are_twins(const Encounter& e) {
+    return e.own.is_confirmed() && e.theirs.is_confirmed() &&
+           e.own.file.version == e.theirs.file.version;
+}
+
+bool are_two_majorities(const Encounter& e) {
+    return e.own.quorum == Quorum::kMajority && e.theirs.quorum == Quorum::kMajority;
+}
+
+bool is_across_fork(const Encounter& e) {
+    return is_forked_from(e.own, e.theirs) || is_forked_from(e.theirs, e.own);
+}
+
+// A node without a record has an edit of its own if it is not behind a confirmed file.
+bool has_own_edit(const Standing& side, const Standing& other) {
+    return side.is_edited() || (side.managed && !side.is_confirmed() && other.is_confirmed() &&
+                                side.file.version >= other.file.version);
+}
+
+// Without cfsd, a new file is also rolled out by restarting one node after the other, and pmxcfs
+// passes it on only within a ring. So the side with that file joins a ring which has quorum, or
+// needs it for a majority.
+bool is_rolling(const Encounter& e, const Standing& side, const Standing& other) {
+    if (side.managed) {
+        return false;
+    }
+    if (side.quorum != Quorum::kNone) {
+        return side.quorum == Quorum::kMajority && other.quorum == Quorum::kNone &&
+               !other.is_edited() && e.origin.confirmed &&
+               share_of(side.members, *e.origin.confirmed).is_majority(totem::Tie::kWins);
+    }
+    // Each of the two counts by its own file.
+    totem::Votes together;
+    for (const ListedNode& node : e.setup.nodes) {
+        together.held += side.has_member(node.id) || other.has_member(node.id) ? node.votes : 0;
+        together.total += node.votes;
+    }
+    return other.quorum != Quorum::kNone || together.is_majority(totem::Tie::kLoses);
+}
+
+// cfsd would spread it.
+bool brings_unconfirmed_edit(const Encounter& e) {
+    const auto brings = [&e](const Standing& side, const Standing& other) {
+        return has_own_edit(side, other) && !is_rolling(e, side, other);
+    };
+    return brings(e.own, e.theirs) || brings(e.theirs, e.own);
+}
+
+constexpr auto kRingRules = std::to_array<Rule<RingVerdict>>({
+    {"unlisted member", RingVerdict::kApart, omits_a_member},
+    {"merging already", RingVerdict::kMerge, counts_us_as_member},
+    {"hidden fork", RingVerdict::kApart, hides_fork},
+    {"same votes", RingVerdict::kMerge, has_same_votes},
+    {"mixed ring", RingVerdict::kMerge, has_met_in_a_ring},
+    {"twins", RingVerdict::kApart, are_twins},
+    {"two majorities", RingVerdict::kApart, are_two_majorities},
+    {"fork", RingVerdict::kApart, is_across_fork},
+    {"unconfirmed edit", RingVerdict::kApart, brings_unconfirmed_edit},
+    {"otherwise", RingVerdict::kMerge, otherwise},
+});
+
+// ---- whether this node may gain quorum beside a ring that it refuses
+
+bool has_quorum(const Encounter& e) { return e.own.quorum != Quorum::kNone; }
+
+bool is_no_cluster(const Encounter& e) {
+    return !e.peer.fresh(e.now) || e.theirs.quorum == Quorum::kNone || e.theirs.is_draft();
+}
+
+bool has_outvoted_them(const Encounter& e) { return e.own.outvotes(e.theirs.members); }
+
+bool has_no_fork(const Encounter& e) { return e.theirs.forks.empty() && e.own.forks.empty(); }
+
+bool are_they_outdated(const Encounter& e) { return relate(e.theirs, e.own) == Relation::kLater; }
+
+bool is_own_file_in_service(const Encounter& e) {
+    return is_run_with(Quorum::kOverride, e.own, e.peers, e.now);
+}
+
+constexpr auto kQuorumRules = std::to_array<Rule<QuorumVerdict>>({
+    {"quorate already", QuorumVerdict::kProceed, has_quorum},
+    {"no cluster", QuorumVerdict::kProceed, is_no_cluster},
+    {"outvoted", QuorumVerdict::kProceed, has_outvoted_them},
+    {"no fork", QuorumVerdict::kProceed, has_no_fork},
+    {"outdated ring", QuorumVerdict::kProceed, are_they_outdated},
+    {"file in service", QuorumVerdict::kProceed, is_own_file_in_service},
+    {"otherwise", QuorumVerdict::kWait, otherwise},
+});
+
+// ---- which file a command keeps
+
+// The first field that differs decides, and the greater claim wins.
+struct Claim {
+    bool taken_by_member = false;
+    bool in_service = false;
+    // An edit that gave a side a majority of its own comes after a confirmed one, as its history
+    // does in cfsd.
+    bool in_service_unforced = false;
+    std::uint64_t last_confirmed = 0;
+    // Such a draft loses between members, so it must lose between rings too, or the commands would
+    // undo each other.
+    bool confirmed_against_draft = false;
+    std::uint64_t version = 0;
+    bool confirmed = false;
+    std::uint64_t digest = 0;
+    NodeId node = kNoNode;
+
+    friend auto operator<=>(const Claim&, const Claim&) = default;
+};
+
+Claim claim_of(NodeId node, const Standing& side, const Standing& rival, bool member) {
+    const bool votes_differ = other_votes(side, rival);
+    const bool unforced = side.is_confirmed() && !is_forked_from(side, rival);
+    const bool outvotes =
+        unforced && side.outvotes(rival.members) && relate(side, rival) != Relation::kLater;
+    const bool in_service =
+        member ? votes_differ && side.is_confirmed() : side.quorum == Quorum::kMajority || outvotes;
+    return {.taken_by_member = member && takes_confirmed(rival, side, true),
+            .in_service = in_service,
+            .in_service_unforced = in_service && unforced,
+            .last_confirmed = member ? 0 : side.confirmed.version,
+            .confirmed_against_draft = votes_differ && side.is_confirmed() && rival.is_draft(),
+            .version = side.file.version,
+            .confirmed = side.is_confirmed(),
+            .digest = side.file.digest,
+            .node = node};
+}
+
+// Whether `other` would take the file of `kept` once that has a higher version.
+bool would_follow(const Encounter& e, const Standing& other, const Standing& kept) {
+    if (e.is_member()) {
+        return !other_votes(kept, other);  // members with other votes may be unable to write
+    }
+    const bool asks_them =
+        std::ranges::any_of(kept.members, [&other](NodeId id) { return other.lists(id); });
+    return e.setup.sealed && asks_them && kept.is_confirmed() && !is_forked_from(kept, other) &&
+           other.quorum != Quorum::kMajority && other.floor() <= kept.file.version;
+}
+
+}  // namespace
+
+FileVerdict judge_file(const Encounter& e) { return first_verdict(kFileRules, e); }
+
+RingVerdict judge_ring(const Encounter& e) {
+    TOTEM_CHECK(!e.is_member());
+    return first_verdict(kRingRules, e);
+}
+
+QuorumVerdict judge_quorum(const Encounter& e) {
+    TOTEM_CHECK(!e.is_member());
+    return first_verdict(kQuorumRules, e);
+}
+
+Remedy remedy_for(const Encounter& e, NodeId peer) {
+    const bool keep_own = claim_of(e.setup.self, e.own, e.theirs, e.is_member()) >
+                          claim_of(peer, e.theirs, e.own, e.is_member());
+    const Standing& kept = keep_own ? e.own : e.theirs;
+    const Standing& other = keep_own ? e.theirs : e.own;
+    const NodeId winner = keep_own ? e.setup.self : peer;
+    const NodeId loser = keep_own ? peer : e.setup.self;
+    if (!kept.lists(loser)) {
+        return {Remedy::Action::kLeave, loser, winner};
+    }
+    // A copy alone would not last: cfsd would bring the other file back from the tree.
+    if (kept.managed && other.managed && kept.quorum == Quorum::kMajority &&
+        would_follow(e, other, kept)) {
+        return {Remedy::Action::kApply, winner, winner};
+    }
+    // HA's writes while the others slept can give the keeper's stale files the higher version.
+    const bool stale_files = !e.is_member() && other.keeper && is_forked_from(kept, other);
+    return {Remedy::Action::kCopy, loser, winner, stale_files};
+}
+
+bool takes_confirmed(const Standing& own, const Standing& theirs, bool member) {
+    return yields_to_confirmed(own, theirs, member) || was_rolled_back(own, theirs);
+}
+
 bool is_run_with(Quorum quorum, const Standing& own, const Peers& peers, Instant now) {
     return own.quorum >= quorum || std::ranges::any_of(peers, [&](const Peers::value_type& entry) {
                const Peer& peer = entry.second;
@@ -37,382 +363,6 @@ bool is_run_with(Quorum quorum, const Standing& own, const Peers& peers, Instant
                       peer.standing->quorum >= quorum &&
                       relate(own, *peer.standing) == Relation::kSame;
            });
-}
-
-// Whether the node with `own` replaces its file by the confirmed one of `theirs`.
-bool takes_confirmed(const Standing& own, const Standing& theirs, bool member) {
-    if (relate(own, theirs) != Relation::kLater) {
-        return false;
-    }
-    // Nothing outside changes a ring with a majority, and only a majority ends an override.
-    const bool yields = own.quorum == Quorum::kNone ||
-                        (own.quorum == Quorum::kOverride && theirs.quorum == Quorum::kMajority);
-    if (!member && !yields) {
-        return false;
-    }
-    return own.file.version < theirs.file.version ||
-           (own.managed && !TOTEM_MUTANT(rival_file_kept));
-}
-
-}  // namespace
-
-Rules::Rules(Instant now, const Setup& setup, const OwnFile& file, const Peers& peers)
-    : now_(now),
-      setup_(&setup),
-      own_(&file.standing()),
-      origin_(&file.origin()),
-      peers_(&peers),
-      in_use_(is_run_with(Quorum::kMajority, *own_, peers, now)) {
-    std::vector<const Standing*> other_lists;  // of members
-    for (const auto& [node, peer] : peers) {
-        if (peer.current() && peer.standing && peer.standing->listed != own_->listed) {
-            other_lists.push_back(&*peer.standing);
-        }
-    }
-    for (const auto& [node, peer] : peers) {
-        if (peer.membership || !peer.standing) {
-            continue;
-        }
-        const Standing& theirs = *peer.standing;
-        const auto lists_them = [&theirs](const Standing* member) {
-            return lists_members(*member, theirs);
-        };
-        if (peer.listing != Listing::kListed || !std::ranges::all_of(other_lists, lists_them) ||
-            !fits(theirs)) {
-            unfit_.push_back({node, &theirs});
-        }
-        if (theirs.refusal == Refusal::kOwn) {
-            refusing_.push_back({node, &theirs});
-        }
-    }
-    keep_outsiders_apart();
-}
-
-// A node that admitted two rings which refuse each other would never stop gathering. It refuses
-// the one whose file leaves the other out.
-void Rules::keep_outsiders_apart() {
-    std::vector<Outsider> admitted;
-    for (const auto& [node, peer] : *peers_) {
-        if (!peer.membership && peer.standing && peer.fresh(now_) &&
-            refusal(peer) == Refusal::kNone) {
-            admitted.push_back({node, &*peer.standing});
-        }
-    }
-    for (const Outsider& one : admitted) {
-        const auto left_out = [&one](const Outsider& other) {
-            return !lists_members(*one.standing, *other.standing);
-        };
-        if (one.standing->listed != own_->listed && std::ranges::any_of(admitted, left_out)) {
-            unfit_.push_back(one);
-        }
-    }
-}
-
-Refusal Rules::refusal(const Peer& peer) const {
-    // A member that cannot fetch this node's file must not keep it from the nodes that have it.
-    if (peer.membership) {
-        const auto is_left_out = [&](const Outsider& other) {
-            return peer.standing && other.standing->file == own_->file &&
-                   peers_->at(other.node).fresh(now_) &&
-                   !lists_members(*peer.standing, *other.standing) &&
-                   relate(*peer.standing, *own_) == Relation::kLater;
-        };
-        const bool stuck = !setup_->sealed && own_->quorum == Quorum::kNone && peer.current();
-        return stuck && std::ranges::any_of(unfit_, is_left_out) ? Refusal::kOwn : Refusal::kNone;
-    }
-    if (in_ring_of(peer, unfit_) && !TOTEM_MUTANT(any_ring_admitted)) {
-        return Refusal::kOwn;
-    }
-    return in_ring_of(peer, refusing_) ? Refusal::kInReturn : Refusal::kNone;
-}
-
-// The other members count only while they say that they are in that ring.
-bool Rules::in_ring_of(const Peer& peer, const std::vector<Outsider>& some) {
-    const Standing* ring = peer.standing ? &*peer.standing : nullptr;
-    return ring != nullptr && std::ranges::any_of(some, [ring](const Outsider& one) {
-               return one.standing == ring ||
-                      (ring->has_member(one.node) && one.standing->members == ring->members);
-           });
-}
-
-bool Rules::fits(const Standing& theirs) const {
-    if (!lists_members(theirs, *own_) || !lists_members(*own_, theirs)) {
-        return false;
-    }
-    // A draft can hide forced votes, which the tree behind it still has.
-    const auto hides_fork = [](const Standing& side, const Standing& other) {
-        return side.is_draft() && is_forked_from(side, other) && side.file != other.file;
-    };
-    if (hides_fork(*own_, theirs) || hides_fork(theirs, *own_)) {
-        return theirs.has_member(setup_->self);
-    }
-    // A ring in which both kinds of file meet already must answer as one.
-    if (!other_votes(*own_, theirs) || has_member_like(*own_, theirs) ||
-        has_member_like(theirs, *own_) || theirs.has_member(setup_->self)) {
-        return true;
-    }
-    // With a quorum device, two halves can each have confirmed a file of one version.
-    const bool twins =
-        own_->is_confirmed() && theirs.is_confirmed() && own_->file.version == theirs.file.version;
-    if (twins || (own_->quorum == Quorum::kMajority && theirs.quorum == Quorum::kMajority)) {
-        return false;
-    }
-    const auto barred = [this](const Standing& side, const Standing& other) {
-        // A node without a record has an edit of its own if it is not behind a confirmed file.
-        const bool own_work = side.managed && !side.is_confirmed() && other.is_confirmed() &&
-                              side.file.version >= other.file.version;
-        return is_forked_from(side, other) ||
-               ((side.is_edited() || own_work) && !is_rolling(side, other));
-    };
-    return !barred(*own_, theirs) && !barred(theirs, *own_);
-}
-
-// Without cfsd, a new file is also rolled out by restarting one node after the other, and pmxcfs
-// passes it on only within a ring. So the side with that file joins a ring which has quorum, or
-// needs it for a majority.
-bool Rules::is_rolling(const Standing& side, const Standing& other) const {
-    if (side.managed) {
-        return false;
-    }
-    if (side.quorum != Quorum::kNone) {
-        return side.quorum == Quorum::kMajority && other.quorum == Quorum::kNone &&
-               !other.is_edited() && origin_->confirmed &&
-               share_of(side.members, *origin_->confirmed).is_majority(totem::Tie::kWins);
-    }
-    // Each of the two counts by its own file.
-    totem::Votes together;
-    for (const ListedNode& node : setup_->nodes) {
-        together.held += side.has_member(node.id) || other.has_member(node.id) ? node.votes : 0;
-        together.total += node.votes;
-    }
-    return other.quorum != Quorum::kNone || together.is_majority(totem::Tie::kLoses);
-}
-
-bool Rules::has_member_like(const Standing& ring, const Standing& other) const {
-    return std::ranges::any_of(ring.members, [&](NodeId member) {
-        const auto found = peers_->find(member);
-        return found != peers_->end() && !other.has_member(member) && found->second.standing &&
-               found->second.standing->votes_digest == other.votes_digest;
-    });
-}
-
-bool Rules::is_mixed(const Standing& ring) const {
-    return std::ranges::any_of(ring.members, [&](NodeId member) {
-        const auto found = peers_->find(member);
-        return found != peers_->end() && found->second.standing &&
-               are_at_odds(*found->second.standing, ring);
-    });
-}
-
-// Whether this node follows a forced successor of its file.
-bool Rules::yields_to(const Peer& peer, const Standing& theirs) const {
-    if (relate(*own_, theirs) != Relation::kLaterForced || in_use_ ||
-        own_->outvotes(theirs.members)) {
-        return false;
-    }
-    // An edit that leaves nodes and votes alone changes no quorum.
-    if (theirs.votes_digest == own_->votes_digest && peer.listing == Listing::kListed) {
-        return !own_->is_edited() || !own_->forks.empty();
-    }
-    const auto was_seen = [this](NodeId node) { return is_among(origin_->seen, node); };
-    return !theirs.forks.empty() && theirs.quorum != Quorum::kNone &&
-           (peer.membership || (own_->quorum == Quorum::kNone && peer.fresh(now_) &&
-                                std::ranges::any_of(theirs.members, was_seen)));
-}
-
-// Whether the peer is in a quorate ring across a fork, beside which this node must form no other.
-bool Rules::waits_for(const Peer& peer) const {
-    if (own_->quorum != Quorum::kNone || peer.membership || !peer.fresh(now_) || !peer.standing ||
-        refusal(peer) == Refusal::kNone) {
-        return false;
-    }
-    const Standing& theirs = *peer.standing;
-    if (theirs.quorum == Quorum::kNone || theirs.is_draft() || own_->outvotes(theirs.members)) {
-        return false;
-    }
-    return (!theirs.forks.empty() || !own_->forks.empty()) &&
-           relate(theirs, *own_) != Relation::kLater &&
-           !is_run_with(Quorum::kOverride, *own_, *peers_, now_);
-}
-
-// A node with an outdated file admits nobody, so that such nodes form no ring of their own. If it
-// cannot fetch the file, it may still join where cfsd will install it, or where it has been before.
-bool Rules::stays_out(const std::optional<Notice>& newer, bool met_others) const {
-    return (newer && (newer->kind == Notice::Kind::kFetching ||
-                      newer->kind == Notice::Kind::kRemoved || (!met_others && !own_->managed))) ||
-           std::ranges::any_of(*peers_,
-                               [this](const auto& entry) { return waits_for(entry.second); });
-}
-
-// A confirmed removal holds while the peer is away, so that removed nodes form no ring of their own
-// then. Release 78ee305 also calls a file confirmed that lists only the nodes which forced it.
-bool Rules::removes_us(const Peer& peer) const {
-    if (!peer.answered || !peer.standing || peer.listing == Listing::kListed) {
-        return false;
-    }
-    const Standing& theirs = *peer.standing;
-    return yields_to(peer, theirs) ||
-           (relate(*own_, theirs) == Relation::kLater && theirs.file.version > own_->file.version &&
-            !in_use_ && !own_->outvotes(theirs.listed));
-}
-
-bool Rules::offers_file(const Peer& peer) const {
-    if (!peer.standing || peer.listing != Listing::kListed ||
-        !(peer.fresh(now_) || peer.current())) {
-        return false;
-    }
-    const Standing& theirs = *peer.standing;
-    if (theirs.file.digest == 0 || (peer.membership && TOTEM_MUTANT(members_leave_file_to_cfsd))) {
-        return false;
-    }
-    // A higher version that another member has too is a change under way, and no rival.
-    const auto runs_ours = [this](const Peers::value_type& entry) {
-        const Peer& member = entry.second;
-        return member.current() && member.standing && member.standing->file == own_->file;
-    };
-    if (peer.membership && own_->file.version > theirs.file.version &&
-        std::ranges::any_of(*peers_, runs_ours)) {
-        return false;
-    }
-    // A forced majority keeps its file too, when one of its nodes restarts.
-    if (!peer.membership && in_use_ && is_forked_from(*own_, theirs)) {
-        return false;
-    }
-    // A change that was interrupted goes on, since cfsd may open no epoch while votes differ.
-    if (is_committed_after(theirs, *own_) && setup_->sealed && other_votes(*own_, theirs)) {
-        return peer.membership || (own_->quorum == Quorum::kNone && !in_use_);
-    }
-    return yields_to(peer, theirs) || takes_confirmed(*own_, theirs, peer.membership.has_value());
-}
-
-std::optional<Notice> Rules::newer_file(const std::optional<Endpoint>& avoid) const {
-    using Rank = std::tuple<bool, bool, std::uint64_t, bool, bool>;
-    std::optional<Notice> best;
-    Rank best_rank;
-    for (const auto& [node, peer] : *peers_) {
-        const bool offers = offers_file(peer);
-        if (!peer.standing || (!offers && !removes_us(peer))) {
-            continue;
-        }
-        const Standing& theirs = *peer.standing;
-        const Rank rank{relate(*own_, theirs) == Relation::kLater,
-                        theirs.quorum == Quorum::kMajority, theirs.file.version, offers,
-                        peer.endpoint != avoid};
-        if (!best || rank > best_rank) {
-            best_rank = rank;
-            best = Notice{
-                offers ? Notice::Kind::kFetching : Notice::Kind::kRemoved,
-                node,
-                peer.endpoint,
-                theirs.file.version,
-                peer.listing,
-                {offers ? Remedy::Action::kCopy : Remedy::Action::kLeave, setup_->self, node}};
-        }
-    }
-    return best;
-}
-
-std::optional<Notice> Rules::newer_in_old_release() const {
-    for (const auto& [node, peer] : *peers_) {
-        if (own_->file.version != 0 && !in_use_ && peer.fresh(now_) && peer.standing &&
-            peer.standing->votes_digest == 0 && peer.standing->file.version > own_->file.version) {
-            return Notice{Notice::Kind::kNoDonor, node,
-                          peer.endpoint,          peer.standing->file.version,
-                          peer.listing,           {Remedy::Action::kCopy, setup_->self, node}};
-        }
-    }
-    return std::nullopt;
-}
-
-// Between rings the file of a majority is kept, and else the one that builds on the later confirmed
-// file. An edit that gave a side a majority of its own comes after a confirmed one, as its history
-// does in cfsd. Between members it is the higher version, unless that has other votes than a
-// confirmed file. Such a draft loses between rings too, or the commands would undo each other.
-Remedy Rules::remedy(NodeId node, const Standing& theirs, bool member) const {
-    const bool votes_differ = other_votes(*own_, theirs);
-    const auto rank = [=](const Standing& side, const Standing& rival, NodeId id) {
-        const bool serves =
-            side.quorum == Quorum::kMajority ||
-            (side.outvotes(rival.members) && relate(side, rival) != Relation::kLater &&
-             side.is_confirmed() && !is_forked_from(side, rival));
-        const bool first = member ? votes_differ && side.is_confirmed() : serves;
-        return std::tuple(member && takes_confirmed(rival, side, true), first,
-                          first && side.is_confirmed() && !is_forked_from(side, rival),
-                          member ? 0 : side.confirmed.version,
-                          votes_differ && side.is_confirmed() && rival.is_draft(),
-                          side.file.version, side.is_confirmed(), side.file.digest, id);
-    };
-    const bool keep_own = rank(*own_, theirs, setup_->self) > rank(theirs, *own_, node);
-    const Standing& kept = keep_own ? *own_ : theirs;
-    const Standing& other = keep_own ? theirs : *own_;
-    const NodeId keeper = keep_own ? setup_->self : node;
-    const NodeId loser = keep_own ? node : setup_->self;
-    if (!kept.lists(loser)) {
-        return {Remedy::Action::kLeave, loser, keeper};
-    }
-    // A copy alone would not last: cfsd would bring the other file back from the tree.
-    const bool asks_keepers =
-        std::ranges::any_of(kept.members, [&other](NodeId id) { return other.lists(id); });
-    // Members with other votes may be unable to write.
-    const bool follows = member ? !votes_differ
-                                : setup_->sealed && kept.is_confirmed() && asks_keepers &&
-                                      other.quorum != Quorum::kMajority &&
-                                      other.floor() <= kept.file.version &&
-                                      !is_forked_from(kept, other);
-    if (kept.managed && other.managed && kept.quorum == Quorum::kMajority && follows) {
-        return {Remedy::Action::kApply, keeper, keeper};
-    }
-    return {Remedy::Action::kCopy, loser, keeper};
-}
-
-bool Rules::differs(const Peer& peer) const {
-    const bool member = peer.membership.has_value();
-    if (!peer.standing || !(member ? peer.current() : peer.fresh(now_))) {
-        return false;
-    }
-    const Standing& theirs = *peer.standing;
-    // The other node reports what it can fetch and does not.
-    if (relate(*own_, theirs) == Relation::kSame ||
-        (theirs.lists(setup_->self) && theirs.file.version < own_->file.version &&
-         takes_confirmed(theirs, *own_, member))) {
-        return false;
-    }
-    if (member) {
-        return are_at_odds(*own_, theirs);
-    }
-    // A ring with two kinds of file has to settle that first.
-    return (refusal(peer) == Refusal::kOwn || theirs.refusal != Refusal::kNone) &&
-           (!is_mixed(theirs) ||
-            (peer.listing != Listing::kListed && theirs.lists(setup_->self))) &&
-           !is_mixed(*own_);
-}
-
-std::optional<Notice> Rules::difference() const {
-    std::optional<Notice> found;
-    for (const auto& [node, peer] : *peers_) {
-        const bool member = peer.membership.has_value();
-        if (!peer.standing || !differs(peer) ||
-            (found && (member || peer.standing->quorum != Quorum::kMajority))) {
-            continue;
-        }
-        Remedy way = remedy(node, *peer.standing, member);
-        if (peer.listing != Listing::kListed && way.from == node) {
-            // A draft removes no node from a cluster that runs the node's file.
-            way = in_use_ && peer.standing->is_draft()
-                      ? Remedy{Remedy::Action::kCopy, node, setup_->self}
-                      : Remedy{Remedy::Action::kLeave, setup_->self, node};
-        }
-        found = Notice{
-            member ? Notice::Kind::kDiffers : Notice::Kind::kRival,
-            node,
-            peer.endpoint,
-            peer.standing->file.version,
-            peer.listing,
-            way,
-            !member && own_->quorum != Quorum::kNone && peer.standing->quorum != Quorum::kNone,
-            waits_for(peer)};
-    }
-    return found;
 }
 
 }  // namespace reconfig::rejoin

@@ -1,71 +1,49 @@
-// The rules by which a node compares its corosync.conf with the others': whose file it takes, whose
-// ring it may merge with, and which differences need an administrator.
+// The rules by which a node compares its corosync.conf with that of one other node: whether it
+// takes that file, whether their rings may merge, whether it waits, and which file a command keeps.
 //
-// docs/internals/config-sync.md states them, and tests/reconfig/explorer searches them.
+// Each question has an ordered list of named rules, and the first that applies gives the answer.
+// docs/internals/config-sync.md prints the lists, and tests/reconfig/explorer searches them.
 #pragma once
 
-#include <optional>
-#include <vector>
+#include <cstdint>
 
-#include "reconfig/rejoin/own_file.h"
+#include "reconfig/rejoin/origin.h"
 #include "reconfig/rejoin/peers.h"
 #include "reconfig/rejoin/setup.h"
 
 namespace reconfig::rejoin {
 
-class Rules {
-  public:
-    // All must outlive this.
-    Rules(Instant now, const Setup& setup, const OwnFile& file, const Peers& peers);
+// All that a rule may look at.
+struct Encounter {
+    Instant now;
+    const Setup& setup;
+    const Origin& origin;
+    const Peers& peers;
+    const Standing& own;
+    bool in_use;  // a ring with a majority runs this node's file
+    const Peer& peer;
+    const Standing& theirs;  // the standing of `peer`
 
-    // Whether the rings of this node and of `peer` may merge. Each must list the other's members,
-    // or they would never agree on a membership. Other nodes or votes must not come in by an
-    // unconfirmed edit, which cfsd would then spread, nor from a second ring with a majority.
-    // If one member of the peer's ring refuses this node, it refuses all of them in return: a ring
-    // that only some of its members keep apart from another would never stop gathering.
-    [[nodiscard]] Refusal refusal(const Peer& peer) const;
-    // Whether this node admits no new member, and gains no quorum. `newer` is what has come of
-    // newer_file().
-    [[nodiscard]] bool stays_out(const std::optional<Notice>& newer, bool met_others) const;
-
-    // The file that this node is to take (kFetching), or word that it was removed (kRemoved).
-    // `avoid` is a donor that has failed.
-    [[nodiscard]] std::optional<Notice> newer_file(const std::optional<Endpoint>& avoid) const;
-    // A node of release 94bb336 with a higher version (kNoDonor). Like corosync, it would make this
-    // node stop when they first meet.
-    [[nodiscard]] std::optional<Notice> newer_in_old_release() const;
-    // A difference that neither node can settle: kRival or kDiffers.
-    [[nodiscard]] std::optional<Notice> difference() const;
-
-  private:
-    struct Outsider {
-        NodeId node = kNoNode;
-        const Standing* standing = nullptr;
-    };
-
-    void keep_outsiders_apart();
-    [[nodiscard]] static bool in_ring_of(const Peer& peer, const std::vector<Outsider>& some);
-    [[nodiscard]] bool fits(const Standing& theirs) const;
-    [[nodiscard]] bool is_rolling(const Standing& side, const Standing& other) const;
-    // Whether a member of `ring` has the nodes and votes of `other`.
-    [[nodiscard]] bool has_member_like(const Standing& ring, const Standing& other) const;
-    // Whether its members have files with different nodes or votes.
-    [[nodiscard]] bool is_mixed(const Standing& ring) const;
-    [[nodiscard]] bool yields_to(const Peer& peer, const Standing& theirs) const;
-    [[nodiscard]] bool waits_for(const Peer& peer) const;
-    [[nodiscard]] bool removes_us(const Peer& peer) const;
-    [[nodiscard]] bool differs(const Peer& peer) const;
-    [[nodiscard]] bool offers_file(const Peer& peer) const;
-    [[nodiscard]] Remedy remedy(NodeId node, const Standing& theirs, bool member) const;
-
-    Instant now_;
-    const Setup* setup_;
-    const Standing* own_;
-    const Origin* origin_;
-    const Peers* peers_;
-    bool in_use_;  // a ring with a majority runs this node's file
-    std::vector<Outsider> unfit_;
-    std::vector<Outsider> refusing_;
+    [[nodiscard]] bool is_member() const { return peer.membership.has_value(); }
+    [[nodiscard]] bool lists_us() const { return peer.listing == Listing::kListed; }
 };
+
+enum class FileVerdict : std::uint8_t { kKeep, kTake, kRemoved };
+enum class RingVerdict : std::uint8_t { kMerge, kApart };
+// With kWait, this node admits no new member and gains no quorum.
+enum class QuorumVerdict : std::uint8_t { kProceed, kWait };
+
+[[nodiscard]] FileVerdict judge_file(const Encounter& e);
+// For a peer outside this node's ring.
+[[nodiscard]] RingVerdict judge_ring(const Encounter& e);
+// For a peer outside this node's ring that it refuses.
+[[nodiscard]] QuorumVerdict judge_quorum(const Encounter& e);
+// The command that ends a difference which no rule settles. Both nodes name the same file to keep.
+[[nodiscard]] Remedy remedy_for(const Encounter& e, NodeId peer);
+
+// Whether the node with `own` replaces its file by the confirmed one of `theirs`.
+[[nodiscard]] bool takes_confirmed(const Standing& own, const Standing& theirs, bool member);
+// Whether a ring with at least that quorum runs the file of `own`.
+[[nodiscard]] bool is_run_with(Quorum quorum, const Standing& own, const Peers& peers, Instant now);
 
 }  // namespace reconfig::rejoin

@@ -50,6 +50,7 @@ struct Setup {
     std::optional<std::uint64_t> synced_version{};
     // cfsd has installed `text` from a tree that a replica quorum had stored, without an override.
     bool committed = false;
+    bool keeper = false;  // this node has extra votes while others sleep
 
     [[nodiscard]] const ListedNode* find(NodeId id) const;
     // kNoNode if the nodelist does not have that address.
@@ -100,6 +101,8 @@ struct Remedy {
     Action action = Action::kNone;
     NodeId on = kNoNode;
     NodeId from = kNoNode;  // the node whose file is kept
+    // With kCopy: first move the database of /etc/pve away, so that the files of `from` stay too.
+    bool drops_files = false;
 
     friend bool operator==(const Remedy&, const Remedy&) = default;
 };

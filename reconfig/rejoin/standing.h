@@ -62,6 +62,8 @@ struct Standing {
     // Listed nodes that its majority has gone on without, and whose forced files it ignores.
     std::vector<NodeId> outvoted{};
     bool committed = false;  // see Setup; only while `file` is neither confirmed nor forced
+    // It keeps the votes while others sleep, and its own are a majority of `file`.
+    bool keeper = false;
 
     [[nodiscard]] bool is_draft() const { return !forced && !is_confirmed(); }
     [[nodiscard]] bool is_confirmed() const { return file.version != 0 && file == confirmed; }

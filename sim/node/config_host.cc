@@ -53,6 +53,7 @@ rejoin::Setup ConfigHost::setup(const ClusterConfig& config) const {
                         running_,     {},          config.device_votes, options.files.on};
     setup.tie_breaker = options.quorum.tie_breaker;
     setup.committed = running_ == committed_;
+    setup.keeper = (config.keepers & mask_of(node_)) != 0;
     if (in_memory_) {
         setup.version_on_disk = config_in(on_disk_, options).version;
     }
@@ -69,7 +70,7 @@ rejoin::Setup ConfigHost::setup(const ClusterConfig& config) const {
     return setup;
 }
 
-void ConfigHost::start(const Where& where, const StackMachine& machine) {
+void ConfigHost::start(const Where& where, const StackMachine& machine, bool booted) {
     life_ = where.life;
     machine_ = &machine;
     if (std::exchange(record_lost_, false)) {
@@ -80,6 +81,9 @@ void ConfigHost::start(const Where& where, const StackMachine& machine) {
         setup(files_->config),
         rejoin::decode_origin(records_[Record::kOrigin], record).value_or(rejoin::Origin{record}),
         draw(world_.options.seed, Purpose::kConfig, node_, ++draws_));
+    if (booted) {
+        core_->on_boot();
+    }
     executor_ = std::make_unique<rejoin::Executor>(*core_, static_cast<Host&>(*this));
     step(where.at, {});
 }

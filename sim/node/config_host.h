@@ -34,8 +34,8 @@ class ConfigHost final : private reconfig::rejoin::Executor::Host {
     // ---- the daemon
     // Reads the file into HostFiles::config: before each start and each reload.
     void load();
-    // `machine` lives until stop().
-    void start(const Where& where, const StackMachine& machine);
+    // `machine` lives until stop(). `booted`: it is the first start since the machine has booted.
+    void start(const Where& where, const StackMachine& machine, bool booted);
     void stop();
     void reconfigure(Instant now);
     void follow_ring(Instant now) { step(now, {}); }

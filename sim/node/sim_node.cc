@@ -112,7 +112,8 @@ void SimNode::boot(Instant now) {
     busy_until_ = now;
     start_clients(now);
     if (config_host_ != nullptr) {
-        config_host_->start(where(), *stack_machine_);
+        config_host_->start(where(), *stack_machine_,
+                            std::exchange(started_in_boot_, power_cuts_) != power_cuts_);
     }
     step(now, totem::Input{totem::Start{stored}});
 }

@@ -240,6 +240,7 @@ class SimNode {
 
     std::uint32_t life_ = 0;
     std::uint32_t power_cuts_ = 0;
+    std::optional<std::uint32_t> started_in_boot_;  // `power_cuts_` at totemd's last start
     std::uint64_t steps_ = 0;
     std::uint64_t messages_ = 0;
     std::uint64_t installs_ = 0;

@@ -22,7 +22,7 @@ std::vector<Message> with_standings() {
         standing.listed.push_back(NodeId{id});
     }
     standing.members = {NodeId{2}, NodeId{9}};
-    standing.forced = true;
+    standing.forced = standing.keeper = true;
     standing.forks.assign(kForksMax, {4, 8});
     standing.outvoted = {NodeId{3}};
     std::vector<Message> messages = samples();

@@ -1,0 +1,62 @@
+// Assessment: applies the rules of rules.h to all peers at one moment. It chooses the donor,
+// extends a refusal to whole rings, and picks the difference to report.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "reconfig/rejoin/own_file.h"
+#include "reconfig/rejoin/rules.h"
+
+namespace reconfig::rejoin {
+
+class Assessment {
+  public:
+    // All must outlive this.
+    Assessment(Instant now, const Setup& setup, const OwnFile& file, const Peers& peers);
+
+    // Whether the rings of this node and of `peer` may merge.
+    // If one member of the peer's ring refuses this node, it refuses all of them in return: a ring
+    // that only some of its members keep apart from another would never stop gathering.
+    [[nodiscard]] Refusal refusal(const Peer& peer) const;
+    // Whether this node admits no new member, and gains no quorum. `newer` is what has come of
+    // newer_file().
+    [[nodiscard]] bool stays_out(const std::optional<Notice>& newer, bool met_others) const;
+
+    // The file that this node is to take (kFetching), or word that it was removed (kRemoved).
+    // `unlisted` are further donors, and `avoid` is one that has failed.
+    [[nodiscard]] std::optional<Notice> newer_file(const Peers& unlisted,
+                                                   const std::optional<Endpoint>& avoid) const;
+    // A node of release 94bb336 with a higher version (kNoDonor). Like corosync, it would make this
+    // node stop when they first meet.
+    [[nodiscard]] std::optional<Notice> newer_in_old_release() const;
+    // A difference that neither node can settle: kRival or kDiffers.
+    [[nodiscard]] std::optional<Notice> difference() const;
+
+  private:
+    struct Outsider {
+        NodeId node = kNoNode;
+        const Standing* standing = nullptr;
+    };
+
+    [[nodiscard]] Encounter meet(const Peer& peer, const Standing& theirs) const {
+        return {now_, *setup_, *origin_, *peers_, *own_, in_use_, peer, theirs};
+    }
+    void keep_outsiders_apart();
+    [[nodiscard]] static bool in_ring_of(const Peer& peer, const std::vector<Outsider>& some);
+    // Whether its members have files with different nodes or votes.
+    [[nodiscard]] bool is_mixed(const Standing& ring) const;
+    [[nodiscard]] bool waits_for(const Peer& peer) const;
+    [[nodiscard]] bool differs(const Peer& peer) const;
+
+    Instant now_;
+    const Setup* setup_;
+    const Standing* own_;
+    const Origin* origin_;
+    const Peers* peers_;
+    bool in_use_;  // see Encounter
+    std::vector<Outsider> unfit_;
+    std::vector<Outsider> refusing_;
+};
+
+}  // namespace reconfig::rejoin
