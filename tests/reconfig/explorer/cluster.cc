@@ -5,57 +5,7 @@
 
 namespace reconfig::rejoin::explorer {
 
-namespace {
-
-constexpr Mask kEveryNode = (1U << kNodesMax) - 1;
-
-std::string names(Mask nodes) {
-    std::string found;
-    for (const unsigned node : each(nodes)) {
-        found += (found.empty() ? "" : "+") + std::to_string(node + 1);
-    }
-    return found;
-}
-
-template <typename Predicate>
-Mask those(unsigned nodes, Predicate wanted) {
-    Mask found = 0;
-    for (unsigned node = 0; node < kNodesMax; ++node) {
-        found |= has(nodes, node) && wanted(node) ? bit(node) : Mask{0};
-    }
-    return found;
-}
-
-}  // namespace
-
-std::string text(const Move& move) {
-    const std::string node = names(bit(move.node));
-    const std::string others = names(move.others);
-    const std::array<std::string, 3> changes{"an option", "own votes", "the entry of " + others};
-    const std::string edit = "edit " + changes[static_cast<unsigned>(move.change)] + " on " + node;
-    const std::array<std::string, 9> texts{others.empty() ? "heal" : "cut off " + others,
-                                           "stop " + node,
-                                           "start " + node,
-                                           "override on " + node,
-                                           edit,
-                                           edit + " by hand",
-                                           "copy the file of " + others + " to " + node,
-                                           "apply on " + node,
-                                           "leave on " + node};
-    return texts[static_cast<unsigned>(move.kind)];
-}
-
-std::string Cluster::text() const {
-    std::string lines;
-    for (const unsigned node : each(running())) {
-        lines += "  node " + names(bit(node)) + ": version " + std::to_string(file(node).version) +
-                 " listing " + names(file(node).listed()) + ", ring " + names(at(node).ring) +
-                 (has(quorate(), node) ? ", quorate\n" : "\n");
-    }
-    return lines;
-}
-
-Cluster::Cluster(Cores& cores) : cores_(&cores) {
+Cluster::Cluster(Cores& cores) : Situation(cores, {}) {
     File first;
     std::copy_n(cores.site().votes.begin(), cores.site().nodes - (cores.site().spare ? 1 : 0),
                 first.votes.begin());
@@ -66,88 +16,7 @@ Cluster::Cluster(Cores& cores) : cores_(&cores) {
     settle();
 }
 
-Mask Cluster::running() const {
-    return those(kEveryNode, [this](unsigned node) { return at(node).ring != 0; });
-}
-
-// A node asks only the nodes that it lists.
-Mask Cluster::heard_by(unsigned node) const {
-    const Mask side = has(state_.cut, node) ? state_.cut : without(kEveryNode, state_.cut);
-    return without(side & running() & file(node).listed(), bit(node));
-}
-
-Mask Cluster::with_file_of(unsigned node) const {
-    return those(running(), [&](unsigned other) { return at(other).file == at(node).file; });
-}
-
-// Each member brings the votes of its own file, and the highest expected votes count.
-Quorum Cluster::quorum(unsigned node) const {
-    QuorumFacts votes{.configured = file(node).votes_of(kEveryNode)};
-    for (const unsigned member : each(at(node).ring)) {
-        votes.present += file(member).votes[member];
-        votes.expected = std::max<std::uint64_t>(votes.expected, file(member).votes_of(kEveryNode));
-        votes.by_file += file(node).votes[member];
-        votes.raised = votes.raised || file(member).votes[member] > file(node).votes[member];
-    }
-    votes.expected = (state_.overridden & at(node).ring) != 0 ? votes.present : votes.expected;
-    votes.quorate = 2 * votes.present > votes.expected && !has(state_.starting, node);
-    return quorum_of(votes);
-}
-
-Mask Cluster::quorate() const {
-    return those(running(), [this](unsigned node) { return quorum(node) != Quorum::kNone; });
-}
-
-bool Cluster::healed() const {
-    return state_.cut == 0 &&
-           running() == those(kEveryNode, [this](unsigned node) { return at(node).file != 0; });
-}
-
-bool Cluster::converged() const {
-    return std::ranges::all_of(each(running()), [this](unsigned node) {
-        return without(heard_by(node), at(node).ring & with_file_of(node)) == 0;
-    });
-}
-
 // ---- moves
-
-// One node is added or removed, or all absent ones are removed. pvecm removes no member.
-void Cluster::add_edits(Move edit, std::vector<Move>& found) const {
-    const Mask stay = edit.kind == Move::Kind::kEdit ? at(edit.node).ring : bit(edit.node);
-    found.push_back(edit);
-    found.push_back({edit.kind, edit.node, 0, Move::Change::kVotes});
-    for (const unsigned other : each(without(bit(cores_->site().nodes) - 1U, stay))) {
-        found.push_back({edit.kind, edit.node, bit(other), Move::Change::kListing});
-    }
-    if (const Mask absent = without(file(edit.node).listed(), stay); each(absent).size() > 1) {
-        found.push_back({edit.kind, edit.node, absent, Move::Change::kListing});
-    }
-}
-
-// Nodes differ only in their ids and in Site::votes, so the first edit is always made on node 1.
-std::vector<Move> Cluster::moves(unsigned edits_max) const {
-    using enum Move::Kind;
-    std::vector<Move> found;
-    for (Mask side = 0; side < bit(cores_->site().nodes - 1); ++side) {
-        if (side != state_.cut) {
-            found.push_back({kCut, 0, side});
-        }
-    }
-    for (std::uint8_t node = 0; node < kNodesMax; ++node) {
-        const bool runs = at(node).ring != 0;
-        const bool may_edit = state_.edits < edits_max && (state_.edits != 0 || node == 0);
-        if (at(node).file == 0) {
-            continue;
-        }
-        found.push_back({runs ? kStop : kStart, node});
-        if (runs && quorum(node) == Quorum::kNone) {
-            found.push_back({kOverride, node});
-        } else if (may_edit && without(at(node).ring, with_file_of(node)) == 0) {
-            add_edits({runs ? kEdit : kEditByHand, node}, found);
-        }
-    }
-    return found;
-}
 
 std::vector<Move> Cluster::commands() const {
     using enum Move::Kind;
@@ -172,13 +41,18 @@ void Cluster::split(Mask side) {
     }
 }
 
+// What is on its disk.
+Node Cluster::stopped(unsigned node) const {
+    const Node& own = at(node);
+    return {.core = cores_->start(node, own.file, own.core),
+            .file = own.file,
+            .tree = own.tree,
+            .ignored = own.ignored};
+}
+
 void Cluster::stop(unsigned node) {
     split(bit(node));
-    Node& own = at(node);
-    own = {.core = cores_->start(node, own.file, own.core),
-           .file = own.file,
-           .tree = own.tree,
-           .ignored = own.ignored};
+    at(node) = stopped(node);
     state_.overridden = without(state_.overridden, bit(node));
     state_.witnesses = without(state_.witnesses, bit(node));
     state_.starting = without(state_.starting, bit(node));
@@ -209,6 +83,11 @@ void Cluster::edit(const Move& move) {
     for (const unsigned other : each(move.change == Move::Change::kListing ? move.others : 0)) {
         next.votes[other] = next.votes[other] == 0 ? 1 : 0;
     }
+    for (const unsigned node : each(move.change == Move::Change::kEqualVotes ? next.listed() : 0)) {
+        next.votes[node] = 1;
+    }
+    next.asleep &= move.change == Move::Change::kEqualVotes ? Mask{0} : next.listed();
+    state_.diverged = state_.diverged || (state_.restored != 0 && is_outdated(move.node));
     const FileNo number = cores_->number(next);
     const bool draft = has_draft(move.node)
                            ? ring == 0 || quorum(move.node) != Quorum::kOverride
@@ -219,15 +98,65 @@ void Cluster::edit(const Move& move) {
     for (const unsigned added : each(without(next.listed(), file(move.node).listed()))) {
         at(added).file = at(added).file == 0 ? number : at(added).file;
     }
-    for (const unsigned member : each(ring)) {
-        at(member).tree = cores_->site().installer == Installer::kNone ? FileNo{0} : number;
-        if (file(member).version < next.version) {
-            load(member, number);
-        }
-    }
+    install_on(ring, number);
     if (ring == 0) {
         restart(move.node, number);
     }
+}
+
+void Cluster::install_on(Mask ring, FileNo number) {
+    for (const unsigned member : each(ring)) {
+        at(member).tree = site().installer == Installer::kNone ? FileNo{0} : number;
+        if (file(member).version < cores_->file(number).version) {
+            load(member, number);
+        }
+    }
+}
+
+void Cluster::boot_late(unsigned node) {
+    restart(node, at(node).file);
+    if (!cores_->outwaits_late_port(node, at(node).file)) {
+        deaf_ = bit(node);
+        settle();
+        deaf_ = 0;
+    }
+}
+
+void Cluster::change_sleepers(unsigned node, Mask asleep) {
+    state_.diverged = state_.diverged || (state_.restored != 0 && is_outdated(node));
+    for (File next = next_sleep_step(site(), file(node), asleep); next != file(node);
+         next = next_sleep_step(site(), file(node), asleep)) {
+        next.version = std::max(next.version, cores_->file(at(node).tree).version) + 1;
+        next.parent = at(node).file;
+        next.edit = 0;
+        const FileNo number = cores_->number(next);
+        install_on(at(node).ring, number);
+        state_.witnesses = 0;
+        settle();
+        if (at(node).file != number || quorum(node) != Quorum::kMajority) {
+            return;
+        }
+    }
+}
+
+void Cluster::retire(unsigned node) {
+    const unsigned heir = each(without(at(node).ring, file(node).asleep | bit(node))).front();
+    change_sleepers(node, file(node).asleep | bit(node));
+    stop(node);
+    at(node) = {};
+    edit({Move::Kind::kEdit, static_cast<std::uint8_t>(heir), bit(node), Move::Change::kListing});
+}
+
+// The node is off afterwards.
+void Cluster::restore(const Move& move) {
+    stop(move.node);
+    Node& own = at(move.node);
+    if (move.kind != Move::Kind::kRestoreFile) {
+        own = move.kind == Move::Kind::kRestore ? state_.image : Node{};
+    }
+    own.file = state_.image.file;
+    state_.image = {};
+    state_.restored = std::exchange(state_.imaged, Mask{0});
 }
 
 void Cluster::act(const Move& move) {
@@ -239,6 +168,25 @@ void Cluster::act(const Move& move) {
             return stop(move.node);
         case Move::Kind::kStart:
             return restart(move.node, at(move.node).file);
+        case Move::Kind::kBootLate:
+            return boot_late(move.node);
+        case Move::Kind::kImage:
+            state_.imaged = bit(move.node);
+            state_.image = stopped(move.node);
+            return;
+        case Move::Kind::kSleep:
+            ++state_.nights;
+            change_sleepers(move.node, file(move.node).asleep | bit(move.node));
+            return stop(move.node);
+        case Move::Kind::kWake:
+            ++state_.nights;
+            return change_sleepers(move.node, without(file(move.node).asleep, bit(move.node)));
+        case Move::Kind::kRetire:
+            return retire(move.node);
+        case Move::Kind::kRestore:
+        case Move::Kind::kRestoreFile:
+        case Move::Kind::kNewDisk:
+            return restore(move);
         case Move::Kind::kOverride:
             state_.overridden |= at(move.node).ring;
             state_.starting = without(state_.starting, bit(move.node));
@@ -262,8 +210,13 @@ void Cluster::play(const Move& move) {
         ((at(move.node).ring | bit(move.node)) & state_.service) != 0) {
         state_.witnesses = 0;
     }
+    state_.may_need_command =
+        site().sleeps &&
+        (state_.may_need_command || move.kind == Move::Kind::kOverride ||
+         move.kind == Move::Kind::kEditByHand || move.change == Move::Change::kEqualVotes);
     act(move);
     settle();
+    check_needs_no_command();
 }
 
 // ---- what the nodes do
@@ -295,13 +248,20 @@ void Cluster::settle() {
     }
 }
 
+// The nodes that ask it, although it does not list them.
+Mask Cluster::askers_of(unsigned node) const {
+    const Mask unlisted = site().sealed ? without(running(), file(node).listed()) : Mask{0};
+    return those(unlisted, [&](unsigned other) { return has(heard_by(other), node); });
+}
+
 // A node learns of its new ring before it answers nodes outside.
 bool Cluster::exchange(bool members_only) {
     bool changed = false;
     for (const unsigned node : each(running())) {
         Node& own = at(node);
         View view{own.core, {}, {}, own.ring, quorum(node), own.met_others};
-        for (const unsigned other : each(heard_by(node) & (members_only ? own.ring : kEveryNode))) {
+        const Mask heard = heard_by(node) | askers_of(node);
+        for (const unsigned other : each(heard & (members_only ? own.ring : kEveryNode))) {
             view.standings[other] = cores_->standing(at(other).core);
             view.refused[other] = decisions_[other].refuses[node];
         }
@@ -330,11 +290,12 @@ bool Cluster::fetch(unsigned node) {
         return false;
     }
     const FileNo number = at(decision.about).file;
-    expect(!has_draft(decision.about), "a draft travels");
-    expect(decision.saves || cores_->descends(number, at(node).file),
-           "an edit is replaced without a copy");
-    expect(quorum(node) != Quorum::kMajority || has(at(node).ring, decision.about),
-           "a majority takes a file from outside");
+    expect_safe(!has_draft(decision.about), "a draft travels");
+    expect_safe(decision.saves || cores_->descends(number, at(node).file),
+                "an edit is replaced without a copy");
+    expect_safe(quorum(node) != Quorum::kMajority || has(at(node).ring, decision.about) ||
+                    (has(state_.restored, node) && is_keeper(node)),
+                "a majority takes a file from outside");
     if (quorum(decision.about) == Quorum::kMajority) {
         state_.overridden = without(state_.overridden, bit(node));
     }
@@ -402,10 +363,26 @@ void Cluster::expect(bool holds, const char* otherwise) {
     violation_ = holds || violation_ != nullptr ? violation_ : otherwise;
 }
 
+void Cluster::expect_safe(bool holds, const char* otherwise) {
+    expect(holds || state_.diverged, otherwise);
+}
+
+// A restored node can complete a majority by an old file. Only a keeper can learn that by itself.
+void Cluster::account_restore(unsigned node) {
+    const Mask ring = at(node).ring;
+    if ((ring & state_.restored) != 0 && is_outdated(node) && quorum(node) == Quorum::kMajority &&
+        without(ring, with_file_of(node)) == 0 &&
+        those(ring, [this](unsigned member) { return is_keeper(member); }) == 0) {
+        state_.diverged = true;
+    }
+}
+
 void Cluster::account(unsigned node) {
+    account_restore(node);
     Node& own = at(node);
     const Mask holders = own.ring & with_file_of(node);
-    if (cores_->file(state_.lawful).is_majority(holders)) {
+    if (cores_->file(state_.lawful).is_majority(holders) &&
+        !(state_.restored != 0 && is_outdated(node))) {
         state_.lawful = own.file;
     }
     if (own.file == state_.lawful ||
@@ -442,8 +419,9 @@ void Cluster::check_service() {
     const bool together = without(service, running()) == 0 &&
                           ((service & state_.cut) == 0 || without(service, state_.cut) == 0);
     for (const unsigned node : each(together ? service : 0)) {
-        expect((quorate() & service) != 0 && file(node).votes == cores_->file(state_.served).votes,
-               "a majority in service loses its quorum or its file");
+        expect_safe(
+            (quorate() & service) != 0 && file(node).votes == cores_->file(state_.served).votes,
+            "a majority in service loses its quorum or its file");
     }
     state_.service = service;
     for (const unsigned node : each(running())) {
@@ -463,21 +441,35 @@ void Cluster::check_new_quorum(unsigned node, Mask quorate_before) {
     if ((ring & quorate_before) != 0 || quorum(node) == Quorum::kNone) {
         return;
     }
+    const Mask up_to_date = those(
+        in_reach_of(node), [this](unsigned other) { return at(other).file == state_.lawful; });
+    expect_safe(!is_keeper(node) || !is_outdated(node) || up_to_date == 0,
+                "a keeper gains quorum by an outdated file");
     for (const unsigned member : each(ring)) {
         for (const unsigned other :
-             each(without(heard_by(member) & quorate_before, at(member).ignored))) {
-            expect(has_draft(other) || file(other).votes == file(member).votes ||
-                       !cores_->descends(at(other).file, at(member).file),
-                   "starting nodes form a second cluster");
+             each(without(in_reach_of(member) & quorate_before, at(member).ignored))) {
+            expect_safe(has_draft(other) || file(other).votes == file(member).votes ||
+                            !cores_->descends(at(other).file, at(member).file),
+                        "starting nodes form a second cluster");
         }
+    }
+}
+
+// A removed node has to leave in any case.
+void Cluster::check_needs_no_command() {
+    const File& lawful = cores_->file(state_.lawful);
+    if (site().sleeps && !state_.may_need_command && state_.cut == 0 &&
+        without(lawful.listed(), lawful.asleep | running()) == 0 && !converged()) {
+        expect_safe(std::ranges::count(commands(), Move::Kind::kLeave, &Move::kind) != 0,
+                    "sleeping needs a command");
     }
 }
 
 void Cluster::check_finding(unsigned node) {
     const Decision& own = decisions_[node];
     const Decision& theirs = decisions_[own.about];
-    expect(own.finding != Notice::Kind::kRemoved || !has_draft(own.about),
-           "a draft removes a node");
+    expect_safe(own.finding != Notice::Kind::kRemoved || !has_draft(own.about),
+                "a draft removes a node");
     expect(!healed() || !own.finding || !theirs.finding || theirs.about != node ||
                own.remedy.from == theirs.remedy.from,
            "two nodes name opposite commands");

@@ -1,96 +1,36 @@
-// Cluster: one state of the explorer, and what a fault or an administrator's action makes of it.
+// Cluster: what a fault or an administrator's action makes of a situation.
 //
 // Rings, votequorum and the tree are models; messages arrive at once. The properties are judged by
 // the cluster's own account of the story, never by what the nodes believe.
 #pragma once
 
-#include <string>
-
-#include "tests/reconfig/explorer/cores.h"
+#include "tests/reconfig/explorer/moves.h"
 
 namespace reconfig::rejoin::explorer {
 
-struct Node {
-    CoreNo core = 0;
-    FileNo file = 0;  // 0: the node is in no cluster
-    FileNo tree = 0;  // the file in its replica; 0: it takes that of the others
-    Mask ring = 0;    // 0: it is off
-    bool met_others = false;
-    Mask outvoted = 0;  // absent from its last majority since its start
-    Mask ignored = 0;   // outvoted nodes that it has heard with another file
-
-    friend bool operator==(const Node&, const Node&) = default;
-};
-
-struct State {
-    std::array<Node, kNodesMax> nodes{};
-    FileNo lawful = 0;  // the last of the files that each had a majority of the one before
-    Mask cut = 0;       // these hear only each other
-    Mask overridden = 0;
-    Mask service = 0;    // the last ring with a majority by `lawful`, while it is in service
-    Mask witnesses = 0;  // its members that have not restarted since
-    Mask drafts = 0;     // by File::edit
-    std::uint8_t edits = 0;
-    FileNo served = 0;         // the file of `service`
-    Mask starting = 0;         // these have not been allowed any quorum since their start
-    std::uint8_t padding = 0;  // states are hashed by their bytes
-
-    friend bool operator==(const State&, const State&) = default;
-};
-
-struct Move {
-    enum class Kind : std::uint8_t {
-        kCut,
-        kStop,
-        kStart,
-        kOverride,
-        kEdit,
-        kEditByHand,
-        kCopy,
-        kApply,
-        kLeave
-    };
-    enum class Change : std::uint8_t { kOptions, kVotes, kListing };
-    Kind kind{};
-    std::uint8_t node = 0;
-    Mask others = 0;  // cut off, added or removed, or the source of the copy
-    Change change{};
-};
-[[nodiscard]] std::string text(const Move& move);
-
-class Cluster {
+class Cluster : public Situation {
   public:
     // All listed nodes run the first file in one ring.
     explicit Cluster(Cores& cores);
-    Cluster(Cores& cores, const State& state) : cores_(&cores), state_(state) {}
+    using Situation::Situation;
 
-    [[nodiscard]] std::vector<Move> moves(unsigned edits_max) const;
     // Lets the nodes react until nothing changes.
     void play(const Move& move);
 
-    [[nodiscard]] const State& state() const { return state_; }
     // The property that the last move broke; null if none.
     [[nodiscard]] const char* violation() const { return violation_; }
-    [[nodiscard]] bool healed() const;
-    // Each node is in a ring with all running nodes that it lists, and they have one file.
-    [[nodiscard]] bool converged() const;
     // Those that the nodes name after the last move.
     [[nodiscard]] std::vector<Move> commands() const;
-    [[nodiscard]] std::string text() const;
 
   private:
-    [[nodiscard]] const Node& at(unsigned node) const { return state_.nodes[node]; }
+    using Situation::at;
     [[nodiscard]] Node& at(unsigned node) { return state_.nodes[node]; }
-    [[nodiscard]] const File& file(unsigned node) const { return cores_->file(at(node).file); }
-    [[nodiscard]] bool has_draft(unsigned node) const {
-        return has(state_.drafts, file(node).edit);
+    [[nodiscard]] Mask heard_by(unsigned node) const {
+        return has(deaf_, node) ? Mask{0} : without(in_reach_of(node), deaf_);
     }
-    [[nodiscard]] Mask running() const;
-    [[nodiscard]] Mask heard_by(unsigned node) const;
-    [[nodiscard]] Mask with_file_of(unsigned node) const;
-    [[nodiscard]] Quorum quorum(unsigned node) const;
-    [[nodiscard]] Mask quorate() const;
-    void add_edits(Move edit, std::vector<Move>& found) const;
+
+    [[nodiscard]] Mask askers_of(unsigned node) const;
+    [[nodiscard]] Node stopped(unsigned node) const;
 
     void act(const Move& move);
     void split(Mask side);
@@ -98,6 +38,11 @@ class Cluster {
     void restart(unsigned node, FileNo number);
     void load(unsigned node, FileNo number);
     void edit(const Move& move);
+    void install_on(Mask ring, FileNo number);
+    void boot_late(unsigned node);
+    void change_sleepers(unsigned node, Mask asleep);
+    void retire(unsigned node);
+    void restore(const Move& move);
 
     void settle();
     bool exchange(bool members_only);
@@ -108,13 +53,15 @@ class Cluster {
     [[nodiscard]] bool merge(unsigned node);
 
     void expect(bool holds, const char* otherwise);
+    void expect_safe(bool holds, const char* otherwise);
+    void account_restore(unsigned node);
     void account(unsigned node);
     void check_service();
     void check_new_quorum(unsigned node, Mask quorate_before);
+    void check_needs_no_command();
     void check_finding(unsigned node);
 
-    Cores* cores_;
-    State state_;
+    Mask deaf_ = 0;  // only within one move
     std::array<Decision, kNodesMax> decisions_{};
     std::array<View, kNodesMax> views_{};  // that gave those
     const char* violation_ = nullptr;

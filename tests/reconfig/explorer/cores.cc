@@ -1,6 +1,7 @@
 #include "tests/reconfig/explorer/cores.h"
 
 #include <bit>
+#include <tuple>
 
 #include "reconfig/rejoin/executor.h"
 #include "totem/core/check.h"
@@ -59,6 +60,7 @@ const Setup& Cores::setup(unsigned node, FileNo number) {
                  {},
                  0,
                  site_.installer == Installer::kCfsd};
+        found.keeper = site_.sleeps && file(number).votes[node] > 1;
         for (const unsigned listed : each(file(number).listed())) {
             found.nodes.push_back({NodeId{listed + 1}, {}, {}, file(number).votes[listed]});
         }
@@ -100,10 +102,20 @@ CoreNo Cores::reload(CoreNo before, FileNo file) {
     return after;
 }
 
-Peers Cores::peers(const View& view) const {
+bool Cores::outwaits_late_port(unsigned node, FileNo file) {
+    Reconciler alone(setup(node, file), {}, 0);
+    alone.on_boot();
+    Effects out;
+    for (const auto time : {std::chrono::seconds(0), std::chrono::seconds(29)}) {
+        std::ignore = alone.step(Instant{time}, {}, out);
+    }
+    return alone.former_votes().has_value();
+}
+
+Peers Cores::peers(const View& view, Mask nodes) const {
     const Core& self = core(view.core);
     Peers all;
-    for (const unsigned node : each(without(file(self.file).listed(), bit(self.node)))) {
+    for (const unsigned node : each(without(nodes, bit(self.node)))) {
         Peer& peer = all[NodeId{node + 1}];
         if (view.standings[node] == 0) {
             continue;
@@ -111,6 +123,7 @@ Peers Cores::peers(const View& view) const {
         Standing& theirs = peer.standing.emplace(core(view.standings[node]).own.standing());
         theirs.refusal = view.refused[node];
         peer.answered = Instant{};
+        peer.unlisted = !has(file(self.file).listed(), node);
         peer.listing = theirs.lists(NodeId{self.node + 1}) ? Listing::kListed : Listing::kAbsent;
         if (has(view.ring, node)) {
             peer.membership = RingMember{NodeId{node + 1}, theirs.file.version};
@@ -123,16 +136,17 @@ Peers Cores::peers(const View& view) const {
 Decision Cores::decide(const View& view) {
     Core next = core(view.core);
     const Setup& own = setup(next.node, next.file);
-    const Peers heard = peers(view);
+    const Peers heard = peers(view, file(next.file).listed());
+    const Peers unlisted = peers(view, without(bit(site_.nodes) - 1U, file(next.file).listed()));
     RingState ring{view.quorum, false, {}};
     for (const unsigned node : each(view.ring)) {
         const FileNo runs = node == next.node ? next.file : core(view.standings[node]).file;
         ring.members.push_back({NodeId{node + 1}, file(runs).version});
     }
     next.own.follow({}, own, ring, heard);
-    const Rules rules({}, own, next.own, heard);
+    const Assessment rules({}, own, next.own, heard);
     Decision decision{next.own == core(view.core).own ? view.core : number(next)};
-    std::optional<Notice> newer = rules.newer_file({});
+    std::optional<Notice> newer = rules.newer_file(unlisted, {});
     if (newer && newer->kind == Notice::Kind::kFetching) {
         newer->kind = site_.sealed ? newer->kind : Notice::Kind::kNotSealed;
         const Standing& donor = core(view.standings[raw(newer->node) - 1]).own.standing();

@@ -1,4 +1,4 @@
-// Cores: the real OwnFile and Rules of each node, for the explorer. Files and node states are
+// Cores: the real OwnFile and Assessment of each node, for the explorer. Files and node states are
 // numbered and each step is computed once, so a whole cluster is a few small integers.
 #pragma once
 
@@ -10,7 +10,7 @@
 #include <type_traits>
 #include <unordered_map>
 
-#include "reconfig/rejoin/rules.h"
+#include "reconfig/rejoin/assessment.h"
 
 namespace reconfig::rejoin::explorer {
 
@@ -44,6 +44,8 @@ struct Site {
     bool sealed = true;
     Installer installer = Installer::kCfsd;
     std::array<unsigned, kNodesMax> votes{1, 1, 1, 1};  // at first
+    bool sleeps = false;   // nodes may sleep; one with more than one vote is then a keeper
+    unsigned reserve = 0;  // the votes that a lone keeper gets beyond a bare majority
 };
 
 struct File {
@@ -51,6 +53,7 @@ struct File {
     std::array<unsigned, kNodesMax> votes{};  // 0: not listed
     FileNo parent = 0;
     unsigned edit = 0;  // counts the edits of a story from 1
+    Mask asleep = 0;
 
     [[nodiscard]] Mask listed() const;
     [[nodiscard]] unsigned votes_of(Mask nodes) const;
@@ -95,6 +98,8 @@ class Cores {
     // With what the state `before` has stored; 0: nothing.
     [[nodiscard]] CoreNo start(unsigned node, FileNo file, CoreNo before);
     [[nodiscard]] CoreNo reload(CoreNo before, FileNo file);
+    // Whether the node, after a boot, still has no quorum when a port opens almost 30 s late.
+    [[nodiscard]] bool outwaits_late_port(unsigned node, FileNo file);
     [[nodiscard]] const Decision& step(const View& view);
     [[nodiscard]] std::uint32_t standing(CoreNo number) const { return core(number).standing; }
 
@@ -109,7 +114,7 @@ class Cores {
     [[nodiscard]] const Core& core(CoreNo number) const { return cores_[number - 1]; }
     [[nodiscard]] const Setup& setup(unsigned node, FileNo number);
     [[nodiscard]] CoreNo number(Core wanted);
-    [[nodiscard]] Peers peers(const View& view) const;
+    [[nodiscard]] Peers peers(const View& view, Mask nodes) const;
     [[nodiscard]] Decision decide(const View& view);
 
     Site site_;

@@ -14,10 +14,10 @@ constexpr unsigned kAnyLength = 100;
 // NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread
 bool full() { return std::getenv("QUORATE_FULL") != nullptr; }
 
-// Sealed or not, with each installer.
+// Sealed or not, with each installer. Sleeping needs a seal and an installer.
 void expect_no_story(Site site, const Bounds& bounds) {
     std::size_t states = 0;
-    for (unsigned variant = 0; variant < 6; ++variant) {
+    for (unsigned variant = 0; variant < (site.sleeps ? 2 : 6); ++variant) {
         site.sealed = variant < 3;
         site.installer = static_cast<Installer>(variant % 3);
         const Result result = explore(site, bounds);
@@ -34,7 +34,7 @@ void expect_no_story(Site site, const Bounds& bounds) {
 TEST(ConfigExplorer, TwoNodes) { expect_no_story({2}, {2, kAnyLength}); }
 TEST(ConfigExplorer, TwoNodesAndASpare) { expect_no_story({3, true}, {2, 6}); }
 TEST(ConfigExplorer, ThreeNodesAndOneEdit) { expect_no_story({3}, {1, kAnyLength}); }
-TEST(ConfigExplorer, ThreeNodesAndTwoEdits) { expect_no_story({3}, {2, full() ? 7U : 6U}); }
+TEST(ConfigExplorer, ThreeNodesAndTwoEdits) { expect_no_story({3}, {2, full() ? 7U : 5U}); }
 TEST(ConfigExplorer, UnequalVotes) {
     using Votes = decltype(Site::votes);
     for (const Votes& votes : {Votes{1, 1, 2}, Votes{2, 1, 1}, Votes{1, 1, 3}, Votes{3, 1, 1}}) {
@@ -45,6 +45,22 @@ TEST(ConfigExplorer, UnequalVotes) {
 TEST(ConfigExplorer, ThreeNodesAndASpare) { expect_no_story({4, true}, {1, full() ? 7U : 4U}); }
 TEST(ConfigExplorer, FourNodesAndOneEdit) { expect_no_story({4}, {1, full() ? 6U : 3U}); }
 TEST(ConfigExplorer, FourNodesAndTwoEdits) { expect_no_story({4}, {2, full() ? 5U : 3U}); }
+
+TEST(SleepExplorer, TwoNodes) {
+    expect_no_story({.nodes = 2, .sleeps = true},
+                    {.edits = 1, .moves = full() ? 10U : 7U, .nights = 2, .restores = true});
+}
+TEST(SleepExplorer, ThreeNodesAndARestore) {
+    expect_no_story({.sleeps = true}, {.moves = full() ? 9U : 6U, .nights = 3, .restores = true});
+}
+TEST(SleepExplorer, ThreeNodesAndAnEdit) {
+    expect_no_story({.sleeps = true, .reserve = 1},
+                    {.edits = 1, .moves = full() ? 8U : 5U, .nights = 2});
+}
+TEST(SleepExplorer, TwoNodesAndASpare) {
+    expect_no_story({.spare = true, .sleeps = true, .reserve = 1},
+                    {.edits = 2, .moves = full() ? 8U : 5U, .nights = 1});
+}
 
 }  // namespace
 }  // namespace reconfig::rejoin::explorer

@@ -16,7 +16,7 @@ class Search {
         queue_.push_back({&*seen_.insert(Cluster(cores_).state()).first});
         for (; next_ < queue_.size() && queue_[next_].depth < bounds.moves; ++next_) {
             const Cluster from(cores_, *queue_[next_].state);
-            for (const Move& move : from.moves(bounds.edits)) {
+            for (const Move& move : moves_in(from, bounds)) {
                 visit(from, move);
             }
         }

@@ -5,14 +5,9 @@
 #include <map>
 #include <string>
 
-#include "tests/reconfig/explorer/cores.h"
+#include "tests/reconfig/explorer/moves.h"
 
 namespace reconfig::rejoin::explorer {
-
-struct Bounds {
-    unsigned edits = 0;
-    unsigned moves = 0;  // not counting the commands that end a story
-};
 
 struct Result {
     std::size_t states = 0;

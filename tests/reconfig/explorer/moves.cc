@@ -1,0 +1,150 @@
+#include "tests/reconfig/explorer/moves.h"
+
+#include <algorithm>
+
+namespace reconfig::rejoin::explorer {
+
+namespace {
+
+using enum Move::Kind;
+
+// One node is added or removed, or all absent ones are removed. pvecm removes no member.
+void add_edits(const Situation& now, Move edit, std::vector<Move>& found) {
+    const Mask stay = edit.kind == kEdit ? now.at(edit.node).ring : bit(edit.node);
+    found.push_back(edit);
+    found.push_back({edit.kind, edit.node, 0,
+                     now.site().sleeps ? Move::Change::kEqualVotes : Move::Change::kVotes});
+    for (const unsigned other : each(without(bit(now.site().nodes) - 1U, stay))) {
+        found.push_back({edit.kind, edit.node, bit(other), Move::Change::kListing});
+    }
+    if (const Mask absent = without(now.file(edit.node).listed(), stay); each(absent).size() > 1) {
+        found.push_back({edit.kind, edit.node, absent, Move::Change::kListing});
+    }
+}
+
+// pvecm needs a majority without an override, in which all awake nodes run one file.
+void add_nights(const Situation& now, std::uint8_t node, const Bounds& bounds,
+                std::vector<Move>& found) {
+    const File& file = now.file(node);
+    const Mask ring = now.at(node).ring;
+    const Mask awake = without(file.listed(), file.asleep);
+    if (ring == 0 || now.quorum(node) != Quorum::kMajority || now.has_draft(node) ||
+        (now.state().overridden & ring) != 0 ||
+        without(ring | awake, ring & now.with_file_of(node)) != 0) {
+        return;
+    }
+    const bool others_stay = without(awake, bit(node)) != 0;
+    if (now.state().nights < bounds.nights && others_stay) {
+        found.push_back({has(file.asleep, node) ? kWake : kSleep, node});
+    }
+    if (now.state().edits < bounds.edits && others_stay) {
+        found.push_back({kRetire, node});
+    }
+}
+
+void add_restores(const Situation& now, std::uint8_t node, std::vector<Move>& found) {
+    if (now.state().imaged == 0) {
+        found.push_back({kImage, node});
+    } else if (has(now.state().imaged, node)) {
+        found.insert(found.end(), {{kRestore, node}, {kRestoreFile, node}, {kNewDisk, node}});
+    }
+}
+
+// Nodes differ only in their ids and in Site::votes until one has slept, so the first edit of such
+// a story is always made on node 1.
+void add_moves_of(const Situation& now, std::uint8_t node, const Bounds& bounds,
+                  std::vector<Move>& found) {
+    const State& state = now.state();
+    const bool runs = now.at(node).ring != 0;
+    const bool may_edit =
+        state.edits < bounds.edits && (state.edits != 0 || state.nights != 0 || node == 0);
+    found.push_back({runs ? kStop : kStart, node});
+    if (runs && now.quorum(node) == Quorum::kNone) {
+        found.push_back({kOverride, node});
+    } else if (may_edit && without(now.at(node).ring, now.with_file_of(node)) == 0) {
+        add_edits(now, {runs ? kEdit : kEditByHand, node}, found);
+    }
+    if (!runs && now.is_keeper(node)) {
+        found.push_back({kBootLate, node});  // any other node gains no quorum alone
+    }
+    if (now.site().sleeps) {
+        add_nights(now, node, bounds, found);
+    }
+    if (bounds.restores && state.restored == 0) {
+        add_restores(now, node, found);
+    }
+}
+
+std::array<unsigned, kNodesMax> votes_while(const Site& site, const File& file, Mask asleep) {
+    File target;
+    for (const unsigned node : each(file.listed())) {
+        target.votes[node] = 1;
+    }
+    const Mask awake = without(file.listed(), asleep);
+    const unsigned keeper =
+        std::ranges::max(each(awake), {}, [&file](unsigned node) { return file.votes[node]; });
+    while (!target.is_majority(awake)) {
+        ++target.votes[keeper];
+    }
+    target.votes[keeper] += awake == bit(keeper) && asleep != 0 ? site.reserve : 0;
+    return target.votes;
+}
+
+}  // namespace
+
+std::string text(const Move& move) {
+    const std::string node = names(bit(move.node));
+    const std::string others = names(move.others);
+    const std::array<std::string, 4> changes{"an option", "own votes", "the entry of " + others,
+                                             "all votes to 1"};
+    const std::string edit = "edit " + changes[static_cast<unsigned>(move.change)] + " on " + node;
+    const std::array<std::string, 17> texts{others.empty() ? "heal" : "cut off " + others,
+                                            "stop " + node,
+                                            "start " + node,
+                                            "boot " + node + " behind a late port",
+                                            "take an image of " + node,
+                                            "override on " + node,
+                                            edit,
+                                            edit + " by hand",
+                                            "copy the file of " + others + " to " + node,
+                                            "apply on " + node,
+                                            "leave on " + node,
+                                            "sleep " + node,
+                                            "wake " + node,
+                                            "remove " + node + ", which leaves",
+                                            "restore " + node,
+                                            "restore only the file of " + node,
+                                            "restore the file of " + node + " to a new disk"};
+    return texts[static_cast<unsigned>(move.kind)];
+}
+
+std::vector<Move> moves_in(const Situation& now, const Bounds& bounds) {
+    std::vector<Move> found;
+    for (Mask side = 0; side < bit(now.site().nodes - 1); ++side) {
+        if (side != now.state().cut) {
+            found.push_back({kCut, 0, side});
+        }
+    }
+    for (std::uint8_t node = 0; node < kNodesMax; ++node) {
+        if (now.at(node).file != 0) {
+            add_moves_of(now, node, bounds, found);
+        }
+    }
+    return found;
+}
+
+File next_sleep_step(const Site& site, const File& file, Mask asleep) {
+    const auto target = votes_while(site, file, asleep);
+    const Mask gain = those(kEveryNode, [&](unsigned n) { return file.votes[n] < target[n]; });
+    const Mask lose = those(kEveryNode, [&](unsigned n) { return file.votes[n] > target[n]; });
+    File next = file;
+    if (gain != 0) {
+        ++next.votes[each(gain).front()];
+    } else if (lose != 0) {
+        --next.votes[each(lose).front()];
+    }
+    next.asleep = next.votes == target ? asleep : Mask(file.asleep & asleep);
+    return next;
+}
+
+}  // namespace reconfig::rejoin::explorer

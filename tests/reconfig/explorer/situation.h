@@ -1,0 +1,93 @@
+// Situation: one state of the explorer, and the questions that moves and properties ask of it.
+#pragma once
+
+#include <string>
+
+#include "tests/reconfig/explorer/cores.h"
+
+namespace reconfig::rejoin::explorer {
+
+inline constexpr Mask kEveryNode = (1U << kNodesMax) - 1;
+
+[[nodiscard]] std::string names(Mask nodes);
+
+template <typename Predicate>
+Mask those(unsigned nodes, Predicate wanted) {
+    Mask found = 0;
+    for (unsigned node = 0; node < kNodesMax; ++node) {
+        found |= has(nodes, node) && wanted(node) ? bit(node) : Mask{0};
+    }
+    return found;
+}
+
+struct Node {
+    CoreNo core = 0;
+    FileNo file = 0;  // 0: the node is in no cluster
+    FileNo tree = 0;  // the file in its replica; 0: it takes that of the others
+    Mask ring = 0;    // 0: it is off
+    bool met_others = false;
+    Mask outvoted = 0;  // absent from its last majority since its start
+    Mask ignored = 0;   // outvoted nodes that it has heard with another file
+
+    friend bool operator==(const Node&, const Node&) = default;
+};
+
+// States are hashed by their bytes, so it has no padding.
+struct State {
+    std::array<Node, kNodesMax> nodes{};
+    FileNo lawful = 0;  // the last of the files that each had a majority of the one before
+    Mask cut = 0;       // these hear only each other
+    Mask overridden = 0;
+    Mask service = 0;    // the last ring with a majority by `lawful`, while it is in service
+    Mask witnesses = 0;  // its members that have not restarted since
+    Mask drafts = 0;     // by File::edit
+    std::uint8_t edits = 0;
+    FileNo served = 0;  // the file of `service`
+    Mask starting = 0;  // these have not been allowed any quorum since their start
+    Mask imaged = 0;    // the node whose earlier state is `image`
+    Node image{};
+    Mask restored = 0;
+    std::uint8_t nights = 0;  // counts sleeping and waking
+    // The story has had an override, an edit by hand or one of votes. Only set where nodes sleep.
+    bool may_need_command = false;
+    // After a restore, a side has changed an old file, or has a majority by it without a keeper.
+    // Only the commands are judged then.
+    bool diverged = false;
+
+    friend bool operator==(const State&, const State&) = default;
+};
+
+class Situation {
+  public:
+    Situation(Cores& cores, const State& state) : cores_(&cores), state_(state) {}
+
+    [[nodiscard]] const State& state() const { return state_; }
+    [[nodiscard]] const Site& site() const { return cores_->site(); }
+    [[nodiscard]] const Node& at(unsigned node) const { return state_.nodes[node]; }
+    [[nodiscard]] const File& file(unsigned node) const { return cores_->file(at(node).file); }
+    [[nodiscard]] bool has_draft(unsigned node) const {
+        return has(state_.drafts, file(node).edit);
+    }
+    // Whether a later file than its own has become lawful.
+    [[nodiscard]] bool is_outdated(unsigned node) const;
+    // Whether it keeps the votes, and is a majority alone.
+    [[nodiscard]] bool is_keeper(unsigned node) const;
+    [[nodiscard]] Mask running() const;
+    // The nodes that it asks, and that no cut keeps from it.
+    [[nodiscard]] Mask in_reach_of(unsigned node) const;
+    [[nodiscard]] Mask with_file_of(unsigned node) const;
+    [[nodiscard]] Quorum quorum(unsigned node) const;
+    [[nodiscard]] Mask quorate() const;
+    [[nodiscard]] bool healed() const;
+    // Each node is in a ring with all running nodes that it lists, and they have one file.
+    [[nodiscard]] bool converged() const;
+    [[nodiscard]] std::string text() const;
+
+  private:
+    friend class Cluster;  // which changes the state
+
+    Cores* cores_;
+    State state_;
+};
+
+}  // namespace reconfig::rejoin::explorer
