@@ -13,10 +13,10 @@ constexpr std::size_t kWordMax = 64;
 
 // In the order of Kind.
 constexpr auto kKindNames = std::to_array<std::string_view>(
-    {"started",   "stopped",      "membership", "quorum",       "lost",
-     "paused",    "disk",         "interface",  "path",         "relay",
-     "withdrawn", "contact_lost", "key",        "duplicate_id", "stale_config",
-     "firewall",  "killed",       "margin",     "offload",      "peer"});
+    {"started", "stopped",      "membership",   "quorum",   "lost",      "paused",
+     "disk",    "interface",    "path",         "relay",    "withdrawn", "contact_lost",
+     "key",     "duplicate_id", "stale_config", "firewall", "killed",    "margin",
+     "offload", "invariant",    "peer"});
 static_assert(kKindNames.size() == static_cast<std::size_t>(Kind::kPeer) + 1);
 
 // Calls `visit` with the name and the member of each optional field.

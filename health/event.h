@@ -66,7 +66,8 @@ enum class Kind : std::uint8_t {
     // the longest of
     // late; fresh = its limit; heard = how long ago it came near that, if it did
     kMargin,
-    kOffload,  // present state only: `node` has turned UDP offload off, since it lost frames
+    kOffload,    // present state only: `node` has turned UDP offload off, since it lost frames
+    kInvariant,  // present state only: an invariant of `node` was broken, which its log names
     // Present state only, never stored. peer; heard, network, echoed, fresh, via; what as in
     // kWithdrawn
     kPeer,

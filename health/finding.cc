@@ -169,6 +169,8 @@ Finding finding_of(const Event& event) {
             return {Cause::kCleanStop, {event.peer}, {event.via}, {event}, "ordered"};
         case Kind::kOffload:
             return {Cause::kUdpOffload, {event.node}};
+        case Kind::kInvariant:
+            return {.cause = Cause::kBrokenInvariant, .nodes = {event.node}, .variant = "totemd"};
         case Kind::kFirewall:
             return {Cause::kFirewall, {event.node}};
         case Kind::kPaused:

@@ -55,10 +55,10 @@ class Problems {
                 continue;
             }
             merge(findings_, finding_of(event));
-            const bool survivable = event.kind == Kind::kDisk || event.kind == Kind::kFirewall ||
-                                    event.kind == Kind::kOffload ||
-                                    (event.kind == Kind::kInterface && !offline) ||
-                                    situation_->members.size() > 1;
+            const bool survivable =
+                event.kind == Kind::kDisk || event.kind == Kind::kFirewall ||
+                event.kind == Kind::kOffload || event.kind == Kind::kInvariant ||
+                (event.kind == Kind::kInterface && !offline) || situation_->members.size() > 1;
             own_fault_ = own_fault_ || !survivable;
         }
     }

@@ -17,6 +17,7 @@
 #include "sim/experiment/scenario_file.h"
 #include "sim/experiment/story.h"
 #include "sim/model/timers.h"
+#include "sim/node/invariant_report.h"
 #include "sim/scenario/campaign.h"
 #include "sim/scenario/shrink.h"
 #include "sim/scenario/units.h"
@@ -254,6 +255,8 @@ void add_run_options(CLI::App& command, sim::Request& request, std::string& laye
             request.jobs = 1;  // the bug may hang a later seed than the one that catches it
         },
         "switch this planted bug on");
+    command.add_flag("--without-invariants", sim::daemon_invariants_ignored,
+                     "leave the planted bug to the checkers: ignore S24 and Q19");
 #endif
     command.add_option("--scenario", request.scenario, "the same as the argument file")
         ->check(CLI::ExistingFile);

@@ -108,6 +108,7 @@ void DiagnosisAgent::start(bool restarted) {
 
 void DiagnosisAgent::stop(std::string_view reason) {
     timer_.cancel();
+    log_broken_invariant();
     recorder().set_stop_reason(reason);
     recorder_.on_stop();
     save();
@@ -148,7 +149,18 @@ void DiagnosisAgent::measure(const health::Observation& seen, Duration detection
     }
 }
 
+void DiagnosisAgent::log_broken_invariant() {
+    const auto broken = parts_.stack.broken_invariant();
+    if (broken && !std::exchange(logged_invariant_, true)) {
+        parts_.log.write(process::Severity::kCrit, "TOTEM",
+                         fmt::format("Broken invariant: {}. This is a bug in totemd, which goes "
+                                     "on. See 'totemctl explain'",
+                                     *broken));
+    }
+}
+
 void DiagnosisAgent::tick() {
+    log_broken_invariant();
     const std::chrono::milliseconds detection{parts_.configuration.resolved.timers.detection};
     const Duration token = parts_.configuration.resolved.ring.token;
     const health::Observation seen = observe();
@@ -386,6 +398,9 @@ void DiagnosisAgent::fill(group::CmapStore& stats, std::string_view about) {
         more.insert(more.end(), apart_.begin(), apart_.end());
         if (parts_.transport.stats().offload_lost) {
             more.push_back({.kind = health::Kind::kOffload});
+        }
+        if (parts_.stack.broken_invariant()) {
+            more.push_back({.kind = health::Kind::kInvariant});
         }
         for (health::Event& event : more) {
             event.node = journal_.self();

@@ -75,6 +75,7 @@ class DiagnosisAgent {
     [[nodiscard]] std::string settings() const;
     void save_settings();
     void measure(const health::Observation& seen, Duration detection);
+    void log_broken_invariant();
     void tick();
     void save();
 
@@ -97,6 +98,7 @@ class DiagnosisAgent {
     KnetPaths knet_paths_;
     std::uint64_t send_errors_ = 0;
     int logged_error_ = 0;
+    bool logged_invariant_ = false;
     std::string timers_;  // as last logged
     std::optional<Instant> ring_id_since_;
     health::Nodes last_joined_;  // in the last membership change, at last_change_

@@ -35,6 +35,7 @@ quorate_core(cfs_pmxcfs_guard pmxcfs/guard.cc DEPENDS cfs_core totem_client)
 quorate_core(cfs_config config/config_file.cc config/install_timer.cc DEPENDS cfs_core totem_config)
 # What a slow disk has not stored yet.
 quorate_core(cfs_backlog
-    backlog/backlog.cc backlog/backlog_format.cc backlog/merged_batch.cc backlog/replay.cc DEPENDS cfs_core)
+    backlog/backlog.cc backlog/backlog_format.cc backlog/backlog_invariants.cc backlog/merged_batch.cc
+    backlog/replay.cc DEPENDS cfs_core)
 # Temporary files that stay in memory until they are renamed.
 quorate_core(cfs_deferred deferred/deferred_files.cc DEPENDS cfs_core)

@@ -172,6 +172,7 @@ void GroupThread::do_what_is_due(Instant now) {
     const DiskLag lag = store_->lag();
     around_.published.publish_storing(lag);
     disk_alerts_.update(now, lag);
+    invariant_alert_.update(store_->broken_invariant());
     tell_of_silence(now);
     if (status_log_.wake_at() && now >= *status_log_.wake_at()) {
         tell_of_status(now);
@@ -260,6 +261,7 @@ void GroupThread::step(Instant now, ReplicaInput input) {
 void GroupThread::perform(Instant now) {
     ReplicaEffects& effects = effects_.replica;
     const Status& status = member_->replica().status();
+    invariant_alert_.update(member_->replica().broken_invariant());
     if (effects.status_changed && !status.in_sync) {
         host_config_.on_status(now, false, status.members);  // before a tree that does not count
     }

@@ -20,6 +20,7 @@
 
 #include "cfs/core/replica/member.h"
 #include "cfs/daemon/alerts/disk_alerts.h"
+#include "cfs/daemon/alerts/invariant_alert.h"
 #include "cfs/daemon/first_config.h"
 #include "cfs/daemon/host_config.h"
 #include "cfs/daemon/inbox.h"
@@ -142,6 +143,7 @@ class GroupThread {
     StoreThread* store_ = nullptr;
     std::optional<totem::Duration> disk_wait_;  // absent without files_follow_quorum
     DiskAlerts disk_alerts_{around_.published.alerts(), around_.log};
+    InvariantAlert invariant_alert_{around_.published.alerts(), around_.log};
 
     // Of the tree that the mount shows.
     Position shown_position_;

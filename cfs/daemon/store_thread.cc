@@ -63,6 +63,11 @@ DiskLag StoreThread::lag() {
     return backlog_.lag();
 }
 
+std::optional<std::string_view> StoreThread::broken_invariant() {
+    const std::lock_guard lock(mutex_);
+    return backlog_.broken_invariant();
+}
+
 void StoreThread::post(Job job) {
     const std::lock_guard lock(mutex_);
     jobs_.push_back(std::move(job));

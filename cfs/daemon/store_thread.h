@@ -9,6 +9,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <string_view>
 #include <thread>
 #include <variant>
 
@@ -42,6 +43,8 @@ class StoreThread {
     // Does what is due, and returns when to call it again.
     [[nodiscard]] std::optional<Instant> wake();
     [[nodiscard]] DiskLag lag();
+    // Of the backlog. The text never changes, and lives as long as this.
+    [[nodiscard]] std::optional<std::string_view> broken_invariant();
     // Runs `job` in this thread, between two commits.
     void post(Job job);
 

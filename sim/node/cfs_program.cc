@@ -13,6 +13,7 @@
 #include "sim/model/profile.h"
 #include "sim/model/quorum_rules.h"
 #include "sim/model/random.h"
+#include "sim/node/invariant_report.h"
 #include "sim/trace/promise_record.h"
 #include "totem/client/cluster_watch.h"
 #include "totem/core/check.h"
@@ -253,9 +254,8 @@ void CfsProgram::perform(const GroupWhere& at, Doors& doors) {
         watch_adoption(at.where, *effects.commit);
     }
     members_ = mask_of_ids(member_->replica().status().members);
-    if (const auto broken = member_->replica().broken_invariant()) {
-        recorder_->report({"invariants", "S24", std::string(*broken), at.where});
-    }
+    report_invariant(*recorder_, "S24", member_->replica().broken_invariant(), at.where);
+    report_invariant(*recorder_, "S24", store_.backlog().broken_invariant(), at.where);
     watch_state(at.where);
     watch_modes(at.where);
     for (const cfs::Notice& notice : effects.notices) {

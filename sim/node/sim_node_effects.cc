@@ -4,6 +4,7 @@
 #include <variant>
 
 #include "sim/model/payload.h"
+#include "sim/node/invariant_report.h"
 #include "sim/node/sim_node.h"
 #include "totem/group/perform.h"
 
@@ -105,6 +106,10 @@ void SimNode::check_invariants() {
     if (broken) {
         world_.recorder.report({"invariants", std::string(broken->substr(0, broken->find(' '))),
                                 std::string(*broken), where()});
+    }
+    if (stack_machine_ != nullptr) {
+        report_invariant(world_.recorder, "Q19", stack_machine_->stack().broken_invariant(),
+                         where());
     }
     publish_progress(now);
     snapshot_ = now;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "totem/core/hash.h"
+#include "totem/core/mutant.h"
 
 namespace cfs::testing {
 
@@ -14,6 +15,15 @@ std::uint64_t drawn(std::uint64_t seed, std::uint64_t what) {
     hasher.add(seed);
     hasher.add(what);
     return hasher.value() >> 7U;
+}
+
+// Such a bug is to prove the checks of this cluster, so it must get past the invariants.
+bool has_planted_bug() {
+#ifdef QUORATE_MUTANTS
+    return !totem::planted_bug.empty();
+#else
+    return false;
+#endif
 }
 
 }  // namespace
@@ -306,7 +316,7 @@ void Cluster::input(std::uint32_t id, ReplicaInput input) { step(node(id), std::
 void Cluster::step(Node& node, ReplicaInput input) {
     ReplicaEffects out;
     node.replica->step(now, std::move(input), out);
-    if (const auto invariant = node.replica->broken_invariant()) {
+    if (const auto invariant = node.replica->broken_invariant(); invariant && !has_planted_bug()) {
         fail("S24: " + std::string(*invariant));
     }
     take(node, out);

@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include "tests/cfs/cluster.h"
 #include "tests/cfs/replica_schedule.h"
 #include "totem/core/mutant.h"
 
@@ -32,6 +33,33 @@ INSTANTIATE_TEST_SUITE_P(All, ReplicaMutant,
                                            "store_at_delivery", "longest_index_wins",
                                            "retry_applied_twice", "promise_before_stored"),
                          [](const auto& param) { return std::string(param.param); });
+
+// What the writer's invariants say after one write, without the state.
+std::string broken_invariant_with(const char* bug) {
+    totem::planted_bug = bug;
+    cfs::testing::Cluster cluster({.nodes = {1, 2, 3, 4, 5}});
+    for (const std::uint32_t id : cluster.options.nodes) {
+        cluster.start(id);
+    }
+    cluster.run(std::chrono::milliseconds{100});
+    cluster.make(1, "file");
+    cluster.run(std::chrono::milliseconds{100});
+    totem::planted_bug = {};
+    const std::string_view text = cluster.replica(1).broken_invariant().value_or("");
+    return std::string(text.substr(0, text.find(" (")));
+}
+
+TEST(ReplicaInvariants, SeeASlipInTheFirstWrite) {
+    EXPECT_EQ(broken_invariant_with(""), "");
+    EXPECT_EQ(broken_invariant_with("promise_before_stored"),
+              "the promise was sent before it was stored");
+    EXPECT_EQ(broken_invariant_with("store_at_delivery"),
+              "applied an operation that is not ordered");
+    EXPECT_EQ(broken_invariant_with("ack_without_majority"),
+              "an operation was acknowledged that no replica quorum has stored");
+    EXPECT_EQ(broken_invariant_with("ring_members_count"),
+              "the epoch is open without a replica quorum");
+}
 
 TEST(ReplicaPowerCut, FindsStoringAtDelivery) {
     EXPECT_EQ(cfs::testing::run_power_cut_of_all(), "");

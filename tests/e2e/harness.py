@@ -123,6 +123,7 @@ class Cluster:
         self.peer_command = PEER_ENV + [os.path.join(PEER, "usr/sbin/corosync")]
         self.node_env = {}  # NAME=value words for the daemon of a node
         self.hostile = False  # somebody sends malformed frames, and may be accused of it
+        self.breaks_invariants = False  # the test gives a daemon a state that only a bug could
         self.state = tempfile.mkdtemp(prefix="quorate-lab-")
         self.closed = False
         self.children = []
@@ -176,7 +177,7 @@ class Cluster:
             os.write(self.guard, b"closed\n")
             os.close(self.guard)
         self.closed = True
-        said = self.sanitizers_said() or self.accusations()
+        said = self.sanitizers_said() or self.accusations() or self.broken_invariants()
         shutil.rmtree(self.state, ignore_errors=True)
         if said:
             raise AssertionError(said)
@@ -196,6 +197,14 @@ class Cluster:
         if self.hostile:
             return None
         done = subprocess.run(["grep", "-rhs", "Malformed frame", os.path.join(self.state, "log")],
+                              text=True, stdout=subprocess.PIPE)
+        return done.stdout
+
+    def broken_invariants(self):
+        """That a daemon has logged. It goes on, so the test may not have noticed."""
+        if self.hostile or self.breaks_invariants:
+            return None
+        done = subprocess.run(["grep", "-rsi", "broken invariant: ", os.path.join(self.state, "log")],
                               text=True, stdout=subprocess.PIPE)
         return done.stdout
 

@@ -67,6 +67,16 @@ TEST(Health, AWholeClusterHasNoWarningHoweverSmall) {
     }
 }
 
+TEST(Health, ABrokenInvariantIsCriticalAndBlocksNoStart) {
+    Facts facts = cluster_of(3);
+    facts.present.events = decode(encode(Event{.kind = Kind::kInvariant, .node = facts.self}));
+    facts.replicas[0].alerts = {report_of({.cause = Cause::kBrokenInvariant})};
+    EXPECT_EQ(problems_of(facts),
+              "broken_invariant/totemd 1!: 1 systemctl restart totemd; "
+              "broken_invariant 1!: 1 systemctl restart cfsd");
+    EXPECT_EQ(assess(facts).blocker(), nullptr);
+}
+
 TEST(Health, AProblemIsCriticalOnlyOnItsOwnNode) {
     Facts facts = cluster_of(3);
     facts.replicas[2] = {NodeId{3}, Presence::kDown};

@@ -199,6 +199,10 @@ class Service {
     }
     // True if pmxcfs is a client on any member.
     [[nodiscard]] virtual bool serves_pmxcfs() const { return false; }
+    // The first invariant of this service that was broken (totem/core/invariant_table.h).
+    [[nodiscard]] virtual std::optional<std::string_view> broken_invariant() const {
+        return std::nullopt;
+    }
 
     // Hash of everything that decides future behaviour.
     [[nodiscard]] virtual std::uint64_t state_hash() const = 0;

@@ -50,6 +50,7 @@ struct Stack::Parts final : link::QuorumTest {
     Node node;
     std::optional<link::Layer> link;
     link::Effects link_effects;
+    std::vector<const Service*> services;
     TokenWait token_wait;
     std::optional<Instant> ring_wake;
     bool running = false;    // between Start and Leave
@@ -293,7 +294,10 @@ Stack::Stack(const RingConfig& config, FramePool& pool, TraceMask mask)
 
 Stack::~Stack() = default;
 
-void Stack::add(Service& service) { parts_->layer.add(service); }
+void Stack::add(Service& service) {
+    parts_->layer.add(service);
+    parts_->services.push_back(&service);
+}
 
 void Stack::add(Door& door) { parts_->layer.add(door); }
 
@@ -361,6 +365,14 @@ link::Contacts Stack::contacts() const {
 std::uint64_t Stack::features() const noexcept { return parts_->layer.features(); }
 
 std::string_view Stack::fencing_client() const noexcept { return parts_->layer.fencing_client(); }
+
+std::optional<std::string_view> Stack::broken_invariant() const {
+    auto broken = parts_->link ? parts_->link->leases().broken_invariant() : std::nullopt;
+    for (const Service* service : parts_->services) {
+        broken = broken ? broken : service->broken_invariant();
+    }
+    return broken;
+}
 
 std::uint64_t Stack::state_hash() const {
     StateHash hash;

@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <string_view>
 #include <variant>
 #include <vector>
 
@@ -129,6 +130,8 @@ class Stack {
     [[nodiscard]] std::uint64_t features() const noexcept;
     // The first client that fences (fencing_clients.h) on any ring since the start; empty: none.
     [[nodiscard]] std::string_view fencing_client() const noexcept;
+    // Of the leases or a service: the first invariant that was broken, with the state at that time.
+    [[nodiscard]] std::optional<std::string_view> broken_invariant() const;
     // The link layer is not part of the hash: it counts frames that the ring refuses.
     [[nodiscard]] std::uint64_t state_hash() const;
 

@@ -31,6 +31,7 @@ Leases::Leases(Instant now, const Settings& settings, Router& router, Relay& rel
         entry.inherited_until = TOTEM_MUTANT(grants_forgotten_at_start)
                                     ? now
                                     : now + with_margin(settings.config.detection);
+        entry.owed_until = now + settings.config.detection;
     }
 }
 
@@ -43,6 +44,7 @@ Leases::Entry* Leases::find(NodeId node) {
 
 void Leases::reconfigure(Instant now) {
     const Config& config = settings_->config;
+    const Instant owed = owed_until();
     for (Entry& entry : entries_) {
         entry.listed = std::ranges::find(config.nodes, entry.node) != config.nodes.end();
         entry.held_until =
@@ -61,6 +63,8 @@ void Leases::reconfigure(Instant now) {
         }
     }
     changed_ = true;
+    note(now, {},
+         first_broken({{owed <= std::max(now, owed_until()), "a reload has dropped a grant"}}));
 }
 
 bool Leases::follow_ring(Entry& entry) const {
@@ -77,6 +81,7 @@ bool Leases::follow_ring(Entry& entry) const {
 
 void Leases::on_ring(Instant now, std::uint64_t ring_seq, std::span<const NodeId> members,
                      std::vector<Datagram>& out) {
+    note(now, {}, first_broken({{ring_seq >= ring_seq_, "the ring number went back"}}));
     ring_seq_ = ring_seq;
     members_.assign(members.begin(), members.end());
     installed_at_ = now;
@@ -142,9 +147,12 @@ void Leases::on_report(Instant now, const Origin& origin, const std::optional<Le
     if (entry == nullptr || !report) {
         return;
     }
+    const Entry before = *entry;
     take_grant(now, *entry, *report);
-    if (take_request(now, *entry, origin.incarnation, *report) && report->urgent &&
-        entry->member_since && entry->candidate && entry->answers < kAnswersMax) {
+    const bool newest = take_request(now, *entry, origin.incarnation, *report);
+    check_received(now, before, *entry, *report);
+    if (newest && report->urgent && entry->member_since && entry->candidate &&
+        entry->answers < kAnswersMax) {
         ++entry->answers;
         send(now, *entry, out);
     }
@@ -205,17 +213,17 @@ void Leases::take_grant(Instant now, Entry& entry, const LeaseReport& report) {
 // ---- sending ------------------------------------------------------------------------------------
 
 // A peer with a longer detection time asks more rarely, and so gets longer grants.
-LeaseReport Leases::report_for(Instant now, Entry& entry) const {
+LeaseReport Leases::report_for(Instant now, Entry& entry) {
+    const Entry before = entry;
     const milliseconds own = settings_->config.detection;
     LeaseReport report;
     report.sent_at = entry.sent_at = std::max(stamp_of(now), entry.sent_at + 1);
-    if (!entry.member_since) {
-        return report;
+    if (entry.member_since) {
+        report.requested = own;
+        report.bounded = true;
+        report.urgent = ends_soon(now, entry);
     }
-    report.requested = own;
-    report.bounded = true;
-    report.urgent = ends_soon(now, entry);
-    if (entry.candidate && entry.requested.count() != 0) {
+    if (entry.member_since && entry.candidate && entry.requested.count() != 0) {
         report.granted = std::max(own, entry.requested);
         report.echoed_incarnation = entry.incarnation;
         report.echoed_time = entry.their_time;
@@ -223,6 +231,7 @@ LeaseReport Leases::report_for(Instant now, Entry& entry) const {
         entry.granted_until =
             std::max(entry.granted_until, entry.their_time_at + with_margin(report.granted));
     }
+    check_sent(now, before, entry, report);
     return report;
 }
 
@@ -231,7 +240,7 @@ std::optional<LeaseReport> Leases::report(Instant now, NodeId node) {
     return entry != nullptr ? std::optional(report_for(now, *entry)) : std::nullopt;
 }
 
-Datagram Leases::frame_for(Instant now, Entry& entry) const {
+Datagram Leases::frame_for(Instant now, Entry& entry) {
     const Config& config = settings_->config;
     const LeaseFrame frame{{config.self, config.incarnation, 0}, report_for(now, entry)};
     return {.to = entry.node, .body = encode(*pool_, frame)};
@@ -285,6 +294,7 @@ std::span<const Grant> Leases::take_grants(Instant now) {
             next_end_ = until > now ? std::min(next_end_, until) : next_end_;
         }
     }
+    check_entries(now);
     return grants_;
 }
 
@@ -317,6 +327,94 @@ Instant Leases::inherited_until() const {
         }
     }
     return in_force() ? until : Instant{};
+}
+
+// ---- invariants ---------------------------------------------------------------------------------
+
+void Leases::check_sent(Instant now, const Entry& before, Entry& entry, const LeaseReport& report) {
+    const bool grants = report.granted.count() != 0;
+    const Instant owed = grants ? entry.their_time_at + report.granted * 11 / 10 : Instant{};
+    entry.owed_until = std::max(entry.owed_until, owed);
+    note(now, entry,
+         first_broken({
+             {report.sent_at > before.sent_at, "two requests have the same time"},
+             {!grants || (std::ranges::binary_search(members_, entry.node) && entry.candidate),
+              "a grant goes to a node that is left out"},
+             {!grants || (report.echoed_time == entry.their_time && entry.requested.count() != 0),
+              "a grant does not answer the last request"},
+             {entry.granted_until >= owed, "a grant binds this node for less than it says"},
+             {report.requested.count() != 0 || entry.held_until == Instant{},
+              "a grant is released, and still counts"},
+         }));
+}
+
+// Only the holder can shorten a grant: by a release, or by saying that it counts none for longer
+// than kRequestMax. Neither counts in a report that was overtaken.
+void Leases::check_received(Instant now, const Entry& before, Entry& entry,
+                            const LeaseReport& report) {
+    if (entry.incarnation == before.incarnation && report.sent_at > before.their_time &&
+        (report.requested.count() == 0 || report.bounded)) {
+        const Instant counts = report.requested.count() == 0 ? Instant{} : now + kRequestMax;
+        entry.owed_until = std::min(entry.owed_until, std::max(counts, entry.pinned_until));
+    }
+    const auto granted_ns = static_cast<std::uint64_t>(Duration{report.granted}.count());
+    const bool renewed = entry.held_until > before.held_until;
+    const bool own_request = report.echoed_incarnation == settings_->config.incarnation &&
+                             report.echoed_time <= entry.sent_at;
+    note(now, entry,
+         first_broken({
+             {entry.held_until >= before.held_until, "a report has shortened a grant that is held"},
+             {!renewed || own_request, "a grant counts that answers no request of this run"},
+             {!renewed || report.echoed_time > entry.released_at, "a released grant counts again"},
+             {!renewed || report.member_since <= ring_seq_, "a grant for a later ring counts"},
+             {!renewed || stamp_of(entry.held_until) <= report.echoed_time + granted_ns,
+              "a grant counts for longer than it was given"},
+         }));
+}
+
+void Leases::check_entries(Instant now) {
+    const bool on = in_force();
+    const Instant waited_until = std::max({now, barrier_at(now), inherited_until()});
+    for (const Entry& entry : entries_) {
+        const bool member = std::ranges::binary_search(members_, entry.node);
+        const bool awaited = on && !member && entry.support != Support::kNo;
+        const bool counts = on && member && entry.listed && entry.held_until > now;
+        note(now, entry,
+             first_broken({
+                 {member == entry.member_since.has_value(), "the members are not the ring's"},
+                 {member || entry.held_until == Instant{}, "a grant of a non-member counts"},
+                 {entry.owed_until <= std::max({now, entry.granted_until, entry.inherited_until}),
+                  "a grant is forgotten that its holder may still count on"},
+                 {!awaited || entry.owed_until <= waited_until,
+                  "the ring does not wait for the grant of a non-member to end"},
+                 {!counts || next_end_ <= std::max(entry.held_until, needed_from_),
+                  "a grant ends before the next deadline"},
+             }));
+    }
+}
+
+Instant Leases::owed_until() const {
+    Instant until{};
+    for (const Entry& entry : entries_) {
+        until = std::max(until, entry.owed_until);
+    }
+    return until;
+}
+
+void Leases::note(Instant now, const Entry& entry, const std::optional<std::string_view>& wrong) {
+    if (wrong) {
+        broken_.record(*wrong, {{"now_ns", stamp_of(now)},
+                                {"ring", ring_seq_},
+                                {"members", members_.size()},
+                                {"peer", raw(entry.node)},
+                                {"member_since", entry.member_since.value_or(0)},
+                                {"sent_at", entry.sent_at},
+                                {"released_at", entry.released_at},
+                                {"held_until", stamp_of(entry.held_until)},
+                                {"granted_until", stamp_of(entry.granted_until)},
+                                {"inherited_until", stamp_of(entry.inherited_until)},
+                                {"owed_until", stamp_of(entry.owed_until)}});
+    }
 }
 
 }  // namespace totem::link

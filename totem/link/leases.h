@@ -11,9 +11,11 @@
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <string_view>
 #include <vector>
 
 #include "totem/core/effects.h"
+#include "totem/core/invariant_table.h"
 #include "totem/link/frames.h"
 #include "totem/link/grant.h"
 #include "totem/link/relay.h"
@@ -65,6 +67,10 @@ class Leases {
     // Until then, a non-member may hold a grant from an earlier run of this node. That does not
     // hold up the ring, but this node's votes must not give it quorum.
     [[nodiscard]] Instant inherited_until() const;
+    // The first invariant that was broken, with the state at that time.
+    [[nodiscard]] std::optional<std::string_view> broken_invariant() const {
+        return broken_.text();
+    }
 
   private:
     enum class Support : std::uint8_t { kUnknown, kYes, kNo };  // kUnknown is waited for like kYes
@@ -92,6 +98,8 @@ class Leases {
         Instant inherited_until{};  // by an earlier run; part of granted_until once it is a member
         Instant pinned_until{};     // no release shortens granted_until below this
         int answers = 0;            // to its urgent requests, in this round
+        // For the invariants: until then it may count on a grant that was sent, and not released.
+        Instant owed_until{};
     };
 
     [[nodiscard]] Entry* find(NodeId node);
@@ -103,9 +111,16 @@ class Leases {
     bool take_request(Instant now, Entry& entry, std::uint64_t incarnation,
                       const LeaseReport& report) const;
     void take_grant(Instant now, Entry& entry, const LeaseReport& report);
-    [[nodiscard]] LeaseReport report_for(Instant now, Entry& entry) const;
-    [[nodiscard]] Datagram frame_for(Instant now, Entry& entry) const;
+    [[nodiscard]] LeaseReport report_for(Instant now, Entry& entry);
+    [[nodiscard]] Datagram frame_for(Instant now, Entry& entry);
     void send(Instant now, Entry& entry, std::vector<Datagram>& out);
+
+    // The invariants, evaluated for each report and each round. `before`: the entry until then.
+    void check_sent(Instant now, const Entry& before, Entry& entry, const LeaseReport& report);
+    void check_received(Instant now, const Entry& before, Entry& entry, const LeaseReport& report);
+    void check_entries(Instant now);
+    [[nodiscard]] Instant owed_until() const;
+    void note(Instant now, const Entry& entry, const std::optional<std::string_view>& wrong);
 
     const Settings* settings_;
     Router* router_;
@@ -120,6 +135,7 @@ class Leases {
     std::vector<Grant> grants_;
     bool changed_ = false;
     Instant next_end_ = Instant::max();
+    BrokenInvariant broken_;
 };
 
 }  // namespace totem::link

@@ -76,6 +76,16 @@ Instant Lease::end() const {
     return needed != grants_.end() ? needed->until : Instant::max();
 }
 
+void Lease::check(Instant now) {
+    if (ballot_->quorate() && supporters(now) <= grants_.size() && !holds_at(now, *ballot_)) {
+        broken_.record("the node is quorate after its lease has ended",
+                       {{"grants", grants_.size()},
+                        {"valid", supporters(now) - 1},
+                        {"votes", ballot_->tally().total},
+                        {"expected", ballot_->tally().highest_expected}});
+    }
+}
+
 std::size_t Lease::supporters(Instant now) const {
     const auto valid = std::ranges::upper_bound(grants_, now, {}, &Grant::until);
     return static_cast<std::size_t>(grants_.end() - valid) + 1;

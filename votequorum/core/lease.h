@@ -5,9 +5,12 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <span>
+#include <string_view>
 #include <vector>
 
+#include "totem/core/invariant_table.h"
 #include "totem/group/service.h"
 #include "votequorum/core/ballot.h"
 
@@ -45,6 +48,12 @@ class Lease {
     }
     void end_sync() { sync_records_ = nullptr; }
 
+    // Evaluates the invariant, once the ballot has followed the grants in a synchronised ring.
+    void check(totem::Instant now);
+    [[nodiscard]] std::optional<std::string_view> broken_invariant() const {
+        return broken_.text();
+    }
+
   private:
     [[nodiscard]] bool holds_at(totem::Instant when, const Ballot& ballot) const;
 
@@ -53,6 +62,7 @@ class Lease {
     bool bound_ = false;
     std::span<const totem::NodeId> sync_members_;
     const Records* sync_records_ = nullptr;
+    totem::BrokenInvariant broken_;
 };
 
 }  // namespace votequorum

@@ -166,7 +166,13 @@ class VoteQuorum final : public totem::group::Service {
                 open_window(out);
             }
         }
+        if (phase_ == Phase::kSettled) {
+            lease_.check(out.now());
+        }
         quorum_.on_lease_changed(out);
+    }
+    [[nodiscard]] std::optional<std::string_view> broken_invariant() const override {
+        return lease_.broken_invariant();
     }
     void on_bound(bool bound, totem::group::Outbox& out) override {
         if (bound != lease_.bound()) {

@@ -20,7 +20,8 @@ Backlog::Backlog(Instant now, const Replay& replay, bool disk_full, std::size_t 
     : bytes_max_(bytes_max),
       end_(replay.follows),
       failing_(disk_full),
-      has_file_(!replay.batches.empty()) {
+      has_file_(!replay.batches.empty()),
+      invariants_(replay, disk_full, bytes_max) {
     for (const Batch& batch : replay.batches) {
         keep(now, batch);
     }
@@ -43,6 +44,7 @@ void Backlog::keep(Instant since, const Batch& batch) {
 // The replica learns of a failure with its open batch, or with the next one.
 void Backlog::committed(Instant now, Result result) {
     TOTEM_CHECK(committing_ && (open_ ? !open_->result : !reported_.empty()));
+    invariants_.committed(result.has_value());
     committing_ = at_limit_ = false;
     paced_until_ = now + kCommitInterval;
     if (result && !reported_.empty()) {
@@ -58,6 +60,7 @@ void Backlog::committed(Instant now, Result result) {
 
 void Backlog::file_written(bool done) {
     TOTEM_CHECK(open_ && !open_->result);
+    invariants_.file_written(done);
     if (!done) {
         compact_at_ = 0;
         return;
@@ -110,6 +113,27 @@ std::optional<Backlog::WriteFile> Backlog::write_for_open_batch() {
 }
 
 std::optional<Backlog::Action> Backlog::next(Instant now) {
+    std::optional<Action> action = decide(now);
+    if (action) {
+        check(*action);
+    }
+    return action;
+}
+
+void Backlog::check(const Action& action) {
+    if (const auto* commit = std::get_if<Commit>(&action)) {
+        invariants_.commit(*commit->batch, open_ && commit->batch == open_->batch);
+    } else if (const auto* write = std::get_if<WriteFile>(&action)) {
+        invariants_.write_file(write->bytes.size(), write->append, wait_.has_value());
+    } else if (const auto* report = std::get_if<Report>(&action)) {
+        invariants_.report(*report->batch, report->result.has_value());
+    } else {
+        invariants_.remove_file();
+    }
+    invariants_.check(reported_.empty() ? nullptr : &reported_.front().follows, end_);
+}
+
+std::optional<Backlog::Action> Backlog::decide(Instant now) {
     if (open_ && open_->result) {
         Report report{std::move(open_->batch), std::move(*open_->result)};
         open_.reset();

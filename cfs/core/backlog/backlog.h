@@ -15,9 +15,11 @@
 #include <deque>
 #include <memory>
 #include <optional>
+#include <string_view>
 #include <variant>
 #include <vector>
 
+#include "cfs/core/backlog/backlog_invariants.h"
 #include "cfs/core/backlog/merged_batch.h"
 #include "cfs/core/backlog/replay.h"
 #include "totem/core/types.h"
@@ -72,6 +74,10 @@ class Backlog {
     [[nodiscard]] bool empty() const { return !open_ && reported_.empty(); }
     [[nodiscard]] bool failing() const { return failing_; }
     [[nodiscard]] DiskLag lag() const;
+    // The first invariant that was broken, with the state at that time.
+    [[nodiscard]] std::optional<std::string_view> broken_invariant() const {
+        return invariants_.broken().text();
+    }
 
   private:
     struct Open {
@@ -87,6 +93,8 @@ class Backlog {
         std::uint64_t changes = 0;
     };
 
+    [[nodiscard]] std::optional<Action> decide(Instant now);
+    void check(const Action& action);
     void keep(Instant since, const Batch& batch);
     [[nodiscard]] std::optional<Instant> early_at() const;
     [[nodiscard]] std::optional<Instant> commit_at() const;
@@ -107,6 +115,7 @@ class Backlog {
     bool has_file_;
     std::size_t file_bytes_ = 0;
     std::size_t compact_at_ = 0;  // 0: the file's end is unknown, so nothing is appended
+    BacklogInvariants invariants_;
 };
 
 }  // namespace cfs

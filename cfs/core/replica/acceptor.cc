@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "cfs/core/replica/invariants.h"
 #include "totem/core/mutant.h"
 
 namespace cfs::replication {
@@ -161,6 +162,15 @@ void Acceptor::on(NodeId sender, const Promised& promised, Epoch& epoch) {
     }
     context_->notify(Notice::Kind::kEpochOpened, epoch.proposer(), epoch.number(),
                      kind_of(epoch.proposal()));
+}
+
+std::optional<std::string_view> Acceptor::broken_invariant(const Epoch& epoch) const {
+    const bool sent = promised_.at.has_value();
+    return first_broken({
+        {!sent || epoch.promise() == Epoch::PromiseState::kStored,
+         "the promise was sent before it was stored"},
+        {!sent || !epoch.is_learner(), "a learner has sent its promise"},
+    });
 }
 
 }  // namespace cfs::replication

@@ -21,6 +21,7 @@ class Acceptor {
     void step(Epoch& epoch);
     void end_epoch() { promised_ = {}; }
     void on(NodeId sender, const Promised& promised, Epoch& epoch);
+    [[nodiscard]] std::optional<std::string_view> broken_invariant(const Epoch& epoch) const;
 
   private:
     [[nodiscard]] bool may_join(Epoch& epoch);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "cfs/core/replica/invariants.h"
 #include "cfs/core/tree/operation_codec.h"
 #include "totem/core/check.h"
 #include "totem/core/mutant.h"
@@ -118,7 +119,8 @@ void Callers::apply_local(PendingOperation& pending) {
 
 void Callers::end_epoch() {
     pending_.begin_epoch();
-    renewal_asked_ = false;
+    renewal_asked_ = acknowledged_earlier_ = false;
+    acknowledged_ = 0;
     // The next epoch may have an older member, which cannot read a RaiseVersion.
     if (const std::uint64_t raise = std::exchange(raise_, 0); raise != 0) {
         pending_.take_if([&](const PendingOperation& each) { return each.id.number == raise; },
@@ -314,6 +316,8 @@ void Callers::answer_durable() {
                          if (pending.ticket) {
                              gathering_.answered(now, now - pending.out.value_or(now));
                          }
+                         acknowledged_ = std::max(acknowledged_, pending.turn);
+                         acknowledged_earlier_ = acknowledged_earlier_ || pending.earlier;
                          answer(pending, pending.forgotten ? Refusal::kUncertain : Refusal::kNone,
                                 *pending.outcome);
                      });
@@ -363,6 +367,22 @@ void Callers::answer(const PendingOperation& pending, Refusal refusal, Outcome o
     if (refusal == Refusal::kUncertain) {
         context_->notify(Notice::Kind::kUncertain, context_->self(), pending.id.number);
     }
+}
+
+std::optional<std::string_view> Callers::broken_invariant() const {
+    if (!*epoch_) {
+        return first_broken({{acknowledged_ <= storage_->stored_index(),
+                              "an operation of local mode was acknowledged before it was stored"}});
+    }
+    const Epoch& epoch = **epoch_;
+    const std::uint64_t durable = epoch.turns().durable();
+    return first_broken({
+        {acknowledged_ <= durable,
+         "an operation was acknowledged that no replica quorum has stored"},
+        {acknowledged_ <= epoch.applied(), "an operation was acknowledged that was not applied"},
+        {!acknowledged_earlier_ || (epoch.renewed() != 0 && epoch.renewed() <= durable),
+         "an earlier epoch's operation was acknowledged before one of this epoch was durable"},
+    });
 }
 
 }  // namespace cfs::replication

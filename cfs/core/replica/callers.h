@@ -53,6 +53,10 @@ class Callers {
     void fail_all(Obstacle obstacle);
     [[nodiscard]] bool awaits_results() const;
 
+    // The highest log index of this epoch whose operation was answered as done.
+    [[nodiscard]] std::uint64_t acknowledged() const noexcept { return acknowledged_; }
+    [[nodiscard]] std::optional<std::string_view> broken_invariant() const;
+
   private:
     [[nodiscard]] bool lets_callers_wait(Obstacle obstacle) const;
     [[nodiscard]] PendingOperation make(const Change& change, std::uint64_t time);
@@ -78,6 +82,8 @@ class Callers {
     std::uint64_t lost_version_ = 0;  // until the tree has passed it
     std::uint64_t raise_ = 0;         // the number of this epoch's RaiseVersion; 0: none
     bool renewal_asked_ = false;      // in this epoch
+    std::uint64_t acknowledged_ = 0;
+    bool acknowledged_earlier_ = false;  // in this epoch, an operation that an earlier one ordered
 };
 
 }  // namespace cfs::replication

@@ -63,6 +63,7 @@ void Epoch::operation_applied(bool fresh) {
 void Epoch::state_adopted(std::uint64_t log_index, const Position& position) {
     applied_ = log_index + (TOTEM_MUTANT(turn_after_transfer_lost) ? 1 : 0);
     renewed_ = position.epoch == number() ? log_index : 0;
+    adopted_ = log_index;
     following_ = true;
     turns_.forget(log_index);
     want_promise();
@@ -81,17 +82,19 @@ void Epoch::batch_stored(std::uint64_t log_index) noexcept {
     }
 }
 
+bool Epoch::newcomers_are_synced() const {
+    return std::ranges::all_of(newcomers_, [this](NodeId node) { return turns_.synced(node); });
+}
+
 std::optional<std::string_view> Epoch::broken_invariant() const {
-    const auto synced = [this](NodeId node) { return turns_.synced(node); };
     return first_broken({
-        {std::ranges::all_of(newcomers_, synced), "a newcomer is counted without a promise"},
-        {!open_ || turns_.sufficient(), "the epoch is open without a replica quorum"},
         {open_ || turns_.received() == 0, "an operation was received before the epoch opened"},
         {open_ || !learner_, "a learner follows an epoch that is not open"},
         {applied_ == 0 || promise_ != PromiseState::kNone, "applied without a promise"},
         {handed_over_ == 0 || is_promised(), "an operation went to the store before the promise"},
         {stored_ <= handed_over_ && handed_over_ <= applied_, "stored more than was applied"},
         {applied_ <= turns_.received(), "applied more than was received"},
+        {applied_ <= applicable(), "applied an operation that is not ordered"},
         {!following_ || turns_.forgotten() == applied_, "the next operation is not buffered"},
         {renewed_ <= applied_, "renewed by an operation that was not applied"},
     });

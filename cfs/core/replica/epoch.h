@@ -1,9 +1,10 @@
 // Epoch: the proposal that counts in the current exchange round, and how far this replica is in it.
 //
-// Its fields change only through the transitions below, and broken_invariant() checks what is
-// stated beside them. docs/internals/replication.md has the terms.
+// Its fields change only through the transitions below. broken_invariant() and StepInvariants check
+// what is stated beside them. docs/internals/replication.md has the terms.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <set>
@@ -52,6 +53,9 @@ class Epoch {
     [[nodiscard]] std::uint64_t handed_over() const noexcept { return handed_over_; }
     [[nodiscard]] std::uint64_t stored() const noexcept { return stored_; }
     [[nodiscard]] std::uint64_t renewed() const noexcept { return renewed_; }
+    // The log index up to which operations are ordered, here or by a donor.
+    [[nodiscard]] std::uint64_t applicable() const { return std::max(turns_.ordered(), adopted_); }
+    [[nodiscard]] bool newcomers_are_synced() const;
 
     // ---- opening ------------------------------------------------------------------------------
     // Counts a delivered promise. Returns whether it opens the epoch.
@@ -112,6 +116,8 @@ class Epoch {
     std::uint64_t stored_ = 0;
     // The first log index at which the state has an operation of this epoch, or 0. <= applied_.
     std::uint64_t renewed_ = 0;
+    // The log index of the last state that was adopted, or 0.
+    std::uint64_t adopted_ = 0;
 };
 
 // The parts of a replica share it. It is absent until a proposal is delivered.

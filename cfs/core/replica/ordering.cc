@@ -4,6 +4,7 @@
 #include <chrono>
 #include <variant>
 
+#include "cfs/core/replica/invariants.h"
 #include "cfs/core/tree/operation_codec.h"
 #include "totem/core/check.h"
 #include "totem/core/mutant.h"
@@ -245,6 +246,18 @@ void Ordering::report_progress(const Epoch& epoch) {
         report_.news_since = report_.awaited_since = std::nullopt;
         context_->send(*progress);
     }
+}
+
+std::optional<std::string_view> Ordering::broken_invariant(const Epoch& epoch) const {
+    const Progress& sent = report_.sent;
+    return first_broken({
+        {sent.epoch == EpochName{} || (sent.epoch == epoch.name() && epoch.is_promised()),
+         "it has reported progress in an epoch that it has not promised"},
+        {std::max(sent.received, report_.implied) <= epoch.turns().received(),
+         "it has reported more than it has received"},
+        {sent.shown <= epoch.applied(), "it has reported more than it shows"},
+        {sent.durable <= epoch.stored(), "it has reported more than it has stored"},
+    });
 }
 
 }  // namespace cfs::replication

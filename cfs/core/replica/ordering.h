@@ -39,6 +39,7 @@ class Ordering {
         report_ = {};
         rest_ = 0;
     }
+    [[nodiscard]] std::optional<std::string_view> broken_invariant(const Epoch& epoch) const;
 
   private:
     // What this replica has reported of its progress in the current epoch.

@@ -14,6 +14,7 @@
 #include "cfs/core/replica/durable_version.h"
 #include "cfs/core/replica/ordering.h"
 #include "cfs/core/replica/status_tracker.h"
+#include "cfs/core/replica/step_invariants.h"
 #include "cfs/core/replica/vouching.h"
 #include "totem/core/mutant.h"
 
@@ -29,6 +30,7 @@ class Replica::Machine {
         std::visit([this](auto& value) { on(value); }, input);
         const auto* const batch = std::get_if<AllDelivered>(&input);
         pump(batch != nullptr && batch->more);
+        invariants_.after_step(status(), phase_ == Phase::kRunning);
     }
 
     [[nodiscard]] const Status& status() const noexcept { return tracker_.status(); }
@@ -39,8 +41,7 @@ class Replica::Machine {
     }
     [[nodiscard]] const replication::Storage& storage() const noexcept { return storage_; }
     [[nodiscard]] std::optional<std::string_view> broken_invariant() const {
-        const auto broken = epoch_ ? epoch_->broken_invariant() : std::nullopt;
-        return broken || phase_ != Phase::kRunning ? broken : storage_.broken_invariant();
+        return invariants_.broken().text();
     }
 
   private:
@@ -63,7 +64,10 @@ class Replica::Machine {
     void on(const AllDelivered& input) {
         std::ranges::for_each(input.messages, [this](const Delivered& each) { on(each); });
     }
-    void on(const MessagesMissed& /*input*/) { vouching_.messages_missed(); }
+    void on(const MessagesMissed& /*input*/) {
+        vouching_.messages_missed();
+        invariants_.delivered(false);
+    }
     void on(const QuorumIs& input) { group_.on(input); }
     void on(VotingIs& input);
     void on(ForeignAre& input) { group_.on(input); }
@@ -126,6 +130,9 @@ class Replica::Machine {
     replication::StatusTracker tracker_{
         context_,
         {&group_, &exchange_, &proposer_, &catch_up_, &storage_, &epoch_, &override_, &hold_}};
+    replication::StepInvariants invariants_{{&epoch_, &group_, &exchange_.formats(), &storage_,
+                                             &publisher_, &durable_, &callers_, &acceptor_,
+                                             &ordering_}};
 };
 
 // ---- one step -----------------------------------------------------------------------------------
@@ -242,6 +249,7 @@ void Replica::Machine::end_epoch() {
         ordering_.apply_rest(*epoch_);
         storage_.end_epoch();
     }
+    invariants_.end_epoch();
     acceptor_.end_epoch();
     ordering_.end_epoch();
     vouching_.end_round(epoch_);
@@ -295,6 +303,7 @@ void Replica::Machine::on(VotingIs& input) {
 void Replica::Machine::on(const Delivered& input) {
     const NodeId sender = input.sender.node;
     vouching_.delivered(input.vouched);
+    invariants_.delivered(input.vouched);
     if (newer_record_ || group_.newer_format() || !group_.nodes().contains(sender)) {
         return;
     }
@@ -308,6 +317,7 @@ void Replica::Machine::on(const Delivered& input) {
     }
     group_.understood(sender);
     std::visit([&](const auto& value) { handle(sender, value); }, *message);
+    invariants_.handled();
 }
 
 // A member that has used this format in this view uses no other. That would be damage.
@@ -390,6 +400,7 @@ void Replica::Machine::on(Loaded& input) {
     const bool again = std::exchange(phase_, Phase::kRunning) == Phase::kReloading;
     newer_record_ = !record;
     storage_.load(input, record ? *record : PromiseRecord{}, again);
+    invariants_.loaded();
     if (newer_record_) {
         context_.notify(Notice::Kind::kNewerFormat, context_.self(), 0,
                         "the epoch record in the database");

@@ -332,11 +332,11 @@ class Replica {
     [[nodiscard]] std::uint64_t durable_version() const noexcept;
     // The last step has left a message that is about to follow, and worth keeping the token for.
     [[nodiscard]] bool has_more_to_send() const;
+    // The first invariant that any step has broken, with the state at that time.
+    [[nodiscard]] std::optional<std::string_view> broken_invariant() const;
     // For checkers and tests.
     [[nodiscard]] const State& state() const noexcept;
     [[nodiscard]] std::uint64_t promised() const noexcept;
-    // The first invariant that the last step has broken; absent if all hold. A daemon does not ask.
-    [[nodiscard]] std::optional<std::string_view> broken_invariant() const;
 
   private:
     class Machine;  // replica.cc

@@ -5,7 +5,9 @@
 
 #include "totem/core/check.h"
 #include "totem/core/hash.h"
+#include "totem/core/invariant_table.h"
 #include "totem/core/mutant.h"
+#include "totem/core/votes.h"
 
 namespace cfs {
 
@@ -228,6 +230,30 @@ bool Turns::settled(std::uint64_t number) const {
                return each.second.lagging || each.second.shown >= number ||
                       TOTEM_MUTANT(ack_before_shown);
            });
+}
+
+// ---- invariants ---------------------------------------------------------------------------------
+
+bool Turns::quorum_has(std::uint64_t Standing::*what, std::uint64_t number) const {
+    totem::Votes votes{0, voting_.expected};
+    bool breaks_tie = false;
+    for (const Voter& voter : voting_.voters) {
+        const auto member = members_.find(voter.node);
+        if (member != members_.end() && member->second.*what >= number) {
+            votes.held += voter.votes;
+            breaks_tie = breaks_tie || voter.node == voting_.tie_break;
+        }
+    }
+    return votes.is_majority(totem::tie_wins_if(breaks_tie));
+}
+
+std::optional<std::string_view> Turns::broken_invariant() const {
+    return totem::first_broken({
+        {ordered_ <= received_, "ordered more than was received"},
+        {durable_ <= ordered_, "an operation is durable that is not ordered"},
+        {held_.empty() ? held_bytes_ == 0 : held_.back().number == received_,
+         "the buffer does not end with the last operation"},
+    });
 }
 
 }  // namespace cfs

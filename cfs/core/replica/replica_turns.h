@@ -14,6 +14,7 @@
 #include <map>
 #include <optional>
 #include <span>
+#include <string_view>
 #include <vector>
 
 #include "cfs/core/replica/messages.h"
@@ -23,8 +24,7 @@
 
 namespace cfs {
 
-// Invariants: applied-and-forgotten <= ordered() <= received(); durable() <= received(); everything
-// here only grows.
+// durable() <= ordered() <= received(), and each of them only grows.
 class Turns {
   public:
     struct Turn {
@@ -40,9 +40,9 @@ class Turns {
     void add_synced(NodeId node);
     [[nodiscard]] bool synced(NodeId node) const { return members_.contains(node); }
     [[nodiscard]] std::vector<NodeId> synced() const;  // ascending
+    [[nodiscard]] std::size_t synced_count() const noexcept { return members_.size(); }
     // The synced members that have reported progress, and so have the parent. Ascending.
     [[nodiscard]] std::vector<NodeId> reporting() const;
-    [[nodiscard]] bool sufficient() const { return voting_.sufficient(synced()); }
     // Whether the other members that are not lagging, and have received so much, are a replica
     // quorum.
     [[nodiscard]] bool sufficient_without(NodeId node, std::uint64_t received) const;
@@ -82,6 +82,15 @@ class Turns {
     // Durable at a sufficient set, and shown by every synced member that is waited for.
     [[nodiscard]] bool settled(std::uint64_t number) const;
 
+    // For invariants. These count the votes anew, by other code than ordered() and durable() do.
+    [[nodiscard]] bool quorum_has_received(std::uint64_t number) const {
+        return quorum_has(&Standing::received, number);
+    }
+    [[nodiscard]] bool quorum_has_stored(std::uint64_t number) const {
+        return quorum_has(&Standing::durable, number);
+    }
+    [[nodiscard]] std::optional<std::string_view> broken_invariant() const;
+
   private:
     struct Standing {
         std::uint64_t received = 0;  // with this member's chain
@@ -98,6 +107,7 @@ class Turns {
 
     [[nodiscard]] std::optional<std::uint64_t> chain_at(std::uint64_t number) const;
     [[nodiscard]] std::uint64_t sufficient_at(std::uint64_t Standing::*what) const;
+    [[nodiscard]] bool quorum_has(std::uint64_t Standing::*what, std::uint64_t number) const;
     void drop_settled_marks();
 
     Voting voting_;

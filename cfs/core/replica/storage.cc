@@ -265,6 +265,10 @@ std::optional<std::string_view> Storage::broken_invariant() const {
         {!record_.lost || !*epoch_ || (*epoch_)->applied() == 0,
          "the state counts as lost, and follows an epoch"},
         {adopting() || stored_index_ <= position.index, "stored more than the state has"},
+        {busy() || (!unstored_ && stored_index_ == position.index),
+         "the store is idle, and lacks operations of the state"},
+        {record_.lineage.confirmed <= state_.tree().version(),
+         "the confirmed version is above the tree's"},
         {record_.lineage.last_write().position.index <= position.index,
          "the lineage has a write that the state lacks"},
     });
@@ -277,6 +281,9 @@ std::optional<std::string_view> Storage::broken_invariant() const {
         {!epoch.is_promised() || (promised_ == epoch.number() && record_.epoch == epoch.name()),
          "the promise record is of another epoch"},
         {!durable || stored_.epoch == epoch.number(), "the promise counts as stored, and is not"},
+        {epoch.stored() == 0 || adopting() ||
+             position.index - stored_index_ <= epoch.applied() - epoch.stored(),
+         "an operation counts as stored, and is not"},
         {!epoch.is_following() || epoch.applied() != 0 || here() == epoch.proposal().parent,
          "it follows the epoch from another state than the parent"},
         {epoch.renewed() == 0 || position.epoch == epoch.number(),

@@ -55,6 +55,7 @@ struct BacklogTest : ::testing::Test {
                 file.remove();
             }
         }
+        ASSERT_EQ(backlog->broken_invariant().value_or(""), "");
     }
     void add(Batch batch) {
         report.reset();
@@ -198,6 +199,18 @@ TEST_F(BacklogTest, AFileThatTheDatabaseAlreadyHasGoesAfterTheNextCommit) {
     EXPECT_TRUE(fs::exists(file.path()));
     sync_all();
     EXPECT_TRUE(files.has("first") && disk_has_all());
+}
+
+TEST_F(BacklogTest, ABatchThatSkipsRecordsBreaksAnInvariantAndIsStillCommitted) {
+    put("stored");
+    sync();
+    files.put("skipped", "x");
+    static_cast<void>(files.state.take_batch());
+    files.put("next", "x");
+    backlog->add(now, files.state.take_batch());
+    EXPECT_TRUE(std::holds_alternative<Backlog::Commit>(backlog->next(now).value()));
+    EXPECT_TRUE(backlog->broken_invariant().value_or("").starts_with(
+        "a batch does not follow the last record on the disk (reported_index=2 "));
 }
 
 TEST_F(BacklogTest, TheFileIsCompacted) {

@@ -77,6 +77,20 @@ TEST_F(MissedJoins, OfACorosyncThatHasReplacedACrashedTotemd) {
     expect_corosync();
 }
 
+TEST_F(MissedJoins, TheLeasesKeepTheirFirstBrokenInvariant) {
+    install_ring();
+    second_announces(true, true);
+    fabric.run(3 * kTimeout);
+    EXPECT_TRUE(holds_grant());
+    EXPECT_FALSE(leases().broken_invariant());
+    std::vector<totem::Datagram> out;
+    leases().on_ring(fabric.now(), Fabric::kRing.seq - 1, std::array{NodeId{1}}, out);
+    const std::string first(leases().broken_invariant().value_or(""));
+    EXPECT_TRUE(first.starts_with("the ring number went back (now_ns=")) << first;
+    leases().on_ring(fabric.now(), Fabric::kRing.seq - 2, std::array{NodeId{1}}, out);
+    EXPECT_EQ(leases().broken_invariant(), first);
+}
+
 TEST_F(MissedJoins, AJoinOfThatCorosyncLeavesTheLeasesOfTheOldRingOn) {
     fabric.introduce(2);
     install_ring();
