@@ -68,7 +68,9 @@ void Machine::step(ReplicaInput input) {
         acknowledged_ |= done ? static_cast<FileSet>(answer.ticket) : 0;
     }
     saw_override_ = saw_override_ || replica_->status().automatic_override;
-    broken_invariant_ = replica_->broken_invariant().value_or(broken_invariant_);
+    if (const auto broken = replica_->broken_invariant()) {
+        broken_invariant_ = *broken;
+    }
 }
 
 bool Machine::finish_commit() {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -66,7 +67,7 @@ class Machine {
     Disk disk_without_backlog_;
     FileSet acknowledged_ = 0;  // the ticket of a write is its file; that of any other request is 0
     bool saw_override_ = false;
-    std::string_view broken_invariant_;
+    std::string broken_invariant_;
 };
 
 }  // namespace cfs::explorer
