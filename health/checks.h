@@ -16,12 +16,16 @@ namespace health {
 
 using Findings = std::vector<Finding>;
 
+// A change of corosync.conf renews its lock more often than this.
+inline constexpr Millis kLockRenewal = 30'000;
+
 void check_routes(const Facts& facts, Findings& found);
 void check_margins(const Facts& facts, Findings& found);
 void check_settings(const Facts& facts, Findings& found);
 void check_config(const Facts& facts, Findings& found);
 // Needs a running ring daemon.
 void check_quorum(const Facts& facts, Findings& found);
+void check_sleep(const Facts& facts, Findings& found);
 void check_pmxcfs(const Facts& facts, Findings& found);
 void check_files(const Facts& facts, Findings& found);
 void check_host(const Facts& facts, Findings& found);

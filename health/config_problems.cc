@@ -7,8 +7,7 @@ namespace {
 
 // A new file is installed and loaded on all members within this time.
 constexpr Millis kUptake = 10'000;
-// A change renews its lock more often than this, and the next change breaks it after its lifetime.
-constexpr Millis kLockRenewal = 30'000;
+// The next change breaks a lock after this time.
 constexpr Millis kLockLifetime = 120'000;
 
 void check_provider(const Facts& facts, Findings& found) {

@@ -207,6 +207,7 @@ Health assess(const Facts& facts) {
         check_settings(facts, found);
         check_config(facts, found);
         check_quorum(facts, found);
+        check_sleep(facts, found);
     }
     check_pmxcfs(facts, found);
     check_files(facts, found);
