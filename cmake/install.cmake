@@ -10,7 +10,8 @@ foreach(unit totemd cfsd cfsd-backlog wait-quorum quorate-notify quorate-wake)
     configure_file(packaging/systemd/${unit}.service.in packaging/${unit}.service @ONLY)
     install(FILES ${CMAKE_BINARY_DIR}/packaging/${unit}.service DESTINATION ${QUORATE_UNIT_DIR})
 endforeach()
-install(FILES packaging/systemd/quorum.target DESTINATION ${QUORATE_UNIT_DIR})
+install(FILES packaging/systemd/quorum.target packaging/systemd/quorate-suspend.service
+    DESTINATION ${QUORATE_UNIT_DIR})
 install(FILES packaging/completion/pvecm packaging/completion/totem-sim
     DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions)
 install(FILES packaging/prometheus/quorate.rules.yml DESTINATION ${CMAKE_INSTALL_DATADIR}/quorate/prometheus)
@@ -30,6 +31,7 @@ install(FILES packaging/man/totem-sim.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1
 install(DIRECTORY sim/examples DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/quorate)
 install(CODE "set(QUORATE_SBINDIR ${CMAKE_INSTALL_SBINDIR})
 set(QUORATE_LIBEXECDIR ${CMAKE_INSTALL_LIBEXECDIR})
+set(QUORATE_UNIT_DIR ${QUORATE_UNIT_DIR})
 set(QUORATE_MANDIR ${CMAKE_INSTALL_MANDIR})")
 install(SCRIPT cmake/tool_links.cmake)
 

@@ -28,3 +28,10 @@ endif()
 set(link "${CMAKE_INSTALL_PREFIX}/${QUORATE_LIBEXECDIR}/quorate/totemctl-sleep")
 file(CREATE_LINK ../../bin/pvecm "$ENV{DESTDIR}${link}" SYMBOLIC)
 list(APPEND CMAKE_INSTALL_MANIFEST_FILES "${link}")
+
+# Like quorate-wake.service, this unit needs no `systemctl enable`.
+cmake_path(ABSOLUTE_PATH QUORATE_UNIT_DIR BASE_DIRECTORY "${CMAKE_INSTALL_PREFIX}" OUTPUT_VARIABLE units)
+set(link "${units}/sleep.target.wants/quorate-suspend.service")
+file(MAKE_DIRECTORY "$ENV{DESTDIR}${units}/sleep.target.wants")
+file(CREATE_LINK ../quorate-suspend.service "$ENV{DESTDIR}${link}" SYMBOLIC)
+list(APPEND CMAKE_INSTALL_MANIFEST_FILES "${link}")

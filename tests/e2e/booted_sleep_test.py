@@ -28,6 +28,11 @@ chmod +x /usr/sbin/sendmail
 pvecm notify on
 systemctl enable --now load
 """
+SUSPEND = """#!/bin/sh
+systemctl kill -s STOP corosync cfsd
+until rm /run/resume 2>/dev/null; do sleep 0.2; done
+systemctl kill -s CONT corosync cfsd
+"""
 
 
 def nightly_service():
@@ -102,6 +107,22 @@ class DownToOneAndBack(booted_machines.BootedTest):
             names = {step[2] for step in self.steps(node) if step[1] == "counter"}
             self.assertLessEqual(names, set(lab.run(1, "ls", "/etc/pve/nodes/node%d/count" % node).split()))
         harness.record("sleep", "%d nodes" % count, "%d steps of the load, none failed" % len(written))
+
+    def test_a_sleeper_wakes_when_it_resumes(self):
+        """A stand-in for systemd-suspend.service, with its dependencies, stops the daemons until /run/resume exists."""
+        self.lab = lab = self.booted(2)
+        lab.install()
+        lab.form()
+        lab.write(2, "/root/suspend", SUSPEND, "755")
+        for _ in range(2):
+            lab.pvecm(2, "sleep", "-yes")
+            lab.shell(2, "systemd-run --no-block -p Type=oneshot -p Requires=sleep.target -p After=sleep.target "
+                         "/root/suspend")
+            lab.wait_members([1], 30)
+            self.assertIn("asleep", lab.run(1, "cat", CONF))
+            lab.run(2, "touch", "/run/resume")
+            for node in lab.nodes():
+                wait_for("own votes", lambda: not re.search("asleep|own_votes", lab.run(node, "cat", CONF)), 90)
 
     def test_two_nodes(self):
         self.play(2)
