@@ -9,6 +9,7 @@
 #include "pvecm/membership/node_entry.h"
 #include "pvecm/membership/node_list.h"
 #include "pvecm/sleep/preview.h"
+#include "pvecm/sleep/proxmox_notes.h"
 #include "totemctl/health/files_text.h"
 
 namespace pvecm {
@@ -16,10 +17,12 @@ namespace pvecm {
 namespace {
 
 using membership::Error;
+using reconfig::change::Layout;
 using reconfig::change::SleepRequest;
 using totem::NodeId;
 
-// While this file exists, `wake -boot` leaves the node's mark alone. A boot removes it.
+// While this file exists, `wake -boot` leaves the node's mark alone. A boot removes it, and
+// so does quorate-suspend.service at a resume.
 std::string wake_done_path(const Context& context) { return context.lock_path + ".wake-done"; }
 
 totem::Result<NodeId, std::string> listed_node(const SleepState& state, const std::string& word) {
@@ -59,43 +62,67 @@ totem::Result<SleepRequest, std::string> request_to_sleep(const SleepState& stat
     return SleepRequest{.sleeps = *node, .keeper = *keeper};
 }
 
-// The keeper that was shown is the one that gets the votes.
-Error confirm_sleep(Context& context, const SleepState& state, SleepRequest& request, bool yes) {
-    const auto target = sleep_target(state.layout, request, state.seen);
+// Returns the layout that it has shown. The keeper in it is the one that gets the votes.
+Layout show_plan(Context& context, const SleepState& state, SleepRequest& request) {
+    Layout target = sleep_target(state.layout, request, state.seen);
     for (const auto& [id, node] : target.nodes) {
         request.keeper = node.own_votes ? id : request.keeper;
     }
     context.out << sleep_preview(context, state, target, request.sleeps) << std::flush;
-    if (yes ||
-        membership::user_agrees(context, "Put " + state.names.at(request.sleeps) + " to sleep?")) {
-        return std::nullopt;
+    return target;
+}
+
+// Another node may run `sleep` at the same time, so a plan holds only under the cluster's lock.
+// A user is asked before that, since the answer may take long. With -yes, it is shown under it.
+Error carry_out(Context& context, const Values& values, SleepRequest request) {
+    SleepChange change(context, [&request](const SleepState&) { return request; });
+    const auto first = change.await_step();
+    if (!first) {
+        return first.error();
     }
-    return context.interactive ? "nothing was changed" : "nothing was changed: give -yes to agree";
+    const std::string name = first->state.names.at(request.sleeps);
+    std::optional<Layout> agreed;
+    if (first->write && !values.flag("yes")) {
+        agreed = show_plan(context, first->state, request);
+        if (!membership::user_agrees(context, "Put " + name + " to sleep?")) {
+            return context.interactive ? "nothing was changed"
+                                       : "nothing was changed: give -yes to agree";
+        }
+    }
+    if (request.sleeps == first->state.seen.self && !std::ofstream(wake_done_path(context))) {
+        return "cannot write '" + wake_done_path(context) + '\'';
+    }
+    return change.run(context.out, [&](const SleepState& state) -> Error {
+        if (const auto valid = request_to_sleep(state, values); !valid) {
+            return valid.error();
+        }
+        if (values.flag("yes")) {
+            show_plan(context, state, request);
+        } else if (agreed != sleep_target(state.layout, request, state.seen)) {
+            return "another command has changed the cluster meanwhile, so this one changed "
+                   "nothing. Repeat it to see the new votes";
+        }
+        context.out << "Leave " << name << " on until this ends. If it is interrupted, repeat it.\n"
+                    << std::flush;
+        return std::nullopt;
+    });
 }
 
 Error put_to_sleep(Context& context, const Values& values) {
     const auto state = SleepState::read(context);
-    auto request = state ? request_to_sleep(*state, values) : totem::Unexpected{state.error()};
+    const auto request =
+        state ? request_to_sleep(*state, values) : totem::Unexpected{state.error()};
     if (Error error = request ? sleep_refusal(context, *state) : request.error()) {
         return error;
     }
-    const auto first = SleepChange(context, *request).await_step();
-    if (!first) {
-        return first.error();
-    }
-    if (Error error = first->write
-                          ? confirm_sleep(context, first->state, *request, values.flag("yes"))
-                          : std::nullopt) {
+    if (Error error = carry_out(context, values, *request)) {
         return error;
     }
-    if (request->sleeps == state->seen.self && !std::ofstream(wake_done_path(context))) {
-        return "cannot write '" + wake_done_path(context) + '\'';
-    }
-    if (Error error = SleepChange(context, *request).run(context.out)) {
-        return error;
+    if (const auto now = SleepState::read(context)) {
+        context.out << paragraphs_text(name_lookup_notes(context, *now));
     }
     context.out << state->names.at(request->sleeps)
-                << " is asleep, and may be switched off. It wakes at its next boot.\n";
+                << " is asleep, and may be switched off. It wakes when it boots or resumes.\n";
     return std::nullopt;
 }
 
@@ -170,7 +197,7 @@ Command sleep_command() {
         "sleep",
         "Let a node, by default this one, be switched off while the others keep quorum. If they "
         "would lack a majority, one of them, the keeper, gets extra votes. This switches "
-        "nothing off. The node wakes by itself at its next boot.",
+        "nothing off. The node wakes by itself when it boots or resumes.",
         {.options = {{"keeper", Format::kAddress, "The node that gets the extra votes."},
                      {"yes", Format::kFlag, "Do not ask for confirmation."}},
          .rest = "node"},
@@ -181,7 +208,7 @@ Command wake_command() {
     return {
         "wake",
         "End the sleep of a running node, by default this one, and take back the keeper's extra "
-        "votes. A node that boots does this by itself.",
+        "votes. A node that boots or resumes does this by itself.",
         {.options = {{"boot", Format::kFlag,
                       "Keep trying until it is done, as quorate-wake.service does."}},
          .rest = "node"},

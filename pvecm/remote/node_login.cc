@@ -88,4 +88,22 @@ totem::Result<RemoteHost, std::string> log_in_to_node(const Context& context,
     return totem::Unexpected{errors};
 }
 
+std::optional<int> exit_status_on_node(Context& context, const std::string& name,
+                                       const std::vector<std::string>& addresses,
+                                       const std::vector<std::string>& words) {
+    constexpr int kSshFailed = 255;
+    for (const std::string& target : login_targets(context, name, addresses)) {
+        const Login login(target, login_options(context, name));
+        std::vector<std::string> command = login.ssh_options();
+        command.insert(command.begin(), {"ssh", "-o", "BatchMode=yes", "-o", "ConnectTimeout=5"});
+        command.insert(command.end(), {"-l", "root", "--", target});
+        command.insert(command.end(), words.begin(), words.end());
+        const auto done = run_for_output(command, std::chrono::seconds{15});
+        if (done && done->status != kSshFailed) {
+            return done->status;
+        }
+    }
+    return std::nullopt;
+}
+
 }  // namespace pvecm

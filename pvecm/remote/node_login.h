@@ -25,4 +25,10 @@ using HostCheck = std::function<std::optional<std::string>(RemoteHost&)>;
     const Context& context, const std::string& name, const std::vector<std::string>& targets,
     const HostCheck& check = {});
 
+// Runs a command there over ssh, which asks the user nothing. `words` must be safe for a shell.
+// None if no target lets it in within seconds.
+[[nodiscard]] std::optional<int> exit_status_on_node(Context& context, const std::string& name,
+                                                     const std::vector<std::string>& addresses,
+                                                     const std::vector<std::string>& words);
+
 }  // namespace pvecm

@@ -1,13 +1,7 @@
 #include "pvecm/sleep/preview.h"
 
-#include <filesystem>
-#include <fstream>
-#include <sstream>
-#include <system_error>
-#include <vector>
-
-#include "pvecm/membership/node_directory.h"
 #include "pvecm/screen.h"
+#include "pvecm/sleep/proxmox_notes.h"
 
 namespace pvecm {
 
@@ -47,26 +41,6 @@ std::string option_refusals(const totem::config::QuorumConfig& file, const MapKe
 bool all_members_know_sleep(Context& context) {
     const auto keys = context.cluster.keys("runtime.sleep_supported");
     return keys && !keys->empty() && keys->begin()->second == "1";
-}
-
-// Such as "vm:100, ct:101". In resources.cfg, a line such as "vm: 100" begins each.
-std::string ha_guests_of(const Context& context, const std::string& node) {
-    std::ifstream resources(membership::mount_of(context) / "ha" / "resources.cfg");
-    std::string guests;
-    for (std::string line; std::getline(resources, line);) {
-        const bool vm = line.starts_with("vm:");
-        std::uint32_t id = 0;
-        if ((!vm && !line.starts_with("ct:")) || !(std::istringstream(line.substr(3)) >> id)) {
-            continue;
-        }
-        std::error_code ignored;
-        const auto directory =
-            membership::node_directory(context, node) / (vm ? "qemu-server" : "lxc");
-        if (std::filesystem::exists(directory / (std::to_string(id) + ".conf"), ignored)) {
-            guests += (guests.empty() ? "" : ", ") + line.substr(0, 3) + std::to_string(id);
-        }
-    }
-    return guests;
 }
 
 std::string price_text(const Context& context, const SleepState& state,
@@ -114,20 +88,13 @@ std::optional<std::string> sleep_refusal(Context& context, const SleepState& sta
 
 std::string sleep_preview(const Context& context, const SleepState& state,
                           const change::Layout& target, totem::NodeId sleeper) {
-    const std::string& name = state.names.at(sleeper);
-    std::vector<std::string> paragraphs{"Votes now:  " + state.votes_text(state.layout),
-                                        "Votes then: " + state.votes_text(target),
-                                        price_text(context, state, target)};
-    if (const std::string guests = ha_guests_of(context, name); !guests.empty()) {
-        paragraphs.push_back(name + " has these HA guests: " + guests +
-                             ". Migrate or stop them first, or HA's shutdown policy decides.");
-    }
-    std::error_code ignored;
-    if (std::filesystem::exists(membership::mount_of(context) / "ceph.conf", ignored)) {
-        paragraphs.emplace_back(
-            "Warning: Ceph is configured. It has a quorum of its own, and its storage stops if too "
-            "many monitors or OSDs are off.");
-    }
+    return paragraphs_text({"Votes now:  " + state.votes_text(state.layout),
+                            "Votes then: " + state.votes_text(target),
+                            price_text(context, state, target)}) +
+           paragraphs_text(shutdown_notes(context, state.names.at(sleeper)));
+}
+
+std::string paragraphs_text(const std::vector<std::string>& paragraphs) {
     std::string text;
     for (const std::string& paragraph : paragraphs) {
         for (const std::string& line : wrapped(paragraph, 79, 0)) {

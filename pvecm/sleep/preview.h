@@ -3,6 +3,7 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "pvecm/sleep/sleep_change.h"
 
@@ -15,5 +16,8 @@ namespace pvecm {
 [[nodiscard]] std::string sleep_preview(const Context& context, const SleepState& state,
                                         const reconfig::change::Layout& target,
                                         totem::NodeId sleeper);
+
+// Wrapped for a terminal.
+[[nodiscard]] std::string paragraphs_text(const std::vector<std::string>& paragraphs);
 
 }  // namespace pvecm

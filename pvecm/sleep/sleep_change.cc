@@ -113,7 +113,7 @@ totem::Result<SleepChange::Step, std::string> SleepChange::await_step() {
     }
 }
 
-SleepChange::Error SleepChange::run(std::ostream& progress) {
+SleepChange::Error SleepChange::run(std::ostream& progress, Review review) {
     const auto unfinished = [this](const std::string& error) {
         return error +
                (wrote_ ? "\nThe change is unfinished. Repeat the command to finish it" : "");
@@ -135,6 +135,9 @@ SleepChange::Error SleepChange::run(std::ostream& progress) {
         }
         if (!held) {
             continue;
+        }
+        if (Error error = review ? std::exchange(review, {})(step->state) : std::nullopt) {
+            return error;
         }
         edit_sleep_keys(step->state, *step->write);
         const auto written = step->state.file.commit();

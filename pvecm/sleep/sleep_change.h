@@ -45,8 +45,10 @@ class SleepChange {
     };
     // Waits until the next file may be written. It changes nothing.
     [[nodiscard]] totem::Result<Step, std::string> await_step();
+    // Called before the first write, when no other command can change the file any more.
+    using Review = std::function<Error(const SleepState&)>;
     // Does all steps, and prints a line for each.
-    [[nodiscard]] Error run(std::ostream& progress);
+    [[nodiscard]] Error run(std::ostream& progress, Review review = {});
 
   private:
     Context& context_;

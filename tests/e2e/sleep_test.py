@@ -45,6 +45,9 @@ class SleepTest(changes.ChangeTest):
     def said(self, node, *words):
         return " ".join(self.lab.attempt(node, "pvecm", *words)[1].split())
 
+    def warnings(self, node):
+        return [warning["cause"] for warning in json.loads(self.said(node, "explain", "-json"))["warnings"]]
+
     def watch_quorum(self, node):
         self.lab.lab("start", str(node), "watch%d" % node, harness.client("quorum_watch"))
         harness.wait_text("the watcher", lambda: self.lab.log_of("watch%d" % node), "quorate yes")
@@ -59,10 +62,19 @@ class Sleeping(SleepTest):
         self.watch_quorum(1)
         lab.shell(1, """cd /etc/pve; mkdir -p ha nodes/node3/qemu-server nodes/node3/lxc nodes/node1/lxc
             touch ceph.conf nodes/node3/qemu-server/{100,102}.conf nodes/node3/lxc/101.conf nodes/node1/lxc/103.conf
-            printf 'vm: 100\\r\\n\\tstate started\\n\\nct: 103\\n\\nct:101' >ha/resources.cfg""")
+            printf 'vm: 100\\r\\n\\tstate started\\n\\nvm: 102\\n\\tstate ignored\\n' >ha/resources.cfg
+            printf '\\nct: 103\\n\\nct:101' >>ha/resources.cfg""")
         said = " ".join(self.refused(1, "sleep", "node3").split())
-        for text in ("No keeper is needed", "HA guests: vm:100, ct:101.", "Ceph", "give -yes"):
+        for text in ("No keeper is needed", "HA guests: vm:100, ct:101.", "HA fences node3", "Ceph", "give -yes"):
             self.assertIn(text, said)
+        for line, text in (("ha: shutdown_policy=migrate", "HA moves them back"),
+                           ("\ufeffha:shutdown_policy=freeze\r", "they stay off until node3 returns"),
+                           ("ha: shutdown_policy=failover", "'failover', a poweroff stops them"),
+                           ("ha: shutdown_policy=typo", "'conditional', a poweroff stops them"),
+                           ("# ha: shutdown_policy=freeze", "'conditional', a poweroff stops them")):
+            lab.write(1, "/run/datacenter.cfg", line + "\nkeyboard: de\n")
+            lab.shell(1, "cp /run/datacenter.cfg /etc/pve")
+            self.assertIn(text, self.said(1, "sleep", "node3"))
         self.assertEqual(self.votes(1), "1 1 1")
         self.switch_off(3)
         lab.wait_members([1, 2], 10)
@@ -117,6 +129,48 @@ class Sleeping(SleepTest):
         self.wait_votes([1, 2], "1z 2k 1 1z")
         self.assert_kept_quorum(1)
 
+    def test_two_nodes_sleep_at_once(self):
+        lab = self.start(3, token=1000)
+        lab.shell(1, "mkdir -p /etc/pve/priv/lock/nodelist")
+        commands = [lab.background(node, "sh", "-c", "pvecm sleep -yes >/run/said 2>&1") for node in (2, 3)]
+        for node in (2, 3):
+            wait_for("the wait for the lock", lambda: "acquire" in lab.attempt(node, "cat", "/run/said")[1], 30)
+        lab.shell(1, "rmdir /etc/pve/priv/lock/nodelist")
+        harness.finish(commands, 90)
+        plans = [re.findall(r"No keeper is needed|The keeper is \w+", lab.run(node, "cat", "/run/said"))
+                 for node in (2, 3)]
+        self.assertEqual(sorted(plans), [["No keeper is needed"], ["The keeper is node1"]])
+        self.assertEqual(self.votes(1), "4k 1z 1z")
+        self.check_names_of_sleepers()
+
+    def check_names_of_sleepers(self):
+        lab = self.lab
+        lab.shell(1, "touch /etc/pve/pve-root-ca.pem")
+        self.assertNotIn("hostname lookup", self.said(2, "sleep"))
+        lab.shell(1, "grep -v node3 /etc/hosts >/run/hosts; mount --bind /run/hosts /etc/hosts")
+        for node in (1, 2):
+            self.assertIn("node1 cannot resolve node3. ", self.said(node, "sleep", "node2"))
+        lab.write(2, TOOLS + "/ssh", "#!/bin/sh\nexit 255\n", "755")
+        self.assertRegex(self.said(2, "sleep"), "Could not ask node1 .* node2 is asleep")
+
+    def test_an_outdated_plan_and_an_interrupted_command(self):
+        lab = self.start(3, token=1000)
+        asked = lab.background(2, "sh", "-c", """(until [ -e /run/agree ]; do sleep 0.1; done; echo y) |
+            script -qefc 'pvecm sleep' /run/said""")
+        wait_for("the question", lambda: "to sleep?" in lab.attempt(2, "cat", "/run/said")[1], 30)
+        lab.pvecm(3, "sleep", "-yes")
+        lab.run(2, "touch", "/run/agree")
+        self.assertIn("this one changed nothing", asked.communicate(timeout=60)[0])
+        self.assertEqual((asked.returncode, self.votes(1)), (255, "1 1 1z"))
+
+        lab.shell(2, """pvecm sleep -yes >/run/said & until grep -q ^version /run/said; do sleep 0.02; done
+            kill $!""")
+        self.assertIn("If it is interrupted, repeat it", lab.run(2, "cat", "/run/said"))
+        wait_for("the warning", lambda: "unfinished_sleep" in self.warnings(1), 60)
+        self.assertRegex(self.said(1, "explain"), "'pvecm sleep' was interrupted, repeat it .* pvecm wake")
+        lab.pvecm(1, "wake")
+        self.assertEqual((self.votes(1), self.warnings(1)), ("1 1 1z", []))
+
     def test_refusals(self):
         lab = self.start(2, token=1000, quorum="  two_node: 1\n  expected_votes: 2\n")
         self.assertRegex(self.refused(1, "sleep", "-yes"), "Remove two_node .*\n- Remove expected_votes")
@@ -170,6 +224,16 @@ class Troubles(SleepTest):
             self.assertGreater(count, 2)
             self.assertEqual(self.votes(1), votes)
         self.assert_one_cluster([1, 2])
+
+    def test_a_sleeper_that_is_not_switched_off(self):
+        lab = self.start(2, token=1000)
+        lab.pvecm(2, "sleep", "-yes")
+        since = harness.now()
+        wait_for("the warning", lambda: "still_asleep" in self.warnings(1), 700)
+        self.assertGreater(harness.now() - since, 580)
+        self.assertRegex(self.said(2, "explain"), "node2 went to sleep but still runs.* pvecm wake")
+        lab.pvecm(2, "wake")
+        self.assertEqual(self.warnings(1), [])
 
     def test_slow_disks(self):
         lab = self.start(3, token=3000, transport="knet", quorum="  files_follow_quorum: yes\n")

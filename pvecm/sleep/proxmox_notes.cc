@@ -1,0 +1,159 @@
+#include "pvecm/sleep/proxmox_notes.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <fstream>
+#include <optional>
+#include <sstream>
+#include <system_error>
+
+#include "pvecm/membership/node_directory.h"
+#include "pvecm/remote/node_login.h"
+
+namespace pvecm {
+
+namespace {
+
+bool mount_has(const Context& context, const std::filesystem::path& path) {
+    std::error_code ignored;
+    return std::filesystem::exists(membership::mount_of(context) / path, ignored);
+}
+
+// The words of each line, where ':', ',' and '=' separate words too.
+std::vector<std::vector<std::string>> words_by_line(const std::filesystem::path& path) {
+    std::vector<std::vector<std::string>> lines;
+    std::ifstream file(path);
+    for (std::string line; std::getline(file, line);) {
+        line.erase(0, line.find_first_not_of("\xEF\xBB\xBF"));  // a byte order mark
+        std::ranges::replace_if(
+            line, [](char c) { return c == ':' || c == ',' || c == '='; }, ' ');
+        std::istringstream stream(line);
+        std::vector<std::string>& words = lines.emplace_back();
+        for (std::string word; stream >> word;) {
+            words.push_back(word);
+        }
+    }
+    return lines;
+}
+
+// Such as "vm:100, ct:101". In resources.cfg, a line such as "vm: 100" begins each.
+std::string ha_guests_of(const Context& context, const std::string& node) {
+    std::string guests;
+    std::size_t before_this = 0;
+    for (const auto& words : words_by_line(membership::mount_of(context) / "ha/resources.cfg")) {
+        if (words == std::vector<std::string>{"state", "ignored"}) {
+            guests.resize(before_this);
+        }
+        if (words.size() != 2 || (words[0] != "vm" && words[0] != "ct")) {
+            continue;
+        }
+        before_this = guests.size();
+        const std::string directory = words[0] == "vm" ? "/qemu-server/" : "/lxc/";
+        if (parse_decimal(words[1]) &&
+            mount_has(context, ("nodes/" + node).append(directory).append(words[1]) + ".conf")) {
+            guests += (guests.empty() ? "" : ", ") + words[0] + ':' + words[1];
+        }
+    }
+    return guests;
+}
+
+// From a line such as "ha: shutdown_policy=migrate". HA takes an unknown policy for its default.
+std::string shutdown_policy(const Context& context) {
+    std::string policy;
+    for (const auto& words : words_by_line(membership::mount_of(context) / "datacenter.cfg")) {
+        const auto key = std::ranges::find(words, "shutdown_policy");
+        if (words.end() - key >= 2 && words.front() == "ha") {
+            policy = key[1];
+        }
+    }
+    return policy == "migrate" || policy == "freeze" || policy == "failover" ? policy
+                                                                             : "conditional";
+}
+
+std::string policy_text(const std::string& policy, const std::string& node) {
+    if (policy == "migrate") {
+        return "its shutdown waits until HA has migrated those that run. HA moves them back when " +
+               node + " returns.";
+    }
+    if (policy == "freeze") {
+        return "its shutdown stops them, and they stay off until " + node + " returns.";
+    }
+    return "a poweroff stops them. Minutes later HA fences " + node +
+           ", reports that by mail, and moves them to another node for good. To avoid that, "
+           "migrate them first, or write 'ha: shutdown_policy=migrate' into "
+           "/etc/pve/datacenter.cfg.";
+}
+
+// None if `node` cannot be asked.
+std::optional<bool> resolves_on(Context& context, const SleepState& state, totem::NodeId node,
+                                const std::string& name) {
+    if (node == state.seen.self) {
+        return !context.host.look_up(name).empty();
+    }
+    std::vector<std::string> addresses;
+    for (const auto& [link, address] : state.layout.nodes.at(node).addresses) {
+        addresses.push_back(address);
+    }
+    constexpr int kNotFound = 2;  // as getent(1) exits
+    const auto status =
+        exit_status_on_node(context, state.names.at(node), addresses, {"getent", "hosts", name});
+    return status == 0 || status == kNotFound ? std::optional(status == 0) : std::nullopt;
+}
+
+// Empty if `node` resolves the name of every sleeper.
+std::string lookup_note(Context& context, const SleepState& state, totem::NodeId node) {
+    const std::string& host = state.names.at(node);
+    const std::string harm = " After a reboot of " + host +
+                             ", Join Information there fails with 'hostname lookup failed'";
+    reconfig::change::Nodes unknown;
+    for (const totem::NodeId sleeper : state.layout.sleepers()) {
+        const std::string& name = state.names.at(sleeper);
+        const auto found = !is_node_name(name) ? true : resolves_on(context, state, node, name);
+        if (!found) {
+            return ("Could not ask " + host).append(" over ssh for the sleepers' names.") + harm +
+                   " unless it can resolve them.";
+        }
+        if (!*found) {
+            unknown.push_back(sleeper);
+        }
+    }
+    return unknown.empty()
+               ? ""
+               : "Warning: " + host + " cannot resolve " + names_text(unknown, state.names) + '.' +
+                     harm + ". Add each name to /etc/hosts on " + host + '.';
+}
+
+}  // namespace
+
+std::vector<std::string> shutdown_notes(const Context& context, const std::string& node) {
+    std::vector<std::string> notes;
+    if (const std::string guests = ha_guests_of(context, node); !guests.empty()) {
+        const std::string policy = shutdown_policy(context);
+        notes.push_back(node + " has these HA guests: " + guests + ". With the shutdown_policy '" +
+                        policy + "', " + policy_text(policy, node));
+    }
+    if (mount_has(context, "ceph.conf")) {
+        notes.emplace_back(
+            "Warning: Ceph is configured. It has a quorum of its own, and its storage stops if too "
+            "many monitors or OSDs are off.");
+    }
+    return notes;
+}
+
+std::vector<std::string> name_lookup_notes(Context& context, const SleepState& state) {
+    std::vector<std::string> notes;
+    // Every Proxmox VE cluster has this file, under pmxcfs and under cfsd.
+    if (!mount_has(context, "pve-root-ca.pem")) {
+        return notes;
+    }
+    const reconfig::change::Nodes awake = state.seen.online(state.layout.awake());
+    for (const totem::NodeId node : awake) {
+        if (state.layout.nodes.at(node).own_votes || awake.size() == 1) {
+            notes.push_back(lookup_note(context, state, node));
+        }
+    }
+    std::erase(notes, "");
+    return notes;
+}
+
+}  // namespace pvecm
