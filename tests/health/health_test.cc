@@ -5,10 +5,10 @@
 
 #include <gtest/gtest.h>
 
-#include "health/checks.h"
 #include "health/margins.h"
 #include "health/ping_loss.h"
 #include "health/redundancy.h"
+#include "tests/health/clusters.h"
 
 namespace health::health_test {
 namespace {
@@ -16,48 +16,6 @@ namespace {
 using namespace std::chrono_literals;
 using Result = Outlook::Result;
 
-// A healthy cluster with cfsd, seen from node 1.
-Facts cluster_of(std::uint32_t count, std::int64_t device_votes = 0) {
-    const std::int64_t votes = count + device_votes;
-    Facts facts{.self = NodeId{1}, .ring = Presence::kRunning, .recording = true};
-    facts.present.self = facts.self;
-    facts.votes = {true, true, votes, votes / 2 + 1, votes, votes, device_votes};
-    facts.votes.tie_break = NodeId{1};
-    for (std::uint32_t node = 1; node <= count; ++node) {
-        facts.nodes.push_back(
-            {NodeId{node}, "", 1, true, device_votes == 0 ? Device::kNone : Device::kVotes});
-        facts.replicas.push_back({NodeId{node}, Presence::kRunning, "none"});
-    }
-    return facts;
-}
-
-Facts without_last(Facts facts) {
-    facts.nodes.at(facts.replicas.size() - 1).member = false;
-    facts.replicas.pop_back();
-    facts.votes.quorate = --facts.votes.present >= facts.votes.needed;
-    return facts;
-}
-
-// "cause/variant NODES!: NODE command; ...", where "!" marks a critical one.
-std::string listed(const std::vector<Finding>& findings) {
-    std::string text;
-    for (const Finding& finding : findings) {
-        text.append(text.empty() ? "" : "; ").append(finding.past ? "past " : "");
-        text.append(problem_of(finding).name).append(finding.variant.empty() ? "" : "/");
-        text += finding.variant + ' ';
-        for (const NodeId node : finding.nodes) {
-            text += std::to_string(raw(node));
-        }
-        text += finding.severity == Severity::kCritical ? "!" : "";
-        for (const Step& step : finding.remedy) {
-            text += ": " + std::to_string(raw(step.node)) + ' ' + step.command;
-        }
-    }
-    return text;
-}
-
-std::string problems_of(const Facts& facts) { return listed(assess(facts).problems); }
-std::string warnings_of(const Facts& facts) { return listed(assess(facts).warnings); }
 Result without(const Facts& facts, std::uint32_t node) {
     return outlook_without(facts, NodeId{node}).result;
 }
@@ -76,57 +34,6 @@ TEST(Health, ABrokenInvariantIsCriticalAndBlocksNoStart) {
               "broken_invariant/totemd 1!: 1 systemctl restart totemd; "
               "broken_invariant 1!: 1 systemctl restart cfsd");
     EXPECT_EQ(assess(facts).blocker(), nullptr);
-}
-
-// Node 1 is the keeper, with `votes`. The last `sleepers` of three nodes are asleep, and still run.
-Facts with_keeper(std::int64_t votes, std::size_t sleepers) {
-    Facts facts = cluster_of(3);
-    const std::int64_t all = votes + 2;
-    facts.votes = {true, true, all, all / 2 + 1, all, all};
-    facts.nodes[0].votes = votes;
-    facts.nodes[0].keeper = votes > 1;
-    for (std::size_t node = 3 - sleepers; node < 3; ++node) {
-        facts.nodes[node].asleep = true;
-    }
-    facts.config.unchanged_for = 60'000;
-    facts.locks = {{"nodelist", -1}};
-    return facts;
-}
-
-TEST(Health, ASleeperThatHasStayedAMemberForTenMinutesIsAWarning) {
-    Facts facts = with_keeper(4, 2);
-    facts.config.unchanged_for = 599'000;
-    EXPECT_EQ(warnings_of(facts), "");
-    facts.config.unchanged_for = 600'000;
-    EXPECT_EQ(warnings_of(facts), "still_asleep 23: 2 pvecm wake: 3 pvecm wake");
-    EXPECT_EQ(warnings_of(without_last(without_last(facts))), "");
-
-    facts.has_pvecm = false;
-    facts.present.events = {{.kind = Kind::kPeer, .node = facts.self, .time = 9'000'000}};
-    facts.records = {facts.self, {{.kind = Kind::kMembership, .node = facts.self}}};
-    facts.records.events[0].time = 8'401'000;
-    facts.records.events[0].joined = {NodeId{3}};
-    EXPECT_EQ(warnings_of(facts), "still_asleep 2: 2 totemctl wake");
-    facts.records.events[0].time = 8'399'000;
-    EXPECT_EQ(warnings_of(facts), "still_asleep 23: 2 totemctl wake: 3 totemctl wake");
-}
-
-TEST(Health, VotesThatNoSleeperNeedsAreAWarningOnceNoCommandRuns) {
-    for (const Facts& facts : {with_keeper(1, 1), with_keeper(3, 2), with_keeper(4, 2)}) {
-        EXPECT_EQ(warnings_of(facts), "");
-    }
-    for (Facts facts : {with_keeper(2, 0), with_keeper(2, 1), with_keeper(5, 2)}) {
-        EXPECT_EQ(warnings_of(facts), "unfinished_sleep 1: 1 pvecm wake");
-        facts.locks = {{"nodelist", 20'000}};
-        EXPECT_EQ(warnings_of(facts), "");
-        facts.locks.clear();
-        facts.config.unchanged_for = 5000;
-        EXPECT_EQ(warnings_of(facts), "");
-    }
-    // The keeper needs its votes while a node that is awake is missing.
-    Facts facts = with_keeper(3, 0);
-    facts.nodes[1].asleep = true;
-    EXPECT_FALSE(has(assess(without_last(facts)).warnings, Cause::kUnfinishedSleep));
 }
 
 TEST(Health, AProblemIsCriticalOnlyOnItsOwnNode) {

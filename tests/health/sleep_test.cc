@@ -1,0 +1,62 @@
+// The warnings about sleepers and their keeper.
+#include <gtest/gtest.h>
+
+#include "health/checks.h"
+#include "tests/health/clusters.h"
+
+namespace health::health_test {
+namespace {
+
+// Node 1 is the keeper, with `votes`. The last `sleepers` of three nodes are asleep, and still run.
+Facts with_keeper(std::int64_t votes, std::size_t sleepers) {
+    Facts facts = cluster_of(3);
+    const std::int64_t all = votes + 2;
+    facts.votes = {true, true, all, all / 2 + 1, all, all};
+    facts.nodes[0].votes = votes;
+    facts.nodes[0].keeper = votes > 1;
+    for (std::size_t node = 3 - sleepers; node < 3; ++node) {
+        facts.nodes[node].asleep = true;
+    }
+    facts.config.unchanged_for = 60'000;
+    facts.locks = {{"nodelist", -1}};
+    return facts;
+}
+
+TEST(Health, ASleeperThatHasStayedAMemberForTenMinutesIsAWarning) {
+    Facts facts = with_keeper(4, 2);
+    facts.config.unchanged_for = 599'000;
+    EXPECT_EQ(warnings_of(facts), "");
+    facts.config.unchanged_for = 600'000;
+    EXPECT_EQ(warnings_of(facts), "still_asleep 23: 2 pvecm wake: 3 pvecm wake");
+    EXPECT_EQ(warnings_of(without_last(without_last(facts))), "");
+
+    facts.has_pvecm = false;
+    facts.present.events = {{.kind = Kind::kPeer, .node = facts.self, .time = 9'000'000}};
+    facts.records = {facts.self, {{.kind = Kind::kMembership, .node = facts.self}}};
+    facts.records.events[0].time = 8'401'000;
+    facts.records.events[0].joined = {NodeId{3}};
+    EXPECT_EQ(warnings_of(facts), "still_asleep 2: 2 totemctl wake");
+    facts.records.events[0].time = 8'399'000;
+    EXPECT_EQ(warnings_of(facts), "still_asleep 23: 2 totemctl wake: 3 totemctl wake");
+}
+
+TEST(Health, VotesThatNoSleeperNeedsAreAWarningOnceNoCommandRuns) {
+    for (const Facts& facts : {with_keeper(1, 1), with_keeper(3, 2), with_keeper(4, 2)}) {
+        EXPECT_EQ(warnings_of(facts), "");
+    }
+    for (Facts facts : {with_keeper(2, 0), with_keeper(2, 1), with_keeper(5, 2)}) {
+        EXPECT_EQ(warnings_of(facts), "unfinished_sleep 1: 1 pvecm wake");
+        facts.locks = {{"nodelist", 20'000}};
+        EXPECT_EQ(warnings_of(facts), "");
+        facts.locks.clear();
+        facts.config.unchanged_for = 5000;
+        EXPECT_EQ(warnings_of(facts), "");
+    }
+    // The keeper needs its votes while a node that is awake is missing.
+    Facts facts = with_keeper(3, 0);
+    facts.nodes[1].asleep = true;
+    EXPECT_FALSE(has(assess(without_last(facts)).warnings, Cause::kUnfinishedSleep));
+}
+
+}  // namespace
+}  // namespace health::health_test
