@@ -95,8 +95,9 @@ std::optional<bool> resolves_on(Context& context, const SleepState& state, totem
         addresses.push_back(address);
     }
     constexpr int kNotFound = 2;  // as getent(1) exits
-    const auto status =
-        exit_status_on_node(context, state.names.at(node), addresses, {"getent", "hosts", name});
+    const int status =
+        exit_status_on_node(context, state.names.at(node), addresses, {"getent", "hosts", name})
+            .value_or(-1);
     return status == 0 || status == kNotFound ? std::optional(status == 0) : std::nullopt;
 }
 
@@ -105,13 +106,14 @@ std::string lookup_note(Context& context, const SleepState& state, totem::NodeId
     const std::string& host = state.names.at(node);
     const std::string harm = " After a reboot of " + host +
                              ", Join Information there fails with 'hostname lookup failed'";
+    std::string unasked = "Could not ask " + host + " over ssh for the sleepers' names." + harm +
+                          " unless it can resolve them.";
     reconfig::change::Nodes unknown;
     for (const totem::NodeId sleeper : state.layout.sleepers()) {
         const std::string& name = state.names.at(sleeper);
         const auto found = !is_node_name(name) ? true : resolves_on(context, state, node, name);
         if (!found) {
-            return ("Could not ask " + host).append(" over ssh for the sleepers' names.") + harm +
-                   " unless it can resolve them.";
+            return unasked;
         }
         if (!*found) {
             unknown.push_back(sleeper);
