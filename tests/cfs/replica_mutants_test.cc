@@ -41,6 +41,8 @@ std::string broken_invariant_with(const char* bug) {
     for (const std::uint32_t id : cluster.options.nodes) {
         cluster.start(id);
     }
+    cluster.settle();
+    cluster.input(1, cfs::Tick{});  // a step while its promise is on the way to the disk
     cluster.run(std::chrono::milliseconds{100});
     cluster.make(1, "file");
     cluster.run(std::chrono::milliseconds{100});
@@ -58,7 +60,7 @@ TEST(ReplicaInvariants, SeeASlipInTheFirstWrite) {
     EXPECT_EQ(broken_invariant_with("ack_without_majority"),
               "an operation was acknowledged that no replica quorum has stored");
     EXPECT_EQ(broken_invariant_with("ring_members_count"),
-              "the epoch is open without a replica quorum");
+              "an operation counts as ordered without a replica quorum");
 }
 
 TEST(ReplicaPowerCut, FindsStoringAtDelivery) {
