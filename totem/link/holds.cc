@@ -21,14 +21,15 @@ bool held_by_others(Instant now, const Contact& self, Duration timeout) {
 
 }  // namespace
 
-std::vector<NodeId> Holds::steady_quorum(Instant now, const Contact& contact,
-                                         Duration silence) const {
+std::vector<NodeId> Holds::steady_quorum(Instant now, const Contact& contact, Duration silence,
+                                         Duration since_break) const {
     std::vector<NodeId> steady;
     for (const Contact& other : table_->contacts()) {
         if (other.node == settings_->config.self ||
             (other.node != contact.node && other.judged() && !other.left &&
              other.steadiness.can_blame(contact.steadiness) &&
-             other.steadiness.silence(now) <= silence)) {
+             other.steadiness.silence(now) <= silence &&
+             now - other.steadiness.returned_at() >= since_break)) {
             steady.push_back(other.node);
         }
     }
@@ -69,9 +70,10 @@ void Holds::tick(Instant now, bool in_force, std::vector<Trace>& traces) {
     const Duration passed = std::min(now - std::exchange(ticked_at_, now), timing.unit);
     const std::vector<NodeId> before = std::exchange(reported_, {});
     for (const Contact& contact : table_->contacts()) {
+        // After a stall of the whole network, a distant peer answers a round trip after the others.
         if (contact.judged() && contact.steadiness.silence(now) > limit &&
             !known_only_by_gossip(now, contact, timing.contact) &&
-            !steady_quorum(now, contact, limit).empty()) {
+            !steady_quorum(now, contact, limit, contact.steadiness.trip() + limit).empty()) {
             table_->charge(now, contact.node, passed);
         }
         if (const bool own = in_force && finds_unsteady(now, contact); own != contact.held) {

@@ -36,8 +36,10 @@ class Holds {
     [[nodiscard]] bool finds_unsteady(Instant now, const Contact& contact) const;
     // The nodes that can blame `contact`, and are silent for at most `silence`; none if they lack
     // quorum. They need not be members: a ring that `contact` keeps from forming admits none.
+    // Their own last break has been over for `since_break`.
     [[nodiscard]] std::vector<NodeId> steady_quorum(Instant now, const Contact& contact,
-                                                    Duration silence) const;
+                                                    Duration silence,
+                                                    Duration since_break = {}) const;
 
     const Settings* settings_;
     ContactTable* table_;

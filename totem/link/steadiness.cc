@@ -35,9 +35,10 @@ void Steadiness::on_contact(Instant now, Instant at, const Timing& timing) {
         unsteady_ = false;
     }
     contact_at_ = at;
-    // Old echoes that have waited in a queue end no break.
-    returned_in_debt_ =
-        debt_ > Duration{} && (returned_in_debt_ || silence(now) <= break_after(timing));
+    // Old echoes that have waited in a queue end no break. Nor does gossip from just before it,
+    // which can come when one round has been charged.
+    const bool returned = debt_ > timing.unit && silence(now) <= break_after(timing);
+    returned_in_debt_ = returned || (returned_in_debt_ && debt_ > Duration{});
 }
 
 void Steadiness::on_round_trip(Duration trip) {

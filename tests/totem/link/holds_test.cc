@@ -62,6 +62,40 @@ class Holding : public ::testing::Test {
     Ring ring{3};
 };
 
+// Another node's last contact before the outage is a little newer, and comes after the first
+// charge.
+TEST(Steadiness, LateGossipDoesNotSplitOneBreakInTwo) {
+    using namespace std::chrono_literals;
+    totem::link::Config config;
+    config.detection = 3s;
+    const auto timing = totem::link::Timing::of(config);
+    totem::link::Steadiness peer;
+    const Instant last{100s};
+    peer.on_contact(last + 240ms, last, timing);
+    peer.on_round_trip(240ms);
+    peer.charge(last + 630ms, 100ms, timing);
+    peer.on_contact(last + 640ms, last + 60ms, timing);
+    for (Instant now = last + 730ms; now < last + 10s; now += 100ms) {
+        peer.charge(now, 100ms, timing);
+    }
+    EXPECT_FALSE(peer.unsteady());
+}
+
+TEST_F(Holding, ADistantPeerIsNotBlamedForAnsweringLastAfterEachStall) {
+    const auto slower = [](const Packet& p) {
+        return std::optional(p.from == 3 || p.to == 3 ? kTimeout / 16 : Fabric::kDelay);
+    };
+    ring.delay_of = slower;
+    ring.run(10 * kTimeout);
+    for (int stalls = 0; stalls < 10; ++stalls) {
+        pass(2 * kTimeout, [](const Packet& /*any*/) { return true; });
+        ring.delay_of = slower;
+        ring.run(kTimeout / 2);
+    }
+    EXPECT_FALSE(ever_held(1));
+    EXPECT_FALSE(ever_held(2));
+}
+
 TEST_F(Holding, BeginsWithTheSecondBreakAndEndsWhenContactIsSteady) {
     break_line();
     EXPECT_TRUE(admitted());
