@@ -111,13 +111,15 @@ void FileLedger::on(const FilesFailed& event) {
     // Of a stranger's disk an earlier state may come back.
     const bool goes_back = event.fate == DiskFate::kRestored || event.fate == DiskFate::kRolledBack;
     const bool may_return = replica.strange || (replica.was_strange && goes_back);
-    replica.strange = event.fate == DiskFate::kStranger || (may_return && !find(event.durable));
+    const bool arrives = event.fate == DiskFate::kStranger || (may_return && !find(event.durable));
+    replica.strange =
+        arrives || ((may_return || event.fate == DiskFate::kCloned) && strange(event.durable));
     replica.was_strange = replica.was_strange || replica.strange;
-    if (replica.strange) {
+    if (arrives) {
         strange_.push_back(event.durable);
     }
     const Ref held = std::exchange(replica.durable, known(event.durable));
-    replica.promise = replica.strange ? 0 : event.promise;  // to nobody here
+    replica.promise = arrives ? 0 : event.promise;  // to nobody here
     cut_since_ |= event.fate == DiskFate::kKept ? 0 : mask_of(event.where.node);
     if (forgets_numbers(event.fate) || event.fate == DiskFate::kRestored) {
         replica.forgotten.push_back(held);
@@ -494,7 +496,5 @@ bool FileLedger::undecided(NodeMask nodes) const {
     const std::uint32_t rest = votes_.of_all(nodes & ~strangers);
     return strangers != 0 && 2 * rest <= votes_.of_all(all_nodes(nodes_));
 }
-
-bool FileLedger::power_cut_since() const noexcept { return cut_since_ == all_nodes(nodes_); }
 
 }  // namespace sim

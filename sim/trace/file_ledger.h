@@ -190,7 +190,7 @@ class FileLedger {
     [[nodiscard]] std::uint32_t last_acknowledger() const noexcept { return last_acknowledger_; }
     [[nodiscard]] std::size_t epochs() const noexcept { return epochs_.size(); }
     // Every node lost its power since then.
-    [[nodiscard]] bool power_cut_since() const noexcept;
+    [[nodiscard]] bool power_cut_since() const noexcept { return cut_since_ == all_nodes(nodes_); }
     // False once disks have forgotten more than any protocol can make up for (properties.md,
     // "Exceptions"). True again when all nodes have settled on one state without an override: that
     // state counts as acknowledged then.

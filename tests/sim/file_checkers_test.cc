@@ -327,6 +327,24 @@ TEST(FileCheckers, ForgiveWhatLostDisksTookAlong) {
     EXPECT_EQ(h.property(), "");
 }
 
+// The stranger's machine loses power before the administrator keeps its files, or the cluster's.
+TEST(FileCheckers, KnowAnotherClustersDiskAfterARestart) {
+    for (const std::uint32_t kept : {1U, 0U}) {
+        FileTale h;
+        h.form_files();
+        FilePlace foreign = h.place(0);
+        foreign.digest.words[0] ^= 1U;
+        foreign.position.index += 5;
+        h.publish(FilesFailed{FileTale::at(1), DiskFate::kStranger, foreign, 1});
+        h.publish(FilesStarted{FileTale::at(1), foreign, 1});
+        h.publish(FilesFailed{FileTale::at(1), DiskFate::kPowerCut, foreign, 1});
+        h.publish(FilesStarted{FileTale::at(1), foreign, 1});
+        h.publish(FileSideChosen{FileTale::at(0), kept});
+        h.adopt(2, foreign);
+        EXPECT_EQ(h.property(), kept == 1 ? "" : "S7");
+    }
+}
+
 TEST(FileCheckers, KnowAnotherClustersDiskAgainInAnOldBackup) {
     FileTale h;
     h.form_files();
