@@ -31,7 +31,7 @@ set(runner_folders world scenario experiment report ask)
 
 quorate_shell(sim_model
     model/draw_schedule.cc model/fault_fields.cc model/file_faults.cc model/graph.cc model/network_faults.cc model/network_state.cc
-    model/options.cc model/override_faults.cc model/partitions.cc model/quorum_faults.cc model/quorum_rules.cc
+    model/options.cc model/override_faults.cc model/partitions.cc model/quarantine_faults.cc model/quorum_faults.cc model/quorum_rules.cc
     model/schedule.cc model/config_faults.cc model/promise.cc model/single_faults.cc model/sleep_faults.cc model/slow_line.cc model/knet_options.cc
     trace/checker.cc trace/coverage.cc trace/file_ledger.cc trace/lost_backlogs.cc trace/frame_rules.cc trace/ledger.cc trace/recorder.cc
     trace/recorder_files.cc trace/trace_line.cc model/timers.cc model/migration.cc
@@ -52,6 +52,7 @@ quorate_shell(sim_machines
 sim_hide(sim_machines checkers ${runner_folders})
 
 quorate_shell(sim_checkers
+    checkers/backlog_content.cc checkers/backlog_timing.cc checkers/quarantine.cc checkers/quarantine_bounds.cc
     checkers/components.cc checkers/configurations.cc checkers/expected_votes.cc checkers/failover.cc
     checkers/file_authority.cc checkers/file_content.cc checkers/file_history.cc checkers/file_liveness.cc
     checkers/file_model.cc checkers/file_sides.cc checkers/groups.cc checkers/message_order.cc

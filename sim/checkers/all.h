@@ -1,6 +1,8 @@
 // Every checker of a run.
 #pragma once
 
+#include "sim/checkers/backlog_content.h"
+#include "sim/checkers/backlog_timing.h"
 #include "sim/checkers/client_quorum.h"
 #include "sim/checkers/components.h"
 #include "sim/checkers/config_convergence.h"
@@ -21,6 +23,7 @@
 #include "sim/checkers/file_transfer.h"
 #include "sim/checkers/gauges.h"
 #include "sim/checkers/groups.h"
+#include "sim/checkers/heartbeat_rate.h"
 #include "sim/checkers/lasting_override.h"
 #include "sim/checkers/lease.h"
 #include "sim/checkers/link_sending.h"
@@ -29,6 +32,7 @@
 #include "sim/checkers/path_health.h"
 #include "sim/checkers/path_use.h"
 #include "sim/checkers/pmxcfs_model.h"
+#include "sim/checkers/quarantine.h"
 #include "sim/checkers/quorum.h"
 #include "sim/checkers/quorum_coverage.h"
 #include "sim/checkers/release.h"
@@ -75,6 +79,10 @@ inline void add_promise_checkers(Recorder& recorder, const Options& options) {
         recorder.add_checker<FileReplies>(recorder.files(), options.nodes,
                                           options.ring.token + options.ring.consensus);
         recorder.add_checker<LockExpiry>(recorder.files(), options.nodes);
+        recorder.add_checker<BacklogTiming>(options);
+    }
+    if (options.files.follows_quorum && options.files.disk_wait != FileLoad::kDiskWaitLong) {
+        recorder.add_checker<BacklogContent>(options.nodes);
     }
     // With other options, or a file that is fetched, expected votes change for further reasons.
     if (!runs_config(options) && options.quorum.downscale_to == 0 && !options.quorum.tracks_votes &&
@@ -95,17 +103,29 @@ inline void add_promise_checkers(Recorder& recorder, const Options& options) {
     }
 }
 
-inline void add_all_checkers(Recorder& recorder, const Options& options) {
-    const Ledger& ledger = recorder.ledger();
+// Those of the link layer. Most need to know all that happens to the networks.
+inline void add_link_checkers(Recorder& recorder, const Options& options) {
     recorder.add_checker<TokenCopies>(options.nodes);
     recorder.add_checker<LinkSending>(options);
     if (only_network_faults(options.profile)) {
         recorder.add_checker<Failover>(options);
         recorder.add_checker<PathHealth>(options);
     }
-    if (only_partitions(options.profile)) {
+    if (only_partitions(options.profile) && !draws_quarantine(options.profile)) {
         recorder.add_checker<Components>(options);
     }
+    if (only_partitions(options.profile)) {
+        recorder.add_checker<Quarantine>(options);
+    }
+    if (only_partitions(options.profile) || only_network_faults(options.profile) ||
+        is_healthy_cluster(options.profile)) {
+        recorder.add_checker<HeartbeatRate>(options);
+    }
+}
+
+inline void add_all_checkers(Recorder& recorder, const Options& options) {
+    const Ledger& ledger = recorder.ledger();
+    add_link_checkers(recorder, options);
     recorder.add_checker<MessageOrder>(ledger, options.nodes, Seq{options.ring.first_seq});
     recorder.add_checker<VirtualSynchrony>(options.nodes);
     recorder.add_checker<Configurations>(options.nodes);

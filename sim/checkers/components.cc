@@ -48,6 +48,32 @@ void Components::on(const StateChanged& event) {
                 "left its ring, although two-way links still connect exactly " +
                     members_text(components_[event.where.node]));
     }
+    if (event.from == totem::State::kOperational &&
+        event.reason == totem::GatherReason::kExcluded && since_ == Since::kSplit && !changed_at_) {
+        check_quick_exclusion(event.where);
+    }
+}
+
+void Components::on(const ContactChanged& event) {
+    Node& node = nodes_[event.where.node];
+    const NodeMask peer = mask_of_ids({&event.peer, 1});
+    if (event.kind == totem::TraceKind::kFlapping) {
+        node.flapping = event.value != 0 ? node.flapping | peer : node.flapping & ~peer;
+    }
+}
+
+bool Components::majority(NodeMask nodes) const {
+    return options_.two_node || 2 * options_.votes.of_all(nodes) > options_.votes_of_all();
+}
+
+void Components::check_quick_exclusion(const Where& where) {
+    const Node& node = nodes_[where.node];
+    const NodeMask rest = components_[where.node];
+    if (applies("L25") && !majority(rest)) {
+        violate(where, "L25", "excludes quickly, although " + members_text(rest) + " lack quorum");
+    } else if ((node.members & ~rest & ~node.flapping) == 0) {
+        violate(where, "L25", "excludes quickly, although all silent members flap");
+    }
 }
 
 void Components::on(const Configured& event) {
@@ -139,9 +165,6 @@ void Components::advance(Instant now) {
 
 void Components::check_settled(Instant now) {
     // A part without quorum keeps its members until Totem's timers run out.
-    const auto majority = [this](NodeMask nodes) {
-        return options_.two_node || 2 * options_.votes.of_all(nodes) > options_.votes_of_all();
-    };
     const bool fast = since_ == Since::kSplit && !deaf_;
     const char* const property = fast ? "L10" : "L7";
     bool pending = false;

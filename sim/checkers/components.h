@@ -1,4 +1,4 @@
-// L7, L10 and L11: the rings follow the connected components of the two-way links, in time,
+// L7, L10, L11 and L25: the rings follow the connected components of the two-way links, in time,
 // and for no other reason. For runs in which nothing but cuts, pauses and crashes happen.
 #pragma once
 
@@ -22,6 +22,7 @@ class Components : public Checker {
     void on(const Failed& event) override;
     void on(const StateChanged& event) override;
     void on(const Configured& event) override;
+    void on(const ContactChanged& event) override;
     void on(const QuorumView& event) override;
     void on(const Woke& event) override { advance(event.where.at); }
 
@@ -36,6 +37,7 @@ class Components : public Checker {
     struct Node {
         RingId ring;
         NodeMask members = 0;
+        NodeMask flapping = 0;  // as it reports them
         bool operational = false;
         bool quorate = false;
     };
@@ -44,6 +46,8 @@ class Components : public Checker {
     void advance(Instant now);
     void follow_change(Instant at);
     void check_settled(Instant now);
+    void check_quick_exclusion(const Where& where);
+    [[nodiscard]] bool majority(NodeMask nodes) const;
     [[nodiscard]] bool running(std::uint32_t node) const { return components_[node] != 0; }
     // Nobody may be excluded, or lose quorum, yet.
     [[nodiscard]] bool too_early(Instant now) const;

@@ -6,6 +6,8 @@
 #include <string>
 #include <utility>
 
+#include "sim/model/promise.h"
+
 namespace sim {
 
 namespace {
@@ -62,7 +64,7 @@ void PathUse::on(const PathReported& event) {
     reports_[out.reversed()].receiver = event.status.in;
 }
 
-// A fault is judged at its end, if it has lasted for one and a half token timeouts.
+// A fault is judged at its end, if it has lasted long enough to be reported.
 void PathUse::on(const FaultChanged& event) {
     const Fault& fault = *event.fault;
     if (fault.is<fault::LargeMessage>()) {
@@ -74,7 +76,7 @@ void PathUse::on(const FaultChanged& event) {
     }
     --faults_;
     broken_ = {};
-    if (!overlapped_ && fault.lasts >= options_.ring.token * 3 / 2) {
+    if (!overlapped_ && fault.lasts >= report_bound(options_, fault)) {
         check_reports(event.where, fault);
     }
 }
@@ -112,7 +114,8 @@ void PathUse::check_reason(const Where& where, const fault::Paths& paths, PathFa
                            PathFault receiver) {
     for (const Direction path : directions_) {
         const Reports& reports = reports_[path];
-        if (hits(paths, path) && reports.was_healthy &&
+        if (hits(paths, path) &&
+            applies("N15", reports.was_healthy ? nullptr : "an earlier fault") &&
             std::pair(reports.sender.fault, reports.receiver.fault) !=
                 std::pair(sender, receiver)) {
             violate(where, "N15",

@@ -112,6 +112,14 @@ struct FaultInjector::NodeEffects {
     void begin(const fault::DiskFull& /*full*/) const { set_full(true); }
     void end(const fault::DiskFull& /*full*/) const { set_full(false); }
 
+    void set_run_full(bool full) const {
+        if (node.files() != nullptr) {
+            node.files()->set_run_full(full);
+        }
+    }
+    void begin(const fault::RunFull& /*full*/) const { set_run_full(true); }
+    void end(const fault::RunFull& /*full*/) const { set_run_full(false); }
+
     void begin(const fault::DiskFails& /*failure*/) const {
         if (node.files() != nullptr) {
             node.files()->fail_disk();

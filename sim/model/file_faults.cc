@@ -199,6 +199,20 @@ void add_long_shortage(const Options& options, Schedule& schedule) {
                                                             fault::SlowDisk{others, lasts}})});
 }
 
+// While a disk stalls, /run fills up. Or the disk is full when its backlog is to be stored.
+void add_backlog_trouble(const Options& options, const Fault& stall, Schedule& schedule) {
+    Draws draws(options.seed, Purpose::kFiles, 1000 + schedule.size());
+    const auto length_ms = static_cast<std::uint32_t>(stall.lasts / milliseconds{1});
+    const Duration at = stall.at + milliseconds{draws.below(length_ms)};
+    const milliseconds lasts{draws.between(500, 4000)};
+    if (draws.chance(400)) {
+        schedule.push_back({at, lasts, fault::RunFull{stall.nodes()}});
+    } else if (draws.chance(500)) {
+        schedule.push_back(
+            {at, stall.at + stall.lasts - at + lasts, fault::DiskFull{stall.nodes()}});
+    }
+}
+
 // Disks stall. Meanwhile daemons die, nodes are cut off, the disks fill up or the power fails.
 void add_stalls(const Options& options, Schedule& schedule) {
     Draws draws(options.seed, Purpose::kFiles, 61);
@@ -211,8 +225,9 @@ void add_stalls(const Options& options, Schedule& schedule) {
         const std::uint32_t start = draws.below(chaos_ms);
         const std::uint32_t length = 1 + draws.below(chaos_ms - start);
         const NodeMask stalled = draws.chance(300) ? all_nodes(options.nodes) : some_nodes();
-        schedule.push_back({milliseconds{start}, milliseconds{length},
-                            fault::SlowDisk{stalled, milliseconds{length}}});
+        const Fault stall{milliseconds{start}, milliseconds{length},
+                          fault::SlowDisk{stalled, milliseconds{length}}};
+        schedule.push_back(stall);
         for (std::uint32_t more = draws.between(1, 3); more != 0; --more) {
             const NodeMask nodes = some_nodes();
             const fault::Crash power_cut{nodes, DiskFate::kPowerCut};
@@ -221,6 +236,7 @@ void add_stalls(const Options& options, Schedule& schedule) {
                                     fault::ClientCrash{nodes, kCfsd}, power_cut, power_cut,
                                     cut_off(nodes, options), fault::DiskFull{nodes}})});
         }
+        add_backlog_trouble(options, stall, schedule);
     }
 }
 
@@ -255,6 +271,10 @@ void draw_files(Options& options) {
         Draws settings(options.seed, Purpose::kFiles, 62);
         files.follows_quorum = settings.chance(850);
         files.disk_wait = settings.chance(200) ? std::optional(Duration{}) : std::nullopt;
+        files.disk_wait = settings.chance(150) ? milliseconds{400} : files.disk_wait;
+        if (settings.chance(350)) {
+            files.backlog_bytes_max = std::size_t{1024} * settings.pick(std::array{8U, 64U});
+        }
     } else if (options.profile == "files" || Draws(options.seed, Purpose::kFiles, 63).chance(600)) {
         files.disk_wait = FileLoad::kDiskWaitLong;  // so that every power cut tests durability
     }

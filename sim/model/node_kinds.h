@@ -184,6 +184,14 @@ struct DiskFull {
     Fields fields() { return {{"nodes", nodes}}; }
 };
 
+struct RunFull {
+    static constexpr std::string_view kName = "run-full";
+    static constexpr std::string_view kSentence = "/run has no room for a backlog on {nodes}";
+    NodeMask nodes = 0;
+
+    Fields fields() { return {{"nodes", nodes}}; }
+};
+
 struct DiskFails {
     static constexpr std::string_view kName = "disk-fails";
     static constexpr std::string_view kSentence = "the next sync fails on {nodes}";

@@ -182,6 +182,21 @@ Duration exclusion_bound(const Options& options) {
            rotations(options, options.nodes, 8);
 }
 
+Duration contact_timeout(const Options& options) {
+    const milliseconds detection = options.networks.detection;
+    return detection.count() != 0 ? detection : options.ring.token;
+}
+
+Duration contact_unit(const Options& options) {
+    const int parts = options.networks.detection.count() != 0 ? 20 : 10;
+    return std::clamp<Duration>(contact_timeout(options) / parts, milliseconds{5}, seconds{1});
+}
+
+Duration heartbeat_interval(const Options& options) {
+    const Duration redundant = milliseconds{std::max(100U, 10 * options.nodes)};
+    return std::min(contact_unit(options), options.networks.count > 1 ? redundant : seconds{1});
+}
+
 // Ten detection times. A clock may be a tenth slow, and contact takes some heartbeats to come back.
 Duration flapping_memory(const Options& options) { return 12 * options.networks.detection; }
 
@@ -234,8 +249,10 @@ Options draw_options(std::uint64_t seed, std::uint32_t nodes, Duration duration,
     draw_load(options, draws);
     options.core = draws.chance(500) ? all_nodes(nodes) : draw_group(draws, nodes);
     options.two_node = nodes == 2 && draws.chance(500);
-    options.wait_for_all = draws.chance(250);
-    draw_votes(options);
+    options.wait_for_all = draws.chance(250) && !draws_quarantine(profile);
+    if (!draws_quarantine(profile)) {
+        draw_votes(options);
+    }
     options.clients = draws.between(1, 2);
     options.sealed = profile.starts_with("sealed");
     draw_flood(options);

@@ -63,8 +63,9 @@ struct FileLoad {
     bool large = false;      // they also write files of up to 1 MiB, across every block limit
     bool many = false;       // they also make more files than one reply of a state transfer lists
     bool follows_quorum = false;  // files_follow_quorum is on, and the nodes write as Proxmox does
-    std::optional<Duration> disk_wait;  // files_disk_wait
-    bool anywhere = false;              // they also try every operation on whatever exists
+    std::optional<Duration> disk_wait;             // files_disk_wait
+    std::optional<std::size_t> backlog_bytes_max;  // absent: cfsd's limit
+    bool anywhere = false;  // they also try every operation on whatever exists
 };
 
 struct Networks {
@@ -133,6 +134,11 @@ struct Options {
 // Longest time from the split of a settled ring until each part is a ring, with fast exclusion
 // (L10).
 [[nodiscard]] Duration exclusion_bound(const Options& options);
+// The link layer's T: the detection time, or else the token timeout.
+[[nodiscard]] Duration contact_timeout(const Options& options);
+// Its unit of ages, and the time between two regular rounds of heartbeats.
+[[nodiscard]] Duration contact_unit(const Options& options);
+[[nodiscard]] Duration heartbeat_interval(const Options& options);
 // For so long after a short lapse of contact, the next one counts as flapping.
 [[nodiscard]] Duration flapping_memory(const Options& options);
 // Longest time for a phase after a heal, without that for the files.

@@ -9,6 +9,7 @@
 #include "sim/model/draw_group.h"
 #include "sim/model/graph.h"
 #include "sim/model/profile.h"
+#include "sim/model/quarantine_faults.h"
 #include "sim/model/random.h"
 #include "sim/model/timers.h"
 
@@ -231,6 +232,8 @@ void draw_partitions(const Options& options, Schedule& schedule) {
     Draws draws(options.seed, Purpose::kContacts, 1);
     if (options.profile == "exclusion") {
         draw_silences(draws, options, schedule);
+    } else if (draws_quarantine(options.profile)) {
+        draw_quarantine_faults(options, schedule);
     } else if (only_partitions(options.profile)) {
         draw_graphs(draws, options, schedule);
         add_hanging_timekeeper(options, schedule);

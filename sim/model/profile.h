@@ -50,7 +50,7 @@ inline constexpr std::uint32_t kDrawnKinds = 20;
 inline constexpr KindMask kEverything =
     kLossy | kDisorder | kSplits | kDeaths | kAmbushes | kStalls | kBits<fault::Corrupt>;
 
-inline constexpr std::array<Profile, 31> kProfiles = {{
+inline constexpr std::array<Profile, 32> kProfiles = {{
     {"calm", 0, 0, 0, 1},
     {"loss", kLossy, 2, 12, 1},
     {"disorder", kDisorder | kLossy, 2, 14, 1},
@@ -76,6 +76,7 @@ inline constexpr std::array<Profile, 31> kProfiles = {{
     {"partial", 0, 0, 0, 1},
     {"partial-files", 0, 0, 0, 1},
     {"exclusion", 0, 0, 0, 1},
+    {"quarantine", 0, 0, 0, 1},
     {"config", kEverything, 0, 6, kDrawnDiskFates},
     {"config-files", kEverything, 0, 6, kDrawnDiskFates},
     {"one-fault-files", 0, 0, 0, 1},
@@ -107,10 +108,13 @@ inline bool only_network_faults(std::string_view profile) noexcept {
     return profile.ends_with("networks");
 }
 
-// Nothing but clean cuts, pauses and crashes, one after the other, and every node runs the link
-// layer (partitions.h).
+// Lines flap, and may be long or lossy (quarantine_faults.h).
+inline bool draws_quarantine(std::string_view profile) noexcept { return profile == "quarantine"; }
+
+// Beside those, nothing but clean cuts, pauses and crashes, one after the other, and every node
+// runs the link layer (partitions.h).
 inline bool only_partitions(std::string_view profile) noexcept {
-    return profile.starts_with("partial") || profile == "exclusion";
+    return profile.starts_with("partial") || profile == "exclusion" || draws_quarantine(profile);
 }
 
 // Each fault hits a healthy cluster, and the manual promises something for it (single_faults.h).

@@ -23,6 +23,7 @@ constexpr Duration kSilentDonorWait = seconds{2};
 constexpr milliseconds kPathFailover{100};
 // The simulated administrator ends a conflict within this time.
 constexpr Duration kChoiceOfSide = seconds{7};
+constexpr int kRememberedRounds = 64;
 constexpr std::uint32_t kModerateLossPerMille = 100;
 
 Duration rotation(const Options& options) {
@@ -37,7 +38,7 @@ class Promises {
           lasts_(lasts),
           everybody_(all_nodes(options.nodes)),
           fast_(options.networks.detection.count() != 0),
-          contact_(fast_ ? options.networks.detection : options.ring.token) {}
+          contact_(contact_timeout(options)) {}
 
     [[nodiscard]] Promise none() const {
         const Transition any{std::nullopt, recovery_bound(*options_)};
@@ -107,6 +108,8 @@ class Promises {
         if (spares_a_network(loss.paths.network)) {
             Promise promise = other_network();
             promise.begin = {contact_ / 4, lasts_, true};  // until the path counts as lossy
+            // While it remembers losses, a fault of the other path looks like an overloaded peer.
+            promise.end.lasts += kRememberedRounds * heartbeat_interval(*options_);
             return promise;
         }
         if (loss.per_mille > kModerateLossPerMille || one_end(loss.paths) == 0) {
@@ -214,6 +217,13 @@ class Promises {
                                     : Duration{options_->ring.token + options_->ring.consensus});
     }
 
+    // An arbiter decides when all its clients report their new rings. A part that even its vote
+    // would not give quorum keeps the old ring until Totem's timers run out.
+    [[nodiscard]] Duration device_verdict(NodeMask majority) const {
+        const bool waits = has_device() && 2 * count_of(majority) > options_->nodes;
+        return waits ? ring_change() + options_->ring.token + options_->ring.consensus : Duration{};
+    }
+
     [[nodiscard]] Promise masked(Duration pause, Duration lasts) const {
         const Transition both{pause, lasts, true};
         return {.served = everybody_, .begin = both, .end = both};
@@ -283,10 +293,10 @@ class Promises {
         }
         // Relaying starts after a quarter of the detection time, or else half the token timeout.
         const Duration relay = contact_ * (fast_ ? 2 : 3) / 5 + contact_ / 10;
-        Promise promise = *largest == everybody_
-                              ? masked(relay, contact_)
-                              : lost(everybody_ & ~*largest,
-                                     silence() + (heard ? contact_ * 11 / 10 : Duration{}));
+        const Duration pause = std::max(silence() + (heard ? contact_ * 11 / 10 : Duration{}),
+                                        device_verdict(*largest));
+        Promise promise =
+            *largest == everybody_ ? masked(relay, contact_) : lost(everybody_ & ~*largest, pause);
         promise.slowdown = relayed ? 2 : 1;
         promise.refusing = has_lease() && promise.served != 0 ? everybody_ & ~*largest : 0;
         if (!one_relay_suffices(graph, parts) || (heard && !fast_)) {
@@ -330,6 +340,14 @@ Promise promise_for(const Options& options, const Schedule& faults, Exclusion ex
 // token, and two commits, as one may be under way.
 Duration usual_write(const Options& options) {
     return 4 * rotation(options) + 2 * options.files.disk_latency + milliseconds{2};
+}
+
+// With an empty bucket of rounds, a search has one probe an interval. It begins within ten, and
+// takes six lost probes and ten halvings of up to four. Each step may also wait for a report.
+Duration report_bound(const Options& options, const Fault& fault) {
+    constexpr int kIntervals = 10 + (6 + 1) + 10 * (4 + 1) + 3;
+    return fault.is<fault::Mtu>() ? kIntervals * heartbeat_interval(options)
+                                  : Duration{options.ring.token} * 3 / 2;
 }
 
 Duration recovery_bound(const Options& options) {

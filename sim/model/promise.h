@@ -43,6 +43,8 @@ struct Promise {
 
 // A bound for the median time of a write in a healthy cluster.
 [[nodiscard]] Duration usual_write(const Options& options);
+// After so long, both ends of a path report this fault of one network.
+[[nodiscard]] Duration report_bound(const Options& options, const Fault& fault);
 // After so long a cluster has recovered from any faults.
 [[nodiscard]] Duration recovery_bound(const Options& options);
 

@@ -16,12 +16,6 @@ using std::chrono::microseconds;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-// The detection time, or else the token timeout.
-milliseconds contact_time(const Options& options) {
-    const milliseconds detection = options.networks.detection;
-    return detection.count() != 0 ? detection : options.ring.token;
-}
-
 class SingleFaults {
   public:
     explicit SingleFaults(const Options& options)
@@ -42,7 +36,7 @@ class SingleFaults {
         const std::uint32_t turn = std::exchange(first_, false) && pair ? kIsolation : turn_++;
         if (!redundant && turn % kKinds >= kLastingKinds) {
             const std::uint32_t per_mille = draws_.chance(500) ? 790 : draws_.between(50, 790);
-            return {at, microseconds{contact_time(*options_)} * per_mille / 1000, stall()};
+            return {at, contact_timeout(*options_) * per_mille / 1000, stall()};
         }
         Fault fault{at, options_->duration,
                     redundant && draws_.chance(850) ? of_a_network(turn) : lasting(turn)};
@@ -50,6 +44,9 @@ class SingleFaults {
         const Duration adapts = begin.lasts == fault.lasts ? Duration{} : begin.lasts;
         fault.lasts = std::chrono::ceil<milliseconds>(adapts) +
                       milliseconds{options_->timers == Timers::kShipped ? 4500 : 1500};
+        if (redundant && fault.is<fault::Mtu>()) {
+            fault.lasts = std::max(fault.lasts, report_bound(*options_, fault));
+        }
         return fault;
     }
 
@@ -104,7 +101,8 @@ class SingleFaults {
             device ? FaultKind{fault::ArbiterCrash{}} : fault::HostPause{node_},
             options_->networks.multicast && either ? FaultKind{fault::NoMulticast{paths}}
                                                    : fault::Cut{{node_, peer_}, true},
-            fault::Latency{paths, contact_time(*options_) / 5}};
+            fault::Latency{paths,
+                           std::chrono::floor<milliseconds>(contact_timeout(*options_) / 5)}};
         return kinds.at(turn % kKinds % kLastingKinds);
     }
 
@@ -145,7 +143,7 @@ void add_second(const Options& options, Fault second, Schedule& episode) {
     const Promise promise = promise_for(options, {first, second});
     const bool promised = (promise.served | promise.refusing) != 0 ||
                           (options.quorum.device_votes != 0 && first.is<fault::Cut>());
-    if (promised && episode.front().lasts > contact_time(options)) {
+    if (promised && episode.front().lasts > contact_timeout(options)) {
         second.lasts = std::chrono::ceil<milliseconds>(promise.begin.lasts) + seconds{2};
         const Duration recovery =
             promise.end.pause ? promise.end.lasts + seconds{1} : milliseconds{1};

@@ -281,7 +281,7 @@ void CfsProgram::perform(const GroupWhere& at, Doors& doors) {
                        member_->replica().status()));
     if (effects.commit) {
         vote_changes_ = 0;
-        store_.backlog().add(at.where.at, std::move(*effects.commit));
+        store_.add(at.where.at, std::move(*effects.commit));
     }
     for (const std::string& trouble : effects_.trouble) {
         recorder_->report({"clients", "E8.3", trouble, at.where});

@@ -58,6 +58,7 @@ class CfsProgram final : public Program {
     [[nodiscard]] StoreDisk& disk() noexcept { return store_.disk(); }
     // The machine goes down while cfsd does not run.
     void lose_backlog(Instant now);
+    void set_run_full(bool full) { store_.set_run_full(full); }
     void set_disk_latency(Duration latency) { disk_latency_ = latency; }
     // Its host's clock does.
     void jump_clock(Instant now, Duration ahead) { clock_.jump(now, ahead); }
@@ -104,7 +105,7 @@ class CfsProgram final : public Program {
     Recorder* recorder_;
     std::uint32_t node_;
     NodeClock clock_;
-    StoreHost store_{[this] { return commit_takes(); }};
+    StoreHost store_{*options_, *recorder_, node_, [this] { return commit_takes(); }};
     Duration disk_latency_;
     FileCallers callers_;
     SteadyWriter writer_;

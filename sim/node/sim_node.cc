@@ -25,7 +25,8 @@ constexpr totem::TraceMask kTraces =
     totem::trace_bit(totem::TraceKind::kOriginated) |
     totem::trace_bit(totem::TraceKind::kTokenReceived) |
     totem::trace_bit(totem::TraceKind::kRelayed) | totem::trace_bit(totem::TraceKind::kFlapping) |
-    totem::trace_bit(totem::TraceKind::kContactLost);
+    totem::trace_bit(totem::TraceKind::kContactLost) |
+    totem::trace_bit(totem::TraceKind::kWithdrawn);
 
 }  // namespace
 

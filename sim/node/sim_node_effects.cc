@@ -71,7 +71,7 @@ void SimNode::trace_early(const totem::Trace& trace) {
         const Seq seq{static_cast<std::uint32_t>(trace.a)};
         world_.recorder.publish(Originated{.where = where(), .ring = trace.ring, .seq = seq});
     } else if (trace.kind == Kind::kRelayed || trace.kind == Kind::kFlapping ||
-               trace.kind == Kind::kContactLost) {
+               trace.kind == Kind::kContactLost || trace.kind == Kind::kWithdrawn) {
         world_.recorder.publish(ContactChanged{where(), trace.kind, trace.peer, trace.a});
     }
 }

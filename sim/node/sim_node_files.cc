@@ -108,6 +108,7 @@ void SimNode::heal_files(Instant now) {
         return;
     }
     files_->disk().heal(now);
+    files_->set_run_full(false);
     files_->set_disk_latency(world_.options.files.disk_latency);
     clients_[kForeigner]->crash(now);
     const cfs::Replica* replica = files_->replica();

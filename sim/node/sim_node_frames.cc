@@ -5,6 +5,7 @@
 #include "sim/model/random.h"
 #include "sim/node/sim_node.h"
 #include "sim/trace/frame_rules.h"
+#include "totem/core/byte_io.h"
 #include "totem/core/codec.h"
 #include "totem/core/receive_window.h"
 #include "totem/core/stats.h"
@@ -30,6 +31,11 @@ totem::Bytes bare(totem::Bytes frame) {
 DatagramSent describe(const Where& where, totem::FrameType kind, const totem::Datagram& datagram,
                       totem::FramePool& pool) {
     DatagramSent event{where, static_cast<std::uint32_t>(datagram.link), datagram.to, kind};
+    if (totem::link::peek_link_type(start_of(datagram)) == totem::link::LinkFrameType::kHeartbeat) {
+        // Heartbeats are too frequent to decode whole.
+        constexpr std::size_t kRoundAt = 22;
+        event.round = totem::ByteReader(datagram.body.bytes().subspan(kRoundAt)).u64();
+    }
     static const std::size_t kSmallest = totem::link::bare_size({});
     if (kind != totem::FrameType::kOrfToken || datagram.body.size() <= kSmallest) {
         return event;

@@ -1,5 +1,7 @@
 #include "sim/node/store_host.h"
 
+#include <memory>
+#include <span>
 #include <variant>
 
 namespace sim {
@@ -14,14 +16,21 @@ void StoreHost::Held::follow(const cfs::Batch& batch) {
 }
 
 cfs::Store::Loaded StoreHost::open(Instant now) {
-    cfs::Replay replay = cfs::replay_backlog(disk_.open(), file_, 0);
-    backlog_.emplace(now, replay, false);
+    const cfs::Store::Loaded stored = disk_.open();
+    cfs::Replay replay = cfs::replay_backlog(stored, file_, 0);
+    backlog_.emplace(now, replay, false, bytes_max_);
+    tell(now, {.kind = StoreStep::Kind::kOpened, .stored = &stored, .replay = &replay});
     const auto& records = replay.content.image.records;
     opened_ = {
         records.empty() ? FilePlace{} : FilePlace{records.back().position, records.back().state},
         replay.content.promise.epoch};
     forgot_ = reported_early_ && (opened_.place != held_.place || opened_.promise != held_.promise);
     return std::move(replay.content);
+}
+
+void StoreHost::add(Instant now, cfs::Batch batch) {
+    tell(now, {.kind = StoreStep::Kind::kAdded, .batch = std::make_shared<cfs::Batch>(batch)});
+    backlog_->add(now, std::move(batch));
 }
 
 void StoreHost::run(Instant now) {
@@ -31,26 +40,52 @@ void StoreHost::run(Instant now) {
             // The disk may keep an open batch that the replica has not been told of.
             reported_early_ = reported_early_ && backlog_->lag().reported_since;
             disk_.commit(now, commit->batch, takes_());
+            tell(now, {.kind = StoreStep::Kind::kCommitBegan, .batch = commit->batch});
         } else if (const auto* write = std::get_if<Backlog::WriteFile>(&*action)) {
-            file_.resize(write->append ? file_.size() : 0);
-            file_.insert(file_.end(), write->bytes.begin(), write->bytes.end());
-            backlog_->file_written(true);
-        } else if (const auto* report = std::get_if<Backlog::Report>(&*action); report == nullptr) {
-            file_.clear();
-        } else if (report->result) {
-            opened_.follow(*report->batch);
-            held_ = opened_;
-            reported_early_ = disk_.busy() || !backlog_->empty();
-            answer_ = cfs::Stored{report->result->backup};
+            write_file(now, *write);
+        } else if (const auto* done = std::get_if<Backlog::Report>(&*action)) {
+            report(now, *done);
         } else {
-            answer_ = cfs::StoreFailed{report->result.error()};
+            file_.clear();
         }
     }
+    tell(now, {.kind = StoreStep::Kind::kNothingToDo, .lag = backlog_->lag()});
+}
+
+// An append that fails leaves a part of its bytes behind.
+void StoreHost::write_file(Instant now, const cfs::Backlog::WriteFile& write) {
+    if (write.append || !run_full_) {
+        file_.resize(write.append ? file_.size() : 0);
+        const auto bytes = std::span(write.bytes).first(write.bytes.size() / (run_full_ ? 2 : 1));
+        file_.insert(file_.end(), bytes.begin(), bytes.end());
+    }
+    backlog_->file_written(!run_full_);
+    tell(now, {.kind = StoreStep::Kind::kFileWritten, .ok = !run_full_});
+}
+
+void StoreHost::report(Instant now, const cfs::Backlog::Report& report) {
+    tell(now, {.kind = StoreStep::Kind::kReported, .ok = report.result.has_value()});
+    if (!report.result) {
+        answer_ = cfs::StoreFailed{report.result.error()};
+        return;
+    }
+    opened_.follow(*report.batch);
+    held_ = opened_;
+    reported_early_ = disk_.busy() || !backlog_->empty();
+    answer_ = cfs::Stored{report.result->backup};
+}
+
+void StoreHost::tell(Instant now, StoreStep step) {
+    step.where = {now, node_, 0};
+    step.file = file_;
+    recorder_->tell_checkers(step);
 }
 
 std::optional<StoreDisk::Answer> StoreHost::settle(Instant now) {
     if (const auto ended = disk_.settle(now)) {
-        if (const auto* failed = std::get_if<cfs::StoreFailed>(&*ended)) {
+        const auto* const failed = std::get_if<cfs::StoreFailed>(&*ended);
+        tell(now, {.kind = StoreStep::Kind::kCommitEnded, .ok = failed == nullptr});
+        if (failed != nullptr) {
             backlog_->committed(now, totem::Unexpected{failed->error});
         } else {
             backlog_->committed(now, cfs::Store::Committed{std::get<cfs::Stored>(*ended).backup});

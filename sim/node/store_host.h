@@ -10,8 +10,11 @@
 #include <vector>
 
 #include "cfs/core/backlog/backlog.h"
+#include "sim/model/options.h"
 #include "sim/node/store_disk.h"
 #include "sim/trace/file_record.h"
+#include "sim/trace/recorder.h"
+#include "sim/trace/store_record.h"
 
 namespace sim {
 
@@ -25,12 +28,18 @@ class StoreHost {
     };
 
     // `takes` times each commit.
-    explicit StoreHost(std::function<StoreDisk::Takes()> takes) : takes_(std::move(takes)) {}
+    StoreHost(const Options& options, Recorder& recorder, std::uint32_t node,
+              std::function<StoreDisk::Takes()> takes)
+        : recorder_(&recorder),
+          node_(node),
+          bytes_max_(options.files.backlog_bytes_max.value_or(cfs::kBacklogBytesMax)),
+          takes_(std::move(takes)) {}
 
     // At the daemon's start, and when its disk has room again.
     [[nodiscard]] cfs::Store::Loaded open(Instant now);
     // After open().
     [[nodiscard]] cfs::Backlog& backlog() { return *backlog_; }
+    void add(Instant now, cfs::Batch batch);
     // Performs what the backlog wants. A daemon that stands still does not call it.
     void run(Instant now);
     // What is due on the disk happens. Returns the answer for the replica, once there is one.
@@ -38,6 +47,8 @@ class StoreHost {
     // See StoreDisk::crash(). True if batches are lost that were reported early.
     [[nodiscard]] bool crash(DiskFate fate, const StoreDisk& other, std::uint64_t h);
     [[nodiscard]] bool replace_if_damaged();
+
+    void set_run_full(bool full) noexcept { run_full_ = full; }
 
     [[nodiscard]] StoreDisk& disk() noexcept { return disk_; }
     [[nodiscard]] bool has_file() const noexcept { return !file_.empty(); }
@@ -50,7 +61,14 @@ class StoreHost {
 
   private:
     void hold_only_the_disk();
+    void write_file(Instant now, const cfs::Backlog::WriteFile& write);
+    void report(Instant now, const cfs::Backlog::Report& report);
+    // Adds the place and the file.
+    void tell(Instant now, StoreStep step);
 
+    Recorder* recorder_;
+    std::uint32_t node_;
+    std::size_t bytes_max_;
     std::function<StoreDisk::Takes()> takes_;
     StoreDisk disk_;
     std::vector<std::byte> file_;
@@ -58,6 +76,7 @@ class StoreHost {
     std::optional<StoreDisk::Answer> answer_;
     Held held_;
     Held opened_;  // with the reported batches since
+    bool run_full_ = false;
     bool forgot_ = false;
     bool reported_early_ = false;  // the last batch, and the disk has been as it was since
 };

@@ -20,6 +20,7 @@ namespace sim {
 struct FaultChanged;  // sim/trace/promise_record.h
 struct FilesShown;
 struct StatusEvent;  // sim/trace/status_record.h
+struct StoreStep;    // sim/trace/store_record.h
 
 struct Violation {
     std::string checker;
@@ -113,6 +114,7 @@ class Checker {
     virtual void on(const FileAdopted& event) { ignore(&event); }
     virtual void on(const FileStored& event) { ignore(&event); }
     virtual void on(const FileStoreFailed& event) { ignore(&event); }
+    virtual void on(const StoreStep& event) { ignore(&event); }
     virtual void on(const FileStatus& event) { ignore(&event); }
     virtual void on(const FileNotice& event) { ignore(&event); }
     virtual void on(const FileRead& event) { ignore(&event); }

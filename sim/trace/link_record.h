@@ -25,7 +25,7 @@ struct ReachChanged {
     Graph graph;
     NodeMask paused = 0;
 };
-// A node's link layer traced kRelayed, kFlapping or kContactLost.
+// A node's link layer traced kRelayed, kFlapping, kWithdrawn or kContactLost.
 struct ContactChanged {
     Where where;
     totem::TraceKind kind{};
@@ -46,6 +46,7 @@ struct DatagramSent {
     totem::FrameType kind{};
     std::uint32_t riders = 0;      // frames that travel behind this token
     std::uint32_t own_riders = 0;  // those of them that this node has made
+    std::uint64_t round = 0;       // of a heartbeat; 0 outside a round
 };
 // A frame of the link layer reached a node that has several networks.
 struct LinkFrameArrived {

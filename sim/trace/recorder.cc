@@ -240,6 +240,9 @@ Recorder::Line Recorder::line(const ContactChanged& e) {
                                 : "needs no relay to node {a}, or has none";
     } else if (e.kind == totem::TraceKind::kFlapping) {
         sentence = "notes that contact with node {a} {b:is steady|flaps}";
+    } else if (e.kind == totem::TraceKind::kWithdrawn) {
+        sentence = e.value != 0 ? "notes that node {a} is quarantined"
+                                : "notes that node {a} is no longer quarantined";
     }
     return {sentence, e.where, {}, raw(e.peer), e.value, 0};
 }

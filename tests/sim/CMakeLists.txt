@@ -7,6 +7,7 @@ quorate_test(sim_checkers_test
     store_disk_test.cc ../cfs/store/store_contract.cc checkers_test.cc file_checkers_test.cc file_content_test.cc
     file_liveness_test.cc quorum_checker_test.cc token_checkers_test.cc file_sides_test.cc lease_checker_test.cc
     status_checker_test.cc link_checkers_test.cc promise_checkers_test.cc
+    backlog_checkers_test.cc quarantine_checker_test.cc
     DEPENDS quorate_sim cfs_core)
 quorate_test(sim_world_test
     world_test.cc

@@ -127,6 +127,35 @@ TEST(Service, AWriteWaitsNoLongerThanTheFaultAllows) {
     EXPECT_EQ(write_after(kSecondNetworkDead, 200ms), "L13");
 }
 
+// The path that has lost frames is not trusted yet, so nothing takes over at once.
+TEST(Service, ANetworkIsNoBackupWhileItsLossIsRemembered) {
+    for (const Duration later : {2s, 4s}) {
+        Cluster cluster;
+        cluster.check<Service>(Cluster::options(2));
+        cluster.begin(fault::Loss{{0b111, 0b111, 0}, 300}, 2s);
+        cluster.wait(2s);
+        cluster.end();
+        cluster.wait(later);
+        cluster.begin(kSecondNetworkDead);
+        cluster.write(0, 200ms);
+        EXPECT_EQ(cluster.verdict(), later == 2s ? "" : "L13");
+    }
+}
+
+// The node that is cut off still reaches the arbiter, and keeps its old ring for 9.5 s.
+TEST(Service, ADeviceWaitsForTheRingOfAMinority) {
+    Options options = Cluster::options();
+    options.nodes = 4;
+    options.ring.token = 4300ms;
+    options.ring.consensus = 5160ms;
+    const Schedule cut{{0s, 60s, fault::Cut{{0b1000, 0b0111}, true}}};
+    const Schedule crash{{0s, 60s, fault::Crash{0b1000}}};
+    EXPECT_LT(promise_for(options, cut).begin.pause.value(), 2s);
+    options.quorum.device_votes = 1;
+    EXPECT_GT(promise_for(options, cut).begin.pause.value(), 9460ms);
+    EXPECT_LT(promise_for(options, crash).begin.pause.value(), 5s);
+}
+
 TEST(Service, UnderLossOneSeedFailsOnlyFarBeyondTheLimit) {
     const fault::Loss loss{{0b100, 0b011}, 100};
     EXPECT_EQ(write_after(loss, 550ms), "");
@@ -342,6 +371,17 @@ TEST(PathUse, AFaultIsNamedCorrectly) {
         break_path(cluster, reported);
         cluster.end();
         EXPECT_EQ(cluster.verdict(), reported == totem::link::Fault::kDead ? "" : "N15");
+    }
+}
+
+// Without early rounds, the search for an MTU takes up to 70 intervals of 50 ms.
+TEST(PathUse, AnMtuIsNamedOnceItsSearchMustHaveEnded) {
+    for (const Duration lasts : {2000ms, 3500ms}) {
+        Cluster cluster;
+        cluster.check<PathUse>(Cluster::options(2));
+        cluster.begin(fault::Mtu{{0b001, 0b010, 1}, 1000}, lasts);
+        cluster.end();
+        EXPECT_EQ(cluster.verdict(), lasts == 2s ? "" : "N15");
     }
 }
 
