@@ -21,6 +21,14 @@ Cluster::Cluster(Cores& cores) : Situation(cores, {}) {
 std::vector<Move> Cluster::commands() const {
     using enum Move::Kind;
     std::vector<Move> found;
+    // A restored file can hide a fork, whose tree then wins. A node that this tree leaves out
+    // reports that it has rejected the file, and names this command.
+    for (const unsigned node : each(state_.restored != 0 ? quorate() : 0)) {
+        const File& shared = cores_->file(at(node).tree);
+        if (shared.version > file(node).version && !has(shared.listed(), node)) {
+            return {{kApply, static_cast<std::uint8_t>(node)}};
+        }
+    }
     for (const unsigned node : each(running())) {
         if (const Remedy& way = decisions_[node].remedy; way.action != Remedy::Action::kNone) {
             found.push_back(
@@ -155,6 +163,8 @@ void Cluster::restore(const Move& move) {
         own = move.kind == Move::Kind::kRestore ? state_.image : Node{};
     }
     own.file = state_.image.file;
+    state_.diverged =
+        move.kind == Move::Kind::kNewDisk && !cores_->descends(state_.lawful, own.file);
     state_.image = {};
     state_.restored = std::exchange(state_.imaged, Mask{0});
 }
@@ -188,6 +198,8 @@ void Cluster::act(const Move& move) {
         case Move::Kind::kNewDisk:
             return restore(move);
         case Move::Kind::kOverride:
+            state_.diverged =
+                state_.diverged || (has(state_.restored, move.node) && is_outdated(move.node));
             state_.overridden |= at(move.node).ring;
             state_.starting = without(state_.starting, bit(move.node));
             return;

@@ -50,8 +50,8 @@ struct State {
     std::uint8_t nights = 0;  // counts sleeping and waking
     // The story has had an override, an edit by hand or one of votes. Only set where nodes sleep.
     bool may_need_command = false;
-    // After a restore, a side has changed an old file, or has a majority by it without a keeper.
-    // Only the commands are judged then.
+    // After a restore, a side has changed an old file, or has quorum by it without a keeper.
+    // Or a new disk has lost the mark of a forced file. Only the commands are judged then.
     bool diverged = false;
 
     friend bool operator==(const State&, const State&) = default;
