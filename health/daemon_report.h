@@ -13,6 +13,7 @@ namespace health {
 inline constexpr std::string_view kQuorumWaitKey = "stats.diagnosis.quorum_wait";
 inline constexpr std::string_view kWaitsForAll = "all";
 inline constexpr std::string_view kSuspended = "suspended";
+inline constexpr std::string_view kAfterBoot = "boot";  // a keeper waits for another node
 
 // What must match for nodes to form a ring, as lines of NAME=VALUE. The names are shown to people,
 // and must stay the same in later releases.
@@ -23,6 +24,15 @@ inline constexpr std::string_view kSettingsFile = "totemd_settings";
 // The name of a setting, up to the number of the network.
 [[nodiscard]] inline std::string address_setting(NodeId node) {
     return "address of node " + std::to_string(raw(node)) + " on network ";
+}
+
+// Restarts the ring daemon with an empty /etc/pve, which then fills with the other nodes' files.
+// The database of cfsd or pmxcfs is moved to a new directory.
+[[nodiscard]] inline std::string restart_without_files(bool cfsd) {
+    const std::string unit = cfsd ? "cfsd" : "pve-cluster";
+    return "systemctl stop " + unit + " && mv /var/lib/pve-cluster/" + (cfsd ? "cfs" : "config") +
+           ".db* $(mktemp -d /var/lib/pve-cluster/old-XXXX) && systemctl restart " +
+           (cfsd ? "totemd" : "corosync") + " && systemctl start " + unit;
 }
 
 }  // namespace health

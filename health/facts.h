@@ -51,6 +51,7 @@ struct VoteFacts {
     bool waiting_for_all = false;  // wait_for_all, or the earlier votes of a change, hold it back
     bool suspended = false;        // the members' leases have run out
     std::int64_t listed = 0;       // of the node list; 0: unknown
+    bool after_boot = false;       // a keeper that has just booted waits for another node
 
     // Without quorum: no further node or vote is needed.
     [[nodiscard]] bool returns_by_itself() const {

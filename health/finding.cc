@@ -51,7 +51,8 @@ std::string as_pattern(std::string_view text) {
 
 Finding config_finding(const Event& event) {
     if (event.what == "rival") {
-        return {Cause::kRivalConfig, {event.peer}, {event.via}, {event}};
+        const char* variant = event.text == "replace" ? "keeper" : "";
+        return {Cause::kRivalConfig, {event.peer}, {event.via}, {event}, variant};
     }
     if (event.what == "two_clusters") {
         return {Cause::kRivalConfig, {event.peer}, {event.via}, {event}, "quorate"};

@@ -5,6 +5,7 @@
 #include <tuple>
 
 #include "health/checks.h"
+#include "health/daemon_report.h"
 #include "health/problems.h"
 #include "health/redundancy.h"
 #include "health/timeline.h"
@@ -120,8 +121,11 @@ Step copy_config(const Facts& facts, const Event& event) {
     std::string host = keeper == nullptr ? "" : keeper->address;
     host = host.find(':') == std::string::npos ? host : '[' + host + ']';
     const std::string& path = facts.config.path;
-    return {event.peer, "scp root@" + host + ':' + path + ' ' + path + " && systemctl restart " +
-                            (facts.has_pvecm ? "totemd" : "corosync")};
+    const std::string restart =
+        event.text == "replace"
+            ? restart_without_files(!facts.replicas.empty())
+            : std::string("systemctl restart ") + (facts.has_pvecm ? "totemd" : "corosync");
+    return {event.peer, "scp root@" + host + ':' + path + ' ' + path + " && " + restart};
 }
 
 // Only the node with the older file knows that the newer one still lists it.
@@ -140,7 +144,8 @@ std::vector<Step> config_remedy(const Facts& facts, const Finding& finding) {
         if (event.text == "leave") {
             return {step_of(facts, problem_of(Cause::kRemoved), event.peer)};
         }
-        if (event.text == "copy" || (event.what.empty() && event.peer == facts.self)) {
+        if (event.text == "copy" || event.text == "replace" ||
+            (event.what.empty() && event.peer == facts.self)) {
             return {copy_config(facts, event)};
         }
     }

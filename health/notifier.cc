@@ -74,7 +74,9 @@ std::vector<Finding> Excuses::news(Instant now, const Facts& facts, const Health
         }
     }
     std::erase_if(until_, [now](const auto& entry) { return entry.second <= now; });
-    if (found.empty() || now >= starting_until_) {
+    if (facts.votes.after_boot) {
+        starting_until_ = now + kStart;
+    } else if (found.empty() || now >= starting_until_) {
         starting_until_.reset();
     }
     std::erase_if(found, [this, nodes = excused()](const Finding& finding) {

@@ -103,7 +103,9 @@ void check_quorum(const Facts& facts, Findings& found) {
     if (!facts.votes.quorate) {
         Finding finding{
             .cause = Cause::kNoQuorum, .nodes = {facts.self}, .others = facts.missing()};
-        if (facts.votes.returns_by_itself()) {
+        if (facts.votes.after_boot) {
+            finding.variant = "boot";
+        } else if (facts.votes.returns_by_itself()) {
             finding.variant = facts.votes.suspended ? "suspended" : "forming";
         } else if (facts.votes.present == 0 && missing_may_be_off(facts, found)) {
             finding.variant = "no-votes";

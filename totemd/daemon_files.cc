@@ -85,6 +85,10 @@ std::optional<Failure> Daemon::open_ring_id() {
         return Failure{stored.error(), kExitRingId};
     }
     memo_ = std::make_unique<RingNumberMemo>(command_line_.ring_number_path(self));
+    // Older releases leave that file too, so an upgrade is not taken for a boot.
+    if (memo_->numbers().used == 0) {
+        rejoin_.on_boot();
+    }
     const auto clock = std::chrono::duration_cast<std::chrono::milliseconds>(
         std::chrono::system_clock::now().time_since_epoch());
     stored_ring_seq_ = memo_->numbers().begin(*stored, static_cast<std::uint64_t>(clock.count()));

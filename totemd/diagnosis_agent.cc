@@ -57,7 +57,18 @@ std::optional<health::Event> older_node(const reconfig::rejoin::Reconciler& reco
     return own.is_edited() || rival ? std::nullopt : std::optional(event);
 }
 
-std::string_view quorum_wait(const votequorum::Ballot* ballot) {
+std::string_view remedy_word(const reconfig::rejoin::Remedy& remedy) {
+    using Action = reconfig::rejoin::Remedy::Action;
+    if (remedy.action == Action::kCopy) {
+        return remedy.drops_files ? "replace" : "copy";
+    }
+    return remedy.action == Action::kApply ? "apply" : "leave";
+}
+
+std::string_view quorum_wait(const votequorum::Ballot* ballot, bool after_boot) {
+    if (after_boot) {
+        return health::kAfterBoot;
+    }
     if (ballot != nullptr && ballot->suspended()) {
         return health::kSuspended;
     }
@@ -287,6 +298,7 @@ void DiagnosisAgent::on_config_problem(const reconfig::rejoin::Reconciler& recon
     using Kind = reconfig::rejoin::Notice::Kind;
     const reconfig::rejoin::Setup& setup = reconciler.setup();
     note_apart(reconciler);
+    after_boot_ = reconciler.listens_after_boot(now());
     const reconfig::rejoin::Notice problem =
         reconciler.problem().value_or(reconfig::rejoin::Notice{});
     const bool differs =
@@ -306,9 +318,7 @@ void DiagnosisAgent::on_config_problem(const reconfig::rejoin::Reconciler& recon
     const bool keeps_own = problem.remedy.from == own.node;
     health::Event event = stale_config(keeps_own ? other : own, keeps_own ? own : other, false);
     event.what = what;
-    using Action = reconfig::rejoin::Remedy::Action;
-    const Action action = problem.remedy.action;
-    event.text = action == Action::kApply ? "apply" : action == Action::kCopy ? "copy" : "leave";
+    event.text = remedy_word(problem.remedy);
     recorder().on_condition(std::move(event));
 }
 
@@ -408,8 +418,8 @@ void DiagnosisAgent::fill(group::CmapStore& stats, std::string_view about) {
             present.push_back(std::move(event));
         }
         stats.set_internal(health::kPresentKey, group::CmapValue::text(encode(present)));
-        stats.set_internal(health::kQuorumWaitKey,
-                           group::CmapValue::text(quorum_wait(parts_.services.ballot())));
+        stats.set_internal(health::kQuorumWaitKey, group::CmapValue::text(quorum_wait(
+                                                       parts_.services.ballot(), after_boot_)));
         stats.set_internal(health::kSettingsKey, group::CmapValue::text(settings()));
         stats.set_internal(health::kTimersKey, group::CmapValue::text(timers_));
         stats.set_internal(health::kRecordsKey, group::CmapValue::text(journal_.text()));

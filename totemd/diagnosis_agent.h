@@ -104,6 +104,7 @@ class DiagnosisAgent {
     health::Nodes last_joined_;  // in the last membership change, at last_change_
     Instant last_change_{};
     std::vector<health::Event> apart_;  // as of the reconciler's last step
+    bool after_boot_ = false;           // the same; see Reconciler::listens_after_boot()
 };
 
 }  // namespace totem::daemon

@@ -64,6 +64,9 @@ reconfig::rejoin::Setup setup_of(const Configuration& configuration, const Comma
     }
     for (const config::ResolvedNode& node : resolved.nodes) {
         setup.nodes.push_back(listed_node(resolved, node));
+        if (node.id == resolved.self && node.pos < configuration.cluster.nodes.size()) {
+            setup.keeper = configuration.cluster.nodes[node.pos].own_votes.has_value();
+        }
     }
     return setup;
 }

@@ -56,6 +56,8 @@ class RejoinAgent final : private reconfig::rejoin::Executor::Host {
     void set_keys(std::vector<net::ClusterKey> keys);
     // The links of `resolved`, set up to pass their datagrams through this agent.
     [[nodiscard]] std::vector<net::LinkConfig> links(const config::ResolvedConfig& resolved);
+    // Before configure(), at the first start since the machine has booted.
+    void on_boot() { core_.on_boot(); }
     // Once the links are open, and after each reload.
     void configure();
     // See reconfig/rejoin/reload_order.h.

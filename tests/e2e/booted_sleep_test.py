@@ -92,6 +92,7 @@ class DownToOneAndBack(booted_machines.BootedTest):
         self.wait_renewals([1], 10)  # longer than a problem waits for its mail
         self.assertRegex(lab.pvecm(1, "health"), "^OK: .* Keeper: node1")
         lab.reboot(1)
+        lab.wait_members([1], 60)  # after a boot, the keeper waits 30 s for another node
         self.wait_renewals([1])
         for node in sleepers:
             self.switch_on(node)

@@ -27,7 +27,7 @@ class Notifier : public testing::Test {
 
     std::string poll(const std::vector<Finding>& problems, const Nodes& away) {
         std::vector<Sighting> present;
-        for (const Finding& finding : excuses_.news(now_, {.self = NodeId{1}}, {problems, {}})) {
+        for (const Finding& finding : excuses_.news(now_, facts_, {problems, {}})) {
             present.push_back({static_cast<int>(finding.severity), topics_of(finding),
                                std::string(to_string(finding.cause)) + finding.detail});
         }
@@ -54,10 +54,12 @@ class Notifier : public testing::Test {
         }
     }
 
+    void set_waits_after_boot(bool waits) { facts_.votes.after_boot = waits; }
     [[nodiscard]] Duration lasted() const { return lasted_; }
 
   private:
     Duration lasted_{};  // the problem that has ended last
+    Facts facts_{.self = NodeId{1}};
     Instant now_{};
     Excuses excuses_{now_};
     Incidents incidents_;
@@ -72,6 +74,15 @@ TEST_F(Notifier, ThePartsOfOneTroubleShareTheirMessages) {
     EXPECT_EQ(run(10s, {spare}), "");
     EXPECT_EQ(run(20s, {}), "-silent-low_redundancy;");
     EXPECT_EQ(run(1h, {}), "");
+}
+
+TEST_F(Notifier, AKeepersWaitAfterItsBootIsNoNews) {
+    const Finding no_quorum = about(Cause::kNoQuorum, 1);
+    set_waits_after_boot(true);
+    EXPECT_EQ(run(30s, {no_quorum}), "");
+    set_waits_after_boot(false);
+    EXPECT_EQ(run(10s, {no_quorum}), "");
+    EXPECT_EQ(run(2min, {no_quorum}), "+1;");
 }
 
 TEST_F(Notifier, ABriefSideEffectEndsWithItsTrouble) {

@@ -231,6 +231,7 @@ class FactsReader {
                          .tie_break = tie_break()};
         const std::string wait = key_text(keys(), std::string(::health::kQuorumWaitKey));
         facts_->votes.suspended = wait == ::health::kSuspended;
+        facts_->votes.after_boot = wait == ::health::kAfterBoot;
         facts_->votes.waiting_for_all =
             wait == ::health::kWaitsForAll ||
             key_number(keys(), "runtime.votequorum.wait_for_all_status") != 0;

@@ -68,6 +68,9 @@ std::string missing_votes_reason(const ::health::VoteFacts& votes) {
     if (votes.suspended) {
         return " Quorum is suspended until contact with the members returns.";
     }
+    if (votes.after_boot) {
+        return " This keeper has just booted, and waits up to 30 s for another node.";
+    }
     if (votes.waiting_for_all) {
         return " With wait_for_all, which two_node implies, all nodes must be seen once after a "
                "start. With auto_tie_breaker, a change of nodes or votes must reach a majority "

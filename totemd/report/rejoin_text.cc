@@ -4,6 +4,8 @@
 
 #include <fmt/format.h>
 
+#include "health/daemon_report.h"
+
 namespace totem::daemon {
 
 namespace {
@@ -14,6 +16,11 @@ std::string listing_text(reconfig::rejoin::Listing listing, NodeId node) {
     }
     return fmt::format("gives node {} another {}", raw(node),
                        listing == reconfig::rejoin::Listing::kOtherName ? "name" : "address");
+}
+
+std::string scp_command(const std::string& host, const std::string& path) {
+    const bool ipv6 = host.find(':') != std::string::npos;
+    return fmt::format("scp root@{}:{} {}", ipv6 ? '[' + host + ']' : host, path, path);
 }
 
 std::string leave_command(bool has_pvecm) {
@@ -41,9 +48,7 @@ std::string removed_text(const reconfig::rejoin::Notice& notice, NodeId self,
 }  // namespace
 
 std::string copy_command(const std::string& host, const std::string& path) {
-    const bool ipv6 = host.find(':') != std::string::npos;
-    return fmt::format("scp root@{}:{} {} && systemctl restart corosync",
-                       ipv6 ? '[' + host + ']' : host, path, path);
+    return scp_command(host, path) + " && systemctl restart corosync";
 }
 
 namespace {
@@ -62,8 +67,14 @@ std::string remedy_text(const reconfig::rejoin::Notice& notice,
     const reconfig::rejoin::Remedy& remedy = notice.remedy;
     const bool keeps_own = remedy.from == setup.self;
     const auto& own = setup.find(setup.self)->endpoints;
-    const std::string copy = copy_command(
-        (keeps_own && !own.empty() ? own.front() : notice.endpoint).address.to_string(), path);
+    const std::string host =
+        (keeps_own && !own.empty() ? own.front() : notice.endpoint).address.to_string();
+    if (remedy.drops_files) {
+        return fmt::format("To keep the file and /etc/pve of node {}, run on node {}: {} && {}",
+                           raw(remedy.from), raw(remedy.on), scp_command(host, path),
+                           health::restart_without_files(setup.managed));
+    }
+    const std::string copy = copy_command(host, path);
     const std::string start = fmt::format(
         "To keep the file of node {}, run on node {}: ", raw(remedy.from), raw(remedy.on));
     if (remedy.action != reconfig::rejoin::Remedy::Action::kApply) {
