@@ -169,6 +169,8 @@ void Exchange::on(NodeId sender, const Hello& hello) {
                                   was_rolled_back(storage_->report(), hello.history);
             round_.facts.asked = diverged ? sender : totem::kNoNode;
         }
+        // Sent only on its next Hello, a Conflict could follow the proposal in every round.
+        report_contradiction(sender, hello.history);
         return;
     }
     if (hello.view != group_->view_name() || hello.round != round_.number) {
@@ -179,8 +181,13 @@ void Exchange::on(NodeId sender, const Hello& hello) {
     if (sender == context_->self()) {
         // It may be the request for this round, which another member had begun already.
         round_.hello.back = round_.hello.at.has_value();
-    } else if (group_->listed(sender) && contradicts(hello.history) &&
-               context_->due(round_.conflict)) {
+    }
+    report_contradiction(sender, hello.history);
+}
+
+void Exchange::report_contradiction(NodeId sender, const HistoryReport& history) {
+    if (sender != context_->self() && group_->listed(sender) && contradicts(history) &&
+        context_->due(round_.conflict)) {
         context_->send(Conflict{round_.name, sender});
     }
 }

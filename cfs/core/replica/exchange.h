@@ -78,6 +78,7 @@ class Exchange {
 
     [[nodiscard]] bool is_established(NodeId node) const;
     [[nodiscard]] std::optional<Point> find_restoring_state() const;
+    void report_contradiction(NodeId sender, const HistoryReport& history);
     [[nodiscard]] bool contradicts(const HistoryReport& other) const;
 
     Context* context_;
