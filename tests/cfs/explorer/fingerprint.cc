@@ -52,9 +52,20 @@ void Fingerprint::add(const Disk& disk) {
     Store::Loaded loaded = disk.database.load();
     add({disk.files, disk.saved, disk.imported, loaded.promise.epoch, loaded.image.records.size()});
     for (Record& record : loaded.image.records) {
+        if (record.outcome.error != Errno::kOk) {
+            continue;  // of a long run
+        }
         rename(record.state);
         add({record.position.epoch, record.kind, record.time, record.outcome.version,
              record.state.words.front()});
+        if (with_senders_) {
+            rename(record.id.life);
+            add({raw(record.id.node), static_cast<std::uint64_t>(record.id.life)});
+        }
+    }
+    for (Floor& floor : loaded.image.floors) {
+        rename(floor.life);
+        add({raw(floor.node), static_cast<std::uint64_t>(floor.life), floor.index});
     }
     auto record = decode_promise_record(loaded.promise.record);
     TOTEM_CHECK(record.has_value());

@@ -16,6 +16,9 @@ namespace cfs::explorer {
 
 class Fingerprint {
   public:
+    // Which node sent an operation matters only once a history has forgotten it.
+    explicit Fingerprint(bool with_senders) : with_senders_(with_senders) { bytes_.reserve(8192); }
+
     void add(std::initializer_list<std::uint64_t> numbers);
     void add(const Disk& disk);
     void add(Hello hello);
@@ -29,6 +32,7 @@ class Fingerprint {
     void rename(HistoryChoice& choice);
     void add_bytes(std::span<const std::byte> bytes);
 
+    bool with_senders_;
     std::vector<std::uint64_t> names_{0};  // 0 means "none", and stays
     std::vector<std::byte> bytes_;
 };

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "cfs/core/replica/imported.h"
+#include "cfs/core/replica/promise_record.h"
 #include "cfs/core/replica/saved_reason.h"
 #include "totem/core/check.h"
 
@@ -24,7 +25,9 @@ void Disk::commit(const Batch& batch) {
             saved |= each.entry ? file_named(each.path) : 0;
         }
     }
-    imported = imported && !batch.promise;
+    if (imported && batch.promise) {
+        imported = decode_promise_record(batch.promise->record)->branch.has_value();
+    }
 }
 
 Disk Disk::as_import() const {

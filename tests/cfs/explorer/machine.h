@@ -16,7 +16,7 @@ struct Disk {
     StoredState database;
     FileSet files = 0;
     FileSet saved = 0;      // in divergent changes that `pvecm status` reports
-    bool imported = false;  // the database is an import that has promised no epoch yet
+    bool imported = false;  // the database is an import that has followed no epoch yet
 
     void commit(const Batch& batch);
     // A new disk with an import of this one's files.

@@ -21,7 +21,7 @@ std::string connection_text(const Move& move, const Configuration& configuration
         return words + "connected.";
     }
     const auto rest = static_cast<NodeSet>(configuration.all() & ~move.nodes);
-    words += move.nodes == 0 ? "each is cut off." : nodes_text(rest) + " is cut off.";
+    words += move.nodes == 0 ? "cut off from each other." : nodes_text(rest) + " is cut off.";
     if (configuration.quorum == Configuration::Quorum::kDevice) {
         words += " The device votes for " + nodes_text(move.device) + ".";
     }
@@ -57,7 +57,8 @@ std::string text(const Configuration& configuration) {
     return std::to_string(configuration.nodes) + " nodes" +
            (configuration.quorum == Quorum::kDevice ? ", a quorum device" : "") +
            (configuration.quorum == Quorum::kTwoNode ? ", two_node" : "") +
-           (configuration.files_follow_quorum ? ", files_follow_quorum" : "");
+           (configuration.files_follow_quorum ? ", files_follow_quorum" : "") +
+           (configuration.long_absences ? ", long absences" : "");
 }
 
 std::string text(const Move& move, const Configuration& configuration) {
@@ -76,19 +77,19 @@ std::string text(const Move& move, const Configuration& configuration) {
             return "The power fails on " + nodes + ".";
         case Move::Kind::kBacklogLoss:
             return "The power fails on " + nodes +
-                   (configuration.files_follow_quorum
-                        ? ", with a backlog since the last change of files or the boot."
-                        : ", and a rollback undoes all since the last change of files or the "
-                          "boot.");
+                   (configuration.files_follow_quorum ? ". The lost backlog" : ". A rollback") +
+                   " takes each disk back to before its files last changed, or to the boot.";
         case Move::Kind::kInterruptedWrite:
             return "A client creates a file on " + nodes +
                    ". The power fails on its whole ring before another node has stored the file.";
         case Move::Kind::kRollback:
-            return "The disk of " + nodes + " is rolled back to the snapshot.";
+            return "With " + nodes + " off, its disk is rolled back to the snapshot.";
         case Move::Kind::kEmpty:
-            return "The database of " + nodes + " is deleted.";
+            return "With " + nodes + " off, its database is deleted.";
         case Move::Kind::kImport:
-            return "The database of " + nodes + " is replaced by an import of its files.";
+            return "With " + nodes + " off, its database is replaced by an import of its files.";
+        case Move::Kind::kLongRun:
+            return "The ring of " + nodes + " performs more operations than its history keeps.";
     }
     return {};
 }

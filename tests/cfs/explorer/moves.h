@@ -29,6 +29,7 @@ struct Configuration {
     unsigned nodes = 3;  // 2 or 3, with one vote each
     Quorum quorum = Quorum::kMajority;
     bool files_follow_quorum = false;
+    bool long_absences = false;  // allows Move::Kind::kLongRun, which takes as long as 200 others
 
     [[nodiscard]] NodeSet all() const { return static_cast<NodeSet>((1U << nodes) - 1); }
 };
@@ -45,6 +46,7 @@ struct Move {
         kRollback,          // the node is off, and its disk is as before the story
         kEmpty,             // the node is off, and has no database
         kImport,            // the node is off, and has only its files, as from a config.db
+        kLongRun,  // this node's ring goes on until it has forgotten its history; no move follows
     };
     Kind kind{};
     NodeSet nodes = 0;

@@ -8,8 +8,10 @@ namespace cfs::explorer {
 
 namespace {
 
+// Enough for the timers of a ring that can write.
+constexpr std::chrono::seconds kShortTimers{1};
 // An automatic override begins after 10 s, and may wait 3 s more.
-constexpr std::chrono::seconds kSettleTime{15};
+constexpr std::chrono::seconds kLongTimers{14};
 // Less than files_disk_wait, so that no backlog has reported the write.
 constexpr std::chrono::milliseconds kInterruptedAfter{20};
 constexpr unsigned kRoundsMax = 10'000;
@@ -42,7 +44,7 @@ void Network::connect(NodeSet together, NodeSet device) {
             form_ring(ring, has_device);
         } else if (membership(node).has_device != has_device) {
             for_each(ring, [&](Machine&, Membership& member) { member.has_device = has_device; });
-            announce_votes(ring);
+            announce_quorum(ring);
         }
     }
 }
@@ -64,8 +66,11 @@ void Network::power_off(NodeSet nodes) {
 }
 
 void Network::override_votes(NodeSet ring) {
-    for_each(ring, [](Machine&, Membership& member) { member.overridden = true; });
-    announce_votes(ring);
+    for_each(ring, [this](Machine& machine, Membership& member) {
+        member.overridden = true;
+        machine.step(votes_of(machine.node()));
+    });
+    announce_quorum(ring);
 }
 
 void Network::request(unsigned node, ReplicaInput input) {
@@ -112,34 +117,43 @@ View Network::view_of(unsigned node) const {
     return view;
 }
 
+VotingIs Network::votes_of(unsigned node) const {
+    using Quorum = Configuration::Quorum;
+    const Membership& member = membership(node);
+    Voting voting;
+    for (const Machine& each : machines_) {
+        voting.voters.push_back({NodeId{each.node()}, 1});
+    }
+    voting.tie_break = configuration_.quorum == Quorum::kDevice ? totem::kNoNode : NodeId{1};
+    voting.expected = member.overridden ? size_of(member.ring) : configuration_.nodes;
+    return {.voting = std::move(voting),
+            .two_node = configuration_.quorum == Quorum::kTwoNode,
+            .follows_quorum = configuration_.files_follow_quorum};
+}
+
+// A replica learns only after the new view that its override has ended, as in the daemon.
 void Network::form_ring(NodeSet ring, bool has_device) {
     ring_number_ += 4;
     const bool two_node = configuration_.quorum == Configuration::Quorum::kTwoNode;
-    for_each(ring, [&](Machine& machine, Membership& member) {
-        member = {ring, has_device, false,
-                  two_node && (member.has_seen_all || ring == configuration_.all())};
+    for_each(ring, [this](Machine& machine, Membership&) {
         if (!machine.is_on()) {
             machine.boot();
+            machine.step(votes_of(machine.node()));
         }
     });
-    for_each(ring,
-             [this](Machine& machine, Membership&) { machine.step(view_of(machine.node())); });
-    announce_votes(ring);
+    for_each(ring, [&](Machine& machine, Membership& member) {
+        const bool has_seen_all = two_node && (member.has_seen_all || ring == configuration_.all());
+        const Membership before = std::exchange(member, {ring, has_device, false, has_seen_all});
+        machine.step(view_of(machine.node()));
+        if (before.overridden) {
+            machine.step(votes_of(machine.node()));
+        }
+    });
+    announce_quorum(ring);
 }
 
-void Network::announce_votes(NodeSet ring) {
-    using Quorum = Configuration::Quorum;
-    VotingIs votes{.voting = {},
-                   .two_node = configuration_.quorum == Quorum::kTwoNode,
-                   .follows_quorum = configuration_.files_follow_quorum};
-    for (const Machine& each : machines_) {
-        votes.voting.voters.push_back({NodeId{each.node()}, 1});
-    }
-    votes.voting.tie_break = configuration_.quorum == Quorum::kDevice ? totem::kNoNode : NodeId{1};
-    votes.voting.expected =
-        membership(lowest(ring)).overridden ? size_of(ring) : configuration_.nodes;
-    for_each(ring, [&](Machine& machine, Membership&) {
-        machine.step(votes);
+void Network::announce_quorum(NodeSet ring) {
+    for_each(ring, [this](Machine& machine, Membership&) {
         machine.step(QuorumIs{is_quorate(machine.node())});
     });
     settle(ring);
@@ -186,7 +200,15 @@ void Network::run(NodeSet ring, NodeSet working_disks, totem::Duration time) {
 }
 
 void Network::settle(NodeSet ring) {
-    run(ring, ring, kSettleTime);
+    run(ring, ring, kShortTimers);
+    bool in_service = true;
+    for_each(ring, [&](const Machine& machine, Membership&) {
+        const Status& status = machine.replica().status();
+        in_service = in_service && status.obstacle == Obstacle::kNone && !status.automatic_override;
+    });
+    if (!in_service) {
+        run(ring, ring, kLongTimers);
+    }
     if (configuration_.files_follow_quorum && is_quorate(lowest(ring))) {
         const Status& status = machine(lowest(ring)).replica().status();
         const bool due = status.automatic_override || status.epoch == 0;

@@ -51,8 +51,9 @@ class Network {
     void for_each(NodeSet nodes, const Action& action);
     [[nodiscard]] bool is_quorate(unsigned node) const;
     [[nodiscard]] View view_of(unsigned node) const;
+    [[nodiscard]] VotingIs votes_of(unsigned node) const;
     void form_ring(NodeSet ring, bool has_device);
-    void announce_votes(NodeSet ring);
+    void announce_quorum(NodeSet ring);
     bool deliver(NodeSet ring);
     void run(NodeSet ring, NodeSet working_disks, totem::Duration time);
     void settle(NodeSet ring);

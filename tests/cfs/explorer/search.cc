@@ -1,16 +1,16 @@
 #include "tests/cfs/explorer/search.h"
 
 #include <algorithm>
+#include <iostream>
 #include <memory>
+#include <unordered_map>
 #include <unordered_set>
 
 #include "tests/cfs/explorer/arena.h"
+#include "totem/core/check.h"
 
 namespace cfs::explorer {
 
-namespace {
-
-// Plays the moves again, outside the arena, and says what happens.
 std::string narrate(const Configuration& configuration, const std::vector<Move>& moves) {
     Story story(configuration);
     std::string words = "With " + text(configuration) + ". All nodes are connected, and have " +
@@ -34,6 +34,8 @@ std::string narrate(const Configuration& configuration, const std::vector<Move>&
     return words;
 }
 
+namespace {
+
 class Search {
   public:
     Search(const Configuration& configuration, const Bounds& bounds)
@@ -46,7 +48,7 @@ class Search {
     Result run() {
         arena::save(copies_.front());
         result_.states.push_back(0);
-        visit(0, {});
+        visit(0);
         std::size_t next = 0;
         for (unsigned depth = 1; depth <= bounds_.moves && !stopped(); ++depth) {
             result_.states.push_back(0);
@@ -55,6 +57,25 @@ class Search {
             }
         }
         return result_;
+    }
+
+    // Of the story that is being played.
+    [[nodiscard]] std::vector<Move> moves() const {
+        std::vector<Move> all;
+        for (const std::size_t step : path_) {
+            all.push_back(queue_[step].move);
+        }
+        if (last_) {
+            all.push_back(*last_);
+        }
+        return all;
+    }
+
+    void print_moves() const {
+        std::cerr << "With " << text(configuration_) << ":\n";
+        for (const Move& move : moves()) {
+            std::cerr << "  " << text(move, configuration_) << '\n';
+        }
     }
 
   private:
@@ -100,8 +121,9 @@ class Search {
         for (const Move& move : story_->moves()) {
             if (bounds_.kinds.empty() || std::ranges::count(bounds_.kinds, move.kind) != 0) {
                 arena::restore(copies_[path_.size()]);
+                last_ = move;
                 play(move);
-                visit(step, move);
+                visit(step);
             }
         }
     }
@@ -117,34 +139,24 @@ class Search {
         return story_->end().has_value();
     }
 
-    void visit(std::size_t parent, const Move& move) {
+    void visit(std::size_t parent) {
         const Fingerprints prints = take_fingerprints();
         const bool is_new = states_.insert(prints.state).second;
         result_.states.back() += is_new ? 1 : 0;
         if ((is_new || !bounds_.merges_states) && result_.states.size() <= bounds_.moves) {
-            queue_.push_back({parent, move});
+            queue_.push_back({parent, last_.value_or(Move{})});
         }
-        if (!endings_.insert(prints.ending).second && bounds_.merges_states) {
+        const auto [known, is_new_ending] = verdicts_.try_emplace(prints.ending);
+        if (!is_new_ending && bounds_.merges_states) {
             return;
         }
         const bool conflict = end();
         const std::uint64_t verdict = (prints.ending ^ story_->outcome()) + (conflict ? 1 : 0);
-        result_.verdicts += verdicts_.insert(verdict).second ? verdict : 0;
+        result_.verdicts += std::exchange(known->second, verdict) != verdict ? verdict : 0;
         const std::optional<Violation> violation = story_->violation();
         if (violation && !result_.stories.contains(violation->property)) {
-            result_.stories[violation->property] = narrate(configuration_, moves_until(move));
+            result_.stories[violation->property] = narrate(configuration_, moves());
         }
-    }
-
-    [[nodiscard]] std::vector<Move> moves_until(const Move& last) const {
-        std::vector<Move> moves;
-        for (const std::size_t step : path_) {
-            moves.push_back(queue_[step].move);
-        }
-        if (result_.states.size() > 1) {
-            moves.push_back(last);
-        }
-        return moves;
     }
 
     Configuration configuration_;
@@ -152,17 +164,28 @@ class Search {
     Story* story_ = nullptr;  // in the arena
     std::vector<Step> queue_;
     std::vector<std::size_t> path_;    // to the step that is being expanded
-    std::vector<arena::Copy> copies_;  // of the start, and after each step of that path
+    std::optional<Move> last_;         // the move that is being tried from there
+    std::vector<arena::Copy> copies_;  // of the start, and after each step of the path
     std::unordered_set<std::uint64_t> states_;
-    std::unordered_set<std::uint64_t> endings_;
-    std::unordered_set<std::uint64_t> verdicts_;
+    std::unordered_map<std::uint64_t, std::uint64_t> verdicts_;  // by Fingerprints::ending
     Result result_;
 };
 
 }  // namespace
 
 Result explore(const Configuration& configuration, const Bounds& bounds) {
-    return Search(configuration, bounds).run();
+    static const Search* running = nullptr;
+    Search search(configuration, bounds);
+    running = &search;
+    totem::set_check_handler([](const totem::CheckFailure& failure) {
+        std::cerr << failure.file << ':' << failure.line << ": failed: " << failure.expression
+                  << '\n';
+        running->print_moves();
+    });
+    Result result = search.run();
+    totem::set_check_handler(nullptr);
+    running = nullptr;
+    return result;
 }
 
 }  // namespace cfs::explorer

@@ -26,5 +26,8 @@ struct Result {
 };
 
 [[nodiscard]] Result explore(const Configuration& configuration, const Bounds& bounds);
+// Plays one story to its end, and says what each move has led to.
+[[nodiscard]] std::string narrate(const Configuration& configuration,
+                                  const std::vector<Move>& moves);
 
 }  // namespace cfs::explorer

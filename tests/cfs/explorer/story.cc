@@ -39,6 +39,9 @@ Story::Story(const Configuration& configuration) : network_(configuration) {
 
 std::vector<Move> Story::moves() const {
     std::vector<Move> moves;
+    if (ran_for_long_) {
+        return moves;
+    }
     add_connections(moves);
     for (const Machine& machine : network_.machines()) {
         const NodeSet ring = network_.membership(machine.node()).ring;
@@ -70,10 +73,15 @@ void Story::add_connections(std::vector<Move>& moves) const {
 void Story::add_moves_of_ring(NodeSet ring, std::vector<Move>& moves) const {
     const unsigned first = lowest(ring);
     const Status& status = network_.machine(first).replica().status();
-    if (status.obstacle == Obstacle::kNone) {
+    const bool writable = status.obstacle == Obstacle::kNone;
+    const bool lacks_nodes = ring != network_.configuration().all();
+    if (writable) {
         moves.push_back({Kind::kWrite, only(first)});
-    } else if (ring != network_.configuration().all() && !network_.membership(first).overridden) {
+    } else if (lacks_nodes && !network_.membership(first).overridden) {
         moves.push_back({Kind::kOverride, ring});
+    }
+    if (writable && lacks_nodes && network_.configuration().long_absences) {
+        moves.push_back({Kind::kLongRun, only(first)});
     }
     for (const Side& side : status.sides) {
         moves.push_back({Kind::kKeep, only(raw(side.nodes.front()))});
@@ -121,6 +129,9 @@ void Story::play(const Move& move) {
         case Kind::kPowerLoss:
             network_.power_off(move.nodes);
             break;
+        case Kind::kLongRun:
+            run_for_long(lowest(move.nodes));
+            break;
         default:
             lose_disks(move);
     }
@@ -141,6 +152,18 @@ void Story::write(unsigned node, bool interrupted) {
     } else {
         network_.request(node, submit);
     }
+}
+
+// The operations fail, so they fill the history and are no writes.
+void Story::run_for_long(unsigned node) {
+    for (std::size_t done = 0; done < kHistoryMin + kHistoryStep; done += kHistoryStep) {
+        const Submit submit{0, 1000 + writes_, Unlink{kRootInode, "missing"}};
+        for (std::size_t i = 1; i < kHistoryStep; ++i) {
+            network_.machine(node).step(submit);
+        }
+        network_.request(node, submit);
+    }
+    ran_for_long_ = true;
 }
 
 Disk Story::disk_after(Kind kind, const Machine& machine) const {
@@ -197,6 +220,15 @@ FileSet Story::acknowledged() const {
     return files;
 }
 
+// The acknowledged writes, but for those that faults have taken from every machine that held them.
+FileSet Story::must_survive() const {
+    FileSet lost_everywhere = taken_;
+    for (const Machine& machine : network_.machines()) {
+        lost_everywhere &= ~held_.at(machine.node() - 1);
+    }
+    return acknowledged() & ~lost_everywhere;
+}
+
 // With two_node, both nodes may write while they are apart, as under an override.
 bool Story::must_keep_all() const {
     const bool two_node = network_.configuration().quorum == Configuration::Quorum::kTwoNode;
@@ -217,17 +249,14 @@ std::string_view Story::broken_invariant() const {
 std::optional<Violation> Story::violation() const {
     const Machine& first = network_.machine(1);
     FileSet saved = 0;
-    FileSet held = 0;
     for (const Machine& machine : network_.machines()) {
         if (!machine.replica().writable() || machine.disk().files != first.disk().files ||
             machine.replica().state().digest() != first.replica().state().digest()) {
             return Violation{Property::kSameFiles};
         }
         saved |= machine.disk().saved;
-        held |= held_.at(machine.node() - 1);
     }
-    const FileSet lost_everywhere = taken_ & ~held;
-    const FileSet missing = acknowledged() & ~lost_everywhere & ~first.disk().files;
+    const FileSet missing = must_survive() & ~first.disk().files;
     if ((missing & ~saved) != 0) {
         return Violation{Property::kKeptOrSaved, missing & ~saved};
     }
@@ -241,9 +270,9 @@ std::optional<Violation> Story::violation() const {
 // ---- descriptions -------------------------------------------------------------------------------
 
 Fingerprints Story::take_fingerprints() {
-    Fingerprint print;
-    print.add({acknowledged(), taken_, must_keep_all(), has_only_one_writer(),
-               !broken_invariant().empty()});
+    Fingerprint print(network_.configuration().long_absences);
+    print.add(
+        {must_survive(), must_keep_all(), has_only_one_writer(), !broken_invariant().empty()});
     for (const Machine& machine : network_.machines()) {
         const unsigned node = machine.node();
         print.add({held_.at(node - 1), machine.is_on(), network_.is_override_due(node)});
@@ -253,7 +282,7 @@ Fingerprints Story::take_fingerprints() {
         }
     }
     const std::uint64_t ending = print.value();
-    print.add({writes_});
+    print.add({writes_, acknowledged()});
     for (const Machine& machine : network_.machines()) {
         const Network::Membership& member = network_.membership(machine.node());
         print.add({member.ring, member.has_device, member.overridden, member.has_seen_all});
@@ -267,7 +296,7 @@ Fingerprints Story::take_fingerprints() {
 }
 
 std::uint64_t Story::outcome() const {
-    Fingerprint print;
+    Fingerprint print(false);
     for (const Machine& machine : network_.machines()) {
         print.add(
             {machine.disk().files, machine.disk().saved, machine.replica().snapshot().version()});

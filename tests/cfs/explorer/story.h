@@ -55,15 +55,18 @@ class Story {
     void add_moves_of_ring(NodeSet ring, std::vector<Move>& moves) const;
     void add_moves_of_node(const Machine& machine, std::vector<Move>& moves) const;
     void write(unsigned node, bool interrupted);
+    void run_for_long(unsigned node);
     void lose_disks(const Move& move);
     [[nodiscard]] Disk disk_after(Move::Kind kind, const Machine& machine) const;
     [[nodiscard]] FileSet acknowledged() const;
+    [[nodiscard]] FileSet must_survive() const;
     [[nodiscard]] bool must_keep_all() const;
     [[nodiscard]] bool has_only_one_writer() const;
 
     Network network_;
     std::vector<Disk> snapshots_;
     unsigned writes_ = 0;
+    bool ran_for_long_ = false;
     // For each node, the files that its disk has had and that no fault has taken from it.
     std::array<FileSet, 3> held_{};
     FileSet taken_ = 0;         // from any disk, by a fault
