@@ -55,7 +55,7 @@ void* allocate(std::size_t bytes) {
 }
 
 void release(void* memory) {
-    const std::less<const void*> below;
+    const std::less<> below;
     if (below(memory, &region) || !below(memory, &region + 1)) {
         std::free(memory);
         return;

@@ -43,8 +43,7 @@ void Network::connect(NodeSet together, NodeSet device) {
         if (membership(node).ring != ring) {
             form_ring(ring, has_device);
         } else if (membership(node).has_device != has_device) {
-            for_each(ring, [&](Machine&, Membership& member) { member.has_device = has_device; });
-            announce_quorum(ring);
+            set_device_vote(ring, has_device);
         }
     }
 }
@@ -149,6 +148,11 @@ void Network::form_ring(NodeSet ring, bool has_device) {
             machine.step(votes_of(machine.node()));
         }
     });
+    announce_quorum(ring);
+}
+
+void Network::set_device_vote(NodeSet ring, bool has_device) {
+    for_each(ring, [&](Machine&, Membership& member) { member.has_device = has_device; });
     announce_quorum(ring);
 }
 

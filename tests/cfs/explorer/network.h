@@ -53,6 +53,7 @@ class Network {
     [[nodiscard]] View view_of(unsigned node) const;
     [[nodiscard]] VotingIs votes_of(unsigned node) const;
     void form_ring(NodeSet ring, bool has_device);
+    void set_device_vote(NodeSet ring, bool has_device);
     void announce_quorum(NodeSet ring);
     bool deliver(NodeSet ring);
     void run(NodeSet ring, NodeSet working_disks, totem::Duration time);

@@ -53,7 +53,7 @@ std::vector<Move> Story::moves() const {
     return moves;
 }
 
-// The device is out of everyone's reach only when each node is cut off.
+// The device is out of reach of all nodes only when each node is cut off.
 void Story::add_connections(std::vector<Move>& moves) const {
     const Configuration& configuration = network_.configuration();
     const bool has_device = configuration.quorum == Configuration::Quorum::kDevice;
@@ -62,10 +62,9 @@ void Story::add_connections(std::vector<Move>& moves) const {
             continue;
         }
         moves.push_back({Kind::kConnect, together, has_device ? together : NodeSet{}});
-        for (unsigned node = 1; has_device && node <= configuration.nodes; ++node) {
-            if ((together & only(node)) == 0) {
-                moves.push_back({Kind::kConnect, together, only(node)});
-            }
+        auto alone = static_cast<NodeSet>(configuration.all() & ~together);
+        for (; has_device && alone != 0; alone &= static_cast<NodeSet>(alone - 1)) {
+            moves.push_back({Kind::kConnect, together, only(lowest(alone))});
         }
     }
 }
