@@ -18,6 +18,17 @@ auto file_part(const Standing& standing) {
                     standing.committed);
 }
 
+// Null if no file is to be fetched. An id may be listed, and in use at an unlisted address too.
+const Peer* donor_of(const std::optional<Notice>& newer, const Peers& listed,
+                     const Peers& unlisted) {
+    if (!newer || newer->kind != Notice::Kind::kFetching) {
+        return nullptr;
+    }
+    const auto other = unlisted.find(newer->node);
+    const bool is_other = other != unlisted.end() && other->second.endpoint == newer->endpoint;
+    return is_other ? &other->second : &listed.at(newer->node);
+}
+
 }  // namespace
 
 Reconciler::Reconciler(Setup setup, Origin stored, std::uint64_t seed)
@@ -236,19 +247,14 @@ void Reconciler::finish_start(Instant now) {
 
 std::optional<Notice> Reconciler::fetch(Instant now, const Assessment& assessment, Effects& out) {
     std::optional<Notice> newer = assessment.newer_file(unlisted_, fetcher_.failed_donor());
-    const Peer* donor = nullptr;
-    if (newer && newer->kind == Notice::Kind::kFetching) {
-        const auto other = unlisted_.find(newer->node);
-        const bool unlisted = other != unlisted_.end() && other->second.endpoint == newer->endpoint;
-        donor = unlisted ? &other->second : &peers_.at(newer->node);
-    }
-    if (donor != nullptr && (!setup_.sealed || donor->size > kTextMax)) {
+    const Peer* donor = donor_of(newer, peers_, unlisted_);
+    if (newer && donor != nullptr && (!setup_.sealed || donor->size > kTextMax)) {
         newer->kind = setup_.sealed ? Notice::Kind::kTooLarge : Notice::Kind::kNotSealed;
         donor = nullptr;
     }
     // A starting node first waits for the other answers, which may speak against that file.
     Fetcher::Progress progress = fetcher_.step(now, started_ ? donor : nullptr);
-    if (donor == nullptr || !donor->standing) {
+    if (!newer || donor == nullptr || !donor->standing) {
         return newer;
     }
     if (fetcher_.was_refused(donor->standing->file)) {

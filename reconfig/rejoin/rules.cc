@@ -18,8 +18,8 @@ namespace {
 template <typename Verdict>
 struct Rule {
     std::string_view name;  // as in docs/internals/config-sync.md
-    Verdict verdict;
-    bool (*applies)(const Encounter&);
+    Verdict verdict{};
+    bool (*applies)(const Encounter&) = nullptr;
 };
 
 bool otherwise(const Encounter& /*e*/) { return true; }

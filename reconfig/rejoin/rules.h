@@ -20,7 +20,7 @@ struct Encounter {
     const Origin& origin;
     const Peers& peers;
     const Standing& own;
-    bool in_use;  // a ring with a majority runs this node's file
+    bool in_use = false;  // a ring with a majority runs this node's file
     const Peer& peer;
     const Standing& theirs;  // the standing of `peer`
 

@@ -81,7 +81,7 @@ class OldKeeper(KeeperTest):
         lab.wait_members([2, 3], 20, quorate=False)
         lab.pvecm(2, "expected", "2", "-yes")
         lab.wait_writable([2, 3])
-        lab.shell(2, r"""sed -E '/asleep|own_votes|quorum_votes/d; s/config_version: .*/config_version: 20/' %s >/run/new
+        lab.shell(2, r"""sed -E '/asleep|own_votes|quorum_votes/d; s/(config_version:).*/\1 20/' %s >/run/new
             pvecm config apply /run/new -yes""" % CONF)
         self.wait_votes([2, 3], "1 1 1")
         self.move_guest()
