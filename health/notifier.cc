@@ -31,6 +31,15 @@ Topic at_any_severity(Topic topic) {
     return topic;
 }
 
+// Absent once the start is over. A keeper's wait after its boot does not count towards it.
+std::optional<Instant> end_of_start(Instant now, std::optional<Instant> end, const Facts& facts,
+                                    bool healthy) {
+    if (facts.votes.after_boot) {
+        return now + Excuses::kStart;
+    }
+    return healthy || now >= end ? std::nullopt : end;
+}
+
 }  // namespace
 
 std::set<Topic> topics_of(const Finding& finding) {
@@ -74,11 +83,7 @@ std::vector<Finding> Excuses::news(Instant now, const Facts& facts, const Health
         }
     }
     std::erase_if(until_, [now](const auto& entry) { return entry.second <= now; });
-    if (facts.votes.after_boot) {
-        starting_until_ = now + kStart;
-    } else if (found.empty() || now >= starting_until_) {
-        starting_until_.reset();
-    }
+    starting_until_ = end_of_start(now, starting_until_, facts, found.empty());
     std::erase_if(found, [this, nodes = excused()](const Finding& finding) {
         return starting() || std::ranges::includes(nodes, finding.nodes);
     });
