@@ -26,7 +26,7 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(State, node, writable, reason, r
                                                 storing_ms, space, pmxcfs, unknown_requests, alerts,
                                                 measures, follows_quorum, follows_why,
                                                 not_following, shared_memory, mount_fault,
-                                                mount_path)
+                                                mount_path, rule, rule_text, kept)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(File, path, type, size, mtime, digest, owner_only)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Request, command, node, set, path, offset, version)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Reply, error, state, files, data, next)

@@ -91,6 +91,11 @@ struct State {
     Space shared_memory{};
     std::string mount_fault{};  // of /etc/pve; see totem/host/mount_table.h
     std::string mount_path{};
+    // The rule that has left the conflict, or else the last that kept a side since cfsd started.
+    // Release 0.5.0 sends none of these.
+    std::string rule{};       // its name; empty: there is none
+    std::string rule_text{};  // its reason, for people
+    std::uint32_t kept = 0;   // a node of the side that it kept; 0 in a conflict
 };
 
 inline constexpr std::string_view kRegular = "file";

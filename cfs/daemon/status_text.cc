@@ -34,6 +34,7 @@ Severity severity_of(Kind kind) {
             return Severity::kDebug;  // the line of the status says it, with whom
         case Kind::kSynced:
         case Kind::kDiskRoom:
+        case Kind::kVerdict:
             break;
     }
     return Severity::kNotice;
@@ -90,6 +91,9 @@ std::string text_of(const Notice& notice, const Words& words) {
                 "the side of {} wrote under an override, and was kept. That changed {} files on "
                 "this node",
                 who, notice.number);
+        case Kind::kVerdict:
+            return notice.node == totem::kNoNode ? "no side is kept yet"
+                                                 : "the files of " + who + " are kept";
     }
     return "unknown notice";
 }

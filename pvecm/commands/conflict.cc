@@ -130,6 +130,19 @@ std::string show_set(const Run& run, const control::SavedSet& set,
                                  : "");
 }
 
+std::string show_verdict(const FilesStatus& status, Json& json) {
+    if (status.rule.empty()) {
+        json["verdict"] = nullptr;
+        return "";
+    }
+    const Json kept = status.kept == 0 ? Json() : named_nodes_json(status, {status.kept}).front();
+    json["verdict"] = {{"rule", status.rule}, {"reason", status.rule_text}, {"kept", kept}};
+    return (status.kept == 0
+                ? "\nNo side is kept yet"
+                : "\nThe last verdict kept the files of " + name_of(status, status.kept)) +
+           ": " + status.rule_text + " (rule " + status.rule + ").\n";
+}
+
 int show(Run& run) {
     Json json{{"sides", Json::array()}, {"differences", Json::array()}, {"saved", Json::array()}};
     std::string text = run.status.saved.empty()
@@ -142,6 +155,7 @@ int show(Run& run) {
         }
         text = show_sides(run, *files, json);
     }
+    text += show_verdict(run.status, json);
     int exit_code = kDone;
     for (const auto& set : run.status.saved) {
         const auto files = compare_saved(run.cfsd, run.status, set);

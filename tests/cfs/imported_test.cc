@@ -97,6 +97,7 @@ TEST_F(Imported, TheHighestVersionIsTakenAgainstAMajority) {
     expect_all_have("new");
     EXPECT_EQ(saved(1), (Paths{"set", "/old"}));
     EXPECT_EQ(saved(2), (Paths{"set", "/old"}));
+    EXPECT_EQ(cluster().status(2).verdict.rule.name, "import");
     EXPECT_EQ(saved(3), Paths{});
 }
 
@@ -148,6 +149,7 @@ TEST_F(Imported, OfThisClusterWinsOnlyWithAHigherVersion) {
         for (const std::uint32_t node : {1U, 2U, 3U}) {
             EXPECT_TRUE(cluster().has(node, version == 11 ? "ours" : "corosync.conf"));
         }
+        EXPECT_EQ(cluster().status(1).verdict.rule.name == "import", version != 11);
         EXPECT_EQ(std::ranges::count(saved(1), "/ours"), version == 11 ? 0 : 1);
     }
 }

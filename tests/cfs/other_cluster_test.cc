@@ -76,6 +76,7 @@ TEST(OtherCluster, FilesOfTheMajorityStayWhateverTheOtherHasSeen) {
         EXPECT_FALSE(cluster.has(3, "theirs"));
         EXPECT_TRUE(cluster.told(3, Notice::Kind::kTailAside));
         EXPECT_FALSE(cluster.told(1, Notice::Kind::kTailAside));
+        EXPECT_EQ(cluster.status(3).verdict.rule.name, "own-cluster");
         // It is one of them now, also when it is needed.
         cluster.power_cut(1);
         cluster.run(kWhile);

@@ -1,6 +1,4 @@
 // Several sides have written: which of them keeps its files.
-#include "cfs/core/replica/histories/sides.h"
-
 #include <gtest/gtest.h>
 
 #include "cfs/core/replica/codec/wire_fields.h"
@@ -192,16 +190,22 @@ TEST(Sides, TheWinnersGoOnFromTheirFurthestMember) {
 TEST(Sides, OfEqualAgeTheLowestIdWinsOrInFormat7TheTieBreakNode) {
     const NodeId low{2};
     const NodeId high{3};
-    cfs::replication::ResolutionRules rules{.voting = {{}, high},
-                                            .claims = {{low, {}}, {high, {}}}};
-    const auto kept = [&](bool must_decide) {
-        return kept_side({{high, {high}}, {low, {low}}}, {{low, {}}, {high, {}}}, rules,
-                         must_decide);
-    };
-    EXPECT_EQ(kept(true), low);
-    EXPECT_EQ(kept(false), totem::kNoNode);
-    rules.format = cfs::Format::k7;
-    EXPECT_EQ(kept(true), high);
+    cfs::replication::Reports reports;
+    for (const NodeId node : {low, high}) {
+        reports[node].last.position = {1, 1};
+        reports[node].lineage.add({.name = cfs::EpochName{raw(node)}}, {1, 1}, true);
+    }
+    cfs::replication::Circumstances given{.voting = {{{low}, {high}}, high, 2},
+                                          .claims = {{low, {}}, {high, {}}}};
+    EXPECT_EQ(resolve(reports, given).winner, totem::kNoNode);
+    given.two_node = true;
+    EXPECT_EQ(resolve(reports, given).winner, low);
+    given.format = cfs::Format::k7;
+    EXPECT_EQ(resolve(reports, given).winner, high);
+    given.claims.clear();
+    given.unbroken = low;
+    EXPECT_EQ(resolve(reports, given).winner, low);
+    EXPECT_EQ(resolve(reports, given).rule.name, "kept-quorum");
 }
 
 TEST(Sides, AnOverrideThatWinsReportsWhatItRemoved) {
@@ -291,6 +295,8 @@ TEST(Sides, BesideAnOlderMemberTheMajorityIsKept) {
     auto older = facts;
     older.heard[NodeId{1}].claims.reset();
     EXPECT_EQ(winner(older), NodeId{1});
+    EXPECT_EQ(cfs::replication::Election(older, site.options.voting, {}).resolution().rule.name,
+              "majority");
 }
 
 TEST(ChangeCount, IsStoredAsVotersThatNeverCount) {

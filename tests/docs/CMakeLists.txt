@@ -4,4 +4,5 @@ add_test(NAME docs_references COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOUR
 add_test(NAME docs_advice COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/advice_test.py -v)
 add_test(NAME docs_commands COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/commands_test.py -v)
 add_test(NAME docs_rules COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/rules_test.py -v)
-set_tests_properties(docs_references docs_advice docs_commands docs_rules PROPERTIES LABELS standalone)
+add_test(NAME docs_history_rules COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/history_rules_test.py -v)
+set_tests_properties(docs_references docs_advice docs_commands docs_rules docs_history_rules PROPERTIES LABELS standalone)

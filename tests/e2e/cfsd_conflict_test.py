@@ -282,10 +282,15 @@ class BothSidesWrote(AdminTest):
             "/both": [12, 13, 6], "/dir": [None, 0, 0], "/dir/removed": [None, 6, 6], "/new": [0, None, None],
             "/new/large file": [len(self.LARGE), None, None], "/priv": [0, None, None], "/priv/lock": [0, None, None]})
         self.assertIn("name one of node1, node2", self.pvecm(here, "conflict", "keep", "node9", code=255))
+        self.assertIn("No side is kept yet: an administrator must choose a side (rule undecided).\n",
+                      self.pvecm(here, "conflict", "show"))
         self.pvecm(losers[0], "conflict", "keep", "node%d" % here)
         for node in self.lab.nodes():
             self.assertEqual(self.read(node, "both"), "of the winner")
         self.assertIn("there is no conflict", self.pvecm(here, "conflict", "keep", "1", code=1))
+        verdict = json.loads(self.pvecm(losers[0], "conflict", "show", "--json"))["verdict"]
+        self.assertEqual(verdict["rule"], "administrator")
+        self.assertIn(verdict["kept"]["id"], winners)
         self.restore_and_dismiss(here, losers)
 
     def restore_and_dismiss(self, here, losers):

@@ -129,6 +129,8 @@ class Restore(ServiceTest):
                   "mv nodes/a/lxc/10[01].conf nodes/c/lxc")
         self.assertRegex(self.pvecm(3, "conflict", "show"),
                          "differs  /etc/pve/nodes/a/lxc/100.conf .*now /etc/pve/nodes/c/lxc/100.conf")
+        self.assertRegex(self.pvecm(3, "conflict", "show"),
+                         r"The last verdict kept the files of node[12]: .* \(rule in-service\)\.\n")
         self.assertIn("nodes/c/lxc/100.conf", self.pvecm(3, "conflict", "restore", "-all", code=255))
         self.assertEqual(self.saved_files(3)["nodes/a/lxc/100.conf"], "ab")
         self.pvecm(3, "conflict", "restore", "-all", "-force")

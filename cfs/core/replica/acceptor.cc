@@ -14,17 +14,18 @@ HistoryReport parent_of(const Epoch& epoch) {
             epoch.proposal().parent_version};
 }
 
-// Whether the history of an open epoch wins against `own`, which its proposer did not consider.
-bool wins_against(const Epoch& epoch, const Exchange& exchange, NodeId self, bool two_node) {
+// Whether the history of an open epoch wins against this replica's, which its proposer did not
+// consider. If so, that verdict is announced.
+bool wins_against(const Epoch& epoch, Exchange& exchange, NodeId self, bool two_node) {
     HistoryReport theirs = parent_of(epoch);
     theirs.last.position = {epoch.number(), theirs.last.position.index + 1};
     theirs.lineage.add(epoch.terms(), theirs.last.position, false);
     theirs.lineage.changes.to += 1;
-    ResolutionRules rules{.voting = epoch.proposal().voting,
-                          .earlier_choice = epoch.proposal().choice,
-                          .two_node = two_node,
-                          .format = epoch.proposal().format,
-                          .trusts_device_half = exchange.formats().all_know(Format::k9)};
+    Circumstances given{.voting = epoch.proposal().voting,
+                        .earlier_choice = epoch.proposal().choice,
+                        .two_node = two_node,
+                        .format = epoch.proposal().format,
+                        .trusts_device_half = exchange.formats().all_know(Format::k9)};
     const Hello own = exchange.own_hello();
     const std::map<NodeId, Claims> claims = exchange.facts().claims();
     if (claims.contains(epoch.proposer())) {
@@ -36,10 +37,13 @@ bool wins_against(const Epoch& epoch, const Exchange& exchange, NodeId self, boo
                                                 theirs.lineage.run);
             side.stayed = side.stayed || (said.stayed && epoch.turns().synced(node));
         }
-        rules.claims = {{self, *own.claims}, {epoch.proposer(), side}};
+        given.claims = {{self, *own.claims}, {epoch.proposer(), side}};
     }
-    return resolve({{self, own.history}, {epoch.proposer(), theirs}}, rules).winner ==
-           epoch.proposer();
+    const Resolution resolution = resolve({{self, own.history}, {epoch.proposer(), theirs}}, given);
+    if (resolution.winner == epoch.proposer()) {
+        exchange.announce(resolution);
+    }
+    return resolution.winner == epoch.proposer();
 }
 
 bool is_needed(const Epoch& epoch, const Group& group, NodeId self) {
@@ -162,6 +166,13 @@ void Acceptor::on(NodeId sender, const Promised& promised, Epoch& epoch) {
     }
     context_->notify(Notice::Kind::kEpochOpened, epoch.proposer(), epoch.number(),
                      kind_of(epoch.proposal()));
+    // No message names the rule. This replica knows it if its own election has the same result.
+    const Resolution& own = exchange_->election().resolution();
+    if ((!epoch.proposal().yielding.empty() || !own.sides.empty()) &&
+        own.winner != totem::kNoNode &&
+        exchange_->facts().heard.at(own.winner).history.last == epoch.proposal().parent) {
+        exchange_->announce(own);
+    }
 }
 
 std::optional<std::string_view> Acceptor::broken_invariant(const Epoch& epoch) const {

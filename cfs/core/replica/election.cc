@@ -1,7 +1,7 @@
 #include "cfs/core/replica/election.h"
 
 #include <algorithm>
-#include <tuple>
+#include <compare>
 #include <utility>
 
 #include "totem/core/hash.h"
@@ -10,6 +10,16 @@
 namespace cfs::replication {
 
 namespace {
+
+// How well a member's origin stands for the cluster's. The first field that differs decides.
+struct OriginRank {
+    bool has_winning_files = false;
+    bool has_files = false;
+    std::uint64_t last_opened_epoch = 0;
+    std::uint64_t promised_epoch = 0;
+    EpochName origin{};
+    friend std::strong_ordering operator<=>(const OriginRank&, const OriginRank&) = default;
+};
 
 bool among(const std::vector<NodeId>& nodes, NodeId node) {
     return std::ranges::find(nodes, node) != nodes.end();
@@ -75,37 +85,40 @@ Format RoundFacts::lowest_format() const {
 
 Election::Election(const RoundFacts& facts, Voting voting, Halves halves)
     : facts_(&facts), votes_(name_of(voting)) {
-    rules_ = {voting, {}, facts.kept, !facts.contradicting.empty(), halves.two_node};
-    rules_.format = facts.lowest_format();
-    rules_.trusts_device_half = std::ranges::all_of(
+    given_ = {voting, {}, facts.kept, !facts.contradicting.empty(), halves.two_node};
+    given_.format = facts.lowest_format();
+    given_.trusts_device_half = std::ranges::all_of(
         facts.heard, [](const auto& each) { return Format{each.second.announced} >= Format::k9; });
     terms_.voting = halves.overridden ? voting.overridden() : std::move(voting);
     terms_.device_half = halves.allowed;
+    given_.claims = facts.claims();
     std::vector<NodeId> nodes;
+    std::vector<NodeId> unbroken;
     for (const auto& [node, said] : facts.heard) {
         if (said.voting != votes_ || !terms_.voting.listed(node)) {
             continue;
         }
         nodes.push_back(node);
         reports_.emplace(node, said.history);
-        if (rules_.format == Format::k7) {
+        if (given_.format == Format::k7) {
             reports_.at(node).version.reset();
         }
-        const bool later = said.choice.epoch > rules_.earlier_choice.epoch;
-        rules_.earlier_choice = later ? said.choice : rules_.earlier_choice;
+        if (halves.two_node && said.may_use_device) {
+            unbroken.push_back(node);
+        }
+        const bool later = said.choice.epoch > given_.earlier_choice.epoch;
+        given_.earlier_choice = later ? said.choice : given_.earlier_choice;
     }
     complete_ = nodes.size() == terms_.voting.voters.size();
-    if (halves.two_node && !rules_.contradiction) {
-        rules_.unbroken = only_unbroken_member();
-    }
-    rules_.claims = facts.claims();
-    resolution_ = resolve(reports_, rules_);
+    given_.unbroken = unbroken.size() == 1 ? unbroken.front() : totem::kNoNode;
+    resolution_ = resolve(reports_, given_);
     terms_.origin = find_origin();
+    ours_ = members_of(terms_.origin);
     voters_ = without_overtaken(nodes);
     voters_ = terms_.voting.sufficient(voters_) ? voters_ : nodes;
     terms_.earlier = binding_votes();
     std::ranges::copy_if(nodes, std::back_inserter(newcomers_), [&](NodeId node) {
-        return hello(node).history.newcomer || of_other_cluster(node);
+        return hello(node).history.newcomer || !among(ours_, node);
     });
     // A member that is left out keeps its say only about writes under an override.
     const auto left_out = std::erase_if(reports_, [&](const auto& each) {
@@ -113,20 +126,8 @@ Election::Election(const RoundFacts& facts, Voting voting, Halves halves)
         return !among(voters_, each.first) && (write.regular() || !write.exists());
     });
     if (left_out != 0) {
-        resolution_ = resolve(reports_, rules_);
+        resolution_ = resolve(reports_, given_);
     }
-}
-
-// With two_node, a conflict that the claims do not decide ends as if an administrator had chosen
-// the only node that has kept quorum since the two shared an epoch.
-NodeId Election::only_unbroken_member() const {
-    std::vector<NodeId> nodes;
-    for (const auto& [node, report] : reports_) {
-        if (hello(node).may_use_device) {
-            nodes.push_back(node);
-        }
-    }
-    return nodes.size() == 1 ? nodes.front() : totem::kNoNode;
 }
 
 // With all nodes present nobody can lower the votes, so the administrator's choice stands in.
@@ -137,20 +138,27 @@ bool Election::waives_earlier_votes(const Voting& voting) const {
 
 // Of the winner's files. If no member has any, an absent node may have some of the last epoch.
 EpochName Election::find_origin() const {
-    std::tuple<bool, bool, std::uint64_t, std::uint64_t, EpochName> best{};
+    OriginRank best;
     for (const auto& [node, said] : facts_->heard) {
-        const bool files = said.history.last.position.index != 0;
+        const bool files = has_operations(said.history);
         if (terms_.voting.listed(node) && said.history.origin != EpochName{}) {
             best =
                 std::max(best, {files && node == resolution_.winner, files,
                                 said.earlier.opened().epoch, said.promised, said.history.origin});
         }
     }
-    return std::get<EpochName>(best);
+    return best.origin;
 }
 
-bool Election::of_other_cluster(NodeId node) const {
-    return !related(hello(node).history, {Point{{0, 1}, {}}, {}, terms_.origin});
+std::vector<NodeId> Election::members_of(EpochName origin) const {
+    const HistoryReport cluster{.last = {{0, 1}, {}}, .origin = origin};
+    std::vector<NodeId> nodes;
+    for (const auto& [node, said] : facts_->heard) {
+        if (terms_.voting.listed(node) && related(said.history, cluster)) {
+            nodes.push_back(node);
+        }
+    }
+    return nodes;
 }
 
 // Leaves out members that have promised by votes which the present nodes cannot satisfy. The rest
@@ -162,7 +170,7 @@ std::vector<NodeId> Election::without_overtaken(const std::vector<NodeId>& nodes
     }
     EarlierVotes last;
     for (const NodeId node : nodes) {
-        last.merge(of_other_cluster(node) ? EarlierVotes{} : hello(node).earlier.last_opened());
+        last.merge(among(ours_, node) ? hello(node).earlier.last_opened() : EarlierVotes{});
     }
     std::vector<NodeId> rest = nodes;
     for (std::size_t before = 0; before != rest.size();) {
@@ -175,32 +183,23 @@ std::vector<NodeId> Election::without_overtaken(const std::vector<NodeId>& nodes
                 earlier.opened().epoch == last.opened().epoch && earlier.opened().asked.empty();
             EarlierVotes votes = last;
             votes.merge(earlier);
-            return !needed && !of_other_cluster(node) && !votes.sufficient(present);
+            return !needed && among(ours_, node) && !votes.sufficient(present);
         });
     }
     return rest;
-}
-
-EarlierVotes Election::last_opened() const {
-    EarlierVotes votes;
-    for (const auto& [node, said] : facts_->heard) {
-        if (terms_.voting.listed(node) && !of_other_cluster(node)) {
-            votes.merge(said.earlier.last_opened());
-        }
-    }
-    return votes;
 }
 
 EarlierVotes Election::binding_votes() const {
     if (waives_earlier_votes(terms_.voting)) {
         return {};
     }
-    EarlierVotes votes = last_opened();
-    for (const auto& [node, said] : facts_->heard) {
-        const bool overtaken = said.voting == votes_ && !among(voters_, node);
-        if (terms_.voting.listed(node) && !overtaken && !of_other_cluster(node)) {
-            votes.merge(said.earlier);
-        }
+    EarlierVotes votes;
+    for (const NodeId node : ours_) {
+        votes.merge(hello(node).earlier.last_opened());
+    }
+    for (const NodeId node : ours_) {
+        const bool overtaken = hello(node).voting == votes_ && !among(voters_, node);
+        votes.merge(overtaken ? EarlierVotes{} : hello(node).earlier);
     }
     // This spares the member that asked for the round another one. It may have gone silent since.
     EarlierVotes all = votes;
@@ -223,14 +222,12 @@ std::vector<NodeId> Election::barred_from_half() const {
 
 std::vector<NodeId> Election::ahead_with_other_votes() const {
     std::vector<NodeId> nodes;
-    for (const auto& [node, said] : facts_->heard) {
-        if (said.voting != votes_ && terms_.voting.listed(node) && !said.history.branch &&
-            !of_other_cluster(node) &&
-            (resolution_.winner == totem::kNoNode ||
-             !supersedes(hello(resolution_.winner).history, said.history))) {
-            nodes.push_back(node);
-        }
-    }
+    std::ranges::copy_if(ours_, std::back_inserter(nodes), [&](NodeId node) {
+        const Hello& said = hello(node);
+        return said.voting != votes_ && !said.history.branch &&
+               (resolution_.winner == totem::kNoNode ||
+                !supersedes(hello(resolution_.winner).history, said.history));
+    });
     return nodes;
 }
 
@@ -248,7 +245,7 @@ Resolution Election::resolution_without(const std::vector<NodeId>& silent) const
     }
     Reports rest = reports_;
     std::erase_if(rest, [&](const auto& each) { return among(silent, each.first); });
-    return resolve(rest, rules_);
+    return resolve(rest, given_);
 }
 
 bool Election::has_winning_state(const HistoryReport& own) const {
@@ -260,7 +257,7 @@ bool Election::has_winning_state(const HistoryReport& own) const {
 // or through a quorum of both. Any member whose history ends in it knows its votes, even if the
 // parent's ends in an override.
 SuccessionName Election::succession_after(const HistoryReport& parent) const {
-    const bool alone = rules_.two_node && terms_.voting.is_half(voters_);
+    const bool alone = given_.two_node && terms_.voting.is_half(voters_);
     if (terms_.voting.lowered() || terms_.device_half || alone) {
         return {};
     }
@@ -269,10 +266,10 @@ SuccessionName Election::succession_after(const HistoryReport& parent) const {
     }
     const Lineage::Succession& last = parent.lineage.successions.back();
     EarlierVotes opened;
-    for (const auto& [node, said] : facts_->heard) {
+    for (const NodeId node : ours_) {
+        const Hello& said = hello(node);
         const Lineage::Succession* const theirs = said.history.lineage.find(last.name);
-        if (theirs != nullptr && theirs->last == said.history.last.position &&
-            terms_.voting.listed(node) && !of_other_cluster(node)) {
+        if (theirs != nullptr && theirs->last == said.history.last.position) {
             opened.merge(said.earlier.last_opened());
         }
     }
@@ -290,7 +287,7 @@ RunName Election::run_after(const HistoryReport& parent, std::uint64_t epoch) co
     totem::Hasher name;
     for (const auto& [node, said] : facts_->heard) {
         if (said.claims && said.claims->serving && said.history.lineage.run == parent.lineage.run &&
-            covers(parent, said.history)) {
+            contains(parent, said.history)) {
             return parent.lineage.run;
         }
         // Rolled-back disks can repeat the parent and the epoch's number, but not the ring.
@@ -313,13 +310,13 @@ Propose Election::proposal(const HistoryReport& own, const std::vector<NodeId>& 
         made.lineage.run = run_after(own, epoch);
     }
     const bool chosen = !resolution_.sides.empty();
-    made.choice = chosen ? HistoryChoice{epoch, own.lineage.last_write()} : rules_.earlier_choice;
+    made.choice = chosen ? HistoryChoice{epoch, own.lineage.last_write()} : given_.earlier_choice;
     for (const auto& [node, report] : reports_) {
-        const bool loses = report.branch || rules_.contradiction || !supersedes(own, report);
+        const bool loses = report.branch || given_.contradiction || !supersedes(own, report);
         if (loses && report.last != own.last && !among(silent, node)) {
             made.yielding.push_back(report.last.state);
         }
-        if (chosen && !covers(own, report)) {
+        if (chosen && !contains(own, report)) {
             made.choice.dropped.push_back(report.lineage.last_write());
         }
     }

@@ -73,21 +73,20 @@ class Election {
 
   private:
     [[nodiscard]] const Hello& hello(NodeId node) const { return facts_->heard.at(node); }
-    [[nodiscard]] NodeId only_unbroken_member() const;
     [[nodiscard]] EpochName find_origin() const;
-    [[nodiscard]] bool of_other_cluster(NodeId node) const;
+    [[nodiscard]] std::vector<NodeId> members_of(EpochName origin) const;
     [[nodiscard]] std::vector<NodeId> without_overtaken(const std::vector<NodeId>& nodes) const;
     [[nodiscard]] EarlierVotes binding_votes() const;
     [[nodiscard]] SuccessionName succession_after(const HistoryReport& parent) const;
     [[nodiscard]] RunName run_after(const HistoryReport& parent, std::uint64_t epoch) const;
-    [[nodiscard]] EarlierVotes last_opened() const;
 
     const RoundFacts* facts_;
     VotingName votes_;  // as the Hellos of the voters name them
-    ResolutionRules rules_;
+    Circumstances given_;
     Propose terms_;  // the votes and the origin of any proposal in this round
     Reports reports_;
     Resolution resolution_;
+    std::vector<NodeId> ours_;  // the listed members that have no files of another cluster
     std::vector<NodeId> voters_;
     std::vector<NodeId> newcomers_;
     bool complete_ = false;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <iterator>
+#include <string>
+#include <utility>
 
 #include "cfs/core/replica/imported.h"
 
@@ -41,6 +43,17 @@ const Election& Exchange::election() const {
                           Halves{group_->may_act_as_half(), group_->two_node()});
     }
     return *election_;
+}
+
+void Exchange::announce(const Resolution& resolution) {
+    const SideVerdict verdict{resolution.rule, resolution.winner};
+    if (std::exchange(round_.announced, verdict) == verdict) {
+        return;
+    }
+    last_verdict_ = verdict.kept == totem::kNoNode ? last_verdict_ : verdict;
+    context_->notify(
+        Notice::Kind::kVerdict, verdict.kept, 0,
+        std::string(verdict.rule.reason) + " (rule " + std::string(verdict.rule.name) + ')');
 }
 
 std::vector<NodeId> Exchange::unheard() const {

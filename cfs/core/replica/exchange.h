@@ -40,6 +40,11 @@ class Exchange {
     [[nodiscard]] Formats& formats() noexcept { return formats_; }
     [[nodiscard]] const Formats& formats() const noexcept { return formats_; }
 
+    // Logs the verdict, once in a round.
+    void announce(const Resolution& resolution);
+    // The last announced one that kept a side.
+    [[nodiscard]] const SideVerdict& last_verdict() const noexcept { return last_verdict_; }
+
     void send_hello();
     // This round cannot lead anywhere.
     void want_next_round() { round_.restart_wanted = true; }
@@ -73,6 +78,7 @@ class Exchange {
         RoundFacts facts;
         Resend hello, conflict;
         bool restart_wanted = false;
+        SideVerdict announced;
         std::optional<Point> restoring;  // a member's state with all that this replica has lost
     };
 
@@ -89,6 +95,7 @@ class Exchange {
     Formats formats_;
     OlderClaims older_claims_;
     Round round_;
+    SideVerdict last_verdict_;
     std::uint32_t opened_round_ = 0;  // the last round of this view whose epoch was open, or 0
     mutable std::optional<Election> election_;  // computed on demand, dropped at each new fact
     std::optional<Instant> restarted_at_;

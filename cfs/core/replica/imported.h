@@ -3,7 +3,7 @@
 // An import is a history of one operation, made in local mode. All of it follows from the files, so
 // nodes that import equal databases have equal states.
 //
-// Source: docs/internals/replication.md, "Imported databases".
+// Source: docs/internals/histories.md, "Imported databases".
 #pragma once
 
 #include <optional>

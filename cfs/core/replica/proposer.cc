@@ -78,6 +78,7 @@ void Proposer::log_conflict() {
     if (!sides.empty() && !std::exchange(round_.conflict_logged, true)) {
         context_->notify(Notice::Kind::kConflict, sides.back().nodes.front(),
                          raw(sides.front().nodes.front()));
+        exchange_->announce(exchange_->election().resolution());
     }
 }
 

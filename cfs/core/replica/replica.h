@@ -192,9 +192,21 @@ struct Side {
     Position position;               // of its last operation
     Position fork;                   // no write up to here is missing on another side
     bool wrote = false;              // since the fork
-    bool majority = false;           // it had a replica quorum without an override since the fork
     NodeId holder = totem::kNoNode;  // the member at `position`; the others may be behind it
     friend bool operator==(const Side&, const Side&) = default;
+};
+
+// A rule that decides which side's files stay (histories/resolution.cc). Both texts are static.
+struct SideRule {
+    std::string_view name;  // empty: none
+    std::string_view reason;
+    friend bool operator==(const SideRule&, const SideRule&) = default;
+};
+
+struct SideVerdict {
+    SideRule rule{};
+    NodeId kept = totem::kNoNode;  // a member of the side that stays; none in a conflict
+    friend bool operator==(const SideVerdict&, const SideVerdict&) = default;
 };
 
 // Of a state transfer.
@@ -220,6 +232,7 @@ struct Status {
     std::vector<NodeId> lagging;  // synced, but not waited for, ascending
     std::vector<NodeId> absent;   // listed, but not synced, ascending
     std::vector<Side> sides;      // with Obstacle::kConflict only; ascending by first node
+    SideVerdict verdict;          // of that conflict, or else the last one since the start
     Fetched fetched;              // with Obstacle::kBehind only
     std::vector<NodeId> foreign;  // the nodes that run pmxcfs, ascending
     // The members that are no newcomers and run no pmxcfs form a replica quorum, writable or not.
@@ -261,6 +274,8 @@ struct Notice {
         // Node's side wrote under an override, and was adopted. Number: the files that this has
         // replaced or removed here. Detail: how many of each.
         kOverridden,
+        // Node's side stays; no node: a conflict. Detail: the rule that decided, and its reason.
+        kVerdict,
     };
     Kind kind{};
     NodeId node = totem::kNoNode;

@@ -253,8 +253,11 @@ void StatusTracker::update(Obstacle obstacle, std::optional<Instant> until) {
     if (obstacle == Obstacle::kBehind) {
         next.fetched = from_.catch_up->fetched();
     }
+    next.verdict = from_.exchange->last_verdict();
     if (obstacle == Obstacle::kConflict) {
-        next.sides = from_.exchange->election().resolution().sides;
+        const Resolution& resolution = from_.exchange->election().resolution();
+        next.sides = resolution.sides;
+        next.verdict = {resolution.rule, resolution.winner};
     }
     if (const CurrentEpoch& epoch = *from_.epoch; epoch && epoch->is_open()) {
         next.epoch = epoch->number();

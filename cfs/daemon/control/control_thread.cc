@@ -301,6 +301,9 @@ control::State ControlThread::state(const Status& status) const {
         state.sides.push_back(node_numbers(side.nodes));
         state.holders.push_back(totem::raw(side.holder));
     }
+    state.rule = status.verdict.rule.name;
+    state.rule_text = status.verdict.rule.reason;
+    state.kept = totem::raw(status.verdict.kept);
     if (status.obstacle == Obstacle::kDiskFull || status.obstacle == Obstacle::kStoreFailed) {
         state.disk = options_.disk;
     }

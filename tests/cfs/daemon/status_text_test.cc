@@ -89,6 +89,13 @@ TEST(StatusText, AConflictNamesBothNodes) {
               "Compare the sides with pvecm conflict show");
 }
 
+TEST(StatusText, AVerdictNamesTheSideAndTheRule) {
+    EXPECT_EQ(line({Notice::Kind::kVerdict, NodeId{2}, 0, "why (rule version)"}),
+              "the files of pve2 are kept: why (rule version)");
+    EXPECT_EQ(line({Notice::Kind::kVerdict, totem::kNoNode, 0, "why (rule undecided)"}),
+              "no side is kept yet: why (rule undecided)");
+}
+
 // Nobody is waited for, somebody has to choose.
 TEST(StatusText, ReadOnlyForAConflict) {
     Status status = status_of(Obstacle::kConflict);

@@ -6,7 +6,7 @@
 // acknowledged write of an earlier one. So a succession needs only its last position. Every other
 // epoch with a write is listed by name: overrides, halves with a quorum device, and local mode.
 //
-// Source: docs/internals/replication.md, "Diverged histories".
+// Source: docs/internals/histories.md.
 #pragma once
 
 #include <compare>

@@ -6,8 +6,7 @@
 #include <set>
 #include <string>
 
-#include "cfs/core/replica/histories/resolution.h"
-#include "cfs/core/replica/histories/sides.h"
+#include "cfs/core/replica/histories/relations.h"
 #include "cfs/core/replica/saved_reason.h"
 #include "cfs/core/tree/ha_status.h"
 #include "totem/core/mutant.h"
@@ -152,9 +151,7 @@ bool has_diverged(const ReportedState& own, const ReportedState& kept) {
         return trace_of(record.id, record.position.index, history, floors) == Trace::kAbsent ||
                history.place(record.position, record.state) == History::Place::kOther;
     };
-    return own.outvoted || !covers(kept.report, own.report) ||
-           forked_earlier(own.report.lineage, kept.report.lineage) ||
-           forked_earlier(kept.report.lineage, own.report.lineage) ||
+    return own.outvoted || !contains(kept.report, own.report, Doubt::kPositions) ||
            std::ranges::any_of(own.state->history().floors(), lacks_floor) ||
            std::ranges::any_of(own.state->history().records(), lacks_record);
 }
@@ -165,7 +162,7 @@ Aside lost_without_overlap(const ReportedState& own, const ReportedState& kept,
                            const std::vector<TreeChange>& changes) {
     const TreeView& tree = own.state->tree();
     const History& history = own.state->history();
-    const bool loses_writes = !covers(kept.report, own.report);
+    const bool loses_writes = !contains(kept.report, own.report);
     // Imports of one pmxcfs cluster have equal entries without a common history.
     const bool comparable =
         related(own.report, kept.report) && !(own.report.branch && own.report.branch->index == 0);

@@ -1,7 +1,6 @@
 #include "cfs/core/replica/histories/older_verdict.h"
 
 #include <algorithm>
-#include <tuple>
 
 namespace cfs::replication {
 
@@ -23,11 +22,11 @@ bool OlderClaims::has_stayed(const std::set<NodeId>& members) const {
     });
 }
 
-NodeId older_favourite(const std::vector<Contender>& sides, const Reports& reports,
-                       const ResolutionRules& rules) {
+const Contender* older_favourite(const std::vector<Contender>& sides, const Reports& reports,
+                                 const Circumstances& given) {
     const auto claims = [&](const Contender& side, bool Claims::*what) {
         return std::ranges::any_of(side.nodes,
-                                   [&](NodeId node) { return rules.claims.at(node).*what; });
+                                   [&](NodeId node) { return given.claims.at(node).*what; });
     };
     const auto writable = [&](const Contender& side) { return claims(side, &Claims::writable); };
     const auto ran = [&](const Contender& side) {
@@ -36,7 +35,7 @@ NodeId older_favourite(const std::vector<Contender>& sides, const Reports& repor
     const auto running = std::ranges::find_if(
         sides, [&](const Contender& side) { return ran(side) && writable(side); });
     if (running != sides.end()) {
-        return running->holder;
+        return &*running;
     }
     // Absent if a still older release did not count them.
     const auto changes = [&](const Contender& side) {
@@ -49,21 +48,11 @@ NodeId older_favourite(const std::vector<Contender>& sides, const Reports& repor
     const auto only = std::ranges::find_if(sides, writable);
     const auto is_outdone = [&](const Contender& side) {
         // A node that boots from old files becomes writable by itself, and makes a few changes.
-        const bool exempt = rules.follows_quorum() && (side.changed || ran(side));
+        const bool exempt = given.follows_quorum() && (side.changed || ran(side));
         return &side == &*only ||
                (!writable(side) && !exempt && changes(side) && changes(side) < changes(*only));
     };
-    return only != sides.end() && std::ranges::all_of(sides, is_outdone) ? only->holder
-                                                                         : totem::kNoNode;
-}
-
-NodeId older_newest(const std::vector<Contender>& sides, const ResolutionRules& rules) {
-    const auto rank = [&](const Contender& side) {
-        return std::tuple(rules.claims.at(side.holder).age,
-                          std::ranges::count(side.nodes, rules.voting.tie_break),
-                          ~raw(side.holder));
-    };
-    return std::ranges::max_element(sides, {}, rank)->holder;
+    return only != sides.end() && std::ranges::all_of(sides, is_outdone) ? &*only : nullptr;
 }
 
 }  // namespace cfs::replication

@@ -1,7 +1,7 @@
 // How release 0.4.0 chooses between sides. It applies only beside a member of that release, since
 // all members must expect the same proposer.
 //
-// Source: docs/internals/replication.md, "Beside an older release".
+// Source: docs/internals/histories.md, "Older releases".
 #pragma once
 
 #include <set>
@@ -28,11 +28,9 @@ class OlderClaims {
     std::set<NodeId> ever_synced_;
 };
 
-// The holder of a running majority, or of the only writable side if that has the most changes.
-[[nodiscard]] NodeId older_favourite(const std::vector<Contender>& sides, const Reports& reports,
-                                     const ResolutionRules& rules);
-// The holder of the side with the highest version. The tie-break node comes before the lowest id.
-[[nodiscard]] NodeId older_newest(const std::vector<Contender>& sides,
-                                  const ResolutionRules& rules);
+// A running majority, or the only writable side if that has the most changes. Null if there is
+// none.
+[[nodiscard]] const Contender* older_favourite(const std::vector<Contender>& sides,
+                                               const Reports& reports, const Circumstances& given);
 
 }  // namespace cfs::replication

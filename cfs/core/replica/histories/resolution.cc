@@ -1,420 +1,275 @@
 #include "cfs/core/replica/histories/resolution.h"
 
-#include <algorithm>
+#include <array>
 #include <optional>
 #include <utility>
 
-#include "cfs/core/replica/histories/sides.h"
-#include "totem/core/check.h"
+#include "cfs/core/replica/histories/older_verdict.h"
 #include "totem/core/mutant.h"
-#include "totem/core/votes.h"
 
 namespace cfs::replication {
 
 namespace {
 
-using Nodes = std::vector<NodeId>;
-
-template <typename Wanted>
-Nodes members_where(const Reports& reports, const Wanted& wanted) {
-    Nodes nodes;
-    for (const auto& [node, report] : reports) {
-        if (wanted(report)) {
-            nodes.push_back(node);
-        }
-    }
-    return nodes;
-}
-
-// The highest rank, and the lowest id on a tie. A member that ran in local mode comes last.
-NodeId best_of(const Reports& reports, const Nodes& nodes) {
-    const auto best = std::ranges::min_element(nodes, [&](NodeId x, NodeId y) {
-        const HistoryReport& a = reports.at(x);
-        const HistoryReport& b = reports.at(y);
-        return a.branch.has_value() == b.branch.has_value() ? ranks_above(a, b) : !a.branch;
-    });
-    return best == nodes.end() ? totem::kNoNode : *best;
-}
-
-// Compares the histories of one set of members.
-class Comparison {
-  public:
-    // Whether a later regular epoch is taken to contain the overrides before an earlier one.
-    enum class Epochs : std::uint8_t { kTrusted, kChecked };
-
-    Comparison(const Reports& reports, const ResolutionRules& rules,
-               Epochs epochs = Epochs::kTrusted)
-        : reports_(&reports), rules_(&rules), epochs_(epochs) {
-        const bool choice_applies = std::ranges::any_of(reports, [&](const auto& each) {
-            return has_operations(each.second) && !lost_earlier_choice(each.second) &&
-                   each.second.lineage.reaches(rules.earlier_choice.kept);
-        });
-        contenders_ = members_where(reports, [&](const HistoryReport& report) {
-            return !choice_applies || !lost_earlier_choice(report);
-        });
-        find_writers();
-    }
-
-    // The members that have all writes of the side that wins; absent in a conflict.
-    [[nodiscard]] std::optional<Nodes> winners() const {
-        if (writers_.empty()) {
-            return contenders_;
-        }
-        const auto winner =
-            std::ranges::find_if(writers_, [&](NodeId node) { return outranks_all(node); });
-        return winner == writers_.end() ? std::nullopt : std::optional(with_writes_of(*winner));
-    }
-
-    [[nodiscard]] Nodes with_writes_of(NodeId writer) const {
-        Nodes nodes = contenders_;
-        std::erase_if(nodes, [&](NodeId node) { return !has_writes_of(node, writer); });
-        return nodes;
-    }
-
-    // A member belongs to the one writer that has its writes. The rest form a side without writes,
-    // but for those that were behind before the fork: keeping them would drop what a majority did.
-    [[nodiscard]] std::vector<Side> sides() const {
-        std::map<NodeId, Nodes> by_writer;
-        for (const NodeId owner : members_where(*reports_, has_operations)) {
-            Nodes covering = writers_;
-            std::erase_if(covering, [&](NodeId writer) { return !has_writes_of(writer, owner); });
-            const bool writer = std::ranges::count(writers_, owner) != 0;
-            const NodeId only = covering.size() == 1 ? covering.front() : totem::kNoNode;
-            if (writer || only != totem::kNoNode || !is_behind_all_writers(owner)) {
-                by_writer[writer ? owner : only].push_back(owner);
-            }
-        }
-        std::vector<Side> sides;
-        sides.reserve(by_writer.size());
-        for (const auto& [writer, nodes] : by_writer) {
-            const bool wrote = writer != totem::kNoNode;
-            sides.push_back(describe(wrote ? writer : best_of(*reports_, nodes), nodes, wrote));
-        }
-        return sides;
-    }
-
-    // The holder of the side that the claims keep. None unless several sides of one cluster wrote.
-    [[nodiscard]] NodeId kept_by_claims(bool must_decide) const {
-        const auto other_cluster = [&](NodeId node) {
-            const NodeId first = writers_.front();
-            return !related(of(node), of(first)) && !is_unfounded(node) && !is_unfounded(first) &&
-                   !share_a_tree(node, first, *rules_);
-        };
-        if (writers_.size() < 2 || rules_->claims.empty() ||
-            std::ranges::any_of(writers_, other_cluster)) {
-            return totem::kNoNode;
-        }
-        std::vector<Contender> all;
-        for (const Side& side : sides()) {
-            if (side.wrote) {
-                all.push_back(contender_of(side));
-            }
-        }
-        return kept_side(all, *reports_, *rules_, must_decide);
-    }
-
-  private:
-    [[nodiscard]] const HistoryReport& of(NodeId node) const { return reports_->at(node); }
-
-    // An import that went on under an automatic override has its own origin, yet is no cluster.
-    [[nodiscard]] bool is_unfounded(NodeId node) const {
-        return rules_->follows_quorum() && rules_->claims.at(node).has_config &&
-               of(node).lineage.successions.empty();
-    }
-
-    [[nodiscard]] bool has_writes_of(NodeId node, NodeId owner) const {
-        return covers(of(node), of(owner)) && !hides_fork(of(node), of(owner));
-    }
-
-    [[nodiscard]] bool hides_fork(const HistoryReport& history, const HistoryReport& owner) const {
-        return epochs_ == Epochs::kChecked &&
-               (forked_earlier(owner.lineage, history.lineage) ||
-                (rules_->contradiction && forked_earlier(history.lineage, owner.lineage)));
-    }
-
-    [[nodiscard]] bool outranks_all(NodeId node) const {
-        return std::ranges::all_of(
-            writers_, [&](NodeId other) { return other == node || had_majority(node, other); });
-    }
-
-    [[nodiscard]] Contender contender_of(const Side& side) const {
-        const HistoryReport& own = of(side.holder);
-        const bool changed = std::ranges::any_of(writers_, [&](NodeId other) {
-            return other != side.holder &&
-                   (was_rolled_back(own, of(other)) || was_rolled_back(of(other), own) ||
-                    changed_since_fork(own, of(other)).value_or(true));
-        });
-        // If an epoch's number was used twice, only the overrides show which side left the other.
-        const auto has_left = [&](NodeId other) {
-            return other == side.holder || (rules_->format != Format::k7 &&
-                                            forked_earlier(of(other).lineage, own.lineage) &&
-                                            !forked_earlier(own.lineage, of(other).lineage));
-        };
-        return {side.holder, side.nodes, changed,
-                rules_->contradiction ? std::ranges::all_of(writers_, has_left)
-                                      : outranks_all(side.holder)};
-    }
-
-    [[nodiscard]] bool is_behind_all_writers(NodeId node) const {
-        return std::ranges::all_of(writers_, [&](NodeId writer) {
-            const auto [theirs, own] = shared_succession(of(writer).lineage, of(node).lineage);
-            return related(of(writer), of(node)) && theirs.last > own.last;
-        });
-    }
-
-    [[nodiscard]] bool lost_earlier_choice(const HistoryReport& report) const {
-        const HistoryChoice& choice = rules_->earlier_choice;
-        return report.lineage.regular_epoch() <= choice.epoch &&
-               std::ranges::count(choice.dropped, report.lineage.last_write()) != 0;
-    }
-
-    // Whether the nodes that may have the write are a quorum of its epoch.
-    [[nodiscard]] bool maybe_acknowledged(const HistoryReport& owner,
-                                          const WriteMark& write) const {
-        const Voting& quorum =
-            write.regular() ? owner.lineage.regular_quorum : owner.lineage.override_quorum;
-        Nodes holders;
-        for (const Voter& voter : quorum.voters) {
-            const auto member = reports_->find(voter.node);
-            if (member == reports_->end() || member->second.newcomer ||
-                !related(member->second, owner) || member->second.lineage.reaches(write)) {
-                holders.push_back(voter.node);
-            }
-        }
-        return quorum.voters.empty() || quorum.sufficient(holders);
-    }
-
-    // Whether `other` shows that the last write of `owner` was never acknowledged. Then another
-    // member has every acknowledged write of `owner`.
-    [[nodiscard]] bool refutes(const HistoryReport& other, const HistoryReport& owner) const {
-        const WriteMark write = owner.lineage.last_write();
-        const Lineage::Succession* const theirs = other.lineage.find(write.succession);
-        if (theirs != nullptr && theirs->last > owner.lineage.find(write.succession)->last &&
-            theirs->last_write < write.position) {
-            return true;  // a later regular epoch went on without it
-        }
-        const std::uint64_t epoch = owner.last.position.epoch;
-        const bool went_on = other.last.position.epoch > epoch || !covers(owner, other);
-        return went_on && write.position.epoch == epoch && !maybe_acknowledged(owner, write);
-    }
-
-    // Whether `other` has gone on from the last epoch of `owner` as a half with the quorum device.
-    // Only a cfsd that has not restarted since can do that, so it has lost nothing.
-    [[nodiscard]] bool went_on_with_device(const Lineage& other, const Lineage& owner) const {
-        const Voting& votes = other.override_quorum;
-        return rules_->trusts_device_half && rules_->voting.has_device() && !rules_->two_node &&
-               votes.expected == rules_->voting.total() &&
-               totem::Votes{votes.total(), votes.expected}.is_half() &&
-               other.regular_epoch() == owner.regular_epoch();
-    }
-
-    // A disk that was rolled back lacks writes that it has acknowledged. With files_follow_quorum
-    // its node goes on unattended, so only a tree version as high is taken as evidence.
-    [[nodiscard]] bool may_have_forgotten(NodeId other, NodeId owner) const {
-        return is_too_old(of(other), of(owner)) ||
-               (rules_->follows_quorum() && of(other).lineage.ends_in_override() &&
-                !went_on_with_device(of(other).lineage, of(owner).lineage) &&
-                of(other).lineage.regular_epoch() <= of(owner).lineage.regular_epoch() &&
-                rules_->claims.at(other).age.version < rules_->claims.at(owner).age.version);
-    }
-
-    [[nodiscard]] bool claims_writes(NodeId node) const {
-        const HistoryReport& report = of(node);
-        return report.lineage.last_write().exists() &&
-               std::ranges::none_of(contenders_, [&](NodeId other) {
-                   return related(of(other), report) && !hides_fork(of(other), report) &&
-                          refutes(of(other), report) && !may_have_forgotten(other, node);
-               });
-    }
-
-    // One member for each side that has writes which no other side has.
-    void find_writers() {
-        Nodes claimants = contenders_;
-        std::erase_if(claimants, [&](NodeId node) { return !claims_writes(node); });
-        while (!claimants.empty()) {
-            const NodeId next = best_of(*reports_, claimants);
-            std::erase(claimants, next);
-            const auto covering = [&](NodeId writer) { return has_writes_of(writer, next); };
-            const auto covered = [&](NodeId writer) { return has_writes_of(next, writer); };
-            if (std::ranges::none_of(writers_, covering)) {
-                std::erase_if(writers_, covered);
-                writers_.push_back(next);
-            }
-        }
-    }
-
-    // Whether `node` had a majority by the votes at its fork from `other`, and later than `other`.
-    [[nodiscard]] bool had_majority(NodeId node, NodeId other) const {
-        if (rules_->two_node || !related(of(node), of(other)) ||
-            was_rolled_back(of(node), of(other))) {
-            return false;
-        }
-        const auto [own, theirs] = shared_succession(of(node).lineage, of(other).lineage);
-        return own.last.epoch > theirs.last.epoch ||
-               (own.last_write > theirs.last &&
-                maybe_acknowledged(of(node), {own.name, {}, own.last_write}));
-    }
-
-    [[nodiscard]] Side describe(NodeId node, const Nodes& nodes, bool wrote) const {
-        Side side{nodes, of(node).last.position, of(node).last.position, wrote, false, node};
-        for (const NodeId other : writers_) {
-            if (other != node) {
-                const Position fork = related(of(node), of(other))
-                                          ? fork_of(of(node).lineage, of(other).lineage)
-                                          : Position{};
-                side.fork = fork.index < side.fork.index ? fork : side.fork;
-                side.majority = side.majority || had_majority(node, other);
-            }
-        }
-        return side;
-    }
-
-    const Reports* reports_;
-    const ResolutionRules* rules_;
-    Epochs epochs_;
-    Nodes contenders_;  // all members but those that an administrator has ruled out
-    Nodes writers_;
+// What the rules choose from.
+struct Meeting {
+    Circumstances given;
+    Reports members{};      // as they have reported
+    Reports histories{};    // the part of each that competes
+    Sides sides{};          // by their epochs; after a contradiction only `listed`
+    Sides checked{};        // also by their overrides, which can show more sides
+    bool narrowed = false;  // members of another cluster, or older imports, were left out
+    bool local = false;     // what competes was imported or written in local mode
 };
 
-// The conflict, and its end if an administrator has chosen one of the sides.
-Resolution conflict_of(std::vector<Side> sides, NodeId kept) {
-    std::ranges::sort(sides, {}, [](const Side& side) { return side.nodes.front(); });
-    const auto chosen = std::ranges::find_if(
-        sides, [&](const Side& side) { return std::ranges::count(side.nodes, kept) != 0; });
-    const NodeId winner = chosen == sides.end() ? totem::kNoNode : chosen->holder;
-    return {winner, std::move(sides)};
+// The side that had a majority against all others; a single one has. Null if there is none.
+const Contender* majority_of(const Sides& sides) {
+    const auto found = std::ranges::find(sides.contenders, true, &Contender::majority);
+    return found == sides.contenders.end() ? nullptr : &*found;
 }
 
-// After a disk was copied or rolled back, lineages prove nothing. Each state is a side.
-Resolution conflict_of_states(const Reports& reports, NodeId kept) {
+// Where lineages prove nothing, each state is a side.
+std::vector<Side> states_of(const Reports& reports) {
     std::vector<Side> sides;
     for (const NodeId node : members_where(reports, has_operations)) {
         const Point& last = reports.at(node).last;
         const auto same = std::ranges::find_if(
-            sides, [&](const Side& side) { return reports.at(side.nodes.front()).last == last; });
+            sides, [&](const Side& side) { return reports.at(side.holder).last == last; });
         if (same == sides.end()) {
-            sides.push_back({{node}, last.position, {}, true, false, node});
+            sides.push_back({{node}, last.position, {}, true, node});
         } else {
             same->nodes.push_back(node);
         }
     }
-    return conflict_of(std::move(sides), kept);
+    return sides;
 }
 
-// Drops the members of other clusters, if one cluster's members have a strict majority of all
+// ---- who meets ----------------------------------------------------------------------------------
+
+// Leaves out the members of other clusters, if one cluster's members have a strict majority of all
 // votes. Two clusters cannot both have that.
-void keep_majority_origin(Reports& reports, const ResolutionRules& rules) {
-    Voting voting = rules.voting;
-    voting.expected = voting.total();
-    voting.tie_break = totem::kNoNode;
+bool keep_majority_origin(Reports& reports, const Circumstances& given) {
+    const Voting strict{given.voting.voters, totem::kNoNode, given.voting.total()};
     const auto majority = std::ranges::find_if(reports, [&](const auto& each) {
         const EpochName origin = each.second.origin;
         return origin != EpochName{} &&
-               voting.sufficient(members_where(reports, [&](const HistoryReport& report) {
+               strict.sufficient(members_where(reports, [&](const HistoryReport& report) {
                    return has_operations(report) && report.origin == origin;
                }));
     });
-    if (majority != reports.end()) {
-        const auto ours = *majority;
-        std::erase_if(reports, [&](const auto& each) {
-            return !related(each.second, ours.second) &&
-                   !share_a_tree(each.first, ours.first, rules);
-        });
+    if (majority == reports.end()) {
+        return false;
     }
+    const auto ours = *majority;
+    return 0 != std::erase_if(reports, [&](const auto& each) {
+               return !related(each.second, ours.second) &&
+                      !share_a_tree(each.first, ours.first, given);
+           });
 }
 
-// The histories as they were before local mode.
-Reports without_branches(Reports reports) {
-    for (auto& [node, report] : reports) {
-        if (!report.branch) {
-            continue;
+void undo_local_mode(HistoryReport& report, Position branch) {
+    report.last.position = branch;
+    std::erase_if(report.lineage.overrides,
+                  [&](const auto& each) { return each.last_write.index > branch.index; });
+}
+
+// The members' histories as they were before local mode.
+Meeting cluster_meeting(const Reports& reports, const Circumstances& given) {
+    Meeting meeting{given, reports};
+    meeting.narrowed = !given.contradiction && keep_majority_origin(meeting.members, given);
+    meeting.histories = meeting.members;
+    for (auto& [node, report] : meeting.histories) {
+        if (report.branch) {
+            undo_local_mode(report, *report.branch);
         }
-        const Position base = *report.branch;
-        report.last.position = base;
-        std::erase_if(report.lineage.overrides, [&](const Lineage::Override& each) {
-            return each.last_write.index > base.index;
-        });
     }
-    return reports;
+    meeting.sides = given.contradiction ? Sides{.listed = states_of(reports)}
+                                        : find_sides(meeting.histories, given, Doubt::kNothing);
+    meeting.checked = find_sides(meeting.histories, given,
+                                 given.contradiction ? Doubt::kPositions : Doubt::kEpochs);
+    return meeting;
 }
 
-// Of imported databases only the newest competes, that of the lowest id on a tie.
-void keep_newest_import(Reports& reports) {
-    const HistoryReport newest = std::ranges::max_element(reports, {}, [](const auto& each) {
-                                     return each.second.imported;
-                                 })->second;
-    std::erase_if(reports, [&](const auto& each) {
-        return each.second.imported && !covers(each.second, newest);
+// What `heirs` have imported or written in local mode. Of unchanged imports only the newest
+// competes, that of the lowest id on a tie.
+Meeting local_meeting(const Reports& reports, const Circumstances& given, const Nodes& heirs) {
+    Meeting meeting{.given = given, .members = reports, .local = true};
+    Reports& members = meeting.members;
+    std::erase_if(members, [&](const auto& each) {
+        return !each.second.branch || !std::ranges::binary_search(heirs, each.first);
     });
+    const auto age = [](const auto& each) { return each.second.imported; };
+    const HistoryReport newest = std::ranges::max_element(members, {}, age)->second;
+    meeting.narrowed = 0 != std::erase_if(members, [&](const auto& each) {
+                           return each.second.imported && !contains(each.second, newest);
+                       });
+    meeting.histories = members;
+    meeting.sides = meeting.checked = find_sides(members, given, Doubt::kNothing);
+    // Machines that were never in a cluster may have nothing to do with each other.
+    const bool clustered =
+        !given.claims.empty() && std::ranges::all_of(members, [&](const auto& each) {
+            return each.second.origin != EpochName{} || given.claims.at(each.first).has_config;
+        });
+    meeting.checked.comparable &= clustered && majority_of(meeting.sides) == nullptr;
+    meeting.given.unbroken = clustered ? totem::kNoNode : given.unbroken;
+    return meeting;
 }
 
-// By an administrator, or else the node of two_node that kept quorum.
-NodeId chosen_node(const ResolutionRules& rules) {
-    return rules.kept != totem::kNoNode ? rules.kept : rules.unbroken;
+// ---- the rules ----------------------------------------------------------------------------------
+
+using Ruling = std::optional<Resolution>;  // absent: the rule does not apply
+
+// Keeps the side of `node`. If it is on none, the conflict stays.
+Resolution keep_side(const std::vector<Side>& sides, NodeId node) {
+    const auto side = std::ranges::find_if(
+        sides, [&](const Side& each) { return std::ranges::count(each.nodes, node) != 0; });
+    return {side == sides.end() ? totem::kNoNode : side->holder, sides};
 }
 
-// The member with the highest tree version, then the latest change, then the lowest id.
-NodeId newest_of(const Nodes& nodes, const ResolutionRules& rules) {
-    TOTEM_CHECK(!nodes.empty() && !rules.claims.empty());
-    return *std::ranges::max_element(nodes, {},
-                                     [&](NodeId node) { return rules.claims.at(node).age; });
+// Keeps the state with the highest tree version, then the latest change, then the lowest id.
+Ruling keep_newest_state(const Meeting& meeting, const Nodes& nodes) {
+    const auto age = [&](NodeId node) { return meeting.given.claims.at(node).age; };
+    return nodes.empty()
+               ? Ruling{}
+               : keep_side(states_of(meeting.members), *std::ranges::max_element(nodes, {}, age));
 }
 
-// Absent if no two sides have written, or the rule leaves a conflict.
-std::optional<Resolution> choice_by_rule(const Reports& bases, const ResolutionRules& rules) {
-    const Comparison comparison(bases, rules, Comparison::Epochs::kChecked);
-    const NodeId kept = comparison.kept_by_claims(rules.two_node || rules.follows_quorum());
-    if (kept == totem::kNoNode) {
-        return std::nullopt;
+// Whether several sides have written, and their members' claims can decide between them.
+bool can_weigh(const Meeting& meeting) {
+    return meeting.checked.comparable && meeting.checked.contenders.size() > 1;
+}
+
+// Keeps one of those sides. It goes on from its furthest heir, unless positions prove nothing.
+Resolution keep_weighed(const Meeting& meeting, const Contender& side) {
+    const bool as_it_is = meeting.local || meeting.given.contradiction;
+    return {as_it_is ? side.holder : side.best_heir, meeting.checked.listed};
+}
+
+Ruling by_majority(const Meeting& meeting) {
+    const Contender* const side = majority_of(meeting.sides);
+    return side == nullptr ? Ruling{} : Resolution{side->best_heir};
+}
+
+Ruling by_only_writer(const Meeting& meeting) {
+    const bool one = meeting.sides.contenders.size() == 1 && meeting.checked.contenders.size() == 1;
+    return one ? by_majority(meeting) : Ruling{};
+}
+
+Ruling by_own_cluster(const Meeting& meeting) {
+    return meeting.narrowed ? by_only_writer(meeting) : Ruling{};
+}
+
+Ruling by_earlier_choice(const Meeting& meeting) {
+    return meeting.sides.some_outvoted ? by_only_writer(meeting) : Ruling{};
+}
+
+Ruling by_import(const Meeting& meeting) {
+    if (meeting.local) {
+        return meeting.narrowed ? by_only_writer(meeting) : Ruling{};
     }
-    // A member of that side may be further, by operations that were never acknowledged.
-    Resolution choice = conflict_of(comparison.sides(), kept);
-    choice.winner = rules.contradiction ? kept : best_of(bases, comparison.with_writes_of(kept));
-    return choice;
-}
-
-Resolution resolve_contradiction(const Reports& reports, const ResolutionRules& rules) {
-    if (rules.kept != totem::kNoNode) {
-        return conflict_of_states(reports, rules.kept);
-    }
-    const Nodes holders = members_where(reports, has_operations);
-    const bool decides = rules.follows_quorum() && !holders.empty();
-    return choice_by_rule(without_branches(reports), rules)
-        .value_or(
-            conflict_of_states(reports, decides ? newest_of(holders, rules) : totem::kNoNode));
-}
-
-// An imported database of this cluster replaces the cluster's files if it is newer than all.
-std::optional<Resolution> choice_of_import(const Reports& members, const ResolutionRules& rules) {
-    const Nodes holders = members_where(members, [](const HistoryReport& report) {
+    const std::map<NodeId, Claims>& claims = meeting.given.claims;
+    const Nodes holders = members_where(meeting.members, [](const HistoryReport& report) {
         return has_operations(report) && !report.branch;
     });
-    Nodes imports = members_where(members, [](const auto& report) { return report.imported; });
-    if (rules.claims.empty() || holders.empty()) {
-        return std::nullopt;
+    if (meeting.given.contradiction || claims.empty() || holders.empty()) {
+        return {};
     }
-    const TreeAge ours = rules.claims.at(newest_of(holders, rules)).age;
+    Nodes imports = members_where(meeting.members, [](const auto& each) { return each.imported; });
     std::erase_if(imports, [&](NodeId node) {
-        return !rules.claims.at(node).has_config || rules.claims.at(node).age <= ours;
+        const auto as_new = [&](NodeId each) { return claims.at(node).age <= claims.at(each).age; };
+        return !claims.at(node).has_config || std::ranges::any_of(holders, as_new);
     });
-    return imports.empty() ? std::nullopt
-                           : std::optional(conflict_of_states(members, newest_of(imports, rules)));
+    return keep_newest_state(meeting, imports);
 }
 
-// No member has the cluster's files, so what was imported or written in local mode is taken.
-Resolution resolve_branches(Reports branches, const ResolutionRules& rules) {
-    keep_newest_import(branches);
-    const Comparison local(branches, rules);
-    if (const auto chosen = local.winners()) {
-        return {best_of(branches, *chosen), {}};
+Ruling by_administrator(const Meeting& meeting) {
+    const bool chosen = meeting.given.kept != totem::kNoNode && !by_majority(meeting);
+    return chosen ? keep_side(meeting.sides.listed, meeting.given.kept) : Ruling{};
+}
+
+// The only side that serves the run which all others have left.
+Ruling by_service(const Meeting& meeting) {
+    if (!can_weigh(meeting) || meeting.given.format == Format::k7 || meeting.given.two_node) {
+        return {};
     }
-    // Machines that were never in a cluster may have nothing to do with each other.
-    const bool one_cluster =
-        !rules.claims.empty() && std::ranges::all_of(branches, [&](const auto& each) {
-            return each.second.origin != EpochName{} || rules.claims.at(each.first).has_config;
-        });
-    const bool decides = one_cluster && rules.kept == totem::kNoNode;
-    return conflict_of(local.sides(), decides ? local.kept_by_claims(true) : chosen_node(rules));
+    const std::vector<Contender>& sides = meeting.checked.contenders;
+    const auto lineage = [&](NodeId node) { return &meeting.histories.at(node).lineage; };
+    const auto serves = [&](NodeId node) {
+        return meeting.given.claims.at(node).serving &&
+               std::ranges::all_of(sides, [&](const Contender& side) {
+                   return lineage(side.holder)->run == lineage(node)->run;
+               });
+    };
+    const auto in_service = [&](const Contender& side) {
+        return !lineage(side.holder)->ends_in_override() && std::ranges::any_of(side.nodes, serves);
+    };
+    return std::ranges::count_if(sides, in_service) == 1
+               ? keep_weighed(meeting, *std::ranges::find_if(sides, in_service))
+               : Ruling{};
+}
+
+Ruling by_writability(const Meeting& meeting) {
+    if (!can_weigh(meeting) || meeting.given.format != Format::k7) {
+        return {};
+    }
+    const Contender* const side =
+        older_favourite(meeting.checked.contenders, meeting.histories, meeting.given);
+    return side == nullptr ? Ruling{} : keep_weighed(meeting, *side);
+}
+
+// The side that pmxcfs would keep. In format 7 the tie-break node comes before the lowest id.
+Ruling by_version(const Meeting& meeting) {
+    const Circumstances& given = meeting.given;
+    if (!can_weigh(meeting)) {
+        return given.contradiction && given.follows_quorum()
+                   ? keep_newest_state(meeting, members_where(meeting.members, has_operations))
+                   : Ruling{};
+    }
+    const std::vector<Contender>& sides = meeting.checked.contenders;
+    const Contender& newest = *std::ranges::max_element(sides, {}, [&](const Contender& side) {
+        const bool breaks_tie = given.format == Format::k7 &&
+                                std::ranges::count(side.nodes, given.voting.tie_break) != 0;
+        return std::pair(given.claims.at(side.holder).age, breaks_tie);
+    });
+    const auto overrode = [](const Contender& side) { return side.changed && !side.majority; };
+    const bool contested = overrode(newest) && std::ranges::count_if(sides, overrode) > 1;
+    const bool unattended = given.follows_quorum() || given.two_node || meeting.local;
+    return contested && !unattended ? Ruling{} : keep_weighed(meeting, newest);
+}
+
+Ruling by_kept_quorum(const Meeting& meeting) {
+    const bool applies = meeting.given.unbroken != totem::kNoNode && !meeting.given.contradiction;
+    return applies ? keep_side(meeting.sides.listed, meeting.given.unbroken) : Ruling{};
+}
+
+struct Row {
+    SideRule rule;
+    Ruling (*apply)(const Meeting&) = nullptr;
+};
+
+// The first that applies decides. docs/admin/cfsd.md prints this list, and a test compares the two.
+// Members that reach different verdicts stall, so a change must depend on a new format.
+constexpr std::array kRules{
+    Row{{"import", "an imported database is newer than the other files"}, by_import},
+    Row{{"own-cluster", "the other files are of another cluster"}, by_own_cluster},
+    Row{{"earlier-choice", "the other side has lost an earlier verdict"}, by_earlier_choice},
+    Row{{"only-writer", "no other side has writes that count"}, by_only_writer},
+    Row{{"administrator", "an administrator has chosen this side"}, by_administrator},
+    Row{{"in-service", "this side has been a majority without a break"}, by_service},
+    Row{{"writable", "this side was still writable"}, by_writability},
+    Row{{"version", "this side has the highest tree version"}, by_version},
+    Row{{"majority", "this side had a majority later than the others"}, by_majority},
+    Row{{"kept-quorum", "only this node has kept quorum"}, by_kept_quorum}};
+constexpr SideRule kUndecided{"undecided", "an administrator must choose a side"};
+
+Resolution choose(const Meeting& meeting) {
+    for (const Row& row : kRules) {
+        if (Ruling ruling = row.apply(meeting)) {
+            ruling->rule = ruling->winner == totem::kNoNode ? kUndecided : row.rule;
+            return *ruling;
+        }
+    }
+    return {totem::kNoNode, meeting.sides.listed, kUndecided};
 }
 
 // For the planted bugs that let positions decide where writes should.
@@ -434,45 +289,21 @@ std::optional<NodeId> planted_winner(const Reports& reports) {
 
 }  // namespace
 
-Resolution resolve(const Reports& reports, const ResolutionRules& rules) {
+Resolution resolve(const Reports& reports, const Circumstances& given) {
     if (reports.empty()) {
         return {};
     }
-    if (rules.contradiction) {
-        return resolve_contradiction(reports, rules);
+    if (const auto winner = planted_winner(reports); winner && !given.contradiction) {
+        return {*winner};
     }
-    if (const auto winner = planted_winner(reports)) {
-        return {*winner, {}};
+    const Meeting meeting = cluster_meeting(reports, given);
+    Resolution resolution = choose(meeting);
+    // Local mode counts only if no member that stayed in the cluster has the files that won.
+    const bool undisputed = resolution.sides.empty() && resolution.winner != totem::kNoNode;
+    if (undisputed && reports.at(resolution.winner).branch) {
+        return choose(local_meeting(reports, given, majority_of(meeting.sides)->heirs));
     }
-    Reports members = reports;
-    keep_majority_origin(members, rules);
-    if (auto choice = choice_of_import(members, rules)) {
-        return std::move(*choice);
-    }
-    const Reports bases = without_branches(members);
-    const Comparison comparison(bases, rules);
-    const auto winners = comparison.winners();
-    const bool chosen = !winners && rules.kept != totem::kNoNode;
-    if (auto choice = chosen ? std::nullopt : choice_by_rule(bases, rules)) {
-        return std::move(*choice);
-    }
-    if (!winners) {
-        return conflict_of(comparison.sides(), chosen_node(rules));
-    }
-    Nodes holders;
-    Reports branches;
-    for (const NodeId node : *winners) {
-        const HistoryReport& report = members.at(node);
-        if (report.branch) {
-            branches.emplace(node, report);
-        } else if (!report.newcomer || has_operations(report)) {
-            holders.push_back(node);
-        }
-    }
-    if (!holders.empty() || branches.empty()) {
-        return {best_of(members, holders.empty() ? *winners : holders), {}};
-    }
-    return resolve_branches(std::move(branches), rules);
+    return resolution;
 }
 
 }  // namespace cfs::replication

@@ -2,7 +2,7 @@
 //
 // It serves from when it is writable in a new epoch of the run, until it would refuse a write, sees
 // an irregular proposal, stands still, or restarts. An epoch continues a run if one member serves
-// it. Guests keep running on such a side, so its files stay (sides.h).
+// it. Guests keep running on such a side, so its files stay (resolution.cc).
 #pragma once
 
 #include <cstdint>
