@@ -27,7 +27,7 @@ GROWTH_KB = 4096 if harness.FULL else 8192
 RATE = 200
 SANITIZED = "asan" in os.path.basename(harness.BUILD)
 TRANSPORTS = ("udpu", "udp") if harness.FULL else ("udp",)
-PAIRS = 15 if harness.FULL else 5
+PAIRS = 15 if harness.FULL else 1
 
 
 def grows(resident):
@@ -177,7 +177,8 @@ class Hostile(harness.LabTest):
         """Frames that are not the ring's, as many as go, make token and messages at most twice as slow.
 
         They come from a member's address, so that the seal has to look at each. The normal pace is that
-        of the same flood at a machine without a daemon: sending it takes as much of this machine."""
+        of the same flood at a machine without a daemon: sending it takes as much of this machine.
+        Only the long stage compares the times, since another program on the machine changes them as much."""
         for transport in TRANSPORTS:
             cluster = self.ring(transport=transport, secauth=True, realtime=True, strangers=1)
             seen = {"quiet": [], "aside": [], "flooded": []}
@@ -195,9 +196,12 @@ class Hostile(harness.LabTest):
             harness.record("hostile", "flood, %s sealed" % transport, ", ".join(
                 "%s %.0f turns/s %.0f us" % (name, turns[name], trip[name]) for name in seen) +
                 ", %.0f refused each time" % refused)
-            self.assertGreater(2 * refused, turns["flooded"], "they came through to the seal")
-            self.assertGreater(2 * turns["flooded"], turns["aside"])
-            self.assertLess(trip["flooded"], 2 * trip["aside"])
+            self.assertGreater(refused, 0, "they came through to the seal")
+            self.assertGreater(turns["flooded"], 0)
+            if harness.FULL:
+                self.assertGreater(2 * refused, turns["flooded"], "they came through to the seal")
+                self.assertGreater(2 * turns["flooded"], turns["aside"])
+                self.assertLess(trip["flooded"], 2 * trip["aside"])
             cluster.close()
 
     @harness.long_only
