@@ -3,7 +3,7 @@
 //
 // A donor of release 94bb336 sends only whole replies. Its first reply shows that.
 //
-// Source: docs/internals/replication.md, "Catching up".
+// Source: docs/internals/replication-timing.md, "A state transfer".
 #pragma once
 
 #include <cstddef>

@@ -4,7 +4,7 @@
 // of no epoch, which older releases ignore, and then in format 7. So agreeing costs no round trip,
 // and a silent member does not force the others back to format 7.
 //
-// Source: docs/internals/replication.md, "Agreeing on a format".
+// Source: docs/internals/replication-formats.md, "Agreeing on a format".
 #pragma once
 
 #include <map>

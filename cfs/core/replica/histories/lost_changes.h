@@ -3,7 +3,7 @@
 // Equal positions do not prove equal histories, since a disk may have been emptied or rolled back.
 // So a write is given up unsaved only on evidence from the kept state itself.
 //
-// Source: docs/internals/replication.md, "What is saved".
+// Source: docs/internals/histories.md, "What is saved".
 #pragma once
 
 #include <optional>
