@@ -35,7 +35,7 @@ std::string withdrawal_name(totem::link::Withdrawal withdrawal) {
     if (withdrawal == totem::link::Withdrawal::kNone) {
         return "none";
     }
-    if (withdrawal == totem::link::Withdrawal::kHeld) {
+    if (withdrawal == totem::link::Withdrawal::kQuarantined) {
         return "held";
     }
     return withdrawal == totem::link::Withdrawal::kFlapping ? "flapping" : "unresponsive";

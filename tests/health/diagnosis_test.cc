@@ -267,7 +267,7 @@ TEST(Problems, OfAQuarantinedNodeAreItsQuarantineWhileThatLasts) {
         const Situation situation{{kOne}, {kTwo, kThree}, {kOne, recorder.present({})}};
         return summary(explain_problems(records_with(""), situation));
     };
-    EXPECT_EQ(problems_after(totem::link::Withdrawal::kHeld), "flapping 1");
+    EXPECT_EQ(problems_after(totem::link::Withdrawal::kQuarantined), "flapping 1");
     EXPECT_EQ(problems_after(totem::link::Withdrawal::kNone), "silent 23");
 }
 

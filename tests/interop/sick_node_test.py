@@ -61,8 +61,8 @@ class FlappingLine(unittest.TestCase):
         with booted(flapping_line(80, 1.2), 24) as lab:
             lab.play(harness.now() + 1)  # it ends with the line up, 3 s before contact is steady
             answer = " ".join(lab.run(1, lab.program(1, "pvecm"), "explain", check=False).split())
-            self.assertIn("node3 is held out of the ring, because contact with it keeps breaking off", answer)
-            self.assertIn("Node 3 is held out of the ring", lab.log_of("daemon2"))
+            self.assertIn("node3 is in quarantine, out of the ring, because contact with it keeps breaking off", answer)
+            self.assertIn("Node 3 is in quarantine, out of the ring", lab.log_of("daemon2"))
             lab.wait_members([1, 2, 3], 30)
 
     def assert_spares_the_others(self, seconds, *rhythms):

@@ -23,7 +23,7 @@ RHYTHMS = list(itertools.product((1, 20, 80, 160, 300), (500, 1200, 2100, 3000, 
 # Without fast exclusion, heartbeats are too rare to show the shortest ones (docs/internals/link-layer.md, Limits).
 SHORT_OUTAGES = [*itertools.product((160, 300), (200, 450, 750, 1000), (550, 900, 1400, 1750), ["true"]),
                  *itertools.product((160, 300), (200, 450, 750, 1000), (900, 1400, 1750), ["false"])]
-# At the edge of the hold, only one of the sound nodes may find it due.
+# At the edge of quarantine, only one of the sound nodes may find it due.
 EDGE = """
 nodes = 3
 length = "120s"

@@ -1,5 +1,5 @@
 // Admission: keeps the frames of a peer from the ring until there is contact in both directions,
-// and while the peer is held.
+// and while the peer is quarantined.
 //
 // Otherwise a node that sends and cannot receive would draw the ring into one gather after another.
 // Together with relaying, this leaves the ring only clean partitions. The peer's last join or
@@ -13,15 +13,15 @@
 
 #include "totem/core/effects.h"
 #include "totem/link/contact_table.h"
-#include "totem/link/holds.h"
+#include "totem/link/quarantine.h"
 
 namespace totem::link {
 
 class Admission {
   public:
     // All must outlive this.
-    Admission(const Settings& settings, const ContactTable& table, const Holds& holds)
-        : settings_(&settings), table_(&table), holds_(&holds) {}
+    Admission(const Settings& settings, const ContactTable& table, const Quarantine& quarantine)
+        : settings_(&settings), table_(&table), quarantine_(&quarantine) {}
 
     [[nodiscard]] bool admits(Instant now, NodeId sender, Bytes frame) const {
         const Contact* contact = table_->find(sender);
@@ -29,8 +29,8 @@ class Admission {
             return true;
         }
         const auto doubt = doubted_.find(sender);
-        return !table_->lapsed(now, *contact) && !holds_->holds(now, *contact) &&
-               !holds_->accuses_steady_node(now, *contact, frame) &&
+        return !table_->lapsed(now, *contact) && !quarantine_->applies(now, *contact) &&
+               !quarantine_->accuses_steady_node(now, *contact, frame) &&
                (doubt == doubted_.end() || doubt->second != contact->confirmed_at);
     }
     // The ring may give a node up just before contact with it lapses, because another member has.
@@ -70,7 +70,7 @@ class Admission {
 
     const Settings* settings_;
     const ContactTable* table_;
-    const Holds* holds_;
+    const Quarantine* quarantine_;
     std::vector<Kept> kept_;
     std::map<NodeId, Instant> doubted_;  // the last contact when the ring gave the node up
 };

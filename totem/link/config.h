@@ -67,6 +67,9 @@ struct Timing {
     Duration unit;         // of ages in heartbeats; at least `interval`
     Duration recent;       // direct contact that is older needs a relay
 
+    // An older echo is late: 3.5 of the 4.5 units of `recent`.
+    [[nodiscard]] Duration late() const { return recent * 7 / 9; }
+
     [[nodiscard]] static Timing of(const Config& config) {
         using std::chrono::milliseconds;
         const auto nodes = static_cast<Duration::rep>(config.nodes.size());

@@ -12,13 +12,14 @@ namespace {
 
 constexpr std::size_t kGoodWindow = 32;
 constexpr std::size_t kGoodLateMax = 3;
+constexpr std::size_t kPoorLateAbove = Contact::kHistory / 4;
 constexpr std::size_t kRepairUnits = 6;  // more than one echo can keep punctual
 constexpr int kExtraHeartbeatsMax = 2;   // a greeting and an answer
 constexpr unsigned kPoorHops = 3;        // what a poor path adds to the length of a route
 constexpr int kFlapsWithin = 10;         // contact timeouts
 
 // A route without contact means nothing else, and older releases read it as no contact.
-constexpr Gossip kHeld{Gossip::kNever, Gossip::kHopsMax};
+constexpr Gossip kQuarantined{Gossip::kNever, Gossip::kHopsMax};
 
 std::uint64_t nanoseconds(Duration duration) {
     return static_cast<std::uint64_t>(duration.count());
@@ -59,7 +60,9 @@ bool Contact::good() const noexcept {
     return (late << (kHistory - kGoodWindow)).count() <= kGoodLateMax;
 }
 
-bool Contact::poor() const noexcept { return late.any() && late.count() > kHistory / 4 && !good(); }
+bool Contact::poor() const noexcept {
+    return late.any() && late.count() > kPoorLateAbove && !good();
+}
 
 ContactTable::ContactTable(Instant now, const Settings& settings)
     : settings_(&settings), ticked_at_(now) {}
@@ -200,11 +203,11 @@ bool ContactTable::take_gossip(Instant now, const Contact& from, const ContactRe
         Contact& contact = contacts_[i];
         const Gossip gossip = report.gossip[i];
         const Instant at = std::min(*from.echoed_at, sent - timing.unit * gossip.age);
-        if (gossip.age == kHeld.age && gossip.hops == kHeld.hops) {
-            contact.held_by = from.node;
-            contact.held_by_at = now;
-        } else if (contact.held_by == from.node) {
-            contact.held_by = kNoNode;
+        if (gossip.age == kQuarantined.age && gossip.hops == kQuarantined.hops) {
+            contact.quarantined_by = from.node;
+            contact.quarantined_by_at = now;
+        } else if (contact.quarantined_by == from.node) {
+            contact.quarantined_by = kNoNode;
         }
         if (gossip.age == Gossip::kNever || at < contact.reset_at || contact.node == from.node ||
             contact.node == settings_->config.self) {
@@ -289,7 +292,7 @@ void ContactTable::record_lateness(Instant now, std::size_t units, Contact& cont
     contact.late <<= units;
     for (std::size_t ago = 0; ago < std::min(units, Contact::kHistory); ++ago) {
         const Instant then = now - timing.unit * static_cast<Duration::rep>(ago);
-        contact.late[ago] = !echoed_within(timing.recent * 7 / 9, then, contact);
+        contact.late[ago] = !echoed_within(timing.late(), then, contact);
     }
     if (was_repaired(contact.late, static_cast<std::size_t>(timing.contact / timing.unit))) {
         contact.late.reset();
@@ -344,8 +347,8 @@ Gossip ContactTable::gossip_of(Instant now, const Contact& contact) const {
     if (!contact.judged() || !contact.confirmed_at) {
         return {};
     }
-    if (contact.held) {
-        return kHeld;
+    if (contact.quarantined) {
+        return kQuarantined;
     }
     const Duration unit = settings_->timing.unit;
     const auto age = (now - *contact.confirmed_at + unit - Duration{1}) / unit;
@@ -370,15 +373,15 @@ ContactReport ContactTable::report(Instant now, NodeId peer) {
     }
     ContactReport report = own_;
     if (const Contact* contact = find(peer)) {
-        const auto held = (now - contact->their_time_at) / std::chrono::microseconds{1};
+        const auto waited = (now - contact->their_time_at) / std::chrono::microseconds{1};
         report.echoed_incarnation = contact->their_incarnation;
         report.echoed_time = contact->their_time;
-        report.held_us = static_cast<std::uint32_t>(std::min<Duration::rep>(held, UINT32_MAX));
+        report.held_us = static_cast<std::uint32_t>(std::min<Duration::rep>(waited, UINT32_MAX));
         report.wants_answer = wants_answer(now, *contact);
     }
     // Poison reverse, as in RFC 2453: a route through the peer is no route for the peer.
     for (std::size_t i = 0; i < report.gossip.size(); ++i) {
-        if (contacts_[i].via == peer && !contacts_[i].held &&
+        if (contacts_[i].via == peer && !contacts_[i].quarantined &&
             relay_for(now, contacts_[i]) != kNoNode) {
             report.gossip[i].hops = 0;
         }

@@ -26,6 +26,7 @@ namespace totem::link {
 
 struct Contact {
     static constexpr std::size_t kHistory = 128;
+    static constexpr int kLapsesToFlap = 2;
 
     NodeId node = kNoNode;
     // It is known to keep such a table. Otherwise no field below is valid.
@@ -44,9 +45,9 @@ struct Contact {
     std::bitset<kHistory> late;                  // bit i: the echo was overdue, i units ago
     std::array<HeavyLoss, kNetworksMax> loss{};  // from it, on each network
     Steadiness steadiness;
-    bool held = false;         // by this node's own measure, which its heartbeats report
-    NodeId held_by = kNoNode;  // the last node that has reported so, while it does
-    Instant held_by_at{};
+    bool quarantined = false;         // by this node's own measure, which its heartbeats report
+    NodeId quarantined_by = kNoNode;  // the last node that has reported so, while it does
+    Instant quarantined_by_at{};
 
     // Lapses that Totem's timers would have ridden out, each soon after the one before.
     int short_lapses = 0;
@@ -68,7 +69,7 @@ struct Contact {
     // Echoes have been late for a quarter of the time, and still are.
     [[nodiscard]] bool poor() const noexcept;
     // Excluding it quickly has only cost two changes of the ring each time.
-    [[nodiscard]] bool flaps() const noexcept { return short_lapses >= 2; }
+    [[nodiscard]] bool flaps() const noexcept { return short_lapses >= kLapsesToFlap; }
 };
 
 class ContactTable {
@@ -87,7 +88,7 @@ class ContactTable {
     void tick(Instant now, std::vector<Trace>& traces);
     // `peer`, which is listed, is to blame for this much of its present break.
     void charge(Instant now, NodeId peer, Duration time);
-    void set_held(NodeId peer, bool held) { entry(peer)->held = held; }
+    void set_quarantined(NodeId peer, bool quarantined) { entry(peer)->quarantined = quarantined; }
 
     [[nodiscard]] std::uint32_t fingerprint() const noexcept { return own_.fingerprint; }
     // For a heartbeat to `peer`.

@@ -8,8 +8,8 @@
 namespace totem::link {
 
 FailureDetector::FailureDetector(const Settings& settings, const ContactTable& table,
-                                 const Holds& holds, const QuorumTest& votes)
-    : settings_(&settings), table_(&table), holds_(&holds), votes_(&votes) {}
+                                 const Quarantine& quarantine, const QuorumTest& votes)
+    : settings_(&settings), table_(&table), quarantine_(&quarantine), votes_(&votes) {}
 
 void FailureDetector::set_candidates(Instant now, std::span<const NodeId> nodes) {
     std::vector<Candidate> candidates;
@@ -73,8 +73,8 @@ bool FailureDetector::reached(Instant now, Instant when) {
 }
 
 // A join can name a node before the news of contact with it has come this far. So a new candidate
-// has half of the timeout to be confirmed. That also serves one whose hold has ended a little
-// sooner on another member, which would bring it back after each exclusion.
+// has half of the timeout to be confirmed. That also serves one whose quarantine has ended a
+// little sooner on another member, which would bring it back after each exclusion.
 void FailureDetector::judge(Instant now, const Candidate& candidate, Findings& findings) {
     const Contact* contact = table_->find(candidate.node);
     if (contact == nullptr || !contact->judged()) {
@@ -85,7 +85,7 @@ void FailureDetector::judge(Instant now, const Candidate& candidate, Findings& f
     const Duration timeout =
         TOTEM_MUTANT(excluded_too_early) ? timing.contact * 3 / 4 : timing.contact;
     const Instant lapse = contact->confirmed_at ? *contact->confirmed_at + timeout : grace;
-    if (holds_->holds(now, *contact) && reached(now, grace)) {
+    if (quarantine_->applies(now, *contact) && reached(now, grace)) {
         findings.silent.push_back(candidate.node);
         findings.overdue = reached(now, excused_until_) || findings.overdue;
     } else if (reached(now, std::max(lapse, grace))) {

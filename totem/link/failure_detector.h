@@ -10,7 +10,7 @@
 
 #include "totem/core/effects.h"
 #include "totem/link/contact_table.h"
-#include "totem/link/holds.h"
+#include "totem/link/quarantine.h"
 #include "totem/link/quorum_test.h"
 
 namespace totem::link {
@@ -23,8 +23,8 @@ struct Decisions {
 class FailureDetector {
   public:
     // All must outlive the detector.
-    FailureDetector(const Settings& settings, const ContactTable& table, const Holds& holds,
-                    const QuorumTest& votes);
+    FailureDetector(const Settings& settings, const ContactTable& table,
+                    const Quarantine& quarantine, const QuorumTest& votes);
 
     // The nodes (ascending) with which this one forms a ring, or has formed one.
     void set_candidates(Instant now, std::span<const NodeId> nodes);
@@ -47,7 +47,7 @@ class FailureDetector {
     };
     // What one review finds; all lists ascend.
     struct Findings {
-        std::vector<NodeId> silent;     // candidates, also those that are held
+        std::vector<NodeId> silent;     // candidates, also those that are quarantined
         std::vector<NodeId> withdrawn;  // candidates of an older release
         bool overdue = false;           // one of `silent` is to be excluded now
     };
@@ -59,7 +59,7 @@ class FailureDetector {
 
     const Settings* settings_;
     const ContactTable* table_;
-    const Holds* holds_;
+    const Quarantine* quarantine_;
     const QuorumTest* votes_;
     std::vector<Candidate> candidates_;
     Instant excused_until_{};  // after a pause or a stall, no node is excluded before then

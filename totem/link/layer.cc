@@ -23,9 +23,9 @@ Layer::Layer(Instant now, const Config& config, FramePool& pool, const QuorumTes
     : settings_{config, Timing::of(config)},
       pool_(&pool),
       table_(now, settings_),
-      holds_(settings_, table_, votes),
-      detector_(settings_, table_, holds_, votes),
-      admission_(settings_, table_, holds_),
+      quarantine_(settings_, table_, votes),
+      detector_(settings_, table_, quarantine_, votes),
+      admission_(settings_, table_, quarantine_),
       router_(settings_, pool),
       relay_(settings_, table_, router_, pool),
       leases_(now, settings_, router_, relay_, pool),
@@ -399,7 +399,7 @@ void Layer::wake(Instant now, Effects& out) {
     }
     if (round) {
         table_.tick(now, out.decisions.traces);
-        holds_.tick(now, all_capable_, out.decisions.traces);
+        quarantine_.tick(now, all_capable_, out.decisions.traces);
         admission_.release(now, out.frames);
     }
     detector_.review(now, members_, leases_.in_force(), out.decisions);
@@ -474,7 +474,7 @@ std::optional<Instant> Layer::deadline() const {
 }
 
 Contacts Layer::contacts() const {
-    return {detector_.in_force(members_), holds_.marked(table_.status())};
+    return {detector_.in_force(members_), quarantine_.marked(table_.status())};
 }
 
 std::vector<PathStatus> Layer::paths() const {

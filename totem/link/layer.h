@@ -20,11 +20,11 @@
 #include "totem/link/contact_table.h"
 #include "totem/link/failure_detector.h"
 #include "totem/link/fragments.h"
-#include "totem/link/holds.h"
 #include "totem/link/leases.h"
 #include "totem/link/path.h"
 #include "totem/link/peer.h"
 #include "totem/link/prober.h"
+#include "totem/link/quarantine.h"
 #include "totem/link/relay.h"
 #include "totem/link/router.h"
 #include "totem/link/token_carrier.h"
@@ -108,7 +108,7 @@ class Layer {
     bool all_capable_ = false;     // all of them run this layer
     FramePool* pool_;
     ContactTable table_;
-    Holds holds_;
+    Quarantine quarantine_;
     FailureDetector detector_;
     Admission admission_;
     Router router_;

@@ -63,7 +63,7 @@ enum class Withdrawal : std::uint8_t {
     kNone = 0,
     kUnresponsive = 1,  // its heartbeats and their echoes are mostly lost or late, with every peer
     kFlapping = 2,      // it has lost contact with all others several times in a short while
-    kHeld = 3,          // this node keeps it out (holds.h)
+    kQuarantined = 3,   // this node keeps it out (quarantine.h)
 };
 
 // Whether frames pass both ways between this node and a peer, directly or through other nodes.

@@ -59,11 +59,11 @@ LogLine withdrawal_line(const Trace& trace) {
         return {Severity::kNotice, "TOTEM",
                 fmt::format("Node {} may join the ring again", raw(trace.peer))};
     }
-    if (reason == link::Withdrawal::kHeld) {
+    if (reason == link::Withdrawal::kQuarantined) {
         return {Severity::kWarning, "TOTEM",
-                fmt::format("Node {} is held out of the ring until contact with it is steady: it "
-                            "keeps breaking off before a ring can form. Check its network and "
-                            "its load",
+                fmt::format("Node {} is in quarantine, out of the ring, until contact with it is "
+                            "steady: it keeps breaking off before a ring can form. Check its "
+                            "network and its load",
                             raw(trace.peer))};
     }
     return {Severity::kWarning, "TOTEM",

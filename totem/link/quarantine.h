@@ -1,8 +1,8 @@
-// Holds: the peers that stay out of the ring because contact with them keeps breaking.
+// Quarantine: the peers that stay out of the ring because contact with them keeps breaking.
 //
 // Each short return of such a peer would start a ring that cannot finish, and so stop all nodes.
 // A break is blamed on the peer only while this node has contact with a quorum. So the node
-// behind the faulty line holds nobody, and neither does anyone after stalls of the whole network.
+// behind the faulty line quarantines no peer, and neither do stalls of the whole network.
 #pragma once
 
 #include <vector>
@@ -13,23 +13,23 @@
 
 namespace totem::link {
 
-class Holds {
+class Quarantine {
   public:
     // All must outlive this.
-    Holds(const Settings& settings, ContactTable& table, const QuorumTest& votes)
+    Quarantine(const Settings& settings, ContactTable& table, const QuorumTest& votes)
         : settings_(&settings), table_(&table), votes_(&votes) {}
 
-    // By its own measure, or by that of a node of the steady quorum. If one member held the peer
-    // and another did not, they would admit and exclude it in turn.
-    [[nodiscard]] bool holds(Instant now, const Contact& contact) const;
-    // A peer accuses a member that holds it. If this node does not hold that peer too, it must
+    // By its own measure, or by that of a node of the steady quorum. If one member quarantined the
+    // peer and another did not, they would admit and exclude it in turn.
+    [[nodiscard]] bool applies(Instant now, const Contact& contact) const;
+    // A peer accuses a member that quarantines it. If this node does not do so too, it must
     // still side with the member. True: `frame` is such a join.
     [[nodiscard]] bool accuses_steady_node(Instant now, const Contact& sender, Bytes frame) const;
 
-    // In each round. Charges the peers for their breaks, and traces the holds that have begun or
-    // ended; there are none unless `in_force`. That includes a hold of this node by the others.
+    // In each round. Charges the peers for their breaks, and traces the quarantines that have begun
+    // or ended; there are none unless `in_force`. That includes this node's own, by the others.
     void tick(Instant now, bool in_force, std::vector<Trace>& traces);
-    // Marks the peers that were held at the last report.
+    // Marks the peers that were quarantined at the last report.
     [[nodiscard]] std::vector<ContactStatus> marked(std::vector<ContactStatus> peers) const;
 
   private:

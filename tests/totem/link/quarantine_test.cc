@@ -1,4 +1,4 @@
-// Holding a peer whose contact keeps breaking, and the budget for heartbeats.
+// Quarantine of a peer whose contact keeps breaking, and the budget for heartbeats.
 #include <algorithm>
 #include <vector>
 
@@ -10,9 +10,9 @@ namespace link_test {
 namespace {
 
 // Node 3 is so far away that 25 round trips take kTimeout.
-class Holding : public ::testing::Test {
+class QuarantineTest : public ::testing::Test {
   public:
-    Holding() {
+    QuarantineTest() {
         for (const unsigned node : {1U, 2U, 3U}) {
             ring.at(node).quorum = 2;
         }
@@ -38,24 +38,24 @@ class Holding : public ::testing::Test {
         return !ring.at(1).frames.empty();
     }
     bool admitted() { return passes(ring.data(1)); }
-    bool held_by(unsigned node) {
+    bool quarantined_by(unsigned node) {
         return ring.at(node).layer->contacts().peers.back().withdrawal ==
-               totem::link::Withdrawal::kHeld;
+               totem::link::Withdrawal::kQuarantined;
     }
-    bool ever_held(unsigned node) {
+    bool ever_quarantined(unsigned node) {
         return std::ranges::any_of(ring.at(node).traces, [node](const totem::Trace& trace) {
             return trace.kind == TraceKind::kWithdrawn && trace.peer != NodeId{node};
         });
     }
-    // What `node` has traced about itself: 1 for the start of a hold, and 0 for its end.
-    std::vector<int> own_holds(unsigned node) {
-        std::vector<int> holds;
+    // What `node` has traced about itself: 1 for the start of a quarantine, and 0 for its end.
+    std::vector<int> own_quarantines(unsigned node) {
+        std::vector<int> changes;
         for (const totem::Trace& trace : ring.at(node).traces) {
             if (trace.kind == TraceKind::kWithdrawn && trace.peer == NodeId{node}) {
-                holds.push_back(trace.a != 0 ? 1 : 0);
+                changes.push_back(trace.a != 0 ? 1 : 0);
             }
         }
-        return holds;
+        return changes;
     }
 
     unsigned distant = 3;
@@ -81,7 +81,7 @@ TEST(Steadiness, LateGossipDoesNotSplitOneBreakInTwo) {
     EXPECT_FALSE(peer.unsteady());
 }
 
-TEST_F(Holding, ADistantPeerIsNotBlamedForAnsweringLastAfterEachStall) {
+TEST_F(QuarantineTest, ADistantPeerIsNotBlamedForAnsweringLastAfterEachStall) {
     const auto slower = [](const Packet& p) {
         return std::optional(p.from == 3 || p.to == 3 ? kTimeout / 16 : Fabric::kDelay);
     };
@@ -92,42 +92,43 @@ TEST_F(Holding, ADistantPeerIsNotBlamedForAnsweringLastAfterEachStall) {
         ring.delay_of = slower;
         ring.run(kTimeout / 2);
     }
-    EXPECT_FALSE(ever_held(1));
-    EXPECT_FALSE(ever_held(2));
+    EXPECT_FALSE(ever_quarantined(1));
+    EXPECT_FALSE(ever_quarantined(2));
 }
 
-TEST_F(Holding, BeginsWithTheSecondBreakAndEndsWhenContactIsSteady) {
+TEST_F(QuarantineTest, BeginsWithTheSecondBreakAndEndsWhenContactIsSteady) {
     break_line();
     EXPECT_TRUE(admitted());
     EXPECT_TRUE(ring.undisturbed());
     break_line();
     EXPECT_FALSE(admitted());
     EXPECT_EQ(ring.excluded(1), Nodes{3});
-    EXPECT_EQ(ring.at(1).layer->contacts().peers.back().withdrawal, totem::link::Withdrawal::kHeld);
+    EXPECT_EQ(ring.at(1).layer->contacts().peers.back().withdrawal,
+              totem::link::Withdrawal::kQuarantined);
     pass(kTimeout, nothing);
     EXPECT_TRUE(admitted());
-    EXPECT_TRUE(ever_held(2));
-    EXPECT_FALSE(ever_held(3));
+    EXPECT_TRUE(ever_quarantined(2));
+    EXPECT_FALSE(ever_quarantined(3));
 }
 
-TEST_F(Holding, IsKnownToTheHeldNodeAlsoDuringItsBreaks) {
+TEST_F(QuarantineTest, IsKnownToTheQuarantinedNodeAlsoDuringItsBreaks) {
     for (int time = 0; time < 4; ++time) {
         break_line();
     }
-    EXPECT_EQ(own_holds(3), std::vector{1});
+    EXPECT_EQ(own_quarantines(3), std::vector{1});
     pass(2 * kTimeout, nothing);
-    EXPECT_EQ(own_holds(3), (std::vector{1, 0}));
-    EXPECT_TRUE(own_holds(1).empty());
+    EXPECT_EQ(own_quarantines(3), (std::vector{1, 0}));
+    EXPECT_TRUE(own_quarantines(1).empty());
 }
 
-TEST_F(Holding, IsForgottenByAHeldNodeThatStaysCutOff) {
+TEST_F(QuarantineTest, IsForgottenByAQuarantinedNodeThatStaysCutOff) {
     break_line();
     break_line();
     pass(11 * kTimeout, between(3, {1, 2}));
-    EXPECT_EQ(own_holds(3), (std::vector{1, 0}));
+    EXPECT_EQ(own_quarantines(3), (std::vector{1, 0}));
 }
 
-TEST_F(Holding, IsSharedByTheSteadyNodes) {
+TEST_F(QuarantineTest, IsSharedByTheSteadyNodes) {
     ring.at(1).quorum = 3;  // so only node 2 blames the breaks on node 3
     break_line();
     break_line(kTimeout / 10);
@@ -138,14 +139,14 @@ TEST_F(Holding, IsSharedByTheSteadyNodes) {
     EXPECT_TRUE(admitted());
 }
 
-TEST_F(Holding, SparesAPeerThatIsSteadyBetweenItsBreaks) {
+TEST_F(QuarantineTest, SparesAPeerThatIsSteadyBetweenItsBreaks) {
     for (int time = 0; time < 4; ++time) {
         break_line(kTimeout * 12 / 10);
     }
-    EXPECT_FALSE(ever_held(1));
+    EXPECT_FALSE(ever_quarantined(1));
 }
 
-TEST_F(Holding, LastsThroughShortOutagesOnlyIfTheyLeaveTooLittleTime) {
+TEST_F(QuarantineTest, LastsThroughShortOutagesOnlyIfTheyLeaveTooLittleTime) {
     break_line();
     break_line(kTimeout / 4);
     for (int time = 0; time < 4; ++time) {
@@ -160,32 +161,33 @@ TEST_F(Holding, LastsThroughShortOutagesOnlyIfTheyLeaveTooLittleTime) {
     EXPECT_TRUE(admitted());
 }
 
-TEST_F(Holding, BeginsAfterShortOutagesThatLeaveTooLittleTime) {
+TEST_F(QuarantineTest, BeginsAfterShortOutagesThatLeaveTooLittleTime) {
     for (int time = 0; time < 30; ++time) {
         pass(kTimeout * 6 / 10, between(3, {1, 2}));
         pass(kTimeout / 4, nothing);
     }
-    EXPECT_EQ(ring.at(1).layer->contacts().peers.back().withdrawal, totem::link::Withdrawal::kHeld);
+    EXPECT_EQ(ring.at(1).layer->contacts().peers.back().withdrawal,
+              totem::link::Withdrawal::kQuarantined);
 }
 
-TEST_F(Holding, SparesAPeerWhoseShortOutagesLeaveHalfOfTheTime) {
+TEST_F(QuarantineTest, SparesAPeerWhoseShortOutagesLeaveHalfOfTheTime) {
     for (int time = 0; time < 30; ++time) {
         pass(kTimeout * 45 / 100, between(3, {1, 2}));
         pass(kTimeout * 45 / 100, nothing);
     }
-    EXPECT_FALSE(ever_held(1));
+    EXPECT_FALSE(ever_quarantined(1));
 }
 
-TEST_F(Holding, SparesAPeerWhoseRoundTripSuddenlyGrows) {
+TEST_F(QuarantineTest, SparesAPeerWhoseRoundTripSuddenlyGrows) {
     ring.delay_of = [](const Packet& p) {
         return std::optional<Duration>(p.from == 3 || p.to == 3 ? kTimeout * 4 / 10
                                                                 : Fabric::kDelay);
     };
     ring.run(20 * kTimeout);
-    EXPECT_FALSE(ever_held(1));
+    EXPECT_FALSE(ever_quarantined(1));
 }
 
-TEST_F(Holding, GoesOnWhileASoundNodeIsOutsideTheRing) {
+TEST_F(QuarantineTest, GoesOnWhileASoundNodeIsOutsideTheRing) {
     break_line();
     break_line(kTimeout / 10);
     const totem::NodeList both(std::vector{NodeId{1}, NodeId{3}});
@@ -193,7 +195,7 @@ TEST_F(Holding, GoesOnWhileASoundNodeIsOutsideTheRing) {
     EXPECT_FALSE(admitted());
 }
 
-TEST_F(Holding, APeerThatAnotherMemberAdmitsALittleSoonerIsNotExcludedAgain) {
+TEST_F(QuarantineTest, APeerThatAnotherMemberAdmitsALittleSoonerIsNotExcludedAgain) {
     break_line();
     break_line(kTimeout * 3 / 4);
     ASSERT_FALSE(admitted());
@@ -203,7 +205,7 @@ TEST_F(Holding, APeerThatAnotherMemberAdmitsALittleSoonerIsNotExcludedAgain) {
     EXPECT_EQ(ring.excluded(1), Nodes{});
 }
 
-TEST_F(Holding, EndsWithARestart) {
+TEST_F(QuarantineTest, EndsWithARestart) {
     break_line();
     break_line(kTimeout / 10);
     ring.restart(3);
@@ -211,41 +213,41 @@ TEST_F(Holding, EndsWithARestart) {
     EXPECT_TRUE(admitted());
 }
 
-// Node 1 does not see the restart, and would be the only member that holds node 3.
-TEST_F(Holding, EndsForAPeerThatOnlyAnotherMemberReaches) {
+// Node 1 does not see the restart, and would be the only member that quarantines node 3.
+TEST_F(QuarantineTest, EndsForAPeerThatOnlyAnotherMemberReaches) {
     break_line();
     break_line(kTimeout / 10);
     pass(kTimeout * 9 / 10, between(3, {1, 2}));
-    ASSERT_TRUE(held_by(1));
+    ASSERT_TRUE(quarantined_by(1));
     ring.restart(3);
     pass(kTimeout * 6 / 10, between(3, {1}));
-    EXPECT_FALSE(held_by(2));
-    EXPECT_FALSE(held_by(1));
+    EXPECT_FALSE(quarantined_by(2));
+    EXPECT_FALSE(quarantined_by(1));
 }
 
-TEST_F(Holding, SparesAPeerThatQuorumNeeds) {
+TEST_F(QuarantineTest, SparesAPeerThatQuorumNeeds) {
     ring.at(1).quorum = 3;
     break_line();
     break_line();
     EXPECT_TRUE(admitted());
 }
 
-TEST_F(Holding, SparesAPeerIfTheQuorumOfTheRestIsContested) {
+TEST_F(QuarantineTest, SparesAPeerIfTheQuorumOfTheRestIsContested) {
     ring.at(1).quorum = ring.at(2).quorum = std::nullopt;
     break_line();
     break_line();
     EXPECT_TRUE(admitted());
 }
 
-TEST_F(Holding, StallsOfTheWholeNetworkAreNotBlamedOnTheFarthestNode) {
+TEST_F(QuarantineTest, StallsOfTheWholeNetworkAreNotBlamedOnTheFarthestNode) {
     for (auto stall = kTimeout / 2; stall < 2 * kTimeout; stall += 10ms) {
         pass(stall, [](const Packet&) { return true; });
         pass(kTimeout * 4 / 10, nothing);
     }
-    EXPECT_FALSE(ever_held(1) || ever_held(2) || ever_held(3));
+    EXPECT_FALSE(ever_quarantined(1) || ever_quarantined(2) || ever_quarantined(3));
 }
 
-TEST_F(Holding, APeerThatHasJustReturnedCannotAccuseASteadyMember) {
+TEST_F(QuarantineTest, APeerThatHasJustReturnedCannotAccuseASteadyMember) {
     const totem::FrameRef join =
         encode(ring.pool(), totem::Join{NodeId{3}, NodeId{3}, Fabric::kRing.seq,
                                         totem::NodeList(ring.at(3).config.nodes),
@@ -257,7 +259,7 @@ TEST_F(Holding, APeerThatHasJustReturnedCannotAccuseASteadyMember) {
 }
 
 // Node 3 is near, and node 1 so far away that 25 round trips take kTimeout.
-class HoldingBesideADistantNode : public Holding {
+class QuarantineBesideADistantNode : public QuarantineTest {
   public:
     void SetUp() override {
         distant = 1;
@@ -274,35 +276,35 @@ class HoldingBesideADistantNode : public Holding {
     }
 };
 
-TEST_F(HoldingBesideADistantNode, LastsAsLongAsTheirRingNeeds) {
+TEST_F(QuarantineBesideADistantNode, LastsAsLongAsTheirRingNeeds) {
     end_ring(kTimeout * 4 / 10);
     end_ring(kTimeout * 4 / 10);
-    EXPECT_TRUE(held_by(1) && held_by(2));
+    EXPECT_TRUE(quarantined_by(1) && quarantined_by(2));
     pass(kTimeout, nothing);
-    EXPECT_FALSE(held_by(1) || held_by(2));
+    EXPECT_FALSE(quarantined_by(1) || quarantined_by(2));
 }
 
-TEST_F(HoldingBesideADistantNode, SparesAPeerThatIsSteadyBetweenItsBreaks) {
+TEST_F(QuarantineBesideADistantNode, SparesAPeerThatIsSteadyBetweenItsBreaks) {
     for (int time = 0; time < 4; ++time) {
         end_ring(kTimeout * 12 / 10);
     }
-    EXPECT_FALSE(ever_held(1) || ever_held(2));
+    EXPECT_FALSE(ever_quarantined(1) || ever_quarantined(2));
 }
 
-TEST_F(HoldingBesideADistantNode, SparesAPeerWhoseBreaksEndNoRing) {
+TEST_F(QuarantineBesideADistantNode, SparesAPeerWhoseBreaksEndNoRing) {
     for (int time = 0; time < 30; ++time) {
         break_line(kTimeout / 4);
     }
-    EXPECT_FALSE(ever_held(1) || ever_held(2));
+    EXPECT_FALSE(ever_quarantined(1) || ever_quarantined(2));
 }
 
-TEST_F(HoldingBesideADistantNode, SparesAPeerInALocalNetwork) {
+TEST_F(QuarantineBesideADistantNode, SparesAPeerInALocalNetwork) {
     distant = 0;
     pass(kTimeout, nothing);
     for (int time = 0; time < 4; ++time) {
         end_ring(kTimeout * 4 / 10);
     }
-    EXPECT_FALSE(ever_held(1) || ever_held(2));
+    EXPECT_FALSE(ever_quarantined(1) || ever_quarantined(2));
 }
 
 TEST(Budget, LastingLossAddsNoHeartbeats) {

@@ -1,4 +1,4 @@
-#include "totem/link/holds.h"
+#include "totem/link/quarantine.h"
 
 #include <algorithm>
 #include <utility>
@@ -8,21 +8,23 @@ namespace totem::link {
 namespace {
 
 // Of a peer that answers only other members, this node sees neither a restart nor the round trip,
-// and it alone would hold it. After a break, their news may come a little before the direct answer.
+// and it alone would quarantine it. After a break, their news may come a little before the direct
+// answer.
 bool known_only_by_gossip(Instant now, const Contact& contact, Duration timeout) {
     return contact.confirmed_at && contact.echoed_at < *contact.confirmed_at - timeout / 2 &&
            now - contact.steadiness.returned_at() >= timeout / 3;
 }
 
 // The last report stands during this node's own breaks, until the others would take it for gone.
-bool held_by_others(Instant now, const Contact& self, Duration timeout) {
-    return self.held_by != kNoNode && now - self.held_by_at < Steadiness::kGoneAfter * timeout;
+bool quarantined_by_others(Instant now, const Contact& self, Duration timeout) {
+    return self.quarantined_by != kNoNode &&
+           now - self.quarantined_by_at < Steadiness::kGoneAfter * timeout;
 }
 
 }  // namespace
 
-std::vector<NodeId> Holds::steady_quorum(Instant now, const Contact& contact, Duration silence,
-                                         Duration since_break) const {
+std::vector<NodeId> Quarantine::steady_quorum(Instant now, const Contact& contact, Duration silence,
+                                              Duration since_break) const {
     std::vector<NodeId> steady;
     for (const Contact& other : table_->contacts()) {
         if (other.node == settings_->config.self ||
@@ -36,27 +38,28 @@ std::vector<NodeId> Holds::steady_quorum(Instant now, const Contact& contact, Du
     return votes_->quorum_of(steady) == SideQuorum::kExclusive ? steady : std::vector<NodeId>{};
 }
 
-bool Holds::holds(Instant now, const Contact& contact) const {
+bool Quarantine::applies(Instant now, const Contact& contact) const {
     const Timing& timing = settings_->timing;
-    const bool reported = contact.held_by != kNoNode && now - contact.held_by_at <= timing.recent;
+    const bool reported =
+        contact.quarantined_by != kNoNode && now - contact.quarantined_by_at <= timing.recent;
     return finds_unsteady(now, contact) ||
            (reported && contact.judged() && !contact.left &&
             std::ranges::binary_search(steady_quorum(now, contact, timing.contact),
-                                       contact.held_by));
+                                       contact.quarantined_by));
 }
 
-bool Holds::finds_unsteady(Instant now, const Contact& contact) const {
+bool Quarantine::finds_unsteady(Instant now, const Contact& contact) const {
     const Duration timeout = settings_->timing.contact;
     return contact.steadiness.unsteady() && contact.judged() && !contact.left &&
            !known_only_by_gossip(now, contact, timeout) &&
            !steady_quorum(now, contact, timeout).empty();
 }
 
-bool Holds::accuses_steady_node(Instant now, const Contact& sender, Bytes frame) const {
+bool Quarantine::accuses_steady_node(Instant now, const Contact& sender, Bytes frame) const {
     const Duration timeout = settings_->timing.contact;
     const auto half_full_at = sender.steadiness.half_full_at();
     if (!half_full_at || now - *half_full_at >= 3 * timeout) {
-        return false;  // no member holds it
+        return false;  // no member quarantines it
     }
     const auto join = decode_join(frame);
     // The ring answers an accusation of this node by excluding its sender.
@@ -64,7 +67,7 @@ bool Holds::accuses_steady_node(Instant now, const Contact& sender, Bytes frame)
            join->failed.contains_any(NodeList(steady_quorum(now, sender, timeout)));
 }
 
-void Holds::tick(Instant now, bool in_force, std::vector<Trace>& traces) {
+void Quarantine::tick(Instant now, bool in_force, std::vector<Trace>& traces) {
     const Timing& timing = settings_->timing;
     const Duration limit = Steadiness::break_after(timing);
     const Duration passed = std::min(now - std::exchange(ticked_at_, now), timing.unit);
@@ -76,27 +79,27 @@ void Holds::tick(Instant now, bool in_force, std::vector<Trace>& traces) {
             !steady_quorum(now, contact, limit, contact.steadiness.trip() + limit).empty()) {
             table_->charge(now, contact.node, passed);
         }
-        if (const bool own = in_force && finds_unsteady(now, contact); own != contact.held) {
-            table_->set_held(contact.node, own);
+        if (const bool own = in_force && finds_unsteady(now, contact); own != contact.quarantined) {
+            table_->set_quarantined(contact.node, own);
         }
-        const bool held = contact.node == settings_->config.self
-                              ? held_by_others(now, contact, timing.contact)
-                              : in_force && holds(now, contact);
-        if (held) {
+        const bool quarantined = contact.node == settings_->config.self
+                                     ? quarantined_by_others(now, contact, timing.contact)
+                                     : in_force && applies(now, contact);
+        if (quarantined) {
             reported_.push_back(contact.node);
         }
-        if (held != std::ranges::binary_search(before, contact.node)) {
-            const Withdrawal reason = held ? Withdrawal::kHeld : Withdrawal::kNone;
+        if (quarantined != std::ranges::binary_search(before, contact.node)) {
+            const Withdrawal reason = quarantined ? Withdrawal::kQuarantined : Withdrawal::kNone;
             traces.push_back(
                 {TraceKind::kWithdrawn, contact.node, {}, static_cast<std::uint64_t>(reason)});
         }
     }
 }
 
-std::vector<ContactStatus> Holds::marked(std::vector<ContactStatus> peers) const {
+std::vector<ContactStatus> Quarantine::marked(std::vector<ContactStatus> peers) const {
     for (ContactStatus& status : peers) {
         if (std::ranges::binary_search(reported_, status.peer)) {
-            status.withdrawal = Withdrawal::kHeld;
+            status.withdrawal = Withdrawal::kQuarantined;
         }
     }
     return peers;
