@@ -119,6 +119,7 @@ votequorum::Options vote_options(const Configuration& configuration) {
     for (const config::ResolvedNode& node : configuration.resolved.nodes) {
         sum += node.votes;
         options.listed.push_back(node.id);
+        options.listed_votes[node.id] = node.votes;
         if (node.id == options.self) {
             options.votes = node.votes;
         }
@@ -127,6 +128,7 @@ votequorum::Options vote_options(const Configuration& configuration) {
     if (configuration.cluster.nodes.empty() || configuration.cluster.nodes_are_members) {
         options.votes = quorum.votes.value_or(1);
         options.listed.clear();
+        options.listed_votes.clear();
     }
     if (!quorum.device.model.empty()) {
         options.device = {.votes = config::effective_device_votes(configuration.cluster),

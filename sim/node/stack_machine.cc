@@ -36,6 +36,7 @@ votequorum::Options vote_options(totem::NodeId self, const Options& options,
     votes.wait_for_all = waits_for_all(options);
     for (const totem::group::NodeFacts& node : facts_of(self, config).nodes) {
         votes.listed.push_back(node.id);
+        votes.listed_votes[node.id] = config.votes.of(totem::raw(node.id) - 1);
     }
     if (breaks_ties(options, config)) {
         votes.tie_breaker = quorum.tie_breaker;

@@ -202,6 +202,49 @@ TEST_F(ExpectedVotes, AReloadThatLowersVotesKeepsQuorumWhileANodeIsOff) {
     EXPECT_EQ(cluster.at(2).views.size(), reports);
 }
 
+// The file takes one of node 1's two votes.
+class LoweredVotes : public VoteQuorumTest {
+  public:
+    void start(const Nodes& nodes, std::uint32_t count) {
+        for (const NodeId node : nodes) {
+            cluster.start(
+                {.self = node, .votes = node == NodeId{1} ? 2U : 1U, .expected_votes = count + 1});
+        }
+        count_ = count;
+    }
+    void reload(std::uint32_t node, const Nodes& ring) {
+        votequorum::Options options{.self = NodeId{node}, .expected_votes = count_};
+        for (std::uint32_t id = 1; id <= count_; ++id) {
+            options.listed_votes[NodeId{id}] = 1;
+        }
+        cluster.at(node).votes.reconfigure(options, cluster.at(node).out);
+        cluster.settle(ring);
+    }
+
+  private:
+    std::uint32_t count_ = 0;
+};
+
+TEST_F(LoweredVotes, OldVotesAgainstTheNewSumGiveNoQuorum) {
+    start(ids({1, 2}), 5);
+    ASSERT_FALSE(cluster.quorate({1, 2}));
+    reload(2, ids({1, 2}));
+    EXPECT_EQ(numbers(cluster.at(1)), (Numbers{false, 6, 6, 3, 4}));
+    EXPECT_FALSE(cluster.at(2).quorate());
+    reload(1, ids({1, 2}));
+    EXPECT_EQ(numbers(cluster.at(2)), (Numbers{false, 5, 5, 2, 3}));
+}
+
+TEST_F(LoweredVotes, OnlyTheNodesWithTheNewFileGoOnAfterACut) {
+    start(ids({1, 2, 3}), 3);
+    ASSERT_TRUE(cluster.quorate({1, 2, 3}));
+    reload(2, ids({1, 2, 3}));
+    reload(3, ids({1, 2, 3}));
+    EXPECT_FALSE(cluster.quorate({1}));
+    EXPECT_TRUE(cluster.quorate({2, 3}));
+    EXPECT_EQ(numbers(cluster.at(2)), (Numbers{true, 3, 3, 2, 2}));
+}
+
 TEST_F(ExpectedVotes, AnOverrideOutlivesAReloadThatLeavesTheVotesAlone) {
     cluster.start_all(3);
     cluster.form(ids({1}));

@@ -264,6 +264,7 @@ void Ballot::reconfigure(const Options& options) {
     const bool waited = options_.waits_for_all();
     options_.listed = options.listed;
     std::ranges::sort(options_.listed);
+    options_.listed_votes = options.listed_votes;
     options_.two_node = options.two_node;
     options_.tie_breaker = options.tie_breaker;
     options_.votes = options.votes;

@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -38,6 +39,8 @@ struct Options {
     bool allow_downscale = false;
     // Absent: none is configured. One that registers all the same has no vote.
     std::optional<DeviceOptions> device{};
+    // The votes that the node list gives each node.
+    std::map<totem::NodeId, std::uint32_t> listed_votes{};
 
     [[nodiscard]] bool waits_for_all() const { return wait_for_all.value_or(two_node); }
     // Quorum always takes a majority of all nodes' votes.

@@ -229,6 +229,9 @@ void VoteQuorum::on_nodeinfo(NodeId sender, const FrameRef& message, Outbox& out
     }
     scale_down(out);
     decide(Report::kChanges, out);
+    if (lowering_waits_) {
+        send_due(out);
+    }
 }
 
 void VoteQuorum::on_device_record(NodeId sender, std::uint32_t votes, Outbox& out) {
@@ -359,6 +362,7 @@ bool VoteQuorum::multicast_own_record(Outbox& out) {
 // Records wait for the end of a synchronisation, which brings the same and may change it.
 void VoteQuorum::send_due(Outbox& out) {
     const bool settled = phase_ == Phase::kSettled;
+    resume_lowering();
     // Between the two messages, new votes and the old sum must neither give quorum nor take it.
     const std::uint32_t before = ballot_.self().expected_votes;
     const std::uint32_t after = ballot_.expected_by_file();
@@ -481,7 +485,7 @@ std::uint64_t VoteQuorum::state_hash() const {
     hasher.add(window_ends_ ? static_cast<std::uint64_t>(window_ends_->time_since_epoch().count())
                             : 0);
     hasher.add(record_due_ ? 1U : 0U).add(sent_flags_).add(expected_due_ ? 1U : 0U);
-    pending_.hash(hasher);
+    pending_.hash(hasher.add(lowering_waits_ ? 1U : 0U));
     hasher.add(device_due_ ? 1U : 0U).add(unregistered_due_.value_or(""));
     device_.hash(hasher);
     return hasher.value();

@@ -240,6 +240,8 @@ class VoteQuorum final : public totem::group::Service {
     void close_window(totem::group::Outbox& out);
     void restore_own_votes();
     void restore_expected();
+    [[nodiscard]] bool member_has_old_votes() const;
+    void resume_lowering();
     [[nodiscard]] bool counts_by_replaced_file() const;
     void scale_down(totem::group::Outbox& out);
     void tell_of_fewer_votes(std::string_view option, std::uint32_t before,
@@ -288,6 +290,7 @@ class VoteQuorum final : public totem::group::Service {
     std::optional<std::string> unregistered_due_;
     std::uint32_t sent_flags_ = 0;  // of the last record sent
     bool expected_due_ = false;     // the expected votes of a reloaded file
+    bool lowering_waits_ = false;   // they are fewer, and a member has yet to give up its votes
     PendingCommands pending_;
 
     bool somebody_went_ = false;  // since last_man_standing was applied, or quorum gained

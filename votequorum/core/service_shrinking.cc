@@ -1,6 +1,8 @@
 // VoteQuorum: the options by which only those that are here are expected. last_man_standing: some
 // time after a loss; allow_downscale: as soon as a node says that it leaves. And the way
 // back to the votes of the file.
+#include <algorithm>
+
 #include "votequorum/core/service.h"
 
 namespace votequorum {
@@ -70,9 +72,30 @@ bool VoteQuorum::counts_by_replaced_file() const {
            (reloading && ballot_.expected_by_file() > ballot_.self().expected_votes);
 }
 
+// A member's old votes against the new sum would give it a quorum that neither file gives. So a
+// node that loses no votes itself leaves it to that member to lower the expected ones.
 void VoteQuorum::restore_expected() {
     told_expected_ = ballot_.all_votes();
-    expected_due_ = expected_due_ || ballot_.expected_by_file() != ballot_.self().expected_votes;
+    const std::uint32_t before = ballot_.self().expected_votes;
+    lowering_waits_ = ballot_.expected_by_file() < before && own_votes_ >= ballot_.self().votes &&
+                      member_has_old_votes();
+    expected_due_ = !lowering_waits_ && (expected_due_ || ballot_.expected_by_file() != before);
+}
+
+bool VoteQuorum::member_has_old_votes() const {
+    return std::ranges::any_of(ballot_.options().listed_votes, [this](const auto& listed) {
+        const auto voter = ballot_.voters().find(listed.first);
+        return voter != ballot_.voters().end() && voter->second.state == VoterState::kMember &&
+               voter->second.votes > listed.second;
+    });
+}
+
+// The member may leave the ring before it has loaded the file.
+void VoteQuorum::resume_lowering() {
+    if (lowering_waits_ && phase_ == Phase::kSettled && !member_has_old_votes()) {
+        lowering_waits_ = false;
+        expected_due_ = expected_due_ || ballot_.expected_by_file() < ballot_.self().expected_votes;
+    }
 }
 
 }  // namespace votequorum
