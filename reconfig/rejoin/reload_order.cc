@@ -7,7 +7,8 @@
 namespace reconfig::rejoin {
 
 bool reload_waits(const Setup& running, const Setup& next, const RingState& ring) {
-    totem::Votes announced{ring.device_votes ? next.device_votes : 0, next.device_votes};
+    // A quorum device may vote for this node and not for another member.
+    totem::Votes announced{0, next.device_votes};
     std::uint64_t to_come = 0;
     for (const ListedNode& node : next.nodes) {
         announced.total += node.votes;
@@ -25,9 +26,10 @@ bool reload_waits(const Setup& running, const Setup& next, const RingState& ring
         announced.held += node.votes - late;
         to_come += late;
     }
-    const totem::Votes then{announced.held + to_come, announced.total};
-    return ring.quorum != Quorum::kNone && !announced.is_majority(totem::Tie::kLoses) &&
-           then.is_majority(totem::Tie::kLoses);
+    const totem::Votes then{announced.held + to_come + (ring.device_votes ? next.device_votes : 0),
+                            announced.total};
+    return ring.quorum != Quorum::kNone && to_come != 0 &&
+           !announced.is_majority(totem::Tie::kLoses) && then.is_majority(totem::Tie::kLoses);
 }
 
 }  // namespace reconfig::rejoin

@@ -31,6 +31,15 @@ TEST(ReloadOrder, TheNodeWhoseNewVotesAreNeededGoesFirst) {
     EXPECT_FALSE(waits(2, {2, 1, 1}, {2, 1}));
 }
 
+TEST(ReloadOrder, AMemberMayLackTheVoteOfTheDevice) {
+    rejoin::Setup next = file_of(1, 2, {1, 2});
+    next.device_votes = 1;
+    RingState ring{Quorum::kMajority, true, {{NodeId{1}, 1}, {NodeId{2}, 1}}};
+    EXPECT_TRUE(reload_waits(file_of(1, 1, {1, 1}), next, ring));
+    ring.members.back().version = 2;
+    EXPECT_FALSE(reload_waits(file_of(1, 1, {1, 1}), next, ring));
+}
+
 TEST(ReloadOrder, NoNodeWaitsInVain) {
     EXPECT_FALSE(waits(2, {2, 1, 1}, {1, 1, 1}));
     EXPECT_FALSE(waits(2, {1, 1, 2}, {1, 1}));
