@@ -200,7 +200,9 @@ Instant Reconciler::step(Instant now, const RingState& ring, Effects& out) {
     Instant next = ask(now, out);
     next = std::min(next, report_at_.value_or(next));
     next = std::min(next, started_ ? next : start_at_.value_or(next));
-    next = !started_ && listen_until_ > now ? std::min(next, listen_until_.value_or(next)) : next;
+    if (former_votes_ && listen_until_ > now) {
+        next = std::min(next, listen_until_.value_or(next));
+    }
     return fetcher_.download() ? std::min(next, fetcher_.download()->deadline()) : next;
 }
 
@@ -301,11 +303,19 @@ void Reconciler::decide_admission(const Assessment& assessment) {
 
 // Keeping members out does not stop a node that needs none.
 void Reconciler::decide_quorum(Instant now, Effects& out) {
-    if (!started_ && !listen_until_ &&
+    // It may also be a fetched file that makes it the keeper.
+    const bool booted_keeper = booted_ && standing().keeper;
+    if ((!started_ || (booted_keeper && !met_others_)) && !listen_until_ &&
         share_of({setup_.self}, record_of(setup_, {})).is_majority(totem::Tie::kLoses)) {
-        listen_until_ = now + (booted_ && standing().keeper ? kListenAfterBoot : kListen);
+        listen_until_ = now + (booted_keeper ? kListenAfterBoot : kListen);
     }
-    const bool listens = !started_ && listen_until_ > now;
+    // A node with the same file may have later files in /etc/pve, which only a ring can bring. One
+    // with another file may change its answer when it has learned which file is confirmed.
+    const auto is_coming = [now](const Peers::value_type& entry) {
+        return entry.second.fresh(now) && !entry.second.membership;
+    };
+    const bool joins = booted_keeper && std::ranges::any_of(peers_, is_coming);
+    const bool listens = (!started_ || joins) && listen_until_ > now;
     auto former = (closed_ || listens) && standing().quorum == Quorum::kNone
                       ? votequorum::FormerVotes::Table{}
                       : rejoin::former_votes({setup_, standing(), origin().confirmed}, peers_);

@@ -97,14 +97,29 @@ TEST_F(Keeper, ANodeThatAlwaysHasTheMajorityDoesNotWaitSoLong) {
     EXPECT_TRUE(serves_old_file(1100ms));
 }
 
-TEST_F(Keeper, StopsWaitingSoonAfterOneAnswerAndAtOnceAfterAll) {
+// A node with the same file may have later files in /etc/pve.
+TEST_F(Keeper, StopsWaitingInARingWithAllThatHaveAnswered) {
     start(2, night(2));
     boot_image();
-    EXPECT_FALSE(serves_old_file(1900ms));
-    EXPECT_TRUE(serves_old_file(200ms));
+    run(1900ms);
+    EXPECT_FALSE(admits(1, 2));
+    EXPECT_FALSE(serves_old_file(200ms));
+    EXPECT_TRUE(merge(1, 2));
+    ring({1, 2}, Quorum::kNone);
+    EXPECT_TRUE(serves_old_file(10ms));
     start(3, file(1));
     boot_image();
-    EXPECT_TRUE(serves_old_file(50ms));
+    ring({1, 2}, Quorum::kNone);
+    EXPECT_FALSE(serves_old_file(100ms));
+    ring({1, 2, 3}, Quorum::kNone);
+    EXPECT_TRUE(serves_old_file(10ms));
+}
+
+TEST_F(Keeper, WaitsForNoRingBeyondHalfAMinute) {
+    start(2, night(2));
+    boot_image();
+    EXPECT_FALSE(serves_old_file(29900ms));
+    EXPECT_TRUE(serves_old_file(200ms));
 }
 
 TEST_F(Keeper, FromAnImageTakesTheLaterFileBehindALatePort) {
@@ -140,6 +155,20 @@ TEST_F(Keeper, GainsNoQuorumBesideOverriddenSleepersAndGivesUpItsFiles) {
     EXPECT_FALSE(merge(1, 2));
     EXPECT_EQ(problem(1).remedy, (Remedy{Action::kCopy, NodeId{1}, NodeId{3}, true}));
     EXPECT_EQ(problem(2).remedy, (Remedy{Action::kCopy, NodeId{1}, NodeId{2}, true}));
+}
+
+// Their first answer says that they have forced a file which is older than the keeper's.
+TEST_F(Keeper, GainsNoQuorumBesideSleepersThatHadNotSeenItsFileConfirmed) {
+    hosts[2].record = hosts[3].record;
+    hosts[2].origin = hosts[3].origin;
+    hosts[1].core.reset();
+    start(2, night(2));
+    ring({2}, Quorum::kOverride);
+    run(1s);
+    load({2}, file(3));
+    run(1s);
+    boot_image();
+    EXPECT_FALSE(serves_old_file(60s));
 }
 
 TEST_F(Keeper, InServiceTakesNoFileOfOverriddenSleepers) {
